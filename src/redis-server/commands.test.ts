@@ -31,7 +31,7 @@ const cases: readonly (readonly [request: string, answer: string | RegExp])[] = 
   ['ACL WHOAMI', '$7 default'],
   ['CLUSTER INFO', '-ERR This instance has cluster support disabled'],
   ['ROLE', '*3 $6 master :0 *0'],
-  ['COMMAND COUNT', /^:1\d\d$/],
+  ['COMMAND COUNT', /^:2\d\d$/],
   ['TIME', /^\*2 \$10 \d+ \$\d \d+$/],
   ['SAVE', '+OK'],
   ['WAIT 0 10', ':0'],

@@ -6,7 +6,8 @@ import { commandNames } from '../redis/index.ts'
 import { connectionCommands } from './connection-commands.ts'
 
 test('the page lists all commands, each with a test that runs it', () => {
-  const section = readFileSync('docs/compatibility/redis.md', 'utf8').split('\n## Commands\n')[1] ?? ''
+  const section =
+    readFileSync('docs/compatibility/redis.md', 'utf8').split('\n## Commands\n')[1]?.split('\n## ')[0] ?? ''
   const rows = section.split('\n').filter((line) => line.startsWith('|'))
   const listed: string[] = []
   for (const row of rows.slice(2)) {

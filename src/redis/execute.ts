@@ -20,6 +20,7 @@ import { streamInformation } from './stream-information.ts'
 import { streamReads } from './stream-reads.ts'
 import { textCommands } from './text-commands.ts'
 import { uniqueCountCommands } from './unique-count-commands.ts'
+import { versionCommands } from './version-commands.ts'
 
 /** All commands that read or change keys, by their names in capital letters. */
 const commands: ReadonlyMap<string, Command> = new Map(
@@ -43,6 +44,7 @@ const commands: ReadonlyMap<string, Command> = new Map(
     ...sortCommands,
     ...objectCommands,
     ...uniqueCountCommands,
+    ...versionCommands,
   }),
 )
 

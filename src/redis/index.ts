@@ -12,6 +12,7 @@
  *
  * Files in reading order: `command`, `keyspace`, `execute`, `request-keys`, then the commands of each type. They share
  * `numbers`, `glob`, `expiry-options` and `random-members`. Those of streams begin with `stream`.
+ * `version-commands` has those that Redis does not have.
  *
  * Source: the command reference of Redis.
  */

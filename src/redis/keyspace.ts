@@ -21,12 +21,14 @@ import {
   type StreamEntries,
   type StreamGroup,
   scoreOf,
+  type TextPlace,
   type TypeName,
   textOf,
   type Update,
   type Write,
   write,
 } from '../shared-data/index.ts'
+import { type DottedValue, placeOf } from '../versions/index.ts'
 
 /** The types with members, fields or elements. */
 export type FieldsName = Exclude<TypeName, 'text'>
@@ -109,6 +111,33 @@ export class Keyspace {
       this.#removeParts(key, known, (part) => part !== 'expiry')
     this.#change(key, 'text', '', write(this.#place(key, 'text', ''), this.#owner.nextWrite(), text))
     if (endsAt !== 'keep') this.setEnd(key, endsAt)
+  }
+
+  /** All texts that were written to the key without knowledge of each other, and what they have replaced. */
+  textPlace(key: string): TextPlace {
+    return this.#place(key, 'text', '')
+  }
+
+  /**
+   * Replaces the texts of a key by `text`, or removes them, except for `kept`: some of those in `textPlace`. The end of the key
+   * stays.
+   */
+  replaceTexts(key: string, kept: readonly DottedValue<string>[], text: string | undefined): void {
+    const known = this.#writable(key)
+    // A type that is hidden could show when the last write is gone.
+    if (known !== undefined && text === undefined) {
+      this.#removeParts(key, known, (part) => part !== 'text' && part !== 'expiry')
+    }
+    const before = this.textPlace(key)
+    const after = text === undefined ? this.#removed(before) : write(before, this.#owner.nextWrite(), text)
+    const place = placeOf(after.seen, [...kept, ...after.values])
+    const { sums } = after
+    this.#change(
+      key,
+      'text',
+      '',
+      sums === undefined ? place : { seen: place.seen, values: place.values, sums },
+    )
   }
 
   field(key: string, field: string): string | undefined {
