@@ -48,10 +48,8 @@ export class AgreedRequests {
    * Undefined: this member can run them alone.
    */
   run(requests: readonly Words[], together: () => readonly Reply[]): Promise<readonly Reply[]> | undefined {
-    const { acceptors, agreement, data, memberCount } = this.#options
-    // What the last member of a cluster does with agreed keys must be known to those that come later.
-    if (memberCount() < 2 && acceptors.isEmpty) return undefined
-    if (!requests.some((words) => this.#needsMajority(words))) return undefined
+    const { agreement, data } = this.#options
+    if (!requests.some((words) => this.needsMajority(words))) return undefined
     const keys = [...new Set(requests.flatMap(keysOf))]
     if (new Set(keys.map(slotOf)).size > 1) return Promise.resolve([crossSlot])
     const isRead = !requests.some((words) => isScript(words) || isWriteRequest(words))
@@ -79,19 +77,24 @@ export class AgreedRequests {
     return isNamed ? execute(keyspace, words) : unnamedKey
   }
 
-  #needsMajority(words: Words): boolean {
-    const { data, memberCount, takesKeys } = this.#options
-    if (keysOf(words).some((key) => isAgreed(data.key(key)))) return true
-    if (memberCount() < 2) return false
+  /** Whether a majority must decide the request, and all that run together with it. */
+  needsMajority(words: Words): boolean {
+    const { acceptors, data, memberCount, takesKeys } = this.#options
+    const isAlone = memberCount() < 2
+    // What the last member of a cluster does with agreed keys must be known to those that come later.
+    if (isAlone && acceptors.isEmpty) return false
+    for (const key of keysOf(words)) if (isAgreed(data.key(key))) return true
+    if (isAlone) return false
     if (isScript(words)) return keysOf(words).length > 0 && takesKeys(words[1] ?? '')
     return createsOnce(words) && requestProblem(words) === undefined
   }
 }
 
 /** Whether the request writes texts only if nobody else has. */
-function createsOnce([name = '', ...words]: Words): boolean {
-  if (/^(setnx|msetnx)$/i.test(name)) return true
-  return /^set$/i.test(name) && words.slice(2).some((option) => /^nx$/i.test(option))
+function createsOnce(words: Words): boolean {
+  const name = words[0] ?? ''
+  if (/^m?setnx$/i.test(name)) return true
+  return words.length > 3 && /^set$/i.test(name) && words.slice(3).some((option) => /^nx$/i.test(option))
 }
 
 function isScript([name = '']: Words): boolean {

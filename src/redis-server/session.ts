@@ -43,13 +43,15 @@ export class Session implements Subscriber {
   version: 2 | 3 = 2
   name = ''
   library = { name: '', version: '' }
-  lastCommand = ''
   /** The connection closes after the answer. */
   isEnding = false
   /** The commands of a transaction run, with nothing between them. One that would wait for a change answers at once instead. */
   isExecuting = false
   readonly channels: Set<string> = new Set()
   readonly patterns: Set<string> = new Set()
+  /** The first word of the last request, and the same in capital letters. Clients often repeat a command. */
+  #lastWord = ''
+  #lastName = ''
   /** The requests since MULTI. */
   #queued: (readonly string[])[] | undefined
   #isAborted = false
@@ -69,8 +71,10 @@ export class Session implements Subscriber {
    * No other request may run before it has settled.
    */
   run(words: readonly string[]): Answers {
-    const name = (words[0] ?? '').toUpperCase()
-    this.lastCommand = name.toLowerCase()
+    const word = words[0] ?? ''
+    if (word !== this.#lastWord) this.#lastName = word.toUpperCase()
+    this.#lastWord = word
+    const name = this.#lastName
     const refusal = this.#refusalOf(words)
     if (refusal !== undefined) return [refusal]
     if (this.version === 2 && this.subscriptionCount > 0 && !subscriberCommands.test(name)) {
@@ -79,7 +83,16 @@ export class Session implements Subscriber {
     }
     if (this.#queued !== undefined && !/^(EXEC|DISCARD|MULTI|WATCH|QUIT|RESET)$/.test(name))
       return [this.#queue(words)]
-    return name === 'EXEC' ? this.#runNow(words) : this.#withCopies([words], () => this.#runNow(words))
+    if (name === 'EXEC') return this.#runNow(name, words)
+    const { store, blocking } = this.options
+    if (store.isLocal?.(words) !== true) return this.#withCopies([words], () => this.#runNow(name, words))
+    const answers = this.#runNow(name, words)
+    blocking.serve()
+    return answers
+  }
+
+  get lastCommand(): string {
+    return this.#lastName.toLowerCase()
   }
 
   #withCopies(requests: readonly (readonly string[])[], run: () => Answers): Answers {
@@ -125,8 +138,9 @@ export class Session implements Subscriber {
     return refusal
   }
 
-  #runNow(words: readonly string[]): Answers {
-    const own = connectionCommands.get((words[0] ?? '').toUpperCase())
+  /** `name` is the first word in capital letters. */
+  #runNow(name: string, words: readonly string[]): Answers {
+    const own = connectionCommands.get(name)
     if (own !== undefined) return requestProblem(words, own.arity) ?? own.run(this, words.slice(1))
     const reply = this.options.store.execute(words)
     return reply instanceof Promise ? reply.then((ready) => [ready]) : [reply]
@@ -177,7 +191,7 @@ export class Session implements Subscriber {
     const all = this.#withoutWaits(() =>
       queued.map((words) => {
         const refusal = this.options.login.refusalOf(words)
-        return refusal === undefined ? this.#runNow(words) : [refusal]
+        return refusal === undefined ? this.#runNow((words[0] ?? '').toUpperCase(), words) : [refusal]
       }),
     )
     if (all.every(isReady)) return [all.flat()]

@@ -30,6 +30,20 @@ test('with a majority for reads and writes, requests see every earlier write, an
   assert.equal(await run(two, 'GET a'), 'second')
 })
 
+test('a request is local unless it needs more than one copy', async () => {
+  const scheduler = new Scheduler()
+  const cluster = new SharedCluster(scheduler, new SeededRandom(1), 1)
+  const [member] = cluster.members as [SimulatedMember]
+  await scheduler.complete(cluster.start(member))
+  const { store, exchange } = present(member.running, 'it runs')
+  const isLocal = (copies: CopyCounts, count: number): boolean =>
+    new CopiedStore({ store, exchange, copies, memberCount: () => count }).isLocal(['SET', 'a', 'b'])
+  assert.equal(isLocal({ reads: 'one', writes: 'one' }, 3), true)
+  assert.equal(isLocal({ reads: 'quorum', writes: 'one' }, 3), false)
+  assert.equal(isLocal({ reads: 'one', writes: 2 }, 3), false)
+  assert.equal(isLocal({ reads: 'quorum', writes: 'all' }, 1), true)
+})
+
 test('reads are current if they ask a member that has the last write', () => {
   assert.equal(areReadsCurrent({ reads: 'quorum', writes: 'quorum' }, 4), true)
   assert.equal(areReadsCurrent({ reads: 2, writes: 4 }, 5), true)

@@ -71,6 +71,13 @@ export class CopiedStore {
     return this.#options.agreed?.isInTrial ?? false
   }
 
+  /** Whether `withCopies` would only run the request. That is the usual case, and the question costs less. */
+  isLocal(words: readonly string[]): boolean {
+    const { copies, agreed } = this.#options
+    const isOneCopy = this.#countOf(copies.reads) <= 1 && this.#countOf(copies.writes) <= 1
+    return isOneCopy && agreed?.needsMajority(words) !== true
+  }
+
   /**
    * Gets what other members know about the keys of these requests, runs them, and waits until enough members have what they
    * changed. What too few members have in time stays.
