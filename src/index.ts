@@ -44,6 +44,7 @@ export {
   type KeyOptions,
   type KeyStore,
   type KeyValueList,
+  type KeyVersions,
   type Lease,
   type LeaseReference,
   type LeaseStatus,
@@ -52,6 +53,7 @@ export {
   openQuorate,
   type PutInput,
   type PutOptions,
+  type PutVersionOptions,
   type Quorate,
   type QuorateOptions,
   type RangeInput,
@@ -61,6 +63,9 @@ export {
   type RecordTransactionResult,
   type StoredRecord,
   type TransactionInput,
+  type Version,
+  type VersionOptions,
+  type Versions,
   type WatchOptions,
 } from './embedded/index.ts'
 export type { LogFields, Logger, LogLevel } from './io/index.ts'

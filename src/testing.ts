@@ -1,10 +1,11 @@
 /**
  * The entry `quorate/testing` has tools to test programs: clusters inside a test (docs/testing/README.md), and for simulations
  * disks that lose unsynced writes, a network with faults, virtual time, and checkers for histories (simulator/index.ts). All
- * types that the exports mention are exported, too, except the parts of `Client`, which `quorate` has.
+ * types that the exports mention are exported, too, except the parts of `Client` and `Versions`, which `quorate` has.
  */
 export { SeededRandom } from './base/index.ts'
 export type { Client } from './coordination/index.ts'
+export type { Versions } from './embedded/index.ts'
 export type {
   Address,
   Connection,

@@ -117,7 +117,13 @@ test('every type that an export mentions can be imported from the same entry', (
   // Users only read these types. They can refer to their parts as ServerStatus['group'].
   assert.deepEqual(unnamedTypes(join(declarations, 'index.d.ts'), ['ServerStatus']), [])
   assert.deepEqual(
-    unnamedTypes(join(declarations, 'testing.d.ts'), ['DiskCopy', 'RaftView', 'Client', 'ServerStatus']),
+    unnamedTypes(join(declarations, 'testing.d.ts'), [
+      'DiskCopy',
+      'RaftView',
+      'Client',
+      'ServerStatus',
+      'Versions',
+    ]),
     [],
   )
 })

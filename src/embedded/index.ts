@@ -16,7 +16,7 @@
  * - `contract`: the types that programs use. `node`: the implementation of each call.
  * - `fields`, `operations`, `store-arguments`, `records`, `settings`: check the arguments. `copies`: copies the results.
  * - `requests`: runs reads and writes. `calls`: tracks pending calls. `watch`, `leases`: watches and held leases.
- *   `holdings`: all of a program, and their end.
+ *   `holdings`: all of a program, and their end. `versions`: the keys of Redis clients, through a session in this process.
  * - `environment`: the I/O of the server.
  *
  * Locks, elections and everything else that is built on keys comes from `coordination`.
@@ -48,7 +48,15 @@ export type {
   WatchOptions,
 } from '../key-store/index.ts'
 export { Calls, cancelled, stopped } from './calls.ts'
-export type { Quorate, QuorateOptions } from './contract.ts'
+export type {
+  KeyVersions,
+  PutVersionOptions,
+  Quorate,
+  QuorateOptions,
+  Version,
+  VersionOptions,
+  Versions,
+} from './contract.ts'
 export { createEmbeddedEnvironment, createQuietTime } from './environment.ts'
 export {
   abortSignal,
@@ -88,4 +96,5 @@ export {
   readPut,
   readWatch,
 } from './store-arguments.ts'
+export { createVersions } from './versions.ts'
 export { failedWatch } from './watch.ts'

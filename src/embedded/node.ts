@@ -27,7 +27,7 @@ import {
   urlOf,
 } from '../server/index.ts'
 import { Calls, stopped } from './calls.ts'
-import type { Quorate, QuorateOptions } from './contract.ts'
+import type { Quorate, QuorateOptions, Versions } from './contract.ts'
 import { copyList, copyPair, copyPairs, copyTransactionResult } from './copies.ts'
 import { createEmbeddedEnvironment } from './environment.ts'
 import { callFields, leaseId, readFields, wholeNumber } from './fields.ts'
@@ -46,6 +46,7 @@ import {
   readPut,
   readWatch,
 } from './store-arguments.ts'
+import { createVersions } from './versions.ts'
 import { failedWatch, openWatch, type Watch } from './watch.ts'
 
 /** Opens a node and resolves when it is ready. Errors: `invalid-argument`, and those of `startServer`. */
@@ -78,6 +79,7 @@ export async function openQuorate(options: QuorateOptions = {}): Promise<Quorate
 }
 
 class EmbeddedNode implements Omit<Quorate, keyof Coordination> {
+  readonly versions: Versions
   readonly #settings: Settings
   readonly #environment: ServerEnvironment
   readonly #server: Server
@@ -98,6 +100,7 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination> {
     this.#server = server
     this.#calls = calls
     this.#requests = new Requests(settings, environment.time, server, calls)
+    this.versions = createVersions({ run: server.runRedis, calls, time: environment.time })
     // This wait never succeeds. It fails when the group stops, which is before the store closes, so that reads stop in time.
     const never = (): boolean => false
     server.node.group.waitApplied(never, { timeoutMs: Infinity }).catch(() => this.failed(undefined))

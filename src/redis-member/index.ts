@@ -2,6 +2,7 @@
  * redis-member: what a member of a cluster needs to serve Redis clients: their connections, the data on its disk, and the
  * exchange and agreement with the other members. A server and the simulator start the same parts here.
  *
- * Files: `redis-member`.
+ * Files: `redis-member`, and `local-client` for the program that runs the member.
  */
+export type { LocalReply } from './local-client.ts'
 export { type RedisEnvironment, serveRedis } from './redis-member.ts'

@@ -5,6 +5,7 @@ import { type RedisAccess, RedisServer, type RedisServerOptions } from '../redis
 import { type MemberQuestions, type QuorateNode, questionKinds } from '../replication/index.ts'
 import { Exchange, type MemberIds, type Members } from '../shared-exchange/index.ts'
 import { areReadsCurrent, CopiedStore, type CopyCounts, SharedStore } from '../shared-store/index.ts'
+import { LocalClient, withProgramUser } from './local-client.ts'
 
 /** How far the clocks of two members may differ. A lock is free for others so long after its end. */
 const clockErrorMsMax = 500
@@ -15,6 +16,8 @@ interface ServedRedis {
   readonly addresses: readonly Address[]
   /** Undefined if this member serves none. */
   readonly clients: RedisServer | undefined
+  /** For the program that runs this member. Its first request opens the data. */
+  readonly local: Pick<LocalClient, 'run'>
   stop(): Promise<void>
 }
 
@@ -64,7 +67,10 @@ export async function serveRedis(
   parts: RedisParts,
 ): Promise<ServedRedis> {
   const { logger, network, secureNetwork } = environment
-  const server = new RedisServer({ ...environment, ...(parts.access && { access: parts.access }) })
+  const server = new RedisServer({
+    ...environment,
+    ...(parts.access && { access: withProgramUser(parts.access) }),
+  })
   const addresses: Address[] = []
   let opening: Promise<OpenData> | undefined
   const open = (): Promise<OpenData> => {
@@ -84,7 +90,9 @@ export async function serveRedis(
     )
     return server.stop()
   }
+  const local = new LocalClient(open)
   try {
+    await server.listen({ host: '', port: 0 }, local)
     for (const address of config.redisAddresses) {
       const own = address.isSecure && secureNetwork ? secureNetwork : network
       try {
@@ -104,7 +112,7 @@ export async function serveRedis(
   questions.answer(questionKinds.sharedData, async (question) => (await open()).exchange.answer(question))
   questions.answer(questionKinds.paxos, async (question) => (await open()).agreement.answer(question))
   for (const { host, port } of addresses) logger.log('info', 'serving-redis', { host, port })
-  return { addresses, clients: addresses.length === 0 ? undefined : server, stop }
+  return { addresses, clients: addresses.length === 0 ? undefined : server, local, stop }
 }
 
 function listOf(node: QuorateNode<unknown>): { list(): MemberIds } {

@@ -12,7 +12,7 @@ import {
   type WriteCommand,
 } from '../kv/index.ts'
 import type { TlsServer } from '../platform/index.ts'
-import { serveRedis } from '../redis-member/index.ts'
+import { type LocalReply, serveRedis } from '../redis-member/index.ts'
 import {
   defaultGroupLimits,
   MemberQuestions,
@@ -65,6 +65,8 @@ export interface Server {
   reserveSpace(write: WriteCommand): void
   /** Changes keys and appends records to topics: both or neither. The caller has checked the operations. */
   readonly transact: TransactRecords
+  /** Runs a request as a Redis client that needs no permission. It also works without an address for such clients. */
+  runRedis(words: readonly string[], signal: AbortSignal): Promise<LocalReply>
   stop(): Promise<void>
 }
 
@@ -206,7 +208,7 @@ async function open(
   )
   const redis = await serveRedis(config, environmentForRedis(uncounted, tls), served)
   monitor.redis = redis.clients
-  parts.push(redis)
+  parts.push(redis, webhooks)
   const [kafkaAddress] = kafka.addresses
   if (kafkaAddress !== undefined) {
     clients.showTopics(
@@ -214,7 +216,6 @@ async function open(
     )
   }
   topics.webhooks = webhooks.counts
-  parts.push(webhooks)
   const urls = withChosenPorts(config.advertisedClientUrls, clientAddresses)
   if (urls !== config.advertisedClientUrls) node.advertise(urls)
   monitor.health.serve()
@@ -231,6 +232,7 @@ async function open(
     status: () => monitor.status(),
     reserveSpace: (write) => monitor.quota.reserve(costOf(write)),
     transact,
+    runRedis: (words, signal) => redis.local.run(words, signal),
     stop: () => stopAll(parts),
   }
 }

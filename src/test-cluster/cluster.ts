@@ -46,7 +46,7 @@ class RunningCluster implements TestCluster {
   constructor({ members, isInMemory, logger }: Settings) {
     this.#isInMemory = isInMemory
     this.#peers = new PeerNetwork(members.map(({ name }) => name))
-    const shared = { isInMemory, logger, clock: this.#clock, peers: this.#peers }
+    const shared = { isInMemory, logger, clock: this.#clock, peers: this.#peers, calls: this.#calls }
     this.#members = members.map((member) => new Member({ ...member, ...shared }))
   }
 

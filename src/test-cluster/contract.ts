@@ -1,5 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Client } from '../coordination/index.ts'
+import type { Versions } from '../embedded/index.ts'
 import type { Logger } from '../io/index.ts'
 import type { FlagName, ServerStatus } from '../server/index.ts'
 
@@ -37,6 +38,8 @@ export interface TestNode {
   readonly redisUrl: string
   /** A client that talks to this node only. */
   readonly client: Client
+  /** The keys of Redis clients on this node, with all their concurrent values. Error `stopped` while it does not run. */
+  readonly versions: Versions
   /** False from a crash to the end of the next start. A paused node runs. */
   readonly isRunning: boolean
   /** What the node knows about itself and its cluster. Error `stopped` while it does not run. */

@@ -1,6 +1,6 @@
 import type { QuorateError } from '../base/index.ts'
 import type { Client } from '../coordination/index.ts'
-import { stopped } from '../embedded/index.ts'
+import { type Calls, createQuietTime, createVersions, stopped, type Versions } from '../embedded/index.ts'
 import type { Logger, Network } from '../io/index.ts'
 import { createNodeEntropy, createNodeNetwork } from '../platform/index.ts'
 import {
@@ -25,6 +25,7 @@ export interface MemberOptions {
   readonly logger: Logger
   readonly clock: ClusterClock
   readonly peers: PeerNetwork
+  readonly calls: Calls
 }
 
 /** From one start of the node to its end. */
@@ -48,11 +49,14 @@ export class Member implements TestNode {
   #left: StorageImage | undefined
   #failure: unknown
   readonly #client = new ClientView(() => [this.endpoint])
+  readonly versions: Versions
   /** How far the wall clock is ahead. */
   skewMs = 0
 
   constructor(options: MemberOptions) {
     this.#options = options
+    const run: Server['runRedis'] = (words, signal) => this.#runRedis(words, signal)
+    this.versions = createVersions({ run, calls: options.calls, time: createQuietTime() })
   }
 
   get name(): string {
@@ -95,6 +99,21 @@ export class Member implements TestNode {
   status(): ServerStatus {
     if (this.server === undefined) throw stopped(`node ${this.name} does not run`, this.#failure)
     return this.server.status()
+  }
+
+  /** A paused node neither gets a request nor answers one. After a crash, its answer would tell of a write that is lost. */
+  async #runRedis(words: readonly string[], signal: AbortSignal): ReturnType<Server['runRedis']> {
+    const { life, server } = this.#run ?? {}
+    if (life === undefined || server === undefined)
+      throw stopped(`node ${this.name} does not run`, this.#failure)
+    const awake = async (): Promise<void> => {
+      await new Promise<void>((resolve) => life.deliver(resolve))
+      if (life.isOver) throw crashed(this.name)
+    }
+    await awake()
+    const reply = await server.runRedis(words, signal)
+    await awake()
+    return reply
   }
 
   /** Starts with what the last crash has left, or with `image`. Errors: those of `startServer`, `stopped` after a crash. */
