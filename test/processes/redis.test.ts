@@ -3,10 +3,10 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../support/ports.ts'
-import { CuttableProxy } from '../support/proxy.ts'
 import { connectLines, type LineClient } from '../support/redis-lines.ts'
 import { isLeftOut } from '../support/slow.ts'
 import { eventually, planCluster } from './harness.ts'
+import { linkByProxies } from './links.ts'
 
 test('members that are cut off or killed lose no answered write, and agree afterwards', async (t) => {
   if (isLeftOut(t)) return
@@ -14,21 +14,7 @@ test('members that are cut off or killed lose no answered write, and agree after
   const ports = await freePorts(3)
   const [one, two, three] = cluster.nodes
   assert.ok(one !== undefined && two !== undefined && three !== undefined)
-  // Everything between n3 and the others passes here.
-  const proxies: CuttableProxy[] = []
-  for (const [from, to] of [
-    [one, three],
-    [two, three],
-    [three, one],
-    [three, two],
-  ] as const) {
-    const proxy = new CuttableProxy(`127.0.0.1:${to.peerPort}`)
-    proxies.push(proxy)
-    from.flags = [...from.flags, '--peer-dial', `${to.name}=${await proxy.listen()}`]
-  }
-  t.after(() => {
-    for (const proxy of proxies) proxy.close()
-  })
+  const links = await linkByProxies(t, cluster.nodes)
   for (const [i, node] of cluster.nodes.entries())
     node.flags = [...node.flags, '--listen-redis-urls', `redis://127.0.0.1:${ports[i]}`]
   await cluster.start()
@@ -60,13 +46,10 @@ test('members that are cut off or killed lose no answered write, and agree after
     )
   }
   await Promise.all([0, 1, 2].map(more))
-  for (const proxy of proxies) {
-    proxy.isCut = true
-    proxy.cutAll()
-  }
+  for (const node of [one, two]) links.cut(node, three)
   // Both sides go on, also the one without a majority.
   await Promise.all([0, 1, 2].map(more))
-  for (const proxy of proxies) proxy.isCut = false
+  links.heal()
   await two.end('SIGKILL')
   await Promise.all([0, 2].map(more))
   await two.startReady()
