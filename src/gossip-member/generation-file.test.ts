@@ -23,3 +23,10 @@ test('the generation grows with each start, also when the clock goes back or the
   await damaged.close()
   assert.equal(await take(5), 5)
 })
+
+test('the first generation outlives a power failure', async () => {
+  const disk = createSimulatedDisk({ random: new SeededRandom(1) })
+  await takeGeneration(disk, '.', 100)
+  disk.crash('nothing')
+  assert.equal(await takeGeneration(disk, '.', 5), 101)
+})

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { GossipMachines } from '../../test/support/gossip/machines.ts'
+import { present } from '../base/index.ts'
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `m${i + 1}`)
 
@@ -76,4 +77,15 @@ test('what a member tells about itself reaches all', async () => {
   const zone = (): string | undefined => cluster.seen('m3', 'm1')?.entries.get('zone')
   await cluster.until('m3 knows it', 10_000, () => zone() === 'south')
   assert.throws(() => member?.tell('zone', 'x'.repeat(600)), /the limit is 512/)
+})
+
+test('a message without an answer is not sent again', async () => {
+  const cluster = await startMembers(2)
+  cluster.cuts.add('m2>m1')
+  const sender = present(cluster.at('m1').member, 'it runs')
+  // Its last messages are still without an answer when it has stopped.
+  await cluster.scheduler.complete(sender.stop())
+  const { sent } = cluster.at('m1')
+  await cluster.scheduler.run(60_000)
+  assert.equal(cluster.at('m1').sent, sent)
 })

@@ -278,3 +278,36 @@ test('no message that the format allows breaks a member, and its own messages ke
     }),
   )
 })
+
+test('a member that has failed is told so, however long ago that was news', () => {
+  const gossip = memberWith(3n)
+  gossip.receive(pingFrom(3n, [recordOf(2n, { status: 'failed' })]), 0)
+  const { messages } = gossip.receive(pingFrom(2n), 10)
+  assert.deepEqual(messages[0]?.message.rumours[0], {
+    kind: 'record',
+    record: recordOf(2n, { status: 'failed' }),
+  })
+})
+
+test('nobody else sets the entries of a member, and no other member has more than 16 here', () => {
+  const gossip = memberWith(2n)
+  for (const owner of [1n, 2n]) {
+    for (let version = 1; version <= 20; version++) {
+      const entry = { key: `key ${version}`, version, value: Uint8Array.of(version) }
+      gossip.receive({ ...pingFrom(2n), rumours: [{ kind: 'entry', owner, generation: 5, entry }] }, 10)
+    }
+  }
+  assert.deepEqual(
+    gossip.members(10).map(({ entries }) => entries.size),
+    [0, 16],
+  )
+})
+
+test('a member pings for others only 32 times at once', () => {
+  const gossip = memberWith(2n, 3n)
+  const messages = Array.from({ length: 50 }, (_, sequence) => {
+    const request: Message = { ...pingFrom(2n), kind: 'pingRequest', sequence, target: 3n }
+    return gossip.receive(request, 10).messages
+  })
+  assert.equal(pingsTo(messages.flat(), 3n).length, 32)
+})

@@ -105,3 +105,9 @@ test('random writes, removals and merges: each member has what plain sets of all
     assert.deepEqual(mergeValues(merged, all[1] as Cart), merged)
   }
 })
+
+test('values with the same stamp have the same order on all members', () => {
+  const [left, right] = [write(nothing, nothing, ada, 1, 'milk'), write(nothing, nothing, bob, 1, 'eggs')]
+  assert.equal(textOf(mergeValues(left, right)), 'milk | eggs')
+  assert.equal(textOf(mergeValues(right, left)), 'milk | eggs')
+})

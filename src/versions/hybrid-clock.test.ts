@@ -92,3 +92,11 @@ test('stamps only grow over restarts, jumps of the wall clock and messages', () 
     }
   }
 })
+
+test('a clock issues no stamp that is not reserved', () => {
+  const clock = new HybridClock(0, 500)
+  assert.equal(clock.next(start), undefined)
+  clock.reserve(stampAt(start + 1_000))
+  assert.equal(clock.next(start + 999), stampAt(start + 999))
+  assert.equal(clock.next(start + 1_000), undefined)
+})
