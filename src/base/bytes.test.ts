@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { bytesFromLatin1, latin1FromBytes, SeededRandom, utf8Encode } from './index.ts'
+import { bytesFromLatin1, latin1FromBytes, latin1FromRange, SeededRandom, utf8Encode } from './index.ts'
 
 /** Lengths around the limits at which the conversion changes its method. */
-const lengths = [0, 1, 2, 31, 32, 33, 34, 4_095, 4_096, 4_097, 8_191, 8_192, 8_193, 12_289]
+const lengths = [0, 1, 2, 63, 64, 65, 66, 4_095, 4_096, 4_097, 8_191, 8_192, 8_193, 12_289]
 
 /** The reference: one character at a time. */
 function plainLatin1(bytes: Uint8Array): string {
@@ -21,7 +21,7 @@ test('every byte value becomes one character', () => {
   const all = Uint8Array.from({ length: 256 }, (_, i) => i)
   requireSame(all, 'all')
   for (const byte of all) {
-    for (const length of [1, 32, 33]) requireSame(new Uint8Array(length).fill(byte), `${length} of ${byte}`)
+    for (const length of [1, 64, 65]) requireSame(new Uint8Array(length).fill(byte), `${length} of ${byte}`)
   }
 })
 
@@ -32,13 +32,14 @@ test('a text of any length equals the byte-by-byte conversion', () => {
       const bytes = Uint8Array.from({ length: length + 3 }, () => random.between(0, end))
       requireSame(bytes.slice(3), `${length} bytes, ${bytesAre}`)
       requireSame(bytes.subarray(2, 2 + length), `${length} bytes, ${bytesAre}, as a view`)
+      assert.ok(latin1FromRange(bytes, 2, 2 + length) === plainLatin1(bytes.subarray(2, 2 + length)))
     }
   }
 })
 
 test('a single byte outside ASCII is kept at any position', () => {
   for (const length of lengths) {
-    for (const at of new Set([0, 1, 32, 4_095, 4_096, length - 2, length - 1])) {
+    for (const at of new Set([0, 1, 64, 4_095, 4_096, length - 2, length - 1])) {
       if (at < 0 || at >= length) continue
       for (const byte of [0x80, 0xff]) {
         const bytes = new Uint8Array(length).fill(0x61)

@@ -71,15 +71,29 @@ export function utf8Decode(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** Up to this length, a text is made faster without the native decoder. */
+const shortTextSizeMax = 64
+/** A list for the characters of each length. A text that is joined from pieces needs more memory and a later copy. */
+const shortTextCodes = Array.from({ length: shortTextSizeMax + 1 }, (_, size) =>
+  new Array<number>(size).fill(0),
+)
+
 /** One character for each byte (U+0000 to U+00FF). As Map keys, such strings sort like the bytes. */
 export function latin1FromBytes(bytes: Uint8Array): string {
-  let text = ''
-  // Most inputs are short. For them a loop is cheaper than any native call.
-  if (bytes.length <= 32) {
-    for (let i = 0; i < bytes.length; i++) text += String.fromCharCode(bytes[i] as number)
-    return text
-  }
+  return latin1FromRange(bytes, 0, bytes.length)
+}
+
+/** The same for the bytes in [first, end). A view of them would take longer than a short text. */
+export function latin1FromRange(bytes: Uint8Array, first: number, end: number): string {
+  if (end - first > shortTextSizeMax) return longText(bytes.subarray(first, end))
+  const codes = shortTextCodes[end - first] as number[]
+  for (let i = 0; i < codes.length; i++) codes[i] = bytes[first + i] as number
+  return String.fromCharCode(...codes)
+}
+
+function longText(bytes: Uint8Array): string {
   if (isAscii(bytes)) return decoder.decode(bytes)
+  let text = ''
   for (let start = 0; start < bytes.length; start += 4096) {
     text += String.fromCharCode.apply(null, bytes.subarray(start, start + 4096) as unknown as number[])
   }
@@ -176,12 +190,12 @@ export class ByteWriter {
   /** An integer in [0, 2^53) in base 128, least significant group first. */
   varint(value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, 'varint takes a safe, non-negative integer')
-    let large = value
-    while (large >= 0x8000_0000) {
-      this.u8((large % 0x80) | 0x80)
-      large = Math.floor(large / 0x80)
+    let rest = value | 0
+    if (value >= 0x8000_0000) {
+      // The low 28 bits first. Then the rest fits into 32 bits, where no division is needed.
+      for (let shift = 0; shift < 28; shift += 7) this.u8((rest >>> shift) | 0x80)
+      rest = (value / 0x1000_0000) | 0
     }
-    let rest = large | 0
     for (; rest >= 0x80; rest >>>= 7) this.u8((rest & 0x7f) | 0x80)
     this.u8(rest)
   }

@@ -16,6 +16,7 @@ export {
   equalBytes,
   hexFromBytes,
   latin1FromBytes,
+  latin1FromRange,
   printableBytes,
   Slab,
   utf8Decode,
