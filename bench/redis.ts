@@ -65,9 +65,11 @@ async function main(): Promise<void> {
           for (const command of commands) {
             const samples = new Map(servers.map((server): [Running, Sample[]] => [server, []]))
             const count = requests * (pipeline > 1 ? pipelineFactor : 1)
+            const load = { command, clients, pipeline, keys, count }
+            // The first window makes the keys, and Node compiles what the load needs.
+            for (const server of servers) await measure(server, load)
             for (let round = 0; round < rounds; round++) {
               for (const server of round % 2 === 0 ? servers : servers.toReversed()) {
-                const load = { command, clients, pipeline, keys, count }
                 samples.get(server)?.push(await measure(server, load))
               }
             }
