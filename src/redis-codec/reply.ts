@@ -35,7 +35,7 @@ export function writeReply(reply: Reply, version: 2 | 3): string {
   if (typeof reply === 'number' || typeof reply === 'bigint') return `:${reply}\r\n`
   if (reply === null) return version === 2 ? '$-1\r\n' : '_\r\n'
   if (isList(reply)) return writeList('*', reply, version)
-  if ('status' in reply) return `+${oneLine(reply.status)}\r\n`
+  if ('status' in reply) return reply.status === 'OK' ? '+OK\r\n' : `+${oneLine(reply.status)}\r\n`
   if ('error' in reply) return `-${oneLine(reply.error)}\r\n`
   if ('double' in reply) return writeDouble(reply.double, version)
   if ('boolean' in reply)

@@ -1,4 +1,4 @@
-import { latin1FromBytes } from '../base/index.ts'
+import { latin1FromRange } from '../base/index.ts'
 import { splitInline } from './inline-request.ts'
 
 export interface RequestLimits {
@@ -8,17 +8,13 @@ export interface RequestLimits {
   readonly wordCountMax: number
 }
 
-/** Makes text from bytes, a character for each. */
-export type DecodeText = (bytes: Uint8Array, first: number, end: number) => string
-
 /** The longest line: a command that was typed, or the length of a text. */
 const lineSizeMax = 64 * 1024
+const shortLineSizeMax = 8
 const [star, dollar, minus, zero, carriageReturn, lineFeed] = [0x2a, 0x24, 0x2d, 0x30, 0x0d, 0x0a]
 /** So many are exact in a number. */
 const digitCountMax = 15
 const noBytes = new Uint8Array()
-const shortSizeMax = 64
-type Four = [number, number, number, number]
 
 /**
  * Cuts the bytes of a client into requests. Call `push` with each chunk, then `next` until it returns undefined.
@@ -29,7 +25,6 @@ export class RequestReader {
   /** Change it when the client has logged in. */
   limits: RequestLimits
   problem: string | undefined
-  readonly #decode: DecodeText
   /** Bytes that are not read yet: those of `#bytes` in [#position, #end). */
   #bytes: Uint8Array = noBytes
   /** Whether this reader has made `#bytes`, and may write into them. */
@@ -44,9 +39,8 @@ export class RequestReader {
   /** Of the words so far. */
   #wordBytes = 0
 
-  constructor(limits: RequestLimits, decode: DecodeText = decodeText) {
+  constructor(limits: RequestLimits) {
     this.limits = limits
-    this.#decode = decode
   }
 
   /** What the reader holds of requests that are not read. */
@@ -86,7 +80,7 @@ export class RequestReader {
           const first = this.#position
           const end = this.#skipLine('too big inline request')
           if (end < 0) return undefined
-          const words = splitInline(this.#decode(this.#bytes, first, end))
+          const words = splitInline(latin1FromRange(this.#bytes, first, end))
           if (words === undefined) this.problem = 'unbalanced quotes in request'
           else if (words.length > 0) return words
           continue
@@ -132,7 +126,7 @@ export class RequestReader {
     }
     const end = this.#position + this.#wordSize
     if (this.#end < end + 2) return undefined
-    const word = this.#decode(this.#bytes, this.#position, end)
+    const word = latin1FromRange(this.#bytes, this.#position, end)
     this.#position = end + 2
     this.#wordSize = -1
     return word
@@ -140,8 +134,7 @@ export class RequestReader {
 
   /** Returns the end of the text in the line, or -1 if the line is not complete. `problem` is for one that is too long. */
   #skipLine(problem: string): number {
-    const found = this.#bytes.indexOf(lineFeed, this.#position)
-    const end = found < 0 || found >= this.#end ? -1 : found
+    const end = this.#lineFeedPosition()
     if ((end < 0 ? this.#end : end) - this.#position > lineSizeMax) {
       this.problem = problem
       return -1
@@ -150,6 +143,15 @@ export class RequestReader {
     const last = end > this.#position && this.#bytes[end - 1] === carriageReturn ? end - 1 : end
     this.#position = end + 1
     return last
+  }
+
+  /** -1 if there is none. Most lines are a short number: a loop finds their end sooner than `indexOf` begins. */
+  #lineFeedPosition(): number {
+    const bytes = this.#bytes
+    const shortEnd = Math.min(this.#end, this.#position + shortLineSizeMax)
+    for (let at = this.#position; at < shortEnd; at++) if (bytes[at] === lineFeed) return at
+    const found = bytes.indexOf(lineFeed, shortEnd)
+    return found < this.#end ? found : -1
   }
 }
 
@@ -165,24 +167,4 @@ function numberIn(bytes: Uint8Array, first: number, end: number): number | undef
     number = 10 * number + digit
   }
   return isNegative ? -number : number
-}
-
-function decodeText(bytes: Uint8Array, first: number, end: number): string {
-  // Most texts are short: a view would take longer than the text.
-  return end - first <= shortSizeMax
-    ? shortText(bytes, first, end)
-    : latin1FromBytes(bytes.subarray(first, end))
-}
-
-/** Eight characters at once: fewer pieces to join. */
-function shortText(bytes: Uint8Array, first: number, end: number): string {
-  let text = ''
-  let at = first
-  for (; at + 8 <= end; at += 8) {
-    const [a, b, c, d] = [bytes[at], bytes[at + 1], bytes[at + 2], bytes[at + 3]] as Four
-    const [e, f, g, h] = [bytes[at + 4], bytes[at + 5], bytes[at + 6], bytes[at + 7]] as Four
-    text += String.fromCharCode(a, b, c, d, e, f, g, h)
-  }
-  for (; at < end; at++) text += String.fromCharCode(bytes[at] as number)
-  return text
 }

@@ -192,9 +192,8 @@ export class ClientConnection {
   #textOf(answers: readonly Reply[]): string {
     let all = ''
     for (const reply of answers) {
-      const text = writeReply(reply, this.session.version)
-      if (text.startsWith('-')) this.#counts.errors++
-      all += text
+      if (typeof reply === 'object' && reply !== null && 'error' in reply) this.#counts.errors++
+      all += writeReply(reply, this.session.version)
     }
     return all
   }
@@ -242,6 +241,7 @@ export class ClientConnection {
 }
 
 /** A browser can be made to send such lines to any port. Redis closes the connection, too. */
-function isForeign([name = '']: readonly string[]): boolean {
-  return /^(post|host:)$/i.test(name)
+function isForeign(words: readonly string[]): boolean {
+  const name = words[0] ?? ''
+  return (name.length === 4 || name.length === 5) && /^(post|host:)$/i.test(name)
 }
