@@ -101,6 +101,8 @@ export class SharedStore implements OwnCopy {
   #nowMs = 0
   /** Updates for the next entries. The last writer is still open. */
   #entries: ByteWriter[] = []
+  /** That of a durable entry, for the next one. New memory for each would make V8 collect its whole heap more often. */
+  #spareEntry: ByteWriter | undefined
   /** In the head of the last entry. */
   #lastMark: Stamp = 0
   /** Who waits for the next entries, and for those that are being written. */
@@ -388,7 +390,9 @@ export class SharedStore implements OwnCopy {
   }
 
   #newEntry(): ByteWriter {
-    const entry = new ByteWriter(4 * 1024)
+    const entry = this.#spareEntry ?? new ByteWriter(4 * 1024)
+    this.#spareEntry = undefined
+    entry.reset()
     this.#lastMark = this.#clock.last
     writeEntryHead(entry, this.run, this.#lastMark)
     return entry
@@ -404,7 +408,11 @@ export class SharedStore implements OwnCopy {
       this.#written = this.#waiting
       this.#waiting = []
       const mark = this.#lastMark
-      for (const entry of entries) if (!(await this.#propose(entry.view()))) return
+      for (const entry of entries) {
+        if (!(await this.#propose(entry.view()))) return
+        // The log has made its own copy.
+        if (entry.size < entryBytesMax) this.#spareEntry = entry
+      }
       this.durableMark = mark
       // No other member has a copy that could bring it back.
       if (this.#isAlone) this.data.forgetBefore(stampAt(this.#time.wallMs()))
