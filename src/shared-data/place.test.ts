@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SeededRandom } from '../base/index.ts'
-import { emptyPlace, mergePlaces, remove, write } from './place.ts'
+import { ByteReader, ByteWriter, SeededRandom } from '../base/index.ts'
+import { emptyPlace, LoneSum, mergePlaces, remove, write } from './place.ts'
 import { addToText, type TextPlace, textOf } from './text.ts'
+import { readUpdate, writeUpdate } from './update-codec.ts'
 
 /** What a member knows of a number, written down in the plainest way: all changes, and those that a write or removal has seen. */
 interface Ledger {
@@ -73,4 +74,22 @@ test('an addition counts until a write or a removal has seen it, in any order of
     )
     assert.deepEqual(mergePlaces(merged, places[1] as TextPlace), merged)
   }
+})
+
+test('a counter of one actor has the small form, also when it was read, and the bytes of the lists', () => {
+  const bytesOf = (place: TextPlace): Uint8Array => {
+    const writer = new ByteWriter()
+    writeUpdate(writer, { key: 'a', part: 'text', field: '', place })
+    return writer.copy()
+  }
+  const first = addToText(emptyPlace, { actor: 1, stamp: 5 }, 2n) ?? assert.fail()
+  const second = addToText(first, { actor: 1, stamp: 7 }, 3n) ?? assert.fail()
+  assert.ok(second instanceof LoneSum)
+  const lists: TextPlace = {
+    seen: [{ actor: 1, through: 7 }],
+    values: [],
+    sums: [{ actor: 1, since: 5, stamp: 7, total: 5n, replacedThrough: 0, replaced: 0n }],
+  }
+  assert.deepEqual(bytesOf(second), bytesOf(lists))
+  assert.deepEqual(readUpdate(new ByteReader(bytesOf(lists))).place, second)
 })

@@ -8,6 +8,7 @@ import {
   nothing,
   removeSeen,
   replaceValues,
+  type Seen,
   type Stamp,
   stampAt,
 } from '../versions/index.ts'
@@ -44,10 +45,55 @@ export interface Place<C, N extends Amount = Amount> extends DottedValues<C> {
 }
 
 export const emptyPlace: Place<never, never> = nothing
+const noValues: readonly never[] = []
+
+/**
+ * The usual counter: one actor has added, and nothing else has happened here. As lists, it would be ten objects, which each
+ * addition makes anew.
+ */
+export class LoneSum<N extends Amount> implements Place<never, N> {
+  readonly actor: Actor
+  readonly since: Stamp
+  readonly stamp: Stamp
+  readonly total: N
+
+  constructor({ actor, stamp }: Write, since: Stamp, total: N) {
+    this.actor = actor
+    this.since = since
+    this.stamp = stamp
+    this.total = total
+  }
+
+  get seen(): readonly Seen[] {
+    return [{ actor: this.actor, through: this.stamp }]
+  }
+
+  get values(): readonly never[] {
+    return noValues
+  }
+
+  get sums(): readonly Sum<N>[] {
+    const { actor, since, stamp, total } = this
+    return [{ actor, since, stamp, total, replacedThrough: 0, replaced: zeroLike(total) }]
+  }
+}
+
+/** The place with these values and sums, in its smallest form. */
+export function withSums<C, N extends Amount>(
+  place: DottedValues<C>,
+  sums: readonly Sum<N>[] | undefined,
+): Place<C, N> {
+  if (sums === undefined) return place
+  const { seen, values } = place
+  const sum = sums.length === 1 && seen.length === 1 && values.length === 0 ? sums[0] : undefined
+  const isLone =
+    sum !== undefined && isUnreplaced(sum) && seen[0]?.actor === sum.actor && seen[0].through === sum.stamp
+  return isLone ? new LoneSum(sum, sum.since, sum.total) : { seen, values, sums }
+}
 
 /** Whether clients see something here. */
 export function hasValue(place: Place<unknown>): boolean {
-  if (place instanceof LoneValue) return true
+  if (place instanceof LoneValue || place instanceof LoneSum) return true
   return place.values.length > 0 || (place.sums?.some(counts) ?? false)
 }
 
@@ -73,7 +119,7 @@ export function remove<C, N extends Amount>(place: Place<C, N>, { actor, stamp }
 
 /** The last write or addition that clients see here, or 0. */
 export function lastWrite(place: Place<unknown>): Stamp {
-  if (place instanceof LoneValue) return place.stamp
+  if (place instanceof LoneValue || place instanceof LoneSum) return place.stamp
   const { values, sums } = place
   const last = values.at(-1)?.stamp ?? 0
   return sums === undefined
@@ -98,18 +144,17 @@ export function add<C, N extends Amount>(
   { actor, stamp }: Write,
   amount: N,
 ): Place<C, N> {
+  if (place instanceof LoneSum && place.actor === actor && place.stamp < stamp) {
+    return new LoneSum({ actor, stamp }, place.since, plus(place.total, amount))
+  }
   const sums = place.sums ?? []
   const own = sums.find((one) => one.actor === actor)
-  const zero = (typeof amount === 'bigint' ? 0n : 0) as N
   const after =
     own !== undefined && counts(own)
       ? { ...own, stamp, total: plus(own.total, amount) }
-      : { actor, since: stamp, stamp, total: amount, replacedThrough: 0, replaced: zero }
-  return {
-    seen: mergeSeen(place.seen, [{ actor, through: stamp }]),
-    values: place.values,
-    sums: inOrder([...sums.filter((one) => one !== own), after]),
-  }
+      : { actor, since: stamp, stamp, total: amount, replacedThrough: 0, replaced: zeroLike(amount) }
+  const values = { seen: mergeSeen(place.seen, [{ actor, through: stamp }]), values: place.values }
+  return withSums(values, inOrder([...sums.filter((one) => one !== own), after]))
 }
 
 /** Everything that both copies know. */
@@ -132,11 +177,12 @@ function mergeSums<N extends Amount>(one: Sum<N>, other: Sum<N>): Sum<N> {
   return { actor, since: one.since, stamp, total, replacedThrough, replaced }
 }
 
-function withSums<C, N extends Amount>(
-  place: DottedValues<C>,
-  sums: readonly Sum<N>[] | undefined,
-): Place<C, N> {
-  return sums === undefined ? place : { seen: place.seen, values: place.values, sums }
+function isUnreplaced(sum: Sum): boolean {
+  return counts(sum) && sum.replacedThrough === 0 && Object.is(sum.replaced, zeroLike(sum.total))
+}
+
+function zeroLike<N extends Amount>(amount: N): N {
+  return (typeof amount === 'bigint' ? 0n : 0) as N
 }
 
 function replace<N extends Amount>(sum: Sum<N>): Sum<N> {

@@ -112,9 +112,11 @@ export class SharedKey {
 
   /** The type that clients see: of those that have a value, the one that was written last. */
   get type(): TypeName | undefined {
-    if (typeof this.#text === 'string' && this.#parts === undefined) return 'text'
-    let type: TypeName | undefined = hasValue(this.place('text', '')) ? 'text' : undefined
-    for (const [name, part] of this.#parts ?? []) {
+    const text = this.#text
+    let type: TypeName | undefined =
+      typeof text === 'string' || hasValue(text ?? emptyPlace) ? 'text' : undefined
+    if (this.#parts === undefined) return type
+    for (const [name, part] of this.#parts) {
       if (part.liveCount > 0 && (type === undefined || this.#isLater(name as TypeName, type)))
         type = name as TypeName
     }
@@ -223,7 +225,11 @@ export class SharedKey {
     if (part === 'text') {
       const isLone = place instanceof LoneValue
       this.#text = isLone ? place.value : (place as TextPlace)
-      if (isLone) [this.#actor, this.#stamp] = [place.actor, place.stamp]
+      if (isLone) {
+        this.#actor = place.actor
+        this.#stamp = place.stamp
+      }
+      if (end === undefined) return
     }
     const wallMs = wallTimeOf(this.#stamp)
     const isBeside = typeof this.#text === 'string' && end instanceof LoneValue && end.actor === this.#actor

@@ -1,4 +1,5 @@
-import { add, countingSums, type Place, type Write } from './place.ts'
+import { LoneValue } from '../versions/index.ts'
+import { add, countingSums, LoneSum, type Place, type Write } from './place.ts'
 
 /** Text of which each character is a byte, and additions to the number in it. */
 export type TextPlace = Place<string, bigint>
@@ -8,6 +9,7 @@ const largest = 2n ** 63n - 1n
 
 /** The text that clients see, or undefined if there is none. */
 export function textOf(place: TextPlace): string | undefined {
+  if (place instanceof LoneValue) return place.value
   const text = place.values.at(-1)?.value
   if (countingSums(place).length === 0) return text
   // Somebody can add to a number while somebody else replaces it by other text.
@@ -16,6 +18,7 @@ export function textOf(place: TextPlace): string | undefined {
 
 /** The number in `place`, 0 if there is nothing, or undefined if there is other text. */
 export function integerIn(place: TextPlace): bigint | undefined {
+  if (place instanceof LoneSum) return clamp(place.total)
   const start = parseInteger(place.values.at(-1)?.value ?? '0')
   const sums = countingSums(place)
   if (start === undefined || sums.length === 0) return start

@@ -1,6 +1,6 @@
 import { type ByteReader, type ByteWriter, latin1FromBytes, QuorateError } from '../base/index.ts'
 import { type DottedValue, LoneValue, placeOf, type Seen } from '../versions/index.ts'
-import type { Amount, Sum } from './place.ts'
+import { type Amount, type Sum, withSums } from './place.ts'
 import type { Update } from './shared-data.ts'
 import type { PartName } from './shared-key.ts'
 
@@ -46,7 +46,7 @@ export function writeUpdate(writer: ByteWriter, { key, part, field, place }: Upd
     writer.varint(0)
     return
   }
-  const { seen, values } = place
+  const { seen, values, sums = [] } = place
   writer.varint(seen.length)
   for (const { actor, through } of seen) {
     writer.varint(actor)
@@ -59,8 +59,8 @@ export function writeUpdate(writer: ByteWriter, { key, part, field, place }: Upd
     writer.varint((seen[index] as Seen).through - stamp)
     writeContent(writer, value)
   }
-  writer.varint(place.sums?.length ?? 0)
-  for (const { actor, since, stamp, total, replacedThrough, replaced } of place.sums ?? []) {
+  writer.varint(sums.length)
+  for (const { actor, since, stamp, total, replacedThrough, replaced } of sums) {
     writer.varint(actor)
     writer.varint(since)
     writer.varint(stamp)
@@ -108,12 +108,7 @@ export function readUpdate(reader: ByteReader): Update {
   if (sums.length > 0 && part === 'expiry') {
     throw new QuorateError('frame-malformed', 'an update adds to the end of a key')
   }
-  return {
-    key,
-    part,
-    field,
-    place: sums.length === 0 ? place : { seen, values: place.values, sums },
-  } as Update
+  return { key, part, field, place: sums.length === 0 ? place : withSums(place, sums) } as Update
 }
 
 function readSums(reader: ByteReader, content: Content): Sum[] {
