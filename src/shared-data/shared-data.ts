@@ -4,6 +4,7 @@ import { finish, mixNumber, mixText } from './hash.ts'
 import { hasValue, lastChange, type Place } from './place.ts'
 import { type PartName, type PartPlaces, type PlaceChange, SharedKey } from './shared-key.ts'
 import { slotCount, slotOf } from './slot.ts'
+import { type Digest, SlotKeys } from './slot-keys.ts'
 
 /** The new content of a place. Merging it twice, or after a later one, changes nothing. */
 export interface Update<P extends PartName = PartName> {
@@ -18,20 +19,6 @@ export interface Update<P extends PartName = PartName> {
 /** Where a place is. */
 export type PlaceName = Pick<Update, 'key' | 'part' | 'field'>
 
-interface Slot {
-  readonly keys: Map<string, SharedKey>
-  /** Follows all changes since somebody has asked for it. */
-  digest: Digest | undefined
-  /** No key ends before this time. An index of all ends would need memory for each key. */
-  firstEnd: number
-}
-
-/** The hashes of all places, added bit by bit without carry. So their order, which differs between members, does not matter. */
-interface Digest {
-  low: number
-  high: number
-}
-
 /** Removals are forgotten together if they were made in the same second. */
 const removalsStep = stampAt(1_000)
 
@@ -40,7 +27,8 @@ const endedPerLook = 10
 
 /** All keys of one member, in slots. */
 export class SharedData {
-  readonly #slots: (Slot | undefined)[] = new Array(slotCount).fill(undefined)
+  readonly #slots: (SlotKeys | undefined)[] = new Array(slotCount).fill(undefined)
+  readonly #seed: number
   #keyCount = 0
   /** By the number of their step. Each is here once, also if clients write and remove it all the time. */
   readonly #removals = new Map<number, Map<string, PlaceName>>()
@@ -58,10 +46,15 @@ export class SharedData {
   #lastSlot = slotOf('')
   #lastKnown: SharedKey | undefined
 
+  /** `seed` is a random number that clients do not know. Only the order of the keys in a slot depends on it. */
+  constructor(seed = 0) {
+    this.#seed = seed
+  }
+
   /** What is known about a key, also about a removed one. Undefined if there is nothing. */
   key(key: string): SharedKey | undefined {
     const slot = this.#slotOf(key)
-    this.#lastKnown ??= this.#slots[slot]?.keys.get(key)
+    this.#lastKnown ??= this.#slots[slot]?.get(key)
     return this.#lastKnown
   }
 
@@ -72,17 +65,14 @@ export class SharedData {
   /** `isNext`: the place was made from the one that is here, so nothing of that is missing in it. */
   merge({ key, part, field, place }: Update, isNext = false): PlaceChange {
     const number = this.#slotOf(key)
-    const slot = this.#slots[number] ?? {
-      keys: new Map(),
-      digest: this.keepsDigests ? { low: 0, high: 0 } : undefined,
-      firstEnd: Number.POSITIVE_INFINITY,
-    }
+    const slot =
+      this.#slots[number] ?? new SlotKeys(this.#seed, this.keepsDigests ? { low: 0, high: 0 } : undefined)
     this.#slots[number] = slot
-    let known = this.#lastKnown ?? slot.keys.get(key)
+    let known = this.#lastKnown ?? slot.get(key)
     if (known === undefined) {
-      known = new SharedKey()
+      known = new SharedKey(key)
       this.#keyCount++
-      slot.keys.set(key, known)
+      slot.add(known)
     }
     this.#lastKnown = known
     const change = known.merge(part, field, place, isNext)
@@ -125,16 +115,18 @@ export class SharedData {
 
   #forget({ key, part, field }: PlaceName, place: Place<unknown>): void {
     const slot = this.#slots[this.#slotOf(key)]
-    const known = slot?.keys.get(key)
+    const known = slot?.get(key)
     if (slot === undefined || known?.forget(part, field) !== true) return
     if (slot.digest !== undefined) mix(slot.digest, { key, part, field, place })
-    if (known.isForgotten && slot.keys.delete(key)) this.#keyCount--
+    if (!known.isForgotten) return
+    slot.remove(known)
+    this.#keyCount--
     this.#lastKnown = undefined
   }
 
   /** Forgets everything in a slot, because only other members keep it. Returns false if there was nothing. */
   drop(slot: number): boolean {
-    const keys = this.#slots[slot]?.keys
+    const keys = this.#slots[slot]
     if (keys === undefined) return false
     for (const update of this.updatesOf(slot)) {
       this.#moveRemoval(update, removalStepOf(update.place), undefined)
@@ -154,10 +146,10 @@ export class SharedData {
     return this.#lastSlot
   }
 
-  /** The keys of a slot, also the removed ones. Valid until the next change. */
-  keysOf(slot: number): Iterable<[string, SharedKey]> {
+  /** The keys of a slot, also the removed ones, in no particular order. Those that come meanwhile may be missing. */
+  *keysOf(slot: number): Iterable<[string, SharedKey]> {
     assert(slot >= 0 && slot < slotCount, 'a slot is below 16,384')
-    return this.#slots[slot]?.keys ?? []
+    for (const known of this.#slots[slot] ?? []) yield [known.name, known]
   }
 
   /**
@@ -172,12 +164,12 @@ export class SharedData {
       const slot = this.#slots[this.#nextSwept]
       this.#nextSwept = (this.#nextSwept + 1) % slotCount
       if (slot === undefined || slot.firstEnd > endMs) continue
-      count += slot.keys.size
+      count += slot.size
       const { firstEnd } = slot
       slot.firstEnd = Number.POSITIVE_INFINITY
-      for (const [key, { endsAt }] of slot.keys) {
+      for (const { name, endsAt } of slot) {
         if (endsAt > endMs) slot.firstEnd = Math.min(slot.firstEnd, endsAt)
-        else if (keys.push(key) >= endedPerLook * countMax) {
+        else if (keys.push(name) >= endedPerLook * countMax) {
           // The next call finds the others here.
           slot.firstEnd = firstEnd
           this.#nextSwept = (this.#nextSwept + slotCount - 1) % slotCount

@@ -29,6 +29,8 @@ export type TypeName = Exclude<PartName, 'expiry'>
 
 type SinglePart = 'text' | 'expiry'
 
+const stampLowEnd = 2 ** 26
+
 /** The places of one type with members or fields. */
 interface Part {
   readonly places: Map<string, Place<unknown>> | ListPlaces | StreamPlaces
@@ -44,22 +46,31 @@ interface Part {
 
 /**
  * Everything that is known about one key. Most keys have a text and perhaps an end, both from one member. That is here without
- * places, which would need three times the memory.
+ * places, which would need three times the memory. It has no `#` methods, because V8 would give each key a field for them.
  */
 export class SharedKey {
-  /** As a string, it was written by `#actor` with `#stamp`. */
+  readonly name: string
+  /** Only `SlotKeys` uses it. */
+  next: SharedKey | undefined
+  /** As a string, it was written by `#actor` with `stamp`. */
   #text: string | TextPlace | undefined
   #actor: Actor = 0
-  #stamp: Stamp = 0
+  /** The two parts of the stamp. V8 would keep a number of more than 31 bits in an object of its own. */
+  #stampHigh = 0
+  #stampLow = 0
   /** As a number, it was written by `#actor`: milliseconds from the write of the text to the end of the key. */
   #end: number | PartPlaces['expiry'] | undefined
-  /** From `#stamp` to the stamp of the end. */
+  /** From `stamp` to the stamp of the end. */
   #endOffset: number | undefined
   #parts: Map<PartName, Part> | undefined
 
+  constructor(name: string) {
+    this.name = name
+  }
+
   /** The place of a field, or an empty one. */
   place<P extends PartName>(part: P, field: string): PartPlaces[P] {
-    const place = isSingle(part) ? this.#single(part) : this.#parts?.get(part)?.places.get(field)
+    const place = isSingle(part) ? this.single(part) : this.#parts?.get(part)?.places.get(field)
     return (place ?? emptyPlace) as PartPlaces[P]
   }
 
@@ -69,9 +80,9 @@ export class SharedKey {
    */
   merge(part: PartName, field: string, update: Place<unknown>, isNext: boolean): PlaceChange {
     if (isSingle(part)) {
-      const before: Place<unknown> = this.#single(part) ?? emptyPlace
+      const before: Place<unknown> = this.single(part) ?? emptyPlace
       const after = isNext ? update : mergePlaces(before, update)
-      this.#setSingle(part, after)
+      this.setSingle(part, after)
       return { before, after }
     }
     this.#parts ??= new Map()
@@ -98,9 +109,9 @@ export class SharedKey {
   /** Forgets a removed place. Returns false if it has a value or does not exist. */
   forget(part: PartName, field: string): boolean {
     const own = this.#parts?.get(part)
-    const place = isSingle(part) ? this.#single(part) : own?.places.get(field)
+    const place = isSingle(part) ? this.single(part) : own?.places.get(field)
     if (place === undefined || hasValue(place)) return false
-    if (isSingle(part)) this.#setSingle(part, undefined)
+    if (isSingle(part)) this.setSingle(part, undefined)
     own?.places.delete(field)
     if (own?.places.size === 0) this.#parts?.delete(part)
     return true
@@ -113,24 +124,25 @@ export class SharedKey {
   /** The type that clients see: of those that have a value, the one that was written last. */
   get type(): TypeName | undefined {
     const text = this.#text
+    if (typeof text === 'string' && this.#parts === undefined) return 'text'
     let type: TypeName | undefined =
       typeof text === 'string' || hasValue(text ?? emptyPlace) ? 'text' : undefined
     if (this.#parts === undefined) return type
     for (const [name, part] of this.#parts) {
-      if (part.liveCount > 0 && (type === undefined || this.#isLater(name as TypeName, type)))
+      if (part.liveCount > 0 && (type === undefined || this.isLater(name as TypeName, type)))
         type = name as TypeName
     }
     return type
   }
 
   /** Removals must not count: members forget them at different times. */
-  #isLater(one: TypeName, other: TypeName): boolean {
-    const difference = this.#lastWrite(one) - this.#lastWrite(other)
+  private isLater(one: TypeName, other: TypeName): boolean {
+    const difference = this.lastWrite(one) - this.lastWrite(other)
     // Two members can write in the same moment. Then the names decide, because the order of the parts differs between members.
     return difference > 0 || (difference === 0 && one < other)
   }
 
-  #lastWrite(type: TypeName): Stamp {
+  private lastWrite(type: TypeName): Stamp {
     if (type === 'text') return lastWrite(this.place('text', ''))
     const part = this.#parts?.get(type)
     if (part === undefined) return 0
@@ -147,7 +159,7 @@ export class SharedKey {
   /** When the key ends, in milliseconds since 1970: Infinity for never. */
   get endsAt(): number {
     if (this.#end === undefined) return Number.POSITIVE_INFINITY
-    if (typeof this.#end === 'number') return wallTimeOf(this.#stamp) + this.#end
+    if (typeof this.#end === 'number') return wallTimeOf(this.stamp) + this.#end
     const { values } = this.#end
     return values.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...values.map(({ value }) => value))
   }
@@ -198,7 +210,7 @@ export class SharedKey {
 
   /** All places of a part, also the removed ones, with their fields. */
   places<P extends PartName>(part: P): Iterable<[string, PartPlaces[P]]> {
-    const single = isSingle(part) ? this.#single(part) : undefined
+    const single = isSingle(part) ? this.single(part) : undefined
     const places = single === undefined ? (this.#parts?.get(part)?.places ?? []) : [['', single]]
     return places as Iterable<[string, PartPlaces[P]]>
   }
@@ -211,32 +223,37 @@ export class SharedKey {
     return names
   }
 
-  #single(part: SinglePart): Place<unknown> | undefined {
+  private get stamp(): Stamp {
+    return this.#stampHigh * stampLowEnd + this.#stampLow
+  }
+
+  private single(part: SinglePart): Place<unknown> | undefined {
     if (part === 'text') {
-      return typeof this.#text === 'string' ? new LoneValue(this.#actor, this.#stamp, this.#text) : this.#text
+      return typeof this.#text === 'string' ? new LoneValue(this.#actor, this.stamp, this.#text) : this.#text
     }
     return typeof this.#end === 'number'
-      ? new LoneValue(this.#actor, this.#stamp + (this.#endOffset ?? 0), this.endsAt)
+      ? new LoneValue(this.#actor, this.stamp + (this.#endOffset ?? 0), this.endsAt)
       : this.#end
   }
 
-  #setSingle(part: SinglePart, place: Place<unknown> | undefined): void {
-    const end = part === 'expiry' ? place : this.#single('expiry')
+  private setSingle(part: SinglePart, place: Place<unknown> | undefined): void {
+    const end = part === 'expiry' ? place : this.single('expiry')
     if (part === 'text') {
       const isLone = place instanceof LoneValue
       this.#text = isLone ? place.value : (place as TextPlace)
       if (isLone) {
         this.#actor = place.actor
-        this.#stamp = place.stamp
+        this.#stampHigh = (place.stamp / stampLowEnd) | 0
+        this.#stampLow = (place.stamp - this.#stampHigh * stampLowEnd) | 0
       }
       if (end === undefined) return
     }
-    const wallMs = wallTimeOf(this.#stamp)
+    const wallMs = wallTimeOf(this.stamp)
     const isBeside = typeof this.#text === 'string' && end instanceof LoneValue && end.actor === this.#actor
     // Very large times would lose their last digits.
     const isExact = isBeside && wallMs + (end.value - wallMs) === end.value
     this.#end = isExact ? end.value - wallMs : (end as PartPlaces['expiry'])
-    this.#endOffset = isExact ? end.stamp - this.#stamp : undefined
+    this.#endOffset = isExact ? end.stamp - this.stamp : undefined
   }
 }
 
