@@ -21,7 +21,11 @@ export class ClientPort {
   listenFor(life: Life): ListenAt {
     life.onEnd(() => {
       this.#run = undefined
-      for (const socket of this.#sockets) socket.resetAndDestroy()
+      for (const socket of this.#sockets) {
+        // The reset of a socket that is ending fails in Node. The socket then never closes, and the process never exits.
+        if (socket.writableEnded) socket.destroy()
+        else socket.resetAndDestroy()
+      }
     })
     return async (server, address, socketOptions) => {
       if (this.#server === undefined) {
