@@ -5,6 +5,7 @@ import { SeededRandom } from '../../../src/base/index.ts'
 import { execute, Keyspace } from '../../../src/redis/index.ts'
 import { writeReply } from '../../../src/redis-codec/index.ts'
 import { SharedData } from '../../../src/shared-data/index.ts'
+import { listed, notInRedis } from '../../support/redis-page.ts'
 import { drawGroupRequest } from './draw-group-request.ts'
 import { drawOtherRequest } from './draw-other-request.ts'
 import { drawRequest } from './draw-request.ts'
@@ -18,6 +19,15 @@ before(async () => {
 })
 
 after(() => server?.stop())
+
+test('docs/compatibility/redis.md has every command of Redis, as one that exists or is missing', async () => {
+  const [answer = ''] = await server.ask([['COMMAND', 'LIST']])
+  const names = answer.split('\r\n').flatMap((line) => (/^[a-z]/.test(line) ? [line.toUpperCase()] : []))
+  // A missing command stands for its subcommands.
+  const expected = names.filter((name) => !listed.missing.some((missing) => name.startsWith(`${missing}|`)))
+  const found = Object.values(listed).flatMap((some) => some.filter((name) => !notInRedis.includes(name)))
+  assert.deepEqual(found.sort(), expected.sort())
+})
 
 test('random commands have the same answers as in Redis', () => compare(drawRequest))
 

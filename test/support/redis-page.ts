@@ -1,0 +1,36 @@
+// Reads the tables of docs/compatibility/redis.md.
+import { readFileSync } from 'node:fs'
+
+export const redisPage: string = readFileSync('docs/compatibility/redis.md', 'utf8')
+
+/** The cells of the rows of the table below a heading. */
+export function rowsBelow(heading: string): readonly (readonly string[])[] {
+  const section = redisPage.split(`\n## ${heading}\n`)[1]?.split('\n## ')[0] ?? ''
+  const rows = section.split('\n').filter((line) => line.startsWith('|'))
+  return rows.slice(2).map((row) =>
+    row
+      .split('|')
+      .slice(1, -1)
+      .map((cell) => cell.trim()),
+  )
+}
+
+/** The names in one column. Those of subcommands are written as in COMMAND LIST, such as `CLIENT|ID`. */
+function namesIn(heading: string, column: number): readonly string[] {
+  return rowsBelow(heading).flatMap((cells) => {
+    const names = (cells[column] ?? '').split(' ').filter((name) => name !== '')
+    return heading === 'Subcommands' ? names.map((name) => `${cells[0]}|${name}`) : names
+  })
+}
+
+export const listed: Readonly<
+  Record<'commands' | 'missing' | 'subcommands' | 'missingSubcommands', readonly string[]>
+> = {
+  commands: namesIn('Commands', 1),
+  missing: namesIn('Missing commands', 1),
+  subcommands: namesIn('Subcommands', 1),
+  missingSubcommands: namesIn('Subcommands', 2),
+}
+
+/** Quorate has them, and Redis 7.0 does not. */
+export const notInRedis: readonly string[] = ['VDEL', 'VGET', 'VSET', 'CLIENT|NO-TOUCH', 'CLIENT|SETINFO']
