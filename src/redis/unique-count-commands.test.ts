@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { countWork } from '../../test/support/count-work.ts'
 import { Member } from '../../test/support/redis-member.ts'
 
 test('PFCOUNT knows about how many different elements there were', () => {
@@ -24,14 +23,10 @@ test('other text is no HyperLogLog, and a made-up one has a number, too', () => 
   assert.equal(member.run('PFCOUNT', 'text'), ':0')
 })
 
-test('a key that is named very often is read once', () => {
+test('a key that is named very often is read once', (t) => {
   const member = new Member()
-  member.run('PFADD', 'a', ...Array.from({ length: 100 }, (_, i) => `${i}`))
-  const [none, often] = ['none', 'a'].map((key) => Array.from({ length: 1_000 }, () => key)) as [
-    string[],
-    string[],
-  ]
-  const expected = countWork(() => member.run('PFCOUNT', ...none))
-  const count = countWork(() => member.run('PFCOUNT', ...often))
-  assert.ok(count < 2 * expected, `${count} steps instead of ${expected}`)
+  member.run('PFADD', 'a', 'x', 'y')
+  const reads = t.mock.method(member.keyspace, 'text')
+  assert.equal(member.run('PFCOUNT', ...Array.from({ length: 1_000 }, () => 'a')), ':2')
+  assert.equal(reads.mock.callCount(), 1)
 })
