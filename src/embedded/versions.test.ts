@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { connectLines } from '../../test/support/redis-lines.ts'
+import { isThorough } from '../../test/support/slow.ts'
 import type { Quorate, QuorateOptions } from './contract.ts'
 import { openQuorate } from './node.ts'
 
@@ -91,9 +92,9 @@ test('each refusal has a code', async (t) => {
   assert.deepEqual((await versions.get('key')).versions, [])
 })
 
-test('more calls than a node has connections all end, also when it closes', async (t) => {
+test('more calls than may run at once all end, also when it closes', async (t) => {
   const quorate = await open(t)
-  const keys = Array.from({ length: 4_100 }, (_, i) => `key ${i}`)
+  const keys = Array.from({ length: isThorough ? 4_100 : 200 }, (_, i) => `key ${i}`)
   const writes = keys.map((key) => quorate.versions.put(key, 'x', { context: '', timeoutMs: 60_000 }))
   assert.deepEqual(new Set((await Promise.all(writes)).map(({ count }) => count)), new Set([1]))
   const last = quorate.versions.put('last', 'x', { context: '' })

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import test from 'node:test'
 import fc from 'fast-check'
 import protobuf from 'protobufjs'
-import { isLeftOut } from '../../test/support/slow.ts'
+import { isLeftOut, isThorough } from '../../test/support/slow.ts'
 import {
   codecDirectory,
   type Field,
@@ -237,7 +237,7 @@ for (const message of topLevel) {
         const bytes = type.encode(type.fromObject(toProtobufjs(message, value))).finish()
         assert.deepEqual(decode(new Uint8Array(bytes)), value)
       }),
-      { seed, numRuns: 60 },
+      { seed, numRuns: isThorough ? 60 : 15 },
     )
   })
 
@@ -259,7 +259,7 @@ for (const message of topLevel) {
           decodesOrRejects(decode, noise)
         },
       ),
-      { seed, numRuns: 25 },
+      { seed, numRuns: isThorough ? 25 : 5 },
     )
   })
 }

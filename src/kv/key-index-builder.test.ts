@@ -50,7 +50,7 @@ test('the builder makes the same index as single changes', () => {
       many,
       () => Uint8Array.from({ length: random.between(1, 9) }, () => random.between(0, 3)),
     ],
-    ['long keys', 300, () => new Uint8Array(random.between(20_000, 20_100)).fill(7)],
+    ['long keys', isThorough ? 300 : 60, () => new Uint8Array(random.between(20_000, 20_100)).fill(7)],
   ] as const) {
     const { built, expected } = buildBoth(count, draw)
     const [found, wanted] = [contentOf(built), contentOf(expected)]
@@ -64,11 +64,12 @@ test('packed leaves restore an index, which then accepts changes', () => {
   const random = new SeededRandom(4)
   const draw = (): Uint8Array =>
     Uint8Array.from({ length: 1 + random.between(0, 9) }, () => random.between(0, 9))
-  const { built } = buildBoth(20_000, draw)
+  const count = isThorough ? 20_000 : 5_000
+  const { built } = buildBoth(count, draw)
   const again = new KeyIndex()
   for (const packedLeaf of built.packedLeaves()) again.append(packedLeaf.slice())
   assert.deepEqual(contentOf(again), contentOf(built))
-  for (let i = 0; i < 20_000; i++) {
+  for (let i = 0; i < count; i++) {
     const encodedKey = encodeKey(draw())
     for (const index of [again, built]) {
       if (i % 3 > 0) index.set(encodedKey, rowOf(i, 1))
