@@ -62,8 +62,8 @@ export function execute(keyspace: Keyspace, words: readonly string[]): Reply {
   if (command === undefined) return unknownCommand(name, words.slice(1))
   if (isWrongCount(words, command.arity)) return wrongCount(name)
   const { type, isWrite } = command
-  if (type !== undefined && keysOf(command, words).some((key) => (keyspace.typeOf(key) ?? type) !== type)) {
-    return errors.wrongType
+  if (type !== undefined) {
+    for (const key of keysOf(command, words)) if ((keyspace.typeOf(key) ?? type) !== type) return errors.wrongType
   }
   if (isWrite && !keyspace.takesLists && (type === 'list' || type === 'stream')) {
     return type === 'list' ? errors.noLists : errors.noStreams
@@ -95,7 +95,7 @@ export function isWriteRequest([name = '']: readonly string[]): boolean {
 export function keysOf({ keys }: Command, words: readonly string[]): readonly string[] {
   if (keys === undefined) return []
   const [first, last, step] = keys
-  if (first === last) return words.slice(first, first + 1)
+  if (first === last && first < words.length) return [words[first] as string]
   const end = last < 0 ? words.length + last : last
   return words.filter((_, at) => at >= first && at <= end && (at - first) % step === 0)
 }

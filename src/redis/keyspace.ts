@@ -314,7 +314,7 @@ export class Keyspace {
     if (known !== undefined && (known.endsAt <= this.nowMs || known.type === undefined)) {
       this.#removeParts(key, known, () => true)
     }
-    return this.#data.key(key)
+    return known
   }
 
   #place<P extends PartName>(key: string, part: P, field: string): PartPlaces[P] {

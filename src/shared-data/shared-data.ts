@@ -41,7 +41,7 @@ export class SharedData {
   horizon: Stamp = 0
   /** The slot in which `endedKeys` goes on. */
   #nextSwept = 0
-  /** What was found last: a command asks for the same key several times. */
+  /** The key that was asked for last, also a missing one: a command asks for the same key several times. */
   #lastKey = ''
   #lastSlot = slotOf('')
   #lastKnown: SharedKey | undefined
@@ -53,8 +53,11 @@ export class SharedData {
 
   /** What is known about a key, also about a removed one. Undefined if there is nothing. */
   key(key: string): SharedKey | undefined {
-    const slot = this.#slotOf(key)
-    this.#lastKnown ??= this.#slots[slot]?.get(key)
+    if (key !== this.#lastKey) {
+      this.#lastKey = key
+      this.#lastSlot = slotOf(key)
+      this.#lastKnown = this.#slots[this.#lastSlot]?.get(key)
+    }
     return this.#lastKnown
   }
 
@@ -64,17 +67,17 @@ export class SharedData {
 
   /** `isNext`: the place was made from the one that is here, so nothing of that is missing in it. */
   merge({ key, part, field, place }: Update, isNext = false): PlaceChange {
-    const number = this.#slotOf(key)
+    let known = this.key(key)
+    const number = this.#lastSlot
     const slot =
       this.#slots[number] ?? new SlotKeys(this.#seed, this.keepsDigests ? { low: 0, high: 0 } : undefined)
     this.#slots[number] = slot
-    let known = this.#lastKnown ?? slot.get(key)
     if (known === undefined) {
       known = new SharedKey(key)
       this.#keyCount++
       slot.add(known)
+      this.#lastKnown = known
     }
-    this.#lastKnown = known
     const change = known.merge(part, field, place, isNext)
     if (slot.digest !== undefined) {
       mix(slot.digest, { key, part, field, place: change.before })
@@ -107,21 +110,22 @@ export class SharedData {
       if (step >= end) continue
       this.#removals.delete(step)
       for (const name of removals.values()) {
-        const place = this.key(name.key)?.place(name.part, name.field)
-        if (place !== undefined && lastChange(place) < end * removalsStep) this.#forget(name, place)
+        const known = this.key(name.key)
+        if (known === undefined) continue
+        const place = known.place(name.part, name.field)
+        if (lastChange(place) < end * removalsStep) this.#forget(known, { ...name, place })
       }
     }
   }
 
-  #forget({ key, part, field }: PlaceName, place: Place<unknown>): void {
-    const slot = this.#slots[this.#slotOf(key)]
-    const known = slot?.get(key)
-    if (slot === undefined || known?.forget(part, field) !== true) return
-    if (slot.digest !== undefined) mix(slot.digest, { key, part, field, place })
+  #forget(known: SharedKey, removed: PlaceContent): void {
+    const slot = this.#slots[slotOf(known.name)]
+    if (slot === undefined || !known.forget(removed.part, removed.field)) return
+    if (slot.digest !== undefined) mix(slot.digest, removed)
     if (!known.isForgotten) return
     slot.remove(known)
     this.#keyCount--
-    this.#lastKnown = undefined
+    if (known === this.#lastKnown) this.#lastKnown = undefined
   }
 
   /** Forgets everything in a slot, because only other members keep it. Returns false if there was nothing. */
@@ -133,17 +137,8 @@ export class SharedData {
     }
     this.#keyCount -= keys.size
     this.#slots[slot] = undefined
-    this.#lastKnown = undefined
+    if (slot === this.#lastSlot) this.#lastKnown = undefined
     return keys.size > 0
-  }
-
-  #slotOf(key: string): number {
-    if (key !== this.#lastKey) {
-      this.#lastSlot = slotOf(key)
-      this.#lastKey = key
-      this.#lastKnown = undefined
-    }
-    return this.#lastSlot
   }
 
   /** The keys of a slot, also the removed ones, in no particular order. Those that come meanwhile may be missing. */

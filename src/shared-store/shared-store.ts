@@ -2,7 +2,7 @@ import type { WriterIdentity } from '../agreement/index.ts'
 import { assert, ByteWriter, isQuorateError, present } from '../base/index.ts'
 import { type Logger, sleep, type Time } from '../io/index.ts'
 import { type Reply as ProposerReply, SlotAcceptors, type SlotRequest, type Updates } from '../paxos/index.ts'
-import { execute, isWriteRequest, Keyspace } from '../redis/index.ts'
+import { execute, isWriteRequest, Keyspace, type KeyspaceOwner } from '../redis/index.ts'
 import type { Reply } from '../redis-codec/index.ts'
 import { commandBytesLimit, type Group, localGroupFirst, type QuorateNode } from '../replication/index.ts'
 import { digestOfPlace, SharedData, slotOf, type Update, writeUpdate } from '../shared-data/index.ts'
@@ -94,11 +94,12 @@ export class SharedStore implements OwnCopy {
   readonly #time: Time
   readonly #logger: Logger
   readonly #keyspace: Keyspace
+  /** `#begin` sets its facts. An object with getters would be a slow one for V8. */
+  readonly #owner: KeyspaceOwner & { nowMs: number; isOnlyWriter: boolean }
   /** Nothing leaves this member before it is durable. So after a crash, the stamps continue after the stored ones. */
   readonly #clock = new HybridClock(0, aheadMsMax)
   #others: OtherCopies | undefined
   #group: Group<void> | undefined
-  #nowMs = 0
   /** Updates for the next entries. The last writer is still open. */
   #entries: ByteWriter[] = []
   /** That of a durable entry, for the next one. New memory for each would make V8 collect its whole heap more often. */
@@ -149,26 +150,21 @@ export class SharedStore implements OwnCopy {
     this.data = new SharedData(this.run)
     this.#clock.reserve(Number.MAX_SAFE_INTEGER)
     this.#writer = new Writer(actorOf(node.group.nodeId), 1 + Math.floor(random() * actorsMax))
-    const now = (): number => this.#nowMs
-    const isAlone = (): boolean => this.#isAlone
-    this.#keyspace = new Keyspace(this.data, {
-      get nowMs() {
-        return now()
-      },
+    this.#owner = {
+      nowMs: 0,
       textSizeMax,
-      get isOnlyWriter() {
-        return isAlone()
-      },
+      isOnlyWriter: true,
       random,
       nextWrite: () => {
-        this.lastWrite = present(this.#clock.next(this.#nowMs), 'a stamp')
+        this.lastWrite = present(this.#clock.next(this.#owner.nowMs), 'a stamp')
         return { actor: this.#writer.current, stamp: this.lastWrite }
       },
       keep: (update) => {
         this.#keep(update)
         this.#others?.changed(update)
       },
-    })
+    }
+    this.#keyspace = new Keyspace(this.data, this.#owner)
   }
 
   /** From now on, other members get what clients change. Until then, this one is alone. */
@@ -318,16 +314,17 @@ export class SharedStore implements OwnCopy {
 
   /** Requests remove ended keys, because no timer ends with the store. While there are none, nobody needs the memory. */
   #begin(): void {
-    this.#nowMs = this.#time.wallMs()
+    this.#owner.nowMs = this.#time.wallMs()
+    this.#owner.isOnlyWriter = this.#isAlone
     // A clock that was set back must not end this.
-    if (Math.abs(this.#nowMs - this.#sweptMs) >= this.#sweepMs) this.#sweep()
+    if (Math.abs(this.#owner.nowMs - this.#sweptMs) >= this.#sweepMs) this.#sweep()
   }
 
   #sweep(): void {
     if (this.isDiskFull) return
-    this.#sweptMs = this.#nowMs
+    this.#sweptMs = this.#owner.nowMs
     // Another member may have prolonged a key while its clock was behind.
-    const horizonMs = this.#isAlone ? this.#nowMs : wallTimeOf(this.data.horizon) - aheadMsMax
+    const horizonMs = this.#isAlone ? this.#owner.nowMs : wallTimeOf(this.data.horizon) - aheadMsMax
     const beganMs = this.#time.monotonicMs()
     const isAll = this.#keyspace.sweep(horizonMs, sweptCountMax)
     // It looks at whole slots, and all keys can be in one.
