@@ -63,7 +63,8 @@ export function execute(keyspace: Keyspace, words: readonly string[]): Reply {
   if (isWrongCount(words, command.arity)) return wrongCount(name)
   const { type, isWrite } = command
   if (type !== undefined) {
-    for (const key of keysOf(command, words)) if ((keyspace.typeOf(key) ?? type) !== type) return errors.wrongType
+    for (const key of keysOf(command, words))
+      if ((keyspace.typeOf(key) ?? type) !== type) return errors.wrongType
   }
   if (isWrite && !keyspace.takesLists && (type === 'list' || type === 'stream')) {
     return type === 'list' ? errors.noLists : errors.noStreams

@@ -53,6 +53,32 @@ test('before a member has applied its log, it knows the others that are in it', 
   assert.equal(later.memberIds.ids.length, 2)
 })
 
+test('changes that come in one turn after the other share an entry, up to a time and a number', async (t) => {
+  const sizeOfFirstEntry = async (turnCount: number, turnMs: number): Promise<number> => {
+    const node = await startMember(createMemoryDisk())
+    t.after(() => node.stop())
+    let [changeCount, first] = [0, 0]
+    const startGroup: typeof node.startGroup = async (definition) => {
+      const group = await node.startGroup(definition)
+      const propose: typeof group.propose = (command, options) => {
+        first ||= changeCount
+        return group.propose(command, options)
+      }
+      return { ...group, propose, readBarrier: (options) => group.readBarrier(options) }
+    }
+    const store = await openStore({ group: node.group, startGroup }, () => changeCount * turnMs)
+    while (changeCount < turnCount) {
+      store.execute(['SET', 'a', `${changeCount++}`])
+      await new Promise(setImmediate)
+    }
+    await store.durable()
+    return first
+  }
+  assert.equal(await sizeOfFirstEntry(20, 0), 20)
+  assert.equal(await sizeOfFirstEntry(20, 0.25), 5)
+  assert.equal(await sizeOfFirstEntry(200, 0), 128)
+})
+
 test('on a full disk, changes wait or are refused, and reads work', async (t) => {
   const node = await startMember(createMemoryDisk())
   t.after(() => node.stop())

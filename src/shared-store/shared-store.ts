@@ -56,6 +56,9 @@ class Watched implements WatchedKeys {
 const entryBytesMax = 1024 * 1024
 /** Up to here, updates that belong together are in one entry, with the largest one after it. */
 const togetherBytesMax = 3 * 1024 * 1024
+/** An entry waits for more changes for so long, or until it has so many. */
+const gatherMsMax = 1
+const gatheredCountMax = 128
 /** With so many entries for the disk, clients wait before they change more. */
 const waitingEntryCountMax = 16
 /**
@@ -102,6 +105,7 @@ export class SharedStore implements OwnCopy {
   #group: Group<void> | undefined
   /** Updates for the next entries. The last writer is still open. */
   #entries: ByteWriter[] = []
+  #changeCount = 0
   /** That of a durable entry, for the next one. New memory for each would make V8 collect its whole heap more often. */
   #spareEntry: ByteWriter | undefined
   /** In the head of the last entry. */
@@ -384,6 +388,7 @@ export class SharedStore implements OwnCopy {
       this.#entries.push(entry)
     }
     write(entry)
+    this.#changeCount++
     if (!this.#isWriting) void this.#write()
   }
 
@@ -398,11 +403,13 @@ export class SharedStore implements OwnCopy {
 
   async #write(): Promise<void> {
     this.#isWriting = true
-    // Other requests of this turn may join.
+    // The rest of this request belongs into the entry.
     await this.#time.yieldTurn()
     for (let hasMore = true; hasMore; ) {
+      await this.#gather()
       const entries = this.#entries
       this.#entries = []
+      this.#changeCount = 0
       this.#written = this.#waiting
       this.#waiting = []
       const mark = this.#lastMark
@@ -420,6 +427,19 @@ export class SharedStore implements OwnCopy {
       // One of these calls may run the next request.
       this.#isWriting = hasMore
       for (const callback of written) callback()
+    }
+  }
+
+  /**
+   * Lets more changes join few others, until a turn brings none. A durable write costs as much processor time as dozens of
+   * requests, and the clients that were just answered send their next ones at once.
+   */
+  async #gather(): Promise<void> {
+    const untilMs = this.#time.monotonicMs() + gatherMsMax
+    while (this.#changeCount < gatheredCountMax && this.#time.monotonicMs() < untilMs) {
+      const before = this.#changeCount
+      await this.#time.yieldTurn()
+      if (this.#changeCount === before) return
     }
   }
 

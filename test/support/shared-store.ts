@@ -40,6 +40,15 @@ export function startMember(disk: Disk): Promise<QuorateNode<unknown>> {
   })
 }
 
-export function openStore(node: Pick<QuorateNode<unknown>, 'startGroup' | 'group'>): Promise<SharedStore> {
-  return SharedStore.open({ node, time, logger: silentLogger, random: () => random.unit(), failed })
+export function openStore(
+  node: Pick<QuorateNode<unknown>, 'startGroup' | 'group'>,
+  monotonicMs: () => number = time.monotonicMs,
+): Promise<SharedStore> {
+  return SharedStore.open({
+    node,
+    time: { ...time, monotonicMs },
+    logger: silentLogger,
+    random: () => random.unit(),
+    failed,
+  })
 }
