@@ -11,11 +11,13 @@ import { freePorts } from '../test/support/ports.ts'
 import { processorMs, processorMsByThread, residentBytes } from '../test/support/processes.ts'
 import { ServerNode, splitCommand } from '../test/support/servers.ts'
 import { median } from './median.ts'
+import { serveWithoutWork } from './redis-no-work.ts'
 
 const usage = `npm run bench:redis -- [options] [NAME=COMMAND ...]
   NAME=COMMAND      a node of Quorate, with a name for the output: before='node ../before/dist/quorate.cjs'
                     Default: quorate=bin/quorate. With the word PORT in it, any other server, which gets no flags
   --redis both      beside them: redis-server as it comes (default), with appendfsync always (always), both or none
+                    With both, also a server in Node that does no work: no server gets much more from redis-benchmark
   --rounds 3        windows of each server and load; the median counts, and the order changes with each round
   --requests 40000  in each window; eight times as many with pipelines
   --clients 64
@@ -24,9 +26,11 @@ const usage = `npm run bench:redis -- [options] [NAME=COMMAND ...]
   --keys 100000     each request names one at random
   --sessions 0      then puts so many texts of 300 bytes with an expiry into new servers, and reports their memory
 redis-server and redis-benchmark 7.0 must be in PATH. Prints medians, and the processor time of the server for each request, which
-is steadier than requests per second.`
+is steadier than requests per second. Then a table, with the ratios of the last server to each Redis.`
 
 const host = '127.0.0.1'
+/** With it, this program is the server that does no work. */
+const noWorkFlag = '--serve-without-work'
 const startDeadlineMs = 60_000
 const pipelineFactor = 8
 const sessionBytes = 300
@@ -39,6 +43,8 @@ type Side = {
 type Running = { readonly name: string; readonly port: number; readonly node: ServerNode }
 /** Processor time is in microseconds for each request: of all threads, and of the event loop alone. */
 type Sample = { readonly perSecond: number; readonly all: number; readonly main: number }
+/** A line of the table, with a figure for each side. */
+type Row = { readonly name: string; readonly figures: readonly number[] }
 
 async function main(): Promise<void> {
   const options = new Arguments(usage)
@@ -58,6 +64,7 @@ async function main(): Promise<void> {
     ...(words.length > 0 ? words : ['quorate=bin/quorate']).map(quorateSide),
   ]
   const directory = mkdtempSync(join(tmpdir(), 'bench-redis-'))
+  const rows: Row[] = []
   try {
     if (rounds > 0)
       await withServers(sides, join(directory, 'load'), async (servers) => {
@@ -74,16 +81,24 @@ async function main(): Promise<void> {
               }
             }
             print(`${command} ${clients}x${pipeline}`, samples)
+            const figures = [...samples.values()].map((all) => median(all.map(({ perSecond }) => perSecond)))
+            rows.push({
+              name: `${command.toUpperCase()}${pipeline > 1 ? `, ${pipeline} at once` : ''}`,
+              figures,
+            })
           }
         }
       })
     if (sessions > 0) {
+      const figures: number[] = []
       for (const side of sides) {
         await withServers([side], join(directory, 'sessions'), async ([server]) => {
-          if (server !== undefined) await measureSessions(server, sessions)
+          if (server !== undefined) figures.push(await measureSessions(server, sessions))
         })
       }
+      rows.push({ name: `MiB with ${sessions.toLocaleString('en')} sessions`, figures })
     }
+    printTable(sides, rows)
   } finally {
     rmSync(directory, { recursive: true, force: true })
   }
@@ -96,7 +111,11 @@ function redisSides(which: string): Side[] {
       ['redis-server', `--port ${port}`, `--dir ${directory}`, ...flags].flatMap(splitCommand)
   const plain = { name: 'redis', command: start([]) }
   const always = { name: 'redis always', command: start(['--appendonly yes', '--appendfsync always']) }
-  if (which === 'both') return [plain, always]
+  const noWork: Side = {
+    name: 'no work',
+    command: async (_, port) => [process.execPath, import.meta.filename, noWorkFlag, `${port}`],
+  }
+  if (which === 'both') return [plain, always, noWork]
   return which === 'always' ? [always] : which === 'none' ? [] : [plain]
 }
 
@@ -193,7 +212,21 @@ function print(load: string, samples: ReadonlyMap<Running, readonly Sample[]>): 
   console.log(`${load}: ${cells.join(' | ')}`)
 }
 
-async function measureSessions({ name, port, node }: Running, count: number): Promise<void> {
+function printTable(sides: readonly Side[], rows: readonly Row[]): void {
+  const names = sides.map(({ name }) => name)
+  const compared = names.filter((name) => name.startsWith('redis'))
+  const head = ['', ...names, ...compared.map((name) => `times ${name}`)]
+  const lines = rows.map(({ name, figures }) => [
+    name,
+    ...figures.map((figure) => Math.round(figure).toLocaleString('en')),
+    ...compared.map((other) => ((figures.at(-1) ?? 0) / (figures[names.indexOf(other)] ?? 0)).toFixed(2)),
+  ])
+  console.log()
+  for (const cells of [head, head.map(() => '---'), ...lines]) console.log(`| ${cells.join(' | ')} |`)
+}
+
+/** The resident memory in MiB, right after the last answer. */
+async function measureSessions({ port, node }: Running, count: number): Promise<number> {
   const socket = connect(port, host)
   let answered = 0
   let arrived = (): void => undefined
@@ -215,9 +248,9 @@ async function measureSessions({ name, port, node }: Running, count: number): Pr
       })
     }
   }
-  const megabytes = residentBytes(node.servingPid()) / 2 ** 20
-  console.log(`${count} sessions: ${name} ${megabytes.toFixed(0)} MiB`)
   socket.destroy()
+  return residentBytes(node.servingPid()) / 2 ** 20
 }
 
-await main()
+if (process.argv[2] === noWorkFlag) serveWithoutWork(host, Number(process.argv[3]))
+else await main()
