@@ -29,7 +29,7 @@
  * 2. The digest of a slot covers all its places, also the removed ones. Two copies with the same digest need no comparison.
  *
  * Files in reading order: `place`, `text`, `score`, `order`, `score-order`, `hash`, `hash-order`, `list-places`,
- * `list-positions`, `stream-groups`, `stream-places`, `shared-key`, `slot-keys`, `shared-data`, `slot`, `update-codec`.
+ * `list-positions`, `stream-groups`, `stream-places`, `shared-key`, `shared-data`, `slot`, `update-codec`.
  *
  * Source of the rules: the documentation of Active-Active databases of Redis.
  */

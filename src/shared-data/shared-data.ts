@@ -4,7 +4,6 @@ import { finish, mixNumber, mixText } from './hash.ts'
 import { hasValue, lastChange, type Place } from './place.ts'
 import { type PartName, type PartPlaces, type PlaceChange, SharedKey } from './shared-key.ts'
 import { slotCount, slotOf } from './slot.ts'
-import { type Digest, SlotKeys } from './slot-keys.ts'
 
 /** The new content of a place. Merging it twice, or after a later one, changes nothing. */
 export interface Update<P extends PartName = PartName> {
@@ -19,6 +18,20 @@ export interface Update<P extends PartName = PartName> {
 /** Where a place is. */
 export type PlaceName = Pick<Update, 'key' | 'part' | 'field'>
 
+interface Slot {
+  readonly keys: Map<string, SharedKey>
+  /** Follows all changes since somebody has asked for it. */
+  digest: Digest | undefined
+  /** No key ends before this time. An index of all ends would need memory for each key. */
+  firstEnd: number
+}
+
+/** The hashes of all places, added bit by bit without carry. So their order, which differs between members, does not matter. */
+interface Digest {
+  low: number
+  high: number
+}
+
 /** Removals are forgotten together if they were made in the same second. */
 const removalsStep = stampAt(1_000)
 
@@ -27,8 +40,7 @@ const endedPerLook = 10
 
 /** All keys of one member, in slots. */
 export class SharedData {
-  readonly #slots: (SlotKeys | undefined)[] = new Array(slotCount).fill(undefined)
-  readonly #seed: number
+  readonly #slots: (Slot | undefined)[] = new Array(slotCount).fill(undefined)
   #keyCount = 0
   /** By the number of their step. Each is here once, also if clients write and remove it all the time. */
   readonly #removals = new Map<number, Map<string, PlaceName>>()
@@ -46,17 +58,12 @@ export class SharedData {
   #lastSlot = slotOf('')
   #lastKnown: SharedKey | undefined
 
-  /** `seed` is a random number that clients do not know. Only the order of the keys in a slot depends on it. */
-  constructor(seed = 0) {
-    this.#seed = seed
-  }
-
   /** What is known about a key, also about a removed one. Undefined if there is nothing. */
   key(key: string): SharedKey | undefined {
     if (key !== this.#lastKey) {
       this.#lastKey = key
       this.#lastSlot = slotOf(key)
-      this.#lastKnown = this.#slots[this.#lastSlot]?.get(key)
+      this.#lastKnown = this.#slots[this.#lastSlot]?.keys.get(key)
     }
     return this.#lastKnown
   }
@@ -69,13 +76,16 @@ export class SharedData {
   merge({ key, part, field, place }: Update, isNext = false): PlaceChange {
     let known = this.key(key)
     const number = this.#lastSlot
-    const slot =
-      this.#slots[number] ?? new SlotKeys(this.#seed, this.keepsDigests ? { low: 0, high: 0 } : undefined)
+    const slot = this.#slots[number] ?? {
+      keys: new Map(),
+      digest: this.keepsDigests ? { low: 0, high: 0 } : undefined,
+      firstEnd: Number.POSITIVE_INFINITY,
+    }
     this.#slots[number] = slot
     if (known === undefined) {
-      known = new SharedKey(key)
+      known = new SharedKey()
       this.#keyCount++
-      slot.add(known)
+      slot.keys.set(key, known)
       this.#lastKnown = known
     }
     const change = known.merge(part, field, place, isNext)
@@ -119,18 +129,18 @@ export class SharedData {
   }
 
   #forget(known: SharedKey, removed: PlaceContent): void {
-    const slot = this.#slots[slotOf(known.name)]
+    const slot = this.#slots[slotOf(removed.key)]
     if (slot === undefined || !known.forget(removed.part, removed.field)) return
     if (slot.digest !== undefined) mix(slot.digest, removed)
     if (!known.isForgotten) return
-    slot.remove(known)
+    slot.keys.delete(removed.key)
     this.#keyCount--
     if (known === this.#lastKnown) this.#lastKnown = undefined
   }
 
   /** Forgets everything in a slot, because only other members keep it. Returns false if there was nothing. */
   drop(slot: number): boolean {
-    const keys = this.#slots[slot]
+    const keys = this.#slots[slot]?.keys
     if (keys === undefined) return false
     for (const update of this.updatesOf(slot)) {
       this.#moveRemoval(update, removalStepOf(update.place), undefined)
@@ -141,10 +151,10 @@ export class SharedData {
     return keys.size > 0
   }
 
-  /** The keys of a slot, also the removed ones, in no particular order. Those that come meanwhile may be missing. */
-  *keysOf(slot: number): Iterable<[string, SharedKey]> {
+  /** The keys of a slot, also the removed ones. Valid until the next change. */
+  keysOf(slot: number): Iterable<[string, SharedKey]> {
     assert(slot >= 0 && slot < slotCount, 'a slot is below 16,384')
-    for (const known of this.#slots[slot] ?? []) yield [known.name, known]
+    return this.#slots[slot]?.keys ?? []
   }
 
   /**
@@ -159,12 +169,12 @@ export class SharedData {
       const slot = this.#slots[this.#nextSwept]
       this.#nextSwept = (this.#nextSwept + 1) % slotCount
       if (slot === undefined || slot.firstEnd > endMs) continue
-      count += slot.size
+      count += slot.keys.size
       const { firstEnd } = slot
       slot.firstEnd = Number.POSITIVE_INFINITY
-      for (const { name, endsAt } of slot) {
+      for (const [key, { endsAt }] of slot.keys) {
         if (endsAt > endMs) slot.firstEnd = Math.min(slot.firstEnd, endsAt)
-        else if (keys.push(name) >= endedPerLook * countMax) {
+        else if (keys.push(key) >= endedPerLook * countMax) {
           // The next call finds the others here.
           slot.firstEnd = firstEnd
           this.#nextSwept = (this.#nextSwept + slotCount - 1) % slotCount

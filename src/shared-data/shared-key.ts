@@ -49,9 +49,6 @@ interface Part {
  * places, which would need three times the memory. It has no `#` methods, because V8 would give each key a field for them.
  */
 export class SharedKey {
-  readonly name: string
-  /** Only `SlotKeys` uses it. */
-  next: SharedKey | undefined
   /** As a string, it was written by `#actor` with `stamp`. */
   #text: string | TextPlace | undefined
   #actor: Actor = 0
@@ -63,10 +60,6 @@ export class SharedKey {
   /** From `stamp` to the stamp of the end. */
   #endOffset: number | undefined
   #parts: Map<PartName, Part> | undefined
-
-  constructor(name: string) {
-    this.name = name
-  }
 
   /** The place of a field, or an empty one. */
   place<P extends PartName>(part: P, field: string): PartPlaces[P] {
