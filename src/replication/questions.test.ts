@@ -37,3 +37,22 @@ test('a question that is sent once is not repeated, and ends without an answer',
     { id: 2, ms: 1_500 },
   ])
 })
+
+test('a change of the leader ends the questions to the leader, and not those to a replica', async () => {
+  const questions = new Questions({
+    raft: { role: 'follower', leader: 2n } as RaftNode,
+    time: { monotonicMs: () => 0 } as Time,
+    limits: defaultGroupLimits,
+    incarnation: { high: 0, low: 0 },
+    send: () => true,
+    answerNode: () => assert.fail('nobody asks this node'),
+    isStopped: () => false,
+    failed: (error) => assert.fail(String(error)),
+  })
+  const toLeader = questions.ask('api', emptyBytes, { timeoutMs: 2_000 })
+  const toReplica = questions.askReplica(2n, emptyBytes, { timeoutMs: 2_000 })
+  questions.leaderChanged()
+  await assert.rejects(toLeader, { code: 'leader-changed' })
+  questions.answered({ kind: 'answer', id: 2, code: undefined, text: '', bytes: Uint8Array.of(7) })
+  assert.deepEqual(await toReplica, Uint8Array.of(7))
+})

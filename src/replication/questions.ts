@@ -38,7 +38,7 @@ interface Repeatable {
  * repeated while it waits. The pause doubles each time, so that a slow leader is not flooded. A question of the node itself
  * changes the members, so it is sent only once.
  *
- * Every question ends with its answer, its deadline, or a change of the leader.
+ * Every question ends with its answer or its deadline, and one for the leader also with a change of the leader.
  */
 export class Questions {
   readonly #options: QuestionsOptions
@@ -46,6 +46,8 @@ export class Questions {
   readonly #waiting: WaitingList<Uint8Array>
   /** The waiting questions that may be repeated. */
   readonly #repeatable = new Map<number, Repeatable>()
+  /** The waiting questions that are not for the leader. */
+  readonly #forReplicas = new Set<number>()
   /** Starts at another number in each run of the process, so that a late answer to an earlier run matches no question. */
   #lastId: number
   #answerApi: ((question: Uint8Array) => Promise<Uint8Array>) | undefined
@@ -88,6 +90,7 @@ export class Questions {
     const id = this.#lastId
     const nowMs = time.monotonicMs()
     const answer = this.#waiting.add(id, nowMs + options.timeoutMs)
+    if (asked.audience === 'replica') this.#forReplicas.add(id)
     const question = { kind: 'question', id, ...asked } as const
     if (!this.#options.send(to, question)) {
       const who = asked.audience === 'replica' ? 'the member' : 'the leader'
@@ -115,12 +118,14 @@ export class Questions {
 
   answered({ id, code, text, bytes }: Answer): void {
     this.#repeatable.delete(id)
+    this.#forReplicas.delete(id)
     if (code === undefined) this.#waiting.resolve(id, bytes)
     else this.#waiting.reject(id, new QuorateError(code, text))
   }
 
   tick(nowMs: number): void {
     this.#waiting.expire(nowMs, 'timeout', 'the leader did not answer in time')
+    for (const id of this.#forReplicas) if (!this.#waiting.has(id)) this.#forReplicas.delete(id)
     for (const [id, repeatable] of this.#repeatable) {
       if (!this.#waiting.has(id)) this.#repeatable.delete(id)
       else if (repeatable.dueMs <= nowMs) this.#repeat(repeatable, nowMs)
@@ -129,7 +134,8 @@ export class Questions {
 
   /** The leader that was asked may know nothing of the question any more. */
   leaderChanged(): void {
-    this.rejectAll('leader-changed', 'the leader changed before it answered')
+    const isForLeader = (id: number): boolean => !this.#forReplicas.has(id)
+    this.#waiting.rejectAll('leader-changed', 'the leader changed before it answered', isForLeader)
   }
 
   rejectAll(code: ErrorCode, text: string): void {

@@ -47,10 +47,10 @@ export class WaitingList<Result> {
     waiter.reject(error)
   }
 
-  rejectAll(code: ErrorCode, text: string): void {
+  rejectAll(code: ErrorCode, text: string, isMeant: (sequence: number) => boolean = () => true): void {
     // All requests share one error, because thousands of errors with their stacks would block the event loop.
     const error = new QuorateError(code, text)
-    for (const sequence of [...this.#waiters.keys()]) this.reject(sequence, error)
+    for (const sequence of [...this.#waiters.keys()].filter(isMeant)) this.reject(sequence, error)
   }
 
   /** Rejects the requests whose deadline has passed. */
