@@ -32,8 +32,9 @@ function open(memberCount: number | (() => number)): (line: string) => Promise<r
 
 test('a majority decides about texts that were written with NX, until they are removed', async () => {
   const run = open(3)
-  for (const line of ['SET lock ada', 'SET lock ada XX', 'GET lock', 'SETNX lock', 'EVAL read 1 lock'])
+  for (const line of ['SET lock ada', 'SET lock nx', 'GET lock', 'SETNX lock', 'EVAL read 1 lock'])
     assert.equal(run(line), undefined, line)
+  assert.deepEqual(await run('SET lock ada XX'), [null])
   assert.deepEqual(await run('set lock ada px 100 nx'), [{ status: 'OK' }])
   assert.deepEqual(await run('SET lock bob NX'), [null])
   assert.deepEqual(await run('GET {lock}:other; GET lock; DEL lock'), [null, 'ada', 1])

@@ -90,11 +90,11 @@ export class AgreedRequests {
   }
 }
 
-/** Whether the request writes texts only if nobody else has. */
+/** Whether the request writes texts only if nobody else has, or only if somebody has. */
 function createsOnce(words: Words): boolean {
   const name = words[0] ?? ''
   if (/^m?setnx$/i.test(name)) return true
-  return words.length > 3 && /^set$/i.test(name) && words.slice(3).some((option) => /^nx$/i.test(option))
+  return words.length > 3 && /^set$/i.test(name) && words.slice(3).some((option) => /^(nx|xx)$/i.test(option))
 }
 
 function isScript([name = '']: Words): boolean {
