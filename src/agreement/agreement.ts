@@ -2,6 +2,7 @@ import { assert, isQuorateError, type NodeId, QuorateError } from '../base/index
 import { type Logger, sleep, type Time, type Timer } from '../io/index.ts'
 import {
   type Ballot,
+  isMajority,
   outcomeOf,
   type Prepared,
   Proposer,
@@ -11,10 +12,11 @@ import {
   type Updates,
 } from '../paxos/index.ts'
 import type { Reply } from '../redis-codec/index.ts'
+import type { SlotKeepers } from '../ring/index.ts'
 import { slotOf, updatesOfKey } from '../shared-data/index.ts'
 import { boundsOf } from '../versions/index.ts'
 import { acceptedSlots, Completion, placeNow } from './completion.ts'
-import type { AgreedRequest, Cluster, Members, OwnCopy } from './contract.ts'
+import type { AgreedRequest, Members, OwnCopy } from './contract.ts'
 import { DiskCheck, encodeKnown } from './disk-check.ts'
 import {
   type Answer,
@@ -79,6 +81,11 @@ interface Waiting {
   readonly resolve: (reply: Reply) => void
 }
 
+/** Who decides about a slot. */
+interface SlotVoters extends SlotKeepers {
+  readonly epoch: number
+}
+
 /** An attempt whose updates were sent. */
 interface Sent {
   readonly ballot: Ballot
@@ -114,12 +121,35 @@ export class Agreement {
     const cause =
       'this member was started from an old copy of its disk: it copies from the others what it lacks'
     this.#options.logger.log('warn', 'old-copy-of-disk', { cause })
-    void this.#completion.run()
+    void this.#completion.restart()
   }
 
   /** For operators, with the next steps. */
   get problems(): readonly string[] {
     return this.#completion.problems
+  }
+
+  /** This member takes part in decisions. */
+  get isVoting(): boolean {
+    return this.#options.copy.acceptors.isComplete && this.#diskCheck.hasAnswer
+  }
+
+  /** While data moves: this member knows what all others had accepted in its slots. */
+  get hasTakenOver(): boolean {
+    return this.#completion.hasHeardAll
+  }
+
+  /** Call it when the members or the placement have changed. */
+  followCluster(): void {
+    void this.#completion.run()
+  }
+
+  /** Finishes what was accepted here and not committed. Resolves with false if a majority was missing for something. */
+  async finishOpen(): Promise<boolean> {
+    const replies = await Promise.all(
+      this.#options.copy.acceptors.openSlots.map((slot) => this.#finish(slot)),
+    )
+    return replies.every((reply) => reply === null)
   }
 
   /** Resolves with the reply of the request, or with one of `problems`. */
@@ -163,11 +193,11 @@ export class Agreement {
     if (epoch !== members.cluster().epoch) throw new QuorateError('conflict', 'the members have changed')
     if (this.#heldBytes > heldBytesMax) throw new QuorateError('overloaded', 'the disk is too slow, or full')
     if (request.kind === 'copy') {
-      const slots = acceptedSlots(copy, request.slot, members.hasData(request.from))
+      const slots = acceptedSlots(copy, members, request)
       await this.#durable(slots.length)
       return slots
     }
-    if (!copy.acceptors.isComplete || !this.#diskCheck.hasAnswer) {
+    if (!this.isVoting) {
       throw new QuorateError('conflict', 'this member may not know what it has accepted before')
     }
     const reply =
@@ -184,8 +214,11 @@ export class Agreement {
   /** Nobody may rely on a change that a crash could undo. The caller holds so many bytes meanwhile. */
   async #durable(heldBytes: number): Promise<void> {
     this.#heldBytes += heldBytes
-    await this.#options.copy.durable()
-    this.#heldBytes -= heldBytes
+    try {
+      await this.#options.copy.durable()
+    } finally {
+      this.#heldBytes -= heldBytes
+    }
   }
 
   /** What was decided still counts. */
@@ -204,12 +237,19 @@ export class Agreement {
     const finish = (): void => {
       this.#unfinished.delete(slot)
       const now = copy.acceptors.of(slot)
-      const [update] = now.last?.value ?? []
-      if (now.isCommitted || update === undefined) return
-      if (now.last === last) void this.run({ keys: [update.key], isRead: false, size: 0, run: () => null })
+      if (now.isCommitted) return
+      if (now.last === last) void this.#finish(slot)
       else this.#finishLater(slot)
     }
     this.#unfinished.set(slot, time.startTimer(unfinishedMsMax * (1 + random()), finish))
+  }
+
+  /** A request that changes nothing commits what is open. */
+  async #finish(slot: number): Promise<Reply> {
+    const [update] = this.#options.copy.acceptors.of(slot).last?.value ?? []
+    return update === undefined
+      ? null
+      : this.run({ keys: [update.key], isRead: false, size: 0, run: () => null })
   }
 
   async #decideAll(slot: number): Promise<void> {
@@ -271,15 +311,17 @@ export class Agreement {
     requests: readonly AgreedRequest[],
     endMs: number,
   ): Promise<readonly Reply[] | undefined> {
-    const cluster = this.#options.members.cluster()
-    const answers: Answer[] = []
+    const voters = this.#votersOf(slot)
+    const answers = new Map<NodeId, Answer>()
     const question = { request: { kind: 'read', slot }, keys: keysOf(requests) } as const
-    const isComplete = await this.#ask(cluster, question, endMs, (_, answer) => {
-      answers.push(answer)
-      return answers.length > cluster.ids.length / 2 || undefined
-    })
+    const isComplete = await this.#ask(
+      voters,
+      question,
+      endMs,
+      (member, answer) => isMajority(voters.sets, answers.set(member, answer)) || undefined,
+    )
     if (isComplete === undefined) return undefined
-    const known = answers.flatMap((answer) =>
+    const known = [...answers.values()].flatMap((answer) =>
       answer.reply.kind === 'promised' ? [{ ...answer.reply, found: answer }] : [],
     )
     const prepared = survey(known)
@@ -292,12 +334,12 @@ export class Agreement {
     sent: Sent[],
     endMs: number,
   ): Promise<readonly Reply[] | Problem> {
-    const cluster = this.#options.members.cluster()
+    const voters = this.#votersOf(slot)
     const ballot = { counter: ++this.#counter, proposer: this.#proposer }
-    const proposer = new Proposer<Updates, Answer>(ballot, cluster.ids.length)
+    const proposer = new Proposer<Updates, Answer>(ballot, voters.sets)
     const send = (request: SlotRequest, keys: readonly string[]) =>
-      this.#ask(cluster, { request, keys }, endMs, (at, answer) => {
-        const step = proposer.receive(at, answer.reply, answer)
+      this.#ask(voters, { request, keys }, endMs, (member, answer) => {
+        const step = proposer.receive(member, answer.reply, answer)
         if (step.kind === 'beaten') this.#counter = Math.max(this.#counter, step.above.counter)
         return step.kind === 'wait' ? undefined : step
       })
@@ -323,7 +365,7 @@ export class Agreement {
     const chosen = await send({ kind: 'accept', slot, proposal }, [])
     if (chosen?.kind !== 'chosen') return chosen === undefined ? 'quorum' : 'contention'
     // After a long pause, others have committed it.
-    if (this.#nowMs < endMs) await this.#commit(cluster, { kind: 'commit', slot, proposal }, trial.hasNewKey)
+    if (this.#nowMs < endMs) await this.#commit(voters, { kind: 'commit', slot, proposal }, trial.hasNewKey)
     return isOnlyOpen ? 'contention' : trial.replies
   }
 
@@ -332,22 +374,24 @@ export class Agreement {
    * so everybody counts then who is not silent. Otherwise a majority is enough.
    */
   async #commit(
-    cluster: Cluster,
+    voters: SlotVoters,
     request: Extract<SlotRequest, { proposal: unknown }>,
     isForAll: boolean,
   ): Promise<void> {
-    const { ids } = cluster
-    const missing = new Set(ids.filter((member) => !this.#silent.has(member)))
-    const most = ids.length / 2
-    let count = 0
-    const committed = this.#ask(cluster, { request, keys: [] }, this.#nowMs + silenceMs, (at) => {
-      count++
-      missing.delete(ids[at] as NodeId)
-      return (isForAll ? missing.size === 0 : count > most) || undefined
+    const awaited = voters.all.filter((member) => !this.#silent.has(member))
+    const done = new Set<NodeId>()
+    const committed = this.#ask(voters, { request, keys: [] }, this.#nowMs + silenceMs, (member) => {
+      done.add(member)
+      return (isForAll ? awaited.every((one) => done.has(one)) : isMajority(voters.sets, done)) || undefined
     })
     // For those who are away.
     this.#options.copy.send(request.proposal.value)
     await committed
+  }
+
+  #votersOf(slot: number): SlotVoters {
+    const { keepers, epoch } = this.#options.members.cluster()
+    return { ...keepers.of(slot), epoch }
   }
 
   #try(
@@ -370,19 +414,19 @@ export class Agreement {
   }
 
   /**
-   * Sends a question to all members and passes their answers to `take`, until that returns something. Resolves with undefined if
+   * Sends a question to the keepers and passes their answers to `take`, until that returns something. Resolves with undefined if
    * it never does.
    */
   #ask<T>(
-    { ids, epoch }: Cluster,
+    { all, epoch }: SlotVoters,
     question: Omit<Question, 'wallMs' | 'epoch'>,
     endMs: number,
-    take: (at: number, answer: Answer) => T | undefined,
+    take: (member: NodeId, answer: Answer) => T | undefined,
   ): Promise<T | undefined> {
     const bytes = encodeQuestion({ ...question, epoch, wallMs: this.#options.time.wallMs() })
     const timeoutMs = Math.max(1, Math.min(silenceMs, endMs - this.#nowMs))
     return new Promise((resolve, reject) => {
-      let [open, isDone] = [ids.length, false]
+      let [open, isDone] = [all.length, false]
       const finish = (result: T | undefined): void => {
         isDone = true
         timer.cancel()
@@ -390,11 +434,11 @@ export class Agreement {
       }
       // This member itself has no answer while its disk is full.
       const timer = this.#options.time.startTimer(timeoutMs, () => finish(undefined))
-      for (const [at, member] of ids.entries()) {
+      for (const member of all) {
         const taken = this.#askOne(member, bytes, timeoutMs).then((answer) => {
           if (isDone) return
           open--
-          const result = answer === undefined ? undefined : take(at, answer)
+          const result = answer === undefined ? undefined : take(member, answer)
           if (result !== undefined || open === 0) finish(result)
         })
         taken.catch(reject)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { newDisk } from '../../test/support/agreeing-members.ts'
+import { clusterOf, newDisk } from '../../test/support/agreeing-members.ts'
 import { SharedCluster, type SimulatedMember } from '../../test/support/shared-cluster.ts'
 import { isLeftOut, isThorough } from '../../test/support/slow.ts'
 import { present, SeededRandom } from '../base/index.ts'
@@ -159,7 +159,7 @@ test('a member whose copy is too old is asked again after a pause', async () => 
     },
     members: {
       self: 1n,
-      cluster: () => ({ ids: [1n, 2n], epoch: 0 }),
+      cluster: () => clusterOf([1n, 2n]),
       hasData: () => true,
       ask: async () => {
         assert(++count < 10, 'there is no pause')

@@ -1,6 +1,7 @@
 import { formatId, isQuorateError, type NodeId } from '../base/index.ts'
 import { sleep, type Time } from '../io/index.ts'
-import type { Updates } from '../paxos/index.ts'
+import type { SlotRequest, Updates } from '../paxos/index.ts'
+import type { Keepers } from '../ring/index.ts'
 import { slotCount, type Update } from '../shared-data/index.ts'
 import type { Members, OwnCopy } from './contract.ts'
 import { type AcceptedSlots, decodeAcceptedSlots, encodeAcceptedSlots } from './copy-codec.ts'
@@ -25,7 +26,10 @@ const patienceMs = 15_000
  * Makes a new member complete: it may stand in for a lost one, and then it must know what that one had accepted.
  *
  * Of n members, a majority had accepted each proposal that counts. If one of them is lost, every half of the others has one that
- * knows the proposal. The same holds if everybody else has answered, because then there is nothing else to know.
+ * knows the proposal. The same holds if everybody else has answered, because then there is nothing else to know. When members
+ * keep parts of the data, this must be so among the keepers of each slot.
+ *
+ * While data moves, every member also asks all others: the new keepers of a slot will decide without the old ones.
  */
 export class Completion {
   readonly #options: CompletionOptions
@@ -34,6 +38,7 @@ export class Completion {
   /** Those that have answered in this epoch. True: they had accepted something before. */
   readonly #answered = new Map<NodeId, boolean>()
   #missing: readonly NodeId[] = []
+  #isRunning = false
   #isStopped = false
 
   constructor(options: CompletionOptions) {
@@ -54,34 +59,61 @@ export class Completion {
     this.#isStopped = true
   }
 
-  /** Call it again when the acceptors are not complete any more. */
-  async run(): Promise<void> {
-    const { copy, failed, time } = this.#options
-    this.#answered.clear()
-    while (!copy.acceptors.isComplete && !this.#isStopped) {
-      try {
-        if (await this.#hasEnough()) copy.complete()
-        else await sleep(time, retryMs)
-      } catch (error) {
-        failed(error)
-        await sleep(time, retryMs)
-      }
-    }
-  }
-
-  async #hasEnough(): Promise<boolean> {
+  /** All other members have answered in this epoch. */
+  get hasHeardAll(): boolean {
     const { members } = this.#options
     const { ids, epoch } = members.cluster()
+    return epoch === this.#epoch && ids.every((id) => id === members.self || this.#answered.has(id))
+  }
+
+  /** The acceptors are not complete any more. */
+  restart(): Promise<void> {
+    this.#answered.clear()
+    return this.run()
+  }
+
+  /** Call it again when data begins to move. */
+  async run(): Promise<void> {
+    if (this.#isRunning) return
+    const { failed, time } = this.#options
+    this.#isRunning = true
+    while (this.#hasWork) {
+      await this.#askOthers().catch(failed)
+      if (this.#hasWork) await sleep(time, retryMs)
+    }
+    this.#isRunning = false
+  }
+
+  get #hasWork(): boolean {
+    const { copy, members } = this.#options
+    if (this.#isStopped) return false
+    return !copy.acceptors.isComplete || (members.cluster().keepers.isMoving && !this.hasHeardAll)
+  }
+
+  async #askOthers(): Promise<void> {
+    const { copy, members } = this.#options
+    const { ids, epoch, keepers } = members.cluster()
     // Before it has joined, a member knows nobody.
-    if (!ids.includes(members.self)) return false
+    if (!ids.includes(members.self)) return
     if (epoch !== this.#epoch) this.#answered.clear()
     this.#epoch = epoch
     const others = ids.filter((id) => id !== members.self)
     await Promise.all(others.map((id) => this.#askAll(id, epoch)))
     this.#missing = others.filter((id) => !this.#answered.has(id))
-    const count = [...this.#answered.values()].filter((hasAccepted) => hasAccepted).length
-    const isEnough = count >= ids.length / 2 || this.#missing.length === 0
-    return isEnough && members.cluster().epoch === epoch
+    if (copy.acceptors.isComplete || members.cluster().epoch !== epoch) return
+    if (this.#missing.length === 0 || this.#knowsEachSlot(keepers)) copy.complete()
+  }
+
+  #knowsEachSlot(keepers: Keepers): boolean {
+    const { self } = this.#options.members
+    const isEnough = (set: readonly NodeId[]): boolean =>
+      !set.includes(self) ||
+      set.filter((id) => this.#answered.get(id) === true).length >= set.length / 2 ||
+      set.every((id) => id === self || this.#answered.has(id))
+    for (let slot = 0; slot < (keepers.isSpread ? slotCount : 1); slot++) {
+      if (!keepers.of(slot).sets.every(isEnough)) return false
+    }
+    return true
   }
 
   async #askAll(member: NodeId, epoch: number): Promise<void> {
@@ -104,25 +136,32 @@ export class Completion {
         await sleep(time, retryMs)
         continue
       }
-      copy.adopt(slots.requests, slots.updates)
+      if (members.cluster().epoch !== epoch) return
+      copy.adopt(slots.requests.map(asAdopted), slots.updates)
       slot = slots.nextSlot
     }
     this.#answered.set(member, true)
   }
 }
 
-/** What this member has accepted, from a slot on. `hasData`: the other member has everything that this one knew. */
+/** This member may have promised a higher ballot, and would refuse to accept. */
+function asAdopted(request: SlotRequest): SlotRequest {
+  return request.kind === 'accept' ? { ...request, kind: 'adopt' } : request
+}
+
+/** What this member has accepted in the slots that another one keeps, from a slot on. */
 export function acceptedSlots(
   { acceptors, data }: Pick<OwnCopy, 'acceptors' | 'data'>,
-  firstSlot: number,
-  hasData: boolean,
+  members: Pick<Members, 'cluster' | 'hasData'>,
+  { slot: firstSlot, from }: { readonly slot: number; readonly from: NodeId },
 ): Uint8Array {
   const { horizon } = data
-  const state = !acceptors.isComplete ? 'never' : hasData ? 'ready' : 'later'
+  const { keepers } = members.cluster()
+  const state = !acceptors.isComplete ? 'never' : members.hasData(from) ? 'ready' : 'later'
   if (state !== 'ready') {
     return encodeAcceptedSlots({ state, horizon, nextSlot: firstSlot, requests: [], updates: [] })
   }
-  const found = acceptors.acceptedFrom(firstSlot, answerBytesMax)
+  const found = acceptors.acceptedFrom(firstSlot, answerBytesMax, (slot) => keepers.keeps(from, slot))
   const committed = found.requests.flatMap((one) => (one.kind === 'commit' ? one.proposal.value : []))
   const updates = committed.flatMap((update) => placeNow(data, update))
   return encodeAcceptedSlots({ state, horizon, ...found, updates })

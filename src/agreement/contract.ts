@@ -2,6 +2,7 @@ import type { NodeId } from '../base/index.ts'
 import type { Reply as ProposerReply, SlotAcceptors, SlotRequest, Updates } from '../paxos/index.ts'
 import type { Keyspace } from '../redis/index.ts'
 import type { Reply } from '../redis-codec/index.ts'
+import type { Keepers } from '../ring/index.ts'
 import type { SharedData } from '../shared-data/index.ts'
 import type { Actor, Stamp } from '../versions/index.ts'
 
@@ -56,12 +57,14 @@ export interface WriterIdentity {
   replace(): void
 }
 
-/** The members that are counted for a majority. */
+/** The members, and who of them is counted for a majority. */
 export interface Cluster {
   /** All of them, also this one. */
   readonly ids: readonly NodeId[]
-  /** Changes with every member that comes or goes, and is the same for all that know the same members. */
+  /** Changes with every member that comes or goes and with every placement. It is the same for all that know the same. */
   readonly epoch: number
+  /** They decide about a slot. */
+  readonly keepers: Keepers
 }
 
 export interface Members {

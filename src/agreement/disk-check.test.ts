@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { newDisk } from '../../test/support/agreeing-members.ts'
+import { clusterOf, newDisk } from '../../test/support/agreeing-members.ts'
 import { SharedCluster, type SimulatedMember } from '../../test/support/shared-cluster.ts'
 import { isLeftOut, isThorough } from '../../test/support/slow.ts'
 import { type NodeId, present, QuorateError, SeededRandom } from '../base/index.ts'
@@ -81,7 +81,7 @@ test('while members cannot confirm the disk, or are removed, they are asked with
         self: 1n,
         cluster: () => {
           assert(++looks < 10, 'there is no pause')
-          return { ids: looks === 1 ? [1n, 2n, 3n] : ids, epoch: 0 }
+          return clusterOf(looks === 1 ? [1n, 2n, 3n] : ids)
         },
         hasData: () => true,
         ask: async (member) => {

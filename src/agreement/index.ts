@@ -15,6 +15,7 @@
  * 6. A proposal that a majority has accepted reaches all members, also if its proposer is gone.
  * 7. A new member answers no proposer before it knows what a lost one can have accepted. The same holds for a member that finds
  *    out that its disk is an old copy.
+ * 8. The keepers of a slot decide about it. Before new keepers decide alone, they know what the old ones had accepted.
  *
  * Limits: a member that was cut off when an agreed key was created takes it for an ordinary key until it hears of it. Requests
  * that create such a key are always decided by a majority, so locks are safe; a release there does nothing, and the lock ends by

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { AgreeingCluster, newDisk } from '../../test/support/agreeing-members.ts'
+import { AgreeingCluster, clusterOf, newDisk } from '../../test/support/agreeing-members.ts'
 import { present, SeededRandom } from '../base/index.ts'
 import { silentLogger } from '../io/index.ts'
 import { SlotAcceptors } from '../paxos/index.ts'
@@ -28,8 +28,8 @@ test('a removed member that does not know of its removal gives nobody a lock', a
   const { scheduler, cluster } = open(4)
   const [removed, second, third, added] = cluster.members
   assert(removed !== undefined && second !== undefined && third !== undefined && added !== undefined)
-  removed.known = { ids: [1n, 2n, 3n], epoch: 1 }
-  for (const one of [second, third, added]) one.known = { ids: [2n, 3n, 4n], epoch: 2 }
+  removed.known = clusterOf([1n, 2n, 3n], 1)
+  for (const one of [second, third, added]) one.known = clusterOf([2n, 3n, 4n], 2)
   second.isCutOff = true
   const refused = scheduler.complete(run(removed.agreement, ['SET', 'lock', 'ada', 'NX']))
   assert.match(JSON.stringify(await refused), /NOQUORUM/)
@@ -124,7 +124,7 @@ function openAnswering(scheduler: Scheduler, copy: Pick<OwnCopy, 'answerProposer
     },
     members: {
       self: 1n,
-      cluster: () => ({ ids: [1n, 2n, 3n], epoch: 0 }),
+      cluster: () => clusterOf([1n, 2n, 3n]),
       hasData: () => true,
       ask: () => assert.fail('it asks nobody'),
     },

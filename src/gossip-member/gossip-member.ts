@@ -85,6 +85,8 @@ export class GossipMember {
   /** All that were on the agreed list since the start of this member. A cluster has few changes of it. */
   readonly #everListed = new Set<NodeId>()
   #gossip: Gossip | undefined
+  /** Known until the rules get their next input. */
+  #goesOn: boolean | undefined
   #begun: Promise<void> = Promise.resolve()
   #timer: Timer | undefined
   #state: 'alone' | 'beginning' | 'running' | 'stopped' = 'alone'
@@ -123,6 +125,12 @@ export class GossipMember {
     if (this.#state === 'alone') await this.#begin(0)
     const replies = this.#do((gossip, nowMs) => gossip.receive(message, nowMs), message.from.address)
     return encodeReplies(replies.map((reply) => reply.message))
+  }
+
+  /** False while this member is on a side of a split cluster that the rule stops. */
+  get goesOn(): boolean {
+    this.#goesOn ??= this.#gossip?.goesOn ?? true
+    return this.#goesOn
   }
 
   report(): GossipReport {
@@ -241,6 +249,7 @@ export class GossipMember {
     if (this.#gossip === undefined || this.#state !== 'running') return []
     const nowMs = time.monotonicMs()
     const { messages, events, deadlineMs } = input(this.#gossip, nowMs)
+    this.#goesOn = undefined
     const replies: OutgoingMessage[] = []
     for (const message of messages) {
       if (message.address === sender) replies.push(message)

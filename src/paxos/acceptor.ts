@@ -19,7 +19,8 @@ export interface Acceptor<V> {
 
 export type Request<V> =
   | { readonly kind: 'prepare'; readonly ballot: Ballot }
-  | { readonly kind: 'accept' | 'commit'; readonly proposal: Proposal<V> }
+  /** `adopt`: another member has accepted the proposal, and this one takes over from it. No proposer hears of that. */
+  | { readonly kind: 'accept' | 'commit' | 'adopt'; readonly proposal: Proposal<V> }
 
 export type Reply<V> =
   | ({ readonly kind: 'promised' } & Pick<Acceptor<V>, 'last' | 'isCommitted'>)
@@ -39,6 +40,7 @@ export function answer<V>(
 ): { readonly acceptor: Acceptor<V>; readonly reply: Reply<V> } {
   const { promised, last, isCommitted } = acceptor
   if (request.kind === 'commit') return { acceptor: commit(acceptor, request.proposal), reply: committed }
+  if (request.kind === 'adopt') return { acceptor: adopt(acceptor, request.proposal), reply: accepted }
   const ballot = request.kind === 'prepare' ? request.ballot : request.proposal.ballot
   if (compareBallots(ballot, promised) < 0) return { acceptor, reply: { kind: 'refused', promised } }
   if (request.kind === 'prepare') {
@@ -53,6 +55,12 @@ export function answer<V>(
 
 const accepted = { kind: 'accepted' } as const
 const committed = { kind: 'committed' } as const
+
+/** A higher promise does not matter: its attempt may never be finished, and then the next one must find this proposal. */
+function adopt<V>(acceptor: Acceptor<V>, proposal: Proposal<V>): Acceptor<V> {
+  const isKnown = acceptor.last !== undefined && compareBallots(acceptor.last.ballot, proposal.ballot) >= 0
+  return isKnown ? acceptor : { ...commit(acceptor, proposal), isCommitted: false }
+}
 
 function commit<V>(acceptor: Acceptor<V>, proposal: Proposal<V>): Acceptor<V> {
   const { promised, last } = acceptor

@@ -40,5 +40,5 @@ export {
   writeRequest,
   writeUpdates,
 } from './messages.ts'
-export { type Known, outcomeOf, type Prepared, Proposer, type Step, survey } from './proposer.ts'
+export { isMajority, type Known, outcomeOf, type Prepared, Proposer, type Step, survey } from './proposer.ts'
 export { SlotAcceptors } from './slot-acceptors.ts'

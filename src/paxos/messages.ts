@@ -8,11 +8,11 @@ export type Updates = readonly Update[]
 
 export type SlotRequest = Request<Updates> & { readonly slot: number }
 
-const operations = ['prepare', 'accept', 'commit'] as const
+const operations = ['prepare', 'accept', 'commit', 'adopt'] as const
 
 /**
- * Shape: `u8 operation | varint slot | content`. The operation is 1 to prepare, 2 to accept, 3 to commit. The content is a ballot
- * or a proposal.
+ * Shape: `u8 operation | varint slot | content`. The operation is 1 to prepare, 2 to accept, 3 to commit, 4 to adopt.
+ * The content is a ballot or a proposal.
  */
 export function writeRequest(writer: ByteWriter, request: SlotRequest): void {
   writer.u8(operations.indexOf(request.kind) + 1)

@@ -1,4 +1,4 @@
-import { assert } from '../base/index.ts'
+import { assert, type NodeId } from '../base/index.ts'
 import type { Acceptor, Proposal, Reply, Request } from './acceptor.ts'
 import { type Ballot, compareBallots } from './ballot.ts'
 
@@ -31,6 +31,9 @@ export interface Prepared<V, D> {
   readonly open: V | undefined
 }
 
+/** Sets of members. A decision needs a majority of each. There are two while a register moves. */
+export type Voters = readonly (readonly NodeId[])[]
+
 const wait = { kind: 'wait' } as const
 
 /**
@@ -40,44 +43,46 @@ const wait = { kind: 'wait' } as const
 export class Proposer<V, D> {
   readonly prepare: Request<V>
   readonly #ballot: Ballot
-  readonly #memberCount: number
-  #phase: 'prepare' | 'accept' = 'prepare'
-  readonly #promises = new Map<number, Known<V, D>>()
-  readonly #accepted = new Set<number>()
-  #refused = new Set<number>()
+  readonly #voters: Voters
+  #phase: 'prepare' | 'prepared' | 'accept' | 'chosen' = 'prepare'
+  readonly #promises = new Map<NodeId, Known<V, D>>()
+  readonly #accepted = new Set<NodeId>()
+  #refused = new Set<NodeId>()
   #above: Ballot
   #last: Proposal<V> | undefined
 
-  constructor(ballot: Ballot, memberCount: number) {
+  constructor(ballot: Ballot, voters: Voters) {
     this.#ballot = ballot
     this.#above = ballot
-    this.#memberCount = memberCount
+    this.#voters = voters
     this.prepare = { kind: 'prepare', ballot }
   }
 
   /** `found` is what the member has in its data. It comes with a promise. */
-  receive(member: number, reply: Reply<V>, found?: D): Step<V, D> {
+  receive(member: NodeId, reply: Reply<V>, found?: D): Step<V, D> {
     if (reply.kind === 'refused') return this.#refuse(member, reply.promised)
     if (reply.kind === 'promised' && this.#phase === 'prepare') {
       assert(found !== undefined, 'a promise comes with the data of its member')
       // A second copy of a promise is older than what the member knows, or the same.
       if (this.#promises.has(member)) return wait
       this.#promises.set(member, { last: reply.last, isCommitted: reply.isCommitted, found })
-      if (this.#promises.size !== this.#majority) return wait
+      if (!isMajority(this.#voters, this.#promises)) return wait
+      this.#phase = 'prepared'
       const prepared = survey([...this.#promises.values()])
       this.#last = prepared.last
       return { kind: 'prepared', ...prepared }
     }
-    if (reply.kind === 'accepted' && this.#phase === 'accept' && !this.#accepted.has(member)) {
-      this.#accepted.add(member)
-      if (this.#accepted.size === this.#majority) return { kind: 'chosen' }
+    if (reply.kind === 'accepted' && this.#phase === 'accept') {
+      if (!isMajority(this.#voters, this.#accepted.add(member))) return wait
+      this.#phase = 'chosen'
+      return { kind: 'chosen' }
     }
     return wait
   }
 
   /** The request that makes the change, when a majority is prepared. `value` contains what was open. */
-  propose(value: V): Extract<Request<V>, { kind: 'accept' | 'commit' }> {
-    assert(this.#phase === 'prepare' && this.#promises.size >= this.#majority, 'a majority is prepared')
+  propose(value: V): Extract<Request<V>, { proposal: unknown }> {
+    assert(this.#phase === 'prepared', 'a majority is prepared')
     this.#phase = 'accept'
     this.#refused = new Set()
     const last = this.#last
@@ -85,16 +90,21 @@ export class Proposer<V, D> {
     return { kind: 'accept', proposal: { ballot: this.#ballot, value, earlier } }
   }
 
-  get #majority(): number {
-    return Math.floor(this.#memberCount / 2) + 1
-  }
-
-  #refuse(member: number, promised: Ballot): Step<V, D> {
+  #refuse(member: NodeId, promised: Ballot): Step<V, D> {
+    const wasBeaten = this.#isBeaten
     this.#refused.add(member)
     if (compareBallots(promised, this.#above) > 0) this.#above = promised
-    const isBeaten = this.#refused.size === this.#memberCount - this.#majority + 1
-    return isBeaten ? { kind: 'beaten', above: this.#above } : wait
+    return this.#isBeaten && !wasBeaten ? { kind: 'beaten', above: this.#above } : wait
   }
+
+  get #isBeaten(): boolean {
+    return !isMajority(this.#voters, { has: (member) => !this.#refused.has(member) })
+  }
+}
+
+/** Whether these members are more than half of each set. */
+export function isMajority(voters: Voters, members: Pick<ReadonlySet<NodeId>, 'has'>): boolean {
+  return voters.every((set) => set.filter((member) => members.has(member)).length > set.length / 2)
 }
 
 /** What the members of a majority know together. */

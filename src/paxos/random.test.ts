@@ -71,7 +71,7 @@ class World {
   }
 
   begin(): Change {
-    const [ballot, proposer] = [noBallot, new Proposer<List, List>(noBallot, this.members.length)]
+    const [ballot, proposer] = [noBallot, new Proposer<List, List>(noBallot, votersOf(this.members.length))]
     const name = `change ${this.changes.length}`
     const change: Change = {
       ...{ name, ballot, proposer, sent: [], above: noBallot, result: 'beaten', position: 0 },
@@ -85,7 +85,7 @@ class World {
   attempt(change: Change): void {
     const counter = Math.max(change.above.counter, change.ballot.counter) + this.#random.between(1, 3)
     change.ballot = { counter, proposer: this.changes.indexOf(change) + 1 }
-    change.proposer = new Proposer(change.ballot, this.members.length)
+    change.proposer = new Proposer(change.ballot, votersOf(this.members.length))
     change.result = 'open'
     this.#send(change, change.proposer.prepare)
   }
@@ -114,7 +114,7 @@ class World {
     if ('request' in message) {
       this.#messages.push({ change, ballot, member, ...this.#answer(member, message.request) })
     } else if (ballot === change.ballot && change.result === 'open') {
-      this.#take(change, change.proposer.receive(member, message.reply, message.found))
+      this.#take(change, change.proposer.receive(BigInt(member), message.reply, message.found))
     }
   }
 
@@ -176,7 +176,7 @@ class World {
     }
   }
 
-  readonly #proposals: Extract<Request<List>, { kind: 'accept' | 'commit' }>['proposal'][] = []
+  readonly #proposals: Extract<Request<List>, { proposal: unknown }>['proposal'][] = []
 
   #send(change: Change, request: Request<List>): void {
     for (const member of this.members.keys()) {
@@ -254,8 +254,8 @@ test('two proposers that were both interrupted leave one value, which the next o
   ask(4, accept(second, 'second'))
   assert.deepEqual(ask(2, accept(first, 'first')), { kind: 'refused', promised: second })
 
-  const proposer = new Proposer<string, string>(third, 5)
-  const steps = [0, 3, 4].map((member) => proposer.receive(member, ask(member, proposer.prepare), ''))
+  const proposer = new Proposer<string, string>(third, votersOf(5))
+  const steps = [0, 3, 4].map((member) => proposer.receive(BigInt(member), ask(member, proposer.prepare), ''))
   const step = steps.at(-1)
   assert(step?.kind === 'prepared')
   assert.equal(step.open, 'second')
@@ -264,3 +264,30 @@ test('two proposers that were both interrupted leave one value, which the next o
     ['lost', 'made'],
   )
 })
+
+test('while a register moves, a change needs a majority of the old members and one of the new', () => {
+  const proposer = new Proposer<string, string>({ counter: 1, proposer: 1 }, [
+    [1n, 2n, 3n],
+    [3n, 4n, 5n],
+  ])
+  const promised = { kind: 'promised', last: undefined, isCommitted: false } as const
+  const prepared = [1n, 2n, 3n, 4n].map((member) => proposer.receive(member, promised, '').kind)
+  assert.deepEqual(prepared, ['wait', 'wait', 'wait', 'prepared'])
+  proposer.propose('change')
+  const accepted = [3n, 4n, 5n, 1n].map((member) => proposer.receive(member, { kind: 'accepted' }).kind)
+  assert.deepEqual(accepted, ['wait', 'wait', 'wait', 'chosen'])
+})
+
+test('a member that takes over a register keeps the last proposal, also below its promise', () => {
+  const [low, high] = [1, 2].map((counter) => ({ counter, proposer: 1 })) as [Ballot, Ballot]
+  const proposal = { ballot: low, value: 'chosen', earlier: [] }
+  const { acceptor } = answer<string>(newAcceptor, { kind: 'prepare', ballot: high })
+  const adopted = answer(acceptor, { kind: 'adopt', proposal }).acceptor
+  assert.deepEqual(adopted, { promised: high, last: proposal, isCommitted: false })
+  const older = { ballot: noBallot, value: 'older', earlier: [] }
+  assert.equal(answer(adopted, { kind: 'adopt', proposal: older }).acceptor, adopted)
+})
+
+function votersOf(count: number): readonly (readonly bigint[])[] {
+  return [Array.from({ length: count }, (_, member) => BigInt(member))]
+}

@@ -46,14 +46,26 @@ export class SlotAcceptors {
     }
   }
 
-  /** What was accepted in the slots from `firstSlot` to `nextSlot`, which are as many as fit into `bytesMax`, and one more. */
-  acceptedFrom(firstSlot: number, bytesMax: number): { requests: readonly SlotRequest[]; nextSlot: number } {
+  /** The slots with a proposal that is not committed here. */
+  get openSlots(): readonly number[] {
+    return [...this.#slots].flatMap(([slot, { last, isCommitted }]) => (last && !isCommitted ? [slot] : []))
+  }
+
+  /**
+   * What was accepted in the wanted slots from `firstSlot` to `nextSlot`. They are as many as fit
+   * into `bytesMax`, and one more.
+   */
+  acceptedFrom(
+    firstSlot: number,
+    bytesMax: number,
+    isWanted: (slot: number) => boolean,
+  ): { requests: readonly SlotRequest[]; nextSlot: number } {
     const requests: SlotRequest[] = []
     const writer = new ByteWriter()
     let nextSlot = firstSlot
     for (; nextSlot < slotCount && writer.size < bytesMax; nextSlot++) {
       const accepted = this.#acceptedAt(nextSlot)
-      if (accepted === undefined) continue
+      if (accepted === undefined || !isWanted(nextSlot)) continue
       requests.push(accepted)
       writeRequest(writer, accepted)
     }

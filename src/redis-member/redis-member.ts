@@ -1,16 +1,12 @@
-import { AgreedRequests, Agreement } from '../agreement/index.ts'
-import { isQuorateError, SeededRandom } from '../base/index.ts'
+import { isQuorateError, type NodeId, SeededRandom } from '../base/index.ts'
 import { type Address, type Entropy, type Logger, type Network, randomU32, type Time } from '../io/index.ts'
+import type { Applied, CatalogReads } from '../kv/index.ts'
 import { type RedisAccess, RedisServer, type RedisServerOptions } from '../redis-server/index.ts'
-import { type MemberQuestions, type QuorateNode, questionKinds } from '../replication/index.ts'
-import { Exchange, type MemberIds, type Members } from '../shared-exchange/index.ts'
-import { areReadsCurrent, CopiedStore, type CopyCounts, SharedStore } from '../shared-store/index.ts'
+import { type Group, type MemberQuestions, type QuorateNode, questionKinds } from '../replication/index.ts'
+import type { MemberIds } from '../ring/index.ts'
+import { askToLeave, placementInCatalog, readQuestion, writeLeft } from '../shared-placement/index.ts'
 import { LocalClient, withProgramUser } from './local-client.ts'
-
-/** How far the clocks of two members may differ. A lock is free for others so long after its end. */
-const clockErrorMsMax = 500
-/** A client gets an error when no majority has decided by then. */
-const agreementMsMax = 5_000
+import { openRedisData, type RedisCopies, type RedisData, redisQuestionKinds } from './redis-data.ts'
 
 interface ServedRedis {
   readonly addresses: readonly Address[]
@@ -25,7 +21,12 @@ interface RedisConfig {
   readonly redisAddresses: readonly Address[]
   /** An address in use is an error. */
   readonly isRedisRequired: boolean
-  readonly redisCopies: CopyCounts
+  readonly redisCopies: RedisCopies
+  readonly zone: string
+  /** Default: `keep-all`. */
+  readonly redisSplitRule?: string
+  /** A data member has some. */
+  readonly joinAddresses?: readonly Address[]
 }
 
 export interface RedisEnvironment extends Pick<RedisServerOptions, 'memory' | 'freeBytes'> {
@@ -38,7 +39,10 @@ export interface RedisEnvironment extends Pick<RedisServerOptions, 'memory' | 'f
 }
 
 interface RedisParts {
-  readonly node: QuorateNode<unknown>
+  readonly node: QuorateNode<Applied>
+  readonly core: { readonly catalog: CatalogReads }
+  /** Says whether this side of a split cluster goes on. */
+  readonly gossip?: { readonly goesOn: boolean }
   /** Everybody who has the data. Default: the members of group 0. */
   readonly members?: { list(): MemberIds }
   readonly questions: MemberQuestions
@@ -46,12 +50,6 @@ interface RedisParts {
   readonly access?: RedisAccess
   /** Learns how to ask for what is wrong with the copies of other members. */
   readonly monitor: { dataProblems: () => readonly string[] }
-}
-
-/** The data of Redis clients on this member. */
-interface OpenData {
-  readonly exchange: Exchange
-  readonly agreement: Agreement
 }
 
 /**
@@ -72,8 +70,8 @@ export async function serveRedis(
     ...(parts.access && { access: withProgramUser(parts.access) }),
   })
   const addresses: Address[] = []
-  let opening: Promise<OpenData> | undefined
-  const open = (): Promise<OpenData> => {
+  let opening: Promise<RedisData> | undefined
+  const open = (): Promise<RedisData> => {
     if (opening === undefined) {
       opening = openData(config, environment, parts, server)
       opening.catch((error) => logger.log('error', 'redis-data-failed', { cause: String(error) }))
@@ -82,10 +80,7 @@ export async function serveRedis(
   }
   const stop = (): Promise<void> => {
     opening?.then(
-      ({ exchange, agreement }) => {
-        exchange.stop()
-        agreement.stop()
-      },
+      (data) => data.stop(),
       () => undefined,
     )
     return server.stop()
@@ -108,70 +103,52 @@ export async function serveRedis(
     await stop()
     throw error
   }
-  const { questions } = parts
-  questions.answer(questionKinds.sharedData, async (question) => (await open()).exchange.answer(question))
-  questions.answer(questionKinds.paxos, async (question) => (await open()).agreement.answer(question))
+  for (const kind of redisQuestionKinds) {
+    parts.questions.answer(kind, async (question) => {
+      // A member of a cluster without such data can leave at any time.
+      const isLeaving = kind === questionKinds.placement && readQuestion(question) !== 'status'
+      return isLeaving && opening === undefined ? writeLeft(true) : (await open()).answer(question)
+    })
+  }
   for (const { host, port } of addresses) logger.log('info', 'serving-redis', { host, port })
   return { addresses, clients: addresses.length === 0 ? undefined : server, local, stop }
 }
 
-function listOf(node: QuorateNode<unknown>): { list(): MemberIds } {
-  return { list: () => node.memberIds }
+/** Resolves when a member may be removed, because the others have its data, or it is down. Error: `cluster-unhealthy`. */
+export function handOver(group: Group<unknown>, questions: MemberQuestions, member: NodeId): Promise<void> {
+  return askToLeave(
+    {
+      ask: (to, question, call) =>
+        to === group.nodeId ? questions.askSelf(question) : group.askReplica(to, question, call),
+    },
+    member,
+  )
 }
 
 async function openData(
-  { redisCopies: copies }: RedisConfig,
+  { redisCopies, zone, redisSplitRule = 'keep-all', joinAddresses = [] }: RedisConfig,
   { logger, time, entropy }: RedisEnvironment,
-  { node, members: cluster = listOf(node), monitor }: RedisParts,
+  { node, core, gossip, members, monitor }: RedisParts,
   server: RedisServer,
-): Promise<OpenData> {
+): Promise<RedisData> {
   const random = new SeededRandom(randomU32(entropy))
-  const failed = (error: unknown): void => {
-    logger.log('error', 'redis-data-failed', { cause: String(error) })
-    void server.stop()
-  }
-  const options = { time, logger, random: () => random.unit(), failed }
-  const { hasJoined } = node
-  const hasOthers = cluster.list().ids.length > 1
-  const store = await SharedStore.open({ ...options, node, hasJoined, hasOthers })
-  const members: Members = {
-    self: node.group.nodeId,
-    list: () => cluster.list(),
-    ask: (member, question, call) => node.group.askReplica(member, question, call),
-  }
-  const exchange = new Exchange({
-    ...options,
-    own: store,
-    members,
-    published: ({ channel, text }) => server.deliver(channel, text),
-  })
-  store.share(exchange)
-  const memberCount = (): number => cluster.list().ids.length
-  if (copies.reads !== 'one' && !areReadsCurrent(copies, memberCount())) {
-    logger.log('warn', 'redis-reads-may-be-old', {
-      cause: `with ${memberCount()} members, a read may miss the members that have the last write`,
-    })
-  }
-  const agreement = new Agreement({
-    ...options,
-    copy: store,
+  const { group, hasJoined } = node
+  const data = await openRedisData({
+    ...{ node, hasJoined, server, zone, time, logger },
+    copies: redisCopies,
     members: {
-      ...members,
-      cluster: () => ({ ids: cluster.list().ids, epoch: exchange.epoch }),
-      hasData: (member) => exchange.hasData(member),
+      self: group.nodeId,
+      list: () => members?.list() ?? node.memberIds,
+      ask: (member, question, call) => group.askReplica(member, question, call),
     },
-    clockErrorMsMax,
-    timeoutMs: agreementMsMax,
+    placement: placementInCatalog(core.catalog, joinAddresses.length === 0 ? group : undefined),
+    isCutOff: redisSplitRule === 'keep-all' ? undefined : () => gossip?.goesOn === false,
+    random: () => random.unit(),
+    failed: (error) => {
+      logger.log('error', 'redis-data-failed', { cause: String(error) })
+      void server.stop()
+    },
   })
-  monitor.dataProblems = () => [...exchange.problems, ...agreement.problems]
-  const takesKeys = (script: string): boolean => server.scripts.takesKeys(script)
-  const agreed = new AgreedRequests({
-    agreement,
-    data: store.data,
-    acceptors: store.acceptors,
-    memberCount,
-    takesKeys,
-  })
-  server.open(new CopiedStore({ store, exchange, memberCount, copies, agreed }))
-  return { exchange, agreement }
+  monitor.dataProblems = data.problems
+  return data
 }

@@ -72,6 +72,11 @@ export class Scripts {
     return this.#cache.find(sha) !== undefined
   }
 
+  /** Counts as a use of the script. */
+  sourceOf(sha: string): string | undefined {
+    return this.#cache.useSha(sha)?.source
+  }
+
   /**
    * Whether a script may write a key only if nobody else has, as scripts for locks do. `script` is a source, or the hash of a
    * known one.

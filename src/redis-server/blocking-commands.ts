@@ -37,11 +37,15 @@ function wait(session: Session, wish: ReturnType<ReadWish>): Answers {
 }
 
 /** The requests that a command for waiting makes, one for each key. Undefined for other commands, and malformed ones. */
-export function requestsOfWish([name = '', ...words]: readonly string[]):
-  | readonly (readonly string[])[]
-  | undefined {
-  const wish = wishes.get(name.toUpperCase())?.[1](words)
-  return wish === undefined || 'error' in wish ? undefined : wish.keys.map(wish.take)
+export function requestsOfWish(words: readonly string[]): readonly (readonly string[])[] | undefined {
+  const wish = wishOf(words)
+  return wish?.keys.map(wish.take)
+}
+
+/** What a command for waiting wants. Undefined for other commands, and malformed ones. */
+export function wishOf(words: readonly string[]): Wish | undefined {
+  const wish = wishes.get((words[0] ?? '').toUpperCase())?.[1](words.slice(1))
+  return wish === undefined || 'error' in wish ? undefined : wish
 }
 
 /** Keys, then the time. */

@@ -19,6 +19,8 @@ export interface ServedStore
   isLocal?(words: readonly string[]): boolean
   /** Runs `run`, which executes these requests, together with other members. The answer is an error if too few take part. */
   withCopies?(requests: readonly (readonly string[])[], run: () => Answers): Answers
+  /** Other members keep keys that this one does not have. */
+  readonly isSpread?: boolean
   /** The requests of `withCopies` run on what a majority has, and no others may. */
   readonly isInTrial?: boolean
   /** Tells the clients of other members. */

@@ -18,9 +18,12 @@
  *
  * Files in reading order: `contract`, `server`, `connection`, `counts`, `session`, `login`, `needs` (permissions),
  * `connection-commands`, `information`, `channels`, `script-commands`, `blocking-commands`, `stream-waits`, `blocking` with
- * its rules in `waiting-clients`.
+ * its rules in `waiting-clients`. `routing` is for keys that other members keep.
  */
-export type { ServedStore } from './contract.ts'
+export { requestsOfWish } from './blocking-commands.ts'
+export type { Answers, ServedStore } from './contract.ts'
 export type { RedisCounts } from './counts.ts'
 export type { RedisAccess } from './login.ts'
+export { type ForwardedRequests, type RoutedClient, type Routing, waitMsOf } from './routing.ts'
+export { isAllowedInScripts } from './script-commands.ts'
 export { RedisServer, type RedisServerOptions } from './server.ts'

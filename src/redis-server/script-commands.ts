@@ -1,5 +1,6 @@
-import { findCommand, readStreamsRequest, requestProblem } from '../redis/index.ts'
+import { findCommand, readStreamsRequest, requestKeys, requestProblem } from '../redis/index.ts'
 import type { Reply } from '../redis-codec/index.ts'
+import { slotOf } from '../shared-data/index.ts'
 import type { Answers } from './contract.ts'
 import type { Session } from './session.ts'
 
@@ -11,6 +12,10 @@ interface ScriptCommand {
 const ok: Reply = { status: 'OK' }
 /** Commands about the connection or the server that scripts may call, too. */
 const allowedInScripts = /^(PING|ECHO|SELECT|TIME|PUBLISH|INFO|COMMAND)$/i
+const otherSlot: Reply = {
+  error:
+    'ERR Other members keep other keys, so a script can only use keys in the slot of those that it names',
+}
 
 export const scriptCommands: readonly (readonly [string, ScriptCommand])[] = [
   ['EVAL', { arity: -3, run: (session, words) => evaluate(session, words, 'evaluate', false) }],
@@ -27,7 +32,20 @@ function evaluate(
   isReadOnly: boolean,
 ): readonly Reply[] {
   const { store, scripts } = session.options
-  return [store.atOnce(() => scripts[method](words, isReadOnly, (request) => call(session, request)))]
+  const slot = Number(words[1]) > 0 ? slotOf(words[2] ?? '') : undefined
+  const run = (request: readonly string[]): Reply =>
+    store.isSpread === true && isOutside(request, slot) ? otherSlot : call(session, request)
+  return [store.atOnce(() => scripts[method](words, isReadOnly, run))]
+}
+
+export function isAllowedInScripts(name: string): boolean {
+  return allowedInScripts.test(name)
+}
+
+/** Whether a request can touch keys of other slots. */
+function isOutside(words: readonly string[], slot: number | undefined): boolean {
+  if (requestProblem(words) !== undefined) return false
+  return requestKeys(words)?.some((key) => slotOf(key) !== slot) ?? true
 }
 
 /** Runs a command for a script. */

@@ -1,4 +1,4 @@
-import { bytesFromLatin1, SeededRandom } from '../base/index.ts'
+import { bytesFromLatin1, present, SeededRandom } from '../base/index.ts'
 import {
   type Address,
   type Connection,
@@ -8,7 +8,7 @@ import {
   silentLogger,
   type Time,
 } from '../io/index.ts'
-import { writeReply } from '../redis-codec/index.ts'
+import { type Reply, writeReply } from '../redis-codec/index.ts'
 import { Scripts } from '../redis-scripts/index.ts'
 import { Blocking } from './blocking.ts'
 import { Channels } from './channels.ts'
@@ -16,8 +16,9 @@ import { ClientConnection } from './connection.ts'
 import type { ServedStore } from './contract.ts'
 import { createCounts, KeyCount, type RedisCounts } from './counts.ts'
 import type { ServerFacts } from './information.ts'
-import type { RedisAccess } from './login.ts'
-import type { Session } from './session.ts'
+import { Login, type RedisAccess } from './login.ts'
+import { type ForwardedRequests, runForwarded } from './routing.ts'
+import { Session, type SessionOptions } from './session.ts'
 
 export interface RedisServerOptions {
   readonly network: Network
@@ -49,7 +50,8 @@ export class RedisServer {
   readonly #sessions = new Set<Session>()
   readonly #connections = new Set<ClientConnection>()
   readonly #listeners: Listener[] = []
-  #data: { readonly store: ServedStore; readonly blocking: Blocking } | undefined
+  /** What all sessions have in common. Undefined until the data is open. */
+  #data: Omit<SessionOptions, 'id' | 'remote' | 'push' | 'login' | 'close'> | undefined
   readonly #facts: ServerFacts
   #isMakingSpace = false
   #lastId = 0
@@ -62,7 +64,6 @@ export class RedisServer {
       () => time.monotonicMs(),
     )
     this.#facts = { startedMs: time.wallMs(), counts: this.counts, memory, keyCount: () => keys.read() }
-    if (store !== undefined) this.open(store)
     const random = new SeededRandom(Math.floor(time.wallMs()))
     this.scripts = new Scripts({
       random: () => random.unit(),
@@ -70,6 +71,7 @@ export class RedisServer {
       freeBytes,
       log: () => undefined,
     })
+    if (store !== undefined) this.open(store)
   }
 
   /** May be some seconds old if there are very many. */
@@ -99,8 +101,29 @@ export class RedisServer {
   }
 
   /** Serves this data from now on. */
-  open(store: ServedStore): void {
-    this.#data = { store, blocking: new Blocking(this.#options.time, store) }
+  open(store: ServedStore, routingFor?: SessionOptions['routingFor']): void {
+    const { time } = this.#options
+    this.#data = {
+      store,
+      routingFor,
+      blocking: new Blocking(time, store),
+      facts: this.#facts,
+      channels: this.#channels,
+      scripts: this.scripts,
+      sessions: this.#sessions,
+      nowMs: () => time.wallMs(),
+    }
+  }
+
+  /** Runs requests on the data of this member, for a client of any member. The reply may leave when it is durable. */
+  runForwarded(requests: ForwardedRequests): Promise<Reply> {
+    const nothing = (): void => undefined
+    const session = new Session({
+      ...present(this.#data, 'the data is open'),
+      ...{ id: 0, remote: '', push: nothing, close: nothing, routingFor: undefined },
+      login: new Login(this.#options.access, requests.user),
+    })
+    return runForwarded(session, requests)
   }
 
   /** Tells the clients here about a message of another member. */
@@ -110,7 +133,7 @@ export class RedisServer {
 
   /** `network` is for this address alone. Errors: `address-in-use`, `address-invalid`. */
   async listen(address: Address, network: Network = this.#options.network): Promise<Listener> {
-    const { time, access, logger = silentLogger } = this.#options
+    const { access, logger = silentLogger } = this.#options
     const listener = await network.listen(address, (connection) => {
       const data = this.#data
       if (data === undefined) {
@@ -129,13 +152,8 @@ export class RedisServer {
         access,
         logger,
         counts: this.counts,
-        facts: this.#facts,
         grown: () => this.#makeSpace(),
         id: ++this.#lastId,
-        channels: this.#channels,
-        scripts: this.scripts,
-        sessions: this.#sessions,
-        nowMs: () => time.wallMs(),
         closed: () => {
           this.counts.connections--
           this.#connections.delete(client)

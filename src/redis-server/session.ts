@@ -8,6 +8,7 @@ import { type ConnectionCommand, connectionCommands } from './connection-command
 import { type Answers, isReady, type ServedStore } from './contract.ts'
 import type { ServerFacts } from './information.ts'
 import type { Login } from './login.ts'
+import { type RoutedClient, type Routing, withSource } from './routing.ts'
 
 export interface SessionOptions {
   readonly id: number
@@ -26,6 +27,8 @@ export interface SessionOptions {
   readonly login: Login
   /** Closes the connection at once. */
   readonly close: () => void
+  /** Default: this member runs all requests. */
+  readonly routingFor?: ((client: RoutedClient) => Routing) | undefined
 }
 
 interface Message {
@@ -36,8 +39,11 @@ interface Message {
 /** Commands that a subscriber may send with version 2 of the protocol: it could not tell other answers from messages. */
 const subscriberCommands = /^(P?SUBSCRIBE|P?UNSUBSCRIBE|PING|QUIT|RESET)$/
 
+const aborted: Answers = [{ error: 'EXECABORT Transaction discarded because of previous errors.' }]
+const changed: Answers = [{ noList: true }]
+
 /** The requests of one connection, and what it remembers between them. */
-export class Session implements Subscriber {
+export class Session implements Subscriber, RoutedClient {
   readonly options: SessionOptions
   readonly connectedMs: number
   version: 2 | 3 = 2
@@ -60,10 +66,12 @@ export class Session implements Subscriber {
   #held: Message[] = []
   readonly #heldWith = new WeakMap<readonly Reply[], readonly Message[]>()
   readonly #gone = new AbortController()
+  readonly #routing: Routing | undefined
 
   constructor(options: SessionOptions) {
     this.options = options
     this.connectedMs = options.nowMs()
+    this.#routing = options.routingFor?.(this)
   }
 
   /**
@@ -83,7 +91,9 @@ export class Session implements Subscriber {
     }
     if (this.#queued !== undefined && !/^(EXEC|DISCARD|MULTI|WATCH|QUIT|RESET)$/.test(name))
       return [this.#queue(words)]
-    if (name === 'EXEC') return this.#runNow(name, words)
+    if (this.#queued !== undefined || name === 'EXEC') return this.#runNow(name, words)
+    const routed = this.#routing?.run(words)
+    if (routed !== undefined) return routed
     const { store, blocking } = this.options
     if (store.isLocal?.(words) !== true) return this.#withCopies([words], () => this.#runNow(name, words))
     const answers = this.#runNow(name, words)
@@ -179,12 +189,11 @@ export class Session implements Subscriber {
   execute(): Answers {
     const queued = this.#queued
     if (queued === undefined) return [{ error: 'ERR EXEC without MULTI' }]
-    const isChanged = this.#watched?.isChanged === true
+    const refusal = this.#isAborted ? aborted : this.#watched?.isChanged === true ? changed : undefined
+    const routed = refusal ?? this.#routing?.execute(queued, this.#watched !== undefined)
     this.#queued = undefined
     this.unwatch()
-    if (this.#isAborted) return [{ error: 'EXECABORT Transaction discarded because of previous errors.' }]
-    if (isChanged) return [{ noList: true }]
-    return this.#withCopies(queued, () => this.#executeAll(queued))
+    return routed ?? this.#withCopies(queued, () => this.#executeAll(queued))
   }
 
   #executeAll(queued: readonly (readonly string[])[]): Answers {
@@ -216,6 +225,19 @@ export class Session implements Subscriber {
   unwatch(): void {
     this.#watched?.end()
     this.#watched = undefined
+    this.#routing?.unwatch()
+  }
+
+  get user(): string | undefined {
+    return this.options.login.user
+  }
+
+  get isGone(): boolean {
+    return this.gone.aborted
+  }
+
+  withSource(words: readonly string[]): readonly string[] {
+    return withSource(this.options.scripts, words)
   }
 
   /** Aborts when the client has gone: nobody reads the answer that is being made. */

@@ -11,6 +11,8 @@ export const questionKinds = {
   paxos: 6,
   gossip: 7,
   clusterCopy: 8,
+  placement: 9,
+  errand: 10,
 } as const
 export type QuestionKind = (typeof questionKinds)[keyof typeof questionKinds]
 
@@ -28,7 +30,12 @@ export class MemberQuestions {
   readonly #answers = new Map<number, AnswerQuestion>()
 
   constructor(group: Pick<Group<unknown>, 'setQuestionHandler'>) {
-    group.setQuestionHandler(async (question) => this.#answerTo(question)(question))
+    group.setQuestionHandler((question) => this.askSelf(question))
+  }
+
+  /** The answer of this member. */
+  async askSelf(question: Uint8Array): Promise<Uint8Array> {
+    return this.#answerTo(question)(question)
   }
 
   /** `answer` may be called again for the same question, because members repeat it until they get an answer. */

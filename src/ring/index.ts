@@ -1,28 +1,34 @@
 /**
- * ring: which members keep a copy of which slot, when there are more members than copies. Pure.
+ * ring: which members keep a copy of which slot. Pure.
  *
  * Each member has many points on a ring of 2^32 positions, and each slot has one. The copies of a slot are with the next members
  * clockwise. So a member that joins takes over a small part from each of the others, and nothing else moves.
  *
  * Terms
  * - keeper: a member that has a copy of a slot, or gets one now.
- * - placement: the members that have their copies, and the change that is under way. The members agree on it.
+ * - layout: the members on the ring, and how many of them keep each slot.
+ * - placement: the layout that serves clients, and the one to which data moves. The members agree on it.
  *
  * Invariants
  * 1. All members that know the same placement find the same keepers: the points follow from the ids.
  * 2. The copies of a slot are with different members, and in different zones as far as there are enough.
  * 3. While copies move, those who had them before answer clients, until the new keepers have everything.
- * 4. Two majorities of the keepers of a slot share a member, also if one of them knows the next placement already.
+ * 4. While copies move, a decision needs a majority of the old keepers and one of the new. So any two decisions about a slot
+ *    share a member, however many members come or go at once.
  *
- * Files in reading order: `ring` says where copies belong, and `placement` how they get there.
+ * Files in reading order: `ring` says where copies belong, `placement` how they get there, and `keepers` what follows for a slot.
+ * `placement-codec` has the format.
  *
- * Source: DeCandia et al., Dynamo: Amazon's Highly Available Key-value Store (SOSP 2007), section 4.2.
+ * Sources: DeCandia et al., Dynamo: Amazon's Highly Available Key-value Store (SOSP 2007), section 4.2; joint consensus is from
+ * Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm (2014), section 6.
  */
+export { Keepers, type MemberIds, type SlotKeepers } from './keepers.ts'
 export {
-  keepersOf,
+  everywhere,
+  type KeeperCount,
+  keeperCountOf,
+  type MemberNews,
   nextPlacement,
   type Placement,
-  type PlacementNews,
-  type SlotKeepers,
 } from './placement.ts'
-export { placeSlots, type RingMember } from './ring.ts'
+export { decodePlacement, encodePlacement } from './placement-codec.ts'

@@ -1,76 +1,83 @@
-import { placeSlots, type RingMember } from './ring.ts'
+import { compareIds, type NodeId } from '../base/index.ts'
 
-/** Who keeps the data. All members know the same versions, one after the other. */
+/** How many members keep each slot. */
+export type KeeperCount = number | 'all'
+
+export interface PlacedMember {
+  readonly id: NodeId
+  /** What fails together, such as a data center. '' for unknown. */
+  readonly zone: string
+}
+
+/** Says who keeps what. `all`: each member of the cluster keeps everything, also one that comes later. */
+export type Layout = 'all' | { readonly count: number; readonly members: readonly PlacedMember[] }
+
+/** Who keeps the data. The members agree on each version. */
 export interface Placement {
-  /** Grows by one with each step. */
+  /** Grows with each step. */
   readonly version: number
-  /** They have everything that belongs to them, and answer clients. */
-  readonly members: readonly RingMember[]
-  /** Data moves to where it belongs with these members: one more, or one fewer. Undefined: nothing moves. */
-  readonly next?: readonly RingMember[]
+  /** Its keepers have everything, and answer clients. */
+  readonly now: Layout
+  /** Data moves to its keepers. Undefined: nothing moves. */
+  readonly next?: Layout
 }
 
-/** Who has a copy of one slot, by their ids. */
-export interface SlotKeepers {
-  /** They have everything, and answer clients. */
-  readonly serving: readonly string[]
-  /** They get all changes, and more than half of them decide together. Also a member that does not have everything yet. */
-  readonly all: readonly string[]
+/** What a member has said about itself. */
+export interface MemberNews extends PlacedMember {
+  /** Its operator asks for this. */
+  readonly wanted: KeeperCount
+  /** It knows this version, each keeper has its data, and it knows what the others had accepted in its slots. */
+  readonly isSettled: boolean
 }
 
-/** What has happened since the last step. */
-export interface PlacementNews {
-  /** The members of the cluster. Whoever has left it never returns. */
-  readonly present: readonly RingMember[]
-  /** They know this version, and each keeper has all that they have of its slots. */
-  readonly settled: ReadonlySet<string>
-}
-
-/** The keepers of each slot. While data moves, a slot can have one more than `copyCount`. */
-export function keepersOf(
-  { members, next }: Placement,
-  slotCount: number,
-  copyCount: number,
-): readonly SlotKeepers[] {
-  const later = next && placeSlots(next, slotCount, copyCount)
-  return placeSlots(members, slotCount, copyCount).map((keepers, slot) => {
-    const serving = keepers.map(({ id }) => id)
-    const coming = (later?.[slot] ?? []).map(({ id }) => id).filter((id) => !serving.includes(id))
-    return { serving, all: [...serving, ...coming] }
-  })
-}
+/** The placement with which a cluster begins. */
+export const everywhere: Placement = { version: 0, now: 'all' }
 
 /**
- * The next version, or the same if it is not yet time for one. One member comes or goes at a time, and those that are gone first.
- * So the majorities of a slot in two versions that follow each other share a member.
+ * The next version, or the same if there is nothing to do yet. `present` are the members of the cluster, and `news` is from those
+ * that have answered.
  *
- * Up to `copyCount` members keep everything, so their list changes at once.
+ * A move can begin or get another goal at any time, because the keepers of `now` take part in every decision meanwhile. It only
+ * ends when every member is settled: one that knows an earlier version could decide without the new keepers.
  */
-export function nextPlacement(placement: Placement, news: PlacementNews, copyCount: number): Placement {
-  const { version, members, next } = placement
-  const { present, settled } = news
-  const changed = next ?? changeOne(members, present)
-  if (changed === undefined) return placement
-  const isSpread = Math.max(members.length, changed.length) > copyCount
-  if (!isSpread) return { version: version + 1, members: changed }
-  // A member that knows only the last version could still decide with others that do.
-  if (!present.every(({ id }) => settled.has(id))) return placement
-  if (next === undefined) return { version: version + 1, members, next: changed }
-  // A new member that is gone again has taken nothing over.
-  const isOver = next.every((member) => includes(members, member) || includes(present, member))
-  return { version: version + 1, members: isOver ? next : members }
+export function nextPlacement(
+  placement: Placement,
+  present: readonly NodeId[],
+  news: readonly MemberNews[],
+): Placement {
+  const { now, next } = placement
+  const version = placement.version + 1
+  const goal = goalOf(next ?? now, present, news)
+  if (!isSameLayout(goal, next ?? now))
+    return isSameLayout(goal, now) ? { version, now } : { version, now, next: goal }
+  const isOver = present.every((id) => news.some((one) => one.id === id && one.isSettled))
+  return next !== undefined && isOver ? { version, now: next } : placement
 }
 
-function changeOne(
-  members: readonly RingMember[],
-  present: readonly RingMember[],
-): readonly RingMember[] | undefined {
-  const gone = members.find((member) => !includes(present, member))
-  if (gone !== undefined) return members.filter((member) => member !== gone)
-  const come = present.find((member) => !includes(members, member))
-  return come && [...members, come]
+export function keeperCountOf(layout: Layout): KeeperCount {
+  return layout === 'all' ? layout : layout.count
 }
 
-function includes(members: readonly RingMember[], { id }: RingMember): boolean {
-  return members.some((member) => member.id === id)
+/** The count changes when all members ask for the same, so all of them run a build that knows placements. */
+function goalOf(last: Layout, present: readonly NodeId[], news: readonly MemberNews[]): Layout {
+  const answers = present.map((id) => news.find((one) => one.id === id))
+  const [wanted, ...others] = new Set(answers.map((answer) => answer?.wanted))
+  const count = (others.length === 0 ? wanted : undefined) ?? keeperCountOf(last)
+  if (count === 'all') return count
+  const placed = last === 'all' ? [] : last.members
+  // A new member gets its part when it has answered once.
+  const members = present.flatMap((id, at) => {
+    const member = answers[at] ?? placed.find((one) => one.id === id)
+    return member === undefined ? [] : [{ id, zone: member.zone }]
+  })
+  return { count, members: members.sort((one, other) => compareIds(one.id, other.id)) }
+}
+
+function isSameLayout(one: Layout, other: Layout): boolean {
+  if (one === 'all' || other === 'all') return one === other
+  return (
+    one.count === other.count &&
+    one.members.length === other.members.length &&
+    one.members.every(({ id, zone }, at) => other.members[at]?.id === id && other.members[at].zone === zone)
+  )
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isLeftOut } from '../../test/support/slow.ts'
 import { slotOf } from '../shared-data/index.ts'
-import { placeSlots, type RingMember } from './index.ts'
+import { type RingMember, ringOf } from './ring.ts'
 
 const slotCount = 16_384
 const membersOf = (count: number, zoneCount = 1): RingMember[] =>
@@ -111,4 +111,13 @@ function positionOf(text: string): number {
   hash = Math.imul(hash ^ (hash >>> 16), 0x21f0aaad)
   hash = Math.imul(hash ^ (hash >>> 15), 0x735a2d97)
   return (hash ^ (hash >>> 15)) >>> 0
+}
+
+function placeSlots(
+  members: readonly RingMember[],
+  count: number,
+  copyCount: number,
+): readonly (readonly RingMember[])[] {
+  const ring = ringOf(members, copyCount)
+  return Array.from({ length: count }, (_, slot) => ring(slot))
 }

@@ -20,12 +20,11 @@ interface CopyCounts {
 /** With fewer points, some members would have much more to do than others. */
 const pointsPerMember = 256
 
-/** For each slot the members that keep it, the first one first. Fewer than `copyCount` if there are not enough members. */
-export function placeSlots(
+/** Returns a function that names the keepers of a slot in their order: fewer than `copyCount` if there are not enough. */
+export function ringOf(
   members: readonly RingMember[],
-  slotCount: number,
   copyCount: number,
-): readonly (readonly RingMember[])[] {
+): (slot: number) => readonly RingMember[] {
   assert(copyCount > 0, 'a slot has at least one copy')
   const points: Point[] = members.flatMap((member) =>
     Array.from({ length: pointsPerMember }, (_, index) => ({
@@ -37,7 +36,7 @@ export function placeSlots(
   const zones = new Set(members.map((member) => (member.zone === '' ? member : member.zone)))
   const apart = Math.min(copyCount, zones.size)
   const counts = { apart, shared: Math.min(copyCount, members.length) - apart }
-  return Array.from({ length: slotCount }, (_, slot) => choose(points, positionOf(`slot ${slot}`), counts))
+  return (slot) => choose(points, positionOf(`slot ${slot}`), counts)
 }
 
 function choose(

@@ -4,6 +4,7 @@ import { createClientHandler, createReflectionServices, Gateway } from '../gatew
 import { createHealthServices } from '../grpc/index.ts'
 import type { Applied, ConsistentCore } from '../kv/index.ts'
 import type { TlsServer } from '../platform/index.ts'
+import { handOver } from '../redis-member/index.ts'
 import { loggedEntry, type MemberQuestions, type QuorateNode, questionKinds } from '../replication/index.ts'
 import type { StoreBackend } from '../state-store/index.ts'
 import { createGrpcServer, defaultLimits, type GrpcServer } from '../transport/index.ts'
@@ -164,6 +165,7 @@ function etcdNode(
     questions,
     viewMembers: () => monitor.viewMembers(),
     dataMembers: members,
+    handOver: (id) => handOver(node.group, questions, id),
     core,
     time,
     entropy,

@@ -10,6 +10,7 @@ import {
 import { type Logger, sleep, type Time } from '../io/index.ts'
 import { type Applied, type CatalogChange, type ConsistentCore, changeCatalog } from '../kv/index.ts'
 import { type MemberQuestions, type QuorateNode, questionKinds } from '../replication/index.ts'
+import { placementName } from '../shared-placement/index.ts'
 import type { ClusterMembers } from './cluster-members.ts'
 import { coreMembersName, encodeCoreMembers, isBefore, placeOfCoreMembers } from './core-members.ts'
 import {
@@ -24,7 +25,8 @@ import {
 
 /**
  * Data members have no copy of group 0. They ask its members for the few entries of the catalog that they need: who belongs to
- * the cluster, and who may log in. They keep them in a catalog of their own, so that they can start while nobody else runs.
+ * the cluster, who keeps which data, and who may log in. They keep them in a catalog of their own, so that they can start
+ * while nobody else runs.
  *
  * Format: docs/formats/cluster-copy.md.
  */
@@ -80,7 +82,7 @@ export function answerCopies(options: AnswerOptions): void {
 /** All of them are JSON. */
 function isCopied(name: string): boolean {
   return (
-    [accessName, dataMembersName].includes(name) ||
+    [accessName, dataMembersName, placementName].includes(name) ||
     [userPrefix, rolePrefix].some((prefix) => name.startsWith(prefix))
   )
 }

@@ -80,3 +80,15 @@ test('a member notes that clients can act as members', () => {
   assert.doesNotMatch(notes('--peer-cert-allowed-cn=n1,n2'), /act as members/)
   assert.doesNotMatch(notes('--peer-trusted-ca-file=members.crt'), /act as members/)
 })
+
+test('reads and writes of Redis clients cannot ask for more copies than there are', () => {
+  const copiesOf = (...args: string[]): unknown => configFromFlags(parseFlags(args, {})).redisCopies
+  assert.deepEqual(copiesOf(), { kept: 'all', reads: 'one', writes: 'one' })
+  assert.deepEqual(copiesOf('--redis-copies=3', '--redis-read-copies=Quorum', '--redis-write-copies=3'), {
+    kept: 3,
+    reads: 'quorum',
+    writes: 3,
+  })
+  assert.throws(() => copiesOf('--redis-copies=3', '--redis-write-copies=4'), /a number from 1 to 3/)
+  assert.throws(() => copiesOf('--redis-copies=1'), /must be all, or a number from 2 to 9/)
+})

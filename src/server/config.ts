@@ -1,7 +1,9 @@
 import { networkInterfaces } from 'node:os'
 import { utf8Encode } from '../base/index.ts'
 import type { BrowserRules } from '../gateway/index.ts'
+import type { GossipMemberOptions } from '../gossip-member/index.ts'
 import type { Address, LogLevel } from '../io/index.ts'
+import type { RedisCopies } from '../redis-member/index.ts'
 import {
   defaultGroupLimits,
   type InitialMember,
@@ -9,7 +11,6 @@ import {
   parseAddress,
   urlOf,
 } from '../replication/index.ts'
-import type { CopyCount, CopyCounts } from '../shared-store/index.ts'
 import { type IpNetwork, parseIpNetwork } from '../webhook-rules/index.ts'
 import {
   advertisedClientUrls,
@@ -56,7 +57,8 @@ export interface ServerConfig {
   /** Where Kafka clients reach this member. Undefined if it serves none. */
   readonly advertisedKafka: Address | undefined
   readonly redisAddresses: readonly ClientAddress[]
-  readonly redisCopies: CopyCounts
+  readonly redisCopies: RedisCopies
+  readonly redisSplitRule: GossipMemberOptions['splitRule']
   /** The start fails if one of these addresses is in use. */
   readonly isRedisRequired: boolean
   /** What webhooks may reach besides public addresses. */
@@ -180,10 +182,8 @@ export function configFromFlags(values: FlagValues): ServerConfig {
     isKafkaRequired: !values['listen-kafka-urls'].includes('?optional'),
     advertisedKafka: kafka.urls.map(parseAddress)[0],
     redisAddresses: redisListen,
-    redisCopies: {
-      writes: copyCount(values, 'redis-write-copies'),
-      reads: copyCount(values, 'redis-read-copies'),
-    },
+    redisCopies: redisCopies(values),
+    redisSplitRule: choice(values, 'redis-split-rule', ['keep-all', 'keep-majority', 'keep-oldest']),
     isRedisRequired: !values['listen-redis-urls'].includes('?optional'),
     webhookNetworks: webhookNetworks(values),
     logLevel: logLevel(values),
@@ -440,11 +440,24 @@ function kafkaAddresses(values: FlagValues, name: FlagName): KafkaAddress[] {
   })
 }
 
-function copyCount(values: FlagValues, name: FlagName): CopyCount {
-  const text = values[name]
-  if (text === 'one' || text === 'quorum' || text === 'all') return text
-  if (/^[1-9][0-9]?$/.test(text)) return Number(text)
-  throw invalid(values, name, `"${text}" must be one, quorum, all, or a number from 1 to 99`)
+function redisCopies(values: FlagValues): RedisCopies {
+  const text = values['redis-copies'].trim().toLowerCase()
+  if (!/^(all|[2-9])$/.test(text)) {
+    throw invalid(values, 'redis-copies', `"${values['redis-copies']}" must be all, or a number from 2 to 9`)
+  }
+  const kept = text === 'all' ? text : Number(text)
+  const copyCount = (name: FlagName): RedisCopies['reads'] => {
+    const count = values[name].trim().toLowerCase()
+    if (count === 'one' || count === 'quorum' || count === 'all') return count
+    const countMax = kept === 'all' ? 99 : kept
+    if (/^[1-9][0-9]?$/.test(count) && Number(count) <= countMax) return Number(count)
+    throw invalid(
+      values,
+      name,
+      `"${values[name]}" must be one, quorum, all, or a number from 1 to ${countMax}`,
+    )
+  }
+  return { kept, writes: copyCount('redis-write-copies'), reads: copyCount('redis-read-copies') }
 }
 
 /** Reads addresses as clients of Redis write them: `redis://host:port`, with TLS `rediss://host:port`, or only `host:port`. */

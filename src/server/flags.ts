@@ -28,8 +28,10 @@ export type FlagName =
   | 'listen-kafka-urls'
   | 'advertise-kafka-urls'
   | 'listen-redis-urls'
+  | 'redis-copies'
   | 'redis-write-copies'
   | 'redis-read-copies'
+  | 'redis-split-rule'
   | 'webhook-allow-networks'
   | 'cert-file'
   | 'key-file'
@@ -218,6 +220,13 @@ export const flagSpecs: readonly FlagSpec[] = [
     'URLs to listen on for Redis clients. With ?optional, an address in use is no error. An empty text turns that off.',
   ),
   flag(
+    'redis-copies',
+    'all',
+    'Member',
+    'COUNT',
+    'Members that keep each key of Redis clients: all, or a number from 2 to 9. It holds when all members have the same.',
+  ),
+  flag(
     'redis-write-copies',
     'one',
     'Member',
@@ -230,6 +239,13 @@ export const flagSpecs: readonly FlagSpec[] = [
     'Member',
     'COUNT',
     'Members that are asked for the keys of a Redis command before it runs: one, quorum, all or a number.',
+  ),
+  flag(
+    'redis-split-rule',
+    'keep-all',
+    'Member',
+    'RULE',
+    'Which sides of a split cluster serve Redis clients: keep-all, keep-majority or keep-oldest.',
   ),
   flag(
     'webhook-allow-networks',

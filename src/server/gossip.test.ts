@@ -28,7 +28,7 @@ test('members of group 0 see each other, where they run, and who does not answer
     } as Partial<Group<unknown>> as Group<unknown>
     const machine = new SimulatedMachine({ name: `${nodeId}`, scheduler, network, random: random.fork() })
     const environment = { ...machine.boot(), logger: silentLogger }
-    const config = { dataDirectory: '.', zone: `zone ${nodeId}` }
+    const config = { dataDirectory: '.', zone: `zone ${nodeId}`, redisSplitRule: 'keep-all' } as const
     const gossip = createGossipMember(config, environment, {
       group,
       questions: new MemberQuestions(group),

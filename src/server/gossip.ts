@@ -23,7 +23,7 @@ interface GossipParts {
  * connections between members, and the address of a member is its id. docs/formats/gossip-message.md has the bytes.
  */
 export function createGossipMember(
-  { dataDirectory, zone }: Pick<ServerConfig, 'dataDirectory' | 'zone'>,
+  { dataDirectory, zone, redisSplitRule }: Pick<ServerConfig, 'dataDirectory' | 'zone' | 'redisSplitRule'>,
   environment: Pick<ServerEnvironment, 'disk' | 'time' | 'entropy' | 'logger'>,
   { group, questions, members }: GossipParts,
 ): GossipMember {
@@ -34,7 +34,8 @@ export function createGossipMember(
     cluster: group.clusterId,
     id: group.nodeId,
     address: formatId(group.nodeId),
-    splitRule: 'keep-majority',
+    // Only one side names a coordinator, also if all serve clients.
+    splitRule: redisSplitRule === 'keep-all' ? 'keep-majority' : redisSplitRule,
     membersMax,
     seeds: () => listed().map(formatId),
     listed,

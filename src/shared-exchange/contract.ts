@@ -1,11 +1,13 @@
 import type { NodeId } from '../base/index.ts'
-import type { Placement } from '../ring/index.ts'
+import type { MemberIds, Placement } from '../ring/index.ts'
 import type { SharedData, Update } from '../shared-data/index.ts'
 import type { Actor, Stamp } from '../versions/index.ts'
 
 /** The data of this member, in memory and on its disk. */
 export interface OwnCopy {
   readonly data: SharedData
+  /** The last one that this member has heard of. It is durable before anything that follows from it. */
+  readonly placement: Placement
   /** A random number of this process. */
   readonly run: number
   /** A stamp after those of all own writes so far, and before those of all later ones. */
@@ -27,21 +29,15 @@ export interface OwnCopy {
   durable(): Promise<void>
 }
 
-/** Who belongs to the cluster, as this member knows it now. Another object after each change. */
-export interface MemberIds {
-  /** Also this member. */
-  readonly ids: readonly NodeId[]
-  /** They never return. */
-  readonly removed: readonly NodeId[]
-  /** Who keeps which part of the data. Undefined: everybody keeps everything. */
-  readonly placement?: Placement
-}
-
 export interface Members {
   readonly self: NodeId
   list(): MemberIds
-  /** The answer may be lost, and the question may arrive more than once. Its errors are QuorateErrors. */
-  ask(member: NodeId, question: Uint8Array, options: { readonly timeoutMs: number }): Promise<Uint8Array>
+  /** The answer may be lost, and the question may arrive more than once, unless `isSentOnce`. Its errors are QuorateErrors. */
+  ask(
+    member: NodeId,
+    question: Uint8Array,
+    options: { readonly timeoutMs: number; readonly isSentOnce?: boolean },
+  ): Promise<Uint8Array>
 }
 
 /** The first number of a member in stamps. A member that lost its data has another id when it comes back. */

@@ -12,7 +12,7 @@ type TurnTime = Pick<Time, 'monotonicMs' | 'yieldTurn'>
 
 const turnMsMax = 5
 /** Slots between two looks at the clock. */
-export const slotsPerLook = 16
+const slotsPerLook = 16
 /** Places between two looks at the clock. */
 export const placesPerLook = 256
 
@@ -46,15 +46,17 @@ export async function digestsOf(
 ): Promise<readonly number[]> {
   const task = new LongTask(time)
   const digests: number[] = []
+  let filled = 0
   for (let range = 0; range < count; range++) {
     let [low, high] = [0, 0]
     for (let slot = firstSlot + range * size; slot < firstSlot + (range + 1) * size; slot++) {
       const digest = data.digestOf(slot)
-      if (digest !== 0 && counts(slot)) {
+      if (digest === 0) continue
+      if (counts(slot)) {
         low ^= digest >>> 0
         high ^= digest / 0x1_0000_0000
       }
-      if (slot % slotsPerLook === 0) await task.share()
+      if (++filled % slotsPerLook === 0) await task.share()
     }
     digests.push(high * 0x1_0000_0000 + (low >>> 0))
   }

@@ -1,11 +1,12 @@
 import { type NodeId, QuorateError } from '../base/index.ts'
-import type { Logger, Time, Timer } from '../io/index.ts'
+import { type Logger, sleep, type Time, type Timer } from '../io/index.ts'
+import { Keepers, type MemberIds, type Placement, type SlotKeepers } from '../ring/index.ts'
 import { type PlaceName, slotCount, slotOf, type Update } from '../shared-data/index.ts'
 import { type Stamp, stampAt } from '../versions/index.ts'
-import type { MemberIds, Members, OwnCopy } from './contract.ts'
-import { digestsOf, digestsOfPlaces, LongTask, type SlotRanges, slotsPerLook } from './digests.ts'
+import type { Members, OwnCopy } from './contract.ts'
+import { areEnough, type CopyCount, countOf } from './copy-count.ts'
+import { digestsOf, digestsOfPlaces, LongTask, type SlotRanges } from './digests.ts'
 import { epochOf, horizonOf, type Progress } from './horizon.ts'
-import { copyCount, findKeepers, type Keepers } from './keepers.ts'
 import { askMember, Link } from './link.ts'
 import {
   type Answer,
@@ -40,25 +41,26 @@ const markMs = 5_000
 const awayMs = 5 * 60_000
 /** Attempts to get an answer that is not too old. */
 const fetchesMax = 5
+/** Another member knows another placement. They learn a new one within about a second. */
+const epochPauseMs = 400
 /** The digests of one answer. What else the slots have is sent without a comparison. */
 const digestsMax = 1024 * 1024
 /** A message between members that is larger than 64 MiB ends their connection, and raft needs that, too. */
 const answerBytesMax = 32 * 1024 * 1024
 
-/** What follows from a list of members. */
+/** What follows from a list of members and a placement. */
 interface Cluster {
   readonly list: MemberIds
+  readonly placement: Placement
   /** Those that exchange data. */
   readonly members: readonly NodeId[]
   readonly epoch: number
-  /** Undefined if every member keeps everything. */
-  readonly keepers: Keepers | undefined
+  readonly keepers: Keepers
 }
 
-/** A client that waits until so many members have its writes. */
+/** A client that waits until other members have its writes. */
 interface Waiting {
-  readonly stamp: Stamp
-  readonly count: number
+  readonly isReached: () => boolean
   readonly timer: Timer
   readonly end: () => void
 }
@@ -76,6 +78,8 @@ export class Exchange {
   readonly #ahead = new Set<NodeId>()
   #logged: readonly string[] = []
   #known: Cluster | undefined
+  /** The epoch that the links know. */
+  #followed: number | undefined
   /**
    * This member may have data of slots that it does not keep, up to this stamp. Undefined if it has none. It came here before the
    * keepers changed, or while none of them could be reached.
@@ -95,24 +99,40 @@ export class Exchange {
     return this.#cluster.members.length < 2
   }
 
-  /** A number for the members of the cluster, and for those that were removed. */
+  /** A number for the members of the cluster, for those that were removed, and for the placement. */
   get epoch(): number {
     return this.#cluster.epoch
   }
 
-  /** Whether another member has all data that this one had when it learned of the present members. */
-  hasData(member: NodeId): boolean {
-    return (this.#links.get(member)?.copiedIn(this.epoch) ?? 0) > 0
+  /** Other members keep keys that this one does not have. */
+  get isSpread(): boolean {
+    return this.keepers.isSpread && !this.isAlone
   }
 
-  /** Members that know the same keepers, and whose data has arrived there. The next change of the placement waits for all. */
-  get settledMembers(): readonly NodeId[] {
-    const { members, epoch } = this.#cluster
-    const { self } = this.#options.members
-    return members.filter((id) => {
-      const progress = id === self ? { epoch, settled: this.#settled } : this.#progress.get(id)
-      return progress?.epoch === epoch && progress.settled > 0
-    })
+  /** Whether this member has everything at a key, also what it has written there itself. */
+  serves(key: string): boolean {
+    return this.keepers.serves(this.#options.members.self, slotOf(key))
+  }
+
+  get keepers(): Keepers {
+    return this.#cluster.keepers
+  }
+
+  /** Whether another member has what this one had of its slots when the epoch began, and the own writes up to `stamp`. */
+  hasData(member: NodeId, stamp: Stamp = 1): boolean {
+    return (this.#links.get(member)?.copiedIn(this.epoch) ?? 0) >= stamp
+  }
+
+  /** All keepers have what this member had when the epoch began. */
+  get hasGivenAll(): boolean {
+    return this.#copied > 0
+  }
+
+  /** Compares with all other members now. `hasData` with the returned stamp says who has everything that is here. */
+  giveAll(): Stamp {
+    this.#followMembers()
+    for (const link of this.#links.values()) link.compareNow()
+    return this.#options.own.mark()
   }
 
   /** For operators, with the next steps. */
@@ -135,9 +155,14 @@ export class Exchange {
   changed(place: PlaceName): void {
     if (this.#links.size === 0) return
     const { own, members } = this.#options
-    const keepers = this.#cluster.keepers?.of(slotOf(place.key))
-    for (const id of keepers ?? this.#cluster.members) this.#links.get(id)?.changed(place)
-    if (keepers?.includes(members.self) === false) this.#foreign = own.mark()
+    const { keepers } = this.#cluster
+    if (!keepers.isSpread) {
+      for (const link of this.#links.values()) link.changed(place)
+      return
+    }
+    const { all } = keepers.of(slotOf(place.key))
+    for (const id of all) this.#links.get(id)?.changed(place)
+    if (!all.includes(members.self)) this.#foreign = own.mark()
   }
 
   /** Tells the clients of all other members. */
@@ -149,32 +174,68 @@ export class Exchange {
    * Resolves with the number of members that have all writes that this member has taken so far, itself included: as soon as there
    * are `count`, or after `timeoutMs`. When members keep parts of the data, each write has at least as many copies.
    */
-  copies(count: number, timeoutMs: number): Promise<number> {
-    return this.#copiesAt(this.#options.own.lastWrite, count, timeoutMs)
+  async copies(count: number, timeoutMs: number): Promise<number> {
+    const stamp = this.#options.own.lastWrite
+    await this.#until(() => this.#copiesOf(stamp) >= count, timeoutMs)
+    return this.#copiesOf(stamp)
+  }
+
+  #copiesOf(stamp: Stamp): number {
+    const lacking = [...this.#links.keys()].filter((id) => !this.hasData(id, stamp)).length
+    // Any of those that lack something could be keepers of a write.
+    return Math.max(1, this.#keeperCount - lacking)
+  }
+
+  /** The fewest keepers that a slot has. */
+  get #keeperCount(): number {
+    const { now, next = now } = this.#cluster.placement
+    return Math.min(
+      this.#links.size + 1,
+      ...[now, next].flatMap((layout) => (layout === 'all' ? [] : [layout.count])),
+    )
   }
 
   /**
-   * Merges what other members have at some keys. Resolves with true when `count` members, this one included, have everything that
-   * it shows now, so no later read of as many can show less. False: too few members that keep all of these keys have answered in
-   * time.
+   * Resolves with true as soon as enough keepers of a slot have all writes so far, and with false after `timeoutMs`.
+   * Without a slot, the writes can be anywhere.
    */
-  async gather(keys: readonly string[], count: number, timeoutMs: number): Promise<boolean> {
+  hasCopies(slot: number | undefined, copies: CopyCount, timeoutMs: number): Promise<boolean> {
+    const stamp = this.#options.own.lastWrite
+    if (slot !== undefined || !this.keepers.isSpread)
+      return this.#hasCopies(stamp, slot ?? 0, copies, timeoutMs)
+    return this.#until(() => this.#copiesOf(stamp) >= countOf(copies, this.#keeperCount), timeoutMs)
+  }
+
+  #hasCopies(stamp: Stamp, slot: number, copies: CopyCount, timeoutMs: number): Promise<boolean> {
+    const has = (id: NodeId): boolean => id === this.#options.members.self || this.hasData(id, stamp)
+    return this.#until(() => areEnough(copies, this.keepers.of(slot), has), timeoutMs)
+  }
+
+  /** Resolves when another member has the writes that this one took for slots of others, or after `timeoutMs`. */
+  async hasGiven(member: NodeId, timeoutMs: number): Promise<void> {
+    const stamp = this.#options.own.lastWrite
+    await this.#until(() => this.#foreign === undefined || this.hasData(member, stamp), timeoutMs)
+  }
+
+  /**
+   * Merges what other keepers have at some keys, which have the same keepers. Resolves with true when enough of them, this one
+   * included, have everything that it shows now, so no later read of as many can show less. False: too few have answered in time.
+   */
+  async gather(keys: readonly string[], copies: CopyCount, timeoutMs: number): Promise<boolean> {
     const { own, members, time } = this.#options
     const endMs = time.monotonicMs() + timeoutMs
-    const keepsAll = (id: NodeId): boolean => keys.every((key) => this.#keeps(id, slotOf(key)))
-    if (!keepsAll(members.self)) return false
-    const others = this.#cluster.members.filter((id) => id !== members.self && keepsAll(id))
+    const slot = slotOf(keys[0] ?? '')
+    if (!this.keepers.keeps(members.self, slot)) return false
     let hasDifference = false
-    const merged = others.map(async (member) => {
-      const found = await this.#fetch(member, keys, timeoutMs)
+    const isMerged = await askEnough(copies, this.keepers.of(slot), async (member) => {
+      const found = member === members.self ? 'same' : await this.#fetch(member, keys, timeoutMs)
       hasDifference ||= found === 'different'
       return found !== undefined
     })
-    if (!(await areEnough(merged, count - 1))) return false
+    if (!isMerged) return false
     if (!hasDifference) return own.durable().then(() => true)
     for (const key of keys) for (const place of own.data.updatesOfKey(key)) this.changed(place)
-    const leftMs = Math.max(0, endMs - time.monotonicMs())
-    return (await this.#copiesAt(own.mark(), count, leftMs)) >= count
+    return this.#hasCopies(own.mark(), slot, copies, Math.max(0, endMs - time.monotonicMs()))
   }
 
   /** Merges what one member has at some keys, and tells whether it was the same. Undefined: no answer in time. */
@@ -183,16 +244,19 @@ export class Exchange {
     keys: readonly string[],
     timeoutMs: number,
   ): Promise<'same' | 'different' | undefined> {
-    const { own, members } = this.#options
+    const { own, members, time } = this.#options
     for (let tries = 0; tries < fetchesMax; tries++) {
+      const { epoch } = this
       const known = keys.map((key) => ({ key, digest: own.data.digestOfKey(key) }))
       const question = new QuestionWriter(this.#head(), { kind: 'keys', keys: known }).bytes()
       const answer = await askMember(members, member, question, timeoutMs)
       // What only this member has from a removed one would be forgotten before the others have it.
       if (answer === undefined || !this.#cluster.members.includes(member)) return undefined
       this.#heard(answer.head)
+      if (answer.refusal === 'epoch') await sleep(time, epochPauseMs)
       // An older answer could bring back what was removed and forgotten meanwhile.
       if (answer.refusal !== 'none' || answer.head.horizon < this.#horizon) continue
+      if (this.keepers.isSpread && this.epoch !== epoch) continue
       if (!this.#acceptAll(answer.updates)) return undefined
       own.merge(answer.updates)
       return answer.numbers[0] === 0 ? 'same' : 'different'
@@ -200,29 +264,23 @@ export class Exchange {
     return undefined
   }
 
-  #copiesAt(stamp: Stamp, count: number, timeoutMs: number): Promise<number> {
+  /** Resolves with true when other members have enough, and with false after `timeoutMs`. */
+  #until(isReached: () => boolean, timeoutMs: number): Promise<boolean> {
     const { own, time } = this.#options
-    if (this.#copiesOf(stamp) >= count) return own.durable().then(() => this.#copiesOf(stamp))
+    if (isReached()) return own.durable().then(() => true)
     return new Promise((resolve) => {
       const end = (): void => {
         this.#waiting.delete(waiting)
         waiting.timer.cancel()
-        resolve(this.#copiesOf(stamp))
+        resolve(isReached())
       }
-      const waiting = { stamp, count, end, timer: time.startTimer(timeoutMs, end) }
+      const waiting = { isReached, end, timer: time.startTimer(timeoutMs, end) }
       this.#waiting.add(waiting)
     })
   }
 
-  #copiesOf(stamp: Stamp): number {
-    const { epoch, keepers } = this.#cluster
-    const copied = [...this.#links.values()].filter((link) => link.copiedIn(epoch) >= stamp).length
-    // Any of the others could be keepers of a write.
-    return keepers === undefined ? 1 + copied : Math.max(1, copyCount - (this.#links.size - copied))
-  }
-
   #answerWaiting(): void {
-    for (const { stamp, count, end } of [...this.#waiting]) if (this.#copiesOf(stamp) >= count) end()
+    for (const { isReached, end } of [...this.#waiting]) if (isReached()) end()
   }
 
   stop(): void {
@@ -233,13 +291,20 @@ export class Exchange {
   #tick(): void {
     const { own, time } = this.#options
     this.#timer = time.startTimer(tickMs, () => this.#tick())
-    this.#followMembers()
+    this.follow()
     this.#logProblems()
     const isMarkDue = this.#links.size > 0 && own.durableMark < stampAt(time.wallMs() - markMs)
     // A member without data of its own counts for that of the others.
-    if (isMarkDue && !(own.data.isEmpty && this.#cluster.keepers === undefined)) own.keepMark()
+    if (isMarkDue && (!own.data.isEmpty || this.keepers.isSpread)) own.keepMark()
     this.#dropForeign().catch(this.#options.failed)
     this.#moveHorizon()
+  }
+
+  /** Begins with what a change of the members or of the placement needs. Otherwise that happens within a second. */
+  follow(): void {
+    const { epoch } = this
+    if (epoch !== this.#followed) this.giveAll()
+    this.#followed = epoch
   }
 
   #logProblems(): void {
@@ -251,18 +316,20 @@ export class Exchange {
   }
 
   get #cluster(): Cluster {
-    const list = this.#options.members.list()
-    if (this.#known?.list !== list) {
-      const keepers = findKeepers(list)
-      const epoch = epochOf(list.ids, list.removed, keepers?.version)
-      this.#known = { list, members: participantsOf(list.ids), epoch, keepers }
-      this.#foreign = keepers && this.#options.own.mark()
+    const { own, members } = this.#options
+    const list = members.list()
+    const { placement } = own
+    if (this.#known?.list !== list || this.#known.placement !== placement) {
+      const keepers = new Keepers(placement, list)
+      const epoch = epochOf(list.ids, list.removed, placement.version || undefined)
+      this.#known = { list, placement, members: participantsOf(list.ids), epoch, keepers }
+      this.#foreign = keepers.isSpread ? own.mark() : undefined
     }
     return this.#known
   }
 
   #keeps(member: NodeId, slot: number): boolean {
-    return this.#cluster.keepers?.keeps(member, slot) ?? true
+    return this.keepers.keeps(member, slot)
   }
 
   get #isMember(): boolean {
@@ -336,8 +403,9 @@ export class Exchange {
     for (let slot = 0; slot < slotCount; slot++) {
       // The keepers have changed, or a client has written something.
       if (this.#cluster !== cluster || this.#foreign !== last) break
-      if (!this.#keeps(members.self, slot)) own.drop(slot)
-      if (slot % slotsPerLook === 0) await task.share()
+      if (own.data.digestOf(slot) === 0 || this.#keeps(members.self, slot)) continue
+      own.drop(slot)
+      await task.share()
     }
     // After a crash before that, the data is here again.
     await own.durable()
@@ -402,7 +470,7 @@ export class Exchange {
     this.#heard(head)
     const { keepers, epoch } = this.#cluster
     // The two would not mean the same slots, and an old message could bring back what was removed before this member kept it.
-    if (keepers !== undefined && head.epoch !== epoch) return 'epoch'
+    if (keepers.isSpread && head.epoch !== epoch) return 'epoch'
     if (question.kind !== 'changes') return 'none'
     if (question.receiver !== own.run) return 'run'
     if (head.horizon < this.#horizon) return 'horizon'
@@ -448,18 +516,19 @@ export class Exchange {
   }
 }
 
-/** Resolves with true as soon as `count` of them have, and with false when that cannot happen any more. */
-function areEnough(all: readonly Promise<boolean>[], count: number): Promise<boolean> {
-  let [wanted, left] = [count, all.length]
+/** Asks all keepers. Resolves with true as soon as enough have answered, and with false when that cannot happen any more. */
+function askEnough(
+  copies: CopyCount,
+  keepers: SlotKeepers,
+  ask: (member: NodeId) => Promise<boolean>,
+): Promise<boolean> {
+  const results = new Map<NodeId, boolean>()
   return new Promise((resolve, reject) => {
-    if (wanted <= 0) resolve(true)
-    else if (left < wanted) resolve(false)
-    for (const one of all) {
-      one.then((isReached) => {
-        left--
-        if (isReached) wanted--
-        if (wanted <= 0) resolve(true)
-        else if (left < wanted) resolve(false)
+    for (const member of keepers.all) {
+      ask(member).then((isAnswered) => {
+        results.set(member, isAnswered)
+        if (areEnough(copies, keepers, (id) => results.get(id) === true)) resolve(true)
+        else if (!areEnough(copies, keepers, (id) => results.get(id) !== false)) resolve(false)
       }, reject)
     }
   })

@@ -1,7 +1,7 @@
 /**
  * shared-exchange: keeps the data of Redis clients equal on all members of a cluster, while each of them accepts writes.
  *
- * Every member sends what its clients change to each other member, in batches. After a start, a change of the members, or when
+ * Every member sends what its clients change to each other keeper, in batches. After a start, a change of the members, or when
  * too much waits, it compares digests with the other one instead, and sends what that one lacks. `shared-data` has the rules by
  * which changes merge. So members that can reach each other have the same data soon, whatever happened before.
  *
@@ -11,7 +11,7 @@
  * - settled: all own writes up to this stamp are durable on every member.
  * - horizon: all members have all removals up to this stamp, so that they can forget them.
  * - epoch: a number that stands for the members of the cluster, for those that were removed, and for the keepers.
- * - keeper: a member that keeps a slot. Without a placement, each member keeps everything.
+ * - keeper: a member that keeps a slot. `ring` says who that is.
  *
  * Invariants
  * 1. Nothing leaves a member before it is durable there, and it counts as copied when it is durable at the other one.
@@ -23,9 +23,9 @@
  * 6. Who has data of a slot that it does not keep drops it when all keepers have it. Until then the horizon waits, because nobody
  *    tells this member what was removed there.
  *
- * Files in reading order: `contract`, `keepers`, `horizon`, `digests`, `messages`, `waiting-places`, `link`, `problems`,
+ * Files in reading order: `contract`, `copy-count`, `horizon`, `digests`, `messages`, `waiting-places`, `link`, `problems`,
  * `exchange`.
  */
-export { actorOf, type MemberIds, type Members, type OwnCopy } from './contract.ts'
+export { actorOf, type Members, type OwnCopy } from './contract.ts'
+export { type CopyCount, countOf } from './copy-count.ts'
 export { Exchange, type ExchangeOptions } from './exchange.ts'
-export { findKeepers, type Keepers } from './keepers.ts'

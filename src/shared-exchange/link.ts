@@ -94,6 +94,12 @@ export class Link {
     this.#pause?.end()
   }
 
+  /** Finds out now whether the other member has everything that is here, also what has come from others. */
+  compareNow(): void {
+    this.#compareAgain()
+    this.#pause?.end()
+  }
+
   /** Messages are dropped if too many wait. */
   publish(message: Published): void {
     const bytes = this.#publishedBytes + message.channel.length + message.text.length

@@ -13,7 +13,7 @@ test('with a majority for reads and writes, requests see every earlier write, an
   const copies: CopyCounts = { reads: 'quorum', writes: 'quorum' }
   const run = async ({ running }: SimulatedMember, line: string): Promise<unknown> => {
     const { store, exchange } = present(running, 'it runs')
-    const copied = new CopiedStore({ store, exchange, copies, memberCount: () => 3 })
+    const copied = new CopiedStore({ store, exchange, copies })
     const words = line.split(' ')
     const answers = copied.withCopies([words], () => [copied.execute(words)])
     return (await scheduler.complete(Promise.resolve(answers)))[0]
@@ -31,17 +31,17 @@ test('with a majority for reads and writes, requests see every earlier write, an
 })
 
 test('a request is local unless it needs more than one copy', async () => {
-  const scheduler = new Scheduler()
-  const cluster = new SharedCluster(scheduler, new SeededRandom(1), 1)
-  const [member] = cluster.members as [SimulatedMember]
-  await scheduler.complete(cluster.start(member))
-  const { store, exchange } = present(member.running, 'it runs')
-  const isLocal = (copies: CopyCounts, count: number): boolean =>
-    new CopiedStore({ store, exchange, copies, memberCount: () => count }).isLocal(['SET', 'a', 'b'])
-  assert.equal(isLocal({ reads: 'one', writes: 'one' }, 3), true)
-  assert.equal(isLocal({ reads: 'quorum', writes: 'one' }, 3), false)
-  assert.equal(isLocal({ reads: 'one', writes: 2 }, 3), false)
-  assert.equal(isLocal({ reads: 'quorum', writes: 'all' }, 1), true)
+  const isLocal = async (copies: CopyCounts, count: number): Promise<boolean> => {
+    const scheduler = new Scheduler()
+    const cluster = new SharedCluster(scheduler, new SeededRandom(1), count)
+    const [member] = cluster.members as [SimulatedMember]
+    await scheduler.complete(cluster.start(member))
+    return new CopiedStore({ ...present(member.running, 'it runs'), copies }).isLocal(['SET', 'a', 'b'])
+  }
+  assert.equal(await isLocal({ reads: 'one', writes: 'one' }, 3), true)
+  assert.equal(await isLocal({ reads: 'quorum', writes: 'one' }, 3), false)
+  assert.equal(await isLocal({ reads: 'one', writes: 2 }, 3), false)
+  assert.equal(await isLocal({ reads: 'quorum', writes: 'all' }, 1), true)
 })
 
 test('reads are current if they ask a member that has the last write', () => {

@@ -1,11 +1,9 @@
 import type { AgreedRequests } from '../agreement/index.ts'
 import { requestKeys } from '../redis/index.ts'
 import type { Reply } from '../redis-codec/index.ts'
-import type { Exchange } from '../shared-exchange/index.ts'
+import { slotOf } from '../shared-data/index.ts'
+import { type CopyCount, countOf, type Exchange } from '../shared-exchange/index.ts'
 import type { SharedStore, WatchedKeys } from './shared-store.ts'
-
-/** How many members take part: one, more than half, all, or a number. */
-export type CopyCount = 'one' | 'quorum' | 'all' | number
 
 export interface CopyCounts {
   /** Have a write durably before it is answered. */
@@ -18,7 +16,10 @@ export interface CopiedStoreOptions {
   readonly store: SharedStore
   readonly exchange: Exchange
   readonly copies: CopyCounts
-  readonly memberCount: () => number
+  /** Whether this member is on a side of a split cluster that must not serve clients. */
+  readonly isCutOff?: (() => boolean) | undefined
+  /** Whether this member may be removed at any moment. */
+  readonly isLeaving?: () => boolean
   /** Finds the requests that a majority must decide. */
   readonly agreed?: AgreedRequests
 }
@@ -27,6 +28,9 @@ type Answers = readonly Reply[] | Promise<readonly Reply[]>
 
 const answerMsMax = 5_000
 const tooFewForWrite: Reply = { error: 'NOREPLICAS Not enough good replicas to write.' }
+const cutOff: Reply = {
+  error: 'CLUSTERDOWN The cluster is split, and the other side goes on. Nothing was changed.',
+}
 const cannotWait: Reply = { error: 'ERR A majority decides about these keys, so the request cannot wait' }
 const tooFewForRead: Reply = { error: 'NOREPLICAS Not enough good replicas to read.' }
 
@@ -63,19 +67,23 @@ export class CopiedStore {
   }
 
   execute(words: readonly string[]): Reply {
-    const { agreed, store } = this.#options
-    return agreed?.isInTrial === true ? agreed.execute(words) : store.execute(words)
+    const { agreed, store, isCutOff } = this.#options
+    if (agreed?.isInTrial === true) return agreed.execute(words)
+    return isCutOff?.() === true ? cutOff : store.execute(words)
   }
 
   get isInTrial(): boolean {
     return this.#options.agreed?.isInTrial ?? false
   }
 
+  get isSpread(): boolean {
+    return this.#options.exchange.isSpread
+  }
+
   /** Whether `withCopies` would only run the request. That is the usual case, and the question costs less. */
   isLocal(words: readonly string[]): boolean {
     const { copies, agreed } = this.#options
-    const isOneCopy = this.#countOf(copies.reads) <= 1 && this.#countOf(copies.writes) <= 1
-    return isOneCopy && agreed?.needsMajority(words) !== true
+    return this.#isOne(copies.reads) && this.#isOne(this.#writes) && agreed?.needsMajority(words) !== true
   }
 
   /**
@@ -86,23 +94,27 @@ export class CopiedStore {
     const { copies, exchange, agreed } = this.#options
     const decided = agreed?.run(requests, () => readyOf(run()))
     if (decided !== undefined) return decided
-    const count = this.#countOf(copies.reads)
-    const keys = count <= 1 ? [] : [...new Set(requests.flatMap((words) => requestKeys(words) ?? []))]
-    if (keys.length === 0) return this.#run(run)
+    const keys = [...new Set(requests.flatMap((words) => requestKeys(words) ?? []))]
+    if (keys.length === 0 || this.#isOne(copies.reads)) return this.#run(keys, run)
     return exchange
-      .gather(keys, count, answerMsMax)
-      .then((isMerged) => (isMerged ? this.#run(run) : [tooFewForRead]))
+      .gather(keys, copies.reads, answerMsMax)
+      .then((isMerged) => (isMerged ? this.#run(keys, run) : [tooFewForRead]))
   }
 
-  #run(run: () => Answers): Answers {
-    const { copies, exchange, store } = this.#options
+  /** All keys have the same keepers. Without keys, a request can write anywhere. */
+  #run([key]: readonly string[], run: () => Answers): Answers {
+    const { exchange, store } = this.#options
     const before = store.lastWrite
     const answers = run()
-    const count = this.#countOf(copies.writes)
-    if (count <= 1 || store.lastWrite === before) return answers
-    return Promise.all([answers, exchange.copies(count, answerMsMax)]).then(([ready, found]) =>
-      found < count ? [tooFewForWrite] : ready,
-    )
+    if (store.lastWrite === before || this.#isOne(this.#writes)) return answers
+    const copied = exchange.hasCopies(key === undefined ? undefined : slotOf(key), this.#writes, answerMsMax)
+    return Promise.all([answers, copied]).then(([ready, isCopied]) => (isCopied ? ready : [tooFewForWrite]))
+  }
+
+  /** What only a member has that is about to be removed would be lost. */
+  get #writes(): CopyCount {
+    const { copies, isLeaving } = this.#options
+    return isLeaving?.() === true && this.#isOne(copies.writes) ? 2 : copies.writes
   }
 
   /** Tells the clients of the other members. */
@@ -115,8 +127,8 @@ export class CopiedStore {
     return (await this.#options.exchange.copies(count + 1, timeoutMs)) - 1
   }
 
-  #countOf(copies: CopyCount): number {
-    return copies === 'one' ? 1 : countOf(copies, this.#options.memberCount())
+  #isOne(copies: CopyCount): boolean {
+    return copies === 'one' || copies === 1 || (typeof copies === 'string' && this.#options.exchange.isAlone)
   }
 }
 
@@ -124,13 +136,7 @@ function readyOf(answers: Answers): readonly Reply[] {
   return answers instanceof Promise ? [cannotWait] : answers
 }
 
-function countOf(copies: CopyCount, memberCount: number): number {
-  if (copies === 'one') return 1
-  if (copies === 'all') return memberCount
-  return copies === 'quorum' ? Math.floor(memberCount / 2) + 1 : copies
-}
-
-/** Whether each read asks a member that has the last answered write. */
-export function areReadsCurrent({ reads, writes }: CopyCounts, memberCount: number): boolean {
-  return countOf(reads, memberCount) + countOf(writes, memberCount) > memberCount
+/** Whether each read asks a keeper that has the last answered write. */
+export function areReadsCurrent({ reads, writes }: CopyCounts, keeperCount: number): boolean {
+  return countOf(reads, keeperCount) + countOf(writes, keeperCount) > keeperCount
 }

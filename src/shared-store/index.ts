@@ -13,5 +13,5 @@
  *
  * Files in reading order: `writer`, `shared-machine`, `shared-store`, `copied-store`.
  */
-export { areReadsCurrent, CopiedStore, type CopyCount, type CopyCounts } from './copied-store.ts'
+export { areReadsCurrent, CopiedStore, type CopyCounts } from './copied-store.ts'
 export { SharedStore, type SharedStoreOptions, type WatchedKeys } from './shared-store.ts'

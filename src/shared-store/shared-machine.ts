@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter, QuorateError } from '../base/index.ts'
 import { readRequest, type SlotAcceptors, type SlotRequest, writeRequest } from '../paxos/index.ts'
 import type { CommittedCommand, SnapshotSink, SnapshotSource, StateMachine } from '../replication/index.ts'
+import { decodePlacement, encodePlacement, type Placement } from '../ring/index.ts'
 import { readUpdate, type SharedData, slotCount, type Update, writeUpdate } from '../shared-data/index.ts'
 import type { HybridClock, Stamp } from '../versions/index.ts'
 import type { Writer } from './writer.ts'
@@ -9,6 +10,7 @@ const formatVersion = 1
 const chunkBytes = 64 * 1024
 const answeredRequest = 0
 const stateMark = 0
+const placementMark = 254
 const droppedSlot = 255
 
 interface SharedMachineParts {
@@ -17,6 +19,7 @@ interface SharedMachineParts {
   readonly run: number
   readonly acceptors: SlotAcceptors
   readonly writer: Writer
+  readonly placed: { placement: Placement }
 }
 
 /**
@@ -27,7 +30,7 @@ interface SharedMachineParts {
  * Between the updates are requests that the acceptors of this member have answered: `u8 0 | request`, as in paxos. What they
  * commit is also there as updates. `u8 0 | u8 0 | u8 isComplete | varint actor` says whether the acceptors are complete, and who
  * writes on this member. `u8 255 | varint slot` says that the member does not keep this slot any more and has dropped its data.
- * No update begins with 0 or 255.
+ * `u8 254 | sized placement` says who keeps which slot from here on. No update begins with 0, 254 or 255.
  *
  * A snapshot begins with a chunk `u8 version | u53 index | u53 term | u53 mark`. The other chunks are updates.
  */
@@ -44,9 +47,11 @@ export class SharedMachine implements StateMachine<void> {
   readonly #run: number
   readonly #acceptors: SlotAcceptors
   readonly #writer: Writer
+  readonly #placed: SharedMachineParts['placed']
 
   /** `clock` learns the stamps of everything that was stored. */
-  constructor({ data, clock, run, acceptors, writer }: SharedMachineParts) {
+  constructor({ data, clock, run, acceptors, writer, placed }: SharedMachineParts) {
+    this.#placed = placed
     this.#data = data
     this.#writer = writer
     this.#acceptors = acceptors
@@ -102,6 +107,7 @@ export class SharedMachine implements StateMachine<void> {
         }
         const chunk = new ByteWriter(chunkBytes)
         if (!hasMark) writeMemberState(chunk, this.#acceptors, this.#writer)
+        if (!hasMark && this.#placed.placement.version > 0) writePlacement(chunk, this.#placed.placement)
         hasMark = true
         while (chunk.size < chunkBytes) {
           const next = updates.next()
@@ -147,6 +153,13 @@ export class SharedMachine implements StateMachine<void> {
         this.#data.drop(reader.varint())
         continue
       }
+      if (reader.peek() === placementMark) {
+        reader.u8()
+        const placement = decodePlacement(reader.sized())
+        // The snapshot can be newer than this entry.
+        if (placement.version > this.#placed.placement.version) this.#placed.placement = placement
+        continue
+      }
       const update = readUpdate(reader)
       this.#data.merge(update)
       for (const { through } of update.place.seen) this.#learn(through)
@@ -185,6 +198,11 @@ export function writeMemberState(
   writer.u8(stateMark)
   writer.u8(isComplete ? 1 : 0)
   writer.varint(actor)
+}
+
+export function writePlacement(writer: ByteWriter, placement: Placement): void {
+  writer.u8(placementMark)
+  writer.sized(encodePlacement(placement))
 }
 
 export function writeDroppedSlot(writer: ByteWriter, slot: number): void {

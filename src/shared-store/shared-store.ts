@@ -2,9 +2,10 @@ import type { WriterIdentity } from '../agreement/index.ts'
 import { assert, ByteWriter, isQuorateError, present } from '../base/index.ts'
 import { type Logger, sleep, type Time } from '../io/index.ts'
 import { type Reply as ProposerReply, SlotAcceptors, type SlotRequest, type Updates } from '../paxos/index.ts'
-import { execute, isWriteRequest, Keyspace, type KeyspaceOwner } from '../redis/index.ts'
+import { execute, isWriteRequest, Keyspace, type KeyspaceOwner, requestKeys } from '../redis/index.ts'
 import type { Reply } from '../redis-codec/index.ts'
 import { commandBytesLimit, type Group, localGroupFirst, type QuorateNode } from '../replication/index.ts'
+import { everywhere, type Placement } from '../ring/index.ts'
 import { digestOfPlace, SharedData, slotOf, type Update, writeUpdate } from '../shared-data/index.ts'
 import { actorOf, type Exchange, type OwnCopy } from '../shared-exchange/index.ts'
 import { HybridClock, mergeSeen, type Stamp, stampAt, wallTimeOf } from '../versions/index.ts'
@@ -14,6 +15,7 @@ import {
   writeDroppedSlot,
   writeEntryHead,
   writeMemberState,
+  writePlacement,
 } from './shared-machine.ts'
 import { Writer } from './writer.ts'
 
@@ -32,7 +34,7 @@ export interface SharedStoreOptions {
 }
 
 /** The other members, which have copies of the data. */
-export type OtherCopies = Pick<Exchange, 'changed' | 'isAlone'>
+export type OtherCopies = Pick<Exchange, 'changed' | 'isAlone' | 'isSpread' | 'serves'>
 
 /** Keys that a client watches before it begins a transaction. */
 export interface WatchedKeys {
@@ -93,6 +95,7 @@ export class SharedStore implements OwnCopy {
   lastWrite: Stamp = 0
   durableMark: Stamp = 0
   isDiskFull = false
+  placement: Placement = everywhere
   readonly #writer: Writer
   readonly #time: Time
   readonly #logger: Logger
@@ -143,7 +146,7 @@ export class SharedStore implements OwnCopy {
 
   get #parts(): ConstructorParameters<typeof SharedMachine>[0] {
     const { data, run, acceptors } = this
-    return { data, run, acceptors, clock: this.#clock, writer: this.#writer }
+    return { data, run, acceptors, clock: this.#clock, writer: this.#writer, placed: this }
   }
 
   private constructor({ node, time, logger, random, hasJoined = false }: SharedStoreOptions) {
@@ -152,7 +155,7 @@ export class SharedStore implements OwnCopy {
     this.#logger = logger
     this.run = Math.floor(random() * Number.MAX_SAFE_INTEGER)
     this.#clock.reserve(Number.MAX_SAFE_INTEGER)
-    this.#writer = new Writer(actorOf(node.group.nodeId), 1 + Math.floor(random() * actorsMax))
+    this.#writer = new Writer(actorOf(node.group.nodeId), () => 1 + Math.floor(random() * actorsMax))
     this.#owner = {
       nowMs: 0,
       textSizeMax,
@@ -231,7 +234,15 @@ export class SharedStore implements OwnCopy {
   }
 
   drop(slot: number): void {
-    if (this.data.drop(slot)) this.#keepWith((entry) => writeDroppedSlot(entry, slot))
+    if (!this.data.drop(slot)) return
+    this.#writer.dropGuest()
+    this.#keepWith((entry) => writeDroppedSlot(entry, slot))
+  }
+
+  /** Everything that this member does from now on is durable after the placement. */
+  keepPlacement(placement: Placement): void {
+    this.placement = placement
+    this.#keepWith((entry) => writePlacement(entry, placement))
   }
 
   /** Answers a request of a proposer, and merges what it commits. The reply may leave when everything so far is durable. */
@@ -292,6 +303,9 @@ export class SharedStore implements OwnCopy {
   execute(words: readonly string[]): Reply {
     if (!this.#isTogether) this.#begin()
     if (this.isDiskFull && isWriteRequest(words)) return diskFull
+    const others = this.#others
+    this.#writer.isGuest =
+      others?.isSpread === true && requestKeys(words)?.some((key) => !others.serves(key)) === true
     return execute(this.#keyspace, words)
   }
 

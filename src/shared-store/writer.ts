@@ -6,14 +6,33 @@ export class Writer implements WriterIdentity {
   /** The durable one. */
   actor: Actor
   startedAt: Stamp = 0
-  /** The one of the next write. */
-  current: Actor
+  /**
+   * The next write is in a slot that this member does not serve. It may have dropped its own increments there, and new ones of
+   * the same actor would replace them.
+   */
+  isGuest = false
+  #own: Actor
+  #guest: Actor | undefined
+  readonly #unused: () => Actor
   readonly #latest = new Map<Actor, Stamp>()
 
-  /** `unused`: an actor that nobody has ever been. */
-  constructor(actor: Actor, unused: Actor) {
+  /** `unused` returns an actor that nobody has ever been. */
+  constructor(actor: Actor, unused: () => Actor) {
     this.actor = actor
-    this.current = unused
+    this.#own = unused()
+    this.#unused = unused
+  }
+
+  /** The actor of the next write. */
+  get current(): Actor {
+    if (!this.isGuest) return this.#own
+    this.#guest ??= this.#unused()
+    return this.#guest
+  }
+
+  /** Writes of the guest are gone from here, so the next one is another. */
+  dropGuest(): void {
+    this.#guest = undefined
   }
 
   learn(seen: readonly { readonly actor: Actor; readonly through: Stamp }[]): void {
@@ -27,10 +46,10 @@ export class Writer implements WriterIdentity {
   }
 
   confirm(): void {
-    this.current = this.actor
+    this.#own = this.actor
   }
 
   replace(): void {
-    this.actor = this.current
+    this.actor = this.#own
   }
 }

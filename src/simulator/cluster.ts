@@ -75,7 +75,7 @@ export class SimulatedCluster {
     this.checker = new ClusterChecker(options.tuning.inflightMax)
     this.groups = new MoreGroups(options.partitions ? 0 : (options.groups ?? 0), () => scheduler.now)
     this.topics = options.partitions ? new TopicServers(options.partitions) : undefined
-    this.shared = options.redisClients ? new SharedServers(scheduler) : undefined
+    this.shared = options.redisClients ? new SharedServers(scheduler, options.redisCopies) : undefined
     this.#startServer = setup.startServer
     this.#journal = setup.journal
     this.network = new SimulatedNetwork({ scheduler, random: random.fork() })
@@ -84,7 +84,8 @@ export class SimulatedCluster {
     const members = names.map((name) => ({ name, host: name, port: peerPort }))
     const spares = options.members ? spareMachines : 0
     // Half of the runs that change the catalog begin with builds that do not know it. 3 is this build.
-    const version = this.topics === undefined && (options.groups ?? 0) % 2 === 0 ? 1 : 3
+    const needsCatalog = this.topics !== undefined || (this.shared?.kept ?? 'all') !== 'all'
+    const version = !needsCatalog && (options.groups ?? 0) % 2 === 0 ? 1 : 3
     this.nodes = Array.from({ length: options.nodes + spares }, (_, i) => {
       const name = `n${i + 1}`
       const machine = new SimulatedMachine({

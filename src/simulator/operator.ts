@@ -299,8 +299,8 @@ export class Operator {
 
   /** Loses the disks of all members but a survivor. A minority returns later. The survivor has all acknowledged writes. */
   #loseMajority(members: readonly ListedMember[]): void {
-    // The survivor may lack records of topics.
-    if (this.#cluster.topics !== undefined) return
+    // The survivor may lack records of topics, and what a majority has decided for Redis clients.
+    if (this.#cluster.topics !== undefined || this.#cluster.shared !== undefined) return
     const voters = members.filter(({ isLearner }) => !isLearner).map((member) => this.#nodeOf(member))
     const survivor = voters.find(({ life, membership }) => {
       const isComplete = life?.raft !== undefined && this.#cluster.checker.isComplete(life.raft)

@@ -84,13 +84,16 @@ export interface SimulationOptions {
   readonly partitions?: number
   /** Clients of Redis. 0: the servers do not serve any. Default: 0. */
   readonly redisClients?: number
+  /** How many servers keep each key of Redis clients. Default: all. */
+  readonly redisCopies?: number | 'all'
 }
 
 const topicChance = 0.1
-/** Of the runs without topics and further groups. 0: only runs that ask for clients of Redis in their options have them. */
-const redisChance = 0
+/** Of the runs without topics and further groups. */
+const redisChance = 0.1
 /** Gives the draw for Redis clients numbers of its own, so that all others stay as they are. */
 const redisStream = 0x5ed15
+const copiesStream = 0xc091e5
 
 /**
  * Draws the options of a run. Swarm testing: some runs have one kind of fault at a high rate, some have all kinds, and the
@@ -99,7 +102,11 @@ const redisStream = 0x5ed15
 export function drawOptions(seed: number, redisClients?: number): SimulationOptions {
   const run = drawRun(seed)
   const clients = redisClients ?? drawRedisClients(seed, run)
-  return clients > 0 ? withRedis(run, clients) : { ...run, redisClients: 0 }
+  if (clients === 0) return { ...run, redisClients: 0, redisCopies: 'all' }
+  const redisCopies = new SeededRandom(seed ^ copiesStream).pick(['all', 'all', 2, 3] as const)
+  // All keepers of a key could be among the servers that stay down.
+  const healsMajority = run.healsMajority && redisCopies === 'all'
+  return { ...withRedis(run, clients), redisCopies, healsMajority }
 }
 
 function drawRedisClients(seed: number, { groups, partitions }: SimulationOptions): number {

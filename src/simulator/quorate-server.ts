@@ -9,6 +9,7 @@ import {
   defaultRangeCacheLimits,
   defaultWatchLimits,
 } from '../kv/index.ts'
+import { handOver } from '../redis-member/index.ts'
 import {
   defaultGroupLimits,
   type Member,
@@ -192,7 +193,8 @@ async function start(setup: ServerSetup, store: MachineStore): Promise<Simulated
   }
   const topics = setup.topics instanceof TopicServers ? setup.topics.start(node, core, setup) : undefined
   const questions = new MemberQuestions(node.group)
-  const redis = setup.shared instanceof SharedServers ? setup.shared.start(node, questions, setup) : undefined
+  const redis =
+    setup.shared instanceof SharedServers ? setup.shared.start({ node, core, questions }, setup) : undefined
   return new QuorateUnderSimulation(node, core, setup, { stopped, questions, topics, redis })
 }
 
@@ -268,6 +270,7 @@ class QuorateUnderSimulation implements SimulatedServer {
       questions,
       maintenance: maintenanceOf(node, core),
       ...(topics && { transact: topics.transact }),
+      ...(redis && { handOver: (id) => handOver(node.group, questions, id) }),
       options: {
         ...defaultEtcdOptions,
         requestBytesMax,

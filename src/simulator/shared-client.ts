@@ -28,6 +28,8 @@ export interface SharedClientSetup {
   readonly network: Network
   readonly random: SeededRandom
   readonly members: () => readonly SharedMember[]
+  /** The name of the data on which a request has run. Call it before the request, and its result after the reply. */
+  readonly traceCopy: (member: SharedMember) => () => string
   readonly records: SharedRecords
   readonly thinkMs: number
   /** Sends the requests that a majority decides. They can take long, so others go on without them. */
@@ -187,14 +189,15 @@ export class SharedClient {
   async #call(...requests: (readonly string[])[]): Promise<Performed> {
     const { scheduler } = this.#setup
     const { connection, member } = present(this.#connected, 'the client is connected')
-    const call = { copy: member.copy, calledAt: scheduler.now }
+    const copyOf = this.#setup.traceCopy(member)
+    const call = { copy: copyOf(), calledAt: scheduler.now }
     const unknown = { ...call, reply: undefined, returnedAt: undefined, isRefused: false }
     try {
       const replies = await Promise.all(requests.map((words) => connection.call(words, replyMsMax)))
       const reply = replies.at(-1) ?? null
       const error = errorOf(reply)
       if (error !== undefined) return { ...unknown, isRefused: error.endsWith('Nothing was changed.') }
-      return { ...call, reply, returnedAt: scheduler.now, isRefused: false }
+      return { ...call, copy: copyOf(), reply, returnedAt: scheduler.now, isRefused: false }
     } catch (error) {
       if (!isQuorateError(error)) throw error
       return unknown

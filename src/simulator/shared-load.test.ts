@@ -11,7 +11,15 @@ import { describeRun, simulate } from './simulation.ts'
 
 function optionsOf(seed: number, change: Partial<SimulationOptions> = {}): SimulationOptions {
   const small = { nodes: 2, clients: 1, faults: [], members: false, healsMajority: false, chaosMs: 2_000 }
-  return { ...drawOptions(seed, 4), ...small, extensions: false, groups: 0, partitions: 0, ...change }
+  return {
+    ...drawOptions(seed, 4),
+    ...small,
+    extensions: false,
+    groups: 0,
+    partitions: 0,
+    redisCopies: 'all',
+    ...change,
+  }
 }
 
 test('Redis clients accept servers without a fault, whatever happens to the network and the clocks', async (t) => {

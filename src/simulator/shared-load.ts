@@ -29,6 +29,8 @@ export class SharedLoad {
   readonly #records: SharedRecords = { texts: [], amounts: [], items: [], sessions: [], agreed: [] }
   /** The names of the data directories. */
   readonly #copies = new Map<object, string>()
+  /** When servers keep parts of the data: for each request the copies on which it may have run. */
+  readonly #traces = new Map<string, Set<string>>()
   #running: Promise<unknown> = Promise.resolve()
   #final: FinalData | undefined
 
@@ -46,6 +48,7 @@ export class SharedLoad {
           network: this.#network,
           random: random.fork(),
           members: () => cluster.serving.map(({ node }) => this.#memberOf(node)),
+          traceCopy: (member) => this.#traceCopy(member),
           records: this.#records,
           thinkMs: Math.max(thinkMsMin, options.thinkMs),
           asksMajority: i % 2 === 1,
@@ -90,6 +93,17 @@ export class SharedLoad {
     return { host: name, copy }
   }
 
+  /** When servers keep parts of the data, a request can run anywhere. So it counts as a copy of its own. */
+  #traceCopy(member: SharedMember): () => string {
+    if (this.#servers.kept === 'all') return () => member.copy
+    const [name, copies] = [`request ${this.#traces.size + 1} at ${member.copy}`, new Set<string>()]
+    this.#traces.set(name, copies)
+    return () => {
+      for (const { node } of this.#cluster.serving) copies.add(this.#memberOf(node).copy)
+      return name
+    }
+  }
+
   /** Everything that this member has. Undefined if it does not answer. */
   async #read({ name }: ClusterNode): Promise<Contents | undefined> {
     const address = { host: name, port: redisPort }
@@ -97,6 +111,12 @@ export class SharedLoad {
     try {
       const opened = await RedisConnection.open(this.#cluster.scheduler, this.#network, address)
       connection = opened
+      const { kept } = this.#servers
+      if (kept !== 'all') {
+        // Clients do not see what a member has taken for others until they have it.
+        const others = Math.min(kept, this.#cluster.healableNodes.length) - 1
+        if ((await opened.call(['WAIT', `${others}`, '1000'], replyMsMax)) !== others) return undefined
+      }
       const keys = listOf(await opened.call(['KEYS', '*'], replyMsMax))?.sort()
       if (keys === undefined) return undefined
       const read = async (key: string) =>
@@ -128,9 +148,12 @@ export class SharedLoad {
         }
       }
     }
+    const copies = new Set(nodes.map((node) => this.#memberOf(node).copy))
+    for (const [name, traced] of this.#traces)
+      if ([...traced].every((copy) => copies.has(copy))) copies.add(name)
     return {
       readAt: this.#cluster.scheduler.now,
-      copies: new Set(nodes.map((node) => this.#memberOf(node).copy)),
+      copies,
       ...{ texts, counters, sessions, items: new Set(contents.get('set')) },
     }
   }

@@ -1,4 +1,5 @@
 import { isQuorateError, SeededRandom } from '../base/index.ts'
+import type { Applied, ConsistentCore } from '../kv/index.ts'
 import { serveRedis } from '../redis-member/index.ts'
 import type { MemberQuestions, QuorateNode } from '../replication/index.ts'
 import type { Scheduler } from './scheduler.ts'
@@ -12,32 +13,41 @@ const clockErrorMsMax = 100
 /** Jumps of wall clocks are smaller by this factor: members refuse the data of one that is a minute ahead. */
 const jumpShare = 1 / 3_600
 
+interface SharedParts {
+  readonly node: QuorateNode<Applied>
+  readonly core: ConsistentCore
+  readonly questions: MemberQuestions
+}
+
 /** Serves Redis clients on every server of a run, with clocks as such a cluster needs them. */
 export class SharedServers {
   /** Whether the servers of this run serve Redis clients at all. */
   areUsed = false
+  /** How many servers keep each key. */
+  readonly kept: number | 'all'
   readonly #scheduler: Scheduler
   readonly #random = new SeededRandom(1)
 
-  constructor(scheduler: Scheduler) {
+  constructor(scheduler: Scheduler, kept: number | 'all' = 'all') {
+    this.kept = kept
     this.#scheduler = scheduler
   }
 
   start(
-    node: QuorateNode<unknown>,
-    questions: MemberQuestions,
+    { node, core, questions }: SharedParts,
     { world, logger, self }: ServerSetup,
   ): { stop(): Promise<void> } {
     this.areUsed = true
     const config = {
       redisAddresses: [{ host: self.host, port: redisPort }],
       isRedisRequired: true,
-      redisCopies: { reads: 'one', writes: 'one' },
+      redisCopies: { reads: 'one', writes: 'one', kept: this.kept },
+      zone: '',
     } as const
     let stop = (): Promise<void> => Promise.resolve()
     const monitor = { dataProblems: () => [] }
     // In the background: group 0 serves already, and the checkers must see it.
-    serveRedis(config, { ...world, logger }, { node, questions, monitor }).then(
+    serveRedis(config, { ...world, logger }, { node, core, questions, monitor }).then(
       (served) => {
         stop = () => served.stop()
       },

@@ -268,6 +268,8 @@ export interface NodeStatus {
     readonly problems: readonly string[]
   }
   readonly core: { readonly revision: number; readonly leases: number; readonly watchers: number }
+  readonly redis?: { readonly keys: number }
+  readonly members: { readonly members: readonly { readonly state: string }[] }
 }
 
 /** The members of one cluster. */

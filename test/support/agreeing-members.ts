@@ -9,6 +9,7 @@ import {
   type SeededRandom,
 } from '../../src/base/index.ts'
 import { readRequest, SlotAcceptors, writeRequest } from '../../src/paxos/index.ts'
+import { everywhere, Keepers } from '../../src/ring/index.ts'
 import { SharedData } from '../../src/shared-data/index.ts'
 import {
   createSimulatedTime,
@@ -27,6 +28,11 @@ export const newDisk: WriterIdentity = {
   latestOf: () => 0,
   confirm: () => undefined,
   replace: () => undefined,
+}
+
+/** Members that all keep everything. */
+export function clusterOf(ids: readonly NodeId[], epoch = 0): Cluster {
+  return { ids, epoch, keepers: new Keepers(everywhere, { ids, removed: [] }) }
 }
 
 export interface Faults {
@@ -53,7 +59,7 @@ export class AgreeingMember {
   constructor(cluster: AgreeingCluster, id: NodeId) {
     this.#cluster = cluster
     this.id = id
-    this.known = { ids: cluster.ids, epoch: 0 }
+    this.known = clusterOf(cluster.ids)
     const wallMs = wallStartMs + cluster.random.between(0, clockErrorMsMax / 2)
     this.clock = new MachineClock(cluster.scheduler, { monotonicStartMs: 0, wallStartMs: wallMs })
     this.process = new SimulatedProcess(cluster.scheduler)

@@ -1,24 +1,23 @@
 // Members with data for Redis clients, in virtual time: the production code above a small log, a network and a member list that
 // fail as real ones do.
 import assert from 'node:assert/strict'
-import { Agreement } from '../../src/agreement/index.ts'
-import { formatId, type NodeId, present, QuorateError, type SeededRandom } from '../../src/base/index.ts'
+import { type NodeId, present, QuorateError, SeededRandom } from '../../src/base/index.ts'
 import { silentLogger } from '../../src/io/index.ts'
+import type { Reply } from '../../src/redis-codec/index.ts'
+import { openRedisData, type RedisCopies, type RedisData } from '../../src/redis-member/index.ts'
+import { type RedisAccess, RedisServer } from '../../src/redis-server/index.ts'
 import type { Group, QuorateNode, StateMachine } from '../../src/replication/index.ts'
-import { nextPlacement, type Placement } from '../../src/ring/index.ts'
+import { everywhere, Keepers, keeperCountOf, type MemberIds, type Placement } from '../../src/ring/index.ts'
 import { slotCount } from '../../src/shared-data/index.ts'
-import {
-  Exchange,
-  findKeepers,
-  type Keepers,
-  type MemberIds,
-  type Members,
-} from '../../src/shared-exchange/index.ts'
-import { SharedStore } from '../../src/shared-store/index.ts'
+import type { Members } from '../../src/shared-exchange/index.ts'
+import { type AgreedPlacement, askToLeave } from '../../src/shared-placement/index.ts'
 import {
   createSimulatedTime,
   MachineClock,
+  RedisConnection,
+  redisPort,
   type Scheduler,
+  SimulatedNetwork,
   SimulatedProcess,
 } from '../../src/simulator/index.ts'
 
@@ -30,11 +29,21 @@ interface StoredLog {
   entries: Uint8Array[]
 }
 
-interface RunningMember {
+interface RunningMember extends RedisData {
   readonly process: SimulatedProcess
-  readonly store: SharedStore
-  readonly exchange: Exchange
-  readonly agreement: Agreement
+  readonly members: Members
+}
+
+/** What the members have agreed on. */
+interface Agreed extends MemberIds {
+  readonly placement: Placement
+}
+
+/** A Redis client's connection to one member. */
+export interface Client {
+  /** Resolves with the reply, or with an error `LOST` if the connection has ended. */
+  call(...words: readonly string[]): Promise<Reply>
+  close(): void
 }
 
 export interface SimulatedMember {
@@ -45,10 +54,13 @@ export interface SimulatedMember {
   running: RunningMember | undefined
   /** How many changes of the members this one knows. */
   known: number
+  /** Called when it learns one. */
+  learned: () => void
 }
 
 const startMs = 1_700_000_000_000
 const entriesMax = 40
+const replyMsMax = 60_000
 
 export class SharedCluster {
   readonly members: SimulatedMember[] = []
@@ -56,29 +68,45 @@ export class SharedCluster {
   heard: (member: SimulatedMember) => void = () => undefined
   /** A member asks another one. */
   asked: (to: NodeId, question: Uint8Array) => void = () => undefined
+  /** The flags of the members that start from now on. */
+  copies: RedisCopies
+  access: RedisAccess | undefined
+  zoneOf: (id: NodeId) => string = () => ''
+  /** Between clients and members. It has no faults. */
+  readonly clientNetwork: ReturnType<SimulatedNetwork['attach']>
+  readonly #network: SimulatedNetwork
   readonly #scheduler: Scheduler
   readonly #random: SeededRandom
-  readonly #lists: MemberIds[] = []
-  readonly #keepers = new Map<MemberIds, Keepers | undefined>()
+  readonly #lists: Agreed[] = []
+  #keepers: { readonly list: Agreed; readonly keepers: Keepers } | undefined
   readonly #cuts = new Set<string>()
 
-  /** `isSpread`: with more than three members, each slot has three keepers. */
-  constructor(scheduler: Scheduler, random: SeededRandom, count: number, isSpread = false) {
+  constructor(scheduler: Scheduler, random: SeededRandom, count: number, copies: Partial<RedisCopies> = {}) {
     this.#scheduler = scheduler
     this.#random = random
+    this.copies = { kept: 'all', reads: 'one', writes: 'one', ...copies }
+    this.#network = new SimulatedNetwork({ scheduler, random: new SeededRandom(1) })
+    this.clientNetwork = this.#network.attach('clients', new SimulatedProcess(scheduler), true)
     const ids = Array.from({ length: count }, (_, index) => BigInt(index + 1))
-    const placement = { version: 0, members: ids.map(ringMemberOf) }
-    this.#lists.push({ ids, removed: [], ...(isSpread && { placement }) })
+    this.#lists.push({ ids, removed: [], placement: everywhere })
     for (const id of ids) this.#create(id, false)
   }
 
   #create(id: NodeId, hasJoined: boolean): SimulatedMember {
     const clock = new MachineClock(this.#scheduler, {
       monotonicStartMs: 0,
-      wallStartMs: startMs + this.#scheduler.now + this.#random.between(-500, 500),
+      wallStartMs: startMs + this.#scheduler.now + this.#random.between(-200, 200),
     })
     const log = { snapshot: [], before: 0, entries: [] }
-    const member = { id, hasJoined, clock, log, running: undefined, known: this.#lists.length }
+    const member = {
+      id,
+      hasJoined,
+      clock,
+      log,
+      running: undefined,
+      known: this.#lists.length,
+      learned: () => undefined,
+    }
     this.members.push(member)
     return member
   }
@@ -94,43 +122,90 @@ export class SharedCluster {
     const random = this.#random.fork()
     const time = createSimulatedTime({ clock: member.clock, process, random: random.fork() })
     const failed = (error: unknown): never => assert.fail(String(error))
-    const options = { time, logger: silentLogger, random: () => random.unit(), failed }
-    const { hasJoined } = member
-    const store = await SharedStore.open({ ...options, hasJoined, node: this.#nodeOf(member, process) })
-    const list = () => this.knownBy(member)
+    const network = this.#network.attach(`${member.id}`, process, true)
+    const server = new RedisServer({ network, time, ...(this.access && { access: this.access }) })
+    server.deliver = (channel, text) => {
+      this.heard(member)
+      RedisServer.prototype.deliver.call(server, channel, text)
+    }
     const members: Members = {
       self: member.id,
-      list,
-      ask: (to, question, { timeoutMs }) => this.#ask({ member, process }, to, question, timeoutMs),
+      list: () => this.knownBy(member),
+      ask: (to, question, options) => this.#ask({ member, process }, to, question, options),
     }
-    const exchange = new Exchange({
-      ...options,
-      own: store,
-      members,
-      published: () => this.heard(member),
+    const data = await openRedisData({
+      ...{ time, logger: silentLogger, random: () => random.unit(), failed, server, members },
+      ...{ copies: this.copies, zone: this.zoneOf(member.id), hasJoined: member.hasJoined },
+      node: this.#nodeOf(member, process),
+      placement: this.#placementAt(member),
     })
-    const limits = { clockErrorMsMax: 1_000, timeoutMs: 5_000 }
-    const agreement = new Agreement({
-      ...options,
-      ...limits,
-      copy: store,
-      members: {
-        ...members,
-        cluster: () => ({ ids: list().ids, epoch: exchange.epoch }),
-        hasData: (other) => exchange.hasData(other),
+    await server.listen({ host: `${member.id}`, port: redisPort })
+    member.running = { ...data, process, members }
+  }
+
+  /** Starts all members, and waits until the data is where their flags want it. */
+  async startAll(): Promise<void> {
+    for (const member of this.members) {
+      if (member.running === undefined) await this.#scheduler.complete(this.start(member))
+    }
+    await this.until(() => this.isPlaced, 'the data is placed')
+  }
+
+  /** Lets time pass until something holds. */
+  async until(holds: () => boolean, claim: string, limitMs = 120_000): Promise<void> {
+    const endMs = this.#scheduler.now + limitMs
+    while (!holds()) {
+      assert(this.#scheduler.now < endMs, `not within ${limitMs} ms: ${claim}`)
+      await this.#scheduler.run(500)
+    }
+  }
+
+  async connect({ id }: SimulatedMember): Promise<Client> {
+    const scheduler = this.#scheduler
+    const address = { host: `${id}`, port: redisPort }
+    const connection = await scheduler.complete(RedisConnection.open(scheduler, this.clientNetwork, address))
+    return {
+      call: (...words) => connection.call(words, replyMsMax).catch(() => ({ error: 'LOST' })),
+      close: () => connection.close('the client ends'),
+    }
+  }
+
+  /** The first member that runs leads. */
+  #placementAt(member: SimulatedMember): AgreedPlacement {
+    const isLeader = (): boolean => this.members.find(({ running }) => running !== undefined) === member
+    return {
+      get isLeader() {
+        return isLeader()
       },
-    })
-    store.share(exchange)
-    member.running = { process, store, exchange, agreement }
+      read: () => {
+        const { placement } = this.knownBy(member)
+        const replace = async (next: Placement): Promise<void> => {
+          if (this.newest.placement === placement) this.#change({ ...this.newest, placement: next })
+        }
+        return { placement, replace }
+      },
+      follow: (changed) => {
+        member.learned = () => member.running?.process.deliver(changed)
+        return () => undefined
+      },
+    }
   }
 
   /** Cuts the power: what was not durable yet is lost, or not. */
   crash(member: SimulatedMember): void {
-    member.running?.process.end()
+    if (member.running === undefined) return
+    member.running.process.end()
     member.running = undefined
+    this.#network.processDied(`${member.id}`)
   }
 
-  /** Removes a member for good. The others learn it within three seconds. */
+  /** Resolves when a member may be removed, as another one finds out. Error: `cluster-unhealthy`. */
+  handOver(member: SimulatedMember): Promise<void> {
+    const asking = this.running.find((other) => other !== member)
+    return askToLeave(present(asking, 'another member runs').running.members, member.id)
+  }
+
+  /** Removes a member for good, with its disk. The others learn it within three seconds. */
   remove(member: SimulatedMember): void {
     this.crash(member)
     this.members.splice(this.members.indexOf(member), 1)
@@ -146,39 +221,40 @@ export class SharedCluster {
     await this.start(this.#create(id, true))
   }
 
-  #change(list: MemberIds): void {
+  #change(list: Agreed): void {
     this.#lists.push(list)
     for (const member of this.members) {
       this.#scheduler.after(this.#random.between(1, 3_000), () => {
         member.known++
+        member.learned()
       })
     }
   }
 
-  get newest(): MemberIds {
+  get newest(): Agreed {
     return present(this.#lists.at(-1), 'there is a list')
   }
 
-  /** Whether a member keeps a slot, as somebody knows it who knows this list. */
-  keeps(member: SimulatedMember, slot: number, list: MemberIds): boolean {
-    if (!this.#keepers.has(list)) this.#keepers.set(list, findKeepers(list))
-    return this.#keepers.get(list)?.keeps(member.id, slot) ?? true
+  /** As the newest list says. */
+  get keepers(): Keepers {
+    const list = this.newest
+    if (this.#keepers?.list !== list) this.#keepers = { list, keepers: new Keepers(list.placement, list) }
+    return this.#keepers.keepers
   }
 
   /** The list that a member knows. */
-  knownBy(member: SimulatedMember): MemberIds {
+  knownBy(member: SimulatedMember): Agreed {
     return present(this.#lists[member.known - 1], 'a member knows a list')
   }
 
-  /** The members agree on the next step of the placement, if a member says that it is time. Returns false if nothing is left. */
-  moveOn(member: SimulatedMember): boolean {
-    const { placement, ids } = this.newest
-    if (placement === undefined || member.running === undefined) return false
-    const settled = this.knownBy(member) === this.newest ? member.running.exchange.settledMembers : []
-    const news = { present: ids.map(ringMemberOf), settled: new Set(settled.map(formatId)) }
-    const next = nextPlacement(placement, news, 3)
-    if (next !== placement) this.#change({ ...this.newest, placement: next })
-    return next !== placement || settled.length < ids.length || isMoving(next, ids)
+  /** Nothing moves, each member has its part, and all know that. */
+  get isPlaced(): boolean {
+    const { ids, placement } = this.newest
+    const { now, next } = placement
+    const isWhole =
+      now === 'all' || (now.members.length === ids.length && now.members.every(({ id }) => ids.includes(id)))
+    const isKnown = this.members.every((member) => this.knownBy(member) === this.newest)
+    return next === undefined && keeperCountOf(now) === this.copies.kept && isWhole && isKnown
   }
 
   /** Nothing passes between the two sides. */
@@ -209,9 +285,9 @@ export class SharedCluster {
   get isEqual(): boolean {
     const { running } = this
     if (running.length < this.members.length) return false
-    const list = this.newest
+    const { keepers } = this
     for (let slot = 0; slot < slotCount; slot++) {
-      const isKeeper = (member: SimulatedMember): boolean => this.keeps(member, slot, list)
+      const isKeeper = (member: SimulatedMember): boolean => keepers.keeps(member.id, slot)
       const digest = running.find(isKeeper)?.running.store.data.digestOf(slot)
       for (const member of running) {
         if (member.running.store.data.digestOf(slot) !== (isKeeper(member) ? digest : 0)) return false
@@ -224,7 +300,7 @@ export class SharedCluster {
     from: { readonly member: SimulatedMember; readonly process: SimulatedProcess },
     id: NodeId,
     question: Uint8Array,
-    timeoutMs: number,
+    { timeoutMs, isSentOnce = false }: Parameters<Members['ask']>[2],
   ): Promise<Uint8Array> {
     const [scheduler, random] = [this.#scheduler, this.#random]
     this.asked(id, question)
@@ -241,11 +317,10 @@ export class SharedCluster {
           // A lost segment is sent again until the connection ends.
           if (scheduler.now < endMs) scheduler.after(random.between(100, 5_000), arrive)
         } else if (to?.running !== undefined) {
-          const { process, exchange, agreement } = to.running
-          const answering = question[1] === 6 ? agreement : exchange
+          const { process, answer } = to.running
           process.deliver(() =>
-            answering.answer(question).then(
-              (answer) => respond(() => resolve(answer)),
+            answer(question).then(
+              (bytes) => respond(() => resolve(bytes)),
               (error) => respond(() => reject(error)),
             ),
           )
@@ -253,7 +328,8 @@ export class SharedCluster {
       }
       scheduler.after(random.between(1, 5), arrive)
       // Some arrive again, at once or very late.
-      if (random.chance(0.1)) scheduler.after(random.between(1, random.pick([50, 20_000])), arrive)
+      if (!isSentOnce && random.chance(0.1))
+        scheduler.after(random.between(1, random.pick([50, 20_000])), arrive)
     })
   }
 
@@ -309,12 +385,4 @@ export class SharedCluster {
       'startGroup' | 'group'
     >
   }
-}
-
-function ringMemberOf(id: NodeId): Placement['members'][number] {
-  return { id: formatId(id), zone: '' }
-}
-
-function isMoving({ members, next }: Placement, ids: readonly NodeId[]): boolean {
-  return next !== undefined || members.length !== ids.length
 }

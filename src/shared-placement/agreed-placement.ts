@@ -1,0 +1,42 @@
+import { type Applied, type CatalogReads, changeCatalog } from '../kv/index.ts'
+import type { Group } from '../replication/index.ts'
+import { decodePlacement, encodePlacement, everywhere, type Placement } from '../ring/index.ts'
+
+/** Where the members agree on the placement. */
+export interface AgreedPlacement {
+  /** This member takes the next step. */
+  readonly isLeader: boolean
+  /** As far as this member has heard. `replace` fails if there is a later one by then. Their errors are QuorateErrors. */
+  read(): { readonly placement: Placement; replace(next: Placement): Promise<void> }
+  /** Returns a function that ends the calls. */
+  follow(changed: () => void): () => void
+}
+
+export const placementName = 'redis-placement'
+const changeTimeoutMs = 5_000
+
+/** Without `group`, the catalog is the copy that a data member has. */
+export function placementInCatalog(
+  catalog: CatalogReads,
+  group: Group<Applied> | undefined,
+): AgreedPlacement {
+  return {
+    get isLeader() {
+      return group?.isSettledLeader ?? false
+    },
+    read: () => {
+      const entry = catalog.get(placementName)
+      return {
+        placement: entry === undefined ? everywhere : decodePlacement(entry.value),
+        replace: async (next) => {
+          const change = { name: placementName, value: encodePlacement(next), expected: entry?.version ?? 0 }
+          if (group !== undefined) await changeCatalog(group, [change], { timeoutMs: changeTimeoutMs })
+        },
+      }
+    },
+    follow: (changed) =>
+      catalog.onChange((names) => {
+        if (names === undefined || names.has(placementName)) changed()
+      }),
+  }
+}
