@@ -3,8 +3,8 @@
 // REDIS_URL names another server instead, such as a real Redis. REDIS_CLIENTS names a directory with the packages in
 // node_modules. Without it, they are installed into a temporary one. redis-cli and redis-benchmark must be installed.
 import assert from 'node:assert/strict'
-import { execFile, execFileSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { execFile } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import test, { after } from 'node:test'
@@ -14,13 +14,8 @@ import { createCertificate } from '../../../src/platform/index.ts'
 import { freePorts } from '../../support/ports.ts'
 import { program } from '../../support/program.ts'
 import { ServerNode, waitReady } from '../../support/servers.ts'
+import { installClients } from './install.ts'
 
-const packages = [
-  ...['ioredis@6.2.0', 'redis@6.4.0'],
-  ...['express@5.3.0', 'express-session@1.19.0', 'connect-redis@11.0.0'],
-  ...['socket.io@4.8.4', 'socket.io-client@4.8.4', '@socket.io/redis-adapter@8.3.0'],
-  ...['rate-limiter-flexible@11.6.2', 'redlock@4.2.0', 'bottleneck@2.19.5', 'bullmq@6.9.0'],
-]
 const programs = [
   'ioredis',
   'node-redis',
@@ -51,14 +46,7 @@ if (isOwnNode) {
   programs.push('logins')
 }
 
-const project = process.env.REDIS_CLIENTS ?? directory
-if (process.env.REDIS_CLIENTS === undefined) {
-  writeFileSync(join(project, 'package.json'), '{ "private": true }')
-  const options = ['--no-audit', '--no-fund', '--ignore-scripts', '--prefer-offline']
-  execFileSync('npm', ['install', ...options, ...packages], { cwd: project, stdio: 'inherit' })
-}
-// There, the programs find the packages.
-cpSync(join(import.meta.dirname, 'programs'), join(project, 'programs'), { recursive: true })
+const project = installClients(directory)
 for (const name of programs) await import(join(project, 'programs', `${name}.mjs`))
 test('the examples of docs/redis.md print what the page shows, and end', async () => {
   const page = readFileSync(resolve(import.meta.dirname, '../../../docs/redis.md'), 'utf8')
