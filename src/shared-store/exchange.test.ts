@@ -170,6 +170,21 @@ test('what only one member has from a removed one reaches all others before it i
   assert.deepEqual(all([one, two], 'GET session'), [null, null])
 })
 
+test('a member whose clock shows the year 3000 refuses its clients, and is well again when the clock is', async () => {
+  const { scheduler, members } = await start()
+  const [one, two] = members
+  const aheadMs = Date.UTC(3000, 0) - one.clock.wallMs
+  run(one, 'SET a old EX 1000')
+  one.clock.jumpWall(aheadMs)
+  assert.match(JSON.stringify(run(one, 'SET a wrong')), /MISCONF The clock/)
+  run(two, 'SET b x')
+  await scheduler.run(10_000)
+  one.clock.jumpWall(-aheadMs)
+  run(one, 'SET c y')
+  await scheduler.run(1_000)
+  assert.deepEqual(all(members, 'MGET a b c'), Array(3).fill(['old', 'x', 'y']))
+})
+
 test('a clock that is far ahead moves no other clock, and its member still gets the changes of the others', async () => {
   const { scheduler, members } = await start()
   const [one, two, three] = members

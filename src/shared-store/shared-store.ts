@@ -81,6 +81,10 @@ const sweepSoonMs = 10
 const sweptCountMax = 1_000
 /** A removal of ended keys is followed by a pause that is so many times as long. */
 const sweepRests = 10
+/** The year 2109 begins. Stamps cannot tell later times. */
+const wallMsEnd = 4_386_441_600_000
+const noTime = -1
+const wrongClock: Reply = { error: 'MISCONF The clock of this member shows a year after 2108. Set it.' }
 const diskFull: Reply = {
   error: 'MISCONF The disk is full. Changes are refused until there is space, reads work.',
 }
@@ -183,8 +187,14 @@ export class SharedStore implements OwnCopy {
     return this.#others === undefined || this.#others.isAlone
   }
 
+  /** With `noTime`, stamps count on from the last one, and no key ends. */
+  get #wallMs(): number {
+    const wallMs = this.#time.wallMs()
+    return wallMs < wallMsEnd ? wallMs : noTime
+  }
+
   mark(): Stamp {
-    return present(this.#clock.next(this.#time.wallMs()), 'a stamp')
+    return present(this.#clock.next(this.#wallMs), 'a stamp')
   }
 
   keepMark(): void {
@@ -302,6 +312,7 @@ export class SharedStore implements OwnCopy {
   /** Runs a request. Its answer may leave when `isDurable` is true or `whenDurable` has called back. */
   execute(words: readonly string[]): Reply {
     if (!this.#isTogether) this.#begin()
+    if (this.#owner.nowMs === noTime) return wrongClock
     if (this.isDiskFull && isWriteRequest(words)) return diskFull
     const others = this.#others
     this.#writer.isGuest =
@@ -331,7 +342,7 @@ export class SharedStore implements OwnCopy {
 
   /** Requests remove ended keys, because no timer ends with the store. While there are none, nobody needs the memory. */
   #begin(): void {
-    this.#owner.nowMs = this.#time.wallMs()
+    this.#owner.nowMs = this.#wallMs
     this.#owner.isOnlyWriter = this.#isAlone
     // A clock that was set back must not end this.
     if (Math.abs(this.#owner.nowMs - this.#sweptMs) >= this.#sweepMs) this.#sweep()
@@ -433,7 +444,7 @@ export class SharedStore implements OwnCopy {
       }
       this.durableMark = mark
       // No other member has a copy that could bring it back.
-      if (this.#isAlone) this.data.forgetBefore(stampAt(this.#time.wallMs()))
+      if (this.#isAlone) this.data.forgetBefore(stampAt(this.#wallMs))
       const written = this.#written
       this.#written = []
       hasMore = this.#entries.length > 0

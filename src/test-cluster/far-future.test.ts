@@ -38,7 +38,7 @@ test('a member whose clock shows the year 3000 moves no other clock and ends no 
   const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode]
   assert.equal(await ask(first, 'SET session ann EX 3600', 'WAIT 2 60000'), '+OK :2')
   cluster.skew(first, farMs - Date.now())
-  await ask(first, 'SET session bob', 'WAIT 2 500').catch(() => undefined)
+  assert.match(await ask(first, 'SET session bob'), /^-MISCONF The clock/)
   assert.match(await ask(second, 'SET other x', 'WAIT 2 1000'), /^\+OK/)
   for (const node of [second, third]) {
     assert.equal(await ask(node, 'GET session'), '$3 ann')
