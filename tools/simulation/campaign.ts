@@ -22,7 +22,9 @@ export async function runCampaign(plan: Plan, campaign: Campaign): Promise<numbe
   const end = performance.now() + plan.amount * 60_000
   let taken = 0
   const isOver = (): boolean =>
-    stop?.aborted === true || (plan.kind === 'minutes' ? performance.now() >= end : taken >= plan.amount)
+    stop?.aborted === true ||
+    taken === plan.seedsMax ||
+    (plan.kind === 'minutes' ? performance.now() >= end : taken >= plan.amount)
   const progress = new Progress(campaign.progressEveryMs, () => tally.progress(performance.now() - startedAt))
   const onReport = (report: SeedReport): void => {
     tally.add(report)

@@ -9,7 +9,7 @@ export const usage: string = `npm run simulate -- [options]      simulate whole 
 
 What to run (one of):
   --seeds 20              this number of seeds, one line each
-  --minutes 3             new seeds for this time
+  --minutes 3             new seeds for this time; with --seeds, until one of the two is reached
   --seed N                one seed, twice; prints its digest. Same commit, Node version and options: same output
   --speed                 a fixed load without faults: how many times faster than real time the simulation runs
 First seed:
@@ -34,6 +34,8 @@ export interface Plan {
   readonly kind: 'one' | 'count' | 'minutes' | 'speed'
   /** Number of seeds or minutes; 1 for a single seed. */
   readonly amount: number
+  /** A run for some minutes ends earlier after so many seeds. */
+  readonly seedsMax?: number
   readonly firstSeed: number
   readonly jobs: number
   readonly run: RunPlan
@@ -78,7 +80,8 @@ export function planOf(options: Arguments): Plan {
   }
   if (!(amount > 0)) options.fail('there is nothing to run')
   if (jobs < 1) options.fail('--jobs is at least 1')
-  return { kind, amount, firstSeed, jobs, run }
+  const isBounded = kind === 'minutes' && options.maybe('seeds') !== undefined
+  return { ...(isBounded && { seedsMax: count }), kind, amount, firstSeed, jobs, run }
 }
 
 function runPlanOf(options: Arguments, replay: string): RunPlan {
