@@ -53,6 +53,15 @@ export class AppliedMembers {
     return this.#list
   }
 
+  /**
+   * The applied configuration and all later ones in the log. Raft uses the last one, and any of them can be the one that stays.
+   * After a start, even committed ones can be unapplied until the group has a leader.
+   */
+  get possible(): readonly Configuration[] {
+    const later = this.#options.raft.configurations.filter(({ index }) => index > this.#index)
+    return [this.#configuration, ...later.map(({ configuration }) => configuration)]
+  }
+
   /** Ids of removed members, whose connections are refused. */
   get removed(): readonly NodeId[] {
     return this.#isForced ? memberListOf(this.#options.raft.configuration).removed : this.#list.removed

@@ -206,13 +206,13 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   }
 
   isVoter(id: NodeId): boolean {
-    const { voters, outgoing } = this.#state.members.configuration
-    return outgoing.length === 0 && voters.includes(id)
+    const { possible } = this.#state.members
+    return possible.every(({ voters, outgoing }) => outgoing.length === 0 && voters.includes(id))
   }
 
   hasVote(id: NodeId): boolean {
-    const { voters, outgoing } = this.#state.members.configuration
-    return voters.includes(id) || outgoing.includes(id)
+    const { possible } = this.#state.members
+    return possible.some(({ voters, outgoing }) => voters.includes(id) || outgoing.includes(id))
   }
 
   get appliedMembers(): MemberList {

@@ -24,6 +24,12 @@ interface Running {
   readonly failures: unknown[]
 }
 
+interface StartOptions {
+  readonly forceNewCluster?: boolean
+  /** The node starts only group 0. `startGroups` starts the others. */
+  readonly isGroupZeroOnly?: boolean
+}
+
 class Cluster {
   readonly scheduler = new Scheduler()
   readonly running = new Map<string, Running>()
@@ -32,22 +38,27 @@ class Cluster {
   readonly #machines = new Map<string, SimulatedMachine>()
   readonly #groupCount: number
   readonly #limits: GroupLimits
+  /** The members that create the cluster. The others join it. */
+  readonly #founders: readonly string[]
   #voters: readonly NodeId[] = []
 
-  constructor(groupCount: number, limits: Partial<GroupLimits> = {}) {
+  constructor(groupCount: number, limits: Partial<GroupLimits> = {}, founders: readonly Name[] = names) {
+    this.#founders = founders
     this.#random = new SeededRandom(1)
     this.#network = new SimulatedNetwork({ scheduler: this.scheduler, random: this.#random.fork() })
     this.#groupCount = groupCount
     this.#limits = { ...defaultGroupLimits, ...limits }
   }
 
-  async start(started: readonly string[] = names, change: { forceNewCluster?: boolean } = {}): Promise<void> {
+  async start(started: readonly string[] = names, change: StartOptions = {}): Promise<void> {
     await this.scheduler.complete(
       Promise.all(started.map((name) => this.#open(name, change))).then(() => undefined),
     )
   }
 
-  async #open(name: string, change: { forceNewCluster?: boolean }): Promise<void> {
+  async #open(name: string, { isGroupZeroOnly, ...change }: StartOptions): Promise<void> {
+    const isFounder = this.#founders.includes(name)
+    const initial = isFounder ? this.#founders : [...this.#founders, name]
     const failures: unknown[] = []
     const node = await openNode<Applied>({
       ...this.#machineOf(name).boot(),
@@ -57,9 +68,9 @@ class Cluster {
       peerUrls: [urlOf(name)],
       clientUrls: [],
       listenPeerAddresses: [{ host: name, port: 2380 }],
-      initialCluster: names.map((member) => ({ name: member, peerUrls: [urlOf(member)] })),
+      initialCluster: initial.map((member) => ({ name: member, peerUrls: [urlOf(member)] })),
       initialToken: 'test',
-      initialState: 'new',
+      initialState: isFounder ? 'new' : 'existing',
       dialAddresses: new Map(),
       limits: this.#limits,
       segmentBytesMax: 65_536,
@@ -70,6 +81,12 @@ class Cluster {
       ...change,
     })
     if (this.#voters.length === 0) this.#voters = node.raft.configuration.voters
+    this.running.set(name, { node, groups: [], machines: [], failures })
+    if (isGroupZeroOnly !== true) await this.startGroups(name)
+  }
+
+  async startGroups(name: string): Promise<void> {
+    const { node, failures } = present(this.running.get(name), `${name} runs`)
     const machines: TallyMachine[] = []
     const groups = await Promise.all(
       Array.from({ length: this.#groupCount }, async (_, i) => {
@@ -210,6 +227,35 @@ test('all groups take over the members of group 0', async () => {
   assert.equal(raft.configuration.voters.length, 2)
   // Only n1 and n2 are left as voters, so the write needs both.
   assert.equal(await cluster.write('n2', 3, 'after'), 1)
+})
+
+test('a member is not removed while a group needs its vote, also if a restart has not applied that vote yet', async () => {
+  const cluster = new Cluster(1, {}, ['n1'])
+  const { scheduler } = cluster
+  await cluster.start(['n1'])
+  const { added } = await scheduler.complete(
+    cluster.of('n1').node.group.addMember([urlOf('n2')], false, timeout),
+  )
+  await cluster.start(['n2'])
+  await cluster.until(() => cluster.of('n1').node.lastingVoters?.length === 2)
+  cluster.kill('n1')
+  cluster.kill('n2')
+  await cluster.start(['n1'])
+  // Group 1 has no majority, so n1 does not learn which of its entries are committed.
+  await cluster.start(['n2'], { isGroupZeroOnly: true })
+  const { group } = cluster.of('n1').node
+  await scheduler.complete(group.readBarrier(timeout))
+  if (!group.isSettledLeader) {
+    await scheduler.complete(cluster.of('n2').node.group.transferLeadership(group.nodeId, timeout))
+  }
+  await assert.rejects(scheduler.complete(group.removeMember(added.id, timeout)), {
+    code: 'change-in-progress',
+  })
+
+  await scheduler.complete(cluster.startGroups('n2'))
+  await scheduler.complete(group.removeMember(added.id, timeout))
+  cluster.kill('n2')
+  assert.equal(await cluster.write('n1', 1, 'alone'), 1)
 })
 
 test('groups that each member has for itself take no part in changes of the members', async () => {

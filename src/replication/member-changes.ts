@@ -62,7 +62,7 @@ const storingTimeoutsMax = 3
 /** Election timeouts without another request after which a prepared removal is given up. */
 const abandonedTimeouts = 10
 
-/** Who votes in another group, as far as this node has applied its log. */
+/** Who votes in another group, as far as the log of this node shows it, applied or not. */
 export interface GroupVotes {
   /** The member votes, and no change of the participants is under way. */
   isVoter(id: NodeId): boolean
