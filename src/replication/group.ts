@@ -198,10 +198,10 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     return this.#raft.configuration.learners.includes(this.nodeId)
   }
 
-  /** The participants that the other groups should have, as of the last applied entry. Undefined during a change. */
+  /** The participants that the other groups should have. Undefined during a change, which may remove one of them. */
   get participants(): Participants | undefined {
-    const { configuration, list } = this.#state.members
-    const isSettled = configuration.outgoing.length === 0 && this.#raft.configuration.outgoing.length === 0
+    const { configuration, possible, list } = this.#state.members
+    const isSettled = configuration.outgoing.length === 0 && possible.length === 1
     return isSettled ? participantsFor(list) : undefined
   }
 

@@ -61,7 +61,7 @@ class Cluster {
     const initial = isFounder ? this.#founders : [...this.#founders, name]
     const failures: unknown[] = []
     const node = await openNode<Applied>({
-      ...this.#machineOf(name).boot(),
+      ...this.machineOf(name).boot(),
       logger: silentLogger,
       dataDirectory: '/data',
       name,
@@ -106,7 +106,7 @@ class Cluster {
     this.running.set(name, { node, groups, machines, failures })
   }
 
-  #machineOf(name: string): SimulatedMachine {
+  machineOf(name: string): SimulatedMachine {
     const known = this.#machines.get(name)
     if (known !== undefined) return known
     const random = this.#random.fork()
@@ -120,7 +120,7 @@ class Cluster {
   }
 
   kill(name: Name): void {
-    this.#machineOf(name).kill()
+    this.machineOf(name).kill()
     this.running.delete(name)
   }
 
@@ -254,6 +254,27 @@ test('a member is not removed while a group needs its vote, also if a restart ha
 
   await scheduler.complete(cluster.startGroups('n2'))
   await scheduler.complete(group.removeMember(added.id, timeout))
+  cluster.kill('n2')
+  assert.equal(await cluster.write('n1', 1, 'alone'), 1)
+})
+
+test('a group gives no vote to a new member whose removal is under way', async () => {
+  const cluster = new Cluster(1, {}, ['n1'])
+  const { scheduler } = cluster
+  await cluster.start(['n1'])
+  const { group, raft } = cluster.of('n1').node
+  const { added } = await scheduler.complete(group.addMember([urlOf('n2')], false, timeout))
+  await cluster.start(['n2'], { isGroupZeroOnly: true })
+  await scheduler.complete(cluster.of('n2').node.published(timeout))
+  // The removal is in the log of group 0, and the slow disk delays its commit while n2 catches up in group 1.
+  const { disk } = cluster.machineOf('n1')
+  disk.hang()
+  const removal = group.removeMember(added.id, timeout)
+  await cluster.until(() => raft.configuration.learners.length === 0)
+  await scheduler.complete(cluster.startGroups('n2'))
+  await scheduler.run(4 * defaultGroupLimits.tickMs)
+  disk.resume()
+  await scheduler.complete(removal)
   cluster.kill('n2')
   assert.equal(await cluster.write('n1', 1, 'alone'), 1)
 })

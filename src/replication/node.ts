@@ -61,7 +61,7 @@ export interface QuorateNode<Result> {
   readonly raft: RaftView
   /**
    * The voters of group 0 without those that are about to be removed. They also vote in all other groups. Undefined while the
-   * voters change.
+   * member list changes.
    */
   readonly lastingVoters: readonly NodeId[] | undefined
   readonly memberIds: MemberIds
