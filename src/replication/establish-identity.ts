@@ -19,7 +19,7 @@ const joinTimeoutMs = 30_000
 /**
  * The identity in the data directory. A new directory gets one, either from the flags or from a running cluster that the
  * member joins. Errors: `flag-invalid`; `data-damaged` and `format-unsupported` from an existing file, `data-damaged` after an
- * interrupted restore; those of `askWhoIAm`.
+ * interrupted restore; those of `beforeJoining` and `askWhoIAm`.
  */
 export async function establishIdentity<Result>(options: NodeOptions<Result>): Promise<Identity> {
   const { disk, dataDirectory, joinAddresses = [] } = options
@@ -34,6 +34,7 @@ export async function establishIdentity<Result>(options: NodeOptions<Result>): P
     if ((found.isDataMember ?? false) !== isDataMember) throw otherRoleError(dataDirectory, isDataMember)
     return found
   }
+  if (isDataMember) await options.beforeJoining?.()
   const identity = isDataMember
     ? await joinAsDataMember(options, joinAddresses)
     : options.initialState === 'existing'

@@ -35,6 +35,8 @@ export interface NodeOptions<Result> {
    * only its own. Default: none.
    */
   readonly joinAddresses?: readonly Address[]
+  /** Called before a new data member asks to join. If it rejects, the start ends and the cluster learns nothing of this node. */
+  beforeJoining?(): Promise<void>
   /** Only nodes with a certificate from known authorities can connect to the peer addresses. Default: false. */
   readonly arePeersChecked?: boolean
   /** Addresses to dial instead of the peer URLs, by member name, for example those of a proxy. */

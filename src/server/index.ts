@@ -8,7 +8,7 @@
  *   Go's `flag` package; `config-file` reads etcd's file; `etcd-flags` and `foreign-settings` handle flags that Quorate does not
  *   have.
  * - `cluster-members`, `data-members`, `core-members`: who has the data of Redis clients. `cluster-copy` tells it to data
- *   members, which refuse etcd clients with `refused-services`.
+ *   members, which refuse etcd clients with `refused-services`. `reserved-ports` holds the ports of one that joins.
  * - `environment`: the I/O of a server, and the counters of its use.
  * - `tls-config`, `tls`: certificates for clients and members. `tls-networks` uses them for connections, `tls-addresses` checks
  *   where members come from.

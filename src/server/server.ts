@@ -37,6 +37,7 @@ import { topicsForPage } from './page-topics.ts'
 import { recordCompression } from './record-compression.ts'
 import { recordTransactions, type TransactRecords } from './record-transactions.ts'
 import { environmentForRedis } from './redis-environment.ts'
+import { ReservedPorts } from './reserved-ports.ts'
 import { removeOldDownloads } from './snapshot-download.ts'
 import type { ServerStatus } from './status.ts'
 import { createHttpHandler, type HttpHandler, listenHttp } from './status-http.ts'
@@ -125,25 +126,9 @@ async function open(
   const { disk, time, logger } = environment
   const tokens = await readTokenKeys(config.authentication)
   await removeOldDownloads(disk, config.dataDirectory)
-  let core: ConsistentCore | undefined
-  let backend: StoreBackend | undefined
-  const node = await openNode<Applied>({
-    ...environment,
-    ...nodeOptions(config),
-    createMachine: (opened) => {
-      backend = opened
-      core = createConsistentCore({ store: createStore(opened) })
-      return core
-    },
-    failed: (error) => {
-      stopAll(parts).then(
-        () => events.failed(error),
-        () => events.failed(error),
-      )
-    },
-  })
-  parts.push(node)
-  assert(core !== undefined && backend !== undefined, 'an open node has a state machine')
+  const ports = new ReservedPorts(uncounted.network)
+  parts.push(ports)
+  const { node, core, backend } = await openWithMachine(config, events, { environment, ports }, parts)
   const questions = new MemberQuestions(node.group)
   const members = openMembers(config, { node, core }, parts)
   const gossip = createGossipMember(config, environment, { group: node.group, questions, members })
@@ -162,6 +147,7 @@ async function open(
   const monitor = new ServerMonitor({ config, time, instruments, topics, access: access.control, ...member })
   parts.push(monitor)
   const forOperators = createHttpHandler(monitor, true)
+  await ports.release('listen-metrics-urls')
   for (const address of config.metricsAddresses) {
     parts.push(await listenHttp(forOperators, address, address.isSecure && tls))
   }
@@ -182,6 +168,7 @@ async function open(
   const transact = recordTransactions(broker.outbox, monitor.quota)
   const served = { ...member, monitor, transact, topicBackups: broker.backups, access, questions }
   const clients = createClientServer(config, environment, served, status)
+  await ports.release('listen-client-urls')
   const clientAddresses = await listenForClients(clients.grpc, config.clientAddresses, tls, parts)
   parts.push({ stop: () => clients.gateway?.close() })
   const api = createClientHandler(config.browserRules, clients.gateway, status)
@@ -206,6 +193,7 @@ async function open(
   const webhooks = serveWebhooks(config, kafkaEnvironment, broker, kafka.addresses, () =>
     memberLogin(topicAccess),
   )
+  await ports.release('listen-redis-urls')
   const redis = await serveRedis(config, environmentForRedis(uncounted, tls), served)
   monitor.redis = redis.clients
   parts.push(redis, webhooks)
@@ -235,6 +223,36 @@ async function open(
     runRedis: (words, signal) => redis.local.run(words, signal),
     stop: () => stopAll(parts),
   }
+}
+
+async function openWithMachine(
+  config: ServerConfig,
+  events: ServerEvents,
+  { environment, ports }: { readonly environment: ServerEnvironment; readonly ports: ReservedPorts },
+  parts: Stoppable[],
+): Promise<Pick<Server, 'node' | 'core'> & { readonly backend: StoreBackend }> {
+  let core: ConsistentCore | undefined
+  let backend: StoreBackend | undefined
+  const node = await openNode<Applied>({
+    ...environment,
+    ...nodeOptions(config),
+    network: ports.forPeers(environment.network),
+    beforeJoining: () => ports.reserve(config),
+    createMachine: (opened) => {
+      backend = opened
+      core = createConsistentCore({ store: createStore(opened) })
+      return core
+    },
+    failed: (error) => {
+      stopAll(parts).then(
+        () => events.failed(error),
+        () => events.failed(error),
+      )
+    },
+  })
+  parts.push(node)
+  assert(core !== undefined && backend !== undefined, 'an open node has a state machine')
+  return { node, core, backend }
 }
 
 function logServing(logger: Logger, addresses: readonly ClientAddress[]): void {

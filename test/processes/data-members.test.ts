@@ -5,7 +5,7 @@ import test from 'node:test'
 import { freePorts } from '../support/ports.ts'
 import { connectLines } from '../support/redis-lines.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { eventually, ProcessNode, Program, planCluster } from './harness.ts'
+import { eventually, ProcessNode, Program, planCluster, runToEnd } from './harness.ts'
 
 const equalMs = 90_000
 const commandMs = 60_000
@@ -108,4 +108,44 @@ test('data members take writes without any voter, and all members have the same 
   await run(first, 'SET end yes')
   all.splice(all.indexOf(second), 1)
   await allAnswer('GET end', '$3 yes')
+})
+
+test('a node with a port that is in use names the flag, and does not join', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await planCluster(t, 1, ['--listen-redis-urls', '', '--listen-kafka-urls', ''])
+  const voter = cluster.node(0)
+  await voter.startReady()
+  const ports = await freePorts(4)
+  const added = new ProcessNode('d1', join(cluster.directory, 'd1'), ports)
+  cluster.nodes.push(added)
+  const members = async (...words: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await runToEnd(['members', ...words, '--endpoints', voter.endpoint])
+    assert.equal(code, 0, stderr)
+    return stdout
+  }
+  await members('add', added.peerUrl)
+  const usual = [
+    ...['--join', voter.peerUrl, '--initial-advertise-peer-urls', added.peerUrl],
+    ...['--listen-redis-urls', `127.0.0.1:${ports[3]}`],
+  ]
+  const taken = [
+    ['--listen-client-urls', 'http', voter.clientPort],
+    ['--listen-peer-urls', 'http', voter.peerPort],
+    ['--listen-metrics-urls', 'http', voter.metricsPort],
+    ['--listen-redis-urls', 'redis', voter.clientPort],
+    // Another flag of the same node has this one.
+    ['--listen-redis-urls', 'redis', added.clientPort],
+  ] as const
+  for (const [flag, scheme, port] of taken) {
+    added.flags = [...usual, flag, `${scheme}://127.0.0.1:${port}`]
+    added.start()
+    assert.equal((await added.ended()).code, 4, added.program.stderr)
+    assert.doesNotMatch(await members(), / d1 /, flag)
+    assert.match(added.program.stderr, new RegExp(`${flag}: cannot listen on 127.0.0.1:${port}: .* in use`))
+  }
+
+  // Its directory is still that of a new node, and its URL is still allowed. An optional port may be in use.
+  added.flags = [...usual, '--listen-redis-urls', `redis://127.0.0.1:${voter.clientPort}?optional`]
+  await added.startReady()
+  assert.match(await members(), / d1 /)
 })
