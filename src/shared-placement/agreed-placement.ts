@@ -14,6 +14,11 @@ export interface AgreedPlacement {
 
 export const placementName = 'redis-placement'
 const changeTimeoutMs = 5_000
+/**
+ * The versions of each term of group 0 begin at the term times this. The survivor of a forced cluster may have missed placements
+ * that data members have, and they never return to an earlier version. Its term is far ahead, so its next version is, too.
+ */
+const versionsPerTerm = 1_000
 
 /** Without `group`, the catalog is the copy that a data member has. */
 export function placementInCatalog(
@@ -29,8 +34,13 @@ export function placementInCatalog(
       return {
         placement: entry === undefined ? everywhere : decodePlacement(entry.value),
         replace: async (next) => {
-          const change = { name: placementName, value: encodePlacement(next), expected: entry?.version ?? 0 }
-          if (group !== undefined) await changeCatalog(group, [change], { timeoutMs: changeTimeoutMs })
+          if (group === undefined) return
+          const value = encodePlacement({
+            ...next,
+            version: Math.max(next.version, group.term * versionsPerTerm),
+          })
+          const change = { name: placementName, value, expected: entry?.version ?? 0 }
+          await changeCatalog(group, [change], { timeoutMs: changeTimeoutMs })
         },
       }
     },
