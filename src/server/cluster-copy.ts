@@ -181,8 +181,13 @@ export class ClusterFollower {
       return false
     }
     const place = placeOfCoreMembers(entries.get(coreMembersName))
-    const isOlder = isBefore(place, placeOfCoreMembers(core.catalog.get(coreMembersName)?.value))
-    if (isOlder || members.every((other) => other.id !== id)) return false
+    const own = core.catalog.get(coreMembersName)
+    if (isBefore(place, placeOfCoreMembers(own?.value))) return false
+    if (members.every((other) => other.id !== id)) {
+      // Each copy that was kept names this member. Before the first one, the other member may only be behind.
+      if (own !== undefined) node.fail(forgottenError())
+      return false
+    }
     await this.#keep(entries)
     this.#tag = String(answer.tag)
     return true
@@ -207,6 +212,14 @@ export class ClusterFollower {
       await changeCatalog(node.group, changes.slice(i, i + changesMax), { timeoutMs: changeTimeoutMs })
     }
   }
+}
+
+/** The survivor of a forced cluster had not heard that this member joined. Nobody would take the writes of its clients. */
+function forgottenError(): QuorateError {
+  const text =
+    'the cluster does not know this member any more: --force-new-cluster was used on a member that had not heard of it. ' +
+    'Add it again with an empty data directory.'
+  return new QuorateError('member-not-found', text)
 }
 
 interface FollowerOptions extends CopyOptions {

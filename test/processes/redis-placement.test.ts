@@ -247,4 +247,8 @@ test('data members follow a forced cluster whose survivor has missed placements'
   assert.deepEqual(await read(d1), replies)
   assert.equal(await run(d1, 'SET lock mine NX'), '+OK')
   assert.equal(await run(n3, 'SET lock other NX'), '$-1')
+
+  // The survivor has not heard of this one, so its writes would reach nobody.
+  assert.equal((await d2.ended()).code, 5)
+  assert.match(d2.program.stderr, /the cluster does not know this member any more/)
 })
