@@ -3,7 +3,7 @@ import test from 'node:test'
 import { bytesFromLatin1, latin1FromBytes, latin1FromRange, SeededRandom, utf8Encode } from './index.ts'
 
 /** Lengths around the limits at which the conversion changes its method. */
-const lengths = [0, 1, 2, 63, 64, 65, 66, 4_095, 4_096, 4_097, 8_191, 8_192, 8_193, 12_289]
+const lengths = [0, 1, 2, 63, 64, 65, 66, 4_097]
 
 /** The reference: one character at a time. */
 function plainLatin1(bytes: Uint8Array): string {

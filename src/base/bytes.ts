@@ -71,12 +71,18 @@ export function utf8Decode(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Up to this length, a text is made faster without the native decoder. */
+/** Up to this length, a loop converts a text sooner than a native function begins. */
 const shortTextSizeMax = 64
 /** A list for the characters of each length. A text that is joined from pieces needs more memory and a later copy. */
 const shortTextCodes = Array.from({ length: shortTextSizeMax + 1 }, (_, size) =>
   new Array<number>(size).fill(0),
 )
+
+/** Bytes that convert from and to a text with one character for each. */
+export interface Latin1Bytes {
+  toString(encoding: 'latin1'): string
+  write(text: string, encoding: 'latin1'): void
+}
 
 /** One character for each byte (U+0000 to U+00FF). As Map keys, such strings sort like the bytes. */
 export function latin1FromBytes(bytes: Uint8Array): string {
@@ -85,32 +91,27 @@ export function latin1FromBytes(bytes: Uint8Array): string {
 
 /** The same for the bytes in [first, end). A view of them would take longer than a short text. */
 export function latin1FromRange(bytes: Uint8Array, first: number, end: number): string {
-  if (end - first > shortTextSizeMax) return longText(bytes.subarray(first, end))
+  if (end - first > shortTextSizeMax) return bufferOf(bytes, first, end).toString('latin1')
   const codes = shortTextCodes[end - first] as number[]
   for (let i = 0; i < codes.length; i++) codes[i] = bytes[first + i] as number
   return String.fromCharCode(...codes)
 }
 
-function longText(bytes: Uint8Array): string {
-  if (isAscii(bytes)) return decoder.decode(bytes)
-  let text = ''
-  for (let start = 0; start < bytes.length; start += 4096) {
-    text += String.fromCharCode.apply(null, bytes.subarray(start, start + 4096) as unknown as number[])
-  }
-  return text
-}
-
-/** ASCII can use the native UTF-8 decoder: 3 us for 4,000 bytes instead of 100 us. */
-function isAscii(bytes: Uint8Array): boolean {
-  let all = 0
-  for (let i = 0; i < bytes.length; i++) all |= bytes[i] as number
-  return all < 0x80
+/** Writes a text of which each character is a byte, from `first` on. */
+export function putLatin1(bytes: Uint8Array, first: number, text: string): void {
+  if (text.length > shortTextSizeMax) bufferOf(bytes, first, first + text.length).write(text, 'latin1')
+  else for (let i = 0; i < text.length; i++) bytes[first + i] = text.charCodeAt(i)
 }
 
 export function bytesFromLatin1(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length)
-  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i)
+  putLatin1(bytes, 0, text)
   return bytes
+}
+
+function bufferOf(bytes: Uint8Array, first: number, end: number): Latin1Bytes {
+  assert(end <= bytes.length, 'a text ends within its bytes')
+  return Buffer.from(bytes.buffer, bytes.byteOffset + first, end - first)
 }
 
 /** For tests and logs: printable ASCII stays, a backslash is doubled, any other byte becomes \xNN. */
@@ -220,8 +221,7 @@ export class ByteWriter {
   sizedLatin1(text: string): void {
     this.varint(text.length)
     const at = this.#take(text.length)
-    const bytes = this.#bytes
-    for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i)
+    putLatin1(this.#bytes, at, text)
   }
 
   /** Overwrites four earlier bytes, for a length or checksum that is known only at the end. */

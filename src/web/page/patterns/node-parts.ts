@@ -1,12 +1,14 @@
 /**
- * The two functions of Node that the server code needs in a browser, too. tools/build.mjs puts them in the place of Node's own.
+ * The functions of Node that the server code needs in a browser, too. tools/build.mjs puts them in the place of Node's own.
  */
+import type { Latin1Bytes } from '../../../base/index.ts'
+
 declare global {
   interface ErrorConstructor {
     /** Only V8 has it. Others ignore it. */
     stackTraceLimit: number
   }
-  var Buffer: { compare(left: Uint8Array, right: Uint8Array): number }
+  var Buffer: { compare: typeof compare; from: typeof from }
   var process: { nextTick(callback: () => void): void }
 }
 
@@ -17,6 +19,14 @@ const compare = (left: Uint8Array, right: Uint8Array): number => {
     if (difference !== 0) return difference
   }
   return left.length - right.length
+}
+
+const from = (buffer: ArrayBufferLike, first: number, size: number): Latin1Bytes => {
+  const bytes = new Uint8Array(buffer, first, size)
+  return {
+    toString: () => Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''),
+    write: (text) => bytes.set(Array.from(text, (character) => character.charCodeAt(0))),
+  }
 }
 
 /** No event of the simulation leads to a longer chain of promise jobs. */
@@ -42,7 +52,7 @@ const nextTick = (callback: () => void): void => {
   wait()
 }
 
-const ownBuffer: typeof Buffer = { compare }
+const ownBuffer: typeof Buffer = { compare, from }
 const ownProcess: typeof process = { nextTick }
 
 export { ownBuffer as Buffer, ownProcess as process }
