@@ -13,7 +13,7 @@ import {
 } from '../paxos/index.ts'
 import type { Reply } from '../redis-codec/index.ts'
 import type { SlotKeepers } from '../ring/index.ts'
-import { slotOf, updatesOfKey } from '../shared-data/index.ts'
+import { slotOf } from '../shared-data/index.ts'
 import { boundsOf } from '../versions/index.ts'
 import { acceptedSlots, Completion, placeNow } from './completion.ts'
 import type { AgreedRequest, Members, OwnCopy } from './contract.ts'
@@ -205,7 +205,7 @@ export class Agreement {
         ? ({ kind: 'promised', ...copy.acceptors.of(request.slot) } as const)
         : copy.answerProposer(request)
     if (request.kind === 'accept') this.#finishLater(request.slot)
-    const found = keys.flatMap((key) => [...updatesOfKey(copy.data, key)])
+    const found = keys.flatMap((key) => [...copy.data.updatesOfKey(key)])
     const answer = { reply: withPlacesNow(reply, copy.data), found }
     await this.#durable(bytes.length + questionBytes)
     return encodeAnswer({ ...answer, wallMs: time.wallMs() })
@@ -399,7 +399,7 @@ export class Agreement {
     { found, open }: Prepared<Updates, Answer>,
   ): ReturnType<typeof tryRequests> {
     const { copy, clockErrorMsMax, random, time } = this.#options
-    const own = keysOf(requests).flatMap((key) => [...updatesOfKey(copy.data, key)])
+    const own = keysOf(requests).flatMap((key) => [...copy.data.updatesOfKey(key)])
     const clocks = [time.wallMs(), ...found.map(({ wallMs }) => wallMs)]
     return tryRequests(requests, [own, ...found.map((answer) => answer.found), open ?? []], {
       time: boundsOf(clocks, clockErrorMsMax),

@@ -180,11 +180,7 @@ export class Forwarder {
         : { noList: true }
     }
     const nowMs = time.wallMs()
-    return Array.from({ length: slotCount }, (_, slot) => {
-      let count = 0
-      for (const [, known] of data.keysOf(slot)) if (known.type !== undefined && known.endsAt > nowMs) count++
-      return count
-    })
+    return Array.from({ length: slotCount }, (_, slot) => data.liveCountOf(slot, nowMs))
   }
 
   async #send(

@@ -25,9 +25,7 @@ test('ended keys free their memory, unless another member may have prolonged the
   }
   const count = (): number => {
     let keys = 0
-    for (let slot = 0; slot < slotCount; slot++) {
-      for (const [, known] of member.data.keysOf(slot)) if (known.type !== undefined) keys++
-    }
+    for (let slot = 0; slot < slotCount; slot++) keys += member.data.liveKeysOf(slot, 0).length
     return keys
   }
   member.nowMs += 500

@@ -25,7 +25,7 @@ const removeAll: Command = {
   run: (keyspace, [mode, ...rest]) => {
     if (rest.length > 0 || (mode !== undefined && !/^(a?sync)$/i.test(mode))) return errors.syntax
     for (let slot = 0; slot < slotCount; slot++) {
-      for (const key of [...keyspace.keysOf(slot)]) keyspace.remove(key)
+      for (const key of keyspace.keysOf(slot)) keyspace.remove(key)
     }
     return ok
   },
@@ -90,7 +90,7 @@ export const keyCommands: Readonly<Record<string, Command>> = {
     arity: 1,
     run: (keyspace) => {
       let count = 0
-      for (let slot = 0; slot < slotCount; slot++) for (const _ of keyspace.keysOf(slot)) count++
+      for (let slot = 0; slot < slotCount; slot++) count += keyspace.keyCountOf(slot)
       return count
     },
   },
@@ -144,7 +144,7 @@ function timeLeft(measure: (end: number, nowMs: number) => number): Command {
 function randomKey(keyspace: Keyspace): Reply {
   const first = Math.floor(keyspace.random() * slotCount)
   for (let i = 0; i < slotCount; i++) {
-    const keys = [...keyspace.keysOf((first + i) % slotCount)]
+    const keys = keyspace.keysOf((first + i) % slotCount)
     if (keys.length > 0) return keys[Math.floor(keyspace.random() * keys.length)] as string
   }
   return null

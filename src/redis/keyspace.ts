@@ -286,10 +286,12 @@ export class Keyspace {
   }
 
   /** The keys of a slot, in no particular order. */
-  *keysOf(slot: number): Iterable<string> {
-    for (const [key, known] of this.#data.keysOf(slot)) {
-      if (known.type !== undefined && known.endsAt > this.nowMs) yield key
-    }
+  keysOf(slot: number): readonly string[] {
+    return this.#data.liveKeysOf(slot, this.nowMs)
+  }
+
+  keyCountOf(slot: number): number {
+    return this.#data.liveCountOf(slot, this.nowMs)
   }
 
   #set<P extends FieldsName>(key: string, part: P, field: string, value: string | number | true): boolean {

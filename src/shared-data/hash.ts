@@ -3,6 +3,16 @@ export function hashOfText(text: string): number {
   return finish(mixText(0, text)) >>> 1
 }
 
+/** 32 bits for a table in memory. Each character changes high and low bits, so which texts collide depends on the seed. */
+export function seededHashOf(seed: number, text: string): number {
+  let hash = seed
+  for (let i = 0; i < text.length; i++) {
+    hash = Math.imul(hash ^ text.charCodeAt(i), 0x9e3779b1)
+    hash ^= hash >>> 15
+  }
+  return finish(hash ^ text.length)
+}
+
 export function mixText(seed: number, text: string): number {
   let hash = mixNumber(seed, text.length)
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)

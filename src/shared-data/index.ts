@@ -29,11 +29,12 @@
  * 2. The digest of a slot covers all its places, also the removed ones. Two copies with the same digest need no comparison.
  *
  * Files in reading order: `place`, `text`, `score`, `order`, `score-order`, `hash`, `hash-order`, `list-places`,
- * `list-positions`, `stream-groups`, `stream-places`, `shared-key`, `shared-data`, `slot`, `update-codec`.
+ * `list-positions`, `stream-groups`, `stream-places`, `shared-key`, `cells`, `cell-index`, `packed-keys`, `shared-data`, `slot`,
+ * `update-codec`.
  *
  * Source of the rules: the documentation of Active-Active databases of Redis.
  */
-export { agreedActor, isAgreed, updatesOfKey } from './agreed.ts'
+export { agreedActor, isAgreed } from './agreed.ts'
 export { type HashOrder, orderByHash } from './hash-order.ts'
 export { type Element, type Elements, orderElements } from './list-places.ts'
 export { positionFor, spread } from './list-positions.ts'

@@ -1,6 +1,7 @@
 import { assert } from '../base/index.ts'
 import { type Stamp, stampAt } from '../versions/index.ts'
 import { finish, mixNumber, mixText } from './hash.ts'
+import { PackedKeys } from './packed-keys.ts'
 import { hasValue, lastChange, type Place } from './place.ts'
 import { type PartName, type PartPlaces, type PlaceChange, SharedKey } from './shared-key.ts'
 import { slotCount, slotOf } from './slot.ts'
@@ -19,7 +20,8 @@ export interface Update<P extends PartName = PartName> {
 export type PlaceName = Pick<Update, 'key' | 'part' | 'field'>
 
 interface Slot {
-  readonly keys: Map<string, SharedKey>
+  /** Those that are not packed. */
+  keys: Map<string, SharedKey> | undefined
   /** Follows all changes since somebody has asked for it. */
   digest: Digest | undefined
   /** No key ends before this time. An index of all ends would need memory for each key. */
@@ -41,7 +43,9 @@ const endedPerLook = 10
 /** All keys of one member, in slots. */
 export class SharedData {
   readonly #slots: (Slot | undefined)[] = new Array(slotCount).fill(undefined)
-  #keyCount = 0
+  readonly #packed: PackedKeys
+  /** How many keys are not packed. */
+  #objectCount = 0
   /** By the number of their step. Each is here once, also if clients write and remove it all the time. */
   readonly #removals = new Map<number, Map<string, PlaceName>>()
   /**
@@ -49,54 +53,87 @@ export class SharedData {
    * a slot with a million places.
    */
   keepsDigests = false
+  /** Some slot has a digest. */
+  #hasDigests = false
   /** The last one of `forgetBefore`. */
   horizon: Stamp = 0
   /** The slot in which `endedKeys` goes on. */
   #nextSwept = 0
   /** The key that was asked for last, also a missing one: a command asks for the same key several times. */
-  #lastKey = ''
-  #lastSlot = slotOf('')
+  #lastKey: string | undefined
   #lastKnown: SharedKey | undefined
+  #isLastObject = false
 
-  /** What is known about a key, also about a removed one. Undefined if there is nothing. */
+  /** `seed` is a random number that clients must not know. Nothing but the speed depends on it. */
+  constructor(seed = 0) {
+    this.#packed = new PackedKeys(seed)
+  }
+
+  /**
+   * What is known about a key, also about a removed one. Undefined if there is nothing. It follows the changes of the key until
+   * another one is asked for.
+   */
   key(key: string): SharedKey | undefined {
     if (key !== this.#lastKey) {
+      const packed = this.#packed.get(key)
+      const object = packed === undefined ? this.#slots[slotOf(key)]?.keys?.get(key) : undefined
       this.#lastKey = key
-      this.#lastSlot = slotOf(key)
-      this.#lastKnown = this.#slots[this.#lastSlot]?.keys.get(key)
+      this.#lastKnown = packed ?? object
+      this.#isLastObject = object !== undefined
     }
     return this.#lastKnown
   }
 
   get isEmpty(): boolean {
-    return this.#keyCount === 0
+    return this.#objectCount === 0 && this.#packed.isEmpty
   }
 
   /** `isNext`: the place was made from the one that is here, so nothing of that is missing in it. */
   merge({ key, part, field, place }: Update, isNext = false): PlaceChange {
     let known = this.key(key)
-    const number = this.#lastSlot
-    const slot = this.#slots[number] ?? {
-      keys: new Map(),
-      digest: this.keepsDigests ? { low: 0, high: 0 } : undefined,
-      firstEnd: Number.POSITIVE_INFINITY,
-    }
-    this.#slots[number] = slot
     if (known === undefined) {
       known = new SharedKey()
-      this.#keyCount++
-      slot.keys.set(key, known)
-      this.#lastKnown = known
+      this.#beginSlot(slotOf(key))
     }
     const change = known.merge(part, field, place, isNext)
-    if (slot.digest !== undefined) {
-      mix(slot.digest, { key, part, field, place: change.before })
-      mix(slot.digest, { key, part, field, place: change.after })
+    this.#store(key, known)
+    // Most changes need nothing of their slot, which is seldom in the cache of the processor.
+    const digest = this.#hasDigests ? this.#slotOf(key).digest : undefined
+    if (digest !== undefined) {
+      mix(digest, { key, part, field, place: change.before })
+      mix(digest, { key, part, field, place: change.after })
     }
-    if (part === 'expiry') slot.firstEnd = Math.min(slot.firstEnd, known.endsAt)
+    if (part === 'expiry') {
+      const slot = this.#slotOf(key)
+      slot.firstEnd = Math.min(slot.firstEnd, known.endsAt)
+    }
     const [earlier, step] = [removalStepOf(change.before), removalStepOf(change.after)]
     if (earlier !== step) this.#moveRemoval({ key, part, field }, earlier, step)
     return change
+  }
+
+  #beginSlot(number: number): void {
+    if (this.#slots[number] !== undefined) return
+    const digest = this.keepsDigests ? { low: 0, high: 0 } : undefined
+    this.#slots[number] = { keys: undefined, digest, firstEnd: Number.POSITIVE_INFINITY }
+    this.#hasDigests ||= this.keepsDigests
+  }
+
+  /** Of a key that is known. */
+  #slotOf(key: string): Slot {
+    return this.#slots[slotOf(key)] as Slot
+  }
+
+  /** Keeps the key that was asked for last in the form that suits it after a change. */
+  #store(key: string, known: SharedKey): void {
+    const isObject = !this.#packed.set(key, known) && !known.isForgotten
+    this.#lastKnown = known.isForgotten ? undefined : known
+    if (isObject === this.#isLastObject) return
+    this.#isLastObject = isObject
+    this.#objectCount += isObject ? 1 : -1
+    const slot = this.#slotOf(key)
+    if (isObject) slot.keys = (slot.keys ?? new Map()).set(key, known)
+    else slot.keys?.delete(key)
   }
 
   #moveRemoval(name: PlaceName, earlier: number | undefined, step: number | undefined): void {
@@ -129,32 +166,52 @@ export class SharedData {
   }
 
   #forget(known: SharedKey, removed: PlaceContent): void {
-    const slot = this.#slots[slotOf(removed.key)]
-    if (slot === undefined || !known.forget(removed.part, removed.field)) return
-    if (slot.digest !== undefined) mix(slot.digest, removed)
-    if (!known.isForgotten) return
-    slot.keys.delete(removed.key)
-    this.#keyCount--
-    if (known === this.#lastKnown) this.#lastKnown = undefined
+    if (!known.forget(removed.part, removed.field)) return
+    const { digest } = this.#slotOf(removed.key)
+    if (digest !== undefined) mix(digest, removed)
+    this.#store(removed.key, known)
   }
 
   /** Forgets everything in a slot, because only other members keep it. Returns false if there was nothing. */
   drop(slot: number): boolean {
-    const keys = this.#slots[slot]?.keys
-    if (keys === undefined) return false
-    for (const update of this.updatesOf(slot)) {
-      this.#moveRemoval(update, removalStepOf(update.place), undefined)
+    const keys = [...this.#keysOf(slot, () => true)]
+    for (const key of keys) {
+      for (const update of this.updatesOfKey(key))
+        this.#moveRemoval(update, removalStepOf(update.place), undefined)
+      this.#packed.delete(key)
     }
-    this.#keyCount -= keys.size
+    this.#objectCount -= this.#slots[slot]?.keys?.size ?? 0
     this.#slots[slot] = undefined
-    if (slot === this.#lastSlot) this.#lastKnown = undefined
-    return keys.size > 0
+    this.#lastKey = undefined
+    return keys.length > 0
   }
 
-  /** The keys of a slot, also the removed ones. Valid until the next change. */
-  keysOf(slot: number): Iterable<[string, SharedKey]> {
+  /** The keys of a slot that have a value and end after `nowMs`. */
+  liveKeysOf(slot: number, nowMs: number): readonly string[] {
+    return [...this.#packed.keysOf(slot, (endsAt) => endsAt > nowMs), ...this.#liveObjectsOf(slot, nowMs)]
+  }
+
+  /** How many of them there are. */
+  liveCountOf(slot: number, nowMs: number): number {
+    const firstEnd = this.#slots[slot]?.firstEnd
+    if (firstEnd === undefined) return 0
+    if (firstEnd <= nowMs) return this.liveKeysOf(slot, nowMs).length
+    return this.#packed.countOf(slot) + this.#liveObjectsOf(slot, nowMs).length
+  }
+
+  #liveObjectsOf(slot: number, nowMs: number): readonly string[] {
+    const keys: string[] = []
+    for (const [key, known] of this.#slots[slot]?.keys ?? []) {
+      if (known.type !== undefined && known.endsAt > nowMs) keys.push(key)
+    }
+    return keys
+  }
+
+  /** The keys of a slot whose end `isWanted` accepts, also removed ones. No key may change before the last one is taken. */
+  *#keysOf(slot: number, isWanted: (endsAt: number) => boolean): Iterable<string> {
     assert(slot >= 0 && slot < slotCount, 'a slot is below 16,384')
-    return this.#slots[slot]?.keys ?? []
+    yield* this.#packed.keysOf(slot, isWanted)
+    for (const [key, { endsAt }] of this.#slots[slot]?.keys ?? []) if (isWanted(endsAt)) yield key
   }
 
   /**
@@ -166,34 +223,41 @@ export class SharedData {
     let count = 0
     for (let left = slotCount; left > 0; left--) {
       if (count >= countMax) return { keys, isAll: false }
-      const slot = this.#slots[this.#nextSwept]
-      this.#nextSwept = (this.#nextSwept + 1) % slotCount
-      if (slot === undefined || slot.firstEnd > endMs) continue
-      count += slot.keys.size
-      const { firstEnd } = slot
-      slot.firstEnd = Number.POSITIVE_INFINITY
-      for (const [key, { endsAt }] of slot.keys) {
-        if (endsAt > endMs) slot.firstEnd = Math.min(slot.firstEnd, endsAt)
-        else if (keys.push(key) >= endedPerLook * countMax) {
-          // The next call finds the others here.
-          slot.firstEnd = firstEnd
-          this.#nextSwept = (this.#nextSwept + slotCount - 1) % slotCount
-          return { keys, isAll: false }
+      const number = this.#nextSwept
+      const slot = this.#slots[number]
+      if (slot !== undefined && slot.firstEnd <= endMs) {
+        let firstEnd = Number.POSITIVE_INFINITY
+        const hasEnded = (endsAt: number): boolean => {
+          count++
+          if (endsAt > endMs) firstEnd = Math.min(firstEnd, endsAt)
+          return endsAt <= endMs
         }
+        for (const key of this.#keysOf(number, hasEnded)) {
+          // The next call finds the others here.
+          if (keys.push(key) >= endedPerLook * countMax) return { keys, isAll: false }
+        }
+        slot.firstEnd = firstEnd
       }
+      this.#nextSwept = (number + 1) % slotCount
     }
     return { keys, isAll: true }
   }
 
-  /** All places of a slot. Who merges them has everything that this slot knows. */
+  /**
+   * All places of a slot. Who merges them has everything that this slot knew when the first one was taken. Keys may change
+   * meanwhile.
+   */
   *updatesOf(slot: number): Iterable<Update> {
-    for (const [key, known] of this.keysOf(slot)) yield* updatesIn(key, known)
+    if (this.#slots[slot] === undefined) return
+    for (const key of [...this.#keysOf(slot, () => true)]) yield* this.updatesOfKey(key)
   }
 
   /** All places of a key. */
-  updatesOfKey(key: string): Iterable<Update> {
-    const known = this.key(key)
-    return known === undefined ? [] : updatesIn(key, known)
+  *updatesOfKey(key: string): Iterable<Update> {
+    for (const part of this.key(key)?.parts ?? []) {
+      // The key may have changed since the last part.
+      for (const [field, place] of this.key(key)?.places(part) ?? []) yield { key, part, field, place }
+    }
   }
 
   /** A number below 2^53 that is equal if everything at the key is. */
@@ -209,6 +273,7 @@ export class SharedData {
     if (own === undefined) return 0
     if (own.digest === undefined) {
       own.digest = { low: 0, high: 0 }
+      this.#hasDigests = true
       for (const update of this.updatesOf(slot)) mix(own.digest, update)
     }
     return numberOf(own.digest)
@@ -223,12 +288,6 @@ export function idOf({ key, part, field }: PlaceName): string {
 /** The step in which a place was removed last. Undefined if it has a value, or never had one. */
 function removalStepOf(place: Place<unknown>): number | undefined {
   return hasValue(place) || place.seen.length === 0 ? undefined : Math.floor(lastChange(place) / removalsStep)
-}
-
-function* updatesIn(key: string, known: SharedKey): Iterable<Update> {
-  for (const part of known.parts) {
-    for (const [field, place] of known.places(part)) yield { key, part, field, place }
-  }
 }
 
 /** A number below 2^53 that is equal if the place is. */

@@ -1,4 +1,4 @@
-import { type Actor, LoneValue, type Stamp, wallTimeOf } from '../versions/index.ts'
+import { LoneValue, type Stamp } from '../versions/index.ts'
 import { type HashOrder, hashed, orderByHash } from './hash-order.ts'
 import { type Elements, ListPlaces, orderElements } from './list-places.ts'
 import { emptyPlace, hasValue, lastWrite, mergePlaces, type Place } from './place.ts'
@@ -29,8 +29,6 @@ export type TypeName = Exclude<PartName, 'expiry'>
 
 type SinglePart = 'text' | 'expiry'
 
-const stampLowEnd = 2 ** 26
-
 /** The places of one type with members or fields. */
 interface Part {
   readonly places: Map<string, Place<unknown>> | ListPlaces | StreamPlaces
@@ -44,22 +42,25 @@ interface Part {
   byHash?: HashOrder
 }
 
-/**
- * Everything that is known about one key. Most keys have a text and perhaps an end, both from one member. That is here without
- * places, which would need three times the memory. It has no `#` methods, because V8 would give each key a field for them.
- */
+/** Everything that is known about one key. It has no `#` methods, because V8 would give each key a field for them. */
 export class SharedKey {
-  /** As a string, it was written by `#actor` with `stamp`. */
-  #text: string | TextPlace | undefined
-  #actor: Actor = 0
-  /** The two parts of the stamp. V8 would keep a number of more than 31 bits in an object of its own. */
-  #stampHigh = 0
-  #stampLow = 0
-  /** As a number, it was written by `#actor`: milliseconds from the write of the text to the end of the key. */
-  #end: number | PartPlaces['expiry'] | undefined
-  /** From `stamp` to the stamp of the end. */
-  #endOffset: number | undefined
+  #text: TextPlace | undefined
+  #end: PartPlaces['expiry'] | undefined
   #parts: Map<PartName, Part> | undefined
+
+  constructor(text?: TextPlace, end?: PartPlaces['expiry']) {
+    this.#text = text
+    this.#end = end
+  }
+
+  /** The place of the text, if the key has no places with fields. */
+  get onlyText(): TextPlace | undefined {
+    return this.#parts === undefined ? this.#text : undefined
+  }
+
+  get end(): PartPlaces['expiry'] | undefined {
+    return this.#end
+  }
 
   /** The place of a field, or an empty one. */
   place<P extends PartName>(part: P, field: string): PartPlaces[P] {
@@ -107,19 +108,17 @@ export class SharedKey {
     if (isSingle(part)) this.setSingle(part, undefined)
     own?.places.delete(field)
     if (own?.places.size === 0) this.#parts?.delete(part)
+    if (this.#parts?.size === 0) this.#parts = undefined
     return true
   }
 
   get isForgotten(): boolean {
-    return this.#text === undefined && this.#end === undefined && (this.#parts?.size ?? 0) === 0
+    return this.#text === undefined && this.#end === undefined && this.#parts === undefined
   }
 
   /** The type that clients see: of those that have a value, the one that was written last. */
   get type(): TypeName | undefined {
-    const text = this.#text
-    if (typeof text === 'string' && this.#parts === undefined) return 'text'
-    let type: TypeName | undefined =
-      typeof text === 'string' || hasValue(text ?? emptyPlace) ? 'text' : undefined
+    let type: TypeName | undefined = this.#text !== undefined && hasValue(this.#text) ? 'text' : undefined
     if (this.#parts === undefined) return type
     for (const [name, part] of this.#parts) {
       if (part.liveCount > 0 && (type === undefined || this.isLater(name as TypeName, type)))
@@ -145,14 +144,13 @@ export class SharedKey {
 
   /** The text that clients see. */
   get text(): string | undefined {
-    if (typeof this.#text === 'string') return this.#text
     return this.#text === undefined ? undefined : textOf(this.#text)
   }
 
   /** When the key ends, in milliseconds since 1970: Infinity for never. */
   get endsAt(): number {
     if (this.#end === undefined) return Number.POSITIVE_INFINITY
-    if (typeof this.#end === 'number') return wallTimeOf(this.stamp) + this.#end
+    if (this.#end instanceof LoneValue) return this.#end.value
     const { values } = this.#end
     return values.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...values.map(({ value }) => value))
   }
@@ -216,37 +214,13 @@ export class SharedKey {
     return names
   }
 
-  private get stamp(): Stamp {
-    return this.#stampHigh * stampLowEnd + this.#stampLow
-  }
-
   private single(part: SinglePart): Place<unknown> | undefined {
-    if (part === 'text') {
-      return typeof this.#text === 'string' ? new LoneValue(this.#actor, this.stamp, this.#text) : this.#text
-    }
-    return typeof this.#end === 'number'
-      ? new LoneValue(this.#actor, this.stamp + (this.#endOffset ?? 0), this.endsAt)
-      : this.#end
+    return part === 'text' ? this.#text : this.#end
   }
 
   private setSingle(part: SinglePart, place: Place<unknown> | undefined): void {
-    const end = part === 'expiry' ? place : this.single('expiry')
-    if (part === 'text') {
-      const isLone = place instanceof LoneValue
-      this.#text = isLone ? place.value : (place as TextPlace)
-      if (isLone) {
-        this.#actor = place.actor
-        this.#stampHigh = (place.stamp / stampLowEnd) | 0
-        this.#stampLow = (place.stamp - this.#stampHigh * stampLowEnd) | 0
-      }
-      if (end === undefined) return
-    }
-    const wallMs = wallTimeOf(this.stamp)
-    const isBeside = typeof this.#text === 'string' && end instanceof LoneValue && end.actor === this.#actor
-    // Very large times would lose their last digits.
-    const isExact = isBeside && wallMs + (end.value - wallMs) === end.value
-    this.#end = isExact ? end.value - wallMs : (end as PartPlaces['expiry'])
-    this.#endOffset = isExact ? end.stamp - this.stamp : undefined
+    if (part === 'text') this.#text = place as TextPlace | undefined
+    else this.#end = place as PartPlaces['expiry'] | undefined
   }
 }
 

@@ -124,7 +124,8 @@ function isForgotten({ running }: SharedCluster): boolean {
     running: { store },
   } of running) {
     for (let slot = 0; slot < slotCount; slot++) {
-      for (const [, known] of store.data.keysOf(slot)) if (known.type === undefined) return false
+      for (const { key } of store.data.updatesOf(slot))
+        if (store.data.key(key)?.type === undefined) return false
     }
   }
   return true

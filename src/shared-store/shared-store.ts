@@ -91,7 +91,7 @@ const diskFull: Reply = {
 
 /** The data of one member in memory, and its way to the disk. */
 export class SharedStore implements OwnCopy {
-  readonly data: SharedData = new SharedData()
+  readonly data: SharedData
   readonly acceptors: SlotAcceptors
   readonly textSizeMax: number = textSizeMax
   /** A random number of this process. */
@@ -158,6 +158,7 @@ export class SharedStore implements OwnCopy {
     this.#time = time
     this.#logger = logger
     this.run = Math.floor(random() * Number.MAX_SAFE_INTEGER)
+    this.data = new SharedData(this.run % 2 ** 32)
     this.#clock.reserve(Number.MAX_SAFE_INTEGER)
     this.#writer = new Writer(actorOf(node.group.nodeId), () => 1 + Math.floor(random() * actorsMax))
     this.#owner = {
