@@ -43,9 +43,9 @@
  *
  * Files, in reading order: `contract` defines messages, outputs and the interface. `node` dispatches every input
  * and collects the outputs.
- * `core` holds the state. `replication` (leader), `follower`, `election`, `vote-block`, `read-index` and `membership`
- * are functions on it, one subject each. `log` (with the storage operations), `progress` and `configuration` are the data
- * structures.
+ * `core` holds the state, and `core-view` shows it. `replication` (leader), `follower`, `election`, `vote-block`, `read-index`
+ * and `membership` are functions on it, one subject each. `log` (with the storage operations), `progress` and `configuration`
+ * are the data structures.
  * Tests: `invariants` has the safety rules. test/support/raft runs several nodes through the cases in `testdata/` and
  * through random schedules. `npm run explore` visits every state of small models (docs/explorer.md).
  *

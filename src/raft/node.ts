@@ -17,15 +17,8 @@ import {
   type Ready,
   type StorageOperation,
 } from './contract.ts'
-import {
-  type Core,
-  createCore,
-  createOutbox,
-  deliverableIndex,
-  isSettled,
-  type Leadership,
-  send,
-} from './core.ts'
+import { type Core, createCore, createOutbox, deliverableIndex, type Leadership, send } from './core.ts'
+import { CoreView } from './core-view.ts'
 import {
   becomeFollower,
   countOwnVote,
@@ -91,45 +84,8 @@ export function startCore(options: RaftOptions, restore: RaftRestore): Core {
 
 /** The interface of a Raft node over its state. All of the state is in `core`. */
 export function raftFromCore(core: Core): RaftNode {
-  return {
-    id: core.id,
-    get role() {
-      return core.role
-    },
-    get term() {
-      return core.term
-    },
-    get vote() {
-      return core.vote
-    },
-    get leader() {
-      return core.leader
-    },
-    get commitIndex() {
-      return core.commitIndex
-    },
-    get appliedIndex() {
-      return core.appliedIndex
-    },
-    get lastIndex() {
-      return core.log.lastIndex
-    },
-    get durableIndex() {
-      return core.storage.durableIndex
-    },
-    get durableState() {
-      return core.storage.durableState
-    },
-    get configuration() {
-      return core.configurations.current
-    },
-    get configurations() {
-      return core.configurations.all
-    },
+  const actions: Omit<RaftNode, keyof CoreView> = {
     endAt: (index) => core.log.endAt(index),
-    get isSettledLeader() {
-      return isSettled(core)
-    },
     tick: () => {
       tick(core)
       advance(core)
@@ -173,6 +129,7 @@ export function raftFromCore(core: Core): RaftNode {
     ready: () => takeReady(core),
     progress: () => progressOf(core.leadership),
   }
+  return Object.assign(new CoreView(core), actions)
 }
 
 function tick(core: Core): void {
