@@ -1,6 +1,14 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { bytesFromLatin1, latin1FromBytes, latin1FromRange, SeededRandom, utf8Encode } from './index.ts'
+import {
+  ByteReader,
+  ByteWriter,
+  bytesFromLatin1,
+  latin1FromBytes,
+  latin1FromRange,
+  SeededRandom,
+  utf8Encode,
+} from './index.ts'
 
 /** Lengths around the limits at which the conversion changes its method. */
 const lengths = [0, 1, 2, 63, 64, 65, 66, 4_097]
@@ -63,4 +71,16 @@ test('a mebibyte is converted without exceeding the limit of call arguments', ()
   const bytes = new Uint8Array(1024 * 1024 + 1).fill(0xe9)
   requireSame(bytes, 'not ASCII')
   requireSame(bytes.fill(0x7f), 'ASCII')
+})
+
+test('a varint has seven bits in each byte, and no byte more than it needs', () => {
+  for (let bits = 1; bits <= 53; bits++) {
+    for (const value of [2 ** (bits - 1), 2 ** bits - 1, Math.floor(2 ** bits * 0.7)]) {
+      const writer = new ByteWriter(1)
+      writer.varint(value)
+      assert.equal(writer.size, Math.ceil(bits / 7), `${value}`)
+      assert.equal(new ByteReader(writer.view()).varint(), value)
+    }
+  }
+  for (const value of [-1, 0.5, 2 ** 53, Number.NaN]) assert.throws(() => new ByteWriter().varint(value))
 })

@@ -190,15 +190,23 @@ export class ByteWriter {
 
   /** An integer in [0, 2^53) in base 128, least significant group first. */
   varint(value: number): void {
+    if ((value & 0x7f) === value) this.u8(value)
+    else this.#longVarint(value)
+  }
+
+  #longVarint(value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, 'varint takes a safe, non-negative integer')
-    let rest = value | 0
-    if (value >= 0x8000_0000) {
-      // The low 28 bits first. Then the rest fits into 32 bits, where no division is needed.
-      for (let shift = 0; shift < 28; shift += 7) this.u8((rest >>> shift) | 0x80)
-      rest = (value / 0x1000_0000) | 0
+    // The low 28 bits apart. Then each half fits into 32 bits, where no division is needed.
+    const low = value & 0xfff_ffff
+    const high = (value / 0x1000_0000) | 0
+    const bitCount = high === 0 ? 32 - Math.clz32(low) : 60 - Math.clz32(high)
+    const last = ((bitCount - 1) / 7) | 0
+    const at = this.#take(last + 1)
+    const bytes = this.#bytes
+    for (let i = 0; i <= last; i++) {
+      const group = i < 4 ? low >>> (7 * i) : high >>> (7 * (i - 4))
+      bytes[at + i] = i < last ? group | 0x80 : group
     }
-    for (; rest >= 0x80; rest >>>= 7) this.u8((rest & 0x7f) | 0x80)
-    this.u8(rest)
   }
 
   /** Leaves out `count` bytes, whose content is undefined. */
