@@ -108,19 +108,19 @@ export class ConfigurationHistory {
   }
 
   get current(): Configuration {
-    return this.#last.configuration
+    return this.#last().configuration
   }
 
   /** Index of the current configuration's entry. */
   get index(): number {
-    return this.#last.index
+    return this.#last().index
   }
 
   get all(): readonly IndexedConfiguration[] {
     return this.#all
   }
 
-  get #last(): IndexedConfiguration {
+  #last(): IndexedConfiguration {
     return present(this.#all.at(-1), 'there is always a configuration')
   }
 

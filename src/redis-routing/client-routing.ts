@@ -43,7 +43,7 @@ export class ClientRouting implements Routing {
     this.#options = options
   }
 
-  get #isSpread(): boolean {
+  #isSpread(): boolean {
     return this.#options.forwarder.isSpread
   }
 
@@ -53,7 +53,7 @@ export class ClientRouting implements Routing {
         reply,
       ])
     }
-    if (!this.#isSpread) return undefined
+    if (!this.#isSpread()) return undefined
     const reply = this.#replyTo(words)
     return reply instanceof Promise
       ? reply.then((ready) => [ready])
@@ -65,8 +65,8 @@ export class ClientRouting implements Routing {
   execute(requests: readonly Words[], isWatchedHere: boolean): Answers | undefined {
     const watched = [...this.#watched].map(([key, digest]) => ({ key, digest }))
     // When the placement has changed since WATCH, nobody can tell whether the keys have.
-    if (this.#isBlind || (this.#isSpread ? isWatchedHere : watched.length > 0)) return [changed]
-    if (!this.#isSpread) return undefined
+    if (this.#isBlind || (this.#isSpread() ? isWatchedHere : watched.length > 0)) return [changed]
+    if (!this.#isSpread()) return undefined
     const plan = planTransaction(
       requests,
       watched.map(({ key }) => key),

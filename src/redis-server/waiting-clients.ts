@@ -48,7 +48,7 @@ export class WaitingClients {
 
   /** Somebody has changed the key. Returns whether anybody waits for it. */
   changed(key: string): boolean {
-    const isAwaited = this.#byKey.has(key)
+    const isAwaited = this.#byKey.size > 0 && this.#byKey.has(key)
     if (isAwaited) this.#changed.add(key)
     return isAwaited
   }

@@ -22,7 +22,7 @@
  * Sources: DeCandia et al., Dynamo: Amazon's Highly Available Key-value Store (SOSP 2007), section 4.2; joint consensus is from
  * Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm (2014), section 6.
  */
-export { Keepers, type MemberIds, type SlotKeepers } from './keepers.ts'
+export { isSpread, Keepers, type MemberIds, type SlotKeepers } from './keepers.ts'
 export {
   everywhere,
   type KeeperCount,

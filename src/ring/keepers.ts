@@ -22,7 +22,6 @@ export interface SlotKeepers {
 
 /** Finds the keepers of slots. */
 export class Keepers {
-  /** False: every member keeps everything. */
   readonly isSpread: boolean
   /** Data moves to other keepers. */
   readonly isMoving: boolean
@@ -32,10 +31,11 @@ export class Keepers {
   /** Slots with the same keepers share an object. */
   readonly #shared = new Map<string, SlotKeepers>()
 
-  constructor({ now, next }: Placement, members: MemberIds) {
+  constructor(placement: Placement, members: MemberIds) {
+    const { now, next } = placement
     const { ids } = members
     this.isMoving = next !== undefined
-    this.isSpread = now !== 'all' || this.isMoving
+    this.isSpread = isSpread(placement)
     this.#everybody = { serving: ids, all: ids, sets: [ids] }
     this.#layouts = (next === undefined ? [now] : [now, next]).map((layout) => finderOf(layout, members))
   }
@@ -80,4 +80,9 @@ function finderOf(layout: Layout, { ids, removed }: MemberIds): (slot: number) =
     layout.count,
   )
   return (slot) => ring(slot).flatMap(({ id }) => left.get(id) ?? [])
+}
+
+/** False: every member keeps everything. */
+export function isSpread({ now, next }: Placement): boolean {
+  return now !== 'all' || next !== undefined
 }

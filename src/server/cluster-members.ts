@@ -53,7 +53,7 @@ export class ClusterMembers {
   /** Another object after each change. */
   list(): MemberIds {
     const isSame =
-      this.#known.core === this.#core && this.#known.entry === this.#options.catalog.get(dataMembersName)
+      this.#known.core === this.#core() && this.#known.entry === this.#options.catalog.get(dataMembersName)
     if (!isSame) this.#known = this.#look()
     return this.#known.ids
   }
@@ -61,7 +61,7 @@ export class ClusterMembers {
   /** Those of `list` whose membership is certain. Who disappears from here was removed. */
   get listed(): readonly NodeId[] {
     const { node, isDataMember } = this.#options
-    const core = isDataMember ? (this.#core.members ?? []) : node.group.members()
+    const core = isDataMember ? (this.#core().members ?? []) : node.group.members()
     return [...core, ...this.dataMembers].map(({ id }) => id)
   }
 
@@ -106,7 +106,7 @@ export class ClusterMembers {
     }
   }
 
-  get #core(): CoreMembers {
+  #core(): CoreMembers {
     const { node, catalog, isDataMember } = this.#options
     if (!isDataMember) return node.memberIds
     const entry = catalog.get(coreMembersName)
@@ -117,7 +117,7 @@ export class ClusterMembers {
 
   #look(): Known {
     const { node, catalog, isDataMember } = this.#options
-    const [core, entry] = [this.#core, catalog.get(dataMembersName)]
+    const [core, entry] = [this.#core(), catalog.get(dataMembersName)]
     const { members, removed } = decodeDataMembers(entry?.value)
     this.dataMembers = members
     const outside: OutsideMember[] = members.map(({ id, peerUrls }) => ({ id, peerUrls, isInCore: false }))

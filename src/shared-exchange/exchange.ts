@@ -1,6 +1,6 @@
 import { type NodeId, QuorateError } from '../base/index.ts'
 import { type Logger, sleep, type Time, type Timer } from '../io/index.ts'
-import { Keepers, type MemberIds, type Placement, type SlotKeepers } from '../ring/index.ts'
+import { isSpread, Keepers, type MemberIds, type Placement, type SlotKeepers } from '../ring/index.ts'
 import { type PlaceName, slotCount, slotOf, type Update } from '../shared-data/index.ts'
 import { type Stamp, stampAt } from '../versions/index.ts'
 import type { Members, OwnCopy } from './contract.ts'
@@ -96,17 +96,17 @@ export class Exchange {
 
   /** No other member has a copy of the data. */
   get isAlone(): boolean {
-    return this.#cluster.members.length < 2
+    return this.#cluster().members.length < 2
   }
 
   /** A number for the members of the cluster, for those that were removed, and for the placement. */
   get epoch(): number {
-    return this.#cluster.epoch
+    return this.#cluster().epoch
   }
 
   /** Other members keep keys that this one does not have. */
   get isSpread(): boolean {
-    return this.keepers.isSpread && !this.isAlone
+    return isSpread(this.#options.own.placement) && !this.isAlone
   }
 
   /** Whether this member has everything at a key, also what it has written there itself. */
@@ -115,7 +115,7 @@ export class Exchange {
   }
 
   get keepers(): Keepers {
-    return this.#cluster.keepers
+    return this.#cluster().keepers
   }
 
   /** Whether another member has what this one had of its slots when the epoch began, and the own writes up to `stamp`. */
@@ -155,7 +155,7 @@ export class Exchange {
   changed(place: PlaceName): void {
     if (this.#links.size === 0) return
     const { own, members } = this.#options
-    const { keepers } = this.#cluster
+    const { keepers } = this.#cluster()
     if (!keepers.isSpread) {
       for (const link of this.#links.values()) link.changed(place)
       return
@@ -188,7 +188,7 @@ export class Exchange {
 
   /** The fewest keepers that a slot has. */
   get #keeperCount(): number {
-    const { now, next = now } = this.#cluster.placement
+    const { now, next = now } = this.#cluster().placement
     return Math.min(
       this.#links.size + 1,
       ...[now, next].flatMap((layout) => (layout === 'all' ? [] : [layout.count])),
@@ -251,7 +251,7 @@ export class Exchange {
       const question = new QuestionWriter(this.#head(), { kind: 'keys', keys: known }).bytes()
       const answer = await askMember(members, member, question, timeoutMs)
       // What only this member has from a removed one would be forgotten before the others have it.
-      if (answer === undefined || !this.#cluster.members.includes(member)) return undefined
+      if (answer === undefined || !this.#cluster().members.includes(member)) return undefined
       this.#heard(answer.head)
       if (answer.refusal === 'epoch') await sleep(time, epochPauseMs)
       // An older answer could bring back what was removed and forgotten meanwhile.
@@ -315,7 +315,7 @@ export class Exchange {
     this.#logged = problems
   }
 
-  get #cluster(): Cluster {
+  #cluster(): Cluster {
     const { own, members } = this.#options
     const list = members.list()
     const { placement } = own
@@ -333,12 +333,12 @@ export class Exchange {
   }
 
   get #isMember(): boolean {
-    return this.#cluster.members.includes(this.#options.members.self)
+    return this.#cluster().members.includes(this.#options.members.self)
   }
 
   #followMembers(): void {
     const { members, own, time, random, failed } = this.#options
-    const ids = this.#isMember ? this.#cluster.members : []
+    const ids = this.#isMember ? this.#cluster().members : []
     for (const [id, link] of this.#links) {
       if (ids.includes(id)) continue
       link.stop()
@@ -370,7 +370,7 @@ export class Exchange {
     return {
       from: members.self,
       run: own.run,
-      epoch: this.#cluster.epoch,
+      epoch: this.#cluster().epoch,
       settled: this.#settled,
       clock: own.mark(),
       horizon: this.#horizon,
@@ -380,14 +380,14 @@ export class Exchange {
   /** All own writes up to here are durable on every member that keeps them. */
   get #settled(): Stamp {
     const { own, members } = this.#options
-    if (this.#cluster.members.every((id) => id === members.self)) return own.mark()
+    if (this.#cluster().members.every((id) => id === members.self)) return own.mark()
     // Nobody tells this member what was removed in slots of others.
     return this.#foreign === undefined ? Math.min(own.durableMark, this.#copied) : 0
   }
 
   /** All own writes up to here are durable on every other member that keeps them. */
   get #copied(): Stamp {
-    const { members, epoch } = this.#cluster
+    const { members, epoch } = this.#cluster()
     const others = members.filter((id) => id !== this.#options.members.self)
     return Math.min(...others.map((id) => this.#links.get(id)?.copiedIn(epoch) ?? 0))
   }
@@ -395,14 +395,14 @@ export class Exchange {
   /** Drops what only others keep, when they have it. */
   async #dropForeign(): Promise<void> {
     const { own, members, time } = this.#options
-    const cluster = this.#cluster
+    const cluster = this.#cluster()
     const last = this.#foreign
     if (last === undefined || this.#isDropping || this.#copied <= last) return
     this.#isDropping = true
     const task = new LongTask(time)
     for (let slot = 0; slot < slotCount; slot++) {
       // The keepers have changed, or a client has written something.
-      if (this.#cluster !== cluster || this.#foreign !== last) break
+      if (this.#cluster() !== cluster || this.#foreign !== last) break
       if (own.data.digestOf(slot) === 0 || this.#keeps(members.self, slot)) continue
       own.drop(slot)
       await task.share()
@@ -423,7 +423,7 @@ export class Exchange {
     const { members } = this.#options
     // Before it has joined, a member knows nobody.
     if (!this.#isMember) return
-    const { members: all, epoch } = this.#cluster
+    const { members: all, epoch } = this.#cluster()
     const settled = this.#settled
     const progress = new Map(this.#progress).set(members.self, { epoch, settled })
     this.#forgetBefore(horizonOf(all, epoch, progress))
@@ -461,14 +461,14 @@ export class Exchange {
 
   #refusalOf(head: Head, question: Question): Refusal {
     const { own, members } = this.#options
-    if (!this.#cluster.members.includes(head.from) || head.from === members.self) return 'stranger'
+    if (!this.#cluster().members.includes(head.from) || head.from === members.self) return 'stranger'
     if (!own.accept(head.clock)) {
       this.#ahead.add(head.from)
       return 'clock'
     }
     this.#ahead.delete(head.from)
     this.#heard(head)
-    const { keepers, epoch } = this.#cluster
+    const { keepers, epoch } = this.#cluster()
     // The two would not mean the same slots, and an old message could bring back what was removed before this member kept it.
     if (keepers.isSpread && head.epoch !== epoch) return 'epoch'
     if (question.kind !== 'changes') return 'none'

@@ -184,18 +184,18 @@ export class SharedStore implements OwnCopy {
   }
 
   /** No other member has a copy. */
-  get #isAlone(): boolean {
+  #isAlone(): boolean {
     return this.#others === undefined || this.#others.isAlone
   }
 
   /** With `noTime`, stamps count on from the last one, and no key ends. */
-  get #wallMs(): number {
+  #wallMs(): number {
     const wallMs = this.#time.wallMs()
     return wallMs < wallMsEnd ? wallMs : noTime
   }
 
   mark(): Stamp {
-    return present(this.#clock.next(this.#wallMs), 'a stamp')
+    return present(this.#clock.next(this.#wallMs()), 'a stamp')
   }
 
   keepMark(): void {
@@ -343,8 +343,8 @@ export class SharedStore implements OwnCopy {
 
   /** Requests remove ended keys, because no timer ends with the store. While there are none, nobody needs the memory. */
   #begin(): void {
-    this.#owner.nowMs = this.#wallMs
-    this.#owner.isOnlyWriter = this.#isAlone
+    this.#owner.nowMs = this.#wallMs()
+    this.#owner.isOnlyWriter = this.#isAlone()
     // A clock that was set back must not end this.
     if (Math.abs(this.#owner.nowMs - this.#sweptMs) >= this.#sweepMs) this.#sweep()
   }
@@ -353,7 +353,7 @@ export class SharedStore implements OwnCopy {
     if (this.isDiskFull) return
     this.#sweptMs = this.#owner.nowMs
     // Another member may have prolonged a key while its clock was behind.
-    const horizonMs = this.#isAlone ? this.#owner.nowMs : wallTimeOf(this.data.horizon) - aheadMsMax
+    const horizonMs = this.#isAlone() ? this.#owner.nowMs : wallTimeOf(this.data.horizon) - aheadMsMax
     const beganMs = this.#time.monotonicMs()
     const isAll = this.#keyspace.sweep(horizonMs, sweptCountMax)
     // It looks at whole slots, and all keys can be in one.
@@ -445,7 +445,7 @@ export class SharedStore implements OwnCopy {
       }
       this.durableMark = mark
       // No other member has a copy that could bring it back.
-      if (this.#isAlone) this.data.forgetBefore(stampAt(this.#wallMs))
+      if (this.#isAlone()) this.data.forgetBefore(stampAt(this.#wallMs()))
       const written = this.#written
       this.#written = []
       hasMore = this.#entries.length > 0
