@@ -41,6 +41,20 @@ test('requests are the same, however their bytes are cut', () => {
   }
 })
 
+test('requests that were read ahead count as held, and come before a problem that follows them', () => {
+  const reader = new RequestReader(limits)
+  const requests = [['GET', 'a'], ['GEt', 'b'], ['GE'], ['GET', 'c']]
+  const text = `${requests.map((words) => sent(...words)).join('')}*x\r\n`
+  reader.push(bytesFromLatin1(text))
+  assert.deepEqual(reader.readAhead(3), requests.slice(0, 3))
+  assert.equal(reader.heldBytes, text.length)
+  assert.deepEqual([reader.next(), reader.readAhead(3)], [requests[0], []])
+  assert.deepEqual([reader.next(), reader.next()], requests.slice(1, 3))
+  assert.deepEqual([reader.readAhead(3), reader.problem], [requests.slice(3), undefined])
+  assert.deepEqual([reader.next(), reader.next()], [requests[3], undefined])
+  assert.deepEqual([reader.problem, reader.heldBytes], ['invalid multibulk length', 0])
+})
+
 test('words of all lengths keep their bytes', () => {
   const words = Array.from({ length: 80 }, (_, length) =>
     Array.from({ length }, (_, at) => String.fromCharCode((251 * length + 7 * at) % 256)).join(''),

@@ -8,6 +8,8 @@ export interface RequestLimits {
   readonly wordCountMax: number
 }
 
+type Words = readonly string[]
+
 /** The longest line: a command that was typed, or the length of a text. */
 const lineSizeMax = 64 * 1024
 const shortLineSizeMax = 8
@@ -15,16 +17,22 @@ const [star, dollar, minus, zero, carriageReturn, lineFeed] = [0x2a, 0x24, 0x2d,
 /** So many are exact in a number. */
 const digitCountMax = 15
 const noBytes = new Uint8Array()
+const noRequests: readonly Words[] = []
+const nameSizeMax = 32
 
 /**
  * Cuts the bytes of a client into requests. Call `push` with each chunk, then `next` until it returns undefined.
- *
- * `problem` is set when a request is malformed: the text of the error with which Redis ends such a connection.
  */
 export class RequestReader {
   /** Change it when the client has logged in. */
   limits: RequestLimits
-  problem: string | undefined
+  #problem: string | undefined
+  /** Requests that were read ahead: those from `#aheadPosition` on. */
+  #ahead: readonly Words[] = []
+  #aheadPosition = 0
+  #aheadBytes = 0
+  /** The first word of the last request. Most repeat it, and a text that is used again need not be hashed again. */
+  #lastName = ''
   /** Bytes that are not read yet: those of `#bytes` in [#position, #end). */
   #bytes: Uint8Array = noBytes
   /** Whether this reader has made `#bytes`, and may write into them. */
@@ -45,7 +53,12 @@ export class RequestReader {
 
   /** What the reader holds of requests that are not read. */
   get heldBytes(): number {
-    return this.#end - this.#position + this.#wordBytes
+    return this.#end - this.#position + this.#wordBytes + this.#aheadBytes
+  }
+
+  /** The next request is malformed: the text of the error with which Redis ends such a connection. */
+  get problem(): string | undefined {
+    return this.#aheadPosition < this.#ahead.length ? undefined : this.#problem
   }
 
   /** The reader keeps a view of `chunk` until its requests are read. */
@@ -72,8 +85,33 @@ export class RequestReader {
   }
 
   /** The words of the next request, or undefined if it is not complete. An empty request is left out, as Redis does. */
-  next(): readonly string[] | undefined {
-    while (this.problem === undefined) {
+  next(): Words | undefined {
+    if (this.#aheadPosition === this.#ahead.length) return this.#read()
+    const words = this.#ahead[this.#aheadPosition++]
+    if (this.#aheadPosition === this.#ahead.length) this.#keepAhead(noRequests, 0)
+    return words
+  }
+
+  /** Up to `countMax` of the requests that `next` will return. None while it has not returned those of the last call. */
+  readAhead(countMax: number): readonly Words[] {
+    if (this.#ahead.length > 0 || this.#position === this.#end) return noRequests
+    const before = this.heldBytes
+    const requests: Words[] = []
+    for (let words = this.#read(); words !== undefined; words = this.#read()) {
+      if (requests.push(words) === countMax) break
+    }
+    if (requests.length > 0) this.#keepAhead(requests, before - this.heldBytes)
+    return requests
+  }
+
+  #keepAhead(requests: readonly Words[], size: number): void {
+    this.#ahead = requests
+    this.#aheadPosition = 0
+    this.#aheadBytes = size
+  }
+
+  #read(): Words | undefined {
+    while (this.#problem === undefined) {
       if (this.#missing === 0) {
         if (this.#position === this.#end) return undefined
         if (this.#bytes[this.#position] !== star) {
@@ -81,7 +119,7 @@ export class RequestReader {
           const end = this.#skipLine('too big inline request')
           if (end < 0) return undefined
           const words = splitInline(latin1FromRange(this.#bytes, first, end))
-          if (words === undefined) this.problem = 'unbalanced quotes in request'
+          if (words === undefined) this.#problem = 'unbalanced quotes in request'
           else if (words.length > 0) return words
           continue
         }
@@ -89,7 +127,8 @@ export class RequestReader {
         const end = this.#skipLine('too big mbulk count string')
         if (end < 0) return undefined
         const count = numberIn(this.#bytes, first, end)
-        if (count === undefined || count > this.limits.wordCountMax) this.problem = 'invalid multibulk length'
+        if (count === undefined || count > this.limits.wordCountMax)
+          this.#problem = 'invalid multibulk length'
         else this.#missing = Math.max(0, count)
         continue
       }
@@ -111,7 +150,7 @@ export class RequestReader {
       if (this.#position === this.#end) return undefined
       const type = this.#bytes[this.#position] as number
       if (type !== dollar) {
-        this.problem = `expected '$', got '${String.fromCharCode(type)}'`
+        this.#problem = `expected '$', got '${String.fromCharCode(type)}'`
         return undefined
       }
       const first = this.#position + 1
@@ -119,24 +158,33 @@ export class RequestReader {
       if (end < 0) return undefined
       const size = numberIn(this.#bytes, first, end)
       if (size === undefined || size < 0 || size > this.limits.textSizeMax) {
-        this.problem = 'invalid bulk length'
+        this.#problem = 'invalid bulk length'
         return undefined
       }
       this.#wordSize = size
     }
     const end = this.#position + this.#wordSize
     if (this.#end < end + 2) return undefined
-    const word = latin1FromRange(this.#bytes, this.#position, end)
+    const isName = this.#words.length === 0 && this.#wordSize <= nameSizeMax
+    const word = isName ? this.#name(end) : latin1FromRange(this.#bytes, this.#position, end)
     this.#position = end + 2
     this.#wordSize = -1
     return word
+  }
+
+  #name(end: number): string {
+    const [bytes, first, last] = [this.#bytes, this.#position, this.#lastName]
+    let isSame = end - first === last.length
+    for (let i = 0; isSame && i < last.length; i++) isSame = bytes[first + i] === last.charCodeAt(i)
+    if (!isSame) this.#lastName = latin1FromRange(bytes, first, end)
+    return this.#lastName
   }
 
   /** Returns the end of the text in the line, or -1 if the line is not complete. `problem` is for one that is too long. */
   #skipLine(problem: string): number {
     const end = this.#lineFeedPosition()
     if ((end < 0 ? this.#end : end) - this.#position > lineSizeMax) {
-      this.problem = problem
+      this.#problem = problem
       return -1
     }
     if (end < 0) return -1

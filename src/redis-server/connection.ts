@@ -23,6 +23,8 @@ const limitsBeforeLogin = { textSizeMax: 16 * 1024, wordCountMax: 10 }
 const unreadBytesMax = 32 * 1024 * 1024
 /** Requests that arrive while an earlier one needs time. */
 const waitingBytesMax = 1024 * 1024
+/** The store looks for the keys of so many requests at once. */
+const aheadCountMax = 16
 /** The first byte of a TLS client. No request begins with it. */
 const tlsHandshake = 0x16
 /** The largest request, with all of its texts. */
@@ -125,7 +127,7 @@ export class ClientConnection {
   #run(): void {
     this.#reader.limits = this.session.options.login.isMissing ? limitsBeforeLogin : limits
     let text = ''
-    for (let words = this.#reader.next(); words !== undefined; words = this.#reader.next()) {
+    for (let words = this.#next(); words !== undefined; words = this.#next()) {
       if (isForeign(words)) {
         this.close()
         return
@@ -147,11 +149,18 @@ export class ClientConnection {
         return
       }
     }
-    if (this.#reader.problem !== undefined) {
+    if (this.#reader.problem !== undefined && !this.session.isEnding) {
       text += writeReply({ error: `ERR Protocol error: ${this.#reader.problem}` }, 2)
       this.session.isEnding = true
     }
     if (text !== '') this.#send(text)
+  }
+
+  #next(): readonly string[] | undefined {
+    // Those after a login have other limits.
+    const coming = this.#reader.limits === limits ? this.#reader.readAhead(aheadCountMax) : []
+    if (coming.length > 1) this.#store.prefetch?.(coming)
+    return this.#reader.next()
   }
 
   /** No answers. */

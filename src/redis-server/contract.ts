@@ -15,6 +15,8 @@ export interface ServedStore
     'watch' | 'followKeys' | 'atOnce' | 'isDurable' | 'isDiskBehind' | 'whenDurable'
   > {
   execute(words: readonly string[]): Reply | Promise<Reply>
+  /** These requests come next. Nothing but the speed depends on it. */
+  prefetch?(requests: readonly (readonly string[])[]): void
   /** Whether the request needs no other member, and so no `withCopies`. */
   isLocal?(words: readonly string[]): boolean
   /** Runs `run`, which executes these requests, together with other members. The answer is an error if too few take part. */

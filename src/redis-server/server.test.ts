@@ -144,6 +144,12 @@ test('while a request needs time, those after it wait, and other clients do not'
   )
 })
 
+test('what follows QUIT gets no answer, also if it is malformed', async (t) => {
+  const client = await (await serveRedis(t))()
+  client.send('PING\r\nQUIT\r\n*x\r\n')
+  assert.equal(await client.closed(), '+PONG\r\n+OK\r\n')
+})
+
 test('a client that ends after its requests gets all answers', async (t) => {
   const open = await serveRedis(t)
   const client = await open()

@@ -22,6 +22,12 @@ export class CellIndex {
     return (table[at + 1] as number) - 1
   }
 
+  /** Reads where the search for this hash begins. */
+  touch(hash: number): number {
+    const table = this.#tableOf(hash)
+    return table[homeOf(table, hash)] as number
+  }
+
   add(hash: number, address: Address): void {
     this.#count(hash, 1)
     put(this.#tableOf(hash), hash, address)

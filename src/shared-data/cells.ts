@@ -75,6 +75,13 @@ export class Cells {
     return last === address ? noAddress : last
   }
 
+  /** Reads the first and the last byte of a cell. */
+  touch(address: Address): number {
+    const { bytes } = this.pageOf(address)
+    const first = this.offsetOf(address)
+    return (bytes[first] as number) ^ (bytes[first + this.#classOf(address).size - 1] as number)
+  }
+
   /** Valid until the next `take`. */
   pageOf(address: Address): Page {
     return this.#classOf(address).pages[(address & placeMask) >> pageBits] as Page

@@ -30,6 +30,7 @@ const at = {
 const counterMark = 0xffff
 const counterSize = 16
 const noActor = -1
+const prefetchedSizeMax = 256
 const actorMax = 2 ** 31 - 1
 
 /** The keys of a slot, which are linked through their cells. */
@@ -47,6 +48,8 @@ export class PackedKeys {
   readonly #index = new CellIndex()
   readonly #chains = new Map<number, Chain>()
   readonly #seed: number
+  /** Without a use of what `prefetch` reads, V8 could leave out the reads. */
+  prefetched = 0
   /** The key that was searched last: a change follows its search. */
   #key: string | undefined
   #hash = 0
@@ -59,6 +62,18 @@ export class PackedKeys {
 
   get isEmpty(): boolean {
     return this.#chains.size === 0
+  }
+
+  /**
+   * Brings what a search for these keys reads into the cache of the processor. It waits for many reads from memory at once if
+   * they follow each other closely, and none depends on another.
+   */
+  prefetch(keys: readonly string[]): void {
+    const hashes = keys.map((key) => (key.length > prefetchedSizeMax ? 0 : seededHashOf(this.#seed, key)))
+    for (const hash of hashes) this.prefetched ^= this.#index.touch(hash)
+    for (const address of hashes.map((hash) => this.#index.find(hash))) {
+      if (address !== noAddress) this.prefetched ^= this.#cells.touch(address)
+    }
   }
 
   /** A copy. */

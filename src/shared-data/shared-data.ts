@@ -84,6 +84,11 @@ export class SharedData {
     return this.#lastKnown
   }
 
+  /** These keys will be asked for soon. */
+  prefetch(keys: readonly string[]): void {
+    this.#packed.prefetch(keys)
+  }
+
   get isEmpty(): boolean {
     return this.#objectCount === 0 && this.#packed.isEmpty
   }

@@ -66,6 +66,11 @@ export class CopiedStore {
     return this.#options.store.atOnce(run)
   }
 
+  /** Most requests name their key first. */
+  prefetch(requests: readonly (readonly string[])[]): void {
+    this.#options.store.data.prefetch(requests.map((words) => words[1] ?? ''))
+  }
+
   execute(words: readonly string[]): Reply {
     const { agreed, store, isCutOff } = this.#options
     if (agreed?.isInTrial === true) return agreed.execute(words)
@@ -83,7 +88,7 @@ export class CopiedStore {
   /** Whether `withCopies` would only run the request. That is the usual case, and the question costs less. */
   isLocal(words: readonly string[]): boolean {
     const { copies, agreed } = this.#options
-    return this.#isOne(copies.reads) && this.#isOne(this.#writes) && agreed?.needsMajority(words) !== true
+    return this.#isOne(copies.reads) && this.#isOne(this.#writes()) && agreed?.needsMajority(words) !== true
   }
 
   /**
@@ -106,13 +111,17 @@ export class CopiedStore {
     const { exchange, store } = this.#options
     const before = store.lastWrite
     const answers = run()
-    if (store.lastWrite === before || this.#isOne(this.#writes)) return answers
-    const copied = exchange.hasCopies(key === undefined ? undefined : slotOf(key), this.#writes, answerMsMax)
+    if (store.lastWrite === before || this.#isOne(this.#writes())) return answers
+    const copied = exchange.hasCopies(
+      key === undefined ? undefined : slotOf(key),
+      this.#writes(),
+      answerMsMax,
+    )
     return Promise.all([answers, copied]).then(([ready, isCopied]) => (isCopied ? ready : [tooFewForWrite]))
   }
 
   /** What only a member has that is about to be removed would be lost. */
-  get #writes(): CopyCount {
+  #writes(): CopyCount {
     const { copies, isLeaving } = this.#options
     return isLeaving?.() === true && this.#isOne(copies.writes) ? 2 : copies.writes
   }
