@@ -29,8 +29,8 @@
  * 2. The digest of a slot covers all its places, also the removed ones. Two copies with the same digest need no comparison.
  *
  * Files in reading order: `place`, `text`, `score`, `order`, `score-order`, `hash`, `hash-order`, `list-places`,
- * `list-positions`, `stream-groups`, `stream-places`, `shared-key`, `cells`, `cell-index`, `packed-keys`, `shared-data`, `slot`,
- * `update-codec`.
+ * `list-positions`, `stream-groups`, `stream-places`, `cells`, `cell-index`, `packed-keys`, `hash-places`, `shared-key`,
+ * `shared-data`, `slot`, `update-codec`.
  *
  * Source of the rules: the documentation of Active-Active databases of Redis.
  */

@@ -5,55 +5,51 @@ import { LoneValue } from '../versions/index.ts'
 import { CellIndex } from './cell-index.ts'
 import { Cells, cellSizeMax, noAddress } from './cells.ts'
 import { seededHashOf } from './hash.ts'
-import { PackedKeys } from './packed-keys.ts'
-import { LoneSum, remove } from './place.ts'
+import { HashPlaces } from './hash-places.ts'
+import { PackedKeys, type PackedPlaces } from './packed-keys.ts'
+import { LoneSum, type Place, remove } from './place.ts'
 import { SharedData } from './shared-data.ts'
-import { SharedKey } from './shared-key.ts'
 import { slotOf } from './slot.ts'
 
 const stamp = 2 ** 52 + 1
-const textKey = (text: string): SharedKey => new SharedKey(new LoneValue(7, stamp, text))
-const placesOf = (known: SharedKey | undefined): unknown => [known?.onlyText, known?.end]
+const textPlace = (text: string): LoneValue<string> => new LoneValue(7, stamp, text)
+const removed = <Value>(value: Value): Place<Value, never> =>
+  remove(new LoneValue(7, 1, value), { actor: 7, stamp })
+const textAt = (packed: PackedKeys, key: string): string | undefined => packed.get(key)?.text.values[0]?.value
 
 test('texts, counters and ends come back as they were', () => {
-  const packed = new PackedKeys(1)
+  const packed = new PackedKeys(1, slotOf)
   const allBytes = String.fromCharCode(...Array.from({ length: 256 }, (_, byte) => byte))
-  const keys = {
-    '': textKey(''),
-    [allBytes]: textKey(allBytes),
-    session: new SharedKey(new LoneValue(2 ** 31 - 1, stamp, 'x'), new LoneValue(0, stamp + 1, 2 ** 63)),
-    kept: new SharedKey(new LoneValue(0, 1, 'x'), new LoneValue(3, 2, Number.POSITIVE_INFINITY)),
-    lowest: new SharedKey(
-      new LoneSum({ actor: 7, stamp }, stamp - 5, -(2n ** 63n)),
-      new LoneValue(7, 9, 1_000),
-    ),
+  const keys: Record<string, PackedPlaces> = {
+    '': { text: textPlace(''), end: undefined },
+    [allBytes]: { text: textPlace(allBytes), end: undefined },
+    session: { text: new LoneValue(2 ** 31 - 1, stamp, 'x'), end: new LoneValue(0, stamp + 1, 2 ** 63) },
+    kept: { text: new LoneValue(0, 1, 'x'), end: new LoneValue(3, 2, Number.POSITIVE_INFINITY) },
+    lowest: {
+      text: new LoneSum({ actor: 7, stamp }, stamp - 5, -(2n ** 63n)),
+      end: new LoneValue(7, 9, 1_000),
+    },
   }
-  for (const [key, known] of Object.entries(keys)) assert(packed.set(key, known))
-  for (const [key, known] of Object.entries(keys))
-    assert.deepEqual(placesOf(packed.get(key)), placesOf(known))
+  for (const [key, { text, end }] of Object.entries(keys)) assert(packed.set(key, text, end))
+  for (const [key, places] of Object.entries(keys)) assert.deepEqual(packed.get(key), places)
 })
 
 test('a key that a cell cannot hold is refused, and its old cell goes', () => {
-  const withField = textKey('x')
-  withField.merge('hash', 'field', new LoneValue(7, stamp, 'y'), true)
-  const unusual = {
-    long: textKey('x'.repeat(cellSizeMax)),
-    removed: new SharedKey(remove(new LoneValue(7, 1, 'x'), { actor: 7, stamp })),
-    'large actor': new SharedKey(new LoneValue(2 ** 31, stamp, 'x')),
-    'large sum': new SharedKey(new LoneSum({ actor: 7, stamp }, 1, 2n ** 63n)),
-    'removed end': new SharedKey(
-      new LoneValue(7, 1, 'x'),
-      remove(new LoneValue(7, 2, 5), { actor: 7, stamp }),
-    ),
-    withField,
+  const unusual: Record<string, Partial<PackedPlaces>> = {
+    long: { text: textPlace('x'.repeat(cellSizeMax)) },
+    removed: { text: removed('x') },
+    'large actor': { text: new LoneValue(2 ** 31, stamp, 'x') },
+    'large sum': { text: new LoneSum({ actor: 7, stamp }, 1, 2n ** 63n) },
+    'removed end': { text: textPlace('x'), end: removed(5) },
+    'only an end': { end: new LoneValue(7, 2, 5) },
   }
-  const packed = new PackedKeys(1)
-  for (const [key, known] of Object.entries(unusual)) {
-    packed.set(key, textKey('old'))
-    assert.equal(packed.set(key, known), false, key)
+  const packed = new PackedKeys(1, slotOf)
+  for (const [key, { text, end }] of Object.entries(unusual)) {
+    packed.set(key, textPlace('old'), undefined)
+    assert.equal(packed.set(key, text, end), false, key)
     assert.equal(packed.get(key), undefined, key)
   }
-  assert(packed.isEmpty)
+  assert.equal(packed.size, 0)
 })
 
 test('two keys with the same hash stay apart', () => {
@@ -65,18 +61,18 @@ test('two keys with the same hash stay apart', () => {
     byHash.set(seededHashOf(1, other), other)
   }
   assert.notEqual(seededHashOf(2, one), seededHashOf(2, other), 'only with this seed')
-  const packed = new PackedKeys(1)
-  packed.set(one, textKey('one'))
+  const packed = new PackedKeys(1, slotOf)
+  packed.set(one, textPlace('one'), undefined)
   assert.equal(packed.get(other), undefined)
-  packed.set(other, textKey('other'))
-  assert.deepEqual([packed.get(one)?.text, packed.get(other)?.text], ['one', 'other'])
+  packed.set(other, textPlace('other'), undefined)
+  assert.deepEqual([textAt(packed, one), textAt(packed, other)], ['one', 'other'])
   packed.delete(one)
-  assert.deepEqual([packed.get(one)?.text, packed.get(other)?.text], [undefined, 'other'])
+  assert.deepEqual([textAt(packed, one), textAt(packed, other)], [undefined, 'other'])
 })
 
 test('keys that come, grow, shrink and go at random are those of a Map', () => {
   const random = new SeededRandom(1)
-  const packed = new PackedKeys(1)
+  const packed = new PackedKeys(1, slotOf)
   const model = new Map<string, string>()
   const names = Array.from({ length: 6_000 }, (_, i) => `{${i % 5}}${i}`)
   // Pages and tables fill, empty, and fill again.
@@ -88,10 +84,10 @@ test('keys that come, grow, shrink and go at random are those of a Map', () => {
         model.delete(key)
       } else {
         model.set(key, `${step}`.padEnd(random.pick([5, 5, 30, 700]), key))
-        packed.set(key, textKey(model.get(key) as string))
+        packed.set(key, textPlace(model.get(key) as string), undefined)
       }
     }
-    for (const key of names) assert.equal(packed.get(key)?.text, model.get(key))
+    for (const key of names) assert.equal(textAt(packed, key), model.get(key))
     for (const slot of new Set(names.map(slotOf))) {
       const expected = [...model.keys()].filter((key) => slotOf(key) === slot)
       assert.deepEqual([...packed.keysOf(slot, () => true)].sort(), expected.sort())
@@ -146,4 +142,21 @@ test('who reads a slot over several turns gets each key that stays, as it is the
     for (const name of names) set(name, 'x'.repeat((read.size % 3) * 3_000), read.size)
   }
   assert.deepEqual([...read.keys()].sort(), names.sort())
+})
+
+test('a walk over a large hash gets each field that stays, while fields are removed and written again', () => {
+  const places = new HashPlaces(1)
+  const fields = Array.from({ length: 2_000 }, (_, i) => `${i}`)
+  for (const field of fields) places.set(field, textPlace(field))
+  const random = new SeededRandom(1)
+  const read = new Set<string>()
+  for (const [field, place] of places) {
+    assert.deepEqual(place, places.get(field))
+    read.add(field)
+    const changed = random.pick(fields)
+    places.set(changed, random.pick([removed('x'), textPlace('again')]))
+  }
+  assert.deepEqual([read.size, places.size], [2_000, 2_000])
+  for (const field of fields) places.delete(field)
+  assert.deepEqual([places.size, [...places]], [0, []])
 })

@@ -3,18 +3,23 @@ import { LoneValue } from '../versions/index.ts'
 import { CellIndex } from './cell-index.ts'
 import { type Address, Cells, noAddress } from './cells.ts'
 import { seededHashOf } from './hash.ts'
-import { LoneSum } from './place.ts'
-import { SharedKey } from './shared-key.ts'
-import { slotOf } from './slot.ts'
+import { LoneSum, type Place } from './place.ts'
+import type { TextPlace } from './text.ts'
+
+/** All places of a packed key. */
+export interface PackedPlaces {
+  readonly text: TextPlace
+  readonly end: Place<number, never> | undefined
+}
 
 /** Where the fields of a key are in its cell. The text follows the name. For a counter, `f64 since | i64 total` does. */
 const at = {
-  /** i32. The neighbours are keys of the same slot. */
+  /** i32. The neighbours are keys of the same chain. */
   hash: 0,
   next: 4,
   previous: 8,
   /** u16 */
-  slot: 12,
+  chain: 12,
   nameSize: 14,
   textSize: 16,
   /** i32. That of the end is `noActor` if the key has no such place. */
@@ -33,7 +38,7 @@ const noActor = -1
 const prefetchedSizeMax = 256
 const actorMax = 2 ** 31 - 1
 
-/** The keys of a slot, which are linked through their cells. */
+/** Keys that are listed together, such as those of a slot. Their cells are linked. */
 interface Chain {
   first: Address
   count: number
@@ -48,6 +53,8 @@ export class PackedKeys {
   readonly #index = new CellIndex()
   readonly #chains = new Map<number, Chain>()
   readonly #seed: number
+  readonly #chainOf: (key: string) => number
+  #size = 0
   /** Without a use of what `prefetch` reads, V8 could leave out the reads. */
   prefetched = 0
   /** The key that was searched last: a change follows its search. */
@@ -55,13 +62,14 @@ export class PackedKeys {
   #hash = 0
   #address = noAddress
 
-  /** Who knows `seed` can choose keys that make the search slow. */
-  constructor(seed: number) {
+  /** Who knows `seed` can choose keys that make the search slow. `chainOf` returns a number below 65,536. */
+  constructor(seed: number, chainOf: (key: string) => number) {
     this.#seed = seed | 0
+    this.#chainOf = chainOf
   }
 
-  get isEmpty(): boolean {
-    return this.#chains.size === 0
+  get size(): number {
+    return this.#size
   }
 
   /**
@@ -76,8 +84,11 @@ export class PackedKeys {
     }
   }
 
-  /** A copy. */
-  get(key: string): SharedKey | undefined {
+  has(key: string): boolean {
+    return this.#find(key) !== noAddress
+  }
+
+  get(key: string): PackedPlaces | undefined {
     const address = this.#find(key)
     if (address === noAddress) return undefined
     const { bytes, numbers } = this.#cells.pageOf(address)
@@ -91,15 +102,13 @@ export class PackedKeys {
         ? new LoneSum({ actor, stamp }, numbers.getFloat64(first, true), numbers.getBigInt64(first + 8, true))
         : new LoneValue(actor, stamp, latin1FromRange(bytes, first, first + size))
     const endActor = numbers.getInt32(cell + at.endActor, true)
-    if (endActor === noActor) return new SharedKey(text)
+    if (endActor === noActor) return { text, end: undefined }
     const endStamp = numbers.getFloat64(cell + at.endStamp, true)
-    return new SharedKey(text, new LoneValue(endActor, endStamp, numbers.getFloat64(cell + at.endsAt, true)))
+    return { text, end: new LoneValue(endActor, endStamp, numbers.getFloat64(cell + at.endsAt, true)) }
   }
 
-  /** Keeps a copy of the key. If it is not of the usual kind, this returns false and has the key no longer. */
-  set(key: string, known: SharedKey): boolean {
-    const text: unknown = known.onlyText
-    const end: unknown = known.end
+  /** Keeps the places of a key. If they are not of the usual kind, this returns false and has the key no longer. */
+  set(key: string, text: Place<unknown> | undefined, end: Place<unknown> | undefined): boolean {
     if (!isUsualText(text) || !(end === undefined || isUsualValue<number>(end))) {
       this.delete(key)
       return false
@@ -114,7 +123,7 @@ export class PackedKeys {
     numbers.setFloat64(cell + at.stamp, text.stamp, true)
     numbers.setInt32(cell + at.endActor, end?.actor ?? noActor, true)
     numbers.setFloat64(cell + at.endStamp, end?.stamp ?? 0, true)
-    numbers.setFloat64(cell + at.endsAt, known.endsAt, true)
+    numbers.setFloat64(cell + at.endsAt, end?.value ?? Number.POSITIVE_INFINITY, true)
     if (text instanceof LoneValue) {
       numbers.setUint16(cell + at.textSize, size, true)
       putLatin1(bytes, first, text.value)
@@ -130,24 +139,25 @@ export class PackedKeys {
     const address = this.#find(key)
     if (address === noAddress) return
     this.#address = noAddress
+    this.#size--
     this.#index.remove(this.#hash, address)
-    const slot = this.#slotAt(address)
-    this.#link(slot, this.#read(address, at.previous), this.#read(address, at.next))
-    if (--(this.#chains.get(slot) as Chain).count === 0) this.#chains.delete(slot)
+    const number = this.#chainAt(address)
+    this.#link(number, this.#read(address, at.previous), this.#read(address, at.next))
+    if (--(this.#chains.get(number) as Chain).count === 0) this.#chains.delete(number)
     const moved = this.#cells.free(address)
     if (moved === noAddress) return
     this.#index.move(this.#read(address, at.hash), moved, address)
-    this.#link(this.#slotAt(address), this.#read(address, at.previous), address)
-    this.#link(this.#slotAt(address), address, this.#read(address, at.next))
+    this.#link(this.#chainAt(address), this.#read(address, at.previous), address)
+    this.#link(this.#chainAt(address), address, this.#read(address, at.next))
   }
 
-  countOf(slot: number): number {
-    return this.#chains.get(slot)?.count ?? 0
+  countOf(number: number): number {
+    return this.#chains.get(number)?.count ?? 0
   }
 
-  /** The keys of a slot whose end `isWanted` accepts. No key may change before the last one is taken. */
-  *keysOf(slot: number, isWanted: (endsAt: number) => boolean): Iterable<string> {
-    const first = this.#chains.get(slot)?.first ?? noAddress
+  /** The keys of a chain whose end `isWanted` accepts. No key may change before the last one is taken. */
+  *keysOf(number: number, isWanted: (endsAt: number) => boolean): Iterable<string> {
+    const first = this.#chains.get(number)?.first ?? noAddress
     for (let address = first; address !== noAddress; address = this.#read(address, at.next)) {
       const { bytes, numbers } = this.#cells.pageOf(address)
       const cell = this.#cells.offsetOf(address)
@@ -188,29 +198,30 @@ export class PackedKeys {
     if (address === noAddress) return noAddress
     const { bytes, numbers } = this.#cells.pageOf(address)
     const cell = this.#cells.offsetOf(address)
-    const slot = slotOf(key)
+    const number = this.#chainOf(key)
     numbers.setInt32(cell + at.hash, this.#hash, true)
-    numbers.setUint16(cell + at.slot, slot, true)
+    numbers.setUint16(cell + at.chain, number, true)
     numbers.setUint16(cell + at.nameSize, key.length, true)
     putLatin1(bytes, cell + at.name, key)
-    const chain = this.#chains.get(slot) ?? { first: noAddress, count: 0 }
-    if (chain.count++ === 0) this.#chains.set(slot, chain)
-    this.#link(slot, address, chain.first)
-    this.#link(slot, noAddress, address)
+    const chain = this.#chains.get(number) ?? { first: noAddress, count: 0 }
+    if (chain.count++ === 0) this.#chains.set(number, chain)
+    this.#link(number, address, chain.first)
+    this.#link(number, noAddress, address)
     this.#index.add(this.#hash, address)
+    this.#size++
     this.#address = address
     return address
   }
 
-  /** Makes two keys of a slot neighbours. `noAddress` is the place before the first, and after the last. */
-  #link(slot: number, previous: Address, next: Address): void {
-    if (previous === noAddress) (this.#chains.get(slot) as Chain).first = next
+  /** Makes two keys of a chain neighbours. `noAddress` is the place before the first, and after the last. */
+  #link(number: number, previous: Address, next: Address): void {
+    if (previous === noAddress) (this.#chains.get(number) as Chain).first = next
     else this.#write(previous, at.next, next)
     if (next !== noAddress) this.#write(next, at.previous, previous)
   }
 
-  #slotAt(address: Address): number {
-    return this.#cells.pageOf(address).numbers.getUint16(this.#cells.offsetOf(address) + at.slot, true)
+  #chainAt(address: Address): number {
+    return this.#cells.pageOf(address).numbers.getUint16(this.#cells.offsetOf(address) + at.chain, true)
   }
 
   #read(address: Address, field: number): number {

@@ -44,6 +44,7 @@ const endedPerLook = 10
 export class SharedData {
   readonly #slots: (Slot | undefined)[] = new Array(slotCount).fill(undefined)
   readonly #packed: PackedKeys
+  readonly #seed: number
   /** How many keys are not packed. */
   #objectCount = 0
   /** By the number of their step. Each is here once, also if clients write and remove it all the time. */
@@ -66,7 +67,8 @@ export class SharedData {
 
   /** `seed` is a random number that clients must not know. Nothing but the speed depends on it. */
   constructor(seed = 0) {
-    this.#packed = new PackedKeys(seed)
+    this.#packed = new PackedKeys(seed, slotOf)
+    this.#seed = seed
   }
 
   /**
@@ -78,29 +80,32 @@ export class SharedData {
       const packed = this.#packed.get(key)
       const object = packed === undefined ? this.#slots[slotOf(key)]?.keys?.get(key) : undefined
       this.#lastKey = key
-      this.#lastKnown = packed ?? object
+      this.#lastKnown = packed === undefined ? object : new SharedKey(packed.text, packed.end)
       this.#isLastObject = object !== undefined
     }
     return this.#lastKnown
   }
 
-  /** These keys will be asked for soon. */
-  prefetch(keys: readonly string[]): void {
-    this.#packed.prefetch(keys)
+  /** These keys will be asked for soon, each perhaps with the field at the same position. */
+  prefetch(keys: readonly string[], fields: readonly string[]): void {
+    const [key = ''] = keys
+    if (keys.every((other) => other === key)) this.key(key)?.prefetch(fields)
+    else this.#packed.prefetch(keys)
   }
 
   get isEmpty(): boolean {
-    return this.#objectCount === 0 && this.#packed.isEmpty
+    return this.#objectCount === 0 && this.#packed.size === 0
   }
 
   /** `isNext`: the place was made from the one that is here, so nothing of that is missing in it. */
-  merge({ key, part, field, place }: Update, isNext = false): PlaceChange {
+  merge(update: Update, isNext = false): PlaceChange {
+    const { key, part, field } = update
     let known = this.key(key)
     if (known === undefined) {
       known = new SharedKey()
       this.#beginSlot(slotOf(key))
     }
-    const change = known.merge(part, field, place, isNext)
+    const change = known.merge(update, isNext, this.#seed)
     this.#store(key, known)
     // Most changes need nothing of their slot, which is seldom in the cache of the processor.
     const digest = this.#hasDigests ? this.#slotOf(key).digest : undefined
@@ -131,7 +136,7 @@ export class SharedData {
 
   /** Keeps the key that was asked for last in the form that suits it after a change. */
   #store(key: string, known: SharedKey): void {
-    const isObject = !this.#packed.set(key, known) && !known.isForgotten
+    const isObject = !this.#packed.set(key, known.onlyText, known.end) && !known.isForgotten
     this.#lastKnown = known.isForgotten ? undefined : known
     if (isObject === this.#isLastObject) return
     this.#isLastObject = isObject

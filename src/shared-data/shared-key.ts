@@ -1,5 +1,6 @@
 import { LoneValue, type Stamp } from '../versions/index.ts'
 import { type HashOrder, hashed, orderByHash } from './hash-order.ts'
+import { HashPlaces } from './hash-places.ts'
 import { type Elements, ListPlaces, orderElements } from './list-places.ts'
 import { emptyPlace, hasValue, lastWrite, mergePlaces, type Place } from './place.ts'
 import { type ScorePlace, scoreOf } from './score.ts'
@@ -29,9 +30,15 @@ export type TypeName = Exclude<PartName, 'expiry'>
 
 type SinglePart = 'text' | 'expiry'
 
+interface FieldUpdate {
+  readonly part: PartName
+  readonly field: string
+  readonly place: Place<unknown>
+}
+
 /** The places of one type with members or fields. */
 interface Part {
-  readonly places: Map<string, Place<unknown>> | ListPlaces | StreamPlaces
+  readonly places: Map<string, Place<unknown>> | HashPlaces | ListPlaces | StreamPlaces
   /** How many places have a value. */
   liveCount: number
   /** The last write that clients see. Undefined if it was removed, until somebody asks. */
@@ -70,9 +77,9 @@ export class SharedKey {
 
   /**
    * Merges an update into its place, and returns the places before and after. `isNext`: it was made from the one that is here, so
-   * nothing of that is missing in it.
+   * nothing of that is missing in it. `seed` is that of `PackedKeys`.
    */
-  merge(part: PartName, field: string, update: Place<unknown>, isNext: boolean): PlaceChange {
+  merge({ part, field, place: update }: FieldUpdate, isNext: boolean, seed: number): PlaceChange {
     if (isSingle(part)) {
       const before: Place<unknown> = this.single(part) ?? emptyPlace
       const after = isNext ? update : mergePlaces(before, update)
@@ -82,7 +89,7 @@ export class SharedKey {
     this.#parts ??= new Map()
     let own = this.#parts.get(part)
     if (own === undefined) {
-      own = { places: newPlaces(part), liveCount: 0, last: 0 }
+      own = { places: newPlaces(part, seed), liveCount: 0, last: 0 }
       this.#parts.set(part, own)
     }
     const before = own.places.get(field) ?? emptyPlace
@@ -98,6 +105,12 @@ export class SharedKey {
       else own.byHash.remove(hashed(field))
     }
     return { before, after }
+  }
+
+  /** These fields of the hash will be asked for soon. */
+  prefetch(fields: readonly string[]): void {
+    const places = this.#parts?.get('hash')?.places
+    if (places instanceof HashPlaces) places.prefetch(fields)
   }
 
   /** Forgets a removed place. Returns false if it has a value or does not exist. */
@@ -224,7 +237,8 @@ export class SharedKey {
   }
 }
 
-function newPlaces(part: PartName): Part['places'] {
+function newPlaces(part: PartName, seed: number): Part['places'] {
+  if (part === 'hash') return new HashPlaces(seed)
   return part === 'list' ? new ListPlaces() : part === 'stream' ? new StreamPlaces() : new Map()
 }
 

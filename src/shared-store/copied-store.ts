@@ -66,9 +66,13 @@ export class CopiedStore {
     return this.#options.store.atOnce(run)
   }
 
-  /** Most requests name their key first. */
+  /** Most requests name their key first, and then a field if they have one. */
   prefetch(requests: readonly (readonly string[])[]): void {
-    this.#options.store.data.prefetch(requests.map((words) => words[1] ?? ''))
+    const keys = requests.map((words) => words[1] ?? '')
+    this.#options.store.data.prefetch(
+      keys,
+      requests.map((words) => words[2] ?? ''),
+    )
   }
 
   execute(words: readonly string[]): Reply {
