@@ -197,16 +197,16 @@ export class ByteWriter {
   #longVarint(value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, 'varint takes a safe, non-negative integer')
     // The low 28 bits apart. Then each half fits into 32 bits, where no division is needed.
-    const low = value & 0xfff_ffff
     const high = (value / 0x1000_0000) | 0
-    const bitCount = high === 0 ? 32 - Math.clz32(low) : 60 - Math.clz32(high)
-    const last = ((bitCount - 1) / 7) | 0
-    const at = this.#take(last + 1)
+    let rest = high === 0 ? value | 0 : high
+    let at = this.#take((high === 0 ? 0 : 4) + (((38 - Math.clz32(rest)) / 7) | 0))
     const bytes = this.#bytes
-    for (let i = 0; i <= last; i++) {
-      const group = i < 4 ? low >>> (7 * i) : high >>> (7 * (i - 4))
-      bytes[at + i] = i < last ? group | 0x80 : group
+    if (high !== 0) {
+      this.#putU32(at, spread(value | 0))
+      at += 4
     }
+    for (; rest >= 0x80; rest >>>= 7) bytes[at++] = rest | 0x80
+    bytes[at] = rest
   }
 
   /** Leaves out `count` bytes, whose content is undefined. */
@@ -273,6 +273,17 @@ export class ByteWriter {
     larger.set(this.#bytes)
     this.#bytes = larger
   }
+}
+
+/** The low 28 bits as the first four bytes of a longer varint. */
+function spread(bits: number): number {
+  return (
+    (bits & 0x7f) |
+    ((bits << 1) & 0x7f00) |
+    ((bits << 2) & 0x7f_0000) |
+    ((bits << 3) & 0x7f00_0000) |
+    0x8080_8080
+  )
 }
 
 /**
