@@ -336,6 +336,23 @@ test('random changes on three members, merged in any order: all answer alike, an
   }
 })
 
+test('the short forms of a text, a counter and a score have the bytes of their lists', () => {
+  const replica = new Replica(1)
+  replica.set('text', 'v')
+  for (const amount of [5n, -12n]) replica.add('counter', amount)
+  for (const amount of [0.5, 2]) replica.addScore('scores', 'ann', amount)
+  const bytesOf = (update: Update): Uint8Array => {
+    const writer = new ByteWriter()
+    writeUpdate(writer, update)
+    return writer.copy()
+  }
+  for (const update of replica.log) {
+    const { seen, values, sums } = update.place
+    assert.notEqual(update.place.constructor, Object)
+    assert.deepEqual(bytesOf(update), bytesOf({ ...update, place: { seen, values, sums } } as Update))
+  }
+})
+
 function decoded(update: Update): Update {
   const writer = new ByteWriter()
   writeUpdate(writer, update)

@@ -1,6 +1,6 @@
 import { type ByteReader, type ByteWriter, latin1FromBytes, QuorateError } from '../base/index.ts'
 import { type DottedValue, LoneValue, placeOf, type Seen } from '../versions/index.ts'
-import { type Amount, type Sum, withSums } from './place.ts'
+import { type Amount, LoneSum, type Sum, withSums } from './place.ts'
 import type { Update } from './shared-data.ts'
 import type { PartName } from './shared-key.ts'
 
@@ -35,15 +35,8 @@ export function writeUpdate(writer: ByteWriter, { key, part, field, place }: Upd
   writer.u8(parts.indexOf(part) + 1)
   writer.sizedLatin1(key)
   writer.sizedLatin1(field)
-  if (place instanceof LoneValue) {
-    writer.varint(1)
-    writer.varint(place.actor)
-    writer.varint(place.stamp)
-    writer.varint(1)
-    writer.varint(0)
-    writer.varint(0)
-    writeContent(writer, place.value)
-    writer.varint(0)
+  if (place instanceof LoneValue || place instanceof LoneSum) {
+    writeLonePlace(writer, place)
     return
   }
   const { seen, values, sums = [] } = place
@@ -68,6 +61,31 @@ export function writeUpdate(writer: ByteWriter, { key, part, field, place }: Upd
     writer.varint(replacedThrough)
     writeContent(writer, typeof replaced === 'bigint' ? `${replaced}` : replaced)
   }
+}
+
+/** The same bytes, without making the lists. */
+function writeLonePlace(writer: ByteWriter, place: LoneValue<unknown> | LoneSum<Amount>): void {
+  const { actor, stamp } = place
+  writer.varint(1)
+  writer.varint(actor)
+  writer.varint(stamp)
+  if (place instanceof LoneValue) {
+    writer.varint(1)
+    writer.varint(0)
+    writer.varint(0)
+    writeContent(writer, place.value)
+    writer.varint(0)
+    return
+  }
+  const { since, total } = place
+  writer.varint(0)
+  writer.varint(1)
+  writer.varint(actor)
+  writer.varint(since)
+  writer.varint(stamp)
+  writeContent(writer, typeof total === 'bigint' ? `${total}` : total)
+  writer.varint(0)
+  writeContent(writer, typeof total === 'bigint' ? '0' : 0)
 }
 
 /** Errors: `frame-malformed`. */
