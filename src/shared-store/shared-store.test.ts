@@ -42,6 +42,17 @@ test('after a restart, everything that was answered is there, also when snapshot
   assert.equal(await run(again, 'INCR counter'), ':401')
 })
 
+test('a few hundred large writes of one key do not stay in the log', async () => {
+  const disk = createMemoryDisk()
+  const node = await startMember(disk)
+  const store = await openStore(node)
+  // Each fills a file of the log.
+  for (let round = 0; round < 200; round++) await run(store, `SET page ${'x'.repeat(60_000)}`)
+  await node.stop()
+  const { length } = await disk.list('/data/wal')
+  assert(length < 100, `${length} files`)
+})
+
 test('before a member has applied its log, it knows the others that are in it', async (t) => {
   const disk = createMemoryDisk()
   const node = await startMember(disk)

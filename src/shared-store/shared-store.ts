@@ -68,6 +68,8 @@ const waitingEntryCountMax = 16
  * written there at the same time: nothing after a refused entry would be durable.
  */
 const textSizeMax = 2 * 1024 * 1024
+/** Entries are large: the 10,000 of group 0 could be gigabytes. So the size of the log decides when a snapshot replaces it. */
+const snapshotCount = 16
 const startTimeoutMs = 60_000
 /** As many as `actorOf` gives. */
 const actorsMax = 2 ** 31 - 1
@@ -137,7 +139,7 @@ export class SharedStore implements OwnCopy {
       group: localGroupFirst,
       voters: [node.group.nodeId],
       createMachine: () => new SharedMachine(store.#parts),
-      limits: { commandBytesMax: commandBytesLimit },
+      limits: { commandBytesMax: commandBytesLimit, snapshotCount },
       failed,
     })
     // The end of the log is applied when this member leads its group.

@@ -32,7 +32,7 @@ export function startMember(disk: Disk): Promise<QuorateNode<unknown>> {
     initialState: 'new',
     dialAddresses: new Map(),
     // Small, so that a test sees snapshots.
-    limits: { ...defaultGroupLimits, tickMs: 10, snapshotCount: 20, snapshotLogBytesMin: 100_000 },
+    limits: { ...defaultGroupLimits, tickMs: 10, snapshotLogBytesMin: 100_000 },
     segmentBytesMax: 65_536,
     openBackend: async () => createMemoryBackend({ random, schedule: async (finish) => finish() }),
     createMachine: (backend) => createConsistentCore({ store: createStore(backend) }),
