@@ -40,6 +40,9 @@ const removalsStep = stampAt(1_000)
 /** All keys of a slot can end at once. Who removes them needs more time for each than for the look at it. */
 const endedPerLook = 10
 
+/** More would leave the cache of the processor again before their turn. */
+const prefetchedCountMax = 1_000
+
 /** All keys of one member, in slots. */
 export class SharedData {
   readonly #slots: (Slot | undefined)[] = new Array(slotCount).fill(undefined)
@@ -259,7 +262,9 @@ export class SharedData {
    */
   *updatesOf(slot: number): Iterable<Update> {
     if (this.#slots[slot] === undefined) return
-    for (const key of [...this.#keysOf(slot, () => true)]) yield* this.updatesOfKey(key)
+    const keys = [...this.#keysOf(slot, () => true)]
+    this.#packed.prefetch(keys.slice(0, prefetchedCountMax))
+    for (const key of keys) yield* this.updatesOfKey(key)
   }
 
   /** All places of a key. */
