@@ -17,7 +17,7 @@ const usage = `npm run bench:redis -- [options] [NAME=COMMAND ...]
   NAME=COMMAND      a node of Quorate, with a name for the output: before='node ../before/dist/quorate.cjs'
                     Default: quorate=bin/quorate. With the word PORT in it, any other server, which gets no flags
   --redis both      beside them: redis-server as it comes (default), with appendfsync always (always), both or none
-                    With both, also a server in Node that does no work: no server gets much more from redis-benchmark
+                    With both, also a server in Node that does no work, and the same with a durable write before its answers
   --rounds 3        windows of each server and load; the median counts, and the order changes with each round
   --requests 40000  in each window; eight times as many with pipelines
   --clients 64
@@ -115,7 +115,11 @@ function redisSides(which: string): Side[] {
     name: 'no work',
     command: async (_, port) => [process.execPath, import.meta.filename, noWorkFlag, `${port}`],
   }
-  if (which === 'both') return [plain, always, noWork]
+  const onlyDisk: Side = {
+    name: 'only disk',
+    command: async (directory, port) => [...(await noWork.command(directory, port)), join(directory, 'log')],
+  }
+  if (which === 'both') return [plain, always, noWork, onlyDisk]
   return which === 'always' ? [always] : which === 'none' ? [] : [plain]
 }
 
@@ -252,5 +256,5 @@ async function measureSessions({ port, node }: Running, count: number): Promise<
   return residentBytes(node.servingPid()) / 2 ** 20
 }
 
-if (process.argv[2] === noWorkFlag) serveWithoutWork(host, Number(process.argv[3]))
+if (process.argv[2] === noWorkFlag) serveWithoutWork(host, Number(process.argv[3]), process.argv[4])
 else await main()
