@@ -7,6 +7,7 @@
  * - place: one element of a part: the text of a key, a member of its set, a field of its hash, an
  *   element of its list. versions explains what it holds.
  * - update: the new content of one place. Members send each other updates, and keep them on disk.
+ * - packed: kept as bytes in a cell outside the heap, not as objects. Nothing outside this module can tell.
  * - slot: one of 16,384 portions of the keys, by a hash of the key.
  *
  * Rules for changes that were made without knowledge of each other
@@ -30,11 +31,12 @@
  *
  * Files in reading order: `place`, `text`, `score`, `order`, `score-order`, `hash`, `hash-order`, `list-places`,
  * `list-positions`, `stream-groups`, `stream-places`, `cells`, `cell-index`, `packed-keys`, `hash-places`, `shared-key`,
- * `shared-data`, `slot`, `update-codec`.
+ * `digests`, `shared-data`, `slot`, `update-codec`.
  *
  * Source of the rules: the documentation of Active-Active databases of Redis.
  */
 export { agreedActor, isAgreed } from './agreed.ts'
+export { digestOfPlace, isChanged } from './digests.ts'
 export { type HashOrder, orderByHash } from './hash-order.ts'
 export { type Element, type Elements, orderElements } from './list-places.ts'
 export { positionFor, spread } from './list-positions.ts'
@@ -49,7 +51,7 @@ export {
 } from './place.ts'
 export { addToScore, type ScorePlace, scoreOf } from './score.ts'
 export { orderByScore, type Scored, type ScoreOrder } from './score-order.ts'
-export { digestOfPlace, idOf, type PlaceName, SharedData, type Update } from './shared-data.ts'
+export { idOf, type PlaceName, SharedData, type Update } from './shared-data.ts'
 export type { PartName, PartPlaces, SharedKey, TypeName } from './shared-key.ts'
 export { slotCount, slotOf } from './slot.ts'
 export {

@@ -6,6 +6,7 @@ import { stampAt } from '../versions/index.ts'
 import {
   addToScore,
   addToText,
+  digestOfPlace,
   emptyPlace,
   hasValue,
   type Place,
@@ -17,6 +18,7 @@ import {
   slotOf,
   textOf,
   type Update,
+  type Write,
   write,
   writeUpdate,
 } from './index.ts'
@@ -351,6 +353,21 @@ test('the short forms of a text, a counter and a score have the bytes of their l
     assert.notEqual(update.place.constructor, Object)
     assert.deepEqual(bytesOf(update), bytesOf({ ...update, place: { seen, values, sums } } as Update))
   }
+})
+
+test('the digest of a place is the same in every build, because members compare it', () => {
+  const by = (actor: number, later: number): Write => ({ actor, stamp: 2 ** 51 + later })
+  const text = write(emptyPlace, by(7, 1), 'x')
+  const places = [
+    text,
+    write(text, by(9, 2), 'y'),
+    addToText(emptyPlace, by(7, 3), 5n),
+    remove(text, by(7, 4)),
+  ]
+  assert.deepEqual(
+    places.map((place = emptyPlace) => digestOfPlace({ key: 'cart', part: 'hash', field: 'pears', place })),
+    [4166253989758863, 340103665718926, 396113142190935, 289405872423128],
+  )
 })
 
 function decoded(update: Update): Update {

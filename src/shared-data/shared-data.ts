@@ -1,8 +1,8 @@
 import { assert } from '../base/index.ts'
 import { type Stamp, stampAt } from '../versions/index.ts'
-import { finish, mixNumber, mixText } from './hash.ts'
+import { digestOfPlaces, SlotDigests } from './digests.ts'
 import { PackedKeys } from './packed-keys.ts'
-import { hasValue, lastChange, type Place } from './place.ts'
+import { emptyPlace, hasValue, lastChange, type Place } from './place.ts'
 import { type PartName, type PartPlaces, type PlaceChange, SharedKey } from './shared-key.ts'
 import { slotCount, slotOf } from './slot.ts'
 
@@ -22,16 +22,8 @@ export type PlaceName = Pick<Update, 'key' | 'part' | 'field'>
 interface Slot {
   /** Those that are not packed. */
   keys: Map<string, SharedKey> | undefined
-  /** Follows all changes since somebody has asked for it. */
-  digest: Digest | undefined
   /** No key ends before this time. An index of all ends would need memory for each key. */
   firstEnd: number
-}
-
-/** The hashes of all places, added bit by bit without carry. So their order, which differs between members, does not matter. */
-interface Digest {
-  low: number
-  high: number
 }
 
 /** Removals are forgotten together if they were made in the same second. */
@@ -57,8 +49,7 @@ export class SharedData {
    * a slot with a million places.
    */
   keepsDigests = false
-  /** Some slot has a digest. */
-  #hasDigests = false
+  #digests: SlotDigests | undefined
   /** The last one of `forgetBefore`. */
   horizon: Stamp = 0
   /** The slot in which `endedKeys` goes on. */
@@ -89,11 +80,11 @@ export class SharedData {
     return this.#lastKnown
   }
 
-  /** These keys will be asked for soon, each perhaps with the field at the same position. */
-  prefetch(keys: readonly string[], fields: readonly string[]): void {
-    const [key = ''] = keys
-    if (keys.every((other) => other === key)) this.key(key)?.prefetch(fields)
-    else this.#packed.prefetch(keys)
+  /** These places will be asked for soon. Nothing but the speed depends on it. */
+  prefetch(places: readonly Pick<PlaceName, 'key' | 'field'>[]): void {
+    const [first] = places
+    if (places.some(({ key }) => key !== first?.key)) this.#packed.prefetch(places.map(({ key }) => key))
+    else if (first !== undefined) this.key(first.key)?.prefetch(places.map(({ field }) => field))
   }
 
   get isEmpty(): boolean {
@@ -110,12 +101,7 @@ export class SharedData {
     }
     const change = known.merge(update, isNext, this.#seed)
     this.#store(key, known)
-    // Most changes need nothing of their slot, which is seldom in the cache of the processor.
-    const digest = this.#hasDigests ? this.#slotOf(key).digest : undefined
-    if (digest !== undefined) {
-      mix(digest, { key, part, field, place: change.before })
-      mix(digest, { key, part, field, place: change.after })
-    }
+    this.#digests?.change(slotOf(key), update, change)
     if (part === 'expiry') {
       const slot = this.#slotOf(key)
       slot.firstEnd = Math.min(slot.firstEnd, known.endsAt)
@@ -127,9 +113,13 @@ export class SharedData {
 
   #beginSlot(number: number): void {
     if (this.#slots[number] !== undefined) return
-    const digest = this.keepsDigests ? { low: 0, high: 0 } : undefined
-    this.#slots[number] = { keys: undefined, digest, firstEnd: Number.POSITIVE_INFINITY }
-    this.#hasDigests ||= this.keepsDigests
+    this.#slots[number] = { keys: undefined, firstEnd: Number.POSITIVE_INFINITY }
+    if (this.keepsDigests) this.#followDigest(number, [])
+  }
+
+  #followDigest(slot: number, places: Iterable<Update>): void {
+    this.#digests ??= new SlotDigests()
+    this.#digests.follow(slot, places)
   }
 
   /** Of a key that is known. */
@@ -178,10 +168,9 @@ export class SharedData {
     }
   }
 
-  #forget(known: SharedKey, removed: PlaceContent): void {
+  #forget(known: SharedKey, removed: Update): void {
     if (!known.forget(removed.part, removed.field)) return
-    const { digest } = this.#slotOf(removed.key)
-    if (digest !== undefined) mix(digest, removed)
+    this.#digests?.change(slotOf(removed.key), removed, { before: removed.place, after: emptyPlace })
     this.#store(removed.key, known)
   }
 
@@ -195,6 +184,7 @@ export class SharedData {
     }
     this.#objectCount -= this.#slots[slot]?.keys?.size ?? 0
     this.#slots[slot] = undefined
+    this.#digests?.drop(slot)
     this.#lastKey = undefined
     return keys.length > 0
   }
@@ -277,21 +267,14 @@ export class SharedData {
 
   /** A number below 2^53 that is equal if everything at the key is. */
   digestOfKey(key: string): number {
-    const digest = { low: 0, high: 0 }
-    for (const update of this.updatesOfKey(key)) mix(digest, update)
-    return numberOf(digest)
+    return digestOfPlaces(this.updatesOfKey(key))
   }
 
   /** A number below 2^53 that is equal if the slots of two members are. 0 for a slot without keys. */
   digestOf(slot: number): number {
-    const own = this.#slots[slot]
-    if (own === undefined) return 0
-    if (own.digest === undefined) {
-      own.digest = { low: 0, high: 0 }
-      this.#hasDigests = true
-      for (const update of this.updatesOf(slot)) mix(own.digest, update)
-    }
-    return numberOf(own.digest)
+    if (this.#slots[slot] === undefined) return 0
+    if (this.#digests?.of(slot) === undefined) this.#followDigest(slot, this.updatesOf(slot))
+    return this.#digests?.of(slot) ?? 0
   }
 }
 
@@ -303,36 +286,4 @@ export function idOf({ key, part, field }: PlaceName): string {
 /** The step in which a place was removed last. Undefined if it has a value, or never had one. */
 function removalStepOf(place: Place<unknown>): number | undefined {
   return hasValue(place) || place.seen.length === 0 ? undefined : Math.floor(lastChange(place) / removalsStep)
-}
-
-/** A number below 2^53 that is equal if the place is. */
-export function digestOfPlace(update: PlaceContent): number {
-  const digest = { low: 0, high: 0 }
-  mix(digest, update)
-  return numberOf(digest)
-}
-
-type PlaceContent = PlaceName & { readonly place: Place<unknown> }
-
-/** Adds a place, or takes it out if it is in the digest. */
-function mix(digest: Digest, update: PlaceContent): void {
-  // There is no such place.
-  if (update.place.seen.length === 0) return
-  digest.low ^= hashOf(update, 0x811c9dc5)
-  digest.high ^= hashOf(update, 0x9747b28c)
-}
-
-function numberOf({ low, high }: Digest): number {
-  return (high & 0x1f_ffff) * 0x1_0000_0000 + (low >>> 0)
-}
-
-/** The stamps stand for the values: no two writes have the same. */
-function hashOf({ key, part, field, place }: PlaceContent, seed: number): number {
-  let hash = mixText(mixText(mixText(seed, key), part), field)
-  for (const { actor, through } of place.seen) hash = mixNumber(mixNumber(hash, actor), through)
-  for (const { actor, stamp } of place.values) hash = mixNumber(mixNumber(hash, actor), stamp)
-  for (const { actor, stamp, replacedThrough } of place.sums ?? []) {
-    hash = mixNumber(mixNumber(mixNumber(hash, actor), stamp), replacedThrough)
-  }
-  return finish(hash)
 }

@@ -68,10 +68,8 @@ export class CopiedStore {
 
   /** Most requests name their key first, and then a field if they have one. */
   prefetch(requests: readonly (readonly string[])[]): void {
-    const keys = requests.map((words) => words[1] ?? '')
     this.#options.store.data.prefetch(
-      keys,
-      requests.map((words) => words[2] ?? ''),
+      requests.map((words) => ({ key: words[1] ?? '', field: words[2] ?? '' })),
     )
   }
 

@@ -6,7 +6,7 @@ import { execute, isWriteRequest, Keyspace, type KeyspaceOwner, requestKeys } fr
 import type { Reply } from '../redis-codec/index.ts'
 import { commandBytesLimit, type Group, localGroupFirst, type QuorateNode } from '../replication/index.ts'
 import { everywhere, type Placement } from '../ring/index.ts'
-import { digestOfPlace, SharedData, slotOf, type Update, writeUpdate } from '../shared-data/index.ts'
+import { isChanged, SharedData, slotOf, type Update, writeUpdate } from '../shared-data/index.ts'
 import { actorOf, type Exchange, type OwnCopy } from '../shared-exchange/index.ts'
 import { HybridClock, mergeSeen, type Stamp, stampAt, wallTimeOf } from '../versions/index.ts'
 import {
@@ -70,6 +70,7 @@ const waitingEntryCountMax = 16
 const textSizeMax = 2 * 1024 * 1024
 /** Entries are large: the 10,000 of group 0 could be gigabytes. So the size of the log decides when a snapshot replaces it. */
 const snapshotCount = 16
+const prefetchedCount = 32
 const startTimeoutMs = 60_000
 /** As many as `actorOf` gives. */
 const actorsMax = 2 ** 31 - 1
@@ -233,16 +234,11 @@ export class SharedStore implements OwnCopy {
   }
 
   #merge(updates: readonly Update[]): void {
-    for (const update of updates) {
+    for (const [i, update] of updates.entries()) {
+      if (i % prefetchedCount === 0) this.data.prefetch(updates.slice(i, i + prefetchedCount))
       this.#writer.learn(update.place.seen)
-      const { before, after } = this.data.merge(update)
       // Comparisons also bring places that are older than the own ones.
-      if (
-        before === after ||
-        digestOfPlace({ ...update, place: before }) === digestOfPlace({ ...update, place: after })
-      )
-        continue
-      this.#keep(update)
+      if (isChanged(this.data.merge(update))) this.#keep(update)
     }
   }
 
