@@ -9,11 +9,12 @@ import { Scheduler } from '../simulator/scheduler.ts'
 import { TallyMachine } from '../simulator/tally-machine.ts'
 import { createMemoryBackend, createStore } from '../state-store/index.ts'
 import type { Group } from './contract.ts'
+import { ReplicatedGroup } from './group.ts'
 import { localGroupFirst, openNode, type QuorateNode } from './node.ts'
 import { defaultGroupLimits, type GroupLimits } from './options.ts'
 
 const names = ['n1', 'n2', 'n3'] as const
-type Name = (typeof names)[number]
+type Name = (typeof names)[number] | 'n4' | 'n5'
 const urlOf = (name: string): string => `http://${name}:2380`
 const timeout = { timeoutMs: 5_000 }
 
@@ -277,6 +278,50 @@ test('a group gives no vote to a new member whose removal is under way', async (
   await scheduler.complete(removal)
   cluster.kill('n2')
   assert.equal(await cluster.write('n1', 1, 'alone'), 1)
+})
+
+test('a leader that is behind in another group removes no voter before it has caught up there', async (t) => {
+  const cluster = new Cluster(1)
+  const { scheduler } = cluster
+  await cluster.start()
+  await cluster.write('n1', 1, 'a')
+  await cluster.untilEqual()
+  // From now on, n3 hears nothing in group 1.
+  const [behind] = cluster.of('n3').groups
+  assert.ok(behind instanceof ReplicatedGroup)
+  const deafness = t.mock.method(behind, 'receive', () => undefined)
+  const idOf = (name: Name): NodeId => cluster.of(name).node.group.nodeId
+  const lead = async (name: Name): Promise<void> => {
+    const findLeader = () => [...cluster.running.values()].find(({ node }) => node.group.isSettledLeader)
+    await cluster.until(() => findLeader() !== undefined)
+    const { group } = present(findLeader(), 'a node leads').node
+    if (group.nodeId !== idOf(name)) await scheduler.complete(group.transferLeadership(idOf(name), timeout))
+    await cluster.until(() => cluster.of(name).node.group.isSettledLeader)
+  }
+  await lead('n1')
+  const { node } = cluster.of('n1')
+  for (const name of ['n4', 'n5'] as const) {
+    await scheduler.complete(node.group.addMember([urlOf(name)], false, timeout))
+    await cluster.start([name])
+    await cluster.until(() => node.lastingVoters?.includes(idOf(name)) === true)
+  }
+  await scheduler.complete(node.group.removeMember(idOf('n2'), timeout))
+  cluster.kill('n2')
+
+  // Group 1 has the voters n1, n3, n4 and n5. Without the last two it could never change them again.
+  await lead('n3')
+  const remove = (id: NodeId): Promise<unknown> => scheduler.complete(node.group.removeMember(id, timeout))
+  const added = [idOf('n4'), idOf('n5')]
+  // The time of the call may end while the leader still tries to catch up.
+  for (const id of added) await assert.rejects(remove(id), { code: /^(change-in-progress|outcome-unknown)$/ })
+  assert.equal(node.group.members().length, 4)
+
+  deafness.mock.restore()
+  // A dead member can still be removed.
+  cluster.kill('n4')
+  for (const id of added) await remove(id)
+  cluster.kill('n5')
+  assert.equal(await cluster.write('n1', 1, 'a'), 2)
 })
 
 test('groups that each member has for itself take no part in changes of the members', async () => {

@@ -68,6 +68,8 @@ export interface GroupVotes {
   isVoter(id: NodeId): boolean
   /** The vote of the member counts, perhaps only until a change is complete. */
   hasVote(id: NodeId): boolean
+  /** Resolves when this node has applied everything that the group had committed before. */
+  readBarrier(options: CallOptions): Promise<void>
 }
 
 /** After these errors, the request is sent again until its deadline. */
@@ -226,16 +228,35 @@ export class MemberChanges {
       this.#prepare(list, beforePromotion(list, request.id))
     }
     const needed = neededMajority(list, request)
+    const hasVoteElsewhere = (): boolean =>
+      request.kind === 'remove' && others.some((group) => group.hasVote(request.id))
+    const hadVoteElsewhere = hasVoteElsewhere()
+    if (request.kind === 'remove' && needed !== undefined && !hadVoteElsewhere) await this.#catchUp(others)
     if (needed !== undefined) await this.#proveMajority(list, request, needed)
     if (!equalBytes(raft.configuration.context, context)) {
       throw new QuorateError('change-in-progress', 'another change was faster')
     }
-    if (request.kind === 'remove' && others.some((group) => group.hasVote(request.id))) {
+    if (request.kind === 'remove' && (hadVoteElsewhere || hasVoteElsewhere())) {
       // A removed member may stop at once, but the other groups may still need its vote to change their own voters.
       this.#removal = { term: raft.term, askedMs: this.#options.time.monotonicMs() }
       this.#prepare(list, beforeRemoval(list, request.id))
     }
     this.#propose(changeMemberList(list, request, this.view))
+  }
+
+  /**
+   * A voter of group 0 that has no vote in the log of another group may have got it in entries that this node lacks. This needs
+   * only a majority of each group, as taking the vote away does.
+   */
+  async #catchUp(groups: readonly GroupVotes[]): Promise<void> {
+    const { tickMs, electionTicks } = this.#options.limits
+    try {
+      await Promise.all(groups.map((group) => group.readBarrier({ timeoutMs: tickMs * electionTicks })))
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      const text = `the leader is not sure to be up to date in the other groups: ${error.message}`
+      throw new QuorateError('change-in-progress', text)
+    }
   }
 
   /** Tells the other groups to change first. The asking node repeats its request until they have. */

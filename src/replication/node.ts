@@ -563,7 +563,11 @@ class RunningNode<Result> implements QuorateNode<Result> {
 }
 
 /** Votes that may be there or not. */
-const unknownVotes: GroupVotes = { isVoter: () => false, hasVote: () => true }
+const unknownVotes: GroupVotes = {
+  isVoter: () => false,
+  hasVote: () => true,
+  readBarrier: () => Promise.resolve(),
+}
 
 function isAlone({ voters, outgoing }: Configuration, nodeId: NodeId): boolean {
   return outgoing.length === 0 && voters.length === 1 && voters[0] === nodeId
