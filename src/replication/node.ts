@@ -89,6 +89,10 @@ export interface QuorateNode<Result> {
   readonly outside: OutsideMembers
   /** Connects to these members when there is something to send, and accepts no more connections from the removed ones. */
   reach(outside: OutsideMembers): void
+  /** Peers of this cluster that were not in the last `reach`. They have connected to this node, or `seekMembers` found them. */
+  readonly reportedPeers: readonly NodeId[]
+  /** Asks once at each of `joinAddresses` for the members of group 0. Failures and other clusters are only logged. */
+  seekMembers(): Promise<void>
   /** `admit` decides about nodes that want to join as data members. Its error `handshake-refused` is sent to them. */
   admitWith(admit: (request: JoinRequest) => Promise<void>): void
   /** Publishes other client URLs than those in the options. */
@@ -245,6 +249,14 @@ class RunningNode<Result> implements QuorateNode<Result> {
 
   reach(outside: OutsideMembers): void {
     this.#peers.reach(outside)
+  }
+
+  get reportedPeers(): readonly NodeId[] {
+    return this.#peers.reportedPeers
+  }
+
+  seekMembers(): Promise<void> {
+    return this.#peers.seekMembers()
   }
 
   admitWith(admit: (request: JoinRequest) => Promise<void>): void {

@@ -1,4 +1,11 @@
-import { formatId, type NodeId, noNode, QuorateError, type SeededRandom } from '../base/index.ts'
+import {
+  formatId,
+  isQuorateError,
+  type NodeId,
+  noNode,
+  QuorateError,
+  type SeededRandom,
+} from '../base/index.ts'
 import { type Address, type Logger, withoutRepeats } from '../io/index.ts'
 import type { CallOptions, JoinRequest, OutsideMember, OutsideMembers } from './contract.ts'
 import type { GroupHost } from './group-host.ts'
@@ -6,7 +13,7 @@ import type { Hello, Refusal, WhoAmI, YouAre } from './handshake.ts'
 import type { Identity } from './identity.ts'
 import { askWhoIAm } from './join.ts'
 import { KnownDirectories } from './known-directories.ts'
-import { encodeMemberList, type MemberList, type MemberRecord } from './members.ts'
+import { decodeMemberList, encodeMemberList, type MemberList, type MemberRecord } from './members.ts'
 import { findByUrls, findMember, findPeer } from './membership.ts'
 import type { NodeOptions } from './node-options.ts'
 import { PeerChannel } from './peer-channel.ts'
@@ -20,6 +27,8 @@ const helloTimeoutMs = 5_000
 /** Connections to members outside group 0 are opened when they are needed. */
 const unusedMsMax = 60_000
 const forwardTimeoutMs = 10_000
+/** Less than the pause of `askWhoIAm` between two attempts. */
+const oneAttemptMs = 100
 /** Limit of the addresses that are kept from hellos. */
 const reportedAddressesMax = 64
 
@@ -45,6 +54,7 @@ export interface PeersOptions {
     | 'dialAddresses'
     | 'limits'
     | 'arePeersChecked'
+    | 'joinAddresses'
   >
   readonly identity: Identity
   readonly random: SeededRandom
@@ -67,7 +77,7 @@ export class Peers {
   readonly #knownDirectories = new KnownDirectories()
   /** For causes that remain while peers try again and again. */
   readonly #quietLogger: Logger
-  /** Addresses from the hellos of peers, newest last. */
+  /** Addresses from the hellos of peers and from `seekMembers`, newest last. */
   readonly #reportedAddresses = new Map<NodeId, readonly Address[]>()
   /** The newest list in the log, committed or not. */
   #members: MemberList
@@ -124,6 +134,46 @@ export class Peers {
     for (const id of [...outside.removed, ...outside.members.map((member) => member.id)])
       this.#reportedAddresses.delete(id)
     this.#keepChannels()
+  }
+
+  /** Peers of this cluster that this node has heard of, and that were not in the last `reach`. */
+  get reportedPeers(): readonly NodeId[] {
+    return [...this.#reportedAddresses.keys()]
+  }
+
+  /** Asks once at each of `joinAddresses` for the members of group 0, and connects to them if they are of this cluster. */
+  async seekMembers(): Promise<void> {
+    const { node, identity } = this.#options
+    const { network, time, joinAddresses = [] } = node
+    for (const address of joinAddresses) {
+      const asked = urlOf(address)
+      try {
+        // This asks who has that URL, which changes nothing there. Another cluster might grant a request to join.
+        const question = { peerUrls: [asked] }
+        const answer = await askWhoIAm({
+          network,
+          time,
+          addresses: [address],
+          question,
+          timeoutMs: oneAttemptMs,
+        })
+        if (this.#isClosed) return
+        if (answer.clusterId !== identity.clusterId) {
+          this.#quietLogger.log('warn', 'join-address-of-other-cluster', {
+            asked,
+            cluster: formatId(answer.clusterId),
+          })
+          continue
+        }
+        for (const { id, peerUrls } of decodeMemberList(answer.members).members) {
+          if (!this.outside.removed.includes(id)) this.#report(id, peerUrls)
+        }
+      } catch (error) {
+        if (!isQuorateError(error)) throw error
+        if (this.#isClosed) return
+        this.#quietLogger.log('info', 'join-address-failed', { asked, cause: error.message })
+      }
+    }
   }
 
   /** `admit` decides about nodes that want to join as data members. Its error `handshake-refused` is sent to them. */
@@ -329,8 +379,13 @@ export class Peers {
       if (!this.#channels.has(from)) this.#openOutside(from)
       return
     }
-    this.#reportedAddresses.delete(from)
-    this.#reportedAddresses.set(from, this.#addressesIn({ name: '', peerUrls }))
+    this.#report(from, peerUrls)
+  }
+
+  #report(peer: NodeId, peerUrls: readonly string[]): void {
+    if (peerUrls.length === 0) return
+    this.#reportedAddresses.delete(peer)
+    this.#reportedAddresses.set(peer, this.#addressesIn({ name: '', peerUrls }))
     for (const id of this.#reportedAddresses.keys()) {
       if (this.#reportedAddresses.size <= reportedAddressesMax) break
       this.#reportedAddresses.delete(id)

@@ -36,12 +36,17 @@ const pollMs = 1_000
 const answerMsMax = 2_000
 /** How long a start waits for news of the cluster, if this member has been there before. */
 const newsMsMax = 3_000
+/** After this time without a copy, all known members of group 0 may have been replaced. */
+const lostMs = 5_000
 const firstCopyMsMax = 30_000
 /** One command can change so many entries. */
 const changesMax = 1_000
 const changeTimeoutMs = 5_000
 
-type Node = Pick<QuorateNode<Applied>, 'group' | 'memberIds' | 'outside' | 'fail'>
+type Node = Pick<
+  QuorateNode<Applied>,
+  'group' | 'memberIds' | 'outside' | 'reportedPeers' | 'seekMembers' | 'fail'
+>
 
 interface CopyOptions {
   readonly node: Node
@@ -107,12 +112,16 @@ export class ClusterFollower {
   readonly #options: FollowerOptions
   readonly #isCopied = Promise.withResolvers<void>()
   #tag = ''
+  /** When the copy was last found to be up to date, or the start. */
+  #copiedMs: number
   #isStopped = false
 
   constructor(options: FollowerOptions) {
     this.#options = options
     this.#isCopied.promise.catch(() => undefined)
+    this.#copiedMs = options.time.monotonicMs()
     void this.#run()
+    void this.#seekWhileLost()
   }
 
   /**
@@ -140,11 +149,15 @@ export class ClusterFollower {
   async #run(): Promise<void> {
     const { node, time, logger } = this.#options
     for (let turn = 0; !this.#isStopped; ) {
-      const core = node.outside.members.filter(({ isInCore }) => isInCore)
-      const asked = core[turn % core.length]
+      const core = node.outside.members.filter(({ isInCore }) => isInCore).map(({ id }) => id)
+      // Data members among the reported peers refuse the question.
+      const sources = this.#isLost ? [...core, ...node.reportedPeers] : core
+      const asked = sources[turn % sources.length]
       try {
-        if (asked !== undefined && (await this.#copyFrom(asked.id))) this.#isCopied.resolve()
-        else turn++
+        if (asked !== undefined && (await this.#copyFrom(asked))) {
+          this.#copiedMs = time.monotonicMs()
+          this.#isCopied.resolve()
+        } else turn++
       } catch (error) {
         if (!isQuorateError(error)) throw error
         if (error.code === 'stopped') {
@@ -155,6 +168,19 @@ export class ClusterFollower {
         turn++
       }
       await sleep(time, this.#tag === '' ? pollMs / 10 : pollMs)
+    }
+  }
+
+  get #isLost(): boolean {
+    return this.#options.time.monotonicMs() - this.#copiedMs >= lostMs
+  }
+
+  /** Runs beside `#run`, so that an address without an answer does not delay the questions to known members. */
+  async #seekWhileLost(): Promise<void> {
+    const { node, time } = this.#options
+    while (!this.#isStopped) {
+      if (this.#isLost) await node.seekMembers()
+      await sleep(time, pollMs)
     }
   }
 

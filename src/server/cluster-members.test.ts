@@ -37,7 +37,20 @@ class Machines {
     return this.done(this.#start(name, asked, port))
   }
 
-  async #start(name: string, asked: string | undefined, port: number): Promise<Running> {
+  /** `name` takes the place of the only member of group 0, which is killed. */
+  async replace(old: Running, name: string): Promise<Running> {
+    const { group } = old.node
+    await this.done(group.addMember([urlOf(name)], false, { timeoutMs }))
+    const next = await this.done(this.#start(name, undefined, 2380, old.node.name))
+    await this.until('both vote', () => next.node.lastingVoters?.length === 2)
+    await this.done(next.node.group.removeMember(group.nodeId, { timeoutMs }))
+    this.kill(old.node.name)
+    return next
+  }
+
+  /** `voter`: the member of an existing cluster, to which this node was added. */
+  async #start(name: string, asked: string | undefined, port: number, voter?: string): Promise<Running> {
+    const others = voter === undefined ? [] : [{ name: voter, peerUrls: [urlOf(voter)] }]
     const peerUrls = [`http://${name}:${port}`]
     const world = this.#machineOf(name).boot()
     const failures: unknown[] = []
@@ -50,9 +63,9 @@ class Machines {
       peerUrls,
       clientUrls: [],
       listenPeerAddresses: [{ host: name, port }],
-      initialCluster: [{ name, peerUrls }],
+      initialCluster: [{ name, peerUrls }, ...others],
       initialToken: 'test',
-      initialState: 'new',
+      initialState: voter === undefined ? 'new' : 'existing',
       dialAddresses: new Map(),
       joinAddresses: asked === undefined ? [] : [{ host: asked, port: 2380 }],
       limits: defaultGroupLimits,
@@ -95,8 +108,13 @@ class Machines {
     return this.#scheduler.complete(promise)
   }
 
+  /** Whether the condition is reached within some seconds. */
+  reaches(isReached: () => boolean): Promise<boolean> {
+    return this.#scheduler.runUntil(isReached, this.#scheduler.now + 20_000)
+  }
+
   async until(what: string, isReached: () => boolean): Promise<void> {
-    assert.ok(await this.#scheduler.runUntil(isReached, this.#scheduler.now + 20_000), what)
+    assert.ok(await this.reaches(isReached), what)
   }
 }
 
@@ -154,4 +172,27 @@ test('a data member starts while it is alone, and one that was removed cannot re
   await assert.rejects(Promise.reject(again.failures[0]), removed)
   machines.kill('one')
   await assert.rejects(machines.start('one', 'core', 2399), { code: 'stopped' })
+})
+
+test('a data member whose voters were all replaced finds the new ones where it is to join, and no other cluster', async () => {
+  const machines = new Machines()
+  const old = await machines.start('old')
+  await machines.done(old.members.expect(urlOf('one')))
+  await machines.start('one', 'old')
+  machines.kill('one')
+  const next = await machines.replace(old, 'next')
+
+  const foreign = await machines.start('foreign')
+  await machines.done(foreign.members.expect(urlOf('one')))
+  const misled = await machines.start('one', 'foreign')
+  const isInTouch = (): boolean => misled.node.reportedPeers.length + foreign.members.dataMembers.length > 0
+  assert.equal(await machines.reaches(isInTouch), false)
+  assert.deepEqual(misled.failures, [])
+  machines.kill('one')
+
+  // It has moved, too, so nobody can connect to it.
+  const one = await machines.start('one', 'next', 2399)
+  await machines.until('it knows the new voter', () => idsOf(one).join() === idsOf(next).join())
+  const isAtNewAddress = (): boolean => next.members.dataMembers[0]?.peerUrls[0] === 'http://one:2399'
+  await machines.until('its new address is known', isAtNewAddress)
 })

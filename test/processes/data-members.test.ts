@@ -110,6 +110,52 @@ test('data members take writes without any voter, and all members have the same 
   await allAnswer('GET end', '$3 yes')
 })
 
+test('a data member finds the cluster again after all voters that it knows were replaced', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await planCluster(t, 1, ['--listen-redis-urls', '', '--listen-kafka-urls', ''])
+  const old = cluster.node(0)
+  const ports = await freePorts(8)
+  const [dataPort = 0, nextPort = 0] = ports.slice(6)
+  const data = new ProcessNode('d1', join(cluster.directory, 'd1'), ports.slice(0, 3))
+  const next = new ProcessNode('n2', join(cluster.directory, 'n2'), ports.slice(3, 6))
+  cluster.nodes.push(data, next)
+  const run = async (port: number, line: string): Promise<string> => {
+    const client = await connectLines(port)
+    return await client.run(line).finally(() => client.close())
+  }
+  const arrives = (port: number, key: string): Promise<boolean> =>
+    eventually(`key ${key}`, async () => (await run(port, `GET ${key}`)) === '$3 yes' || undefined)
+  const members = async (at: ProcessNode, ...words: string[]): Promise<void> => {
+    const { code, stderr } = await runToEnd(['members', ...words, '--endpoints', at.endpoint])
+    assert.equal(code, 0, stderr)
+  }
+  await old.startReady()
+  const oldId = (await old.status()).memberId
+  await members(old, 'add', data.peerUrl)
+  data.flags = ['--join', old.peerUrl, '--listen-redis-urls', `127.0.0.1:${dataPort}`]
+  await data.startReady()
+  await old.end('SIGTERM')
+  assert.equal(await run(dataPort, 'SET stranded yes'), '+OK')
+  await data.end('SIGTERM')
+
+  await old.startReady()
+  await old.must('memberAdd', { peerURLs: [next.peerUrl] })
+  next.flags = [
+    ...['--initial-cluster', `n1=${old.peerUrl},n2=${next.peerUrl}`, '--initial-cluster-state', 'existing'],
+    ...['--listen-redis-urls', `127.0.0.1:${nextPort}`, '--listen-kafka-urls', ''],
+  ]
+  await next.startReady()
+  await eventually('second voter', async () => !(await next.status()).group.isLearner || undefined)
+  await next.must('memberRemove', { ID: BigInt(`0x${oldId}`) })
+  assert.equal((await old.ended()).code, 5)
+  assert.equal(await run(nextPort, 'SET missed yes'), '+OK')
+
+  // Its flags still name the old voter. The new one connects to it.
+  await data.startReady()
+  await arrives(nextPort, 'stranded')
+  await arrives(dataPort, 'missed')
+})
+
 test('a node with a port that is in use names the flag, and does not join', async (t) => {
   if (isLeftOut(t)) return
   const cluster = await planCluster(t, 1, ['--listen-redis-urls', '', '--listen-kafka-urls', ''])
