@@ -1,5 +1,5 @@
 import { assert, isQuorateError, QuorateError } from '../base/index.ts'
-import type { Logger, Maybe, Time } from '../io/index.ts'
+import { type Logger, type Maybe, sleep, type Time } from '../io/index.ts'
 import type { RaftNode, RaftRestore, SnapshotMetadata } from '../raft/index.ts'
 import type { SnapshotStore, WriteAheadLog } from '../storage/index.ts'
 import type { AppliedMembers } from './applied-members.ts'
@@ -40,6 +40,7 @@ export interface SnapshotWriterOptions<Result> {
 
 /** One snapshot may be damaged, so two are kept. While another is written, there are three. */
 export const snapshotsKept = 2
+const logPollMs = 5
 
 /**
  * Writes a snapshot when the log has grown enough, and then releases the log before the oldest snapshot that is kept. The log on
@@ -51,6 +52,7 @@ export const snapshotsKept = 2
  * 2. The low-water mark is never after the oldest snapshot that is kept, and never after the durable content of the store.
  * 3. If the state proves to be wrong while a snapshot is written, the snapshot is dropped.
  * 4. A snapshot that refers to files is saved when they have everything up to its index.
+ * 5. A snapshot with changes after its index is saved when the log has them.
  */
 export class SnapshotWriter<Result> {
   /** End of the last snapshot. */
@@ -172,6 +174,7 @@ export class SnapshotWriter<Result> {
         if (this.#options.isStopped()) throw stoppedError()
         return source.next()
       },
+      isLogged: source.isLogged,
       done: () => {
         source.done()
         release()
@@ -205,7 +208,8 @@ export class SnapshotWriter<Result> {
     this.#startCounting()
     try {
       if (files !== undefined) await flusher.reach(mark.end.index)
-      const file = await snapshots.save(mark, () => source.next())
+      const { isLogged } = source
+      const file = await snapshots.save(mark, () => source.next(), isLogged && (() => this.#until(isLogged)))
       this.lastIndex = Math.max(this.lastIndex, mark.end.index)
       if (lossCount !== this.#options.condition.lossCount) {
         snapshots.forget(file)
@@ -217,6 +221,13 @@ export class SnapshotWriter<Result> {
       source.done()
     }
     await this.#release()
+  }
+
+  async #until(isLogged: () => boolean): Promise<void> {
+    while (!isLogged()) {
+      if (this.#options.isStopped()) throw stoppedError()
+      await sleep(this.#options.time, logPollMs)
+    }
   }
 
   /**

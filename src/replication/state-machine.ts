@@ -109,6 +109,11 @@ export interface SnapshotSource {
   readonly appliedTerm: number
   /** Returns the next chunk, or undefined at the end. Takes at most a few milliseconds. */
   next(): Uint8Array | undefined
+  /**
+   * For chunks that can have changes after `appliedIndex`: whether all of those are durable in the log. It is asked after the
+   * last chunk, until it is true. Errors: `disk-full`.
+   */
+  readonly isLogged?: (() => boolean) | undefined
   done(): void
 }
 

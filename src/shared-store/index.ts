@@ -9,7 +9,8 @@
  * 2. Entries are written one after the other, so the changes become durable in the order in which they were made.
  * 3. A change that finds the disk full is kept and tried again. Until it is durable, further changes are refused.
  * 4. What other members send is merged, stored and answered in the same way. `shared-exchange` has the rules.
- * 5. A snapshot may contain changes that are newer than its index. The log has them, too, and merging them again changes nothing.
+ * 5. A snapshot may contain changes that are newer than its index. It counts only when they are durable in the log, too.
+ *    Merging them again changes nothing.
  *
  * Files in reading order: `writer`, `shared-machine`, `shared-store`, `copied-store`.
  */

@@ -20,6 +20,8 @@ interface SharedMachineParts {
   readonly acceptors: SlotAcceptors
   readonly writer: Writer
   readonly placed: { placement: Placement }
+  /** The result tells whether all changes before this call are durable. Errors of the result: `disk-full`. */
+  readonly followLog: () => () => boolean
 }
 
 /**
@@ -48,9 +50,11 @@ export class SharedMachine implements StateMachine<void> {
   readonly #acceptors: SlotAcceptors
   readonly #writer: Writer
   readonly #placed: SharedMachineParts['placed']
+  readonly #followLog: SharedMachineParts['followLog']
 
   /** `clock` learns the stamps of everything that was stored. */
-  constructor({ data, clock, run, acceptors, writer, placed }: SharedMachineParts) {
+  constructor({ data, clock, run, acceptors, writer, placed, followLog }: SharedMachineParts) {
+    this.#followLog = followLog
     this.#placed = placed
     this.#data = data
     this.#writer = writer
@@ -97,6 +101,7 @@ export class SharedMachine implements StateMachine<void> {
     const updates = allUpdates(this.#data)
     const requests = this.#acceptors.requests()
     let [isFirst, hasMark] = [true, false]
+    let isDurable: (() => boolean) | undefined
     return {
       appliedIndex,
       appliedTerm,
@@ -120,6 +125,11 @@ export class SharedMachine implements StateMachine<void> {
           writeAnsweredRequest(chunk, request.value)
         }
         return chunk.size === 0 ? undefined : chunk.copy()
+      },
+      // The chunks can have a part of a change: a renamed key under neither of its names. Only the log has the rest.
+      isLogged: () => {
+        isDurable ??= this.#followLog()
+        return isDurable()
       },
       done: () => undefined,
     }

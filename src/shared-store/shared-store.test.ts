@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { openStore, startMember } from '../../test/support/shared-store.ts'
+import { openStore, startMember, time } from '../../test/support/shared-store.ts'
 import { isLeftOut } from '../../test/support/slow.ts'
 import { QuorateError } from '../base/index.ts'
+import { sleep } from '../io/index.ts'
 import { createMemoryDisk } from '../platform/index.ts'
 import { writeReply } from '../redis-codec/index.ts'
+import { slotOf } from '../shared-data/index.ts'
 import type { SharedStore } from './index.ts'
 
 /** The reply in one line, when it may be sent. */
@@ -174,3 +176,42 @@ test('changes that belong together are in one entry', async (t) => {
   await new Promise<void>((resolve) => store.whenDurable(resolve))
   assert.equal(sizes.length, 3)
 })
+
+for (const code of ['timeout', 'disk-full'] as const) {
+  test(`a snapshot with half of a change does not count while the log lacks it (${code})`, async (t) => {
+    const disk = createMemoryDisk()
+    const node = await startMember(disk)
+    let isRefusing = false
+    const store = await openStore({
+      group: node.group,
+      startGroup: async (options) => {
+        const group = await node.startGroup(options)
+        const propose = group.propose.bind(group)
+        group.propose = (...given) =>
+          isRefusing ? Promise.reject(new QuorateError(code, 'not now')) : propose(...given)
+        return group
+      },
+    })
+    await run(store, 'SET a kept')
+    // The snapshot has passed the slot of the new name when the key gets it.
+    assert(slotOf('b') < slotOf('a'))
+    const renamed = Promise.withResolvers<void>()
+    const updatesOf = store.data.updatesOf.bind(store.data)
+    store.data.updatesOf = (slot) => {
+      if (slot === slotOf('a') && !isRefusing) {
+        isRefusing = true
+        store.execute(['RENAME', 'a', 'b'])
+        renamed.resolve()
+      }
+      return updatesOf(slot)
+    }
+    while (!isRefusing) await Promise.race([run(store, `SET page ${'x'.repeat(10_000)}`), renamed.promise])
+    await sleep(time, 100)
+    await node.stop()
+    isRefusing = false
+
+    const later = await startMember(disk)
+    t.after(() => later.stop())
+    assert.equal(await run(await openStore(later), 'MGET a b'), '*2 $4 kept $-1')
+  })
+}

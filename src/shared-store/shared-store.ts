@@ -1,5 +1,5 @@
 import type { WriterIdentity } from '../agreement/index.ts'
-import { assert, ByteWriter, isQuorateError, present } from '../base/index.ts'
+import { assert, ByteWriter, isQuorateError, present, QuorateError } from '../base/index.ts'
 import { type Logger, sleep, type Time } from '../io/index.ts'
 import { type Reply as ProposerReply, SlotAcceptors, type SlotRequest, type Updates } from '../paxos/index.ts'
 import { execute, isWriteRequest, Keyspace, type KeyspaceOwner, requestKeys } from '../redis/index.ts'
@@ -153,7 +153,23 @@ export class SharedStore implements OwnCopy {
 
   get #parts(): ConstructorParameters<typeof SharedMachine>[0] {
     const { data, run, acceptors } = this
-    return { data, run, acceptors, clock: this.#clock, writer: this.#writer, placed: this }
+    const followLog = (): (() => boolean) => this.#followLog()
+    return { data, run, acceptors, clock: this.#clock, writer: this.#writer, placed: this, followLog }
+  }
+
+  #followLog(): () => boolean {
+    let isDurable = this.isDurable
+    if (!isDurable) {
+      this.whenDurable(() => {
+        isDurable = true
+      })
+    }
+    return () => {
+      // A snapshot that waits could hold the space that the log needs.
+      if (!isDurable && this.isDiskFull)
+        throw new QuorateError('disk-full', 'the log lacks changes that the snapshot has')
+      return isDurable
+    }
   }
 
   private constructor({ node, time, logger, random, hasJoined = false }: SharedStoreOptions) {

@@ -16,9 +16,14 @@ export interface SnapshotStore {
   list(): readonly SnapshotFile[]
   /**
    * Writes a snapshot from the chunks that `next` returns between disk writes. Resolves when the snapshot is durable and listed.
-   * If one of the same mark is already listed, returns that one and writes nothing.
+   * If one of the same mark is already listed, returns that one and writes nothing. The written file becomes a snapshot only
+   * when `approve` resolves.
    */
-  save(mark: SnapshotMetadata, next: () => Uint8Array | undefined): Promise<SnapshotFile>
+  save(
+    mark: SnapshotMetadata,
+    next: () => Uint8Array | undefined,
+    approve?: () => Promise<void>,
+  ): Promise<SnapshotFile>
   /** Removes a snapshot with unusable content from the list. The next `prune` removes its file. */
   forget(file: SnapshotFile): void
   /**

@@ -115,7 +115,11 @@ class FileSnapshotStore implements SnapshotStore {
     return this.#files
   }
 
-  async save(mark: SnapshotMetadata, next: () => Uint8Array | undefined): Promise<SnapshotFile> {
+  async save(
+    mark: SnapshotMetadata,
+    next: () => Uint8Array | undefined,
+    approve?: () => Promise<void>,
+  ): Promise<SnapshotFile> {
     const present = this.#find(mark)
     if (present !== undefined) return present
     const { disk, group } = this.#options
@@ -130,6 +134,7 @@ class FileSnapshotStore implements SnapshotStore {
       } finally {
         await file.close()
       }
+      if (approve !== undefined) await approve()
       return await this.#publish(path, mark)
     } catch (error) {
       await this.#discard(path)
