@@ -70,8 +70,7 @@ export class Cells {
       const content = this.pageOf(last).bytes.subarray(first, first + sizeClass.size)
       this.pageOf(address).bytes.set(content, this.offsetOf(address))
     }
-    // Not as soon as the page is empty: the next record would need it again.
-    if (sizeClass.count < (sizeClass.pages.length - 1.5) * pageCellCount) sizeClass.pages.pop()
+    returnRoom(sizeClass)
     return last === address ? noAddress : last
   }
 
@@ -82,7 +81,7 @@ export class Cells {
     return (bytes[first] as number) ^ (bytes[first + this.#classOf(address).size - 1] as number)
   }
 
-  /** Valid until the next `take`. */
+  /** Valid until the next `take` or `free`. */
   pageOf(address: Address): Page {
     return this.#classOf(address).pages[(address & placeMask) >> pageBits] as Page
   }
@@ -108,5 +107,17 @@ function makeRoom({ size, pages, count }: SizeClass): void {
   if (full !== undefined && (count % pageCellCount) * size < full.length) return
   const bytes = new Uint8Array(size * (number === 0 ? Math.max(1, 2 * count) : pageCellCount))
   if (full !== undefined) bytes.set(full)
-  pages[number] = { bytes, numbers: new DataView(bytes.buffer) }
+  pages[number] = pageWith(bytes)
+}
+
+/** After a cell was freed. Not as soon as the room is empty: the next record would need it again. */
+function returnRoom({ size, pages, count }: SizeClass): void {
+  if (count < (pages.length - 1.5) * pageCellCount) pages.pop()
+  const { bytes } = pages[0] as Page
+  if (bytes.length > size && 4 * count * size <= bytes.length)
+    pages[0] = pageWith(bytes.slice(0, bytes.length / 2))
+}
+
+function pageWith(bytes: Uint8Array): Page {
+  return { bytes, numbers: new DataView(bytes.buffer) }
 }

@@ -160,3 +160,12 @@ test('a walk over a large hash gets each field that stays, while fields are remo
   for (const field of fields) places.delete(field)
   assert.deepEqual([places.size, [...places]], [0, []])
 })
+
+test('the memory of a size returns when its records have moved on to other sizes', () => {
+  const cells = new Cells()
+  for (let size = 100; size < cellSizeMax; size += 100) {
+    const addresses = Array.from({ length: 1_000 }, () => cells.take(size))
+    for (const address of addresses.reverse()) cells.free(address)
+  }
+  assert(cells.heldBytes < 100_000, `${cells.heldBytes} bytes`)
+})
