@@ -327,8 +327,8 @@ export class Keyspace {
     for (const part of [...known.parts].filter(isRemoved)) {
       // It can still have many places that were removed before.
       if (part !== 'text' && part !== 'expiry' && known.count(part) === 0) continue
-      for (const [field, place] of [...known.places(part)]) {
-        if (hasValue(place)) this.#change(key, part, field, this.#removed(place))
+      for (const field of known.liveFields(part)) {
+        this.#change(key, part, field, this.#removed(known.place(part, field)))
       }
     }
   }

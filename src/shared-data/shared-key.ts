@@ -151,7 +151,10 @@ export class SharedKey {
     if (type === 'text') return lastWrite(this.place('text', ''))
     const part = this.#parts?.get(type)
     if (part === undefined) return 0
-    part.last ??= [...part.places].reduce((last, [, place]) => Math.max(last, lastWrite(place)), 0)
+    if (part.last === undefined) {
+      part.last = 0
+      for (const [, place] of part.places) part.last = Math.max(part.last, lastWrite(place))
+    }
     return part.last
   }
 
@@ -185,8 +188,15 @@ export class SharedKey {
   byHash(part: Exclude<PartName, SinglePart>): HashOrder {
     const own = this.#parts?.get(part)
     if (own === undefined) return orderByHash([])
-    own.byHash ??= orderByHash([...own.places].flatMap(([field, place]) => (hasValue(place) ? [field] : [])))
+    own.byHash ??= orderByHash(this.liveFields(part))
     return own.byHash
+  }
+
+  /** The fields of a part that have a value. A list of their places would bring all texts of a large hash into the heap. */
+  liveFields(part: PartName): string[] {
+    const fields: string[] = []
+    for (const [field, place] of this.places(part)) if (hasValue(place)) fields.push(field)
+    return fields
   }
 
   /** The elements of the list. They follow all later changes. */
