@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { openStore, startMember, time } from '../../test/support/shared-store.ts'
+import { openStore, startMember } from '../../test/support/shared-store.ts'
 import { isLeftOut } from '../../test/support/slow.ts'
 import { QuorateError } from '../base/index.ts'
-import { sleep } from '../io/index.ts'
 import { createMemoryDisk } from '../platform/index.ts'
 import { writeReply } from '../redis-codec/index.ts'
+import type { SnapshotSource } from '../replication/index.ts'
 import { slotOf } from '../shared-data/index.ts'
 import type { SharedStore } from './index.ts'
+import { SharedMachine } from './shared-machine.ts'
 
 /** The reply in one line, when it may be sent. */
 async function run(store: SharedStore, line: string): Promise<string> {
@@ -182,6 +183,18 @@ for (const code of ['timeout', 'disk-full'] as const) {
     const disk = createMemoryDisk()
     const node = await startMember(disk)
     let isRefusing = false
+    const decided = Promise.withResolvers<void>()
+    const openSnapshot = SharedMachine.prototype.openSnapshot
+    // The snapshot waits for the log, or has ended in some way.
+    t.mock.method(SharedMachine.prototype, 'openSnapshot', function (this: SharedMachine): SnapshotSource {
+      const source = openSnapshot.call(this)
+      const isLogged = (): boolean => {
+        if (source.isLogged?.() !== false) return true
+        if (isRefusing) decided.resolve()
+        return false
+      }
+      return { ...source, isLogged, done: () => decided.resolve() }
+    })
     const store = await openStore({
       group: node.group,
       startGroup: async (options) => {
@@ -206,7 +219,7 @@ for (const code of ['timeout', 'disk-full'] as const) {
       return updatesOf(slot)
     }
     while (!isRefusing) await Promise.race([run(store, `SET page ${'x'.repeat(10_000)}`), renamed.promise])
-    await sleep(time, 100)
+    await decided.promise
     await node.stop()
     isRefusing = false
 
