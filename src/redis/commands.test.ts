@@ -17,6 +17,17 @@ test('a session ends with its time, and nothing of it comes back with the next o
   assert.equal(member.run('TTL', 'session'), ':-1')
 })
 
+test('DBSIZE and KEYS leave out keys that have ended and are not swept yet', () => {
+  const member = new Member()
+  member.run('SET', '{a}short', 'x', 'PX', '10')
+  member.run('SET', '{a}long', 'x', 'PX', '11')
+  member.run('SADD', '{a}set', 'x')
+  member.run('PEXPIRE', '{a}set', '10')
+  assert.equal(member.run('DBSIZE'), ':3')
+  member.nowMs += 10
+  assert.deepEqual([member.run('DBSIZE'), member.run('KEYS', '*')], [':1', '*1 $7 {a}long'])
+})
+
 test('ended keys free their memory, unless another member may have prolonged them', () => {
   const member = new Member()
   for (let i = 0; i < 1_000; i++) {
