@@ -141,9 +141,9 @@ export class PackedKeys {
     this.#address = noAddress
     this.#size--
     this.#index.remove(this.#hash, address)
-    const number = this.#chainAt(address)
-    this.#link(number, this.#read(address, at.previous), this.#read(address, at.next))
-    if (--(this.#chains.get(number) as Chain).count === 0) this.#chains.delete(number)
+    const chain = this.#chainAt(address)
+    this.#link(chain, this.#read(address, at.previous), this.#read(address, at.next))
+    if (--(this.#chains.get(chain) as Chain).count === 0) this.#chains.delete(chain)
     const moved = this.#cells.free(address)
     if (moved === noAddress) return
     this.#index.move(this.#read(address, at.hash), moved, address)
@@ -151,13 +151,13 @@ export class PackedKeys {
     this.#link(this.#chainAt(address), address, this.#read(address, at.next))
   }
 
-  countOf(number: number): number {
-    return this.#chains.get(number)?.count ?? 0
+  countOf(chain: number): number {
+    return this.#chains.get(chain)?.count ?? 0
   }
 
   /** The keys of a chain whose end `isWanted` accepts. No key may change before the last one is taken. */
-  *keysOf(number: number, isWanted: (endsAt: number) => boolean): Iterable<string> {
-    const first = this.#chains.get(number)?.first ?? noAddress
+  *keysOf(chain: number, isWanted: (endsAt: number) => boolean): Iterable<string> {
+    const first = this.#chains.get(chain)?.first ?? noAddress
     for (let address = first; address !== noAddress; address = this.#read(address, at.next)) {
       const { bytes, numbers } = this.#cells.pageOf(address)
       const cell = this.#cells.offsetOf(address)
@@ -198,15 +198,15 @@ export class PackedKeys {
     if (address === noAddress) return noAddress
     const { bytes, numbers } = this.#cells.pageOf(address)
     const cell = this.#cells.offsetOf(address)
-    const number = this.#chainOf(key)
+    const chain = this.#chainOf(key)
     numbers.setInt32(cell + at.hash, this.#hash, true)
-    numbers.setUint16(cell + at.chain, number, true)
+    numbers.setUint16(cell + at.chain, chain, true)
     numbers.setUint16(cell + at.nameSize, key.length, true)
     putLatin1(bytes, cell + at.name, key)
-    const chain = this.#chains.get(number) ?? { first: noAddress, count: 0 }
-    if (chain.count++ === 0) this.#chains.set(number, chain)
-    this.#link(number, address, chain.first)
-    this.#link(number, noAddress, address)
+    const list = this.#chains.get(chain) ?? { first: noAddress, count: 0 }
+    if (list.count++ === 0) this.#chains.set(chain, list)
+    this.#link(chain, address, list.first)
+    this.#link(chain, noAddress, address)
     this.#index.add(this.#hash, address)
     this.#size++
     this.#address = address
@@ -214,8 +214,8 @@ export class PackedKeys {
   }
 
   /** Makes two keys of a chain neighbours. `noAddress` is the place before the first, and after the last. */
-  #link(number: number, previous: Address, next: Address): void {
-    if (previous === noAddress) (this.#chains.get(number) as Chain).first = next
+  #link(chain: number, previous: Address, next: Address): void {
+    if (previous === noAddress) (this.#chains.get(chain) as Chain).first = next
     else this.#write(previous, at.next, next)
     if (next !== noAddress) this.#write(next, at.previous, previous)
   }

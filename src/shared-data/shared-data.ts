@@ -40,8 +40,6 @@ export class SharedData {
   readonly #slots: (Slot | undefined)[] = new Array(slotCount).fill(undefined)
   readonly #packed: PackedKeys
   readonly #seed: number
-  /** How many keys are not packed. */
-  #objectCount = 0
   /** By the number of their step. Each is here once, also if clients write and remove it all the time. */
   readonly #removals = new Map<number, Map<string, PlaceName>>()
   /**
@@ -88,7 +86,7 @@ export class SharedData {
   }
 
   get isEmpty(): boolean {
-    return this.#objectCount === 0 && this.#packed.size === 0
+    return this.#packed.size === 0 && !this.#slots.some((slot) => (slot?.keys?.size ?? 0) > 0)
   }
 
   /** `isNext`: the place was made from the one that is here, so nothing of that is missing in it. */
@@ -133,7 +131,6 @@ export class SharedData {
     this.#lastKnown = known.isForgotten ? undefined : known
     if (isObject === this.#isLastObject) return
     this.#isLastObject = isObject
-    this.#objectCount += isObject ? 1 : -1
     const slot = this.#slotOf(key)
     if (isObject) slot.keys = (slot.keys ?? new Map()).set(key, known)
     else slot.keys?.delete(key)
@@ -182,7 +179,6 @@ export class SharedData {
         this.#moveRemoval(update, removalStepOf(update.place), undefined)
       this.#packed.delete(key)
     }
-    this.#objectCount -= this.#slots[slot]?.keys?.size ?? 0
     this.#slots[slot] = undefined
     this.#digests?.drop(slot)
     this.#lastKey = undefined
