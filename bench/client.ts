@@ -2,7 +2,7 @@
 // [DIRECTORY]`. Both run in this process and alternate. Prints calls a second, the processor time of the client for each
 // call, and the ratios, and stores them in the directory.
 import { Etcd3 } from 'etcd3'
-import { connect } from '../src/client/index.ts'
+import { connect } from '../src/sdk/client/index.ts'
 import { describeCommit, describeMachine } from './machine.ts'
 import { median } from './median.ts'
 import { storeResult } from './result-file.ts'

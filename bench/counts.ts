@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { SeededRandom, utf8Encode } from '../src/base/index.ts'
+import { SeededRandom, utf8Encode } from '../src/base/util/index.ts'
 import {
   type ConsistentCore,
   createConsistentCore,
@@ -10,9 +10,9 @@ import {
   everyKey,
   plainRange,
   type RangeOperation,
-} from '../src/kv/index.ts'
-import { openLmdbStore } from '../src/platform/index.ts'
-import { createStore } from '../src/state-store/index.ts'
+} from '../src/etcd/mvcc/index.ts'
+import { openLmdbStore } from '../src/replication/lmdb/index.ts'
+import { createStore } from '../src/replication/tables/index.ts'
 import { Arguments } from '../test/support/arguments.ts'
 import { describeCommit, describeMachine } from './machine.ts'
 import { storeResult } from './result-file.ts'

@@ -1,16 +1,16 @@
 // One member with many groups, for `groups.ts`: started with its name, all peer ports, the number of groups and a directory.
-import { silentLogger } from '../src/io/index.ts'
-import { type Applied, createConsistentCore } from '../src/kv/index.ts'
+import { silentLogger } from '../src/base/io/index.ts'
 import {
   createNodeDisk,
   createNodeEntropy,
   createNodeNetwork,
   createNodeTime,
-  openLmdbStore,
-} from '../src/platform/index.ts'
-import { defaultGroupLimits, type Group, openNode } from '../src/replication/index.ts'
-import { TallyMachine } from '../src/simulator/tally-machine.ts'
-import { createStore } from '../src/state-store/index.ts'
+} from '../src/base/platform/index.ts'
+import { type Applied, createConsistentCore } from '../src/etcd/mvcc/index.ts'
+import { defaultGroupLimits, type Group, openNode } from '../src/replication/groups/index.ts'
+import { openLmdbStore } from '../src/replication/lmdb/index.ts'
+import { createStore } from '../src/replication/tables/index.ts'
+import { TallyMachine } from '../src/testing/simulator/tally-machine.ts'
 
 /** The reply of this node to a message of `groups.ts`. */
 export interface GroupsReport {

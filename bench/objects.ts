@@ -1,5 +1,5 @@
 // Objects as Kubernetes stores them: protobuf with much text that repeats, 1 to 3 KiB each.
-import { SeededRandom } from '../src/base/index.ts'
+import { SeededRandom } from '../src/base/util/index.ts'
 import { GrpcClient } from '../test/support/grpc-client.ts'
 import { bytes, numberOf, prefixRange } from '../test/support/keys.ts'
 import { encode, type Schema, schema } from '../test/support/protobuf.ts'

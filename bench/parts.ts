@@ -1,6 +1,6 @@
 // The basic parts of the benchmark. Each function measures one server once; main.ts alternates between the two servers.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { SeededRandom } from '../src/base/index.ts'
+import { SeededRandom } from '../src/base/util/index.ts'
 import { GrpcClient } from '../test/support/grpc-client.ts'
 import { allKeys, bytes, messageOf, numberOf, revisionOf } from '../test/support/keys.ts'
 import { processorMs } from '../test/support/processes.ts'

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createCertificate } from '../src/platform/index.ts'
+import { createCertificate } from '../src/base/platform/index.ts'
 import { freePorts } from '../test/support/ports.ts'
 import { type ServerCluster, startCluster } from '../test/support/servers.ts'
 

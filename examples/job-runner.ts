@@ -1,4 +1,5 @@
-// Does numbered jobs, one after the other. Any number of runners can be started: one works, and another one continues when it dies.
+// Does numbered jobs, one after the other. Any number of runners can be started: one works, and another one continues when it
+// dies.
 import { hostname } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from 'quorate'

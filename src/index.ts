@@ -14,27 +14,31 @@
  *
  * The manuals are docs/embedding.md and docs/client.md, with docs/coordination.md for locks, transactions and more.
  */
-export type { ErrorCode, LeaseId } from './base/index.ts'
-export { isQuorateError, QuorateError } from './base/index.ts'
-export { type ClientOptions, type ClientTlsOptions, connect } from './client/index.ts'
+
+export type { LogFields, Logger, LogLevel } from './base/io/index.ts'
+export type { ErrorCode, LeaseId } from './base/util/index.ts'
+export { isQuorateError, QuorateError } from './base/util/index.ts'
 export type {
-  Client,
-  Coordination,
-  Leader,
-  Leadership,
-  LiveMap,
-  LiveMapChange,
-  LiveSettings,
-  Lock,
-  LockOptions,
-  OnceOptions,
-  Queue,
-  QueueJob,
-  RegisterOptions,
-  Registration,
-  TransactionKeys,
-  WaitOptions,
-} from './coordination/index.ts'
+  Compare,
+  CompareResult,
+  CompareTarget,
+  DeleteRangeOperation,
+  DeleteRangeResult,
+  KeyInterval,
+  KeyValue,
+  Operation,
+  OperationResult,
+  PutOperation,
+  PutResult,
+  RangeOperation,
+  RangeResult,
+  SortOrder,
+  SortTarget,
+  TransactionOperation,
+  TransactionResult,
+  WatchEvent,
+} from './etcd/mvcc/index.ts'
+export { type ClientOptions, type ClientTlsOptions, connect } from './sdk/client/index.ts'
 export {
   type CallOptions,
   type CompareInput,
@@ -67,26 +71,23 @@ export {
   type VersionOptions,
   type Versions,
   type WatchOptions,
-} from './embedded/index.ts'
-export type { LogFields, Logger, LogLevel } from './io/index.ts'
+} from './sdk/embedded/index.ts'
 export type {
-  Compare,
-  CompareResult,
-  CompareTarget,
-  DeleteRangeOperation,
-  DeleteRangeResult,
-  KeyInterval,
-  KeyValue,
-  Operation,
-  OperationResult,
-  PutOperation,
-  PutResult,
-  RangeOperation,
-  RangeResult,
-  SortOrder,
-  SortTarget,
-  TransactionOperation,
-  TransactionResult,
-  WatchEvent,
-} from './kv/index.ts'
-export type { FlagName, ServerStatus } from './server/index.ts'
+  Client,
+  Coordination,
+  Leader,
+  Leadership,
+  LiveMap,
+  LiveMapChange,
+  LiveSettings,
+  Lock,
+  LockOptions,
+  OnceOptions,
+  Queue,
+  QueueJob,
+  RegisterOptions,
+  Registration,
+  TransactionKeys,
+  WaitOptions,
+} from './sdk/recipes/index.ts'
+export type { FlagName, ServerStatus } from './server/main/index.ts'

@@ -3,9 +3,7 @@
  * disks that lose unsynced writes, a network with faults, virtual time, and checkers for histories (simulator/index.ts). All
  * types that the exports mention are exported, too, except the parts of `Client` and `Versions`, which `quorate` has.
  */
-export { SeededRandom } from './base/index.ts'
-export type { Client } from './coordination/index.ts'
-export type { Versions } from './embedded/index.ts'
+
 export type {
   Address,
   Connection,
@@ -23,9 +21,20 @@ export type {
   OpenOptions,
   Time,
   Timer,
-} from './io/index.ts'
-export type { RaftView } from './raft/index.ts'
-export type { FlagName, ServerStatus } from './server/index.ts'
+} from './base/io/index.ts'
+export { SeededRandom } from './base/util/index.ts'
+export type { RaftView } from './replication/raft/index.ts'
+export type { Versions } from './sdk/embedded/index.ts'
+export type { Client } from './sdk/recipes/index.ts'
+export type { FlagName, ServerStatus } from './server/main/index.ts'
+export {
+  type NodeChoice,
+  type SavedState,
+  startTestCluster,
+  type TestCluster,
+  type TestClusterOptions,
+  type TestNode,
+} from './testing/cluster/index.ts'
 export {
   type AgreedCall,
   type AmountCall,
@@ -130,12 +139,4 @@ export {
   type WatchListener,
   type WatchMessage,
   type WatchRequest,
-} from './simulator/index.ts'
-export {
-  type NodeChoice,
-  type SavedState,
-  startTestCluster,
-  type TestCluster,
-  type TestClusterOptions,
-  type TestNode,
-} from './test-cluster/index.ts'
+} from './testing/simulator/index.ts'

@@ -1,11 +1,12 @@
-// Checks properties of the code base itself. The module table and the exceptions in docs/ARCHITECTURE.md are
-// the input, so that document and code cannot differ. Every check first asserts that it saw something.
+// Checks properties of the code base itself. The READMEs in src say which rules hold for a file, so that document and
+// code cannot differ. Every check first asserts that it saw something.
 import assert from 'node:assert/strict'
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import test from 'node:test'
-import { scenes } from '../src/playground/scenes.ts'
+import { scenes } from '../src/testing/playground/scenes.ts'
 import { drawPictures } from '../tools/pictures/picture.ts'
+import { type Exception, exceptions, filesBelow, isTest, moduleOf, sourceFiles } from './tidy/layers.ts'
 import { namedCodeProblems, namedTestProblems } from './tidy/named-tests.ts'
 import { lineOf, longFunctions, maskNonCode, specifiersOf } from './tidy/source.ts'
 
@@ -13,8 +14,6 @@ const lineLengthMax = 130
 const functionLinesMax = 120
 /** What the checks must at least have seen. Raise them as the code base grows; never lower them to pass. */
 const sourceFilesMin = 25
-const modulesMin = 15
-const relativeImportsMin = 20
 const documentsMin = 2
 const patternRowsMin = 60
 const patternPagesMin = 30
@@ -26,10 +25,6 @@ const patternHeadings = [
   'Easy to get wrong',
   'The test that fails without it',
 ]
-
-/** Files that something outside the import graph starts. */
-const entryPoint =
-  /^src\/(index|testing|[a-z-]+\/(main|worker|[a-z-]+-worker)|web\/page\/(patterns\/)?(main|node-parts))\.ts$/
 
 /** Names of the world: clock, timers, randomness, network, process. Banned in pure and async modules alike. */
 const worldGlobals = [
@@ -116,18 +111,12 @@ const bannedWords: Rule[] = [
 ]
 const temporaryPath: Rule = { name: 'machine path', pattern: new RegExp(['/tm', 'p\\b'].join(''), 'g') }
 
-type Module = { kind: 'pure' | 'async' | 'platform'; mayImport: Set<string> }
-type Exception = { file: string; rule: string; reason: string }
-
-const architecture = readFileSync('docs/ARCHITECTURE.md', 'utf8')
-const modules = readModules(architecture)
-const exceptions = readExceptions(architecture)
 const usedExceptions = new Set<Exception>()
 
-const sourceFiles = filesBelow('src', '.ts').filter((path) => !isTest(path))
 const allTypeScript = ['src', 'test', 'tools', 'bench'].flatMap((folder) => filesBelow(folder, '.ts'))
 const documents = [
   ...filesBelow('docs', '.md'),
+  ...filesBelow('src', '.md'),
   ...readdirSync('.').filter((name) => name.endsWith('.md')),
 ].sort()
 const texts = new Map(allTypeScript.map((path) => [path, readFileSync(path, 'utf8')]))
@@ -135,69 +124,14 @@ const masked = new Map([...texts].map(([path, text]) => [path, maskNonCode(text)
 
 test('the checks see the code base', () => {
   assert.ok(sourceFiles.length >= sourceFilesMin, `only ${sourceFiles.length} files in src`)
-  assert.ok(modules.size >= modulesMin, `only ${modules.size} modules in the table`)
   assert.ok(documents.length >= documentsMin, `only ${documents.length} documents`)
-})
-
-test('every file is in a module of the table', (t) => {
-  const present = new Set(sourceFiles.map(moduleOf))
-  const unknown = [...present].filter((module) => !modules.has(module))
-  assert.deepEqual(unknown, [], 'modules that docs/ARCHITECTURE.md does not list')
-  const missing = [...modules.keys()].filter((module) => !present.has(module))
-  if (missing.length > 0) t.diagnostic(`modules of the table without a file yet: ${missing.join(' ')}`)
-  for (const [name, module] of modules) {
-    for (const other of module.mayImport)
-      assert.ok(modules.has(other), `${name} may import unknown module ${other}`)
-  }
-})
-
-test('modules import only what the table allows, and only through index.ts', () => {
-  const errors: string[] = []
-  let seen = 0
-  for (const path of sourceFiles) {
-    const module = moduleOf(path)
-    const rules = modules.get(module)
-    if (rules === undefined) continue
-    for (const specifier of specifiersOf(textOf(path))) {
-      const target = resolveImport(path, specifier)
-      if (target === undefined) continue
-      seen++
-      if (!target.startsWith('src/')) {
-        errors.push(`${path}: imports ${target} outside src`)
-        continue
-      }
-      const other = moduleOf(target)
-      if (!existsSync(target)) errors.push(`${path}: imports ${target}, which does not exist`)
-      if (other === module) continue
-      if (!rules.mayImport.has(other)) errors.push(`${path}: ${module} must not import ${other}`)
-      else if (other !== 'root' && target !== `src/${other}/index.ts`) {
-        errors.push(`${path}: imports ${target} instead of ${other}/index.ts`)
-      }
-    }
-  }
-  assert.ok(seen >= relativeImportsMin, `only ${seen} relative imports seen`)
-  assert.deepEqual(errors, [])
-})
-
-test('modules do not import each other in a circle', () => {
-  // Kahn's rule on the table itself: what cannot be taken away is a circle.
-  const left = new Map([...modules].map(([name, module]) => [name, new Set(module.mayImport)]))
-  for (let removed = true; removed; ) {
-    removed = false
-    for (const [name, needs] of left) {
-      if ([...needs].some((need) => left.has(need))) continue
-      left.delete(name)
-      removed = true
-    }
-  }
-  assert.deepEqual([...left.keys()], [])
 })
 
 test('pure modules know no world and no waiting; async modules know no world', () => {
   const errors: string[] = []
   let checked = 0
   for (const path of sourceFiles) {
-    const kind = modules.get(moduleOf(path))?.kind
+    const kind = moduleOf(path)?.kind
     if (kind === undefined || kind === 'platform') continue
     checked++
     for (const specifier of specifiersOf(textOf(path))) {
@@ -256,30 +190,6 @@ test(`lines have at most ${lineLengthMax} characters, functions at most ${functi
     }
   }
   assert.deepEqual(errors, [])
-})
-
-test('no file in src is dead', (t) => {
-  const imported = new Set<string>()
-  for (const path of sourceFiles) {
-    for (const specifier of specifiersOf(textOf(path))) {
-      const target = resolveImport(path, specifier)
-      if (target !== undefined) imported.add(target)
-    }
-  }
-  // A module that has no index.ts yet is under construction: its files are listed, not judged.
-  const unfinished = [...modules.keys()].filter(
-    (module) => module !== 'root' && existsSync(`src/${module}`) && !existsSync(`src/${module}/index.ts`),
-  )
-  if (unfinished.length > 0) t.diagnostic(`modules without index.ts: ${unfinished.join(' ')}`)
-  const dead = sourceFiles.filter(
-    (path) =>
-      !imported.has(path) &&
-      !entryPoint.test(path) &&
-      !path.endsWith('/index.ts') &&
-      !unfinished.includes(moduleOf(path)) &&
-      !(moduleOf(path) === 'cli' && imported.size === 0),
-  )
-  assert.deepEqual(dead, [])
 })
 
 test('every relative link of the documents leads somewhere', () => {
@@ -366,55 +276,19 @@ test('the pictures of the patterns are as described', () => {
   assert.equal(filesBelow(folder, '.svg').length, pictures.size)
 })
 
-test('every exception in docs/ARCHITECTURE.md is still needed', () => {
+test('every exception in the READMEs of src is still needed', () => {
   for (const exception of exceptions) {
     assert.ok(existsSync(exception.file), `exception for ${exception.file}, which does not exist`)
     assert.ok(exception.reason.length > 10, `exception for ${exception.file} gives no reason`)
   }
-  const unused = exceptions.filter((exception) => !usedExceptions.has(exception))
+  const unused = exceptions.filter(
+    (exception) => exception.rule !== 'imports' && !usedExceptions.has(exception),
+  )
   assert.deepEqual(
     unused.map((exception) => `${exception.file}: ${exception.rule}`),
     [],
   )
 })
-
-function readModules(text: string): Map<string, Module> {
-  const found = new Map<string, Module>()
-  for (const [name, kind, mayImport] of tableRows(text, 'Modules')) {
-    if (name === undefined || mayImport === undefined) continue
-    assert.ok(kind === 'pure' || kind === 'async' || kind === 'platform', `module ${name}: kind "${kind}"`)
-    assert.ok(!found.has(name), `module ${name} is listed twice`)
-    found.set(name, { kind, mayImport: new Set(mayImport.split(/\s+/).filter((word) => word !== '')) })
-  }
-  return found
-}
-
-function readExceptions(text: string): Exception[] {
-  return tableRows(text, 'Exceptions').map(([file = '', rule = '', reason = '']) => ({
-    file: file.replaceAll('`', ''),
-    rule: rule.replaceAll('`', ''),
-    reason,
-  }))
-}
-
-/** The cells of the rows of the first table below the heading, without header and ruler. */
-function tableRows(text: string, heading: string): string[][] {
-  const lines = text.split('\n')
-  const start = lines.findIndex((line) => line.startsWith('#') && line.includes(heading))
-  if (start === -1) return []
-  const rest = lines.slice(start + 1)
-  const end = rest.findIndex((line) => line.startsWith('## '))
-  return rest
-    .slice(0, end === -1 ? rest.length : end)
-    .filter((line) => line.startsWith('|'))
-    .slice(2)
-    .map((line) =>
-      line
-        .split('|')
-        .slice(1, -1)
-        .map((cell) => cell.trim()),
-    )
-}
 
 function violations(path: string, text: string, rules: readonly Rule[]): string[] {
   const found: string[] = []
@@ -465,28 +339,6 @@ function anchorsOf(path: string): Set<string> {
         .replace(/\s/g, '-'),
     ),
   )
-}
-
-function resolveImport(path: string, specifier: string): string | undefined {
-  return specifier.startsWith('.') ? normalize(join(dirname(path), specifier)) : undefined
-}
-
-/** The folder below src, or `root` for the files directly in it. */
-function moduleOf(path: string): string {
-  const parts = path.split('/')
-  return parts.length > 2 ? (parts[1] ?? '') : 'root'
-}
-
-function isTest(path: string): boolean {
-  return path.endsWith('.test.ts') || path.includes('/testdata/')
-}
-
-function filesBelow(folder: string, ending: string): string[] {
-  if (!existsSync(folder)) return []
-  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .map((name) => join(folder, name))
-    .filter((path) => path.endsWith(ending) && statSync(path).isFile())
-    .sort()
 }
 
 function patternPages(): string[] {

@@ -86,7 +86,7 @@ function licenceOf(name) {
 async function buildPage() {
   const names = ['main.ts', 'main.css', 'index.html', 'icon.svg']
   await build({
-    entryPoints: names.map((name) => `src/web/page/${name}`),
+    entryPoints: names.map((name) => `src/server/console/page/${name}`),
     outdir: join(dirname(executable), 'page'),
     bundle: true,
     minify: true,
@@ -103,7 +103,7 @@ async function buildPage() {
  * simulator exports far more than it needs.
  */
 async function buildPatterns() {
-  const folder = 'src/web/page/patterns'
+  const folder = 'src/testing/playground/page'
   await build({
     entryPoints: [
       { in: `${folder}/main.ts`, out: 'patterns' },
@@ -157,7 +157,7 @@ async function buildEntries() {
     outfile: 'dist/index.cjs',
   })
   const contents =
-    "export { openQuorate } from './src/embedded/index.ts'; export * as testing from './src/testing.ts'"
+    "export { openQuorate } from './src/sdk/embedded/index.ts'; export * as testing from './src/testing.ts'"
   await build({
     ...common,
     plugins: [...common.plugins, { name: 'errors of the entry', setup: shareErrors }],
@@ -180,7 +180,7 @@ function versionCheck() {
 }
 
 function replaceNode({ onResolve, onLoad }) {
-  onResolve({ filter: /^\.\/embedded\/index\.ts$/ }, () => ({ path: 'node', namespace: 'lazy' }))
+  onResolve({ filter: /^\.\/sdk\/embedded\/index\.ts$/ }, () => ({ path: 'node', namespace: 'lazy' }))
   onResolve({ filter: /^\.\/library\.cjs$/ }, ({ path }) => ({ path, external: true }))
   const contents =
     "export const openQuorate = async (options) => require('./library.cjs').openQuorate(options)"

@@ -9,7 +9,7 @@ import { Session } from 'node:inspector/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Etcd3 } from 'etcd3'
-import { configFromFlags, parseFlags, startServer } from '../src/server/index.ts'
+import { configFromFlags, parseFlags, startServer } from '../src/server/main/index.ts'
 import { freePorts } from '../test/support/ports.ts'
 
 type Request = 'put' | 'get'
@@ -74,7 +74,7 @@ function isUsed(run: { functionName: string; ranges: { count: number }[] }): boo
 }
 
 function show(request: Request, files: readonly string[]): void {
-  const modules = Map.groupBy(files, (file) => file.split('/')[0] ?? '')
+  const modules = Map.groupBy(files, (file) => file.slice(0, file.lastIndexOf('/')))
   console.log(`${request}: ${files.length} files in ${modules.size} modules`)
   for (const [module, paths] of modules) {
     console.log(`  ${module}: ${paths.map((path) => path.slice(module.length + 1, -'.ts'.length)).join(' ')}`)

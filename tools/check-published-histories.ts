@@ -15,7 +15,7 @@ import {
   type SequentialModel,
   searchLinearization,
   type TimedCall,
-} from '../src/simulator/index.ts'
+} from '../src/testing/simulator/index.ts'
 
 const moduleName = 'github.com/anishathalye/porcupine@v1.3.1'
 /** Jepsen's notation for a register that was never written. */

@@ -1,13 +1,13 @@
-// Runs the cases etcd_*.txt of src/etcd/testdata and src/gateway/testdata against a real etcd, and prints each response that
-// differs. Each file gets its own etcd, on free ports of this machine and with a temporary data directory. `etcd` must be in the
-// path. An argument selects the files whose paths contain it, such as gateway or etcd_lock.
+// Runs the cases etcd_*.txt of src/etcd/server/testdata and src/etcd/gateway/testdata against a real etcd, and prints each
+// response that differs. Each file gets its own etcd, on free ports of this machine and with a temporary data directory. `etcd`
+// must be in the path. An argument selects the files whose paths contain it, such as gateway or etcd_lock.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import http2 from 'node:http2'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Metadata } from '../src/grpc/index.ts'
+import type { Metadata } from '../src/net/grpc/index.ts'
 import {
   type CaseAnswer,
   type CaseStream,
@@ -18,7 +18,7 @@ import { createGatewayCaseHandler } from '../test/support/gateway-cases.ts'
 import { freePorts } from '../test/support/ports.ts'
 import { type CaseHandler, replay } from '../test/support/testdata.ts'
 
-const source = join(import.meta.dirname, '..', 'src')
+const source = join(import.meta.dirname, '..', 'src', 'etcd')
 /** Time for messages to arrive on the streams. The first stream of a connection takes longer. */
 const settleMs = 150
 const firstStreamSettleMs = 600
@@ -135,7 +135,7 @@ function targetAt(session: http2.ClientHttp2Session): CaseTarget {
 
 /** How the cases of a module talk to the etcd at `url`. */
 const modules: Readonly<Record<string, (url: string) => { handle: CaseHandler; close: () => void }>> = {
-  etcd(url) {
+  server(url) {
     const session = http2.connect(url)
     session.on('error', () => undefined)
     return { handle: createCaseHandler(targetAt(session)), close: () => session.destroy() }

@@ -6,7 +6,7 @@ import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-const modules = ['raft', 'storage', 'state-store']
+const modules = ['raft', 'wal', 'tables']
 const branchShareMin = 0.95
 
 interface Counts {
@@ -24,12 +24,12 @@ try {
     [
       '--test',
       '--experimental-test-coverage',
-      ...modules.map((module) => `--test-coverage-include=src/${module}/*.ts`),
+      ...modules.map((module) => `--test-coverage-include=src/replication/${module}/*.ts`),
       '--test-coverage-exclude=**/*.test.ts',
-      '--test-coverage-exclude=src/state-store/conformance*.ts',
+      '--test-coverage-exclude=src/replication/tables/conformance*.ts',
       '--test-reporter=lcov',
       `--test-reporter-destination=${report}`,
-      ...modules.flatMap((module) => globSync(`src/${module}/*.test.ts`)),
+      ...modules.flatMap((module) => globSync(`src/replication/${module}/*.test.ts`)),
     ],
     { stdio: 'inherit', env: { ...process.env, TEST_SLOW: '1' } },
   )

@@ -1,11 +1,11 @@
-// Generates the codecs of src/etcd-codec from messages.txt, one file for each section. Run it after a change of messages.txt.
-// src/etcd-codec/oracle.test.ts fails if the committed files are out of date.
+// Generates the codecs of src/etcd/codec from messages.txt, one file for each section. Run it after a change of messages.txt.
+// src/etcd/codec/oracle.test.ts fails if the committed files are out of date.
 import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-export const codecDirectory: string = join(import.meta.dirname, '..', 'src', 'etcd-codec')
+export const codecDirectory: string = join(import.meta.dirname, '..', 'src', 'etcd', 'codec')
 
 export interface Field {
   readonly number: number
@@ -183,7 +183,7 @@ export function format(name: string, text: string): string {
 function importsOf(file: string, body: string, messages: readonly Message[]): string[] {
   const uses = (word: string): boolean => new RegExp(`\\b${word}\\b`).test(body)
   const lines: string[] = []
-  if (uses('emptyBytes')) lines.push("import { emptyBytes } from '../base/index.ts'")
+  if (uses('emptyBytes')) lines.push("import { emptyBytes } from '../../base/util/index.ts'")
   for (const other of new Set(messages.map((message) => message.file))) {
     if (other === file) continue
     const names = messages

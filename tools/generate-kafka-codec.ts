@@ -1,5 +1,5 @@
-// Generates the codecs of src/kafka-codec from messages.txt: one file for each section, apis.ts, and the exports of index.ts.
-// Run it after a change of messages.txt. src/kafka-codec/messages.test.ts fails if the committed files are out of date.
+// Generates the codecs of src/kafka/codec from messages.txt: one file for each section, apis.ts, and the exports of index.ts.
+// Run it after a change of messages.txt. src/kafka/codec/messages.test.ts fails if the committed files are out of date.
 // `--compare JAR` compares the table with the message definitions in the jar org.apache.kafka:kafka-clients instead.
 import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -109,7 +109,7 @@ export const apis: ReadonlyMap<number, Api> = new Map(list.map((api) => [api.key
 function importsOf(file: string, body: string, table: Table): string[] {
   const uses = (word: string): boolean => new RegExp(`\\b${word}\\b`).test(body)
   const lines: string[] = []
-  if (uses('emptyBytes')) lines.push("import { emptyBytes } from '../base/index.ts'")
+  if (uses('emptyBytes')) lines.push("import { emptyBytes } from '../../base/util/index.ts'")
   const structs = [...table.structs.values()]
   for (const other of new Set(structs.map((struct) => struct.file))) {
     if (other === file) continue

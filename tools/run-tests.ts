@@ -10,7 +10,7 @@ import { text as readText } from 'node:stream/consumers'
 
 /** Simulated clusters, and real processes, disks and sockets take most of the time. One test of three real nodes stays. */
 const restOfQuickTests =
-  /^(src\/(simulator|platform|transport)\/|test\/(processes\/(?!three-nodes)|fuzz\/|explorer))/
+  /^(src\/\w+\/(simulator|platform|lmdb|grpc-server)\/|test\/(processes\/(?!three-nodes)|fuzz\/|explorer))/
 
 const wanted = process.argv.slice(2).filter((argument) => !['--all', '--slow', '--rest'].includes(argument))
 const leavesOutQuick = process.argv.includes('--slow')
@@ -31,17 +31,18 @@ if (built.status !== 0) process.exit(1)
 
 /**
  * In a quick run, tests share a few processes, because starting one costs more than most of them take. Tests of `platform` and
- * `transport` count turns and replace parts of Node, so each of their files has its own process.
+ * `grpc-server` count turns and replace parts of Node, so each of their files has its own process.
  */
 function sharedProcessOf(path: string): string | undefined {
-  if (/^src\/(platform|transport)\//.test(path)) return undefined
+  if (/^src\/\w+\/(platform|authenticator|lmdb|grpc-server)\//.test(path)) return undefined
   // These turn off V8's optimizer, or collect coverage, for their whole process.
   if (readFileSync(path, 'utf8').includes("/count-work.ts'")) return 'counted work'
   if (path.startsWith('test/processes/')) return 'processes'
   if (path.startsWith('test/')) return 'tools'
-  if (/^src\/(cli|client|embedded|gateway|server|test-cluster|web)\//.test(path)) return 'servers'
+  if (/^src\/(cli|sdk\/(client|embedded)|etcd\/gateway|server|testing\/cluster)\//.test(path))
+    return 'servers'
   // The rest gets sockets, clocks and files through interfaces. Two halves keep both cores busy.
-  return path < 'src/kv' ? 'first half' : 'second half'
+  return path < 'src/kafka/state' ? 'first half' : 'second half'
 }
 
 const timeoutMs = isThorough ? 600_000 : 240_000

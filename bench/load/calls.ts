@@ -1,5 +1,11 @@
-import { frameBytesMax, frameFlag, frameType, initialWindowBytes, readU32 } from '../../src/http2/frame.ts'
-import { type HeaderList, HpackEncoder } from '../../src/http2/index.ts'
+import {
+  frameBytesMax,
+  frameFlag,
+  frameType,
+  initialWindowBytes,
+  readU32,
+} from '../../src/net/http2/frame.ts'
+import { type HeaderList, HpackEncoder } from '../../src/net/http2/index.ts'
 import { type MethodName, methods } from '../../test/support/etcd-messages.ts'
 import { decode, encode, type Message } from '../../test/support/protobuf.ts'
 import { ClientConnection } from './client-connection.ts'

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
-import { SeededRandom } from '../../src/base/index.ts'
+import { SeededRandom } from '../../src/base/util/index.ts'
 import { type MethodName, methods } from '../../test/support/etcd-messages.ts'
 import { bytes, revisionOf } from '../../test/support/keys.ts'
 import { encode, type Message, type Value } from '../../test/support/protobuf.ts'

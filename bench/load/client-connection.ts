@@ -11,8 +11,8 @@ import {
   readU32,
   settingId,
   windowBytesMax,
-} from '../../src/http2/frame.ts'
-import { fieldOf, HpackDecoder } from '../../src/http2/index.ts'
+} from '../../src/net/http2/frame.ts'
+import { fieldOf, HpackDecoder } from '../../src/net/http2/index.ts'
 import type { Target } from './meter.ts'
 
 export interface ClientConnectionOptions extends Target {

@@ -1,4 +1,4 @@
-import { initialWindowBytes } from '../../src/http2/frame.ts'
+import { initialWindowBytes } from '../../src/net/http2/frame.ts'
 import { ClientConnection } from './client-connection.ts'
 import type { Target } from './meter.ts'
 import type { RequestTemplate } from './requests.ts'

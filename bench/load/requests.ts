@@ -1,7 +1,7 @@
 // The requests of the load. Each is encoded once; only stream id and key are changed before it is sent.
 
-import { frameBytesMax, frameFlag, frameHeaderBytes, frameType } from '../../src/http2/frame.ts'
-import { type HeaderList, HpackEncoder, headerList } from '../../src/http2/index.ts'
+import { frameBytesMax, frameFlag, frameHeaderBytes, frameType } from '../../src/net/http2/frame.ts'
+import { type HeaderList, HpackEncoder, headerList } from '../../src/net/http2/index.ts'
 import { type MethodName, methods } from '../../test/support/etcd-messages.ts'
 import { prefixRange } from '../../test/support/keys.ts'
 import { encode, type Message } from '../../test/support/protobuf.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { SeededRandom } from '../../src/base/index.ts'
+import { SeededRandom } from '../../src/base/util/index.ts'
 import { LoadConnection } from './connection.ts'
 import { countedTime, type LoadControl, noControl, withDeadline } from './control.ts'
 import { LatencyHistogram } from './latency.ts'

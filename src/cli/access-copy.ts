@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto'
-import { permissionTypes } from '../access/index.ts'
-import type { BackupUser } from '../backup/index.ts'
-import { emptyBytes, isQuorateError } from '../base/index.ts'
+import { emptyBytes, isQuorateError } from '../base/util/index.ts'
+import { permissionTypes } from '../cluster/auth/index.ts'
+import type { BackupUser } from '../etcd/backup/index.ts'
 import {
   decodeAuthStatusResponse,
   encodeAuthNameRequest,
   encodeAuthRoleGrantPermissionRequest,
   encodeAuthUserAddRequest,
   encodeAuthUserGrantRoleRequest,
-} from '../etcd-codec/index.ts'
+} from '../etcd/codec/index.ts'
 import type { EtcdClient } from './etcd-client.ts'
 import type { ImportSource } from './import-source.ts'
 

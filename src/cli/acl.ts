@@ -1,12 +1,12 @@
-import { QuorateError } from '../base/index.ts'
+import { QuorateError } from '../base/util/index.ts'
 import {
   type AccessRule,
   accessRules,
   createAccessRule,
   deleteAccessRule,
   type KafkaClient,
-} from '../kafka-client/index.ts'
-import { aclNumbers } from '../kafka-codec/index.ts'
+} from '../kafka/client/index.ts'
+import { aclNumbers } from '../kafka/codec/index.ts'
 import type { ClientArguments } from './client-arguments.ts'
 import { printJson, printTable } from './output.ts'
 

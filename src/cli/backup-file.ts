@@ -10,9 +10,9 @@ import {
   statSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { type Backup, changesAfter, openBackup } from '../backup/index.ts'
-import { QuorateError } from '../base/index.ts'
-import type { BoltSource } from '../bolt/index.ts'
+import { QuorateError } from '../base/util/index.ts'
+import { type Backup, changesAfter, openBackup } from '../etcd/backup/index.ts'
+import type { BoltSource } from '../etcd/bbolt/index.ts'
 import { Progress } from './output.ts'
 
 /** Files of `etcdctl snapshot save` end with a checksum. All of their other parts have a multiple of this size. */

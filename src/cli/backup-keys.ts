@@ -1,5 +1,5 @@
 /** The part of a backup with keys, leases and users. It is a snapshot of etcd. */
-import { type Backup, backupStatus, backupUsers } from '../backup/index.ts'
+import { type Backup, backupStatus, backupUsers } from '../etcd/backup/index.ts'
 import { type BackupFile, withBackup } from './backup-file.ts'
 import type { EtcdClient } from './etcd-client.ts'
 import { shownText } from './key-arguments.ts'

@@ -1,9 +1,9 @@
 /** The manifest of `quorate backup`, and the names of the files beside it. Format: docs/formats/full-backup.md. */
 import { createHash } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
-import { QuorateError, utf8Encode } from '../base/index.ts'
-import type { Disk } from '../io/index.ts'
-import { writeDurably } from '../topic-backup/index.ts'
+import type { Disk } from '../base/io/index.ts'
+import { QuorateError, utf8Encode } from '../base/util/index.ts'
+import { writeDurably } from '../kafka/backup/index.ts'
 import type { KeysPart } from './backup-keys.ts'
 import type { RedisPart } from './backup-redis.ts'
 import type { TopicsPart } from './topic-backup.ts'

@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto'
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { QuorateError } from '../base/index.ts'
-import { decodeRedisBackupResponse, encodeRedisBackupRequest } from '../etcd-codec/index.ts'
-import { hasListOrStream, type RedisSummary } from '../redis-backup/index.ts'
+import { QuorateError } from '../base/util/index.ts'
+import { decodeRedisBackupResponse, encodeRedisBackupRequest } from '../etcd/codec/index.ts'
+import { hasListOrStream, type RedisSummary } from '../redis-leaderless/backup/index.ts'
 import type { EtcdClient } from './etcd-client.ts'
 import { Progress } from './output.ts'
 

@@ -1,8 +1,9 @@
 /** `quorate backup save`. */
-import { formatId, isQuorateError, QuorateError } from '../base/index.ts'
-import { decodeRangeResponse, encodeRangeRequest, plainRangeRequest } from '../etcd-codec/index.ts'
-import { createNodeDisk, lockDirectory } from '../platform/index.ts'
-import { openTopicBackup, removeUnused } from '../topic-backup/index.ts'
+
+import { createNodeDisk, lockDirectory } from '../base/platform/index.ts'
+import { formatId, isQuorateError, QuorateError } from '../base/util/index.ts'
+import { decodeRangeResponse, encodeRangeRequest, plainRangeRequest } from '../etcd/codec/index.ts'
+import { openTopicBackup, removeUnused } from '../kafka/backup/index.ts'
 import { saveKeys } from './backup-keys.ts'
 import {
   format,

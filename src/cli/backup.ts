@@ -1,9 +1,9 @@
 /** `quorate backup`: saves, checks and restores everything. docs/operating/recovery.md explains it to operators. */
 import { existsSync } from 'node:fs'
-import { QuorateError } from '../base/index.ts'
-import { restoredRedisGroup } from '../redis-backup/index.ts'
-import { configFromFlags, parseFlags } from '../server/index.ts'
-import type { TopicBackup } from '../topic-backup/index.ts'
+import { QuorateError } from '../base/util/index.ts'
+import type { TopicBackup } from '../kafka/backup/index.ts'
+import { restoredRedisGroup } from '../redis-leaderless/backup/index.ts'
+import { configFromFlags, parseFlags } from '../server/main/index.ts'
 import { withBackup } from './backup-file.ts'
 import { type Manifest, partPaths, readManifest } from './backup-manifest.ts'
 import { checkRedis, readRedis } from './backup-redis.ts'

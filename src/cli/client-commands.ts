@@ -2,8 +2,8 @@
  * The commands that are clients of a cluster, and those for backups. The build puts them into a file of their own, so that a node
  * does not load them. `main` imports this module only for them.
  */
-import { isQuorateError, QuorateError } from '../base/index.ts'
-import type { KafkaClient } from '../kafka-client/index.ts'
+import { isQuorateError, QuorateError } from '../base/util/index.ts'
+import type { KafkaClient } from '../kafka/client/index.ts'
 import * as acl from './acl.ts'
 import { runBackup } from './backup.ts'
 import { backupHelp } from './backup-help.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import test from 'node:test'
-import { isQuorateError } from '../base/index.ts'
+import { isQuorateError } from '../base/util/index.ts'
 import { completionScript } from './completion.ts'
 
 const helpTexts = new Map([

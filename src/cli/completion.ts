@@ -1,4 +1,4 @@
-import { QuorateError } from '../base/index.ts'
+import { QuorateError } from '../base/util/index.ts'
 
 /** What can follow the first word of a command. */
 interface Command {

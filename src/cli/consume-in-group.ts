@@ -1,11 +1,11 @@
-import { isQuorateError } from '../base/index.ts'
+import { isQuorateError } from '../base/util/index.ts'
 import {
   commitOffsets,
   GroupMember,
   type KafkaClient,
   type Position,
   RecordReader,
-} from '../kafka-client/index.ts'
+} from '../kafka/client/index.ts'
 import { decompress } from './decompress.ts'
 import { onStop } from './output.ts'
 import type { RecordPrinter } from './record-printer.ts'

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { type KafkaClient, ShareConsumer } from '../kafka-client/index.ts'
+import { type KafkaClient, ShareConsumer } from '../kafka/client/index.ts'
 import { decompress } from './decompress.ts'
 import { onStop } from './output.ts'
 import type { RecordPrinter } from './record-printer.ts'

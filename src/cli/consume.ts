@@ -1,5 +1,5 @@
-import { QuorateError } from '../base/index.ts'
-import { type KafkaClient, RecordReader } from '../kafka-client/index.ts'
+import { QuorateError } from '../base/util/index.ts'
+import { type KafkaClient, RecordReader } from '../kafka/client/index.ts'
 import type { ClientArguments } from './client-arguments.ts'
 import { consumeInGroup } from './consume-in-group.ts'
 import { consumeQueue } from './consume-queue.ts'

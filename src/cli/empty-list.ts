@@ -1,5 +1,5 @@
-import { isQuorateError, QuorateError } from '../base/index.ts'
-import { accessRules, type KafkaClient } from '../kafka-client/index.ts'
+import { isQuorateError, QuorateError } from '../base/util/index.ts'
+import { accessRules, type KafkaClient } from '../kafka/client/index.ts'
 import type { ClientArguments } from './client-arguments.ts'
 
 /**

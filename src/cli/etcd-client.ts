@@ -1,6 +1,6 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2'
-import { type ErrorCode, isQuorateError, QuorateError } from '../base/index.ts'
-import { decodeAuthenticateResponse, encodeAuthenticateRequest } from '../etcd-codec/index.ts'
+import { type ErrorCode, isQuorateError, QuorateError } from '../base/util/index.ts'
+import { decodeAuthenticateResponse, encodeAuthenticateRequest } from '../etcd/codec/index.ts'
 import type { ClientArguments, Flags } from './client-arguments.ts'
 import { readPassword } from './root-password.ts'
 

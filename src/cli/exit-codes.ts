@@ -1,4 +1,4 @@
-import { type ErrorCode, isQuorateError } from '../base/index.ts'
+import { type ErrorCode, isQuorateError } from '../base/util/index.ts'
 
 /** The exit codes of the process. They never change; docs/operating/exit-codes.md documents them. */
 export const exitCode = {

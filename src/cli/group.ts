@@ -1,4 +1,4 @@
-import { QuorateError } from '../base/index.ts'
+import { QuorateError } from '../base/util/index.ts'
 import {
   commitOffsets,
   committedOffsets,
@@ -13,7 +13,7 @@ import {
   listGroups,
   moveShareGroup,
   type ShareGroup,
-} from '../kafka-client/index.ts'
+} from '../kafka/client/index.ts'
 import { type ClientArguments, namedValues } from './client-arguments.ts'
 import { checkEmptyList } from './empty-list.ts'
 import { printJson, printTable } from './output.ts'

@@ -1,4 +1,4 @@
-import { etcdVersion, flagHelp, quorateVersion } from '../server/index.ts'
+import { etcdVersion, flagHelp, quorateVersion } from '../server/main/index.ts'
 
 export function helpText(): string {
   return `Quorate keeps the shared state of a backend, for clients of etcd, Kafka and Redis.

@@ -1,6 +1,6 @@
-import { type Backup, BackupContent } from '../backup/index.ts'
-import type { LeaseId } from '../base/index.ts'
-import type { KeyValue, WatchResponse } from '../etcd-codec/index.ts'
+import type { LeaseId } from '../base/util/index.ts'
+import { type Backup, BackupContent } from '../etcd/backup/index.ts'
+import type { KeyValue, WatchResponse } from '../etcd/codec/index.ts'
 import type { ImportedAccess, ImportSource } from './import-source.ts'
 
 /** A backup, or the data directory of an etcd that does not run, as the source of an import. */

@@ -1,6 +1,6 @@
-import { permissionTypes } from '../access/index.ts'
-import type { BackupRole, BackupUser } from '../backup/index.ts'
-import { emptyBytes, type LeaseId } from '../base/index.ts'
+import { emptyBytes, type LeaseId } from '../base/util/index.ts'
+import { permissionTypes } from '../cluster/auth/index.ts'
+import type { BackupRole, BackupUser } from '../etcd/backup/index.ts'
 import {
   decodeAuthRoleGetResponse,
   decodeAuthRolesResponse,
@@ -18,7 +18,7 @@ import {
   plainWatchRequest,
   type RangeResponse,
   type WatchResponse,
-} from '../etcd-codec/index.ts'
+} from '../etcd/codec/index.ts'
 import type { EtcdClient } from './etcd-client.ts'
 
 const zero = Uint8Array.of(0)

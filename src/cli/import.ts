@@ -1,6 +1,6 @@
 /** `quorate import`: copies keys, leases, users and roles into a running cluster of Quorate. */
 import { existsSync } from 'node:fs'
-import { isQuorateError, QuorateError } from '../base/index.ts'
+import { isQuorateError, QuorateError } from '../base/util/index.ts'
 import { copyAccess } from './access-copy.ts'
 import { type BackupFile, withBackup } from './backup-file.ts'
 import { ClientArguments, type Flags } from './client-arguments.ts'

@@ -1,5 +1,5 @@
 // Text that users pass in files and on standard input, as editors and shells of all systems save it.
-import { QuorateError } from '../base/index.ts'
+import { QuorateError } from '../base/util/index.ts'
 
 const lineBytesMax = 128 * 1024 * 1024
 const lineFeed = 10

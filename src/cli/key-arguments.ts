@@ -1,6 +1,6 @@
-import { QuorateError, utf8Decode } from '../base/index.ts'
-import { connect } from '../client/index.ts'
-import type { Client } from '../coordination/index.ts'
+import { QuorateError, utf8Decode } from '../base/util/index.ts'
+import { connect } from '../sdk/client/index.ts'
+import type { Client } from '../sdk/recipes/index.ts'
 import { ClientArguments, type Flags } from './client-arguments.ts'
 import { etcdClientFlags, loginOf } from './etcd-client.ts'
 

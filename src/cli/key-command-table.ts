@@ -1,4 +1,4 @@
-import type { Client } from '../coordination/index.ts'
+import type { Client } from '../sdk/recipes/index.ts'
 import type { Flags } from './client-arguments.ts'
 import { KeyArguments } from './key-arguments.ts'
 import * as keys from './key-commands.ts'

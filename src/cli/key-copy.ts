@@ -1,5 +1,5 @@
-import { compareBytes, emptyBytes, equalBytes, latin1FromBytes, QuorateError } from '../base/index.ts'
-import { encodeTxnRequest, type KeyValue, type RequestOp, type WatchResponse } from '../etcd-codec/index.ts'
+import { compareBytes, emptyBytes, equalBytes, latin1FromBytes, QuorateError } from '../base/util/index.ts'
+import { encodeTxnRequest, type KeyValue, type RequestOp, type WatchResponse } from '../etcd/codec/index.ts'
 import type { EtcdClient } from './etcd-client.ts'
 import { hasKeys, type ImportSource, pairsOf, revisionOf } from './import-source.ts'
 import { LeaseCopy } from './lease-copy.ts'

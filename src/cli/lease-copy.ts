@@ -1,5 +1,5 @@
-import type { LeaseId } from '../base/index.ts'
-import { encodeLeaseGrantRequest, encodeLeaseIdRequest } from '../etcd-codec/index.ts'
+import type { LeaseId } from '../base/util/index.ts'
+import { encodeLeaseGrantRequest, encodeLeaseIdRequest } from '../etcd/codec/index.ts'
 import type { EtcdClient } from './etcd-client.ts'
 import type { ImportSource } from './import-source.ts'
 

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:os'
-import { QuorateError } from '../base/index.ts'
-import type { Client, Lock } from '../coordination/index.ts'
+import { QuorateError } from '../base/util/index.ts'
+import type { Client, Lock } from '../sdk/recipes/index.ts'
 import { type KeyArguments, shownText } from './key-arguments.ts'
 import { onStop, printJson } from './output.ts'
 

@@ -1,10 +1,10 @@
-import { isQuorateError, QuorateError } from '../base/index.ts'
+import { isQuorateError, QuorateError } from '../base/util/index.ts'
 import {
   decodeLogResponse,
   encodeLogRequest,
   type LogRequest,
   type LogResponse,
-} from '../etcd-codec/index.ts'
+} from '../etcd/codec/index.ts'
 import { EtcdClient } from './etcd-client.ts'
 import type { KeyArguments } from './key-arguments.ts'
 import { printLogOf } from './log-directory.ts'

@@ -1,8 +1,8 @@
-import { QuorateError } from '../base/index.ts'
-import { silentLogger } from '../io/index.ts'
-import { createNodeDisk, createNodeTime, lockDirectory } from '../platform/index.ts'
-import { isMemberDirectory, openMemberLog, type StoppedMemberLog } from '../replication/index.ts'
-import { describeEntry } from '../server/index.ts'
+import { silentLogger } from '../base/io/index.ts'
+import { createNodeDisk, createNodeTime, lockDirectory } from '../base/platform/index.ts'
+import { QuorateError } from '../base/util/index.ts'
+import { isMemberDirectory, openMemberLog, type StoppedMemberLog } from '../replication/groups/index.ts'
+import { describeEntry } from '../server/main/index.ts'
 import type { KeyArguments } from './key-arguments.ts'
 import type { LogPrinter } from './log-printer.ts'
 

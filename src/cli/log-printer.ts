@@ -1,4 +1,4 @@
-import type { LogEntry, LogResponse } from '../etcd-codec/index.ts'
+import type { LogEntry, LogResponse } from '../etcd/codec/index.ts'
 import { hexId, type KeyArguments, shownText } from './key-arguments.ts'
 import { printJson } from './output.ts'
 import { bytesJson } from './record-json.ts'

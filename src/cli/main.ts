@@ -1,6 +1,6 @@
 /** Entry point of the executable. Each command has its own file. */
 
-import { clientCommands } from '../server/index.ts'
+import { clientCommands } from '../server/main/index.ts'
 import { runCluster } from './cluster.ts'
 import { clusterHelpText, helpText, versionText } from './help.ts'
 import { endWithError } from './report-error.ts'

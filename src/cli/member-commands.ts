@@ -1,4 +1,4 @@
-import { isQuorateError, QuorateError } from '../base/index.ts'
+import { isQuorateError, QuorateError } from '../base/util/index.ts'
 import {
   decodeMembersResponse,
   decodeMembersViewResponse,
@@ -8,7 +8,7 @@ import {
   type Member,
   type MembersViewResponse,
   type StatusResponse,
-} from '../etcd-codec/index.ts'
+} from '../etcd/codec/index.ts'
 import { EtcdClient } from './etcd-client.ts'
 import { hexId, type KeyArguments } from './key-arguments.ts'
 import { standingCells, standingOf } from './member-standing.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import type { MemberView } from '../etcd-codec/index.ts'
+import type { MemberView } from '../etcd/codec/index.ts'
 import { standingCells, standingOf } from './member-standing.ts'
 
 const seen: MemberView = {

@@ -1,4 +1,4 @@
-import type { MemberView } from '../etcd-codec/index.ts'
+import type { MemberView } from '../etcd/codec/index.ts'
 
 /** For `--json`. */
 export function standingOf(seen: MemberView | undefined): object {

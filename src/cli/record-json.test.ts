@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { utf8Encode } from '../base/index.ts'
+import { utf8Encode } from '../base/util/index.ts'
 import { recordFromJson } from './record-json.ts'
 
 test('a line whose content would be lost or changed is refused', () => {

@@ -1,6 +1,6 @@
-import { QuorateError, utf8Decode, utf8Encode } from '../base/index.ts'
-import type { ReceivedRecord } from '../kafka-client/index.ts'
-import type { NewRecord } from '../kafka-codec/index.ts'
+import { QuorateError, utf8Decode, utf8Encode } from '../base/util/index.ts'
+import type { ReceivedRecord } from '../kafka/client/index.ts'
+import type { NewRecord } from '../kafka/codec/index.ts'
 
 /**
  * A record as a JSON object, which `recordFromJson` reads again. Bytes that are no UTF-8 text are in base64, in a field with that

@@ -1,4 +1,4 @@
-import type { ReceivedRecord } from '../kafka-client/index.ts'
+import type { ReceivedRecord } from '../kafka/client/index.ts'
 import type { ClientArguments } from './client-arguments.ts'
 import { Progress, printBytes } from './output.ts'
 import { recordJson } from './record-json.ts'

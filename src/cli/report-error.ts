@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { isQuorateError } from '../base/index.ts'
+import { isQuorateError } from '../base/util/index.ts'
 import { exitCodeOf } from './exit-codes.ts'
 
 /** Prints the error and ends the process with its exit code. */

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import type { Credentials, ScramMechanism, ScramVerifier } from '../access/index.ts'
-import { QuorateError } from '../base/index.ts'
-import { saltPassword, scramVerifier } from '../platform/index.ts'
+import { QuorateError } from '../base/util/index.ts'
+import type { Credentials, ScramMechanism, ScramVerifier } from '../cluster/auth/index.ts'
+import { saltPassword, scramVerifier } from '../cluster/authenticator/index.ts'
 import { textOf } from './input-text.ts'
 
 const iterations = 100_000

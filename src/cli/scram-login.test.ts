@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { emptyBytes, isQuorateError, utf8Decode, utf8Encode } from '../base/index.ts'
+import { emptyBytes, isQuorateError, utf8Decode, utf8Encode } from '../base/util/index.ts'
 import { scramLogin } from './scram-login.ts'
 
 // The example of RFC 7677, section 3.

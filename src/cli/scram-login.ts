@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import type { ScramMechanism } from '../access/index.ts'
-import { QuorateError } from '../base/index.ts'
-import type { ClientLogin } from '../kafka-client/index.ts'
-import { isEqual, proveScram, saltPassword } from '../platform/index.ts'
+import { QuorateError } from '../base/util/index.ts'
+import type { ScramMechanism } from '../cluster/auth/index.ts'
+import { isEqual, proveScram, saltPassword } from '../cluster/authenticator/index.ts'
+import type { ClientLogin } from '../kafka/client/index.ts'
 
 /**
  * With fewer, whoever reads the exchange could try many passwords (RFC 7677, section 4). More would only keep this client busy:

@@ -6,7 +6,7 @@ import {
   readConfigFile,
   type Server,
   startServer,
-} from '../server/index.ts'
+} from '../server/main/index.ts'
 import { exitCode, exitCodeOf } from './exit-codes.ts'
 import { connectServiceManager } from './service-manager.ts'
 import { onStopRequest } from './stop-requests.ts'

@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'node:test'
-import { utf8Encode } from '../base/index.ts'
-import { encodeSnapshotResponse } from '../etcd-codec/index.ts'
+import { utf8Encode } from '../base/util/index.ts'
+import { encodeSnapshotResponse } from '../etcd/codec/index.ts'
 import { saveSnapshot } from './snapshot-save.ts'
 
 /** A member whose snapshot is `text`. */

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { emptyBytes, QuorateError } from '../base/index.ts'
-import { decodeSnapshotResponse } from '../etcd-codec/index.ts'
+import { emptyBytes, QuorateError } from '../base/util/index.ts'
+import { decodeSnapshotResponse } from '../etcd/codec/index.ts'
 import type { EtcdClient } from './etcd-client.ts'
 import { Progress } from './output.ts'
 

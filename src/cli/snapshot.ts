@@ -1,8 +1,8 @@
 /** `quorate snapshot`: saves, checks and restores keys in etcd's format, and topics. See docs/operating/recovery.md. */
 
-import { backupStatus } from '../backup/index.ts'
-import { QuorateError } from '../base/index.ts'
-import { configFromFlags, parseFlags } from '../server/index.ts'
+import { QuorateError } from '../base/util/index.ts'
+import { backupStatus } from '../etcd/backup/index.ts'
+import { configFromFlags, parseFlags } from '../server/main/index.ts'
 import { withBackup } from './backup-file.ts'
 import { passwordWarning } from './backup-keys.ts'
 import { hasManifest } from './backup-manifest.ts'

@@ -1,4 +1,4 @@
-import { QuorateError } from '../base/index.ts'
+import { QuorateError } from '../base/util/index.ts'
 import {
   committedOffsets,
   findOffsets,
@@ -6,7 +6,7 @@ import {
   offsetAt,
   type Position,
   type TopicPartition,
-} from '../kafka-client/index.ts'
+} from '../kafka/client/index.ts'
 
 /** A place in a topic: an offset, or a time in milliseconds since 1970 with the two special values of `offsetAt`. */
 export type Start = { readonly offset: number } | { readonly timestamp: number }

@@ -1,12 +1,13 @@
 /** Topics in `quorate backup`, and in `quorate snapshot` with the flag --topics. */
-import { QuorateError } from '../base/index.ts'
+
+import { createNodeDisk, lockDirectory } from '../base/platform/index.ts'
+import { QuorateError } from '../base/util/index.ts'
 import {
   decodeOpenBackupResponse,
   decodeReadBackupResponse,
   encodeOpenBackupRequest,
   encodeReadBackupRequest,
-} from '../etcd-codec/index.ts'
-import { createNodeDisk, lockDirectory } from '../platform/index.ts'
+} from '../etcd/codec/index.ts'
 import {
   addTopics,
   type BackupSource,
@@ -19,7 +20,7 @@ import {
   type TopicBackup,
   type TopicBackupStatus,
   topicBackupStatus,
-} from '../topic-backup/index.ts'
+} from '../kafka/backup/index.ts'
 import type { EtcdClient } from './etcd-client.ts'
 import { Progress } from './output.ts'
 

@@ -1,4 +1,4 @@
-import { QuorateError } from '../base/index.ts'
+import { QuorateError } from '../base/util/index.ts'
 import {
   type ClusterTopic,
   configureTopic,
@@ -9,7 +9,7 @@ import {
   offsetAt,
   setPartitionCount,
   topicConfiguration,
-} from '../kafka-client/index.ts'
+} from '../kafka/client/index.ts'
 import { type ClientArguments, namedValues } from './client-arguments.ts'
 import { checkEmptyList } from './empty-list.ts'
 import { printJson, printTable } from './output.ts'

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { isQuorateError, QuorateError } from '../base/index.ts'
-import { sleep } from '../io/index.ts'
+import { sleep } from '../base/io/index.ts'
+import { isQuorateError, QuorateError } from '../base/util/index.ts'
 import {
   commitOffsets,
   committedOffsets,
@@ -13,7 +13,7 @@ import {
   type KafkaClient,
   listGroups,
   offsetAt,
-} from '../kafka-client/index.ts'
+} from '../kafka/client/index.ts'
 import {
   deadLetterTopic,
   readProgress,
@@ -21,7 +21,7 @@ import {
   secretsProblem,
   urlProblem,
   webhookNameProblem,
-} from '../webhook-rules/index.ts'
+} from '../kafka/webhook-rules/index.ts'
 import { type ClientArguments, namedValues } from './client-arguments.ts'
 import { checkEmptyList } from './empty-list.ts'
 import { printJson, printTable } from './output.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import test, { after } from 'node:test'
-import type { ClusterReport } from '../../src/web/index.ts'
+import type { ClusterReport } from '../../src/server/console/index.ts'
 import { program } from '../support/program.ts'
 import { BrowserTab, chromium } from './browser.ts'
 import { testChanges, testRemovals } from './changes.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import test, { after } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { SceneRun, scenes } from '../../src/playground/index.ts'
+import { SceneRun, scenes } from '../../src/testing/playground/index.ts'
 import { command } from '../support/program.ts'
 import { startCluster } from '../support/servers.ts'
 import { BrowserTab, chromium } from './browser.ts'

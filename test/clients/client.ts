@@ -2,8 +2,8 @@
 //   node --test --test-force-exit test/clients/client.ts
 import assert from 'node:assert/strict'
 import test, { after, describe, type TestContext } from 'node:test'
-import { connect } from '../../src/client/index.ts'
-import type { Client } from '../../src/coordination/index.ts'
+import { connect } from '../../src/sdk/client/index.ts'
+import type { Client } from '../../src/sdk/recipes/index.ts'
 import { storeClaims } from '../support/key-store-claims.ts'
 import { program } from '../support/program.ts'
 import { type ServerCluster, startCluster } from '../support/servers.ts'

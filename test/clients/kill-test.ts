@@ -3,7 +3,7 @@
 // At the end, kill-check.ts checks the history of each node, and the longest time without an acknowledged write is limited.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Etcd3 } from 'etcd3'
-import { SeededRandom } from '../../src/base/index.ts'
+import { SeededRandom } from '../../src/base/util/index.ts'
 import { Arguments } from '../support/arguments.ts'
 import { GrpcClient } from '../support/grpc-client.ts'
 import { bytes, bytesOf, messageOf, messagesOf, numberOf, prefixRange, revisionOf } from '../support/keys.ts'

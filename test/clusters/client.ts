@@ -1,6 +1,6 @@
 // A recorded client. It makes one call after the other, with pauses, and changes the node after an error or a timeout.
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { SeededRandom } from '../../src/base/index.ts'
+import type { SeededRandom } from '../../src/base/util/index.ts'
 import {
   isReadOnly,
   type LeaseRecord,
@@ -9,7 +9,7 @@ import {
   RequestDrawer,
   recordLease,
   type SimpleRequest,
-} from '../../src/simulator/index.ts'
+} from '../../src/testing/simulator/index.ts'
 import { numberOf } from '../support/keys.ts'
 import type { Node, System } from './cluster.ts'
 import { searchedKeys } from './judge.ts'

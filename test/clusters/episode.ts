@@ -1,5 +1,5 @@
 // Records one history: a cluster under random faults for some seconds.
-import { SeededRandom } from '../../src/base/index.ts'
+import { SeededRandom } from '../../src/base/util/index.ts'
 import type { Laboratory } from '../support/laboratory.ts'
 import type { ClusterSettings, System } from './cluster.ts'
 import { drawFaults, type FaultKind, fastClockRate, Nemesis } from './nemesis.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import type { ModelRequest, ModelResult, RecordedCall } from '../../src/simulator/index.ts'
+import type { ModelRequest, ModelResult, RecordedCall } from '../../src/testing/simulator/index.ts'
 import { countLost, judge, searchedKeys } from './judge.ts'
 import { isCertainlyNothing, Recorder } from './recorder.ts'
 

@@ -1,6 +1,6 @@
 // Checks one recorded history with the checkers of the simulator.
-import { checkTopicTransactions } from '../../src/simulator/check-topic-transactions.ts'
-import { checkTopics } from '../../src/simulator/check-topics.ts'
+import { checkTopicTransactions } from '../../src/testing/simulator/check-topic-transactions.ts'
+import { checkTopics } from '../../src/testing/simulator/check-topics.ts'
 import {
   checkKv,
   checkKvBySearch,
@@ -11,7 +11,7 @@ import {
   type RevisionRecord,
   type TopicHistory,
   type Violation,
-} from '../../src/simulator/index.ts'
+} from '../../src/testing/simulator/index.ts'
 import type { Recorder } from './recorder.ts'
 
 /**

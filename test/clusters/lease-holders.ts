@@ -1,6 +1,6 @@
 // Keeps many leases alive, each with one key, to measure how faults affect them.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type LeaseRecord, recordLease } from '../../src/simulator/index.ts'
+import { type LeaseRecord, recordLease } from '../../src/testing/simulator/index.ts'
 import { messagesOf, numberOf } from '../support/keys.ts'
 import type { Node } from './cluster.ts'
 import { spanMessage } from './messages.ts'

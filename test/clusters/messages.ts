@@ -11,7 +11,7 @@ import {
   type SimpleRequest,
   type SimpleResult,
   type ToldEvent,
-} from '../../src/simulator/index.ts'
+} from '../../src/testing/simulator/index.ts'
 import type { MethodName } from '../support/etcd-messages.ts'
 import { bytesOf, messageOf, messagesOf, numberOf } from '../support/keys.ts'
 import type { Message, Value } from '../support/protobuf.ts'

@@ -1,6 +1,6 @@
 // Draws and injects real faults of processes, links, clocks and disks, and ends them after a while.
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { SeededRandom } from '../../src/base/index.ts'
+import type { SeededRandom } from '../../src/base/util/index.ts'
 import type { Cluster, Node } from './cluster.ts'
 
 export const faultKinds = [

@@ -1,7 +1,12 @@
 // Records the calls, leases and watches of all clients of one history, and converts real responses to recorded outcomes. Watches
 // on all keys see every change, so the complete log of revisions is known although old revisions are compacted.
-import type { LeaseRecord, ModelRequest, RecordedCall, RecordedWatch } from '../../src/simulator/index.ts'
-import { LogCollector } from '../../src/simulator/index.ts'
+import type {
+  LeaseRecord,
+  ModelRequest,
+  RecordedCall,
+  RecordedWatch,
+} from '../../src/testing/simulator/index.ts'
+import { LogCollector } from '../../src/testing/simulator/index.ts'
 import { type Answer, GrpcClient } from '../support/grpc-client.ts'
 import { revisionOf } from '../support/keys.ts'
 import type { Node } from './cluster.ts'

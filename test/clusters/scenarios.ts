@@ -2,7 +2,7 @@
 // scenario runs alone. The verdict does not depend on the speed of the machine. It depends on the recorded history, on whether
 // writes succeed again, and on the number of elections.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { present, SeededRandom } from '../../src/base/index.ts'
+import { present, SeededRandom } from '../../src/base/util/index.ts'
 import { GrpcClient } from '../support/grpc-client.ts'
 import type { Laboratory } from '../support/laboratory.ts'
 import { type ClusterSettings, defaultSettings, type Node, type NodeStatus, type System } from './cluster.ts'

@@ -1,8 +1,8 @@
 // Runs a new cluster with recorded clients and watches while a script injects faults. At the end all faults are healed, the
 // cluster must serve and agree again, and the checkers test all records.
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { SeededRandom } from '../../src/base/index.ts'
-import { type Violation, type WatchRequest, wholeSpan } from '../../src/simulator/index.ts'
+import type { SeededRandom } from '../../src/base/util/index.ts'
+import { type Violation, type WatchRequest, wholeSpan } from '../../src/testing/simulator/index.ts'
 import { messagesOf, numberOf, revisionOf } from '../support/keys.ts'
 import type { Laboratory } from '../support/laboratory.ts'
 import { RecordedClient } from './client.ts'

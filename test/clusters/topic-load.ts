@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { present, type SeededRandom } from '../../src/base/index.ts'
-import { splitBatches } from '../../src/kafka-codec/index.ts'
+import { present, type SeededRandom } from '../../src/base/util/index.ts'
+import { splitBatches } from '../../src/kafka/codec/index.ts'
 import type {
   OffsetCall,
   Poll,
@@ -11,13 +11,13 @@ import type {
   SentTransaction,
   StoredRecord,
   TopicHistory,
-} from '../../src/simulator/check-topics.ts'
-import type { Violation } from '../../src/simulator/index.ts'
-import type { ClientTime } from '../../src/simulator/scheduler.ts'
-import { type ClientWorld, TopicClient } from '../../src/simulator/topic-client.ts'
-import { seenRecords, TopicConsumer } from '../../src/simulator/topic-consumer.ts'
-import { TopicProducer } from '../../src/simulator/topic-producer.ts'
-import { TransactionalProducer } from '../../src/simulator/transactional-producer.ts'
+} from '../../src/testing/simulator/check-topics.ts'
+import type { Violation } from '../../src/testing/simulator/index.ts'
+import type { ClientTime } from '../../src/testing/simulator/scheduler.ts'
+import { type ClientWorld, TopicClient } from '../../src/testing/simulator/topic-client.ts'
+import { seenRecords, TopicConsumer } from '../../src/testing/simulator/topic-consumer.ts'
+import { TopicProducer } from '../../src/testing/simulator/topic-producer.ts'
+import { TransactionalProducer } from '../../src/testing/simulator/transactional-producer.ts'
 import { networkTo, realTime } from '../support/real-world.ts'
 
 const thinkMs = 20

@@ -1,8 +1,8 @@
 // A recorded watch. When its stream ends, it continues on a new one, starting after the last revision that it received
 // completely. The checker gets a record of each stream.
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { SeededRandom } from '../../src/base/index.ts'
-import { type WatchMessage, type WatchRequest, wholeSpan } from '../../src/simulator/index.ts'
+import type { SeededRandom } from '../../src/base/util/index.ts'
+import { type WatchMessage, type WatchRequest, wholeSpan } from '../../src/testing/simulator/index.ts'
 import type { GrpcStream } from '../support/grpc-client.ts'
 import { messagesOf, numberOf, revisionOf } from '../support/keys.ts'
 import type { Message } from '../support/protobuf.ts'

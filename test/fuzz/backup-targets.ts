@@ -1,15 +1,15 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { EtcdWriter, openBackup, restoredState } from '../../src/backup/index.ts'
-import { utf8Encode } from '../../src/base/index.ts'
-import { checkedSize, metaChecksum, pageHeadSize } from '../../src/bolt/format.ts'
-import { BoltReader, type BoltSource } from '../../src/bolt/index.ts'
-import { encodeCommand } from '../../src/kv/index.ts'
+import { utf8Encode } from '../../src/base/util/index.ts'
+import { EtcdWriter, openBackup, restoredState } from '../../src/etcd/backup/index.ts'
+import { checkedSize, metaChecksum, pageHeadSize } from '../../src/etcd/bbolt/format.ts'
+import { BoltReader, type BoltSource } from '../../src/etcd/bbolt/index.ts'
+import { encodeCommand } from '../../src/etcd/mvcc/index.ts'
 import { openTestCore } from '../support/etcd-core.ts'
 import { sparseBytes } from '../support/sparse-bytes.ts'
 import type { FuzzTarget } from './target.ts'
 
-const folder = join(import.meta.dirname, '../../src/bolt/testdata')
+const folder = join(import.meta.dirname, '../../src/etcd/bbolt/testdata')
 
 /** Files that an operator restores. Somebody else may have written them. */
 export function backupTargets(): FuzzTarget[] {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { bytesFromHex, hexFromBytes } from '../../src/base/index.ts'
+import { bytesFromHex, hexFromBytes } from '../../src/base/util/index.ts'
 
 /** Inputs that found a bug or have their own behaviour. There is a file for each target with an input per line, in hex. */
 const corpusDirectory = join(import.meta.dirname, 'testdata')

@@ -1,17 +1,16 @@
-import { crc32c, type ErrorCode, SeededRandom, utf8Encode } from '../../src/base/index.ts'
-import { type Disk, silentLogger } from '../../src/io/index.ts'
-import type { Entry, SnapshotMetadata } from '../../src/raft/index.ts'
-import { encodeIdentity, readIdentity } from '../../src/replication/identity.ts'
-import { createSimulatedDisk } from '../../src/simulator/index.ts'
-import { decodeGroupTable } from '../../src/storage/group-log.ts'
-import { HardStateFile } from '../../src/storage/hard-state-file.ts'
-import { openSnapshotStore, type SnapshotStore } from '../../src/storage/index.ts'
+import { type Disk, silentLogger } from '../../src/base/io/index.ts'
+import { crc32c, type ErrorCode, SeededRandom, utf8Encode } from '../../src/base/util/index.ts'
+import { encodeIdentity, readIdentity } from '../../src/replication/groups/identity.ts'
+import type { Entry, SnapshotMetadata } from '../../src/replication/raft/index.ts'
+import { decodeGroupTable } from '../../src/replication/wal/group-log.ts'
+import { HardStateFile } from '../../src/replication/wal/hard-state-file.ts'
+import { openSnapshotStore, type SnapshotStore } from '../../src/replication/wal/index.ts'
 import {
   decodeSegmentHeader,
   encodeSegmentHeader,
   type SegmentHeader,
   segmentHeaderSize,
-} from '../../src/storage/segment-header.ts'
+} from '../../src/replication/wal/segment-header.ts'
 import {
   decodeHeader,
   decodeTrailer,
@@ -24,7 +23,8 @@ import {
   type SnapshotHeader,
   type SnapshotTrailer,
   trailerSize,
-} from '../../src/storage/snapshot-format.ts'
+} from '../../src/replication/wal/snapshot-format.ts'
+import { createSimulatedDisk } from '../../src/testing/simulator/index.ts'
 import {
   createTestTime,
   directory as logDirectory,

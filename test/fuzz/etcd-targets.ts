@@ -1,13 +1,13 @@
-import { concatBytes, SeededRandom, utf8Encode } from '../../src/base/index.ts'
-import { sessionOf } from '../../src/etcd/methods.ts'
-import * as etcdCodec from '../../src/etcd-codec/index.ts'
-import { frameMessage, MessageDecoder, wholeMessage } from '../../src/grpc/framing.ts'
+import { concatBytes, SeededRandom, utf8Encode } from '../../src/base/util/index.ts'
+import * as etcdCodec from '../../src/etcd/codec/index.ts'
+import { sessionOf } from '../../src/etcd/server/methods.ts'
+import { frameMessage, MessageDecoder, wholeMessage } from '../../src/net/grpc/framing.ts'
 import {
   decodeGrpcMessage,
   encodeGrpcMessage,
   formatTimeout,
   parseTimeout,
-} from '../../src/grpc/wire-text.ts'
+} from '../../src/net/grpc/wire-text.ts'
 import { type Field, type Message, readMessages } from '../../tools/generate-etcd-codec.ts'
 import type { FuzzTarget } from './target.ts'
 

@@ -1,7 +1,7 @@
 // Runs a few fixed inputs on every decoder, and the corpus. Also checks that the fuzzer finds planted bugs.
 import assert from 'node:assert/strict'
 import test, { after } from 'node:test'
-import { ByteReader, ByteWriter, QuorateError } from '../../src/base/index.ts'
+import { ByteReader, ByteWriter, QuorateError } from '../../src/base/util/index.ts'
 import { isLeftOut, isThorough } from '../support/slow.ts'
 import { corpusNames, readCorpus } from './corpus.ts'
 import { Fuzzer } from './fuzzer.ts'

@@ -1,4 +1,4 @@
-import { equalBytes, SeededRandom } from '../../src/base/index.ts'
+import { equalBytes, SeededRandom } from '../../src/base/util/index.ts'
 import { inputBytesMax, mutate, noise } from './mutate.ts'
 import { type FuzzTarget, type Outcome, tryInput } from './target.ts'
 

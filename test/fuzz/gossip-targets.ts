@@ -1,8 +1,8 @@
 // What members tell each other about who is there.
 import fc from 'fast-check'
-import { decodeMessage, encodeMessage, messageBytesMax, sizeOfMessage } from '../../src/gossip/codec.ts'
-import type { Message } from '../../src/gossip/index.ts'
-import { decodeReplies, encodeReplies } from '../../src/gossip-member/replies.ts'
+import { decodeReplies, encodeReplies } from '../../src/cluster/liveness/replies.ts'
+import { decodeMessage, encodeMessage, messageBytesMax, sizeOfMessage } from '../../src/cluster/swim/codec.ts'
+import type { Message } from '../../src/cluster/swim/index.ts'
 import { anyMessage } from '../support/gossip/messages.ts'
 import type { FuzzTarget } from './target.ts'
 

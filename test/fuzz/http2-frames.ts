@@ -1,4 +1,4 @@
-import { concatBytes, type SeededRandom, utf8Encode } from '../../src/base/index.ts'
+import { concatBytes, type SeededRandom, utf8Encode } from '../../src/base/util/index.ts'
 import { mutate } from './mutate.ts'
 
 /** Writes HTTP/2 frames without any checks, so that tests can break every rule. Source: RFC 9113, section 4.1. */

@@ -1,4 +1,4 @@
-import { concatBytes, utf8Encode } from '../../src/base/index.ts'
+import { concatBytes, utf8Encode } from '../../src/base/util/index.ts'
 import {
   clientPreface,
   fieldOf,
@@ -7,7 +7,7 @@ import {
   HpackError,
   headerList,
   ServerConnection,
-} from '../../src/http2/index.ts'
+} from '../../src/net/http2/index.ts'
 import type { FuzzTarget } from './target.ts'
 
 /** Decoders below gRPC: header blocks, and whole connections. */

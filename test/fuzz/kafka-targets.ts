@@ -7,21 +7,21 @@ import {
   isQuorateError,
   present,
   utf8Encode,
-} from '../../src/base/index.ts'
-import { checkRecords } from '../../src/broker/record-check.ts'
-import { decodeEpochGroup, encodeEpochGroup } from '../../src/consumer-groups/epoch-state-codec.ts'
-import { decodeGroup, encodeGroup } from '../../src/consumer-groups/state-codec.ts'
+} from '../../src/base/util/index.ts'
+import { checkRecords } from '../../src/kafka/broker/record-check.ts'
+import { decompressLz4, decompressSnappy } from '../../src/kafka/client/index.ts'
+import * as codec from '../../src/kafka/codec/index.ts'
+import { decodeEpochGroup, encodeEpochGroup } from '../../src/kafka/consumer-groups/epoch-state-codec.ts'
+import { decodeGroup, encodeGroup } from '../../src/kafka/consumer-groups/state-codec.ts'
+import { decodeCompaction, encodeCompaction } from '../../src/kafka/segments/compacted-segment.ts'
+import { decodeSharePartition } from '../../src/kafka/share-groups/state-codec.ts'
 import {
   decodeEventCommand,
   type EventCommand,
   EventLog,
   encodeEventCommand,
-} from '../../src/events/index.ts'
-import { decompressLz4, decompressSnappy } from '../../src/kafka-client/index.ts'
-import * as codec from '../../src/kafka-codec/index.ts'
-import { decodeCompaction, encodeCompaction } from '../../src/partition-files/compacted-segment.ts'
-import { framesOf } from '../../src/server/record-zstd.ts'
-import { decodeSharePartition } from '../../src/share-groups/state-codec.ts'
+} from '../../src/kafka/state/index.ts'
+import { framesOf } from '../../src/server/main/record-zstd.ts'
 import { messageFromText } from '../support/kafka/message-text.ts'
 import type { FuzzTarget } from './target.ts'
 

@@ -1,5 +1,11 @@
-import { concatBytes, type ErrorCode, hexFromBytes, SeededRandom, utf8Encode } from '../../src/base/index.ts'
-import { decodeAnswer, encodeAnswer } from '../../src/kv/answer-codec.ts'
+import {
+  concatBytes,
+  type ErrorCode,
+  hexFromBytes,
+  SeededRandom,
+  utf8Encode,
+} from '../../src/base/util/index.ts'
+import { decodeAnswer, encodeAnswer } from '../../src/etcd/mvcc/answer-codec.ts'
 import {
   type Applied,
   type Command,
@@ -9,8 +15,8 @@ import {
   encodeCommand,
   type Operation,
   type WriteCommand,
-} from '../../src/kv/index.ts'
-import { decodeLease, encodeLease, leaseKey } from '../../src/kv/lease-table.ts'
+} from '../../src/etcd/mvcc/index.ts'
+import { decodeLease, encodeLease, leaseKey } from '../../src/etcd/mvcc/lease-table.ts'
 import {
   decodeRecord,
   encodeLiveRow,
@@ -18,8 +24,8 @@ import {
   encodeTombstone,
   type Record,
   recordSize,
-} from '../../src/kv/rows.ts'
-import { createMemoryBackend, createStore } from '../../src/state-store/index.ts'
+} from '../../src/etcd/mvcc/rows.ts'
+import { createMemoryBackend, createStore } from '../../src/replication/tables/index.ts'
 import type { FuzzTarget } from './target.ts'
 
 const key = utf8Encode('key')

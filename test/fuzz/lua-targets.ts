@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { bytesFromLatin1, latin1FromBytes, SeededRandom } from '../../src/base/index.ts'
+import { bytesFromLatin1, latin1FromBytes, SeededRandom } from '../../src/base/util/index.ts'
 import {
   compile,
   LimitError,
@@ -8,8 +8,8 @@ import {
   Table,
   Userdata,
   type Value,
-} from '../../src/lua/index.ts'
-import { translate } from '../../src/lua/translator.ts'
+} from '../../src/redis/lua/index.ts'
+import { translate } from '../../src/redis/lua/translator.ts'
 import { startMachine } from '../support/scripts.ts'
 import { programFrom } from './lua-programs.ts'
 import { noise } from './mutate.ts'
@@ -27,7 +27,7 @@ const sources = [
   "return cjson.encode(cjson.decode('[1,{\"a\":\"\\\\u00e9\"}]')), cmsgpack.unpack('\\146\\1\\2'), struct.pack('>I2', 1)",
 ]
 
-/** A string literal of JSON, and what else the translator may write: see invariant 1 of src/lua. */
+/** A string literal of JSON, and what else the translator may write: see invariant 1 of src/redis/lua. */
 const quoted = /"(?:[^"\\\n]|\\.)*"|'(?:[kv]+|n|limit|step|initial value)'/g
 const ownWords = [
   /\$(?:\.stack)?\.[A-Za-z]+|\$m\.spend|\$va\.length/,

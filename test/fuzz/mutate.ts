@@ -1,4 +1,4 @@
-import type { SeededRandom } from '../../src/base/index.ts'
+import type { SeededRandom } from '../../src/base/util/index.ts'
 
 /** The largest input. A decoder has to refuse a length field that claims more. */
 export const inputBytesMax: number = 64 * 1024

@@ -1,6 +1,4 @@
-import { concatBytes, crc32c, type ErrorCode, isQuorateError, utf8Encode } from '../../src/base/index.ts'
-import { decodeConfiguration, encodeConfiguration } from '../../src/raft/configuration.ts'
-import { createEntry, entryKind } from '../../src/raft/index.ts'
+import { concatBytes, crc32c, type ErrorCode, isQuorateError, utf8Encode } from '../../src/base/util/index.ts'
 import {
   decodeHello,
   decodeHelloAnswer,
@@ -10,22 +8,33 @@ import {
   encodeHelloAnswer,
   encodeWhoAmI,
   encodeYouAre,
-} from '../../src/replication/handshake.ts'
+} from '../../src/replication/groups/handshake.ts'
 import {
   decodeMemberList,
   encodeMemberList,
   type MemberList,
   type MemberRecord,
-} from '../../src/replication/members.ts'
+} from '../../src/replication/groups/members.ts'
 import {
   decodeChangeAnswer,
   decodeMembershipRequest,
   encodeChangeAnswer,
   encodeMembershipRequest,
-} from '../../src/replication/membership.ts'
-import { decodePeerMessage, encodePeerMessage, type PeerMessage } from '../../src/replication/peer-codec.ts'
-import { FrameReader, frameClass, frameHeaderSize, framesOf } from '../../src/replication/peer-frame.ts'
-import { decodeEnvelope, encodeEnvelope } from '../../src/replication/proposals.ts'
+} from '../../src/replication/groups/membership.ts'
+import {
+  decodePeerMessage,
+  encodePeerMessage,
+  type PeerMessage,
+} from '../../src/replication/groups/peer-codec.ts'
+import {
+  FrameReader,
+  frameClass,
+  frameHeaderSize,
+  framesOf,
+} from '../../src/replication/groups/peer-frame.ts'
+import { decodeEnvelope, encodeEnvelope } from '../../src/replication/groups/proposals.ts'
+import { decodeConfiguration, encodeConfiguration } from '../../src/replication/raft/configuration.ts'
+import { createEntry, entryKind } from '../../src/replication/raft/index.ts'
 import { end, peerMessages, route } from '../support/peer-messages.ts'
 import type { FuzzTarget } from './target.ts'
 

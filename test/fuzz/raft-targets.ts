@@ -1,4 +1,5 @@
-import { AssertionError, QuorateError, utf8Encode } from '../../src/base/index.ts'
+import { AssertionError, QuorateError, utf8Encode } from '../../src/base/util/index.ts'
+import { decodePeerMessage, encodePeerMessage } from '../../src/replication/groups/peer-codec.ts'
 import {
   type Configuration,
   createEntry,
@@ -9,8 +10,7 @@ import {
   type Message,
   type RaftNode,
   type Ready,
-} from '../../src/raft/index.ts'
-import { decodePeerMessage, encodePeerMessage } from '../../src/replication/peer-codec.ts'
+} from '../../src/replication/raft/index.ts'
 import type { FuzzTarget } from './target.ts'
 
 const [self, peer, third] = [1n, 2n, 3n]

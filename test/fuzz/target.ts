@@ -1,8 +1,8 @@
 import { performance } from 'node:perf_hooks'
 import { isDeepStrictEqual } from 'node:util'
 import { getHeapStatistics } from 'node:v8'
-import { type ErrorCode, isQuorateError } from '../../src/base/index.ts'
-import { GrpcError } from '../../src/grpc/index.ts'
+import { type ErrorCode, isQuorateError } from '../../src/base/util/index.ts'
+import { GrpcError } from '../../src/net/grpc/index.ts'
 
 /** A decoder of bytes that may come from a hostile client, a faulty peer or a failing disk. */
 export interface FuzzTarget {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { frameFlag, frameType, type http2Error, windowBytesMax } from '../../src/http2/frame.ts'
+import { frameFlag, frameType, type http2Error, windowBytesMax } from '../../src/net/http2/frame.ts'
 import { methods } from '../support/etcd-messages.ts'
 import { prefixRange } from '../support/keys.ts'
 import { encode } from '../support/protobuf.ts'

@@ -1,6 +1,6 @@
 // Careless and hostile Redis clients, against the limits of docs/redis.md.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { writeReply } from '../../src/redis-codec/index.ts'
+import { writeReply } from '../../src/redis/codec/index.ts'
 import type { Attack, AttackKind } from './attack.ts'
 import type { HostileSocket } from './socket.ts'
 

@@ -1,6 +1,13 @@
 import { connect, type Socket } from 'node:net'
-import { FrameReader, FrameWriter, frameFlag, frameType, http2Error, readU32 } from '../../src/http2/frame.ts'
-import { clientPreface, fieldOf, HpackDecoder, HpackEncoder, headerList } from '../../src/http2/index.ts'
+import {
+  FrameReader,
+  FrameWriter,
+  frameFlag,
+  frameType,
+  http2Error,
+  readU32,
+} from '../../src/net/http2/frame.ts'
+import { clientPreface, fieldOf, HpackDecoder, HpackEncoder, headerList } from '../../src/net/http2/index.ts'
 
 export interface Address {
   readonly host: string

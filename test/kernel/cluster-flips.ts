@@ -1,7 +1,7 @@
 // Flips one bit on one of three nodes, with complete processes. The node must reject its directory, or reach the state of the
 // others and return the same data. What it returns is compared with every acknowledged write.
 import { cpSync, rmSync } from 'node:fs'
-import { SeededRandom } from '../../src/base/index.ts'
+import { SeededRandom } from '../../src/base/util/index.ts'
 import { eventually } from '../processes/harness.ts'
 import { type ByteClasses, logClasses, type Stretch, snapshotClasses, storeClasses } from './byte-classes.ts'
 import { flipBit } from './flip-bit.ts'

@@ -3,7 +3,7 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Entry } from '../../src/raft/index.ts'
+import type { Entry } from '../../src/replication/raft/index.ts'
 import { flipBit } from './flip-bit.ts'
 import { base, server } from './product.ts'
 import { describeRounds } from './redis-rounds.ts'

@@ -3,7 +3,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { SeededRandom } from '../../src/base/index.ts'
+import { SeededRandom } from '../../src/base/util/index.ts'
 import { eventually } from '../processes/harness.ts'
 import { freePorts } from '../support/ports.ts'
 import { type ByteClasses, logClasses, type Stretch, snapshotClasses, storeClasses } from './byte-classes.ts'

@@ -1,6 +1,6 @@
 // Chooses the points of a run and their order: first one point for every kind of call, then a second one of each, and so on. So a
 // short run covers every kind. The order is a circle, and a run can begin anywhere on it.
-import { crc32c } from '../../src/base/index.ts'
+import { crc32c } from '../../src/base/util/index.ts'
 import { type Action, boundaryOf } from './interposer.ts'
 import type { SweepOptions } from './lab.ts'
 import { phases } from './life.ts'

@@ -10,7 +10,7 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { SeededRandom } from '../../src/base/index.ts'
+import { SeededRandom } from '../../src/base/util/index.ts'
 import { freePorts } from '../support/ports.ts'
 import type { History } from './history.ts'
 import { Image } from './image.ts'

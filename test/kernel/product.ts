@@ -6,5 +6,5 @@ const tree = process.env.QUORATE_TREE ?? join(import.meta.dirname, '../..')
 const load = async <Module>(path: string): Promise<Module> =>
   (await import(pathToFileURL(join(tree, path)).href)) as Module
 
-export const server: typeof import('../../src/server/index.ts') = await load('src/server/index.ts')
-export const base: typeof import('../../src/base/index.ts') = await load('src/base/index.ts')
+export const server: typeof import('../../src/server/main/index.ts') = await load('src/server/main/index.ts')
+export const base: typeof import('../../src/base/util/index.ts') = await load('src/base/util/index.ts')

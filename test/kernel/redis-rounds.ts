@@ -1,7 +1,7 @@
 // The Redis writes of a life. Each round is one transaction or script that changes keys of all types. So the data is a function
 // of the number of rounds, and a lost, repeated or partial round shows in it.
 import { isDeepStrictEqual } from 'node:util'
-import type { Reply } from '../../src/redis-codec/index.ts'
+import type { Reply } from '../../src/redis/codec/index.ts'
 import type { ProcessNode } from '../processes/harness.ts'
 import { errorOf, type RedisClient, type RedisPlace, withRedis } from '../support/redis-client.ts'
 

@@ -1,7 +1,7 @@
 // Runs a node with the flags of `quorate`, and adds entries to the catalog when the parent process asks for it.
-import { isQuorateError, utf8Encode } from '../../src/base/index.ts'
-import { changeCatalog } from '../../src/kv/index.ts'
-import { configFromFlags, parseFlags, type Server, startServer } from '../../src/server/index.ts'
+import { isQuorateError, utf8Encode } from '../../src/base/util/index.ts'
+import { changeCatalog } from '../../src/etcd/mvcc/index.ts'
+import { configFromFlags, parseFlags, type Server, startServer } from '../../src/server/main/index.ts'
 
 /** Adds an entry that must not exist yet. */
 export interface AddEntry {

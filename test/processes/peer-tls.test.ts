@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { renameSync, writeFileSync } from 'node:fs'
 import test from 'node:test'
-import { type CertificateOptions, createCertificate, type KeyPair } from '../../src/platform/index.ts'
+import { type CertificateOptions, createCertificate, type KeyPair } from '../../src/base/platform/index.ts'
 import { messagesOf } from '../support/keys.ts'
 import { isLeftOut } from '../support/slow.ts'
 import { eventually, type ProcessCluster, type ProcessNode, planCluster } from './harness.ts'

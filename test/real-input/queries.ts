@@ -1,5 +1,5 @@
 // Compares all kinds of reads, watches, leases and failing requests on the loaded package index.
-import { SeededRandom } from '../../src/base/index.ts'
+import { SeededRandom } from '../../src/base/util/index.ts'
 import type { MethodName } from '../support/etcd-messages.ts'
 import { allKeys, bytes, messagesOf, prefixRange } from '../support/keys.ts'
 import type { Message } from '../support/protobuf.ts'

@@ -6,7 +6,7 @@
 import { writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { SeededRandom } from '../../src/base/index.ts'
+import { SeededRandom } from '../../src/base/util/index.ts'
 import type { MethodName } from '../support/etcd-messages.ts'
 import { allKeys, bytesOf, messageOf, numberOf, prefixEnd } from '../support/keys.ts'
 import type { Message } from '../support/protobuf.ts'

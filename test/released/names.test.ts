@@ -129,8 +129,18 @@ function typeErrors(tree: string): string {
   return errors + project({ rootDir: '.', noUnusedLocals: false }, ['program.ts'])
 }
 
+/** Where a file of the releases is today. */
+const movedFiles: Readonly<Record<string, string>> = {
+  'src/base/index.ts': 'src/base/util/index.ts',
+  'src/server/index.ts': 'src/server/main/index.ts',
+}
+
+function pathIn(tree: string, path: string): string {
+  return tree === presentTree ? (movedFiles[path] ?? path) : path
+}
+
 async function codesOf(tree: string): Promise<Facts> {
-  const { errorCodes, QuorateError } = await load(tree, 'src/base/index.ts')
+  const { errorCodes, QuorateError } = await load(tree, pathIn(tree, 'src/base/index.ts'))
   const { exitCode, exitCodeOf } = await load(tree, 'src/cli/exit-codes.ts')
   return [
     ...Object.entries(exitCode).map(([name, code]) => `exit code ${code} means ${name}`),
@@ -142,7 +152,7 @@ async function codesOf(tree: string): Promise<Facts> {
 }
 
 async function flagsOf(tree: string): Promise<Facts> {
-  const { parseFlags } = await load(tree, 'src/server/index.ts')
+  const { parseFlags } = await load(tree, pathIn(tree, 'src/server/index.ts'))
   const defaults = Object.entries(parseFlags([], {})).filter(([, value]) => typeof value === 'string')
   return defaults.map(([name, value]) => `--${name} is "${value}"`)
 }

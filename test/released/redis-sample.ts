@@ -1,6 +1,6 @@
 // Redis data of every type, with TTLs, tombstones, a consumer group and a lock.
 import assert from 'node:assert/strict'
-import type { Reply } from '../../src/redis-codec/index.ts'
+import type { Reply } from '../../src/redis/codec/index.ts'
 import { type RedisClient, withRedis } from '../support/redis-client.ts'
 import type { Sample } from './sample.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { drawOptions } from '../../src/simulator/index.ts'
+import { drawOptions } from '../../src/testing/simulator/index.ts'
 import type { RunPlan } from '../../tools/simulation/plan.ts'
 import { SeedPool } from '../../tools/simulation/pool.ts'
 import { changesOf, runSeed, type SeedReport } from '../../tools/simulation/run-seed.ts'

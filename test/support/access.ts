@@ -1,7 +1,8 @@
 // Access control for tests: passwords are their own credentials, and a token is `user.password`.
-import type { AccessControl, Authenticator, Credentials } from '../../src/access/index.ts'
-import { emptyBytes, QuorateError, utf8Decode, utf8Encode } from '../../src/base/index.ts'
-import type { NodeAccess } from '../../src/etcd/index.ts'
+
+import { emptyBytes, QuorateError, utf8Decode, utf8Encode } from '../../src/base/util/index.ts'
+import type { AccessControl, Authenticator, Credentials } from '../../src/cluster/auth/index.ts'
+import type { NodeAccess } from '../../src/etcd/server/index.ts'
 
 export function testAccess(control: AccessControl): NodeAccess {
   const notForTests = (): never => {

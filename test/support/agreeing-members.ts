@@ -1,5 +1,5 @@
 // Members that decide requests together, on a simulated network with faults.
-import { Agreement, type Cluster, type OwnCopy, type WriterIdentity } from '../../src/agreement/index.ts'
+
 import {
   ByteReader,
   ByteWriter,
@@ -7,16 +7,22 @@ import {
   present,
   QuorateError,
   type SeededRandom,
-} from '../../src/base/index.ts'
-import { readRequest, SlotAcceptors, writeRequest } from '../../src/paxos/index.ts'
-import { everywhere, Keepers } from '../../src/ring/index.ts'
-import { SharedData } from '../../src/shared-data/index.ts'
+} from '../../src/base/util/index.ts'
+import { SharedData } from '../../src/redis/crdt/index.ts'
+import {
+  Agreement,
+  type Cluster,
+  type OwnCopy,
+  type WriterIdentity,
+} from '../../src/redis-leaderless/cas/index.ts'
+import { readRequest, SlotAcceptors, writeRequest } from '../../src/redis-leaderless/paxos/index.ts'
+import { everywhere, Keepers } from '../../src/redis-leaderless/ring/index.ts'
 import {
   createSimulatedTime,
   MachineClock,
   type Scheduler,
   SimulatedProcess,
-} from '../../src/simulator/index.ts'
+} from '../../src/testing/simulator/index.ts'
 
 export const clockErrorMsMax = 500
 const wallStartMs = Date.UTC(2026, 11, 24)

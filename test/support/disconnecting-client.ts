@@ -6,9 +6,9 @@
 import { once } from 'node:events'
 import http2 from 'node:http2'
 import { connect } from 'node:net'
-import { frameMessage, type GrpcMethod } from '../../src/grpc/index.ts'
-import { createNodeTime } from '../../src/platform/index.ts'
-import { createGrpcServer } from '../../src/transport/index.ts'
+import { createNodeTime } from '../../src/base/platform/index.ts'
+import { frameMessage, type GrpcMethod } from '../../src/net/grpc/index.ts'
+import { createGrpcServer } from '../../src/net/grpc-server/index.ts'
 
 const message = Uint8Array.of(1)
 let openCallCount = 0

@@ -1,15 +1,17 @@
 // The etcd services on a real state machine and a fake Raft group of one member. The group applies proposals at once, or fails
 // as the test demands. The clock moves only when the test advances it.
 import { createHash } from 'node:crypto'
-import { AccessControl } from '../../src/access/index.ts'
-import { type ErrorCode, type NodeId, QuorateError, SeededRandom } from '../../src/base/index.ts'
+import type { Entropy, Time, Timer } from '../../src/base/io/index.ts'
+import { type ErrorCode, type NodeId, QuorateError, SeededRandom } from '../../src/base/util/index.ts'
+import { AccessControl } from '../../src/cluster/auth/index.ts'
+import type { Applied, ConsistentCoreReads, LeaderTasks } from '../../src/etcd/mvcc/index.ts'
 import {
   createEtcdServices,
   defaultEtcdOptions,
   type EtcdNode,
   type EtcdOptions,
   type MaintenanceHooks,
-} from '../../src/etcd/index.ts'
+} from '../../src/etcd/server/index.ts'
 import {
   GrpcError,
   type GrpcMethod,
@@ -22,9 +24,7 @@ import {
   noMetadata,
   type UnaryResponse,
   wholeResponse,
-} from '../../src/grpc/index.ts'
-import type { Entropy, Time, Timer } from '../../src/io/index.ts'
-import type { Applied, ConsistentCoreReads, LeaderTasks } from '../../src/kv/index.ts'
+} from '../../src/net/grpc/index.ts'
 import type {
   CallOptions,
   Group,
@@ -33,7 +33,7 @@ import type {
   Member,
   Proposed,
   StateMachine,
-} from '../../src/replication/index.ts'
+} from '../../src/replication/groups/index.ts'
 
 import { testAccess } from './access.ts'
 

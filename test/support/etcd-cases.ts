@@ -1,4 +1,4 @@
-// Runs the case files of src/etcd/testdata: each command is a request, and its output is the response. The same files run
+// Runs the case files of src/etcd/server/testdata: each command is a request, and its output is the response. The same files run
 // against Quorate's services (npm test) and against a real etcd (tools/compare-with-etcd.ts).
 //
 //   Put {key: a, value: 1}              unary call; messages are in the notation of etcd-text.ts
@@ -10,8 +10,8 @@
 //   halfclose w / cancel w              ends a stream
 //
 // The output of each command ends with the messages that have arrived on the open streams.
-import { decodeAuthenticateRequest, decodeAuthenticateResponse } from '../../src/etcd-codec/index.ts'
-import { type GrpcError, grpcStatus, type Metadata } from '../../src/grpc/index.ts'
+import { decodeAuthenticateRequest, decodeAuthenticateResponse } from '../../src/etcd/codec/index.ts'
+import { type GrpcError, grpcStatus, type Metadata } from '../../src/net/grpc/index.ts'
 import { decodeToText, encodeText } from './etcd-text.ts'
 import type { CaseCommand, CaseHandler } from './testdata.ts'
 

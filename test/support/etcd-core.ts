@@ -1,6 +1,6 @@
-import { SeededRandom } from '../../src/base/index.ts'
-import { type ConsistentCore, createConsistentCore } from '../../src/kv/index.ts'
-import { createMemoryBackend, createStore } from '../../src/state-store/index.ts'
+import { SeededRandom } from '../../src/base/util/index.ts'
+import { type ConsistentCore, createConsistentCore } from '../../src/etcd/mvcc/index.ts'
+import { createMemoryBackend, createStore } from '../../src/replication/tables/index.ts'
 
 /** A real state machine for tests of the etcd API. It never flushes, so its whole state stays in the write buffer. */
 export function openTestCore(): ConsistentCore {

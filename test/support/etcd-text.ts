@@ -1,8 +1,8 @@
 // Converts messages of the etcd API to text and back, for test cases: {key: a, limit: 2}. The fields are those of
-// src/etcd-codec/messages.txt. Fields with their default value are omitted. Bytes may contain \xNN; *N stands for N bytes.
+// src/etcd/codec/messages.txt. Fields with their default value are omitted. Bytes may contain \xNN; *N stands for N bytes.
 import assert from 'node:assert/strict'
-import { printableBytes, utf8Encode } from '../../src/base/index.ts'
-import * as codec from '../../src/etcd-codec/index.ts'
+import { printableBytes, utf8Encode } from '../../src/base/util/index.ts'
+import * as codec from '../../src/etcd/codec/index.ts'
 import { type Field, type Message, readMessages } from '../../tools/generate-etcd-codec.ts'
 
 type Plain = { [name: string]: unknown }

@@ -2,12 +2,12 @@
  * Servers with data for Redis clients that test the simulator itself. All members share one copy, so there is nothing to merge.
  * The simulator must accept it, and must find the fault when it runs with one of `defects`.
  */
-import { SeededRandom, stepsOf } from '../../src/base/index.ts'
-import { execute, Keyspace } from '../../src/redis/index.ts'
-import type { Reply } from '../../src/redis-codec/index.ts'
-import { RedisServer } from '../../src/redis-server/index.ts'
-import { SharedData } from '../../src/shared-data/index.ts'
-import { redisPort, SharedServers, type StartServer } from '../../src/simulator/index.ts'
+import { SeededRandom, stepsOf } from '../../src/base/util/index.ts'
+import type { Reply } from '../../src/redis/codec/index.ts'
+import { execute, Keyspace } from '../../src/redis/commands/index.ts'
+import { SharedData } from '../../src/redis/crdt/index.ts'
+import { RedisServer } from '../../src/redis/server/index.ts'
+import { redisPort, SharedServers, type StartServer } from '../../src/testing/simulator/index.ts'
 import { startFakeServer } from './fake-server.ts'
 
 type Words = readonly string[]

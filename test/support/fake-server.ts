@@ -5,6 +5,8 @@
  * There is no consensus. The first member orders all writes; it syncs each to its log before it applies and answers it. The
  * other members poll it for new entries. They serve serializable reads and watches themselves, and forward everything else.
  */
+
+import { type Connection, type DiskFile, sleep } from '../../src/base/io/index.ts'
 import {
   concatBytes,
   crc32c,
@@ -15,8 +17,7 @@ import {
   QuorateError,
   utf8Decode,
   utf8Encode,
-} from '../../src/base/index.ts'
-import { type Connection, type DiskFile, sleep } from '../../src/io/index.ts'
+} from '../../src/base/util/index.ts'
 import {
   isInSpan,
   type KeepAliveListener,
@@ -34,7 +35,7 @@ import {
   type ToldEvent,
   type WatchListener,
   type WatchRequest,
-} from '../../src/simulator/index.ts'
+} from '../../src/testing/simulator/index.ts'
 
 /** The faults that the server can have on purpose. */
 export const fakeDefects = [

@@ -1,5 +1,5 @@
-// Runs the case files of src/gateway/testdata: each command is an HTTP request, and its output is the response. The same files
-// run against Quorate's gateway (npm test) and against a real etcd (tools/compare-with-etcd.ts).
+// Runs the case files of src/etcd/gateway/testdata: each command is an HTTP request, and its output is the response. The same
+// files run against Quorate's gateway (npm test) and against a real etcd (tools/compare-with-etcd.ts).
 //
 //   POST /v3/kv/put {"key": "YQ=="}     a request; the body is the rest of the line, as it is
 //   POST /v3/kv/put @Grpc-Timeout=1S    a request with a header and no body

@@ -1,9 +1,9 @@
 // The JSON gateway on a port of this machine, with a gRPC server around it but without a node.
 import assert from 'node:assert/strict'
-import { type BrowserRules, createClientHandler, Gateway } from '../../src/gateway/index.ts'
-import type { Calls, GrpcServices } from '../../src/grpc/index.ts'
-import { createNodeTime } from '../../src/platform/index.ts'
-import { createGrpcServer, defaultLimits, type GrpcLimits } from '../../src/transport/index.ts'
+import { createNodeTime } from '../../src/base/platform/index.ts'
+import { type BrowserRules, createClientHandler, Gateway } from '../../src/etcd/gateway/index.ts'
+import type { Calls, GrpcServices } from '../../src/net/grpc/index.ts'
+import { createGrpcServer, defaultLimits, type GrpcLimits } from '../../src/net/grpc-server/index.ts'
 
 export interface TestGateway {
   readonly url: string

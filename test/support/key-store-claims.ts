@@ -1,8 +1,8 @@
 // What every KeyStore must do: an embedded node, and the client at a node, at a cluster and at etcd.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { isQuorateError } from '../../src/base/index.ts'
-import type { KeyStore } from '../../src/embedded/index.ts'
+import { isQuorateError } from '../../src/base/util/index.ts'
+import type { KeyStore } from '../../src/sdk/embedded/index.ts'
 
 export interface StoreClaim {
   readonly claim: string

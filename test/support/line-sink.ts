@@ -1,5 +1,5 @@
-import { concatBytes, utf8Decode, utf8Encode } from '../../src/base/index.ts'
-import type { KeyValue, RangeSink } from '../../src/kv/index.ts'
+import { concatBytes, utf8Decode, utf8Encode } from '../../src/base/util/index.ts'
+import type { KeyValue, RangeSink } from '../../src/etcd/mvcc/index.ts'
 
 /** Encodes the pairs of a range as lines of text. Counts how many came one by one and how many chunks from the cache. */
 export class LineSink implements RangeSink {

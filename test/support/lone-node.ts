@@ -1,26 +1,26 @@
 // One real node with the real state machine on a simulated machine. The test itself acts as its peers, if it has any.
 import assert from 'node:assert/strict'
-import { present, SeededRandom } from '../../src/base/index.ts'
-import { silentLogger } from '../../src/io/index.ts'
+import { silentLogger } from '../../src/base/io/index.ts'
+import { present, SeededRandom } from '../../src/base/util/index.ts'
 import {
   type Applied,
   type ConsistentCore,
   createConsistentCore,
   type WatchLimits,
-} from '../../src/kv/index.ts'
+} from '../../src/etcd/mvcc/index.ts'
 import {
   defaultGroupLimits,
   type GroupLimits,
   openNode,
   type QuorateNode,
-} from '../../src/replication/index.ts'
+} from '../../src/replication/groups/index.ts'
+import { createMemoryBackend, createStore } from '../../src/replication/tables/index.ts'
 import {
   type MachineWorld,
   Scheduler,
   SimulatedMachine,
   SimulatedNetwork,
-} from '../../src/simulator/index.ts'
-import { createMemoryBackend, createStore } from '../../src/state-store/index.ts'
+} from '../../src/testing/simulator/index.ts'
 
 export const initialToken = 'test'
 export const peerUrlOf = (host: string): string => `http://${host}:2380`

@@ -1,6 +1,6 @@
-import { type NodeId, utf8Encode } from '../../src/base/index.ts'
-import type { EntryId, SnapshotMetadata } from '../../src/raft/index.ts'
-import type { PeerMessage } from '../../src/replication/peer-codec.ts'
+import { type NodeId, utf8Encode } from '../../src/base/util/index.ts'
+import type { PeerMessage } from '../../src/replication/groups/peer-codec.ts'
+import type { EntryId, SnapshotMetadata } from '../../src/replication/raft/index.ts'
 
 /** Sender and receiver of the messages. They are not encoded, because the connection implies them. */
 export const route: { readonly from: NodeId; readonly to: NodeId } = { from: 7n, to: 9n }

@@ -3,15 +3,15 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import http2, { type ClientHttp2Session, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2'
 import type { TestContext } from 'node:test'
-import { decodeGrpcMessage, frameMessage, MessageDecoder } from '../../src/grpc/index.ts'
-import type { Listener, LogFields, Logger } from '../../src/io/index.ts'
-import { createNodeTime } from '../../src/platform/index.ts'
+import type { Listener, LogFields, Logger } from '../../src/base/io/index.ts'
+import { createNodeTime } from '../../src/base/platform/index.ts'
+import { decodeGrpcMessage, frameMessage, MessageDecoder } from '../../src/net/grpc/index.ts'
 import {
   createGrpcServer,
   type GrpcLimits,
   type GrpcServer,
   type GrpcServerOptions,
-} from '../../src/transport/index.ts'
+} from '../../src/net/grpc-server/index.ts'
 
 export type LogLine = { event: string; fields: LogFields | undefined }
 export type RecordingLogger = Logger & { lines: LogLine[] }

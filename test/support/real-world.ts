@@ -1,8 +1,8 @@
 // The real clock and network for the simulator's clients, so that they can also use real servers.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Address, type Network, silentLogger } from '../../src/io/index.ts'
-import { createNodeNetwork } from '../../src/platform/index.ts'
-import type { ClientTime } from '../../src/simulator/scheduler.ts'
+import { type Address, type Network, silentLogger } from '../../src/base/io/index.ts'
+import { createNodeNetwork } from '../../src/base/platform/index.ts'
+import type { ClientTime } from '../../src/testing/simulator/scheduler.ts'
 
 export const realTime: ClientTime = {
   get now() {

@@ -2,11 +2,11 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import type { TestContext } from 'node:test'
-import { finish } from '../../src/base/index.ts'
-import type { NodeBudget, Time } from '../../src/io/index.ts'
-import { createMemoryDisk } from '../../src/platform/index.ts'
-import type { Reply } from '../../src/redis-codec/index.ts'
-import { type RedisAccess, RedisServer, type ServedStore } from '../../src/redis-server/index.ts'
+import type { NodeBudget, Time } from '../../src/base/io/index.ts'
+import { createMemoryDisk } from '../../src/base/platform/index.ts'
+import { finish } from '../../src/base/util/index.ts'
+import type { Reply } from '../../src/redis/codec/index.ts'
+import { type RedisAccess, RedisServer, type ServedStore } from '../../src/redis/server/index.ts'
 import { network, openStore, startMember, time } from './shared-store.ts'
 
 type Execute = NonNullable<ServedStore['start']>

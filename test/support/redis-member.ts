@@ -1,7 +1,7 @@
-import { SeededRandom } from '../../src/base/index.ts'
-import { execute, Keyspace } from '../../src/redis/index.ts'
-import { type Reply, writeReply } from '../../src/redis-codec/index.ts'
-import { SharedData, type Update } from '../../src/shared-data/index.ts'
+import { SeededRandom } from '../../src/base/util/index.ts'
+import { type Reply, writeReply } from '../../src/redis/codec/index.ts'
+import { execute, Keyspace } from '../../src/redis/commands/index.ts'
+import { SharedData, type Update } from '../../src/redis/crdt/index.ts'
 
 /** The data of one member in memory. The test moves its clock and carries its updates to others. */
 export class Member {

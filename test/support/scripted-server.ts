@@ -1,16 +1,16 @@
 // A gRPC server without HTTP/2: the test plays the client on each stream.
 import assert from 'node:assert/strict'
-import { CallCounts, type CallStream } from '../../src/grpc/call.ts'
-import { Calls } from '../../src/grpc/calls.ts'
-import type { GrpcServices } from '../../src/grpc/service.ts'
+import type { Logger } from '../../src/base/io/index.ts'
+import { CallCounts, type CallStream } from '../../src/net/grpc/call.ts'
+import { Calls } from '../../src/net/grpc/calls.ts'
+import type { GrpcServices } from '../../src/net/grpc/service.ts'
 import {
   fieldOf,
   type HeaderList,
   type Http2ErrorCode,
   headerList,
   type StreamListener,
-} from '../../src/http2/index.ts'
-import type { Logger } from '../../src/io/index.ts'
+} from '../../src/net/http2/index.ts'
 
 export const messageBytesMax = 100_000
 export const unreadResponseBytesMax = 1_000_000

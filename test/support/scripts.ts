@@ -1,13 +1,14 @@
 // Scripts of Redis clients on empty keys, without a server.
-import { Machine } from '../../src/lua/index.ts'
-import { execute, findCommand, Keyspace } from '../../src/redis/index.ts'
-import type { Reply } from '../../src/redis-codec/index.ts'
-import { installGlobals } from '../../src/redis-scripts/environment.ts'
-import { type Caller, Scripts, type ScriptsOptions } from '../../src/redis-scripts/index.ts'
-import { defaultJsonSettings } from '../../src/redis-scripts/json-library.ts'
-import { ScriptLimit } from '../../src/redis-scripts/script-limit.ts'
-import { ScriptRun } from '../../src/redis-scripts/script-run.ts'
-import { SharedData } from '../../src/shared-data/index.ts'
+
+import type { Reply } from '../../src/redis/codec/index.ts'
+import { execute, findCommand, Keyspace } from '../../src/redis/commands/index.ts'
+import { SharedData } from '../../src/redis/crdt/index.ts'
+import { Machine } from '../../src/redis/lua/index.ts'
+import { installGlobals } from '../../src/redis/scripting/environment.ts'
+import { type Caller, Scripts, type ScriptsOptions } from '../../src/redis/scripting/index.ts'
+import { defaultJsonSettings } from '../../src/redis/scripting/json-library.ts'
+import { ScriptLimit } from '../../src/redis/scripting/script-limit.ts'
+import { ScriptRun } from '../../src/redis/scripting/script-run.ts'
 
 export interface ScriptRig {
   readonly scripts: Scripts

@@ -1,16 +1,22 @@
 // Members with data for Redis clients, in virtual time: the production code above a small log, a network and a member list that
 // fail as real ones do.
 import assert from 'node:assert/strict'
-import { type NodeId, present, QuorateError, SeededRandom } from '../../src/base/index.ts'
-import { silentLogger } from '../../src/io/index.ts'
-import type { Reply } from '../../src/redis-codec/index.ts'
-import { openRedisData, type RedisCopies, type RedisData } from '../../src/redis-member/index.ts'
-import { type RedisAccess, RedisServer } from '../../src/redis-server/index.ts'
-import type { Group, QuorateNode, StateMachine } from '../../src/replication/index.ts'
-import { everywhere, Keepers, keeperCountOf, type MemberIds, type Placement } from '../../src/ring/index.ts'
-import { slotCount } from '../../src/shared-data/index.ts'
-import type { Members } from '../../src/shared-exchange/index.ts'
-import { type AgreedPlacement, askToLeave } from '../../src/shared-placement/index.ts'
+import { silentLogger } from '../../src/base/io/index.ts'
+import { type NodeId, present, QuorateError, SeededRandom } from '../../src/base/util/index.ts'
+import type { Reply } from '../../src/redis/codec/index.ts'
+import { slotCount } from '../../src/redis/crdt/index.ts'
+import { type RedisAccess, RedisServer } from '../../src/redis/server/index.ts'
+import type { Members } from '../../src/redis-leaderless/anti-entropy/index.ts'
+import { type AgreedPlacement, askToLeave } from '../../src/redis-leaderless/rebalance/index.ts'
+import {
+  everywhere,
+  Keepers,
+  keeperCountOf,
+  type MemberIds,
+  type Placement,
+} from '../../src/redis-leaderless/ring/index.ts'
+import { openRedisData, type RedisCopies, type RedisData } from '../../src/redis-leaderless/service/index.ts'
+import type { Group, QuorateNode, StateMachine } from '../../src/replication/groups/index.ts'
 import {
   createSimulatedTime,
   MachineClock,
@@ -19,7 +25,7 @@ import {
   type Scheduler,
   SimulatedNetwork,
   SimulatedProcess,
-} from '../../src/simulator/index.ts'
+} from '../../src/testing/simulator/index.ts'
 
 /** What a member has on its disk: the last snapshot and the entries after it. */
 interface StoredLog {

@@ -1,12 +1,12 @@
 // A member on real time, with its data for Redis clients.
 import assert from 'node:assert/strict'
-import { SeededRandom } from '../../src/base/index.ts'
-import { type Disk, type Network, silentLogger, type Time } from '../../src/io/index.ts'
-import { createConsistentCore } from '../../src/kv/index.ts'
-import { createNodeEntropy, createNodeNetwork, createNodeTime } from '../../src/platform/index.ts'
-import { defaultGroupLimits, openNode, type QuorateNode } from '../../src/replication/index.ts'
-import { SharedStore } from '../../src/shared-store/index.ts'
-import { createMemoryBackend, createStore } from '../../src/state-store/index.ts'
+import { type Disk, type Network, silentLogger, type Time } from '../../src/base/io/index.ts'
+import { createNodeEntropy, createNodeNetwork, createNodeTime } from '../../src/base/platform/index.ts'
+import { SeededRandom } from '../../src/base/util/index.ts'
+import { createConsistentCore } from '../../src/etcd/mvcc/index.ts'
+import { SharedStore } from '../../src/redis-leaderless/store/index.ts'
+import { defaultGroupLimits, openNode, type QuorateNode } from '../../src/replication/groups/index.ts'
+import { createMemoryBackend, createStore } from '../../src/replication/tables/index.ts'
 
 export const time: Time = createNodeTime()
 export const network: Network = createNodeNetwork({ logger: silentLogger })

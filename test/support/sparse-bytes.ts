@@ -1,4 +1,4 @@
-import { bytesFromHex } from '../../src/base/index.ts'
+import { bytesFromHex } from '../../src/base/util/index.ts'
 
 /** Reads a file that is mostly zero: `size N`, then lines of `position bytes` in hex. */
 export function sparseBytes(text: string): Uint8Array {

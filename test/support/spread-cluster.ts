@@ -1,9 +1,9 @@
 // A `SharedCluster` with clients, for tests in which members keep parts of the data.
-import { present, SeededRandom } from '../../src/base/index.ts'
-import { type Reply, writeReply } from '../../src/redis-codec/index.ts'
-import type { RedisCopies } from '../../src/redis-member/index.ts'
-import { slotOf } from '../../src/shared-data/index.ts'
-import { Scheduler } from '../../src/simulator/index.ts'
+import { present, SeededRandom } from '../../src/base/util/index.ts'
+import { type Reply, writeReply } from '../../src/redis/codec/index.ts'
+import { slotOf } from '../../src/redis/crdt/index.ts'
+import type { RedisCopies } from '../../src/redis-leaderless/service/index.ts'
+import { Scheduler } from '../../src/testing/simulator/index.ts'
 import { SharedCluster, type SimulatedMember } from './shared-cluster.ts'
 
 export interface SpreadCluster {

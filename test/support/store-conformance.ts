@@ -1,6 +1,6 @@
-// Runs the conformance tests of the state store, see src/state-store/conformance-support.ts.
+// Runs the conformance tests of the state store, see src/replication/tables/conformance-support.ts.
 import test from 'node:test'
-import type { ConformanceCase, ConformanceMedium } from '../../src/state-store/index.ts'
+import type { ConformanceCase, ConformanceMedium } from '../../src/replication/tables/index.ts'
 
 export type MediumUnderTest = Omit<ConformanceMedium, 'follow'> & { dispose(): Promise<void> }
 

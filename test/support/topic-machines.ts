@@ -1,24 +1,24 @@
 import assert from 'node:assert/strict'
-import { present, SeededRandom, utf8Encode } from '../../src/base/index.ts'
-import { type Topic, TopicBroker } from '../../src/broker/index.ts'
-import type { LogFields, Logger } from '../../src/io/index.ts'
-import { readRecords, writeBatch } from '../../src/kafka-codec/index.ts'
+import type { LogFields, Logger } from '../../src/base/io/index.ts'
+import { present, SeededRandom, utf8Encode } from '../../src/base/util/index.ts'
 import {
   type Applied,
   type CatalogChange,
   type ConsistentCore,
   changeCatalog,
   createConsistentCore,
-} from '../../src/kv/index.ts'
+} from '../../src/etcd/mvcc/index.ts'
+import { type Topic, TopicBroker } from '../../src/kafka/broker/index.ts'
+import { readRecords, writeBatch } from '../../src/kafka/codec/index.ts'
 import {
   defaultGroupLimits,
   type GroupLimits,
   openNode,
   type QuorateNode,
-} from '../../src/replication/index.ts'
-import { SimulatedMachine, SimulatedNetwork } from '../../src/simulator/index.ts'
-import { Scheduler } from '../../src/simulator/scheduler.ts'
-import { createMemoryBackend, createStore, type MemoryBackend } from '../../src/state-store/index.ts'
+} from '../../src/replication/groups/index.ts'
+import { createMemoryBackend, createStore, type MemoryBackend } from '../../src/replication/tables/index.ts'
+import { SimulatedMachine, SimulatedNetwork } from '../../src/testing/simulator/index.ts'
+import { Scheduler } from '../../src/testing/simulator/scheduler.ts'
 
 export const timeoutMs = 5_000
 

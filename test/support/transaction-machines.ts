@@ -1,9 +1,9 @@
 // Transactions on simulated machines.
 import assert from 'node:assert/strict'
-import { present, utf8Encode } from '../../src/base/index.ts'
-import { partitionName, type Topic } from '../../src/broker/index.ts'
-import type { ProducerEpoch } from '../../src/events/index.ts'
-import { errorCodes, readBatchHeader, readMarker, writeBatch } from '../../src/kafka-codec/index.ts'
+import { present, utf8Encode } from '../../src/base/util/index.ts'
+import { partitionName, type Topic } from '../../src/kafka/broker/index.ts'
+import { errorCodes, readBatchHeader, readMarker, writeBatch } from '../../src/kafka/codec/index.ts'
+import type { ProducerEpoch } from '../../src/kafka/state/index.ts'
 import { TopicMachines, timeoutMs } from './topic-machines.ts'
 
 export const transactionalId = 'transfer'

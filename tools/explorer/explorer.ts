@@ -1,12 +1,12 @@
 /**
- * Visits every state of a model, breadth first, and checks the rules of src/raft/invariants.ts in each.
+ * Visits every state of a model, breadth first, and checks the rules of src/replication/raft/invariants.ts in each.
  *
  * Nodes run the real raft code (nodes.ts). A state is a row of numbers: one for the state of each node, one for the
  * history and one for the set of messages. States that differ only in the names of the nodes count as one. A visited
  * state is stored as a 64-bit fingerprint: the sum of the hashes of its parts, minimized over all renamings.
  */
-import { AssertionError, type NodeId, present } from '../../src/base/index.ts'
-import { checkCommitted, checkPair } from '../../src/raft/invariants.ts'
+import { AssertionError, type NodeId, present } from '../../src/base/util/index.ts'
+import { checkCommitted, checkPair } from '../../src/replication/raft/invariants.ts'
 import { Histories } from './history.ts'
 import type { Model } from './model.ts'
 import { isDead, Networks } from './network.ts'

@@ -1,6 +1,6 @@
 /** The part of the past that the rules need: committed entries, pending reads and the remaining budgets. */
-import { AssertionError, type NodeId, present } from '../../src/base/index.ts'
-import type { CommittedLog } from '../../src/raft/invariants.ts'
+import { AssertionError, type NodeId, present } from '../../src/base/util/index.ts'
+import type { CommittedLog } from '../../src/replication/raft/invariants.ts'
 import { checkRead } from '../../test/support/raft/invariants.ts'
 import { budgetNames, type Model } from './model.ts'
 import type { Effect } from './nodes.ts'

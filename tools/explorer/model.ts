@@ -1,4 +1,4 @@
-import type { NodeId } from '../../src/base/index.ts'
+import type { NodeId } from '../../src/base/util/index.ts'
 import { defaultTestOptions, type TestOptions } from '../../test/support/raft/cluster.ts'
 
 /** Events that a model limits. */

@@ -2,8 +2,8 @@
  * Sets of messages. A sent message stays in the set and may arrive at any time, any number of times, or never. So loss,
  * duplication and reordering need no steps of their own, and rules can compare everything that a node has sent.
  */
-import { assert, type NodeId } from '../../src/base/index.ts'
-import { candidateOf } from '../../src/raft/invariants.ts'
+import { assert, type NodeId } from '../../src/base/util/index.ts'
+import { candidateOf } from '../../src/replication/raft/invariants.ts'
 import type { Sent } from './nodes.ts'
 import { HashColumns, PairTable } from './tables.ts'
 

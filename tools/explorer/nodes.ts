@@ -3,8 +3,8 @@
  * same input in very many states of the model. So the real raft code runs once for each pair, on a copy, and the result
  * is cached.
  */
-import { AssertionError, assert, type NodeId, present, utf8Encode } from '../../src/base/index.ts'
-import type { EntryId, HardState, Message, RaftNode } from '../../src/raft/contract.ts'
+import { AssertionError, assert, type NodeId, present, utf8Encode } from '../../src/base/util/index.ts'
+import type { EntryId, HardState, Message, RaftNode } from '../../src/replication/raft/contract.ts'
 import {
   checkMessage,
   checkNode,
@@ -13,8 +13,8 @@ import {
   type NodeSummary,
   summaryOf,
   wasLeader,
-} from '../../src/raft/invariants.ts'
-import { raftFromCore } from '../../src/raft/node.ts'
+} from '../../src/replication/raft/invariants.ts'
+import { raftFromCore } from '../../src/replication/raft/node.ts'
 import { Cluster, describeMessage, type Observer, type TestNode } from '../../test/support/raft/cluster.ts'
 import { TestDisk, voterSet } from '../../test/support/raft/disk.ts'
 import { checkApplied } from '../../test/support/raft/invariants.ts'

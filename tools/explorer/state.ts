@@ -2,7 +2,7 @@
  * Copies the state of a node, and describes it as text for comparison and renaming. This works on any object, so new
  * fields of the raft module are included automatically. Private fields must be accessible (open-fields.ts).
  */
-import { assert, type NodeId } from '../../src/base/index.ts'
+import { assert, type NodeId } from '../../src/base/util/index.ts'
 
 /** Maps each node id to its name under one permutation. */
 export type Renaming = (id: NodeId) => NodeId

@@ -1,8 +1,8 @@
-import { unreachable } from '../../src/base/index.ts'
+import { unreachable } from '../../src/base/util/index.ts'
 import type { PathStep, Violation } from './explorer.ts'
 import type { Model } from './model.ts'
 
-/** The path to a violation as a case file for src/raft/testdata. Running it with REWRITE=1 fills in the output. */
+/** The path to a violation as a case file for src/replication/raft/testdata. Running it with REWRITE=1 fills in the output. */
 export function storyOf(model: Model, violation: Violation): string {
   const { electionTicks, heartbeatTicks, inflightMax, appendBytesMax } = model.options
   const spare = model.nodes.filter((id) => !model.voters.includes(id))

@@ -1,4 +1,4 @@
-import { assert } from '../../src/base/index.ts'
+import { assert } from '../../src/base/util/index.ts'
 
 /** A hash table from pairs of integers to integers, in flat memory. */
 export class PairTable {

@@ -1,8 +1,8 @@
-// Reads src/kafka-codec/messages.txt, which explains its own format.
+// Reads src/kafka/codec/messages.txt, which explains its own format.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-export const codecDirectory: string = join(import.meta.dirname, '..', '..', 'src', 'kafka-codec')
+export const codecDirectory: string = join(import.meta.dirname, '..', '..', 'src', 'kafka', 'codec')
 
 /** Both ends are included. */
 export interface Versions {

@@ -88,7 +88,7 @@ async function judge(mutant: Mutant): Promise<void> {
 
 async function judgeByChecks(mutant: Mutant, tree: Tree): Promise<void> {
   const before = record[mutant.name] ?? {}
-  const files = tree.testFiles(mutant.file.split('/')[1] ?? '')
+  const files = tree.testFiles(mutant.file.split('/').slice(1, -1).slice(0, 2).join('/'))
   const steps = orderSteps(mutant.by, before, files, isSimulatorFirst)
   conclude(mutant, await runChecks(tree, steps, before))
 }

@@ -1,6 +1,6 @@
 // Runs the standard seeds of its tree, or one of them, until a seed breaks a promise. Prints JSON lines.
 // `checks.ts` starts it in a copy of the tree: seeds.ts COUNT [SEED]
-import { drawOptions, simulate, startQuorate } from '../../src/simulator/index.ts'
+import { drawOptions, simulate, startQuorate } from '../../src/testing/simulator/index.ts'
 
 const [count = 0, only] = process.argv.slice(2).map(Number)
 const thinkMsMin = 30

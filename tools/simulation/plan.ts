@@ -1,7 +1,7 @@
 // Parses the command line of `npm run simulate`.
 import { availableParallelism } from 'node:os'
-import { crc32c, utf8Encode } from '../../src/base/index.ts'
-import { drawOptions, type SimulationOptions } from '../../src/simulator/index.ts'
+import { crc32c, utf8Encode } from '../../src/base/util/index.ts'
+import { drawOptions, type SimulationOptions } from '../../src/testing/simulator/index.ts'
 import type { Arguments } from '../../test/support/arguments.ts'
 import { serverNames } from './servers.ts'
 

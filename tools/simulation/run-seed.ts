@@ -12,7 +12,7 @@ import {
   simulateTwice,
   tellStory,
   type Violation,
-} from '../../src/simulator/index.ts'
+} from '../../src/testing/simulator/index.ts'
 import type { RunPlan } from './plan.ts'
 import { serverOf } from './servers.ts'
 

@@ -1,4 +1,4 @@
-import { type StartServer, startQuorate } from '../../src/simulator/index.ts'
+import { type StartServer, startQuorate } from '../../src/testing/simulator/index.ts'
 import { type FakeDefect, fakeDefects, startFakeServer } from '../../test/support/fake-server.ts'
 
 /** The servers that can be simulated: the product, and the fake server with or without one of its defects. */

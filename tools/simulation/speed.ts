@@ -1,5 +1,10 @@
 // Measures how many times faster than real time the simulation runs, with a fixed load, without faults, on one thread.
-import { drawOptions, type SimulationOptions, simulate, startQuorate } from '../../src/simulator/index.ts'
+import {
+  drawOptions,
+  type SimulationOptions,
+  simulate,
+  startQuorate,
+} from '../../src/testing/simulator/index.ts'
 
 const warmUpMs = 2 * 60_000
 const measuredMs = 15 * 60_000

@@ -1,5 +1,5 @@
 // Adds up the reports of a campaign.
-import { type Mark, marksNotReached } from '../../src/simulator/index.ts'
+import { type Mark, marksNotReached } from '../../src/testing/simulator/index.ts'
 import type { Figures } from '../../test/support/totals.ts'
 import type { SeedReport } from './run-seed.ts'
 

@@ -2,7 +2,7 @@
 //   npm run kafka:kill-test -- --seconds 60
 // The clients have to continue by themselves. At the end, kill-check.ts checks the topic and what each group has received.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { SeededRandom } from '../../../src/base/index.ts'
+import { SeededRandom } from '../../../src/base/util/index.ts'
 import { Arguments } from '../../support/arguments.ts'
 import { connectKafkajs, createTopic } from './kafkajs.ts'
 import { readWithKcat } from './kcat.ts'

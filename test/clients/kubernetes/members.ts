@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { parseAllDocuments } from 'yaml'
-import { configFromFlags, parseFlags, type ServerConfig } from '../../../src/server/index.ts'
+import { configFromFlags, parseFlags, type ServerConfig } from '../../../src/server/main/index.ts'
 import type { KubernetesApi, KubernetesObject } from './api.ts'
 
 export interface Pod extends KubernetesObject {

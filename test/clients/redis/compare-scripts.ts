@@ -1,8 +1,8 @@
-// Runs the same scripts in a real Redis and in src/redis-scripts, and compares the answers one by one.
+// Runs the same scripts in a real Redis and in src/redis/scripting, and compares the answers one by one.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, before, test } from 'node:test'
-import { SeededRandom } from '../../../src/base/index.ts'
+import { SeededRandom } from '../../../src/base/util/index.ts'
 import { drawExpression } from './draw-expression.ts'
 import { startOwn } from './own-server.ts'
 import { RealRedis } from './real-redis.ts'

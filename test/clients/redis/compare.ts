@@ -1,11 +1,11 @@
-// Sends the same random commands to a real Redis and to the commands of src/redis, and compares the answers one by one, and
-// whether each command breaks a WATCH.
+// Sends the same random commands to a real Redis and to the commands of src/redis/commands, and compares the answers one by one,
+// and whether each command breaks a WATCH.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { SeededRandom } from '../../../src/base/index.ts'
-import { execute, Keyspace, requestKeys } from '../../../src/redis/index.ts'
-import { writeReply } from '../../../src/redis-codec/index.ts'
-import { SharedData } from '../../../src/shared-data/index.ts'
+import { SeededRandom } from '../../../src/base/util/index.ts'
+import { writeReply } from '../../../src/redis/codec/index.ts'
+import { execute, Keyspace, requestKeys } from '../../../src/redis/commands/index.ts'
+import { SharedData } from '../../../src/redis/crdt/index.ts'
 import { listed, notInRedis } from '../../support/redis-page.ts'
 import { drawGroupRequest } from './draw-group-request.ts'
 import { drawOtherRequest } from './draw-other-request.ts'

@@ -1,4 +1,4 @@
-import type { SeededRandom } from '../../../src/base/index.ts'
+import type { SeededRandom } from '../../../src/base/util/index.ts'
 
 /** What stands for a word such as `$NUMBER`: words of other kinds, or Lua. */
 const kinds: Readonly<Record<string, readonly string[]>> = {

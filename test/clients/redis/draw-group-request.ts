@@ -1,4 +1,4 @@
-import type { SeededRandom } from '../../../src/base/index.ts'
+import type { SeededRandom } from '../../../src/base/util/index.ts'
 import { drawWords, type Kinds } from './draw-request.ts'
 
 const kinds: Kinds = {

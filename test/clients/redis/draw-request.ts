@@ -1,4 +1,4 @@
-import type { SeededRandom } from '../../../src/base/index.ts'
+import type { SeededRandom } from '../../../src/base/util/index.ts'
 
 /** What stands for the words of a command. Any other word is itself. */
 export type Kinds = Readonly<Record<string, readonly string[]>>

@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import { createMemoryDisk } from '../../../src/platform/index.ts'
-import { writeReply } from '../../../src/redis-codec/index.ts'
-import { RedisServer } from '../../../src/redis-server/index.ts'
+import { createMemoryDisk } from '../../../src/base/platform/index.ts'
+import { writeReply } from '../../../src/redis/codec/index.ts'
+import { RedisServer } from '../../../src/redis/server/index.ts'
 import { network, openStore, startMember, time } from '../../support/shared-store.ts'
 import { splitReplies } from './replies.ts'
 
@@ -13,7 +13,7 @@ interface OwnServer {
   stop(): Promise<void>
 }
 
-/** A server of src/redis-server, with empty data in memory. */
+/** A server of src/redis/server, with empty data in memory. */
 export async function startOwn(): Promise<OwnServer> {
   const node = await startMember(createMemoryDisk())
   const server = new RedisServer({ network, time, store: await openStore(node) })

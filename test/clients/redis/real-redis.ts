@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { writeReply } from '../../../src/redis-codec/index.ts'
+import { writeReply } from '../../../src/redis/codec/index.ts'
 import { splitReplies } from './replies.ts'
 
 /** The program `redis-server`, with empty data. */

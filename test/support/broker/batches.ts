@@ -1,5 +1,5 @@
-import { concatBytes, crc32c } from '../../../src/base/index.ts'
-import type { Segment, SegmentAppend } from '../../../src/events/index.ts'
+import { concatBytes, crc32c } from '../../../src/base/util/index.ts'
+import type { Segment, SegmentAppend } from '../../../src/kafka/state/index.ts'
 
 export interface BatchShape {
   /** Size of the whole batch, at least 61. */

@@ -1,11 +1,5 @@
 import assert from 'node:assert/strict'
-import { present, type SeededRandom, utf8Encode } from '../../../src/base/index.ts'
-import {
-  type EventCommand,
-  EventLog,
-  encodeEventCommand,
-  type PartitionState,
-} from '../../../src/events/index.ts'
+import { present, type SeededRandom, utf8Encode } from '../../../src/base/util/index.ts'
 import {
   type KafkaRecord,
   lastOffsetOf,
@@ -13,14 +7,20 @@ import {
   readBatchHeader,
   readRecords,
   writeBatch,
-} from '../../../src/kafka-codec/index.ts'
-import { type CompactionSettings, planCompaction } from '../../../src/partition-files/compaction-plan.ts'
-import { noCompression } from '../../../src/partition-files/contract.ts'
+} from '../../../src/kafka/codec/index.ts'
+import { type CompactionSettings, planCompaction } from '../../../src/kafka/segments/compaction-plan.ts'
+import { noCompression } from '../../../src/kafka/segments/contract.ts'
 import {
   type CompactionResult,
   PartitionCompaction,
-} from '../../../src/partition-files/partition-compaction.ts'
-import type { PartitionFiles } from '../../../src/partition-files/partition-files.ts'
+} from '../../../src/kafka/segments/partition-compaction.ts'
+import type { PartitionFiles } from '../../../src/kafka/segments/partition-files.ts'
+import {
+  type EventCommand,
+  EventLog,
+  encodeEventCommand,
+  type PartitionState,
+} from '../../../src/kafka/state/index.ts'
 
 export const partitionName: string = `${'0c'.repeat(16)}-0`
 const term = 1

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
-import { equalBytes, isQuorateError, type SeededRandom } from '../../../src/base/index.ts'
+import { equalBytes, isQuorateError, type SeededRandom } from '../../../src/base/util/index.ts'
+import { stampBatch } from '../../../src/kafka/codec/index.ts'
+import type { PartitionFiles } from '../../../src/kafka/segments/partition-files.ts'
 import {
   type EventCommand,
   EventLog,
   encodeEventCommand,
   type PartitionName,
-} from '../../../src/events/index.ts'
-import { stampBatch } from '../../../src/kafka-codec/index.ts'
-import type { PartitionFiles } from '../../../src/partition-files/partition-files.ts'
+} from '../../../src/kafka/state/index.ts'
 import { createBatch } from './batches.ts'
 
 const partitionsMax = 4

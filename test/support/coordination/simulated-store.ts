@@ -1,29 +1,6 @@
 // The real state machine on one simulated server, and programs that use it from machines of their own. Time is virtual.
 import assert from 'node:assert/strict'
-import { emptyBytes, QuorateError, SeededRandom } from '../../../src/base/index.ts'
-import {
-  type Coordination,
-  type CoordinationEnvironment,
-  createCoordination,
-} from '../../../src/coordination/index.ts'
-import type { Calls } from '../../../src/embedded/calls.ts'
-import { copyEvent, copyPair, copyTransactionResult } from '../../../src/embedded/copies.ts'
-import { bytes, leaseId, optionalBytes } from '../../../src/embedded/fields.ts'
-import { intervalOf, isReadOnly, nextKey, transactionOperation } from '../../../src/embedded/operations.ts'
-import { openWatch } from '../../../src/embedded/watch.ts'
-import type {
-  CallOptions,
-  DeleteOptions,
-  Key,
-  KeyStore,
-  KeyValueList,
-  LeaseReference,
-  ListOptions,
-  PutOptions,
-  ReadOptions,
-  TransactionInput,
-  WatchOptions,
-} from '../../../src/key-store/index.ts'
+import { emptyBytes, QuorateError, SeededRandom } from '../../../src/base/util/index.ts'
 import {
   type Applied,
   type ConsistentCore,
@@ -36,13 +13,41 @@ import {
   type TransactionResult,
   type WatchEvent,
   type WriteCommand,
-} from '../../../src/kv/index.ts'
+} from '../../../src/etcd/mvcc/index.ts'
+import type {
+  CallOptions,
+  DeleteOptions,
+  Key,
+  KeyStore,
+  KeyValueList,
+  LeaseReference,
+  ListOptions,
+  PutOptions,
+  ReadOptions,
+  TransactionInput,
+  WatchOptions,
+} from '../../../src/sdk/api/index.ts'
+import type { Calls } from '../../../src/sdk/embedded/calls.ts'
+import { copyEvent, copyPair, copyTransactionResult } from '../../../src/sdk/embedded/copies.ts'
+import { bytes, leaseId, optionalBytes } from '../../../src/sdk/embedded/fields.ts'
+import {
+  intervalOf,
+  isReadOnly,
+  nextKey,
+  transactionOperation,
+} from '../../../src/sdk/embedded/operations.ts'
+import { openWatch } from '../../../src/sdk/embedded/watch.ts'
+import {
+  type Coordination,
+  type CoordinationEnvironment,
+  createCoordination,
+} from '../../../src/sdk/recipes/index.ts'
 import {
   type MachineWorld,
   Scheduler,
   SimulatedMachine,
   SimulatedNetwork,
-} from '../../../src/simulator/index.ts'
+} from '../../../src/testing/simulator/index.ts'
 import { openTestCore } from '../etcd-core.ts'
 
 const tickMs = 100

@@ -1,4 +1,4 @@
-import { crc32c } from '../../../src/base/index.ts'
+import { crc32c } from '../../../src/base/util/index.ts'
 
 export interface BatchFields {
   readonly records: number

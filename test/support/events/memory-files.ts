@@ -1,4 +1,4 @@
-import type { FileChanges, PartitionName } from '../../../src/events/index.ts'
+import type { FileChanges, PartitionName } from '../../../src/kafka/state/index.ts'
 
 /** Partition files in memory: the shortest program that does what `FileChanges` says. */
 export class MemoryFiles {

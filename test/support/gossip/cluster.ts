@@ -1,5 +1,5 @@
-import { assert, type NodeId, present, SeededRandom } from '../../../src/base/index.ts'
-import { decodeMessage, encodeMessage } from '../../../src/gossip/codec.ts'
+import { assert, type NodeId, present, SeededRandom } from '../../../src/base/util/index.ts'
+import { decodeMessage, encodeMessage } from '../../../src/cluster/swim/codec.ts'
 import {
   type Gossip,
   type GossipEvent,
@@ -9,9 +9,9 @@ import {
   type Message,
   type SplitRule,
   usualTimings,
-} from '../../../src/gossip/contract.ts'
-import { type Core, createCore } from '../../../src/gossip/core.ts'
-import { gossipFromCore } from '../../../src/gossip/gossip.ts'
+} from '../../../src/cluster/swim/contract.ts'
+import { type Core, createCore } from '../../../src/cluster/swim/core.ts'
+import { gossipFromCore } from '../../../src/cluster/swim/gossip.ts'
 
 export const periodMs: number = usualTimings.periodMs
 export const testTimings: GossipTimings = { ...usualTimings, forgetMs: 600_000 }

@@ -1,8 +1,8 @@
-import { type NodeId, present, QuorateError, SeededRandom } from '../../../src/base/index.ts'
-import type { MemberStatus, SplitRule } from '../../../src/gossip/index.ts'
-import { GossipMember, type KnownMember } from '../../../src/gossip-member/index.ts'
-import { silentLogger, type Time } from '../../../src/io/index.ts'
-import { Scheduler, SimulatedMachine, SimulatedNetwork } from '../../../src/simulator/index.ts'
+import { silentLogger, type Time } from '../../../src/base/io/index.ts'
+import { type NodeId, present, QuorateError, SeededRandom } from '../../../src/base/util/index.ts'
+import { GossipMember, type KnownMember } from '../../../src/cluster/liveness/index.ts'
+import type { MemberStatus, SplitRule } from '../../../src/cluster/swim/index.ts'
+import { Scheduler, SimulatedMachine, SimulatedNetwork } from '../../../src/testing/simulator/index.ts'
 
 /** A machine, and the member that runs on it now, if any. */
 export interface GossipMachine {

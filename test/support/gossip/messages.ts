@@ -1,6 +1,6 @@
 import fc from 'fast-check'
-import { utf8Encode } from '../../../src/base/index.ts'
-import { accusersMax, addressBytesMax, keyBytesMax } from '../../../src/gossip/codec.ts'
+import { utf8Encode } from '../../../src/base/util/index.ts'
+import { accusersMax, addressBytesMax, keyBytesMax } from '../../../src/cluster/swim/codec.ts'
 import {
   type Digest,
   type Entry,
@@ -9,7 +9,7 @@ import {
   type Message,
   memberStatuses,
   type Rumour,
-} from '../../../src/gossip/contract.ts'
+} from '../../../src/cluster/swim/contract.ts'
 
 const plain = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>
   fc.record<T>(model, { noNullPrototype: true })

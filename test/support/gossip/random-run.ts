@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
-import { compareIds, type NodeId, SeededRandom } from '../../../src/base/index.ts'
-import type { SplitRule } from '../../../src/gossip/contract.ts'
-import { entriesMax } from '../../../src/gossip/entries.ts'
-import { isEnded } from '../../../src/gossip/records.ts'
+import { compareIds, type NodeId, SeededRandom } from '../../../src/base/util/index.ts'
+import type { SplitRule } from '../../../src/cluster/swim/contract.ts'
+import { entriesMax } from '../../../src/cluster/swim/entries.ts'
+import { isEnded } from '../../../src/cluster/swim/records.ts'
 import { allAreRight, mistakesOf, periodMs, TestCluster, type TestMember, testTimings } from './cluster.ts'
 
 /** How often what was tried, so that a test can check that it tried everything. */

@@ -1,5 +1,5 @@
-import { assert, present, utf8Encode } from '../../../src/base/index.ts'
-import type { MemberStatus, SplitRule } from '../../../src/gossip/contract.ts'
+import { assert, present, utf8Encode } from '../../../src/base/util/index.ts'
+import type { MemberStatus, SplitRule } from '../../../src/cluster/swim/contract.ts'
 import { allAreRight, TestCluster, type TestMember } from './cluster.ts'
 
 /**

@@ -4,18 +4,18 @@
 //   consumer login SCRAM-SHA-256 ann secret     authenticates. Only a failure is shown
 //   access user ann secret root                 creates a user with roles; also "access on", "off", "password ann new"
 import assert from 'node:assert/strict'
+import type { Connection, Entropy, Logger } from '../../../src/base/io/index.ts'
 import {
   bytesFromHex,
   concatBytes,
   type ErrorCode,
   printableBytes,
   QuorateError,
-} from '../../../src/base/index.ts'
+} from '../../../src/base/util/index.ts'
 import { scramLogin } from '../../../src/cli/scram-login.ts'
-import type { Connection, Entropy, Logger } from '../../../src/io/index.ts'
-import { createKafkaServer, type KafkaServer } from '../../../src/kafka/index.ts'
-import { type ClientLogin, passwordLogin, tokenLogin } from '../../../src/kafka-client/index.ts'
-import * as codec from '../../../src/kafka-codec/index.ts'
+import { type ClientLogin, passwordLogin, tokenLogin } from '../../../src/kafka/client/index.ts'
+import * as codec from '../../../src/kafka/codec/index.ts'
+import { createKafkaServer, type KafkaServer } from '../../../src/kafka/server/index.ts'
 import type { CaseHandler } from '../testdata.ts'
 import { ManualTime } from './manual-time.ts'
 import { MemoryAccess } from './memory-access.ts'

@@ -1,4 +1,4 @@
-import type { Time, Timer } from '../../../src/io/index.ts'
+import type { Time, Timer } from '../../../src/base/io/index.ts'
 
 /** A clock that only moves when a test says so. */
 export class ManualTime implements Time {

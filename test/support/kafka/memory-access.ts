@@ -1,14 +1,14 @@
+import type { Time } from '../../../src/base/io/index.ts'
 import {
   AccessControl,
   type AccessRequest,
   AclDirectory,
   planAccessChange,
   verifierChanges,
-} from '../../../src/access/index.ts'
-import type { Time } from '../../../src/io/index.ts'
-import type { KafkaAccess } from '../../../src/kafka/index.ts'
-import type { CatalogChange, CatalogEntry, CatalogReads } from '../../../src/kv/index.ts'
-import { createAuthenticator } from '../../../src/platform/index.ts'
+} from '../../../src/cluster/auth/index.ts'
+import { createAuthenticator } from '../../../src/cluster/authenticator/index.ts'
+import type { CatalogChange, CatalogEntry, CatalogReads } from '../../../src/etcd/mvcc/index.ts'
+import type { KafkaAccess } from '../../../src/kafka/server/index.ts'
 
 /** So few that a test does not wait for them. */
 const scramIterations = 4_096

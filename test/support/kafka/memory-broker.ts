@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
-import { hexFromBytes, QuorateError } from '../../../src/base/index.ts'
-import { Backlogs } from '../../../src/broker/backlogs.ts'
-import { BatchInspector } from '../../../src/broker/batch-inspector.ts'
-import { CoordinatorStore } from '../../../src/broker/coordinator-store.ts'
+import { silentLogger, type Time } from '../../../src/base/io/index.ts'
+import { hexFromBytes, QuorateError } from '../../../src/base/util/index.ts'
+import { Backlogs } from '../../../src/kafka/broker/backlogs.ts'
+import { BatchInspector } from '../../../src/kafka/broker/batch-inspector.ts'
+import { CoordinatorStore } from '../../../src/kafka/broker/coordinator-store.ts'
 import type {
   Append,
   BacklogStore,
@@ -16,9 +17,13 @@ import type {
   ShareStore,
   Topic,
   TransactionStore,
-} from '../../../src/broker/index.ts'
-import { Traffic } from '../../../src/broker/traffic.ts'
-import { TransactionCoordinator, type TransactionGroup } from '../../../src/broker/transaction-coordinator.ts'
+} from '../../../src/kafka/broker/index.ts'
+import { Traffic } from '../../../src/kafka/broker/traffic.ts'
+import {
+  TransactionCoordinator,
+  type TransactionGroup,
+} from '../../../src/kafka/broker/transaction-coordinator.ts'
+import { maxTimestampOf } from '../../../src/kafka/codec/index.ts'
 import {
   type AbortedTransaction,
   type AppendResult,
@@ -29,10 +34,8 @@ import {
   type PartitionName,
   type PartitionProducer,
   type PartitionState,
-} from '../../../src/events/index.ts'
-import { silentLogger, type Time } from '../../../src/io/index.ts'
-import { maxTimestampOf } from '../../../src/kafka-codec/index.ts'
-import { recordCompression } from '../../../src/server/record-compression.ts'
+} from '../../../src/kafka/state/index.ts'
+import { recordCompression } from '../../../src/server/main/record-compression.ts'
 
 const segmentBytesMax = 1024 * 1024
 const emptyPartition: PartitionState = {

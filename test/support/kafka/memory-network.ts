@@ -1,5 +1,11 @@
-import { assert, copyBytes, QuorateError } from '../../../src/base/index.ts'
-import type { Address, Connection, ConnectionHandlers, Listener, Network } from '../../../src/io/index.ts'
+import type {
+  Address,
+  Connection,
+  ConnectionHandlers,
+  Listener,
+  Network,
+} from '../../../src/base/io/index.ts'
+import { assert, copyBytes, QuorateError } from '../../../src/base/util/index.ts'
 
 /** A network inside this process without delays or faults. Bytes arrive in the pieces in which they were written. */
 export class MemoryNetwork implements Network {

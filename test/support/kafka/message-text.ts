@@ -1,7 +1,7 @@
 // Kafka messages as text: {topics: [{name: orders, partitions: [{index: 0}]}]}. Fields with their default value are left out,
 // and in requests also those of `clientDefaults`.
 import assert from 'node:assert/strict'
-import { latin1FromBytes, utf8Decode, utf8Encode } from '../../../src/base/index.ts'
+import { latin1FromBytes, utf8Decode, utf8Encode } from '../../../src/base/util/index.ts'
 import {
   errorCodes,
   type NewRecord,
@@ -11,7 +11,7 @@ import {
   splitBatches,
   writeBatch,
   zeroUuid,
-} from '../../../src/kafka-codec/index.ts'
+} from '../../../src/kafka/codec/index.ts'
 import { type Field, includes, readTable } from '../../../tools/kafka-codec/table.ts'
 
 type Value = string | number | boolean | undefined | Value[] | { [name: string]: Value }

@@ -1,5 +1,5 @@
-import type { SeededRandom } from '../../../src/base/index.ts'
-import { writeBatch, zeroUuid } from '../../../src/kafka-codec/index.ts'
+import type { SeededRandom } from '../../../src/base/util/index.ts'
+import { writeBatch, zeroUuid } from '../../../src/kafka/codec/index.ts'
 import { type Field, includes, readTable } from '../../../tools/kafka-codec/table.ts'
 
 const { structs } = readTable()

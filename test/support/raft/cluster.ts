@@ -1,5 +1,5 @@
-import { assert, type NodeId, present } from '../../../src/base/index.ts'
-import { decodeConfiguration } from '../../../src/raft/configuration.ts'
+import { assert, type NodeId, present } from '../../../src/base/util/index.ts'
+import { decodeConfiguration } from '../../../src/replication/raft/configuration.ts'
 import {
   type Configuration,
   type Entry,
@@ -13,9 +13,9 @@ import {
   type Ready,
   type SnapshotMetadata,
   type StorageOperation,
-} from '../../../src/raft/contract.ts'
-import type { Core } from '../../../src/raft/core.ts'
-import { raftFromCore, startCore } from '../../../src/raft/node.ts'
+} from '../../../src/replication/raft/contract.ts'
+import type { Core } from '../../../src/replication/raft/core.ts'
+import { raftFromCore, startCore } from '../../../src/replication/raft/node.ts'
 import { type State, TestDisk } from './disk.ts'
 
 export type TestOptions = Omit<RaftOptions, 'id' | 'seed'>

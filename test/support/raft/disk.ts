@@ -1,5 +1,5 @@
-import { assert, type NodeId, present, utf8Encode } from '../../../src/base/index.ts'
-import { decodeConfiguration } from '../../../src/raft/configuration.ts'
+import { assert, type NodeId, present, utf8Encode } from '../../../src/base/util/index.ts'
+import { decodeConfiguration } from '../../../src/replication/raft/configuration.ts'
 import {
   type Configuration,
   type Entry,
@@ -9,8 +9,8 @@ import {
   type RaftRestore,
   type SnapshotMetadata,
   type StorageOperation,
-} from '../../../src/raft/contract.ts'
-import { createEntry } from '../../../src/raft/log.ts'
+} from '../../../src/replication/raft/contract.ts'
+import { createEntry } from '../../../src/replication/raft/log.ts'
 
 /** The state machine of a test: all applied entries, starting with index 1. */
 export type State = readonly Entry[]

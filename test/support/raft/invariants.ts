@@ -1,11 +1,11 @@
-import { assert, type NodeId, present } from '../../../src/base/index.ts'
-import type { Entry, Message } from '../../../src/raft/contract.ts'
+import { assert, type NodeId, present } from '../../../src/base/util/index.ts'
+import type { Entry, Message } from '../../../src/replication/raft/contract.ts'
 import {
   candidateOf,
   checkMessage,
   checkSentMessage,
   InvariantChecker,
-} from '../../../src/raft/invariants.ts'
+} from '../../../src/replication/raft/invariants.ts'
 import type { Observer, TestNode } from './cluster.ts'
 
 /** Checks every step of a test cluster. A violation throws an AssertionError that names the rule. */

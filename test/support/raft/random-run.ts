@@ -1,5 +1,5 @@
-import { assert, type NodeId, present, SeededRandom, utf8Encode } from '../../../src/base/index.ts'
-import { isJoint } from '../../../src/raft/configuration.ts'
+import { assert, type NodeId, present, SeededRandom, utf8Encode } from '../../../src/base/util/index.ts'
+import { isJoint } from '../../../src/replication/raft/configuration.ts'
 import { Cluster, defaultTestOptions, type TestNode, type TestOptions } from './cluster.ts'
 import { voterSet } from './disk.ts'
 import { Invariants } from './invariants.ts'

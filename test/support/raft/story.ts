@@ -1,7 +1,7 @@
-import { assert, type NodeId, present, utf8Encode } from '../../../src/base/index.ts'
-import { encodeConfiguration } from '../../../src/raft/configuration.ts'
-import type { Configuration, Entry, Message, ProposeResult } from '../../../src/raft/contract.ts'
-import { createEntry } from '../../../src/raft/log.ts'
+import { assert, type NodeId, present, utf8Encode } from '../../../src/base/util/index.ts'
+import { encodeConfiguration } from '../../../src/replication/raft/configuration.ts'
+import type { Configuration, Entry, Message, ProposeResult } from '../../../src/replication/raft/contract.ts'
+import { createEntry } from '../../../src/replication/raft/log.ts'
 import {
   Cluster,
   defaultTestOptions,

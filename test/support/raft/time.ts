@@ -1,5 +1,5 @@
-import { assert } from '../../../src/base/index.ts'
-import { campaign } from '../../../src/raft/election.ts'
+import { assert } from '../../../src/base/util/index.ts'
+import { campaign } from '../../../src/replication/raft/election.ts'
 import type { TestNode } from './cluster.ts'
 
 /**

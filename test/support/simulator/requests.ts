@@ -1,8 +1,8 @@
 // Requests of directed tests to a simulated cluster, and helpers for their answers.
 import assert from 'node:assert/strict'
-import type { CallResult } from '../../../src/simulator/client.ts'
-import type { ModelPair, ModelRequest } from '../../../src/simulator/kv-model.ts'
-import type { ServerRequest } from '../../../src/simulator/server-interface.ts'
+import type { CallResult } from '../../../src/testing/simulator/client.ts'
+import type { ModelPair, ModelRequest } from '../../../src/testing/simulator/kv-model.ts'
+import type { ServerRequest } from '../../../src/testing/simulator/server-interface.ts'
 import type { Story } from './story.ts'
 
 /** Limits so large that only the actions of a test change the files of the log. */

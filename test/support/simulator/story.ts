@@ -1,20 +1,20 @@
 // A cluster of real nodes on simulated machines. Directed tests inject faults and make calls step by step.
 import assert from 'node:assert/strict'
-import { present, SeededRandom } from '../../../src/base/index.ts'
-import type { MaybePlace } from '../../../src/io/index.ts'
-import { type CallResult, ClientPaths } from '../../../src/simulator/client.ts'
-import { SimulatedCluster } from '../../../src/simulator/cluster.ts'
-import type { ClusterNode } from '../../../src/simulator/cluster-node.ts'
-import type { ModelRequest } from '../../../src/simulator/kv-model.ts'
-import { drawOptions } from '../../../src/simulator/options.ts'
-import { startQuorate, storeOf } from '../../../src/simulator/quorate-server.ts'
-import { Scheduler } from '../../../src/simulator/scheduler.ts'
+import type { MaybePlace } from '../../../src/base/io/index.ts'
+import { present, SeededRandom } from '../../../src/base/util/index.ts'
+import { type CallResult, ClientPaths } from '../../../src/testing/simulator/client.ts'
+import { SimulatedCluster } from '../../../src/testing/simulator/cluster.ts'
+import type { ClusterNode } from '../../../src/testing/simulator/cluster-node.ts'
+import type { ModelRequest } from '../../../src/testing/simulator/kv-model.ts'
+import { drawOptions } from '../../../src/testing/simulator/options.ts'
+import { startQuorate, storeOf } from '../../../src/testing/simulator/quorate-server.ts'
+import { Scheduler } from '../../../src/testing/simulator/scheduler.ts'
 import type {
   ListedMember,
   RequestStamp,
   ServerRequest,
   ServerTuning,
-} from '../../../src/simulator/server-interface.ts'
+} from '../../../src/testing/simulator/server-interface.ts'
 import { keyValue } from './requests.ts'
 
 export const electionMs = 500

@@ -1,9 +1,15 @@
-import { SeededRandom } from '../../../src/base/index.ts'
-import { type Disk, silentLogger, type Time } from '../../../src/io/index.ts'
-import { createEntry, type Entry, type EntryId, type EntryKind, entryKind } from '../../../src/raft/index.ts'
-import { createSimulatedDisk, type SimulatedDisk } from '../../../src/simulator/disk.ts'
-import type { WriteAheadLog, WriteAheadLogOptions } from '../../../src/storage/log-contract.ts'
-import { openWriteAheadLog } from '../../../src/storage/write-ahead-log.ts'
+import { type Disk, silentLogger, type Time } from '../../../src/base/io/index.ts'
+import { SeededRandom } from '../../../src/base/util/index.ts'
+import {
+  createEntry,
+  type Entry,
+  type EntryId,
+  type EntryKind,
+  entryKind,
+} from '../../../src/replication/raft/index.ts'
+import type { WriteAheadLog, WriteAheadLogOptions } from '../../../src/replication/wal/log-contract.ts'
+import { openWriteAheadLog } from '../../../src/replication/wal/write-ahead-log.ts'
+import { createSimulatedDisk, type SimulatedDisk } from '../../../src/testing/simulator/disk.ts'
 
 export const directory = '/data/log'
 export const logStart: EntryId = { index: 0, term: 0, chain: 0 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { present, type SeededRandom } from '../../../src/base/index.ts'
-import type { Entry, EntryId, HardState } from '../../../src/raft/index.ts'
-import type { RecoveredGroup, WriteAheadLog } from '../../../src/storage/log-contract.ts'
+import { present, type SeededRandom } from '../../../src/base/util/index.ts'
+import type { Entry, EntryId, HardState } from '../../../src/replication/raft/index.ts'
+import type { RecoveredGroup, WriteAheadLog } from '../../../src/replication/wal/log-contract.ts'
 import { endOf, entriesAfter, logStart, readAll } from './harness.ts'
 
 /** The expected log of a group. Immutable: each operation creates a new one. */

@@ -1,0 +1,35 @@
+/**
+ * platform: the interfaces of `io` on a real machine, and the lock of the data directory.
+ *
+ * Terms. A *durable write* is on the disk when its promise resolves. A *turn* is one callback of the event loop.
+ *
+ * Invariants
+ * 1. A durable write needs one task in the thread pool (O_DSYNC on Linux). A short write is continued, not reported.
+ * 2. A failed disk operation rejects with an error code. This module never repeats it.
+ * 3. No peer, full pipe or full disk causes an uncaught exception: each socket, server and stream has an error handler from its
+ *    first turn to its last.
+ * 4. A handler that throws closes its own connection and affects no other.
+ * 5. At most one process uses a data directory. This holds across containers and machines, however the last owner ended.
+ *
+ * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `listen`; `tls-server`, `certificate-trust`,
+ * `certificate`, `der`; `time`, `entropy`, `json-logger`. The lock: `directory-lock`, `kernel-lock`, `lock-file`, `lock-owner`,
+ * `foreign-directory`.
+ *
+ * Sources: open(2) on O_DSYNC, fsync(2), proc_pid_stat(5), the Node documentation of fs and net.
+ *
+ * Not included: O_DIRECT (needs aligned buffers, and the writes of the log are small), fallocate (Node has no call for it, so
+ * preallocation writes zeros), full support of Windows (no O_DSYNC, no sync of directories: for development only).
+ */
+export { type CertificateOptions, createCertificate, isValidFor, type KeyPair } from './certificate.ts'
+export { type DerItem, derItemsOf } from './der.ts'
+export { type DirectoryLock, type LockOptions, lockDirectory } from './directory-lock.ts'
+export { confirmOwnership, createNodeDisk } from './disk.ts'
+export { createNodeEntropy } from './entropy.ts'
+export { availableBytes } from './file-system.ts'
+export { refuseForeignDirectory } from './foreign-directory.ts'
+export { createJsonLogger } from './json-logger.ts'
+export { type ListenAt, type Listening, listenAt } from './listen.ts'
+export { createMemoryDisk } from './memory-disk.ts'
+export { createNodeNetwork, type NodeNetworkOptions } from './network.ts'
+export { createNodeTime } from './time.ts'
+export { checkTlsSettings, clientNameOf, TlsServer, type TlsSettings } from './tls-server.ts'

@@ -1,0 +1,274 @@
+import { connect, createServer, type Socket, type TcpNetConnectOpts } from 'node:net'
+import type {
+  Address,
+  Connection,
+  ConnectionHandlers,
+  Listener,
+  LogFields,
+  Logger,
+  Network,
+} from '../io/index.ts'
+import { assert, freeMemory, QuorateError } from '../util/index.ts'
+import { type ListenAt, listenAt } from './listen.ts'
+import { clientNameOf } from './tls-server.ts'
+
+export interface NodeNetworkOptions {
+  readonly logger: Logger
+  /** `write` returns false while more bytes than this are queued in a connection. */
+  readonly writeBufferBytesMax?: number
+  /** Limit of open connections for each address of a listener. Further ones are closed immediately. */
+  readonly connectionCountMax?: number
+  /** With TLS: makes the handshake of an accepted socket. */
+  readonly acceptTls?: (socket: Socket, onSecure: (secure: Socket) => void) => void
+  /**
+   * With TLS: returns a socket that emits `secureConnect` after its handshake. It is destroyed by then if it does not accept the
+   * certificate of the server, which must be valid for `host`.
+   */
+  readonly connectTls?: ((options: TcpNetConnectOpts, host: string) => Socket) | undefined
+  /** Default: from the system. */
+  readonly listenAt?: ListenAt | undefined
+}
+
+/** When one side has ended, the other one has this long to close the connection. */
+const lingerMs = 5_000
+const keepAliveMs = 15_000
+
+type SocketLimits = { highWaterMark: number }
+
+/** TCP. Small messages are sent immediately (no Nagle). Keep-alive detects peers that disappeared without closing. */
+export function createNodeNetwork(options: NodeNetworkOptions): Network {
+  const { logger, writeBufferBytesMax = 1024 * 1024, connectionCountMax = 4096 } = options
+  const {
+    acceptTls = (socket, onSecure) => onSecure(socket),
+    connectTls,
+    listenAt: listenWith = listenAt,
+  } = options
+  const limits: SocketLimits = { highWaterMark: writeBufferBytesMax }
+  return {
+    listen: (address, onConnection) =>
+      startListening({ address, onConnection, logger, limits, connectionCountMax, acceptTls, listenWith }),
+    connect: (address, timeoutMs) => openConnection(address, timeoutMs, { limits, logger, connectTls }),
+  }
+}
+
+interface ListenParts {
+  address: Address
+  onConnection: (connection: Connection) => void
+  logger: Logger
+  limits: SocketLimits
+  connectionCountMax: number
+  acceptTls: NonNullable<NodeNetworkOptions['acceptTls']>
+  listenWith: ListenAt
+}
+
+async function startListening(parts: ListenParts): Promise<Listener> {
+  const { address, onConnection, logger, limits, connectionCountMax, acceptTls, listenWith } = parts
+  const socketOptions = {
+    ...limits,
+    noDelay: true,
+    keepAlive: true,
+    keepAliveInitialDelay: keepAliveMs,
+    pauseOnConnect: true,
+  }
+  const server = createServer(socketOptions)
+  server.maxConnections = connectionCountMax
+  server.on('connection', (accepted) => {
+    // Without this listener, an error during a handshake would end the process.
+    accepted.on('error', () => undefined)
+    acceptTls(accepted, (socket) => {
+      const connection = new NodeConnection(socket, logger)
+      guard(connection, logger, 'connection', () => onConnection(connection))
+    })
+  })
+  server.on('drop', () => {
+    logger.log('warn', 'connection-refused', { ...address, limit: connectionCountMax })
+  })
+  const listening = await listenWith(server, address, socketOptions)
+  // A failed accept (too many open files) affects one connection. The listener continues.
+  server.on('error', (error) => logger.log('error', 'accept-failed', { ...address, error: error.message }))
+  return {
+    address: { host: address.host, port: listening.port },
+    close() {
+      // Do not wait for the callback of `close`: it waits for all connections to end, but the port is free without it.
+      listening.close()
+      return new Promise((resolve) => setImmediate(resolve))
+    },
+  }
+}
+
+function openConnection(
+  address: Address,
+  timeoutMs: number,
+  parts: Pick<ListenParts, 'limits' | 'logger'> & Pick<NodeNetworkOptions, 'connectTls'>,
+): Promise<Connection> {
+  const { limits, logger, connectTls } = parts
+  const where = `${address.host}:${address.port}`
+  return new Promise((resolve, reject) => {
+    const refuse = (text: string, cause?: unknown): void => {
+      reject(new QuorateError('connect-failed', `connect to ${where}: ${text}`, { cause }))
+    }
+    let socket: Socket
+    try {
+      const options = {
+        ...limits,
+        host: address.host,
+        port: address.port,
+        noDelay: true,
+        keepAlive: true,
+        keepAliveInitialDelay: keepAliveMs,
+      }
+      socket =
+        connectTls === undefined
+          ? connect(options)
+          : connectTls(options, address.certificateHost ?? address.host)
+    } catch (error) {
+      refuse(messageOf(error), error)
+      return
+    }
+    const timer = setTimeout(() => {
+      refuse(`no answer within ${timeoutMs} ms`)
+      socket.destroy()
+    }, timeoutMs)
+    const onError = (error: Error): void => {
+      clearTimeout(timer)
+      const isCutOff = connectTls !== undefined && 'code' in error && error.code === 'ECONNRESET'
+      refuse(isCutOff ? 'closed in the TLS handshake; it may not use TLS' : messageOf(error), error)
+    }
+    socket.on('error', onError)
+    socket.once(connectTls === undefined ? 'connect' : 'secureConnect', () => {
+      // An error follows.
+      if (socket.destroyed) return
+      clearTimeout(timer)
+      // Node passes these options on only without TLS.
+      if (connectTls !== undefined) socket.setNoDelay(true).setKeepAlive(true, keepAliveMs)
+      const connection = new NodeConnection(socket, logger)
+      socket.off('error', onError)
+      resolve(connection)
+    })
+  })
+}
+
+/**
+ * A socket as a `Connection`. Node emits 'data', 'drain' and 'close' in separate turns, never inside write, end or destroy. Only
+ * a socket that closes before its handlers are set needs special care.
+ */
+class NodeConnection implements Connection {
+  readonly remote: string
+  readonly clientName: string | undefined
+  readonly #socket: Socket
+  readonly #logger: Logger
+  #handlers: ConnectionHandlers | undefined
+  #reason = 'closed by the other side'
+  #isClosed = false
+  #linger: NodeJS.Timeout | undefined
+
+  constructor(socket: Socket, logger: Logger) {
+    this.#socket = socket
+    this.#logger = logger
+    this.remote = `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`
+    this.clientName = clientNameOf(socket)
+    socket.pause()
+    socket.on('error', (error) => {
+      this.#reason = messageOf(error)
+    })
+    socket.on('close', () => this.#close())
+  }
+
+  setHandlers(handlers: ConnectionHandlers): void {
+    assert(this.#handlers === undefined, 'handlers of a connection are set once')
+    this.#handlers = handlers
+    if (this.#isClosed) {
+      setImmediate(() => this.#notifyClose(handlers))
+      return
+    }
+    this.#socket.on('data', (chunk: Buffer) => {
+      // Pass a plain Uint8Array: `slice` of a Buffer would not copy.
+      const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)
+      guard(this, this.#logger, 'data', () => handlers.onData(bytes))
+    })
+    if (handlers.onEnd !== undefined) {
+      this.#socket.allowHalfOpen = true
+      this.#socket.on('end', () => {
+        this.#closeLater()
+        guard(this, this.#logger, 'end', () => handlers.onEnd?.())
+      })
+    }
+    this.#socket.on('drain', () => guard(this, this.#logger, 'drain', () => handlers.onDrain()))
+    this.#socket.resume()
+  }
+
+  write(bytes: Uint8Array, unused?: readonly Uint8Array[]): boolean {
+    // After end or destroy the bytes are lost, and `onDrain` is never called. So do not ask the caller to wait.
+    if (!this.#socket.writable) return true
+    if (unused === undefined) return this.#socket.write(bytes)
+    return this.#socket.write(bytes, (error) => {
+      // After an error, it is not certain that the system has finished with the bytes.
+      if (!error) for (const memory of unused) freeMemory(memory)
+    })
+  }
+
+  writeLatin1(text: string): boolean {
+    return !this.#socket.writable || this.#socket.write(text, 'latin1')
+  }
+
+  get bufferedBytes(): number {
+    return this.#socket.writableLength
+  }
+
+  pauseReading(): void {
+    this.#socket.pause()
+  }
+
+  resumeReading(): void {
+    if (this.#handlers !== undefined) this.#socket.resume()
+  }
+
+  free(bytes: Uint8Array): void {
+    // Small chunks may share a buffer.
+    if (bytes.buffer.byteLength === bytes.length) freeMemory(bytes)
+  }
+
+  end(): void {
+    if (this.#isClosed) return
+    this.#reason = 'ended'
+    this.#socket.end()
+    this.#closeLater()
+  }
+
+  #closeLater(): void {
+    this.#linger ??= setTimeout(() => this.#socket.destroy(), lingerMs)
+  }
+
+  destroy(): void {
+    if (this.#isClosed) return
+    this.#reason = 'destroyed'
+    this.#socket.destroy()
+  }
+
+  #close(): void {
+    this.#isClosed = true
+    clearTimeout(this.#linger)
+    if (this.#handlers !== undefined) this.#notifyClose(this.#handlers)
+  }
+
+  #notifyClose(handlers: ConnectionHandlers): void {
+    guard(this, this.#logger, 'close', () => handlers.onClose(this.#reason))
+  }
+}
+
+/** Calls a handler. If it throws, only its own connection is closed. */
+function guard(connection: Connection, logger: Logger, handler: string, run: () => void): void {
+  try {
+    run()
+  } catch (error) {
+    const fields: LogFields = { remote: connection.remote, handler, error: messageOf(error) }
+    logger.log('error', 'connection-handler-failed', fields)
+    connection.destroy()
+  }
+}
+
+/** The message of an error. If a connect failed at each address of a name, the messages of all. */
+function messageOf(error: unknown): string {
+  if (error instanceof AggregateError) return error.errors.map(messageOf).join('; ')
+  return error instanceof Error ? error.message : String(error)
+}

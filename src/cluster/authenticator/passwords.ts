@@ -1,0 +1,84 @@
+import { randomBytes } from 'node:crypto'
+import { isQuorateError } from '../../base/util/index.ts'
+import type { Credentials, ScramMechanism, ScramVerifier } from '../auth/index.ts'
+import { createHash, verifyHash } from './bcrypt.ts'
+import { isEqual, saltPassword, scramVerifier } from './scram.ts'
+import { WorkLine } from './work-line.ts'
+
+/** SCRAM's functions run in Node's thread pool, which also writes the log, and has four threads by default. */
+const waitingMax = 200
+/** For hashes of etcd, in iterations of bcrypt: 128 with the usual cost of 10, which take about ten seconds. */
+const waitingIterationsMax = 2 ** 17
+/** The usual cost of etcd. Its hashes are harder to guess than the verifiers beside them. */
+const newHashCost = 10
+/** About a second of work. A client that adds many users at once must not wait for longer. */
+const newHashesMax = 8
+const saltBytes = 16
+
+/** Hashes and checks passwords, one at a time for each function. */
+export class Passwords {
+  readonly #iterations: number
+  readonly #scram = new WorkLine(waitingMax)
+  readonly #bcrypt = new WorkLine(waitingIterationsMax)
+  readonly #newHashes = new WorkLine(newHashesMax)
+  /** Checks of hashes that have not ended. After a move from etcd, many clients of one user log in at once. */
+  readonly #checks = new Map<string, Promise<boolean>>()
+
+  constructor(iterations: number) {
+    this.#iterations = iterations
+  }
+
+  async hash(password: string): Promise<Credentials> {
+    return {
+      scramSha256: await this.#verifierOf('SCRAM-SHA-256', password),
+      scramSha512: await this.#verifierOf('SCRAM-SHA-512', password),
+    }
+  }
+
+  /** The hash with which etcd checks a password after a restore. No login here needs it, so a busy member returns none. */
+  async hashForEtcd(password: string): Promise<Pick<Credentials, 'bcrypt'>> {
+    try {
+      return { bcrypt: await this.#newHashes.run(() => createHash(password, newHashCost)) }
+    } catch (error) {
+      if (!isQuorateError(error, 'overloaded')) throw error
+      return {}
+    }
+  }
+
+  /** Without credentials, it compares with a verifier that no password has. */
+  async verify(credentials: Credentials | undefined, password: string): Promise<boolean> {
+    const { bcrypt, scramSha256, scramSha512 } = credentials ?? {}
+    const known = scramSha256 ?? scramSha512
+    if (bcrypt !== undefined && known === undefined) return this.#verifyHash(bcrypt, password)
+    const mechanism =
+      scramSha256 === undefined && scramSha512 !== undefined ? 'SCRAM-SHA-512' : 'SCRAM-SHA-256'
+    const { salt, iterations } = known ?? { salt: new Uint8Array(saltBytes), iterations: this.#iterations }
+    const { storedKey } = await this.#salted(mechanism, password, { salt, iterations })
+    return known !== undefined && isEqual(storedKey, known.storedKey)
+  }
+
+  #verifyHash(hash: string, password: string): Promise<boolean> {
+    const name = `${hash} ${password}`
+    const running = this.#checks.get(name)
+    if (running !== undefined) return running
+    const iterations = 2 ** Number(hash.split('$')[2])
+    const check = this.#bcrypt
+      .run(() => verifyHash(hash, password), iterations)
+      .finally(() => this.#checks.delete(name))
+    this.#checks.set(name, check)
+    return check
+  }
+
+  #verifierOf(mechanism: ScramMechanism, password: string): Promise<ScramVerifier> {
+    const salt = new Uint8Array(randomBytes(saltBytes))
+    return this.#salted(mechanism, password, { salt, iterations: this.#iterations })
+  }
+
+  async #salted(
+    mechanism: ScramMechanism,
+    password: string,
+    work: Pick<ScramVerifier, 'salt' | 'iterations'>,
+  ): Promise<ScramVerifier> {
+    return scramVerifier(mechanism, await this.#scram.run(() => saltPassword(mechanism, password, work)))
+  }
+}

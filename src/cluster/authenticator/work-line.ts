@@ -1,0 +1,27 @@
+import { QuorateError } from '../../base/util/index.ts'
+
+/** Runs tasks one after the other, and bounds the work that waits. */
+export class WorkLine {
+  readonly #workMax: number
+  #work = 0
+  /** Resolves when the tasks before the next one are done. */
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(workMax: number) {
+    this.#workMax = workMax
+  }
+
+  /** Error `overloaded`, besides those of the task. */
+  async run<T>(task: () => Promise<T>, work = 1): Promise<T> {
+    if (this.#work + work > this.#workMax)
+      throw new QuorateError('overloaded', 'too many passwords are waiting to be checked')
+    this.#work += work
+    const done = this.#last.then(task)
+    this.#last = done.catch(() => undefined)
+    try {
+      return await done
+    } finally {
+      this.#work -= work
+    }
+  }
+}

@@ -1,0 +1,301 @@
+import {
+  type Disk,
+  type Entropy,
+  type Logger,
+  randomU32,
+  type Time,
+  type Timer,
+} from '../../base/io/index.ts'
+import {
+  type ClusterId,
+  formatId,
+  isQuorateError,
+  type NodeId,
+  SeededRandom,
+  utf8Encode,
+} from '../../base/util/index.ts'
+import {
+  createGossip,
+  decodeMessage,
+  encodeMessage,
+  type Gossip,
+  type GossipEvent,
+  type GossipOutput,
+  type MemberStatus,
+  type OutgoingMessage,
+  type SplitRule,
+  usualTimings,
+} from '../swim/index.ts'
+import { takeGeneration } from './generation-file.ts'
+import { decodeReplies, encodeReplies } from './replies.ts'
+
+export interface GossipMemberOptions {
+  readonly disk: Disk
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly logger: Logger
+  /** Keeps the generation. */
+  readonly dataDirectory: string
+  readonly cluster: ClusterId
+  readonly id: NodeId
+  /** Where `ask` of the others reaches this member. */
+  readonly address: string
+  readonly splitRule: SplitRule
+  readonly membersMax: number
+  /** Addresses of members, to begin with. The own one may be among them. */
+  seeds(): readonly string[]
+  /**
+   * Members of a list that others agree on. Who disappears from it was removed for good, and the gossip says so to all.
+   */
+  listed(): readonly NodeId[]
+  /**
+   * Takes a message to the member at `address`, once, and returns what `answer` gave there. Rejects with a QuorateError when
+   * there is nothing within `timeoutMs`.
+   */
+  ask(address: string, message: Uint8Array, timeoutMs: number): Promise<Uint8Array>
+}
+
+/** A member as this one sees it. */
+export interface KnownMember {
+  readonly id: NodeId
+  readonly status: MemberStatus
+  /** How long it has had this status. */
+  readonly statusMs: number
+  /** When it started, by its own clock: milliseconds since 1970. Undefined for this member while it is alone. */
+  readonly startedMs: number | undefined
+  /** 0: it was heard just now. 1 means that such a silence has a chance of one in ten, 8 one in a hundred million. */
+  readonly phi: number
+  /** What it tells about itself. */
+  readonly entries: ReadonlyMap<string, string>
+}
+
+export interface GossipReport {
+  /** `noNode`: unknown, or this side of a split cluster does not go on. */
+  readonly coordinator: NodeId
+  /** All that are known, also this member and those that ended. */
+  readonly members: readonly KnownMember[]
+}
+
+const decoder = new TextDecoder()
+/** The longest time that the rules wait for an answer: a healthy member waits 300 ms, a slow one up to nine times as long. */
+const answerMsMax = 9 * usualTimings.pingTimeoutMs
+/** Questions without an answer. Further messages are lost. */
+const questionsMax = 64
+const startDelayMs = 500
+/** How long a stop waits for the other members, and for the disk. */
+const stopMsMax = 100
+
+export class GossipMember {
+  readonly #options: GossipMemberOptions
+  readonly #startedMs: number
+  readonly #entries = new Map<string, string>()
+  /** All that were on the agreed list since the start of this member. A cluster has few changes of it. */
+  readonly #everListed = new Set<NodeId>()
+  #gossip: Gossip | undefined
+  /** Known until the rules get their next input. */
+  #goesOn: boolean | undefined
+  #begun: Promise<void> = Promise.resolve()
+  #timer: Timer | undefined
+  #state: 'alone' | 'beginning' | 'running' | 'stopped' = 'alone'
+  /** Questions that wait for their answers. */
+  readonly #asked = new Set<Promise<void>>()
+
+  constructor(options: GossipMemberOptions) {
+    this.#options = options
+    this.#startedMs = options.time.monotonicMs()
+  }
+
+  /** Looks for the other members after a moment, so that this work does not delay the start of a cluster. */
+  start(): void {
+    const { seeds, address, time } = this.#options
+    // Without any address, not even the own one, the members are not known yet.
+    const isOnly = seeds().length > 0 && seeds().every((seed) => seed === address)
+    if (this.#state !== 'alone' || isOnly) return
+    this.#timer = time.startTimer(startDelayMs, () => {
+      if (seeds().length === 0) this.start()
+      // Another member may have found this one meanwhile.
+      else if (this.#state === 'alone') void this.#begin(0)
+    })
+  }
+
+  /** Tells all members something about this one. Errors: `invalid-argument` beyond the limits of `Gossip.setEntry`. */
+  tell(key: string, value: string): void {
+    if (this.#entries.get(key) === value) return
+    this.#do((gossip, nowMs) => gossip.setEntry(key, utf8Encode(value), nowMs))
+    this.#entries.set(key, value)
+  }
+
+  /** Takes the message of another member, and returns the replies. Errors: those of `decodeMessage`. */
+  async answer(bytes: Uint8Array): Promise<Uint8Array> {
+    const message = decodeMessage(bytes)
+    // A new member has found the only one.
+    if (this.#state === 'alone') await this.#begin(0)
+    const replies = this.#do((gossip, nowMs) => gossip.receive(message, nowMs), message.from.address)
+    return encodeReplies(replies.map((reply) => reply.message))
+  }
+
+  /** False while this member is on a side of a split cluster that the rule stops. */
+  get goesOn(): boolean {
+    this.#goesOn ??= this.#gossip?.goesOn ?? true
+    return this.#goesOn
+  }
+
+  report(): GossipReport {
+    const { id, time } = this.#options
+    const nowMs = time.monotonicMs()
+    if (this.#gossip === undefined) {
+      const own = {
+        status: 'alive' as const,
+        statusMs: nowMs - this.#startedMs,
+        startedMs: undefined,
+        phi: 0,
+      }
+      return { coordinator: id, members: [{ id, ...own, entries: this.#entries }] }
+    }
+    const members = this.#gossip.members(nowMs).map((member) => ({
+      id: member.id,
+      status: member.status,
+      statusMs: Math.max(0, nowMs - member.sinceMs),
+      startedMs: member.generation,
+      phi: member.phi,
+      entries: new Map([...member.entries].map(([key, value]) => [key, decoder.decode(value)])),
+    }))
+    return { coordinator: this.#gossip.coordinator, members }
+  }
+
+  /** Tells the others that this member stops, so that nobody takes it for failed. */
+  async stop(): Promise<void> {
+    if (this.#state === 'running') {
+      this.#asked.clear()
+      this.#do((gossip, nowMs) => gossip.leave(nowMs))
+      if (this.#asked.size > 0) await this.#waitShortly(Promise.allSettled(this.#asked))
+    }
+    const wasBeginning = this.#state === 'beginning'
+    this.#state = 'stopped'
+    this.#timer?.cancel()
+    // The next process may only write the generation after this one.
+    if (wasBeginning) await this.#waitShortly(this.#begun)
+  }
+
+  async #waitShortly(done: Promise<unknown>): Promise<void> {
+    const { promise: late, resolve } = Promise.withResolvers<void>()
+    const timer = this.#options.time.startTimer(stopMsMax, resolve)
+    await Promise.race([done, late])
+    timer.cancel()
+  }
+
+  /** Starts the gossip with a generation above `last`. */
+  #begin(last: number): Promise<void> {
+    if (this.#state === 'beginning' || this.#state === 'stopped') return this.#begun
+    this.#state = 'beginning'
+    this.#begun = this.#beginAfter(last)
+    return this.#begun
+  }
+
+  async #beginAfter(last: number): Promise<void> {
+    const { disk, time, entropy, logger, dataDirectory } = this.#options
+    const atLeast = Math.max(Math.floor(time.wallMs()), last + 1)
+    let generation = atLeast
+    try {
+      generation = await takeGeneration(disk, dataDirectory, atLeast)
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      // The clock is usually right, and the others know the last generation if it was not.
+      logger.log('warn', 'generation-not-stored', { cause: error.message })
+    }
+    if (this.#isStopped) return
+    this.#state = 'running'
+    const { cluster, id, address, splitRule, membersMax } = this.#options
+    this.#gossip = createGossip(
+      {
+        cluster,
+        id,
+        generation,
+        address,
+        seeds: this.#options.seeds(),
+        splitRule,
+        timings: usualTimings,
+        membersMax,
+        random: new SeededRandom(randomU32(entropy)),
+      },
+      time.monotonicMs(),
+    )
+    for (const [key, value] of this.#entries) {
+      this.#do((gossip, nowMs) => gossip.setEntry(key, utf8Encode(value), nowMs))
+    }
+    this.#tick()
+  }
+
+  /** A getter, because the type checker does not know that the state changes while a function waits. */
+  get #isStopped(): boolean {
+    return this.#state === 'stopped'
+  }
+
+  #tick(): void {
+    this.#removeUnlisted()
+    this.#do((gossip, nowMs) => gossip.tick(nowMs))
+  }
+
+  /** Also those of whom this member hears only after their removal, from one that was paused. */
+  #removeUnlisted(): void {
+    const listed = new Set(this.#options.listed())
+    // A list without this member is not known yet, or this member is the one that was removed.
+    if (!listed.has(this.#options.id)) return
+    for (const id of listed) this.#everListed.add(id)
+    const gone = [...this.#everListed].filter((id) => !listed.has(id))
+    if (gone.length === 0) return
+    const known = this.#gossip?.members(this.#options.time.monotonicMs()) ?? []
+    for (const { id, status } of known) {
+      if (gone.includes(id) && status !== 'removed') this.#do((gossip, nowMs) => gossip.remove(id, nowMs))
+    }
+  }
+
+  /** Gives the rules an input, and does what they want. Returns the messages to `sender`, for an answer to it. */
+  #do(input: (gossip: Gossip, nowMs: number) => GossipOutput, sender?: string): OutgoingMessage[] {
+    const { time } = this.#options
+    if (this.#gossip === undefined || this.#state !== 'running') return []
+    const nowMs = time.monotonicMs()
+    const { messages, events, deadlineMs } = input(this.#gossip, nowMs)
+    this.#goesOn = undefined
+    const replies: OutgoingMessage[] = []
+    for (const message of messages) {
+      if (message.address === sender) replies.push(message)
+      else this.#send(message)
+    }
+    this.#timer?.cancel()
+    this.#timer =
+      deadlineMs === Number.POSITIVE_INFINITY
+        ? undefined
+        : time.startTimer(Math.max(0, deadlineMs - nowMs), () => this.#tick())
+    for (const event of events) this.#happened(event)
+    return replies
+  }
+
+  #send(outgoing: OutgoingMessage): void {
+    if (this.#asked.size >= questionsMax) return
+    const asked = this.#ask(outgoing).finally(() => this.#asked.delete(asked))
+    this.#asked.add(asked)
+  }
+
+  async #ask({ address, message }: OutgoingMessage): Promise<void> {
+    try {
+      const answer = await this.#options.ask(address, encodeMessage(message), answerMsMax)
+      for (const reply of decodeReplies(answer)) this.#do((gossip, nowMs) => gossip.receive(reply, nowMs))
+    } catch (error) {
+      // The message or its answer is lost, or this member is of an older build. The rules notice the silence.
+      if (!isQuorateError(error)) throw error
+    }
+  }
+
+  #happened({ kind, id, generation }: GossipEvent): void {
+    const { logger } = this.#options
+    if (kind === 'replaced') {
+      // An earlier start had a clock that was ahead, and its generation is not stored any more.
+      logger.log('warn', 'generation-too-old', { last: generation })
+      void this.#begin(generation)
+    } else if (kind !== 'entriesChanged') {
+      const isPassing = kind === 'suspected' || kind === 'recovered'
+      logger.log(isPassing ? 'debug' : 'info', `member-${kind}`, { member: formatId(id) })
+    }
+  }
+}

@@ -1,0 +1,24 @@
+import { ByteReader, ByteWriter } from '../../base/util/index.ts'
+import { decodeMessage, encodeMessage, type Message, messageBytesMax } from '../swim/index.ts'
+
+/**
+ * What a member sends back at once to the sender of a message, such as the answer to a ping. So an exchange of two messages needs
+ * one question and its answer.
+ *
+ *   replies  (varint length | gossip message)*, at most `repliesMax`
+ */
+const repliesMax = 4
+
+export function encodeReplies(messages: readonly Message[]): Uint8Array {
+  const writer = new ByteWriter(messageBytesMax)
+  for (const message of messages.slice(0, repliesMax)) writer.sized(encodeMessage(message))
+  return writer.copy()
+}
+
+/** Errors: `frame-malformed`, and those of `decodeMessage`. */
+export function decodeReplies(bytes: Uint8Array): Message[] {
+  const reader = new ByteReader(bytes)
+  const messages: Message[] = []
+  while (reader.remaining > 0 && messages.length < repliesMax) messages.push(decodeMessage(reader.sized()))
+  return messages
+}

@@ -1,0 +1,151 @@
+import { assert, compareBytes, compareIds, type NodeId, utf8Encode } from '../../base/util/index.ts'
+import { BoltWriter } from '../bbolt/index.ts'
+import { type CatalogEntry, type StateItem, StateItemReader } from '../mvcc/index.ts'
+import { accessBuckets, isAccessEntry } from './access-buckets.ts'
+import {
+  bucketNames,
+  encodeChange,
+  encodeId,
+  encodeLeaseMessage,
+  encodeNumber,
+  encodeRevision,
+  type Lease,
+  metaNames,
+} from './etcd-schema.ts'
+
+/** What a database says about its cluster. A restore replaces it. */
+export interface ClusterFacts {
+  /** The version of etcd whose format the database has, such as `3.6.0`. */
+  readonly storageVersion: string
+  readonly members: readonly {
+    readonly id: NodeId
+    readonly name: string
+    readonly peerUrls: readonly string[]
+    readonly clientUrls: readonly string[]
+    readonly isLearner: boolean
+  }[]
+}
+
+type Head = Extract<StateItem, { kind: 'head' }>['head']
+type Pair = readonly [key: Uint8Array, value: Uint8Array]
+
+/** Leases between two pauses. */
+const leasesPerStep = 512
+
+/**
+ * Turns a snapshot of the state into a database of etcd, in one pass. The changes go straight to the file; only the leases are
+ * in memory until the end. As for `BoltWriter`, the bytes of `take` begin at `headSize`.
+ */
+export class EtcdWriter {
+  static readonly headSize: number = BoltWriter.headSize
+  readonly #cluster: ClusterFacts
+  readonly #file = new BoltWriter()
+
+  constructor(cluster: ClusterFacts) {
+    this.#cluster = cluster
+  }
+
+  /** Bytes for the next `take`. */
+  get waitingBytes(): number {
+    return this.#file.waitingBytes
+  }
+
+  take(): Uint8Array {
+    return this.#file.take()
+  }
+
+  /**
+   * Writes the database. `nextChunk` returns the chunks of the snapshot. Pauses after each piece of work of about a millisecond.
+   * Returns the first `headSize` bytes of the file.
+   */
+  *write(nextChunk: () => Uint8Array | undefined): Generator<void, Uint8Array, void> {
+    const items = new StateItemReader()
+    const leases: Lease[] = []
+    /** Leases that changed during the snapshot come after the changes. All others are sorted by id. */
+    const lateLeases: Lease[] = []
+    const access: CatalogEntry[] = []
+    let head: Head | undefined
+    let hasChanges = false
+    this.#file.beginBucket(utf8Encode(bucketNames.keys))
+    for (let chunk = nextChunk(); chunk !== undefined; chunk = nextChunk()) {
+      for (const item of items.write(chunk)) {
+        if (item.kind === 'change') {
+          const { revision, sub, record } = item
+          this.#file.put(encodeRevision(revision, sub, !record.isPut), encodeChange(item))
+          hasChanges = true
+        } else if (item.kind === 'lease') (hasChanges ? lateLeases : leases).push(item.lease)
+        else if (item.kind === 'head') head = item.head
+        else if (isAccessEntry(item.entry)) access.push(item.entry)
+      }
+      yield
+    }
+    items.finish()
+    assert(head !== undefined, 'a snapshot begins with its head')
+    this.#file.endBucket()
+    yield* this.#writeLeases(leases, lateLeases)
+    this.#writeBucket(bucketNames.meta, this.#meta(head))
+    const { members } = this.#cluster
+    const memberPairs = members.map((member) => pair(member.id.toString(16), utf8Encode(memberText(member))))
+    this.#writeBucket(bucketNames.members, memberPairs)
+    for (const [name, pairs] of accessBuckets(access)) this.#writeBucket(name, pairs)
+    for (const name of [bucketNames.alarm, bucketNames.cluster, bucketNames.removedMembers]) {
+      this.#writeBucket(name, [])
+    }
+    return this.#file.finish()
+  }
+
+  *#writeLeases(leases: readonly Lease[], late: Lease[]): Generator<void, void, void> {
+    late.sort((left, right) => compareIds(right.id, left.id))
+    const put = (lease: Lease): void => this.#file.put(encodeId(lease.id), encodeLeaseMessage(lease))
+    this.#file.beginBucket(utf8Encode(bucketNames.leases))
+    for (const [count, lease] of leases.entries()) {
+      for (let next = late.at(-1); next !== undefined && next.id < lease.id; next = late.at(-1)) {
+        put(next)
+        late.pop()
+      }
+      put(lease)
+      if (count % leasesPerStep === 0) yield
+    }
+    for (const lease of late.reverse()) put(lease)
+    this.#file.endBucket()
+  }
+
+  #meta({ appliedIndex, appliedTerm, compactRevision }: Head): Pair[] {
+    const { storageVersion, members } = this.#cluster
+    const ids = (isLearner: boolean): string =>
+      members
+        .filter((member) => member.isLearner === isLearner)
+        .map(({ id }) => id)
+        .join()
+    const learners = members.some(({ isLearner }) => isLearner) ? `"learners":[${ids(true)}],` : ''
+    const pairs = [
+      pair(metaNames.configuration, utf8Encode(`{"voters":[${ids(false)}],${learners}"auto_leave":false}`)),
+      pair(metaNames.appliedIndex, encodeNumber(appliedIndex)),
+      pair(metaNames.appliedTerm, encodeNumber(appliedTerm)),
+      pair(metaNames.version, utf8Encode(storageVersion)),
+    ]
+    if (compactRevision > 0) {
+      // Finished, although old versions may be left: etcd then serves the same revisions and removes them with the next one.
+      const revision = encodeRevision(compactRevision, 0)
+      pairs.push(pair(metaNames.compaction, revision), pair(metaNames.finishedCompaction, revision))
+    }
+    return pairs
+  }
+
+  #writeBucket(name: string, pairs: readonly Pair[]): void {
+    this.#file.beginBucket(utf8Encode(name))
+    for (const [key, value] of pairs.toSorted(([left], [right]) => compareBytes(left, right)))
+      this.#file.put(key, value)
+    this.#file.endBucket()
+  }
+}
+
+function pair(key: string, value: Uint8Array): Pair {
+  return [utf8Encode(key), value]
+}
+
+/** The id is a number that JSON.stringify cannot write. */
+function memberText({ id, name, peerUrls, clientUrls, isLearner }: ClusterFacts['members'][number]): string {
+  const rest = { peerURLs: peerUrls, ...(isLearner && { isLearner }), name, clientURLs: clientUrls }
+  return `{"id":${id},${JSON.stringify(rest).slice(1)}`
+}

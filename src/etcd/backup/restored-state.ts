@@ -1,0 +1,169 @@
+import { latin1FromBytes } from '../../base/util/index.ts'
+import {
+  accessName,
+  type Credentials,
+  decodeAccess,
+  decodeUser,
+  encodeUser,
+  userPrefix,
+} from '../../cluster/auth/index.ts'
+import { BoltReader, type BoltSource } from '../bbolt/index.ts'
+import { encodeStateItems, type StateItem } from '../mvcc/index.ts'
+import { hasKnownPassword, isAccessEntry } from './access-buckets.ts'
+import { appliedIndexOf, hashOfDatabase, itemsOfDatabase, versionOfDatabase } from './etcd-reader.ts'
+import { isFirstFormat, itemsOfFirstFormat } from './first-format.ts'
+
+/** A file with a state, in one of the formats that can be restored. */
+export interface Backup {
+  /** Undefined if the file has the first format of Quorate. */
+  readonly database: BoltReader | undefined
+  readonly sizeBytes: number
+  /** Entry of the log after which the state was saved. 0 if it is not known. */
+  readonly appliedIndex: number
+  /** Leases, changes and catalog entries. Returns what is known only after them. */
+  items(): Generator<StateItem, { revision: number; compactRevision: number }, void>
+}
+
+/** Error `data-damaged`: the file has none of the formats, or is not whole. `items` throws it too. */
+export function openBackup(source: BoltSource): Backup {
+  if (isFirstFormat(source)) {
+    return {
+      database: undefined,
+      sizeBytes: source.size,
+      appliedIndex: 0,
+      items: () => itemsOfFirstFormat(source),
+    }
+  }
+  const database = new BoltReader(source)
+  const { sizeBytes } = database
+  return {
+    database,
+    sizeBytes,
+    appliedIndex: appliedIndexOf(database),
+    items: () => itemsOfDatabase(database),
+  }
+}
+
+/** What `etcdctl snapshot status` of etcd 3.6 prints, with the same names. */
+export interface BackupStatus {
+  /** Undefined for the first format. */
+  readonly hash: number | undefined
+  readonly revision: number
+  /** Keys that exist at this revision. */
+  readonly totalKey: number
+  readonly totalSize: number
+  readonly version: string
+}
+
+/** Reads the whole backup. Error: `data-damaged`. */
+export function backupStatus(backup: Backup): BackupStatus {
+  const { database, sizeBytes } = backup
+  const keys = new Set<string>()
+  const items = backup.items()
+  let next = items.next()
+  for (; next.done !== true; next = items.next()) {
+    if (next.value.kind !== 'change') continue
+    const { isPut, key } = next.value.record
+    if (isPut) keys.add(latin1FromBytes(key))
+    else keys.delete(latin1FromBytes(key))
+  }
+  return {
+    hash: database && hashOfDatabase(database),
+    revision: next.value.revision,
+    totalKey: keys.size,
+    totalSize: sizeBytes,
+    version: database === undefined ? '' : versionOfDatabase(database),
+  }
+}
+
+/** The state with which a restored cluster begins. It is a snapshot after the first entry of a new log. */
+export interface RestoredState {
+  readonly revision: number
+  /** Access control, with etcd's word authentication, is on. */
+  readonly isAccessControlled: boolean
+  /** There are or were users, so each write names the permissions that it was checked with. */
+  readonly hasUsers: boolean
+  /** Undefined: there is no user root. */
+  readonly hasRootPassword: boolean | undefined
+  /** The chunks of the snapshot. Reads the backup again. `added` are further entries of the catalog. */
+  encode(added?: readonly AddedEntry[]): Generator<Uint8Array, void, void>
+}
+
+/** The log of a restored cluster begins after this entry. */
+export const restoredPlace = { appliedIndex: 1, appliedTerm: 1 } as const
+
+export interface RestoreChanges {
+  /**
+   * Added to the last revision. If it is not 0, everything before counts as compacted, so that a client with a cache has to read
+   * again.
+   */
+  readonly bumpRevision: number
+  /** Depends on the file, so that members notice if they were restored from different ones. */
+  readonly digest: number
+  /** Replaces the password of the user root. */
+  readonly rootCredentials?: Credentials | undefined
+}
+
+/** An entry of the catalog that is not from the backup of the keys. */
+export interface AddedEntry {
+  readonly name: string
+  readonly value: Uint8Array
+}
+
+/** Reads the whole backup, so that a damaged one is noticed before anything is written. */
+export function restoredState(backup: Backup, changes: RestoreChanges): RestoredState {
+  const { bumpRevision, digest } = changes
+  let isAccessControlled = false
+  let hasUsers = false
+  let hasRootPassword: boolean | undefined
+  const items = backup.items()
+  let next = items.next()
+  for (; next.done !== true; next = items.next()) {
+    if (next.value.kind !== 'catalog') continue
+    const { name, value } = next.value.entry
+    if (name === accessName) {
+      hasUsers = true
+      isAccessControlled = decodeAccess(value)?.isEnabled ?? true
+    }
+    if (name === rootName)
+      hasRootPassword = hasKnownPassword(decodeUser(value) ?? { roles: [], credentials: undefined })
+  }
+  const revision = next.value.revision + bumpRevision
+  const compactRevision = bumpRevision > 0 ? revision : next.value.compactRevision
+  const head = { ...restoredPlace, digest, revision, compactRevision }
+  return {
+    revision,
+    isAccessControlled,
+    hasUsers,
+    hasRootPassword,
+    encode: (added = []) =>
+      encodeStateItems(
+        restoredItems([{ kind: 'head', head }, ...added.map(addedItem)], backup.items(), changes),
+      ),
+  }
+}
+
+function addedItem({ name, value }: AddedEntry): StateItem {
+  return { kind: 'catalog', entry: { name, version: restoredPlace.appliedIndex, value } }
+}
+
+const rootName = `${userPrefix}root`
+
+/** The catalog has also entries that belong to the old cluster. They name topics, whose records are not in a backup. */
+function* restoredItems(
+  first: readonly StateItem[],
+  items: Iterable<StateItem>,
+  { rootCredentials }: RestoreChanges,
+): Generator<StateItem, void, void> {
+  yield* first
+  for (const item of items) {
+    if (item.kind !== 'catalog') yield item
+    else if (isAccessEntry(item.entry)) {
+      const { name, value } = item.entry
+      const user = name === rootName && rootCredentials !== undefined ? decodeUser(value) : undefined
+      const changed =
+        user === undefined ? value : encodeUser({ ...user, credentials: rootCredentials }, value)
+      yield { kind: 'catalog', entry: { name, version: restoredPlace.appliedIndex, value: changed } }
+    }
+  }
+}

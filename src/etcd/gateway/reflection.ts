@@ -1,0 +1,138 @@
+/**
+ * gRPC server reflection: tools such as grpcurl ask which services there are, and what their messages look like.
+ *
+ * Source: grpc/doc/server-reflection.md, reflection.proto. v1 and v1alpha have the same messages.
+ */
+import { isQuorateError } from '../../base/util/index.ts'
+import {
+  GrpcError,
+  type GrpcMethod,
+  type GrpcServices,
+  type GrpcStream,
+  grpcStatus,
+} from '../../net/grpc/index.ts'
+import { describeApi, MessageReader, type MethodDescriptor, readSchema } from '../codec/index.ts'
+import { describeFiles, encodeParts, type Part, type ProtoFile } from './file-descriptors.ts'
+
+const healthSchema = `
+enumeration HealthCheckResponse.ServingStatus UNKNOWN SERVING NOT_SERVING SERVICE_UNKNOWN
+message HealthCheckRequest
+  string service 1
+message HealthCheckResponse
+  HealthCheckResponse.ServingStatus status 1
+service grpc.health.v1.Health
+  Check HealthCheckRequest HealthCheckResponse
+  Watch HealthCheckRequest stream HealthCheckResponse
+`
+
+/** A request has one of these fields, and the response has the field for its answer. */
+const questions = { fileName: 3, symbol: 4, extension: 5, extensionsOf: 6, services: 7 } as const
+const answers = { files: 4, extensionsOf: 5, services: 6, error: 7 } as const
+
+/** The services that describe the etcd API and the health checks. */
+export function createReflectionServices(): GrpcServices {
+  let catalog: Catalog | undefined
+  const handle = (stream: GrpcStream): void => {
+    catalog ??= new Catalog([...describeApi(), ...readSchema(healthSchema)])
+    answerQuestions(stream, catalog)
+  }
+  return new Map<string, GrpcMethod>(
+    ['v1', 'v1alpha'].map((version) => [
+      `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`,
+      { kind: 'stream', handle },
+    ]),
+  )
+}
+
+function answerQuestions(stream: GrpcStream, catalog: Catalog): void {
+  stream.setHandlers({
+    onMessage(request) {
+      if (!stream.send(catalog.answer(request))) stream.pauseReading()
+    },
+    onHalfClose: () => stream.end(),
+    onDrain: () => stream.resumeReading(),
+    onClose: () => undefined,
+  })
+}
+
+class Catalog {
+  readonly #services: readonly string[]
+  readonly #files = new Map<string, ProtoFile>()
+  readonly #filesBySymbol = new Map<string, ProtoFile>()
+
+  constructor(methods: readonly MethodDescriptor[]) {
+    for (const file of describeFiles(methods)) {
+      this.#files.set(file.name, file)
+      for (const symbol of file.symbols) this.#filesBySymbol.set(symbol, file)
+    }
+    const services = new Set(methods.map(({ service }) => service))
+    this.#services = [...services].filter((service) => this.#filesBySymbol.has(service)).sort()
+  }
+
+  answer(request: Uint8Array): Uint8Array {
+    const { question, text } = readQuestion(request)
+    return encodeParts([[2, request], this.#answerTo(question, text)])
+  }
+
+  #answerTo(question: number, text: string): Part {
+    switch (question) {
+      case questions.services: {
+        const services = this.#services.map((name): Part => [1, encodeParts([[1, name]])])
+        return [answers.services, encodeParts(services)]
+      }
+      case questions.fileName:
+        return this.#fileWithImports(this.#files.get(text), text)
+      case questions.symbol:
+        return this.#fileWithImports(this.#filesBySymbol.get(text), text)
+      case questions.extensionsOf:
+        if (!this.#filesBySymbol.has(text)) return notFound(text)
+        return [answers.extensionsOf, encodeParts([[1, text]])]
+      default:
+        return notFound('this')
+    }
+  }
+
+  /** The file comes first, then those that it needs. So tools need not ask again. */
+  #fileWithImports(file: ProtoFile | undefined, wanted: string): Part {
+    if (file === undefined) return notFound(wanted)
+    const files = new Set([file])
+    for (const { imports } of files) {
+      for (const name of imports) files.add(this.#files.get(name) ?? file)
+    }
+    return [answers.files, encodeParts([...files].map(({ bytes }): Part => [1, bytes]))]
+  }
+}
+
+function notFound(wanted: string): Part {
+  const text = `${wanted} is not part of the API`
+  return [
+    answers.error,
+    encodeParts([
+      [1, grpcStatus.notFound],
+      [2, text],
+    ]),
+  ]
+}
+
+/** The field and its text. A question about an extension is a message, whose contents do not matter. */
+function readQuestion(request: Uint8Array): { question: number; text: string } {
+  let question = 0
+  let text = ''
+  try {
+    const reader = new MessageReader(request)
+    while (reader.position < reader.end) {
+      const tag = reader.tag()
+      const number = tag >>> 3
+      if (number < questions.fileName || number > questions.services || (tag & 7) !== 2) reader.skip(tag, [])
+      else {
+        question = number
+        if (number === questions.extension) reader.byteString()
+        else text = reader.text()
+      }
+    }
+  } catch (error) {
+    if (!isQuorateError(error, 'frame-malformed')) throw error
+    throw new GrpcError(grpcStatus.internal, `grpc: error unmarshalling request: ${error.message}`)
+  }
+  return { question, text }
+}

@@ -1,0 +1,110 @@
+import type { IncomingMessage } from 'node:http'
+import { concatBytes, utf8Decode } from '../../base/util/index.ts'
+import { GrpcError, grpcStatus } from '../../net/grpc/index.ts'
+import { JsonError } from './json-text.ts'
+
+function tooLarge(bytesMax: number): GrpcError {
+  return new GrpcError(
+    grpcStatus.resourceExhausted,
+    `the JSON of a request is larger than max (${bytesMax} bytes)`,
+  )
+}
+
+/** Bytes that all calls of the gateway hold together. */
+export interface HeldBytes {
+  bytes: number
+}
+
+/**
+ * Resolves to the whole body, whose bytes count as held until then. After an error, the rest of the body is read and dropped, so
+ * that the client sees the answer.
+ */
+export async function readBody(request: IncomingMessage, bytesMax: number, held: HeldBytes): Promise<string> {
+  const chunks: Buffer[] = []
+  let size = 0
+  try {
+    await new Promise<void>((resolve, reject) => {
+      let isOpen = true
+      request.on('data', (chunk: Buffer) => {
+        if (!isOpen) return
+        size += chunk.length
+        held.bytes += chunk.length
+        chunks.push(chunk)
+        isOpen = size <= bytesMax
+        if (!isOpen) reject(tooLarge(bytesMax))
+      })
+      request.on('end', resolve)
+      request.on('close', () => reject(new GrpcError(grpcStatus.cancelled, 'the client has disconnected')))
+    })
+  } finally {
+    held.bytes -= size
+  }
+  return textOf(chunks)
+}
+
+function textOf(pieces: readonly Uint8Array[]): string {
+  const text = utf8Decode(concatBytes(pieces))
+  if (text === undefined) throw new JsonError('invalid UTF-8')
+  return text
+}
+
+const [quote, backslash] = [0x22, 0x5c]
+const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d]
+
+/** Splits a body that stays open into its JSON objects. */
+export class JsonSplitter {
+  readonly #bytesMax: number
+  /** The beginning of an object that has not ended. */
+  #pieces: Uint8Array[] = []
+  #size = 0
+  #depth = 0
+  #isInString = false
+  #isEscaped = false
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+  }
+
+  /** Returns the objects that end in `chunk`. Throws a JsonError or GrpcError. */
+  push(chunk: Uint8Array): string[] {
+    const objects: string[] = []
+    let start = 0
+    for (let i = 0; i < chunk.length; i++) {
+      if (!this.#endsWith(chunk[i] as number)) continue
+      this.#keep(chunk.subarray(start, i + 1))
+      start = i + 1
+      objects.push(textOf(this.#pieces))
+      this.#pieces = []
+      this.#size = 0
+    }
+    // Between objects there is only space.
+    if (this.#depth > 0) this.#keep(chunk.subarray(start))
+    return objects
+  }
+
+  /** The body ends here. Throws a JsonError if an object has not ended. */
+  end(): void {
+    if (this.#depth > 0) throw new JsonError('unexpected EOF')
+  }
+
+  #keep(bytes: Uint8Array): void {
+    this.#size += bytes.length
+    if (this.#size > this.#bytesMax) throw tooLarge(this.#bytesMax)
+    this.#pieces.push(bytes)
+  }
+
+  /** An object or a mistake ends with this byte. What is wrong with it shows when it is parsed. */
+  #endsWith(byte: number): boolean {
+    if (this.#isInString) {
+      if (this.#isEscaped) this.#isEscaped = false
+      else if (byte === backslash) this.#isEscaped = true
+      else if (byte === quote) this.#isInString = false
+      return false
+    }
+    if (byte === quote) this.#isInString = true
+    else if (byte === openBrace || byte === openBracket) this.#depth++
+    else if (byte === closeBrace || byte === closeBracket) this.#depth--
+    else return this.#depth === 0 && byte > 0x20
+    return this.#depth <= 0
+  }
+}

@@ -1,0 +1,332 @@
+import {
+  compareBytes,
+  crc32c,
+  type ErrorCode,
+  present,
+  unreachable,
+  utf8Encode,
+} from '../../base/util/index.ts'
+import { accessEntryName, additionsAt, type Catalog } from './catalog.ts'
+import {
+  type Applied,
+  type CatalogCommand,
+  type CatalogTransactionCommand,
+  type Command,
+  type LeaseCheckpointCommand,
+  type LeaseGrantCommand,
+  type LeaseRevokeCommand,
+  refuse,
+  type SessionStamp,
+  type TransactionOperation,
+  type WriteCommand,
+} from './contract.ts'
+import { firstOfRoot, spanSize } from './key-layers.ts'
+import type { KeySpace } from './key-space.ts'
+import type { LeaseDeadlines } from './lease-deadlines.ts'
+import {
+  attachmentKey,
+  attachmentPrefix,
+  encodeLease,
+  type LeaseRecord,
+  type LeaseTable,
+  leaseKey,
+} from './lease-table.ts'
+import type { AppliedPosition } from './meta-row.ts'
+import {
+  checkOperation,
+  choosePath,
+  currentView,
+  deletesPerSlice,
+  executeDelete,
+  executePut,
+  executeTransaction,
+  noOperationLimits,
+  validatePath,
+  validatePut,
+} from './operations.ts'
+import { boundAfter, encodeKey } from './rows.ts'
+import type { Sessions } from './sessions.ts'
+import { chainCounter, chainDigest, prefixRange } from './tables.ts'
+import { runToEnd } from './view.ts'
+
+type Result = Applied['result']
+
+/** etcd's maximum. Longer leases are refused. */
+export const leaseTtlSecondsMax = 9_000_000_000
+
+export interface ApplierParts {
+  /** Position of the command that is applied. */
+  readonly applied: Readonly<AppliedPosition>
+  readonly keys: KeySpace
+  readonly leases: LeaseTable
+  readonly deadlines: LeaseDeadlines
+  readonly sessions: Sessions
+  readonly catalog: Catalog
+  readonly leaseTtlSecondsMin: number
+}
+
+const done: Result = { kind: 'done' }
+
+/**
+ * Applies commands to the state. All checks of a command run before its first write. So a refused command changes
+ * nothing, and every replica refuses it in the same way.
+ */
+export class Applier {
+  readonly #parts: ApplierParts
+
+  constructor(parts: ApplierParts) {
+    this.#parts = parts
+  }
+
+  apply(command: Command): Applied {
+    const answer = this.#refuseOldAccess(command) ?? this.#performCommand(command)
+    this.#chain(hashOfResult(answer.result))
+    return answer
+  }
+
+  /**
+   * Refuses a write whose permission was checked before permissions changed. Its node then checks again and repeats it, so this
+   * refusal is never stored for a session. A node that does not know yet that there are users sends no version.
+   */
+  #refuseOldAccess({ accessVersion, write }: Command): Applied | undefined {
+    const { catalog, keys } = this.#parts
+    const version = catalog.get(accessEntryName)?.version ?? 0
+    if (accessVersion === undefined ? version === 0 || !needsPermission(write) : version === accessVersion)
+      return undefined
+    const text = `permissions were checked at version ${accessVersion ?? 0}, and this is version ${version}`
+    return { revision: keys.revision, result: refuse('access-changed', text) }
+  }
+
+  #performCommand({ session, write }: Command): Applied {
+    return session === undefined ? this.#perform(write) : this.#performOnce(session, write)
+  }
+
+  /** Applies a numbered request of a session once. A retry gets the stored answer (pattern "Idempotent Receiver"). */
+  #performOnce(stamp: SessionStamp, write: WriteCommand): Applied {
+    const { keys, leases, sessions } = this.#parts
+    if (!leases.has(stamp.session)) {
+      const result = refuse('session-expired', 'the lease of the session does not exist')
+      return { revision: keys.revision, result }
+    }
+    const previous = sessions.previousAnswer(stamp)
+    if (previous !== undefined) {
+      return 'kind' in previous ? { revision: keys.revision, result: previous } : previous
+    }
+    const answer = this.#perform(write)
+    // The request may have revoked the lease of its own session. Then there is no retry to keep an answer for.
+    if (leases.has(stamp.session)) this.#chain(sessions.keepAnswer(stamp, answer))
+    return answer
+  }
+
+  #perform(write: WriteCommand): Applied {
+    const { keys } = this.#parts
+    const result = this.#execute(write)
+    keys.commit()
+    return { revision: keys.revision, result }
+  }
+
+  #execute(write: WriteCommand): Result {
+    const { keys, leases } = this.#parts
+    switch (write.kind) {
+      case 'put':
+        return (
+          checkOperation(write, noOperationLimits) ??
+          validatePut(keys, leases, write) ??
+          executePut(keys, write)
+        )
+      case 'deleteRange':
+        return checkOperation(write, noOperationLimits) ?? executeDelete(keys, write)
+      case 'transaction':
+        return checkOperation(write, noOperationLimits) ?? this.#transaction(write)
+      case 'compact':
+        return this.#compact(write.revision)
+      case 'leaseGrant':
+        return this.#grant(write)
+      case 'leaseRevoke':
+        return this.#revoke(write)
+      case 'leaseCheckpoint':
+        return this.#checkpoint(write)
+      case 'catalog':
+        return this.#changeCatalog(write)
+      case 'catalogTransaction':
+        return checkOperation(write.transaction, noOperationLimits) ?? this.#catalogTransaction(write)
+      default:
+        return unreachable(write, 'a command has a kind')
+    }
+  }
+
+  #transaction(transaction: TransactionOperation): Result {
+    const { keys, leases } = this.#parts
+    const path = runToEnd(choosePath(currentView(keys), transaction))
+    return validatePath(keys, leases, transaction, path) ?? executeTransaction(keys, transaction, path)
+  }
+
+  /** The additions are checked first. They depend only on the catalog, which the transaction does not change. */
+  #catalogTransaction({ transaction, additions }: CatalogTransactionCommand): Result {
+    const { applied, catalog } = this.#parts
+    const command = additionsAt(additions, applied)
+    const refusal = catalog.check(command)
+    if (refusal !== undefined) return refusal
+    const result = this.#transaction(transaction)
+    if (result.kind === 'transaction' && result.succeeded) this.#chain(catalog.apply(command, applied.index))
+    return result
+  }
+
+  /** Raises the oldest readable revision. Each replica removes the old rows later, in `Compaction`. */
+  #compact(revision: number): Result {
+    const { keys } = this.#parts
+    if (revision <= keys.compactRevision) {
+      return refuse('revision-compacted', `revision ${revision} is not above ${keys.compactRevision}`)
+    }
+    if (revision > keys.revision) {
+      return refuse('revision-future', `revision ${revision} is ahead of the newest, ${keys.revision}`)
+    }
+    keys.compactRevision = revision
+    keys.digest = chainCounter(keys.digest, revision)
+    return done
+  }
+
+  // ---- leases ---------------------------------------------------------------------------------------------
+
+  #grant(command: LeaseGrantCommand): Result {
+    const { leases, deadlines, keys, leaseTtlSecondsMin } = this.#parts
+    const { id } = command
+    if (id === 0n) return refuse('invalid-argument', 'lease 0 is none')
+    if (command.ttlSeconds > leaseTtlSecondsMax) {
+      return refuse(
+        'lease-ttl-too-large',
+        `a lease of ${command.ttlSeconds} seconds, allowed are ${leaseTtlSecondsMax}`,
+      )
+    }
+    if (leases.has(id)) return refuse('lease-exists', 'a lease with this id exists')
+    const ttlSeconds = Math.max(command.ttlSeconds, leaseTtlSecondsMin)
+    const lease: LeaseRecord = { id, ttlSeconds, remainingSeconds: 0 }
+    leases.add(lease)
+    this.#chain(keys.tables.put('leases', leaseKey(id), encodeLease(lease), undefined))
+    deadlines.granted(lease)
+    return { kind: 'leaseGrant', id, ttlSeconds }
+  }
+
+  /** Removes the lease, its keys in byte order and the answers of its session, all in one revision. */
+  #revoke(command: LeaseRevokeCommand): Result {
+    const { leases, deadlines, keys, sessions } = this.#parts
+    const { id } = command
+    if (!leases.has(id)) return refuse('lease-not-found', 'no lease with this id exists')
+    for (const key of this.#attachedInOrder(id)) keys.delete(key)
+    this.#chain(Number(id & 0xffff_ffffn))
+    keys.tables.deletePresent('leases', leaseKey(id))
+    leases.remove(id)
+    deadlines.removed(id)
+    sessions.remove(id)
+    return done
+  }
+
+  /**
+   * Yields the attached keys in byte order. The caller may delete them meanwhile.
+   *
+   * The rows of most keys have that order, so they are read in slices. The rows of keys that are longer than a span come first
+   * and in the order of their layers. These keys are listed and sorted as a whole.
+   */
+  *#attachedInOrder(id: bigint): Generator<Uint8Array, void, void> {
+    const { tables } = this.#parts.keys
+    const range = prefixRange(attachmentPrefix(id))
+    let first = attachmentKey(id, firstOfRoot)
+    const longRows = [...tables.range('leases', { ...range, end: first })]
+    const longKeys = longRows
+      .map(({ value }) => value)
+      .sort(compareBytes)
+      .values()
+    let long = longKeys.next().value
+    for (;;) {
+      const slice = [...tables.range('leases', { ...range, first, limit: deletesPerSlice })]
+      for (const { value } of slice) {
+        for (; long !== undefined && compareBytes(long, value) < 0; long = longKeys.next().value) yield long
+        yield value
+      }
+      const last = slice[deletesPerSlice - 1]
+      if (last === undefined) break
+      first = boundAfter(last.key)
+    }
+    for (; long !== undefined; long = longKeys.next().value) yield long
+  }
+
+  attachedKeys(id: bigint): Uint8Array[] {
+    const found: Uint8Array[] = []
+    for (const { value } of this.#parts.keys.tables.range('leases', prefixRange(attachmentPrefix(id)))) {
+      found.push(value)
+    }
+    return found
+  }
+
+  /** See `ConsistentCoreReads.leaseKeys`. The rows of long keys are in no useful order, so none of them is left out. */
+  *someAttachedKeys(
+    id: bigint,
+    skipTo: (key: Uint8Array) => Uint8Array | undefined,
+  ): Generator<Uint8Array, void, void> {
+    const { tables } = this.#parts.keys
+    const range = prefixRange(attachmentPrefix(id))
+    let first = attachmentKey(id, firstOfRoot)
+    for (const { value } of tables.range('leases', { ...range, end: first })) yield value
+    for (;;) {
+      const [row] = tables.range('leases', { ...range, first, limit: 1 })
+      if (row === undefined) return
+      yield row.value
+      const next = skipTo(row.value)
+      if (next === undefined) return
+      // The store takes no longer bound than a span.
+      const skipped = attachmentKey(id, encodeKey(next).subarray(0, spanSize))
+      first = compareBytes(skipped, row.key) > 0 ? skipped : boundAfter(row.key)
+    }
+  }
+
+  /** Skips leases that have ended since the checkpoint was proposed. */
+  #checkpoint(command: LeaseCheckpointCommand): Result {
+    const { leases, deadlines, keys } = this.#parts
+    for (const { id, remainingSeconds } of command.leases) {
+      const old = leases.get(id)
+      if (old === undefined) continue
+      const lease = { ...old, remainingSeconds: Math.min(remainingSeconds, old.ttlSeconds) }
+      leases.replace(lease)
+      deadlines.checkpointed(lease)
+      const key = leaseKey(id)
+      const row = present(keys.tables.get('leases', key), 'a lease has a row')
+      this.#chain(keys.tables.put('leases', key, encodeLease(lease), row))
+    }
+    return done
+  }
+
+  #changeCatalog(command: CatalogCommand): Result {
+    const { applied, catalog } = this.#parts
+    const refusal = catalog.check(command)
+    if (refusal !== undefined) return refusal
+    this.#chain(catalog.apply(command, applied.index))
+    return done
+  }
+
+  #chain(part: number): void {
+    const { keys } = this.#parts
+    keys.digest = chainDigest(keys.digest, part)
+  }
+}
+
+/** Whether clients send such a write. Members need no permission for what they do by themselves. */
+function needsPermission(write: WriteCommand): boolean {
+  if (write.kind === 'leaseRevoke') return !write.expired
+  return write.kind !== 'catalog' && write.kind !== 'leaseCheckpoint'
+}
+
+const codeHashes = new Map<ErrorCode, number>()
+
+/**
+ * Hash of a result for the digest. The error code is included, so replicas that refuse for different reasons get
+ * different digests.
+ */
+function hashOfResult(result: Result): number {
+  if (result.kind !== 'refused') return result.kind.length
+  let hash = codeHashes.get(result.code)
+  if (hash === undefined) {
+    hash = crc32c(utf8Encode(result.code))
+    codeHashes.set(result.code, hash)
+  }
+  return hash
+}

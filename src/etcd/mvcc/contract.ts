@@ -1,0 +1,419 @@
+// The API of the state machine: operations, commands and results as plain data, and interfaces for reads and watches.
+import { type ErrorCode, type LeaseId, QuorateError } from '../../base/util/index.ts'
+
+/** One version of a key. Revisions and versions count from 1. Lease 0n means no lease. */
+export interface KeyValue {
+  readonly key: Uint8Array
+  readonly value: Uint8Array
+  readonly createRevision: number
+  readonly modRevision: number
+  readonly version: number
+  readonly lease: LeaseId
+}
+
+/** A refused command. All replicas refuse it in the same way, and it changes nothing. */
+export interface Refusal {
+  readonly kind: 'refused'
+  readonly code: ErrorCode
+  /** Limits, revisions and ids for a human reader. */
+  readonly detail: string
+}
+
+/**
+ * Makes a refusal. The state stores the refusals of numbered requests, and the digest covers them. So never change a
+ * `detail` text that `apply` can return: replicas of the two versions would get different digests.
+ */
+export function refuse(code: Refusal['code'], detail: string): Refusal {
+  return { kind: 'refused', code, detail }
+}
+
+/** Error of reads while a snapshot replaces the state. */
+export function replacedError(): QuorateError {
+  return new QuorateError(
+    'leader-changed',
+    'a snapshot is replacing the state: nothing can be read until it is installed',
+  )
+}
+
+// ---- operations -------------------------------------------------------------------------------------------
+
+/**
+ * Half-open interval [key, rangeEnd). An empty `rangeEnd` selects one key, a single zero byte all keys from `key` on.
+ */
+export interface KeyInterval {
+  readonly key: Uint8Array
+  readonly rangeEnd: Uint8Array
+}
+export type SortOrder = 'none' | 'ascend' | 'descend'
+export type SortTarget = 'key' | 'version' | 'create' | 'mod' | 'value'
+/** Reads keys. In `limit`, `revision` and the four filters, 0 means "not set". */
+export interface RangeOperation extends KeyInterval {
+  readonly kind: 'range'
+  readonly limit: number
+  readonly revision: number
+  readonly sortOrder: SortOrder
+  readonly sortTarget: SortTarget
+  readonly keysOnly: boolean
+  readonly countOnly: boolean
+  readonly modRevisionMin: number
+  readonly modRevisionMax: number
+  readonly createRevisionMin: number
+  readonly createRevisionMax: number
+}
+export interface PutOperation {
+  readonly kind: 'put'
+  readonly key: Uint8Array
+  readonly value: Uint8Array
+  readonly lease: LeaseId
+  readonly previous: boolean
+  readonly ignoreValue: boolean
+  readonly ignoreLease: boolean
+}
+export interface DeleteRangeOperation extends KeyInterval {
+  readonly kind: 'deleteRange'
+  readonly previous: boolean
+}
+export type CompareTarget = 'version' | 'create' | 'mod' | 'value' | 'lease'
+export type CompareResult = 'equal' | 'greater' | 'less' | 'notEqual'
+export interface Compare extends KeyInterval {
+  readonly target: CompareTarget
+  readonly result: CompareResult
+  /** The operand when `target` is version, create or mod. */
+  readonly number: number
+  readonly value: Uint8Array
+  readonly lease: LeaseId
+}
+export interface TransactionOperation {
+  readonly kind: 'transaction'
+  readonly compare: readonly Compare[]
+  readonly success: readonly Operation[]
+  readonly failure: readonly Operation[]
+}
+export type Operation = RangeOperation | PutOperation | DeleteRangeOperation | TransactionOperation
+
+// ---- commands, which go through the log -------------------------------------------------------------------
+
+export interface CompactCommand {
+  readonly kind: 'compact'
+  readonly revision: number
+}
+export interface LeaseGrantCommand {
+  readonly kind: 'leaseGrant'
+  /** Chosen by the client or the proposing node. Never 0n. */
+  readonly id: LeaseId
+  readonly ttlSeconds: number
+}
+export interface LeaseRevokeCommand {
+  readonly kind: 'leaseRevoke'
+  readonly id: LeaseId
+  /** True when the leader found the lease expired. The lease may then be gone already, which is not worth logging. */
+  readonly expired: boolean
+}
+export interface LeaseCheckpointCommand {
+  readonly kind: 'leaseCheckpoint'
+  readonly leases: readonly { id: LeaseId; remainingSeconds: number }[]
+}
+export interface CatalogChange {
+  /** 1 to 1,000 bytes of UTF-8, for example "topic/orders". */
+  readonly name: string
+  /** Undefined deletes the entry. At most 1 MiB. */
+  readonly value: Uint8Array | undefined
+  /** The version that the entry must have. 0: it must not exist. Undefined: any, or none. */
+  readonly expected: number | undefined
+}
+/** Changes entries of the catalog. Either all changes happen or none. Each entry may occur once. */
+export interface CatalogCommand {
+  readonly kind: 'catalog'
+  readonly changes: readonly CatalogChange[]
+}
+/**
+ * A transaction that also adds entries to the catalog if its compares hold. Either all of it happens or nothing. So a part of
+ * the cluster that reads the catalog can do its share of the transaction afterwards.
+ */
+export interface CatalogTransactionCommand {
+  readonly kind: 'catalogTransaction'
+  readonly transaction: TransactionOperation
+  /** Each prefix may occur once. */
+  readonly additions: readonly CatalogAddition[]
+}
+/** Adds an entry whose name is `prefix` and the place of the command in the log (`additionName`). */
+export interface CatalogAddition {
+  readonly prefix: string
+  readonly value: Uint8Array
+}
+export type WriteCommand =
+  | PutOperation
+  | DeleteRangeOperation
+  | TransactionOperation
+  | CompactCommand
+  | LeaseGrantCommand
+  | LeaseRevokeCommand
+  | LeaseCheckpointCommand
+  | CatalogCommand
+  | CatalogTransactionCommand
+
+/** Identifies a request, so that a retry is recognised. The state keeps answers until `answeredBelow` passes them. */
+export interface SessionStamp {
+  readonly session: LeaseId
+  readonly request: number
+  readonly answeredBelow: number
+}
+/** The content of a log entry for this state machine. docs/formats/command.md describes the bytes. */
+export interface Command {
+  readonly session: SessionStamp | undefined
+  /**
+   * The version that the catalog entry `access` must have when the command is applied; 0: the entry must not exist. So a write
+   * whose permission was checked at that version has no effect after a change of permissions. Error: `access-changed`.
+   *
+   * Undefined: there was no such entry. Once there is one, writes of clients need a version.
+   */
+  readonly accessVersion?: number | undefined
+  readonly write: WriteCommand
+}
+
+// ---- results ----------------------------------------------------------------------------------------------
+
+export interface RangeResult {
+  readonly kind: 'range'
+  readonly pairs: readonly KeyValue[]
+  readonly count: number
+  readonly more: boolean
+}
+/**
+ * Receives the pairs of a range in the order of the answer and encodes them. All sinks must encode a pair in the same
+ * way, because the range cache hands bytes from one sink to another.
+ */
+export interface RangeSink {
+  /** Number of bytes encoded so far. */
+  readonly size: number
+  /** Encodes one pair. The memory of the pair is borrowed until this returns. */
+  add(pair: KeyValue): void
+  /** Copies the encoded bytes [start, end). `size` had these two values before and after some pairs were added. */
+  copy(start: number, end: number): Uint8Array
+  /** Appends bytes from an earlier `copy` instead of their pairs. Nobody changes these bytes afterwards. */
+  addBytes(bytes: Uint8Array): void
+}
+/** Takes the pairs of all ranges of a transaction, one range after the other. */
+export interface TransactionSink extends RangeSink {
+  /** May throw, which ends the transaction. */
+  endRange(result: RangeResult): void
+}
+export interface PutResult {
+  readonly kind: 'put'
+  readonly previous: KeyValue | undefined
+  /** Revision of the store after this operation, also in the middle of a transaction. */
+  readonly revision: number
+}
+export interface DeleteRangeResult {
+  readonly kind: 'deleteRange'
+  readonly deleted: number
+  readonly previous: readonly KeyValue[]
+  readonly revision: number
+}
+export interface TransactionResult {
+  readonly kind: 'transaction'
+  readonly succeeded: boolean
+  readonly results: readonly OperationResult[]
+  readonly revision: number
+}
+export type OperationResult =
+  | (RangeResult & { readonly revision: number })
+  | PutResult
+  | DeleteRangeResult
+  | TransactionResult
+export interface LeaseGrantResult {
+  readonly kind: 'leaseGrant'
+  readonly id: LeaseId
+  readonly ttlSeconds: number
+}
+export interface DoneResult {
+  readonly kind: 'done'
+}
+/** Answers a retry when the first answer was too large to keep. The command was applied at that revision. */
+export interface DoneBeforeResult {
+  readonly kind: 'doneBefore'
+}
+/** Result of `apply`. `revision` is the revision of the store afterwards, as in the header of an etcd response. */
+export interface Applied {
+  readonly revision: number
+  readonly result:
+    | PutResult
+    | DeleteRangeResult
+    | TransactionResult
+    | LeaseGrantResult
+    | DoneResult
+    | DoneBeforeResult
+    | Refusal
+}
+
+// ---- watching ---------------------------------------------------------------------------------------------
+
+export interface WatchEvent {
+  readonly kind: 'put' | 'delete'
+  /** For a delete, only `key` and `modRevision` are set. */
+  readonly pair: KeyValue
+  readonly previous: KeyValue | undefined
+}
+export interface WatchCreate extends KeyInterval {
+  /** First revision to send. 0 means the next one. */
+  readonly startRevision: number
+  /** 0 lets the server choose an id. */
+  readonly watchId: number
+  readonly previous: boolean
+  readonly noPut: boolean
+  readonly noDelete: boolean
+  readonly progressNotify: boolean
+  readonly fragment: boolean
+}
+/** Messages of a stream to its client, in order. Only a progress answer for all watchers has the `watchId` -1. */
+export type WatchOutput =
+  | { readonly kind: 'created'; readonly watchId: number; readonly revision: number }
+  | {
+      readonly kind: 'createRefused'
+      readonly watchId: -1
+      readonly reason: string
+      readonly revision: number
+    }
+  | {
+      readonly kind: 'events'
+      readonly watchId: number
+      readonly revision: number
+      readonly events: readonly WatchEvent[]
+      /** The next output continues the same revision. Only for watchers that asked for fragments. */
+      readonly fragment: boolean
+    }
+  | { readonly kind: 'progress'; readonly watchId: number; readonly revision: number }
+  | {
+      readonly kind: 'canceled'
+      readonly watchId: number
+      readonly revision: number
+      readonly reason: string
+    }
+  | { readonly kind: 'compacted'; readonly watchId: number; readonly compactRevision: number }
+
+/** All watchers of one client stream. The API pulls outputs as fast as the client reads, so memory stays bounded. */
+export interface WatchStream {
+  create(request: WatchCreate): void
+  cancel(watchId: number): void
+  /** Requests a progress output with `watchId` -1. It is sent once all watchers of the stream have caught up. */
+  requestProgress(): void
+  /** Queues periodic progress for each watcher that asked for it and sent no event since the last call. */
+  notifyProgress(): void
+  /** Returns the next output, or undefined when none is waiting. `onReady` is then called when there is one. */
+  next(bytesMax: number): WatchOutput | undefined
+  close(): void
+}
+
+// ---- leases -----------------------------------------------------------------------------------------------
+
+export interface LeaseInfo {
+  readonly id: LeaseId
+  readonly grantedSeconds: number
+  /** Whole seconds left. Only the leader knows them; undefined on other members. */
+  readonly remainingSeconds: number | undefined
+  readonly keys: readonly Uint8Array[]
+}
+
+// ---- the catalog ------------------------------------------------------------------------------------------
+
+export interface CatalogEntry {
+  readonly name: string
+  /** Must not be changed: it is a part of the state. */
+  readonly value: Uint8Array
+  /** Index of the log entry that wrote it. An entry that is deleted and created again never has an earlier version. */
+  readonly version: number
+}
+
+/**
+ * Small named entries that all members share and that etcd clients do not see. Reads return what this replica has
+ * applied. While a snapshot replaces the state, they return the entries before it.
+ */
+export interface CatalogReads {
+  get(name: string): CatalogEntry | undefined
+  /** Returns the entries whose names begin with `prefix`, sorted by name. */
+  entries(prefix: string): readonly CatalogEntry[]
+  /**
+   * `listener` is called after a command that changed the catalog was applied, with the names of the changed entries in
+   * their order, and after a snapshot was installed, with undefined. It must not throw or take long. Returns a function
+   * that ends the calls.
+   */
+  onChange(listener: (names: ReadonlySet<string> | undefined) => void): () => void
+}
+
+// ---- the core ---------------------------------------------------------------------------------------------
+
+/**
+ * Reads of this replica's applied state. For a linearizable read, the caller passes a read barrier first. While a
+ * snapshot replaces the state, reads and new watchers fail with `leader-changed`.
+ */
+export interface ConsistentCoreReads {
+  /** Revision of the store. It starts at 1 and grows by one with each command that changes a key. */
+  readonly revision: number
+  readonly compactRevision: number
+  readonly catalog: CatalogReads
+  /**
+   * Reads a range at the newest or an older revision. Yields between slices so that the caller can do other work. With
+   * a `sink`, the pairs go there in order, one by one or as encoded chunks, and the result has none.
+   */
+  range(operation: RangeOperation, sink?: RangeSink): Generator<void, RangeResult | Refusal, void>
+  /** Runs a transaction that holds only ranges. It needs no log entry. `sink`: as for `range`. */
+  readTransaction(
+    operation: TransactionOperation,
+    sink?: TransactionSink,
+  ): Generator<void, TransactionResult | Refusal, void>
+  /**
+   * Hashes keys and versions up to `revision` (0: the newest). The hash does not depend on how much of a compaction
+   * each replica has done.
+   */
+  hash(
+    revision: number,
+  ): Generator<void, { hash: number; hashRevision: number; compactRevision: number } | Refusal, void>
+  /** `onReady` is called, synchronously, when a drained stream has output again. */
+  openWatchStream(onReady: () => void): WatchStream
+  lease(id: LeaseId, nowMs: number): LeaseInfo | undefined
+  /** The same without the keys, of which there can be very many. */
+  leaseTimes(id: LeaseId, nowMs: number): Omit<LeaseInfo, 'keys'> | undefined
+  /**
+   * Yields keys that are attached to a lease. After each, it may leave out the later ones below `skipTo(key)`, and all later
+   * ones if that is undefined.
+   */
+  leaseKeys(id: LeaseId, skipTo: (key: Uint8Array) => Uint8Array | undefined): Iterable<Uint8Array>
+  leaseIds(): readonly LeaseId[]
+  /**
+   * Gives a lease its full time from `nowMs` on and returns its seconds, or 0 for an unknown lease. Only for the
+   * leader, after a quorum round that began after the request. Errors that pass: `not-leader` while no deadlines run,
+   * `leader-changed` while a revoke of the lease is in the log.
+   */
+  renewLease(id: LeaseId, nowMs: number): number
+  /**
+   * Tells whether the log has a checkpoint of this lease. A renewal is then answered only after another checkpoint has
+   * reset it to 0.
+   */
+  isCheckpointed(id: LeaseId): boolean
+  /** Numbers for metrics. `rangeCacheBytes` is the memory of the range cache. */
+  readonly counts: {
+    leases: number
+    sessions: number
+    watchers: number
+    /** Size of the keys and range ends of all watchers. */
+    watchedKeyBytes: number
+    watchStreams: number
+    rangeCacheBytes: number
+  }
+}
+
+/**
+ * Expires leases on the leader. The results are commands to propose. Deadlines exist only here, on the monotonic clock,
+ * and never in the state.
+ */
+export interface LeaderTasks {
+  /** Starts the deadlines of a new leader. Each lease gets its full time, or what its last checkpoint left. */
+  start(nowMs: number): void
+  stop(): void
+  /** Stops expiry until the next `start`. Called when the event loop was late by more than an election timeout. */
+  suspend(): void
+  /** Returns the commands to propose now: checkpoints, and a bounded number of revokes. Each is at least `graceMs` overdue. */
+  tick(nowMs: number, graceMs?: number): readonly Uint8Array[]
+  /** Takes back a command of `tick` that was not proposed. A later `tick` returns it again. */
+  refused(command: Uint8Array): void
+}

@@ -1,0 +1,549 @@
+import { assert, copyBytes, isQuorateError, type LeaseId, QuorateError } from '../../base/util/index.ts'
+import type { Batch, Store } from '../../replication/tables/index.ts'
+import { Applier } from './applier.ts'
+import { Catalog, decodeCatalogEntry, readCatalog } from './catalog.ts'
+import { commandVersion, decodeCommand, versionOfCommand } from './command-codec.ts'
+import { Compaction } from './compaction.ts'
+import { ContentSum, hashOf } from './content.ts'
+import {
+  type Applied,
+  type CatalogEntry,
+  type ConsistentCoreReads,
+  type LeaderTasks,
+  type LeaseInfo,
+  type Operation,
+  type RangeOperation,
+  type RangeResult,
+  type RangeSink,
+  type Refusal,
+  replacedError,
+  type TransactionOperation,
+  type TransactionResult,
+  type TransactionSink,
+  type WatchStream,
+} from './contract.ts'
+import { KeySpace } from './key-space.ts'
+import {
+  createLeaderTasks,
+  defaultCheckpointIntervalMs,
+  LeaseDeadlines,
+  revokesPerSecondMax,
+} from './lease-deadlines.ts'
+import { decodeLease, LeaseTable, leaseRowsPrefix } from './lease-table.ts'
+import { type AppliedPosition, decodeMeta, encodeMeta, metaKey } from './meta-row.ts'
+import { checkOperation, choosePath, noOperationLimits, readBranch, validatePath } from './operations.ts'
+import { checkRevision, rangeOf } from './range.ts'
+import { defaultRangeCacheLimits, RangeCache, type RangeCacheLimits } from './range-cache.ts'
+import { revisionOfKey, subOfKey } from './rows.ts'
+import { defaultSessionLimits, type SessionLimits, Sessions, sessionRowsPrefix } from './sessions.ts'
+import { SnapshotDecoder, SnapshotEncoder, type SnapshotHead } from './snapshot.ts'
+import { type BeforeWrite, chainCounter, chainDigest, prefixRange, stateTables, Tables } from './tables.ts'
+import type { View } from './view.ts'
+import { defaultWatchLimits, WatchHub, type WatchLimits } from './watch-hub.ts'
+import { ClientWatchStream } from './watch-stream.ts'
+
+export interface ConsistentCoreOptions {
+  readonly store: Store
+  /** Minimum time to live. It affects the state, so it must be the same on all members. Default 2. */
+  readonly leaseTtlSecondsMin?: number
+  /** Must be the same on all members. */
+  readonly sessionLimits?: SessionLimits
+  /** May differ between members. */
+  readonly watchLimits?: WatchLimits
+  /** May differ between members. */
+  readonly rangeCacheLimits?: RangeCacheLimits
+  /** How often the leader writes the remaining time of a long lease to the log. Default: five minutes. */
+  readonly leaseCheckpointMs?: number
+}
+
+/** How many rows of the store were read so far. */
+export interface LoadProgress {
+  readonly read: number
+  readonly all: number
+}
+
+/**
+ * The state machine behind the etcd API. The node drives it through the log, the APIs read from it.
+ * src/replication/groups/state-machine.ts describes the methods that the node calls.
+ */
+export interface ConsistentCore extends ConsistentCoreReads {
+  readonly commandVersion: number
+  clusterVersionFor(command: Uint8Array): number
+  readonly leaderTasks: LeaderTasks
+  readonly appliedIndex: number
+  readonly appliedTerm: number
+  readonly digest: number
+  readonly pending: { operations: number; bytes: number }
+  apply(entry: { index: number; term: number; timeMs: number; command: Uint8Array }): Applied
+  applyNothing(entry: { index: number; term: number }): void
+  takeBatch(): { batch: Batch; appliedIndex: number } | undefined
+  flushed(): void
+  /** Compaction waits while a snapshot is open. */
+  openSnapshot(): {
+    readonly appliedIndex: number
+    readonly appliedTerm: number
+    next(): Uint8Array | undefined
+    done(): void
+  }
+  beginRestore(): { write(chunk: Uint8Array): void; finish(): void }
+  maintain(): boolean
+  /** This replica's store has removed everything that a compaction at this revision allows. 0: never compacted. */
+  readonly compactionFinishedRevision: number
+  /**
+   * Rebuilds in slices what is kept only in memory. Must run first when the store is not empty. Yields progress.
+   * Returns false when the store lacks rows that were written to it. A trusted store is not checked.
+   */
+  load(isTrusted: boolean): Generator<LoadProgress, boolean, void>
+  /** Identifies the state in the store. Undefined while applied changes are not yet written there. */
+  readonly storedState: Uint8Array | undefined
+  /** The key index in chunks, as `load` builds it from the stored state. Nothing may be applied meanwhile. */
+  saveKeys(): Iterable<Uint8Array>
+  /** Reads these chunks back instead of `load`. When they are incomplete, the caller runs `load` after all. */
+  beginLoadKeys(): { write(chunk: Uint8Array): void; finish(): void }
+}
+
+/**
+ * Opens the state in `store`, which is empty or was written by an earlier process.
+ * Errors: `format-unsupported`; `data-damaged` when that process ended while it installed a snapshot. The caller then
+ * clears the backend.
+ */
+export function createConsistentCore(options: ConsistentCoreOptions): ConsistentCore {
+  return new Core(options)
+}
+
+class Core implements ConsistentCore {
+  readonly commandVersion = commandVersion
+  readonly catalog: Catalog
+  readonly leaderTasks: LeaderTasks
+  readonly #store: Store
+  readonly #tables: Tables
+  readonly #keys: KeySpace
+  readonly #compaction: Compaction
+  readonly #leases = new LeaseTable()
+  readonly #deadlines: LeaseDeadlines
+  readonly #sessions: Sessions
+  readonly #applier: Applier
+  readonly #hub: WatchHub
+  readonly #applied: AppliedPosition = { index: 0, term: 0, isRestoring: false }
+  /** The next batch has something to write, if only the applied index. */
+  #isDirty = false
+  /** True when the store was empty, or `load` has rebuilt the state in memory. */
+  #isLoaded = true
+  readonly #snapshots = new Set<SnapshotEncoder>()
+  /** Increases when a snapshot replaces the state, so that paused readers notice. */
+  #generation = 0
+
+  constructor(options: ConsistentCoreOptions) {
+    this.#store = options.store
+    this.#deadlines = new LeaseDeadlines({
+      table: this.#leases,
+      revokesPerSecondMax,
+      checkpointIntervalMs: options.leaseCheckpointMs ?? defaultCheckpointIntervalMs,
+    })
+    this.#tables = new Tables(options.store)
+    this.#keys = new KeySpace(
+      this.#tables,
+      new RangeCache(options.rangeCacheLimits ?? defaultRangeCacheLimits),
+    )
+    this.#compaction = new Compaction(this.#keys)
+    this.#sessions = new Sessions(this.#tables, options.sessionLimits ?? defaultSessionLimits)
+    this.catalog = new Catalog(this.#tables)
+    this.#applier = new Applier({
+      applied: this.#applied,
+      keys: this.#keys,
+      leases: this.#leases,
+      deadlines: this.#deadlines,
+      sessions: this.#sessions,
+      catalog: this.catalog,
+      leaseTtlSecondsMin: options.leaseTtlSecondsMin ?? 2,
+    })
+    this.#hub = new WatchHub(this.#keys, this.#compaction, options.watchLimits ?? defaultWatchLimits)
+    this.leaderTasks = createLeaderTasks(this.#deadlines)
+    try {
+      this.#open()
+    } catch (error) {
+      throw asDamage(error)
+    }
+  }
+
+  #open(): void {
+    const meta = this.#store.get('meta', metaKey)
+    if (meta === undefined) return
+    this.#isLoaded = false
+    decodeMeta(meta, this.#applied, this.#keys, this.#tables, this.#compaction)
+    for (const { key, value } of this.#tables.range('leases', prefixRange(Uint8Array.of(leaseRowsPrefix)))) {
+      this.#leases.add(decodeLease(key, value))
+    }
+    const sessions = prefixRange(Uint8Array.of(sessionRowsPrefix))
+    for (const { key, value } of this.#tables.range('sessions', sessions)) this.#sessions.load(key, value)
+    this.catalog.replace(readCatalog(this.#tables))
+    // Nobody listens yet. Otherwise the first command would look like a change.
+    this.catalog.notify()
+  }
+
+  // ---- log ------------------------------------------------------------------------------------------------
+
+  get appliedIndex(): number {
+    return this.#applied.index
+  }
+
+  get appliedTerm(): number {
+    return this.#applied.term
+  }
+
+  get digest(): number {
+    return this.#keys.digest
+  }
+
+  apply(entry: { index: number; term: number; timeMs: number; command: Uint8Array }): Applied {
+    this.#advance(entry)
+    const answer = this.#applier.apply(decodeCommand(entry.command))
+    if (this.#hub.streams.size > 0) this.#hub.commandApplied(this.#keys.revision)
+    // `changed` is undefined if all entries may have changed.
+    if (this.catalog.changed?.size !== 0) this.catalog.notify()
+    return answer
+  }
+
+  clusterVersionFor(command: Uint8Array): number {
+    return versionOfCommand(command)
+  }
+
+  applyNothing(entry: { index: number; term: number }): void {
+    this.#advance(entry)
+  }
+
+  #advance(entry: { index: number; term: number }): void {
+    assert(!this.#applied.isRestoring, 'nothing is applied during a restore')
+    assert(this.#isLoaded, 'the state is loaded before anything is applied to it')
+    assert(entry.index === this.#applied.index + 1, 'entries are applied in order, each one once')
+    this.#applied.index = entry.index
+    this.#applied.term = entry.term
+    this.#keys.digest = chainDigest(chainCounter(this.#keys.digest, entry.index), entry.term)
+    this.#isDirty = true
+  }
+
+  // ---- store ----------------------------------------------------------------------------------------------
+
+  get pending(): { operations: number; bytes: number } {
+    return this.#store.pending
+  }
+
+  takeBatch(): { batch: Batch; appliedIndex: number } | undefined {
+    if (!this.#isDirty) return undefined
+    this.#store.put('meta', metaKey, encodeMeta(this.#applied, this.#keys, this.#tables, this.#compaction))
+    const batch = this.#store.takeBatch()
+    if (batch === undefined) return undefined
+    this.#isDirty = false
+    return { batch, appliedIndex: this.#applied.index }
+  }
+
+  flushed(): void {
+    this.#store.flushed()
+  }
+
+  maintain(): boolean {
+    if (this.#applied.isRestoring) return false
+    const isSearching = this.#hub.searching.size > 0 && this.#hub.search()
+    const isCompacted = this.#compaction.finishedRevision === this.#keys.compactRevision
+    // A snapshot must not contain a version of a key without the tombstone that ended it.
+    if (isCompacted || this.#snapshots.size > 0 || !this.#compaction.hasWork) return isSearching
+    this.#compaction.step()
+    this.#isDirty = true
+    return isSearching || this.#compaction.hasWork
+  }
+
+  get compactionFinishedRevision(): number {
+    return Math.max(0, this.#compaction.finishedRevision)
+  }
+
+  *load(isTrusted: boolean): Generator<LoadProgress, boolean, void> {
+    const sum = new ContentSum(this.#tables)
+    const progress = (): LoadProgress => ({ read: sum.rows, all: this.#tables.rowCount })
+    try {
+      const visit = isTrusted
+        ? () => void sum.rows++
+        : (key: Uint8Array, row: Uint8Array) => sum.add('revisions', key, row)
+      for (const _ of this.#keys.load(visit)) yield progress()
+      this.#isLoaded = true
+      if (isTrusted) return true
+      for (const table of stateTables) {
+        if (table !== 'revisions') for (const _ of sum.addTable(table)) yield progress()
+      }
+      return sum.isWhole
+    } catch (error) {
+      throw asDamage(error)
+    }
+  }
+
+  get storedState(): Uint8Array | undefined {
+    const isStored = !this.#applied.isRestoring && this.#store.pending.operations === 0
+    return isStored ? this.#store.get('meta', metaKey) : undefined
+  }
+
+  saveKeys(): Iterable<Uint8Array> {
+    return this.#keys.index.packedLeaves()
+  }
+
+  beginLoadKeys(): { write(chunk: Uint8Array): void; finish(): void } {
+    const { index } = this.#keys
+    index.clear()
+    return {
+      write: (chunk) => index.append(copyBytes(chunk)),
+      finish: () => {
+        this.#isLoaded = true
+      },
+    }
+  }
+
+  // ---- snapshots ------------------------------------------------------------------------------------------
+
+  openSnapshot(): ReturnType<ConsistentCore['openSnapshot']> {
+    assert(!this.#applied.isRestoring, 'no snapshot is taken during a restore')
+    const { index: appliedIndex, term: appliedTerm } = this.#applied
+    const { digest, revision, compactRevision } = this.#keys
+    const head = { appliedIndex, appliedTerm, digest, revision, compactRevision }
+    const encoder = new SnapshotEncoder(this.#tables, head)
+    const generation = this.#generation
+    this.#snapshots.add(encoder)
+    this.#tables.beforeWrite = this.#beforeWrite
+    return {
+      appliedIndex,
+      appliedTerm,
+      next: () => {
+        this.#assertGeneration(generation)
+        assert(this.#snapshots.has(encoder), 'an abandoned snapshot is not read')
+        return encoder.next()
+      },
+      done: () => {
+        this.#snapshots.delete(encoder)
+        if (this.#snapshots.size === 0) this.#tables.beforeWrite = undefined
+      },
+    }
+  }
+
+  readonly #beforeWrite: BeforeWrite = (table, key, old) => {
+    for (const encoder of this.#snapshots) encoder.beforeWrite(table, key, old)
+  }
+
+  beginRestore(): { write(chunk: Uint8Array): void; finish(): void } {
+    this.#generation++
+    this.#snapshots.clear()
+    this.#tables.beforeWrite = undefined
+    if (!this.#applied.isRestoring) this.#hub.beginRestore()
+    this.#store.discard()
+    this.#applied.isRestoring = true
+    this.#applied.index = 0
+    this.#applied.term = 0
+    this.#leases.clear()
+    this.#sessions.clear()
+    this.#compaction.clear()
+    this.#deadlines.stop()
+    this.#keys.clear()
+    this.#isLoaded = true
+    this.#isDirty = true
+    let installed: SnapshotHead | undefined
+    const catalog: CatalogEntry[] = []
+    const decoder = new SnapshotDecoder({
+      head: (head) => {
+        installed = head
+      },
+      lease: (key, value) => {
+        this.#addRow('leases', key, value)
+        this.#leases.add(decodeLease(key, value))
+      },
+      session: (key, value) => {
+        this.#addRow('sessions', key, value)
+        this.#sessions.load(key, value)
+      },
+      catalog: (key, value) => {
+        this.#addRow('sessions', key, value)
+        catalog.push(decodeCatalogEntry(key, value))
+      },
+      revision: (key, value) => this.#keys.restore(revisionOfKey(key), subOfKey(key), value),
+    })
+    const generation = this.#generation
+    return {
+      write: (chunk) => {
+        this.#assertGeneration(generation)
+        this.#isDirty = true
+        decoder.write(chunk)
+      },
+      finish: () => {
+        this.#assertGeneration(generation)
+        decoder.finish()
+        assert(installed !== undefined, 'a snapshot begins with its head')
+        this.#applied.index = installed.appliedIndex
+        this.#applied.term = installed.appliedTerm
+        this.#applied.isRestoring = false
+        this.#keys.digest = installed.digest
+        this.#keys.revision = installed.revision
+        this.#keys.compactRevision = installed.compactRevision
+        this.#isDirty = true
+        this.catalog.replace(catalog)
+        this.#hub.finishRestore()
+        this.catalog.notify()
+      },
+    }
+  }
+
+  /** Stores a row of a snapshot. A snapshot has each row once. */
+  #addRow(table: 'leases' | 'sessions', key: Uint8Array, value: Uint8Array): void {
+    if (this.#tables.get(table, key) !== undefined)
+      throw new QuorateError('data-damaged', `a snapshot contains a row of ${table} twice`)
+    this.#tables.put(table, key, value, undefined)
+  }
+
+  // ---- reads ----------------------------------------------------------------------------------------------
+
+  get revision(): number {
+    return this.#keys.revision
+  }
+
+  get compactRevision(): number {
+    return Math.max(0, this.#keys.compactRevision)
+  }
+
+  *range(operation: RangeOperation, sink?: RangeSink): Generator<void, RangeResult | Refusal, void> {
+    this.#assertWhole()
+    const refusal =
+      checkOperation(operation, noOperationLimits) ?? checkRevision(this.#keys, operation.revision)
+    if (refusal !== undefined) return refusal
+    const revision = operation.revision > 0 ? operation.revision : this.#keys.revision
+    return yield* this.#pinned(revision, revision, (view) => rangeOf(view, operation, sink))
+  }
+
+  *readTransaction(
+    transaction: TransactionOperation,
+    sink?: TransactionSink,
+  ): Generator<void, TransactionResult | Refusal, void> {
+    this.#assertWhole()
+    const refusal = checkOperation(transaction, noOperationLimits)
+    if (refusal !== undefined) return refusal
+    const { revision } = this.#keys
+    const oldest = Math.min(
+      revision,
+      ...[...transaction.success, ...transaction.failure].map(requestedRevision),
+    )
+    // A compacted revision is refused later and needs no pin.
+    const pinned = Math.max(oldest, this.#keys.compactRevision)
+    return yield* this.#pinned(pinned, revision, (view) => this.#read(view, transaction, sink))
+  }
+
+  *#read(
+    view: View,
+    transaction: TransactionOperation,
+    sink: TransactionSink | undefined,
+  ): Generator<void, TransactionResult | Refusal, void> {
+    const path = yield* choosePath(view, transaction)
+    return (
+      validatePath(this.#keys, undefined, transaction, path) ??
+      (yield* readBranch(view, transaction, path, sink))
+    )
+  }
+
+  *hash(
+    revision: number,
+  ): Generator<void, { hash: number; hashRevision: number; compactRevision: number } | Refusal, void> {
+    this.#assertWhole()
+    const refusal = checkRevision(this.#keys, revision)
+    if (refusal !== undefined) return refusal
+    const hashRevision = revision > 0 ? revision : this.#keys.revision
+    const { compactRevision } = this.#keys
+    const hash = yield* this.#pinned(compactRevision, hashRevision, (view) => hashOf(view, compactRevision))
+    return { hash, hashRevision, compactRevision }
+  }
+
+  /**
+   * Runs a read on the state as of `revision`. Compaction keeps what is visible from `pinned` on until the read ends.
+   */
+  *#pinned<T>(
+    pinned: number,
+    revision: number,
+    read: (view: View) => Generator<void, T, void>,
+  ): Generator<void, T, void> {
+    const generation = this.#generation
+    const view: View = { keys: this.#keys, revision, resumed: () => this.#assertGeneration(generation) }
+    this.#compaction.pin(pinned)
+    try {
+      return yield* read(view)
+    } finally {
+      this.#compaction.unpin(pinned)
+    }
+  }
+
+  /** During a restore, a missing row does not mean that the key, lease or revision does not exist. */
+  #assertWhole(): void {
+    assert(this.#isLoaded, 'the state is loaded before it is read')
+    if (this.#applied.isRestoring) throw replacedError()
+  }
+
+  #assertGeneration(generation: number): void {
+    if (generation !== this.#generation) throw replacedError()
+  }
+
+  openWatchStream(onReady: () => void): WatchStream {
+    return new ClientWatchStream(this.#hub, onReady)
+  }
+
+  // ---- leases ---------------------------------------------------------------------------------------------
+
+  lease(id: LeaseId, nowMs: number): LeaseInfo | undefined {
+    const times = this.leaseTimes(id, nowMs)
+    return times && { ...times, keys: this.#applier.attachedKeys(times.id) }
+  }
+
+  leaseTimes(id: LeaseId, nowMs: number): Omit<LeaseInfo, 'keys'> | undefined {
+    this.#assertWhole()
+    const lease = this.#leases.get(BigInt.asUintN(64, id))
+    if (lease === undefined) return undefined
+    return {
+      id: lease.id,
+      grantedSeconds: lease.ttlSeconds,
+      remainingSeconds: this.#deadlines.remainingSeconds(lease.id, nowMs),
+    }
+  }
+
+  leaseKeys(id: LeaseId, skipTo: (key: Uint8Array) => Uint8Array | undefined): Iterable<Uint8Array> {
+    this.#assertWhole()
+    return this.#applier.someAttachedKeys(BigInt.asUintN(64, id), skipTo)
+  }
+
+  leaseIds(): readonly LeaseId[] {
+    this.#assertWhole()
+    return [...this.#leases.values()].map((lease) => lease.id)
+  }
+
+  renewLease(id: LeaseId, nowMs: number): number {
+    if (!this.#deadlines.isRunning) {
+      throw new QuorateError('not-leader', 'only an established leader renews leases')
+    }
+    const seconds = this.#deadlines.renew(BigInt.asUintN(64, id), nowMs)
+    if (seconds !== undefined) return seconds
+    throw new QuorateError('leader-changed', 'the lease has expired and its revoke is in progress')
+  }
+
+  isCheckpointed(id: LeaseId): boolean {
+    return this.#deadlines.isCheckpointed(BigInt.asUintN(64, id))
+  }
+
+  get counts(): ConsistentCoreReads['counts'] {
+    return {
+      leases: this.#leases.size,
+      sessions: this.#sessions.size,
+      watchers: this.#hub.watcherCount,
+      watchedKeyBytes: this.#hub.keyBytes,
+      watchStreams: this.#hub.streams.size,
+      rangeCacheBytes: this.#keys.cache.bytes,
+    }
+  }
+}
+
+/** Turns a decoding error into `data-damaged`: the rows of the store are not verified yet. */
+function asDamage(error: unknown): unknown {
+  if (!isQuorateError(error, 'frame-malformed')) return error
+  return new QuorateError('data-damaged', `the state cannot be read: ${error.message}`, { cause: error })
+}
+
+function requestedRevision(operation: Operation): number {
+  return operation.kind === 'range' && operation.revision > 0 ? operation.revision : Infinity
+}

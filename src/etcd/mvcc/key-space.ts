@@ -1,0 +1,268 @@
+import { assert, type LeaseId, present } from '../../base/util/index.ts'
+import type { KeyValue } from './contract.ts'
+import { KeyIndex } from './key-index.ts'
+import { KeyIndexBuilder } from './key-index-builder.ts'
+import { KeyLayers } from './key-layers.ts'
+import { attachmentKey } from './lease-table.ts'
+import type { RangeCache } from './range-cache.ts'
+import {
+  decodeRecord,
+  decodeRow,
+  encodeKey,
+  encodeLiveRow,
+  encodePut,
+  encodeTombstone,
+  historyPut,
+  historyTombstone,
+  isInHistory,
+  type LiveRow,
+  newHistoryKey,
+  newRevisionKey,
+  pairOfRecord,
+  type Record,
+  revisionKey,
+  revisionKeySize,
+  revisionOfKey,
+  rowCreateRevision,
+  rowLease,
+  rowModRevision,
+  rowOfRecord,
+  rowSub,
+  rowVersion,
+  setRevisionKey,
+  subOfKey,
+} from './rows.ts'
+import { chainDigest, type Tables } from './tables.ts'
+import { versionAt } from './versions.ts'
+
+/** A change of one key, for watchers. */
+export interface Change {
+  readonly isPut: boolean
+  readonly pair: KeyValue
+  /** The live row before the change. */
+  readonly oldRow: Uint8Array | undefined
+}
+
+/** Value of `compactRevision` before the first compaction. It is below 0 because a first compaction at 0 is valid. */
+export const neverCompacted = -1
+
+type ReadPair = (modRevision: number, sub: number) => KeyValue
+
+/**
+ * Records per slice while the index is rebuilt, which take a millisecond or two. Each `bytesPerRecord` bytes of a
+ * record count as one more.
+ */
+const recordsPerSlice = 512
+const bytesPerRecord = 2048
+const noBytes = new Uint8Array(0)
+const missingRecord = 'each stored version has a record'
+
+/**
+ * All versions of all keys since the last compaction. The first change of a command starts revision `revision + 1`, and
+ * `commit` ends it. Reads of the newest state see each change at once.
+ */
+export class KeySpace {
+  readonly tables: Tables
+  readonly layers: KeyLayers
+  /** The live keys. */
+  readonly index: KeyIndex = new KeyIndex()
+  readonly cache: RangeCache
+  /** Revision of the last command that changed a key; 1 in an empty store. */
+  revision = 1
+  compactRevision: number = neverCompacted
+  /** Digest of the applied state. Each change is chained into it here, everything else by the core and the applier. */
+  digest = 0
+  onChange: ((change: Change) => void) | undefined
+  /** Number of changes in the current command. It is also the next sub-revision. */
+  changes = 0
+  readonly #peekedKey = new Uint8Array(revisionKeySize)
+
+  constructor(tables: Tables, cache: RangeCache) {
+    this.tables = tables
+    this.cache = cache
+    this.layers = new KeyLayers(tables, this.index)
+  }
+
+  /** Revision of the newest state, also in the middle of a command. */
+  get newest(): number {
+    return this.changes === 0 ? this.revision : this.revision + 1
+  }
+
+  /** Ends the command. It takes one revision if it changed a key. */
+  commit(): void {
+    if (this.changes === 0) return
+    this.revision++
+    this.changes = 0
+    assert(Number.isSafeInteger(this.revision), 'revisions are below 2^53')
+  }
+
+  /** Resets everything after the tables were emptied. */
+  clear(): void {
+    this.revision = 1
+    this.compactRevision = neverCompacted
+    this.digest = 0
+    this.changes = 0
+    this.layers.nextLayer = 1
+    this.index.clear()
+    this.cache.clear()
+    this.tables.clear()
+  }
+
+  // ---- reading --------------------------------------------------------------------------------------------
+
+  /** Copy of the live row, or undefined when the key does not exist. */
+  liveRow(key: Uint8Array): Uint8Array | undefined {
+    return this.index.get(encodeKey(key))
+  }
+
+  /** Reads a key as of `revision`. */
+  pairAt(key: Uint8Array, revision: number): KeyValue | undefined {
+    return this.#at(key, revision, (modRevision, sub) => this.pair(modRevision, sub))
+  }
+
+  /** As `pairAt`, but the bytes are borrowed until the next read. */
+  peekPairAt(key: Uint8Array, revision: number): KeyValue | undefined {
+    return this.#at(key, revision, (modRevision, sub) => this.peekPair(modRevision, sub))
+  }
+
+  #at(key: Uint8Array, revision: number, read: ReadPair): KeyValue | undefined {
+    const version = versionAt(this, encodeKey(key), revision)
+    return version === undefined ? undefined : read(version.revision, version.sub)
+  }
+
+  pairOfRow(row: Uint8Array): KeyValue {
+    return this.pair(rowModRevision(row), rowSub(row))
+  }
+
+  pair(modRevision: number, sub: number): KeyValue {
+    return pairOfRecord(this.record(modRevision, sub), modRevision)
+  }
+
+  /** As `pair`, but the bytes are borrowed until the next read. */
+  peekPair(modRevision: number, sub: number): KeyValue {
+    setRevisionKey(this.#peekedKey, modRevision, sub)
+    const bytes = this.tables.peek('revisions', this.#peekedKey)
+    return pairOfRecord(decodeRow(present(bytes, missingRecord)), modRevision)
+  }
+
+  record(modRevision: number, sub: number): Record {
+    const bytes = this.tables.get('revisions', revisionKey(modRevision, sub))
+    return decodeRow(present(bytes, missingRecord))
+  }
+
+  // ---- writing --------------------------------------------------------------------------------------------
+
+  put(key: Uint8Array, value: Uint8Array, lease: LeaseId): void {
+    const encodedKey = encodeKey(key)
+    const old = this.index.get(encodedKey)
+    const modRevision = this.revision + 1
+    const sub = this.changes++
+    const createRevision = old === undefined ? modRevision : rowCreateRevision(old)
+    const version = old === undefined ? 1 : rowVersion(old) + 1
+    this.#write(modRevision, sub, encodePut({ isPut: true, key, value, createRevision, version, lease }, old))
+    this.#index(encodedKey, key, old, { modRevision, sub, createRevision, version, lease })
+    if (this.onChange !== undefined) {
+      const pair = { key, value, createRevision, modRevision, version, lease }
+      this.onChange({ isPut: true, pair, oldRow: old })
+    }
+  }
+
+  /** Deletes a live key. */
+  delete(key: Uint8Array): void {
+    const encodedKey = encodeKey(key)
+    const old = present(this.index.get(encodedKey), 'a deleted key was live')
+    const modRevision = this.revision + 1
+    const sub = this.changes++
+    this.#write(modRevision, sub, encodeTombstone(key, old))
+    this.#unindex(encodedKey, old, modRevision, sub)
+    if (this.onChange !== undefined) {
+      const pair = { key, value: noBytes, createRevision: 0, modRevision, version: 0, lease: 0n }
+      this.onChange({ isPut: false, pair, oldRow: old })
+    }
+  }
+
+  /** Adds a record from another replica's snapshot. Records come in revision order. */
+  restore(modRevision: number, sub: number, bytes: Uint8Array): void {
+    const record = decodeRecord(bytes)
+    const encodedKey = encodeKey(record.key)
+    const old = this.index.get(encodedKey)
+    this.tables.putRevision(newRevisionKey(modRevision, sub), rowOfRecord(bytes, old))
+    if (record.isPut) {
+      const { key, createRevision, version, lease } = record
+      this.#index(encodedKey, key, old, { modRevision, sub, createRevision, version, lease })
+    } else {
+      this.#unindex(encodedKey, old, modRevision, sub)
+    }
+  }
+
+  /**
+   * Rebuilds the key index from the records of an opened store, in slices and before anything else. Calls `visit` for
+   * each row of `revisions`.
+   * Errors: `data-damaged` or `frame-malformed` for a record that cannot be read.
+   */
+  *load(visit: (key: Uint8Array, row: Uint8Array) => void): Generator<void, void, void> {
+    this.index.clear()
+    const builder = new KeyIndexBuilder()
+    let next: Uint8Array | undefined = revisionKey(0, 0)
+    while (next !== undefined) {
+      const first: Uint8Array = next
+      let left = recordsPerSlice
+      next = undefined
+      this.tables.scan('revisions', { first }, (key, row) => {
+        if (left <= 0) {
+          next = key
+          return false
+        }
+        left -= 1 + row.length / bytesPerRecord
+        visit(key, row)
+        addRecord(builder, key, decodeRow(row))
+        return true
+      })
+      yield
+      yield* builder.settle()
+    }
+    yield* builder.finish(this.index)
+  }
+
+  #write(modRevision: number, sub: number, row: Uint8Array): void {
+    this.digest = chainDigest(this.digest, this.tables.putRevision(newRevisionKey(modRevision, sub), row))
+  }
+
+  #index(encodedKey: Uint8Array, key: Uint8Array, old: Uint8Array | undefined, row: LiveRow): void {
+    if (this.cache.bytes > 0) this.cache.invalidate(encodedKey)
+    if (old !== undefined) this.#supersede(encodedKey, old)
+    this.index.set(encodedKey, encodeLiveRow(row))
+    const oldLease = old === undefined ? 0n : rowLease(old)
+    if (oldLease === row.lease) return
+    const rowKey = this.layers.findOrCreate(encodedKey)
+    if (oldLease !== 0n) this.tables.deletePresent('leases', attachmentKey(oldLease, rowKey))
+    if (row.lease !== 0n) this.tables.put('leases', attachmentKey(row.lease, rowKey), key, undefined)
+  }
+
+  #unindex(encodedKey: Uint8Array, old: Uint8Array | undefined, modRevision: number, sub: number): void {
+    const rowKey = this.layers.findOrCreate(encodedKey)
+    this.tables.put('history', newHistoryKey(rowKey, modRevision, sub), historyTombstone, undefined)
+    if (old === undefined) return
+    if (this.cache.bytes > 0) this.cache.invalidate(encodedKey)
+    this.#supersede(encodedKey, old)
+    this.index.delete(encodedKey)
+    const oldLease = rowLease(old)
+    if (oldLease !== 0n) this.tables.deletePresent('leases', attachmentKey(oldLease, rowKey))
+  }
+
+  #supersede(encodedKey: Uint8Array, old: Uint8Array): void {
+    if (!isInHistory(rowVersion(old))) return
+    const rowKey = this.layers.findOrCreate(encodedKey)
+    this.tables.put('history', newHistoryKey(rowKey, rowModRevision(old), rowSub(old)), historyPut, undefined)
+  }
+}
+
+function addRecord(
+  builder: KeyIndexBuilder,
+  key: Uint8Array,
+  { key: clientKey, createRevision, version, lease }: Record,
+): void {
+  const modRevision = revisionOfKey(key)
+  const row = encodeLiveRow({ modRevision, sub: subOfKey(key), createRevision, version, lease })
+  builder.add(clientKey, row)
+}

@@ -1,0 +1,364 @@
+import {
+  assert,
+  ByteReader,
+  ByteWriter,
+  compareBytes,
+  emptyBytes,
+  latin1FromBytes,
+  QuorateError,
+} from '../../base/util/index.ts'
+import type { KeyRange, Pair } from '../../replication/tables/index.ts'
+import { catalogRowKeySizeMax, catalogRowsPrefix } from './catalog.ts'
+import { leaseRowKeySize, leaseRowsPrefix } from './lease-table.ts'
+import { readRevision, writeRevision } from './meta-row.ts'
+import { recordSize, revisionKey, revisionKeySize } from './rows.ts'
+import { answerRowKeySize, answerRowsPrefix, sessionRowKeySize, sessionRowsPrefix } from './sessions.ts'
+import { prefixRange, type StateTable, type Tables } from './tables.ts'
+
+/**
+ * Writes and reads snapshots, as a sequence of bytes that is cut into chunks anywhere. docs/formats/state.md describes
+ * each byte.
+ *   snapshot = item*;  item = u8 kind | sized key | sized value
+ *
+ * A snapshot has only what cannot be derived: leases, sessions with their answers, the catalog, and all records since
+ * the last compaction. The receiver rebuilds the key index, `history`, and the keys attached to leases.
+ */
+const snapshotVersion = 1
+export const chunkSize: number = 64 * 1024
+const rowsPerSlice = 512
+
+export const itemKind = { head: 1, lease: 2, session: 3, revision: 4, end: 5, catalog: 6 } as const
+
+/** The part of the state that is not in a table. */
+export interface SnapshotHead {
+  readonly appliedIndex: number
+  readonly appliedTerm: number
+  readonly digest: number
+  readonly revision: number
+  readonly compactRevision: number
+}
+
+// ---- writing a snapshot -----------------------------------------------------------------------------------
+
+interface Section {
+  readonly table: StateTable
+  readonly kind: number
+  readonly range: KeyRange
+  /** First byte of the row keys, when the table holds more than one kind of row. */
+  readonly prefix?: number
+}
+
+/**
+ * Encodes the state as of one applied index while later commands are applied.
+ *
+ * Records never change. So it is enough to stop at the revision of the snapshot and to pause compaction. Rows of leases
+ * and sessions do change. When a command writes one that is not copied yet, `beforeWrite` saves the old value, which is
+ * sent at the end.
+ */
+export class SnapshotEncoder {
+  readonly #tables: Tables
+  readonly #sections: Section[]
+  readonly #out = new ByteWriter(2 * chunkSize)
+  #sent = 0
+  #items = 0
+  /** Next row of the current section. */
+  #next: Uint8Array | undefined
+  /** Old values of rows that were written since the snapshot began. `pair` is undefined when there was no row. */
+  readonly #before = new Map<string, { table: StateTable; pair: Pair | undefined }>()
+  #isOver = false
+
+  constructor(tables: Tables, head: SnapshotHead) {
+    this.#tables = tables
+    this.#sections = [
+      prefixSection('leases', itemKind.lease, leaseRowsPrefix),
+      prefixSection('sessions', itemKind.session, sessionRowsPrefix),
+      prefixSection('sessions', itemKind.session, answerRowsPrefix),
+      prefixSection('sessions', itemKind.catalog, catalogRowsPrefix),
+      { table: 'revisions', kind: itemKind.revision, range: { end: revisionKey(head.revision + 1, 0) } },
+    ]
+    this.#item(itemKind.head, emptyBytes, encodeHead(head))
+  }
+
+  /** Called before a row is written. */
+  beforeWrite(table: StateTable, key: Uint8Array, old: Uint8Array | undefined): void {
+    if (table !== 'sessions' && !(table === 'leases' && key[0] === leaseRowsPrefix)) return
+    const name = rowName(table, key)
+    if (this.#before.has(name) || this.#isCopied(table, key)) return
+    this.#before.set(name, { table, pair: old === undefined ? undefined : { key, value: old } })
+  }
+
+  #isCopied(table: StateTable, key: Uint8Array): boolean {
+    const section = this.#sections.find((one) => one.table === table && one.prefix === key[0])
+    if (section === undefined) return true
+    if (section !== this.#sections[0] || this.#next === undefined) return false
+    return compareBytes(key, this.#next) < 0
+  }
+
+  next(): Uint8Array | undefined {
+    for (;;) {
+      const waiting = this.#out.size - this.#sent
+      if (waiting >= chunkSize || (this.#isOver && waiting > 0))
+        return this.#chunk(Math.min(waiting, chunkSize))
+      if (this.#isOver) return undefined
+      this.#rewind()
+      const rows = this.#slice()
+      // Return a smaller chunk after many small rows, so that no call takes long.
+      if (rows === rowsPerSlice && this.#out.size > 0) return this.#chunk(Math.min(this.#out.size, chunkSize))
+    }
+  }
+
+  #slice(): number {
+    const section = this.#sections[0]
+    if (section === undefined) {
+      this.#finish()
+      return 0
+    }
+    const { table, kind } = section
+    const range = this.#next === undefined ? section.range : { ...section.range, first: this.#next }
+    // Most rows are records, which never change, so the search for old values is skipped.
+    const mayChange = table !== 'revisions'
+    let rows = 0
+    const isOver = this.#tables.scan(table, range, (key, value) => {
+      if (!mayChange) this.#item(kind, key, value.subarray(0, recordSize(value)))
+      else if (!this.#before.has(rowName(table, key))) this.#item(kind, key, value)
+      if (++rows < rowsPerSlice && this.#out.size - this.#sent < chunkSize) return true
+      this.#next = after(key)
+      return false
+    })
+    if (!isOver) return rows
+    this.#sections.shift()
+    this.#next = undefined
+    return rows
+  }
+
+  #finish(): void {
+    for (const { table, pair } of this.#before.values()) {
+      if (pair === undefined) continue
+      this.#item(kindOfRow(table, pair.key), pair.key, pair.value)
+    }
+    const count = new ByteWriter(8)
+    count.u53(this.#items)
+    this.#item(itemKind.end, emptyBytes, count.copy())
+    this.#isOver = true
+  }
+
+  #item(kind: number, key: Uint8Array, value: Uint8Array): void {
+    this.#items++
+    this.#out.u8(kind)
+    this.#out.sized(key)
+    this.#out.sized(value)
+  }
+
+  #chunk(size: number): Uint8Array {
+    const chunk = this.#out.view().slice(this.#sent, this.#sent + size)
+    this.#sent += size
+    return chunk
+  }
+
+  /** Frees the memory of sent bytes. The rest is smaller than a chunk. */
+  #rewind(): void {
+    if (this.#sent === 0) return
+    const rest = this.#out.view().slice(this.#sent)
+    this.#out.reset()
+    this.#out.raw(rest)
+    this.#sent = 0
+  }
+}
+
+function prefixSection(table: StateTable, kind: number, prefix: number): Section {
+  return { table, kind, prefix, range: prefixRange(Uint8Array.of(prefix)) }
+}
+
+/** Kind of the item for a row that may change. */
+function kindOfRow(table: StateTable, key: Uint8Array): number {
+  if (table === 'leases') return itemKind.lease
+  return key[0] === catalogRowsPrefix ? itemKind.catalog : itemKind.session
+}
+
+function after(key: Uint8Array): Uint8Array {
+  const next = new Uint8Array(key.length + 1)
+  next.set(key)
+  return next
+}
+
+function rowName(table: StateTable, key: Uint8Array): string {
+  return table + latin1FromBytes(key)
+}
+
+export function encodeHead(head: SnapshotHead): Uint8Array {
+  const writer = new ByteWriter(64)
+  writer.u8(snapshotVersion)
+  writer.u53(head.appliedIndex)
+  writer.u53(head.appliedTerm)
+  writer.u32(head.digest)
+  writer.u53(head.revision)
+  writeRevision(writer, head.compactRevision)
+  return writer.copy()
+}
+
+// ---- installing a snapshot --------------------------------------------------------------------------------
+
+/** Receives the items of a snapshot in order. The head comes first. */
+export interface SnapshotRows {
+  head(head: SnapshotHead): void
+  lease(key: Uint8Array, value: Uint8Array): void
+  session(key: Uint8Array, value: Uint8Array): void
+  catalog(key: Uint8Array, value: Uint8Array): void
+  revision(key: Uint8Array, value: Uint8Array): void
+}
+
+/**
+ * Joins chunks and decodes their items.
+ * Errors: `data-damaged`, `format-unsupported`, `frame-malformed`.
+ */
+export class SnapshotDecoder {
+  readonly #sink: SnapshotRows
+  #left: Uint8Array[] = []
+  #leftSize = 0
+  /** Number of bytes needed to decode the next item. */
+  #wanted = 0
+  #items = 0
+  #lastRevision: Uint8Array = emptyBytes
+  #isOver = false
+
+  constructor(sink: SnapshotRows) {
+    this.#sink = sink
+  }
+
+  write(chunk: Uint8Array): void {
+    this.#leftSize += chunk.length
+    if (this.#leftSize < this.#wanted) {
+      this.#left.push(chunk.slice())
+      return
+    }
+    this.#left.push(chunk)
+    const bytes = joined(this.#left, this.#leftSize)
+    const rest = this.#takeItems(bytes)
+    this.#left = rest.length > 0 ? [rest] : []
+    this.#leftSize = rest.length
+  }
+
+  finish(): void {
+    if (this.#isOver && this.#leftSize === 0) return
+    throw new QuorateError('data-damaged', 'the snapshot is incomplete: its last item is missing')
+  }
+
+  #takeItems(bytes: Uint8Array): Uint8Array {
+    let at = 0
+    for (;;) {
+      const size = itemSize(bytes, at)
+      if (size === undefined || at + size > bytes.length) {
+        this.#wanted = size ?? 0
+        return bytes.subarray(at)
+      }
+      const reader = new ByteReader(bytes, at, at + size)
+      this.#take(reader.u8(), reader.sized(), reader.sized())
+      at += size
+    }
+  }
+
+  /** Tells whether the key has the layout of its table. Records must come in revision order. */
+  #isKey(kind: number, key: Uint8Array): boolean {
+    const isRow = (prefix: number, size: number): boolean => key[0] === prefix && key.length === size
+    if (kind === itemKind.lease) return isRow(leaseRowsPrefix, leaseRowKeySize)
+    if (kind === itemKind.session)
+      return isRow(sessionRowsPrefix, sessionRowKeySize) || isRow(answerRowsPrefix, answerRowKeySize)
+    if (kind === itemKind.catalog)
+      return key[0] === catalogRowsPrefix && key.length > 1 && key.length <= catalogRowKeySizeMax
+    if (kind !== itemKind.revision) return true
+    return key.length === revisionKeySize && compareBytes(key, this.#lastRevision) > 0
+  }
+
+  #take(kind: number, key: Uint8Array, value: Uint8Array): void {
+    const isFirst = this.#items === 0
+    if (isFirst !== (kind === itemKind.head) || this.#isOver || !this.#isKey(kind, key)) {
+      throw new QuorateError('data-damaged', `item ${this.#items} of the snapshot is out of place`)
+    }
+    this.#items++
+    switch (kind) {
+      case itemKind.head:
+        this.#sink.head(decodeHead(value))
+        return
+      case itemKind.lease:
+        this.#sink.lease(key, value)
+        return
+      case itemKind.session:
+        this.#sink.session(key, value)
+        return
+      case itemKind.catalog:
+        this.#sink.catalog(key, value)
+        return
+      case itemKind.revision:
+        this.#lastRevision = key
+        this.#sink.revision(key, value)
+        return
+      case itemKind.end: {
+        const count = new ByteReader(value).u53()
+        if (count !== this.#items - 1) {
+          throw new QuorateError(
+            'data-damaged',
+            `the snapshot has ${this.#items - 1} items instead of ${count}`,
+          )
+        }
+        this.#isOver = true
+        return
+      }
+      default:
+        throw new QuorateError('format-unsupported', `the snapshot has an item of the unknown kind ${kind}`)
+    }
+  }
+}
+
+/** Size of the item at `at`, or undefined while its lengths are incomplete. */
+function itemSize(bytes: Uint8Array, at: number): number | undefined {
+  const key = lengthAt(bytes, at + 1)
+  if (key === undefined) return undefined
+  const value = lengthAt(bytes, key.end + key.length)
+  return value === undefined ? undefined : value.end + value.length - at
+}
+
+function lengthAt(bytes: Uint8Array, at: number): { length: number; end: number } | undefined {
+  let length = 0
+  let scale = 1
+  for (let i = at; i < bytes.length && i < at + 5; i++) {
+    const byte = bytes[i] as number
+    length += (byte & 0x7f) * scale
+    if (byte < 0x80) return { length, end: i + 1 }
+    scale *= 0x80
+  }
+  if (bytes.length >= at + 5)
+    throw new QuorateError('data-damaged', 'an item of the snapshot has an invalid length')
+  return undefined
+}
+
+/** Copies the parts into one array. The store keeps the rows, but the caller reuses the memory of chunks. */
+function joined(parts: readonly Uint8Array[], size: number): Uint8Array {
+  const whole = new Uint8Array(size)
+  let at = 0
+  for (const part of parts) {
+    whole.set(part, at)
+    at += part.length
+  }
+  assert(at === size, 'the parts have the counted size')
+  return whole
+}
+
+function decodeHead(value: Uint8Array): SnapshotHead {
+  const reader = new ByteReader(value)
+  const version = reader.u8()
+  if (version !== snapshotVersion) {
+    throw new QuorateError(
+      'format-unsupported',
+      `the snapshot has version ${version}, supported is ${snapshotVersion}`,
+    )
+  }
+  const head = {
+    appliedIndex: reader.u53(),
+    appliedTerm: reader.u53(),
+    digest: reader.u32(),
+    revision: reader.u53(),
+    compactRevision: readRevision(reader),
+  }
+  reader.finish('the head of a snapshot')
+  return head
+}

@@ -1,0 +1,149 @@
+import { crc32c, present } from '../../base/util/index.ts'
+import type {
+  KeyRange,
+  Pair,
+  Store,
+  StoreReader,
+  TableName,
+  VisitPair,
+} from '../../replication/tables/index.ts'
+import { recordSize } from './rows.ts'
+
+/** All tables except `meta`, whose only row holds the content hash and so cannot be part of it. */
+export type StateTable = Exclude<TableName, 'meta'>
+export const stateTables: readonly StateTable[] = ['links', 'history', 'revisions', 'leases', 'sessions']
+
+const tableSeed: Readonly<Record<StateTable, number>> = {
+  links: 0x6c69_6e6b,
+  history: 0x6869_7374,
+  revisions: 0x7265_7669,
+  leases: 0x6c65_6173,
+  sessions: 0x7365_7373,
+}
+
+/** Hash of a row. It depends only on table, key and value. */
+export function rowHash(table: StateTable, key: Uint8Array, value: Uint8Array): number {
+  return scramble(crc32c(value, crc32c(key, tableSeed[table])))
+}
+
+export type BeforeWrite = (table: StateTable, key: Uint8Array, old: Uint8Array | undefined) => void
+
+/**
+ * All writes to the state go through this class. It maintains `rowCount`, the number of rows, and `contentHash`, the
+ * sum of their hashes, which does not depend on their order. The caller of a write passes the old value of the row
+ * (undefined when there is none), which it always knows.
+ */
+export class Tables implements StoreReader {
+  contentHash = 0
+  rowCount = 0
+  /** Called before each write. Set while a snapshot copies tables that change meanwhile. */
+  beforeWrite: BeforeWrite | undefined
+  readonly #store: Store
+
+  constructor(store: Store) {
+    this.#store = store
+  }
+
+  /** Called after the store was emptied. */
+  clear(): void {
+    this.contentHash = 0
+    this.rowCount = 0
+  }
+
+  get(table: TableName, key: Uint8Array): Uint8Array | undefined {
+    return this.#store.get(table, key)
+  }
+
+  peek(table: TableName, key: Uint8Array): Uint8Array | undefined {
+    return this.#store.peek(table, key)
+  }
+
+  range(table: TableName, range: KeyRange): IterableIterator<Pair> {
+    return this.#store.range(table, range)
+  }
+
+  scan(table: TableName, range: KeyRange, visit: VisitPair): boolean {
+    return this.#store.scan(table, range, visit)
+  }
+
+  /** Writes a row and returns its hash. */
+  put(table: StateTable, key: Uint8Array, value: Uint8Array, old: Uint8Array | undefined): number {
+    this.beforeWrite?.(table, key, old)
+    const hash = rowHash(table, key, value)
+    if (old === undefined) {
+      this.rowCount++
+      this.contentHash = (this.contentHash + hash) >>> 0
+    } else {
+      this.contentHash = (this.contentHash + hash - rowHash(table, key, old)) >>> 0
+    }
+    this.#store.put(table, key, value)
+    return hash
+  }
+
+  /** Adds a row of `revisions` and returns the hash of its record, which is equal on all replicas. */
+  putRevision(key: Uint8Array, row: Uint8Array): number {
+    this.beforeWrite?.('revisions', key, undefined)
+    const size = recordSize(row)
+    const record = crc32c(row, crc32c(key, tableSeed.revisions), 0, size)
+    this.rowCount++
+    this.contentHash = (this.contentHash + scramble(crc32c(row, record, size))) >>> 0
+    this.#store.put('revisions', key, row)
+    return scramble(record)
+  }
+
+  delete(table: StateTable, key: Uint8Array, old: Uint8Array): void {
+    this.beforeWrite?.(table, key, old)
+    this.rowCount--
+    this.contentHash = (this.contentHash - rowHash(table, key, old)) >>> 0
+    this.#store.delete(table, key)
+  }
+
+  /** Deletes a row that must exist, when the caller does not have its value. */
+  deletePresent(table: StateTable, key: Uint8Array): void {
+    this.delete(table, key, present(this.get(table, key), `a required row of ${table} is missing`))
+  }
+
+  /** Deletes all rows whose keys begin with `prefix`. */
+  deletePrefix(table: StateTable, prefix: Uint8Array): void {
+    const rows = [...this.range(table, prefixRange(prefix))]
+    for (const row of rows) this.delete(table, row.key, row.value)
+  }
+}
+
+/** Range of all keys that begin with `prefix`. */
+export function prefixRange(prefix: Uint8Array): KeyRange {
+  const end = prefix.slice()
+  for (let last = end.length - 1; last >= 0; last--) {
+    if (end[last] === 0xff) continue
+    end[last] = (end[last] as number) + 1
+    return { first: prefix, end: end.subarray(0, last + 1) }
+  }
+  return { first: prefix }
+}
+
+// ---- hashes -----------------------------------------------------------------------------------------------
+
+/**
+ * Mixes the bits of a 32-bit number (murmur3's finalizer), so that sums and chains of such numbers spread. Each result
+ * has one input.
+ */
+function scramble(value: number): number {
+  let hash = value
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b)
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35)
+  return (hash ^ (hash >>> 16)) >>> 0
+}
+
+/**
+ * Chains `part` into a digest. For the same `part`, different digests stay different. So a replica that once differs
+ * continues to differ, unless a later difference cancels the first one (1 in 2^32).
+ */
+export function chainDigest(digest: number, part: number): number {
+  const turned = (digest << 5) | (digest >>> 27)
+  return (scramble(turned ^ part) + 0x9e3779b9) >>> 0
+}
+
+/** Chains a counter below 2^53 as two parts. */
+export function chainCounter(digest: number, value: number): number {
+  return chainDigest(chainDigest(digest, value >>> 0), Math.floor(value / 0x1_0000_0000))
+}

@@ -1,0 +1,241 @@
+import { assert } from '../../base/util/index.ts'
+import type { Compaction } from './compaction.ts'
+import type { WatchEvent } from './contract.ts'
+import type { Change, KeySpace } from './key-space.ts'
+import { RevisionEvents } from './revision-events.ts'
+import { rowModRevision } from './rows.ts'
+import { WatchRegistry } from './watch-registry.ts'
+import {
+  eventSize,
+  pastChanges,
+  pastRowsPerSlice,
+  type Watcher,
+  type WatcherStream,
+  wantsKind,
+} from './watcher.ts'
+
+export interface WatchLimits {
+  /** Maximum size of the recent events in memory. Watchers that are further behind read from the store. */
+  readonly tailBytesMax: number
+  /** Maximum number of revisions queued for one watcher. After that it reads from the store. */
+  readonly pendingRevisionsMax: number
+  /** Maximum number of watchers of one stream. Its queued answers have twice this limit. */
+  readonly watchersPerStreamMax: number
+}
+
+export const defaultWatchLimits: WatchLimits = {
+  tailBytesMax: 16 * 1024 * 1024,
+  pendingRevisionsMax: 1024,
+  watchersPerStreamMax: 100_000,
+}
+
+/** What a group of watchers wants of a change. Each includes the ones before. */
+const wishes = { nothing: 0, event: 1, previous: 2 } as const
+const askedGroupSizeMin = 8
+
+interface OpenRevision {
+  readonly events: WatchEvent[]
+  readonly watchers: Set<Watcher>
+  bytes: number
+}
+
+/**
+ * The part that all watch streams share: the registry of watchers, recent events, and the streams to wake.
+ *
+ * An event exists once in memory. Each matching watcher only queues the revision number. A slow watcher finds the
+ * events of its revisions in `#tail`. A slower one reads them from the store with its own cursor and queues nothing.
+ */
+export class WatchHub {
+  readonly keys: KeySpace
+  readonly compaction: Compaction
+  readonly limits: WatchLimits
+  readonly streams: Set<WatcherStream> = new Set()
+  /** Watchers that search the past in the background. */
+  readonly searching: Set<Watcher> = new Set()
+  /** Streams with a progress request that cannot be answered yet. */
+  readonly awaitingProgress: Set<WatcherStream> = new Set()
+  isRestoring = false
+  readonly #registry: WatchRegistry<Watcher> = new WatchRegistry()
+  /** Recent events by revision, oldest first. */
+  readonly #tail = new Map<number, RevisionEvents>()
+  readonly #tailBytes = new Map<number, number>()
+  #tailSize = 0
+  /** Changes of the current command that have watchers. */
+  #open: OpenRevision | undefined
+  /** The wishes of large groups in the current command. */
+  readonly #asked = {
+    put: new Map<ReadonlySet<Watcher>, number>(),
+    delete: new Map<ReadonlySet<Watcher>, number>(),
+  }
+  /** Streams whose `onReady` must be called. */
+  #woken: WatcherStream[] = []
+
+  constructor(keys: KeySpace, compaction: Compaction, limits: WatchLimits) {
+    this.keys = keys
+    this.compaction = compaction
+    this.limits = limits
+  }
+
+  get watcherCount(): number {
+    return this.#registry.size
+  }
+
+  get keyBytes(): number {
+    return this.#registry.keyBytes
+  }
+
+  register(watcher: Watcher): void {
+    this.#registry.add(watcher.watched, watcher)
+    this.keys.onChange = this.#onChange
+  }
+
+  unregister(watcher: Watcher): void {
+    this.#registry.remove(watcher.watched, watcher)
+    this.searching.delete(watcher)
+    if (this.#registry.size === 0) this.keys.onChange = undefined
+  }
+
+  // ---- changes --------------------------------------------------------------------------------------------
+
+  /** Called for each change of the current command. */
+  readonly #onChange = (change: Change): void => {
+    const { isPut, pair, oldRow } = change
+    const open = this.#open ?? { events: [], watchers: new Set(), bytes: 0 }
+    let wish: number = wishes.nothing
+    this.#registry.visit(pair.key, (group) => {
+      wish = Math.max(wish, this.#wishOf(group, change, open))
+    })
+    if (wish === wishes.nothing) return
+    this.#open = open
+    // This revision is too large for memory. Its watchers will read it from the store.
+    if (open.bytes > this.limits.tailBytesMax) return
+    const previous =
+      wish === wishes.previous && oldRow !== undefined ? this.#previous(pair, oldRow) : undefined
+    const event: WatchEvent = { kind: isPut ? 'put' : 'delete', pair, previous }
+    open.events.push(event)
+    open.bytes += eventSize(event)
+  }
+
+  /** Adds the watchers of the group that get the change. A command that changes many keys asks a large group only once. */
+  #wishOf(group: ReadonlySet<Watcher>, { isPut, pair }: Change, open: OpenRevision): number {
+    const asked = group.size < askedGroupSizeMin ? undefined : this.#asked[isPut ? 'put' : 'delete']
+    let wish = asked?.get(group)
+    if (wish !== undefined) return wish
+    wish = wishes.nothing
+    for (const watcher of group) {
+      if (watcher.isBehind || watcher.cursor > pair.modRevision || !wantsKind(watcher, isPut)) continue
+      open.watchers.add(watcher)
+      wish = Math.max(wish, watcher.previous ? wishes.previous : wishes.event)
+    }
+    asked?.set(group, wish)
+    return wish
+  }
+
+  #previous(pair: { key: Uint8Array; modRevision: number }, oldRow: Uint8Array): WatchEvent['previous'] {
+    // A key can change twice in one revision. Watchers get the value from before the revision.
+    if (rowModRevision(oldRow) === pair.modRevision) return this.keys.pairAt(pair.key, pair.modRevision - 1)
+    return this.keys.pairOfRow(oldRow)
+  }
+
+  /** Called after each command with the revision of the store. */
+  commandApplied(revision: number): void {
+    if (this.#asked.put.size > 0) this.#asked.put.clear()
+    if (this.#asked.delete.size > 0) this.#asked.delete.clear()
+    const open = this.#open
+    if (open !== undefined) {
+      this.#open = undefined
+      if (open.bytes <= this.limits.tailBytesMax) this.#remember(revision, open)
+      for (const watcher of open.watchers) watcher.stream.queueRevision(watcher, revision)
+    }
+    this.offerProgress()
+    this.wake()
+  }
+
+  #remember(revision: number, open: OpenRevision): void {
+    this.#tail.set(revision, new RevisionEvents(open.events))
+    this.#tailBytes.set(revision, open.bytes)
+    this.#tailSize += open.bytes
+    for (const [oldest, bytes] of this.#tailBytes) {
+      if (this.#tailSize <= this.limits.tailBytesMax) break
+      this.#tail.delete(oldest)
+      this.#tailBytes.delete(oldest)
+      this.#tailSize -= bytes
+    }
+    assert(this.#tailSize <= this.limits.tailBytesMax, 'the size of the events in memory is limited')
+  }
+
+  /** The events of a revision, or undefined when they have left memory. */
+  tailAt(revision: number): RevisionEvents | undefined {
+    return this.#tail.get(revision)
+  }
+
+  // ---- wake-ups -------------------------------------------------------------------------------------------
+
+  /** Schedules the `onReady` call of a drained stream that has output again. */
+  wakeLater(stream: WatcherStream): void {
+    this.#woken.push(stream)
+  }
+
+  /** Calls `onReady` of the scheduled streams. Must come last, when the state is consistent again. */
+  wake(): void {
+    while (this.#woken.length > 0) {
+      const woken = this.#woken
+      this.#woken = []
+      for (const stream of woken) stream.callReady()
+    }
+  }
+
+  offerProgress(): void {
+    for (const stream of this.awaitingProgress) stream.offerProgress()
+  }
+
+  // ---- background search ----------------------------------------------------------------------------------
+
+  /**
+   * Advances one watcher to its next matching revision, in a bounded step. Returns false when no watcher is searching.
+   */
+  search(): boolean {
+    const [watcher] = this.searching
+    if (watcher === undefined || this.isRestoring) return false
+    this.searching.delete(watcher)
+    const outcome = this.#searchStep(watcher)
+    if (outcome === 'more') this.searching.add(watcher)
+    else watcher.stream.searchEnded(watcher, outcome === 'end')
+    this.offerProgress()
+    this.wake()
+    return this.searching.size > 0
+  }
+
+  #searchStep(watcher: Watcher): 'found' | 'end' | 'more' {
+    // The stream will end this watcher with `compacted`.
+    if (watcher.cursor < this.keys.compactRevision) return 'found'
+    let rows = 0
+    for (const { revision, sub, record } of pastChanges(this.keys, watcher)) {
+      watcher.cursor = revision
+      watcher.cursorSub = sub
+      if (record !== undefined) return 'found'
+      watcher.cursorSub = sub + 1
+      if (++rows === pastRowsPerSlice) return 'more'
+    }
+    return 'end'
+  }
+
+  // ---- a snapshot replaces the state ----------------------------------------------------------------------
+
+  beginRestore(): void {
+    this.isRestoring = true
+    this.#tail.clear()
+    this.#tailBytes.clear()
+    this.#tailSize = 0
+    this.#open = undefined
+    this.searching.clear()
+    for (const stream of this.streams) stream.fallBehind(this.keys.revision)
+  }
+
+  finishRestore(): void {
+    this.isRestoring = false
+    for (const stream of this.streams) stream.resume()
+    this.offerProgress()
+    this.wake()
+  }
+}

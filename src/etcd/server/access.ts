@@ -1,0 +1,151 @@
+/**
+ * The access checks of the services. Each method has a rule in `method-rules.ts`. The keys that a request names are checked where
+ * it takes effect: `propose` calls `checkWrite`, and each read calls `checkRead` after its read barrier.
+ */
+
+import { emptyBytes } from '../../base/util/index.ts'
+import { type Credentials, isSamePassword, type LeaseKeys } from '../../cluster/auth/index.ts'
+import { type GrpcCall, GrpcError, grpcStatus } from '../../net/grpc/index.ts'
+import {
+  type Applied,
+  everyKey,
+  type KeyValue,
+  type Operation,
+  type OperationResult,
+  type SessionStamp,
+  type WriteCommand,
+} from '../mvcc/index.ts'
+import type { EtcdNode, NodeAccess } from './node.ts'
+
+/** What tells the user of a call. */
+type Client = Pick<GrpcCall, 'metadata' | 'clientName'>
+
+/**
+ * The user of a call: from its token, else from the client's certificate. Undefined: it has neither. Error:
+ * `auth-token-invalid`.
+ */
+function userOf({ authenticator }: NodeAccess, { metadata, clientName }: Client): string | undefined {
+  const token = metadata.get('token') ?? metadata.get('authorization')
+  if (token !== undefined) return authenticator.userOfToken(token.replace(/^Bearer +/i, ''))
+  return clientName
+}
+
+/** Runs `check` with the user of a call, if access control is on. For what is neither a read nor a write of keys. */
+export function checkUser(
+  { access }: EtcdNode,
+  call: GrpcCall,
+  check: (control: NodeAccess['control'], user: string | undefined) => void,
+): void {
+  if (access?.control.isEnabled) check(access.control, userOf(access, call))
+}
+
+/** Throws unless the client may read what `operation` names. Call it after the read barrier, in the turn of the read. */
+export function checkRead(node: EtcdNode, call: GrpcCall, operation: Operation): void {
+  checkUser(node, call, (control, user) => control.checkOperation(user, operation, leaseKeysOf(node)))
+}
+
+/**
+ * Throws unless the client may do `write`, and use the lease of its session. Call it in the turn in which the command gets its
+ * access version.
+ */
+export function checkWrite(
+  node: EtcdNode,
+  call: GrpcCall,
+  write: WriteCommand,
+  session?: SessionStamp,
+): void {
+  checkUser(node, call, (control, user) => {
+    if (session !== undefined) control.checkLease(user, 'write', session.session, leaseKeysOf(node))
+    switch (write.kind) {
+      case 'put':
+      case 'deleteRange':
+      case 'transaction':
+        return control.checkOperation(user, write, leaseKeysOf(node))
+      case 'leaseGrant':
+        return control.checkAuthenticated(user)
+      case 'leaseRevoke':
+        // It deletes the keys.
+        return control.checkLease(user, 'write', write.id, leaseKeysOf(node))
+      case 'compact':
+        // It takes the history of all keys, which whoever may write them all can also overwrite.
+        return control.checkInterval(user, 'write', everyKey)
+      default:
+        return control.checkAdmin(user)
+    }
+  })
+}
+
+/**
+ * Throws unless the client may read all keys in the answer to a request of a session. It can be the stored answer to somebody
+ * else, if the client uses a session that is not its own.
+ */
+export function checkAnswer(node: EtcdNode, call: GrpcCall, result: Applied['result']): void {
+  checkUser(node, call, (control, user) => {
+    for (const { key } of pairsIn(result)) {
+      control.checkInterval(user, 'read', { key, rangeEnd: emptyBytes })
+    }
+  })
+}
+
+function pairsIn(result: Applied['result'] | OperationResult): readonly KeyValue[] {
+  switch (result.kind) {
+    case 'range':
+      return result.pairs
+    case 'put':
+      return result.previous === undefined ? [] : [result.previous]
+    case 'deleteRange':
+      return result.previous
+    case 'transaction':
+      return result.results.flatMap(pairsIn)
+    default:
+      return []
+  }
+}
+
+/** For `checkLease`: the keys that are attached to a lease on this member. */
+export function leaseKeysOf({ core }: EtcdNode): LeaseKeys {
+  return (lease, skipTo) => core.leaseKeys(lease, skipTo)
+}
+
+/**
+ * The user of a stream. Its token is checked when it is first needed. A stream can last longer than its token, but it must be
+ * opened again after the password has changed, and after access control was switched on.
+ */
+export class StreamUser {
+  readonly #access: NodeAccess
+  readonly #call: Client
+  /** Before access control was on, clients could not get a token. */
+  readonly #couldHaveToken: boolean
+  /** Version of `access` at which the user was last checked. Undefined before that. */
+  #version: number | undefined
+  #name: string | undefined
+  #credentials: Credentials | undefined
+
+  constructor(access: NodeAccess, call: Client) {
+    this.#access = access
+    this.#call = call
+    this.#couldHaveToken = access.control.isEnabled
+  }
+
+  /** Errors: `auth-token-invalid`; Unavailable, after which clients open the stream again. */
+  get name(): string | undefined {
+    const { control } = this.#access
+    const { version } = control
+    if (this.#version === version) return this.#name
+    if (this.#version === undefined) {
+      this.#name = userOf(this.#access, this.#call)
+      if (this.#name === undefined && !this.#couldHaveToken) throw streamOutdated()
+      this.#credentials = this.#current
+    } else if (!isSamePassword(this.#credentials, this.#current)) throw streamOutdated()
+    this.#version = version
+    return this.#name
+  }
+
+  get #current(): Credentials | undefined {
+    return this.#name === undefined ? undefined : this.#access.control.user(this.#name)?.credentials
+  }
+}
+
+export function streamOutdated(): GrpcError {
+  return new GrpcError(grpcStatus.unavailable, 'quorate: the users have changed: open the stream again')
+}

@@ -1,0 +1,104 @@
+import { concatBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { encodeRows } from '../../kafka/backup/index.ts'
+import type { GrpcMethod } from '../../net/grpc/index.ts'
+import {
+  decodeOpenBackupRequest,
+  decodeReadBackupRequest,
+  decodeRedisBackupRequest,
+  encodeOpenBackupResponse,
+  encodeReadBackupResponse,
+  encodeRedisBackupResponse,
+} from '../codec/index.ts'
+import type { LeaderMonitor } from './leader-monitor.ts'
+import { requireRoot, rootCheck } from './method-rules.ts'
+import { localRules, streaming, waitOptions } from './methods.ts'
+import type { EtcdNode } from './node.ts'
+import { type ResponseStream, serverStreaming } from './response-stream.ts'
+
+const messageBytes = 512 * 1024
+
+/** quorate.Backup of docs/quorate.proto: topics and Redis data for `quorate backup save`. */
+export function backupService(node: EtcdNode, monitor: LeaderMonitor): [string, GrpcMethod][] {
+  const method = (serve: Parameters<typeof serverStreaming>[0]): GrpcMethod =>
+    streaming(node, localRules, monitor, serverStreaming(serve))
+  return [
+    [
+      '/quorate.Backup/Open',
+      { ...method((request, responses) => open(node, request, responses)), isEndless: true },
+    ],
+    ['/quorate.Backup/Read', method((request, responses) => read(node, request, responses))],
+    ['/quorate.Backup/Redis', method((request, responses) => sendRedis(node, request, responses))],
+  ]
+}
+
+type Topics = NonNullable<EtcdNode['topicBackups']>
+
+function topicsOf({ topicBackups }: EtcdNode): Topics {
+  if (topicBackups === undefined) throw new QuorateError('unimplemented', 'this member has no topics')
+  return topicBackups
+}
+
+/** Sends the state, and holds it until the client ends the call. */
+async function open(node: EtcdNode, request: Uint8Array, responses: ResponseStream): Promise<void> {
+  decodeOpenBackupRequest(request)
+  await requireRoot(node, responses.call)
+  const checkRoot = rootCheck(node, responses.call)
+  const { rows, close } = await topicsOf(node).open(waitOptions(node, responses.call).timeoutMs)
+  try {
+    let lines: Uint8Array[] = []
+    let bytes = 0
+    const send = async (): Promise<void> => {
+      checkRoot()
+      await responses.send(encodeOpenBackupResponse({ rows: concatBytes(lines) }))
+      lines = []
+      bytes = 0
+      await node.time.yieldTurn()
+    }
+    for (const line of encodeRows(rows)) {
+      lines.push(line)
+      bytes += line.length
+      if (bytes >= messageBytes) await send()
+      if (responses.isClosed) return
+    }
+    await send()
+    if (!responses.isClosed) await new Promise<void>((resolve) => responses.whenClosed(resolve))
+  } finally {
+    close()
+  }
+}
+
+async function read(node: EtcdNode, request: Uint8Array, responses: ResponseStream): Promise<void> {
+  const { partition, offset, end } = decodeReadBackupRequest(request)
+  await requireRoot(node, responses.call)
+  const topics = topicsOf(node)
+  const checkRoot = rootCheck(node, responses.call)
+  for (let next = offset; !responses.isClosed; ) {
+    try {
+      const part = await topics.read(partition, { offset: next, end, bytesMax: messageBytes })
+      // Without its last message, the client knows that the topic was deleted.
+      if (part === undefined) return
+      checkRoot()
+      next = part.next
+      const { start } = part
+      const complete = next >= end
+      await responses.send(encodeReadBackupResponse({ batches: concatBytes(part.batches), start, complete }))
+      if (complete) return
+    } catch (error) {
+      // Old records were deleted while they were read. The rest begins later.
+      if (!isQuorateError(error, 'offset-out-of-range')) throw error
+      await node.time.yieldTurn()
+    }
+  }
+}
+
+async function sendRedis(node: EtcdNode, request: Uint8Array, responses: ResponseStream): Promise<void> {
+  decodeRedisBackupRequest(request)
+  await requireRoot(node, responses.call)
+  if (node.redisBackup === undefined) throw new QuorateError('unimplemented', 'this member has no Redis data')
+  const checkRoot = rootCheck(node, responses.call)
+  for await (const part of node.redisBackup()) {
+    if (responses.isClosed) return
+    checkRoot()
+    await responses.send(encodeRedisBackupResponse(part))
+  }
+}

@@ -1,0 +1,87 @@
+import { compareIds, QuorateError } from '../../base/util/index.ts'
+import type { GrpcMethod } from '../../net/grpc/index.ts'
+import type { Member } from '../../replication/groups/index.ts'
+import {
+  decodeMemberAddRequest,
+  decodeMemberIdRequest,
+  decodeMemberListRequest,
+  decodeMemberUpdateRequest,
+  encodeMemberAddResponse,
+  encodeMembersResponse,
+  type Member as MemberMessage,
+} from '../codec/index.ts'
+import { headerAt, longWaitOptions, readRules, unary, waitOptions, writeRules } from './methods.ts'
+import type { EtcdNode } from './node.ts'
+
+/** etcdserverpb.Cluster. As in etcd, the response headers have no revision. */
+export function clusterService(node: EtcdNode): [string, GrpcMethod][] {
+  const { group } = node
+  const answer = (members: readonly Member[]): Uint8Array =>
+    encodeMembersResponse({ header: headerAt(node, 0), members: membersOf(members) })
+  return [
+    [
+      '/etcdserverpb.Cluster/MemberList',
+      unary(node, readRules, async (bytes, call) => {
+        if (decodeMemberListRequest(bytes).linearizable) await group.readBarrier(waitOptions(node, call))
+        return answer(group.members())
+      }),
+    ],
+    [
+      '/etcdserverpb.Cluster/MemberAdd',
+      unary(node, writeRules, async (bytes, call) => {
+        const { peerUrls, isLearner } = decodeMemberAddRequest(bytes)
+        checkPeerUrls(peerUrls)
+        const { added, members } = await group.addMember(peerUrls, isLearner, longWaitOptions(node, call))
+        const header = headerAt(node, 0)
+        return encodeMemberAddResponse({ header, member: memberOf(added), members: membersOf(members) })
+      }),
+    ],
+    [
+      '/etcdserverpb.Cluster/MemberRemove',
+      unary(node, writeRules, async (bytes, call) => {
+        const { id } = decodeMemberIdRequest(bytes)
+        await node.handOver?.(id)
+        if ((await node.dataMembers?.remove(id)) === true) return answer(group.members())
+        return answer(await group.removeMember(id, longWaitOptions(node, call)))
+      }),
+    ],
+    [
+      '/etcdserverpb.Cluster/MemberUpdate',
+      unary(node, writeRules, async (bytes, call) => {
+        const { id, peerUrls } = decodeMemberUpdateRequest(bytes)
+        // For an unknown member, etcd reports "member not found" even if the URLs are invalid too.
+        if (group.members().some((member) => member.id === id)) checkPeerUrls(peerUrls)
+        return answer(await group.updateMember(id, peerUrls, longWaitOptions(node, call)))
+      }),
+    ],
+    [
+      '/etcdserverpb.Cluster/MemberPromote',
+      unary(node, writeRules, async (bytes, call) =>
+        answer(await group.promoteMember(decodeMemberIdRequest(bytes).id, longWaitOptions(node, call))),
+      ),
+    ],
+  ]
+}
+
+/** http(s)://host:port without a path, or a unix socket, as in etcd's types.NewURLs. */
+const peerUrl = /^\s*(https?:\/\/(\[[0-9a-fA-F:.%]+\]|[^\s/:?#[\]@]*):\d*|unixs?:\/\/\S+)\s*$/
+
+function checkPeerUrls(urls: readonly string[]): void {
+  const bad = urls.length === 0 ? 'no URL' : urls.find((url) => !peerUrl.test(url))
+  if (bad !== undefined) throw new QuorateError('member-urls-invalid', bad)
+}
+
+function membersOf(members: readonly Member[]): MemberMessage[] {
+  return [...members].sort((left, right) => compareIds(left.id, right.id)).map(memberOf)
+}
+
+/** A member that was added as a voter is reported as one, also while it is still a learner that catches up. */
+function memberOf(member: Member): MemberMessage {
+  return {
+    id: member.id,
+    name: member.name,
+    peerUrls: member.peerUrls,
+    clientUrls: member.clientUrls,
+    isLearner: member.isLearner && !member.promoteWhenReady,
+  }
+}

@@ -1,0 +1,138 @@
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import type { GrpcCall, GrpcMethod } from '../../net/grpc/index.ts'
+import type { LoggedEntry } from '../../replication/groups/index.ts'
+import {
+  decodeLogRequest,
+  encodeLogResponse,
+  type LogEntry,
+  type LogRequest,
+  type LogResponse,
+} from '../codec/index.ts'
+import { type CommandDescription, describeCommand } from '../mvcc/index.ts'
+import { requireRoot } from './method-rules.ts'
+import { headerAt, localRules, unary } from './methods.ts'
+import type { EtcdNode } from './node.ts'
+
+const entriesDefault = 100
+const entriesMax = 1_000
+/** An answer ends before the entry that would exceed this, but has at least one. */
+const answerBytesMax = 1024 * 1024
+/** Payloads that one answer may read, and one step of it. Between two steps, other work has its turn. */
+const readBytesMax = 16 * 1024 * 1024
+const stepBytes = 128 * 1024
+const waitMsMax = 5_000
+
+/** quorate.Log of docs/quorate.proto: the entries of the replicated log, for people. */
+export function logService(node: EtcdNode): [string, GrpcMethod][] {
+  return [['/quorate.Log/Read', unary(node, localRules, (bytes, call) => read(node, bytes, call))]]
+}
+
+async function read(node: EtcdNode, bytes: Uint8Array, call: GrpcCall): Promise<Uint8Array> {
+  const request = decodeLogRequest(bytes)
+  if (request.wait && request.first > 0) {
+    await waitForEntry(node, request.first, call)
+    // The client may have lost the role meanwhile.
+    await requireRoot(node, call, true)
+  }
+  return encodeLogResponse(await answerOf(node, request, call))
+}
+
+/** Resolves when the entry is applied, or after a few seconds. */
+async function waitForEntry({ group }: EtcdNode, index: number, call: GrpcCall): Promise<void> {
+  const timeoutMs = Math.min(waitMsMax, (call.timeoutMs ?? Number.POSITIVE_INFINITY) / 2)
+  const isApplied = (): boolean => group.status().appliedIndex >= index
+  await group.waitApplied(isApplied, { timeoutMs }).catch((error: unknown) => {
+    if (!isQuorateError(error, 'revision-wait-timeout')) throw error
+  })
+}
+
+async function answerOf(node: EtcdNode, request: LogRequest, call: GrpcCall): Promise<LogResponse> {
+  const { group, core } = node
+  const { firstIndex, durableIndex, commitIndex, appliedIndex, leader } = group.status()
+  const limit = Math.min(Math.max(request.limit, 0) || entriesDefault, entriesMax)
+  const wanted = request.first > 0 ? request.first : durableIndex - limit + 1
+  const first = Math.max(wanted, firstIndex)
+  const end = Math.min(first + limit, durableIndex + 1)
+  return {
+    header: headerAt(node, core.revision),
+    entries: await readEntries(node, { first, end, values: request.values }, call),
+    firstIndex,
+    lastIndex: durableIndex,
+    commitIndex,
+    appliedIndex,
+    leader,
+    leaderName: group.members().find(({ id }) => id === leader)?.name ?? '',
+  }
+}
+
+async function readEntries(
+  { readLog, time, group }: EtcdNode,
+  { first, end, values }: { readonly first: number; readonly end: number; readonly values: boolean },
+  call: GrpcCall,
+): Promise<readonly LogEntry[]> {
+  if (readLog === undefined) throw new QuorateError('unimplemented', 'this member does not show its log')
+  const entries: LogEntry[] = []
+  let answerBytes = 0
+  let readBytes = 0
+  for (let next = first; next < end && readBytes < readBytesMax && !call.isCancelled; ) {
+    let step: readonly LoggedEntry[]
+    try {
+      step = await readLog(next, end, stepBytes)
+    } catch (error) {
+      // A new leader has replaced the rest.
+      if (isQuorateError(error, 'log-index-out-of-range')) break
+      if (!isQuorateError(error, 'log-released')) throw error
+      // A snapshot has replaced these entries. An answer has no gap.
+      if (entries.length > 0) break
+      next = Math.max(next + 1, group.status().firstIndex)
+      continue
+    }
+    for (const entry of step) {
+      const described = describeEntry(entry, values)
+      answerBytes += sizeOf(described)
+      if (answerBytes > answerBytesMax && entries.length > 0) return entries
+      entries.push(described)
+      readBytes += entry.size
+    }
+    next += step.length
+    await time.yieldTurn()
+  }
+  return entries
+}
+
+/** An entry as the API shows it. An entry of a newer build says so. */
+export function describeEntry(entry: LoggedEntry, values: boolean): LogEntry {
+  const { index, term, size, content } = entry
+  const common = { index, term, size, timeMs: 0, text: '', changes: [] }
+  if (content.kind === 'noop') return { ...common, kind: 'no-op', text: 'a leader begins its term' }
+  if (content.kind === 'configuration') {
+    const members = content.members.map(({ name, id, isLearner }) => {
+      return `${name || `new member ${id.toString(16)}`}${isLearner ? ' (learner)' : ''}`
+    })
+    return { ...common, kind: 'configuration', text: members.join(', ') }
+  }
+  const { kind, text, changes } = descriptionOf(content.command)
+  return {
+    ...common,
+    kind,
+    timeMs: content.timeMs,
+    text,
+    changes: changes.map((change) => ({ ...change, value: values ? change.value : undefined })),
+  }
+}
+
+function descriptionOf(command: Uint8Array): CommandDescription {
+  try {
+    return describeCommand(command)
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return { kind: 'unknown', text: error.message, changes: [] }
+  }
+}
+
+function sizeOf({ text, changes }: LogEntry): number {
+  return changes.reduce(
+    (size, { key, rangeEnd, value }) => size + key.length + rangeEnd.length + (value?.length ?? 0) + 16,
+    text.length + 64,
+  )
+}

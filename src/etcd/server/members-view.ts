@@ -1,0 +1,31 @@
+import { QuorateError } from '../../base/util/index.ts'
+import type { GrpcMethod } from '../../net/grpc/index.ts'
+import {
+  decodeExpectMemberRequest,
+  decodeMembersViewRequest,
+  encodeExpectMemberResponse,
+  encodeMembersViewResponse,
+} from '../codec/index.ts'
+import { headerAt, localRules, unary, writeRules } from './methods.ts'
+import type { EtcdNode } from './node.ts'
+
+/** quorate.Members of docs/quorate.proto: who is well, in the view of this member, and who may join without a vote. */
+export function membersViewService(node: EtcdNode): [string, GrpcMethod][] {
+  const view = (bytes: Uint8Array): Uint8Array => {
+    decodeMembersViewRequest(bytes)
+    if (node.viewMembers === undefined)
+      throw new QuorateError('unimplemented', 'this member does not watch the others')
+    return encodeMembersViewResponse({ header: headerAt(node, 0), ...node.viewMembers() })
+  }
+  const expect = async (bytes: Uint8Array): Promise<Uint8Array> => {
+    const { peerUrl } = decodeExpectMemberRequest(bytes)
+    if (node.dataMembers === undefined)
+      throw new QuorateError('unimplemented', 'this cluster has no data members')
+    await node.dataMembers.expect(peerUrl)
+    return encodeExpectMemberResponse({ header: headerAt(node, 0) })
+  }
+  return [
+    ['/quorate.Members/View', unary(node, localRules, view)],
+    ['/quorate.Members/Expect', unary(node, writeRules, expect)],
+  ]
+}

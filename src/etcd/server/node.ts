@@ -1,0 +1,124 @@
+import type { Entropy, Time } from '../../base/io/index.ts'
+import type { NodeId } from '../../base/util/index.ts'
+import type { AccessControl, Authenticator } from '../../cluster/auth/index.ts'
+import type { RecordTransactionResult, TopicBroker, TopicRecord } from '../../kafka/broker/index.ts'
+import type { CallOptions, Group, LoggedEntry, MemberQuestions } from '../../replication/groups/index.ts'
+import type { MembersViewResponse } from '../codec/index.ts'
+import type { Applied, ConsistentCoreReads, TransactionOperation } from '../mvcc/index.ts'
+
+/** The node that the etcd services run on. */
+export interface EtcdNode {
+  /** Replicates writes, and confirms that reads are linearizable. */
+  readonly group: Group<Applied>
+  /** Where other modules also answer questions. Default: the services answer alone. */
+  readonly questions?: MemberQuestions
+  /** The state machine of this member. The services only read it. */
+  readonly core: ConsistentCoreReads
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly maintenance: MaintenanceHooks
+  /** Limits the size of the store. `reserve` is called before a write is proposed. Error: `disk-full`. Default: no limit. */
+  readonly quota?: { reserve(bytes: number): void }
+  readonly options: EtcdOptions
+  /** Who may do what. Default: the member has no users, and everybody may do everything. */
+  readonly access?: NodeAccess
+  /** Called when a proposal fails, also when its outcome is unknown. */
+  readonly proposalFailed?: () => void
+  /** Changes keys and appends records to topics. Default: the member has no topics. */
+  readonly transact?: (
+    transaction: TransactionOperation,
+    records: readonly TopicRecord[],
+    options: CallOptions & {
+      readonly commandBytesMax: number
+      /** Checks the permission, and returns the version of permissions at which the client had it. */
+      accessVersion(): number | undefined
+    },
+  ) => Promise<RecordTransactionResult>
+  /** Default: the member has no topics. */
+  readonly topicBackups?: Pick<TopicBroker['backups'], 'open' | 'read'>
+  /** The Redis data of the cluster in parts. The last one has the summary. Default: the member has none. */
+  readonly redisBackup?: () => AsyncIterable<{ readonly updates: Uint8Array; readonly summary: string }>
+  /**
+   * Returns durable entries of [first, end): at least one, then as many as fit into `bytesMax`. Errors: `log-released`,
+   * `log-index-out-of-range`, `data-damaged`. Default: the member does not show its log.
+   */
+  readonly readLog?: (first: number, end: number, bytesMax: number) => Promise<readonly LoggedEntry[]>
+  /** How this member sees all others. Default: it does not watch them. */
+  readonly viewMembers?: () => MembersView
+  /** Resolves when a member may be removed, because others have its data of Redis clients. Error: `cluster-unhealthy`. */
+  readonly handOver?: (id: NodeId) => Promise<void>
+  /** The members without a vote and without the log. Default: the cluster has none. */
+  readonly dataMembers?: {
+    /** Lets a node with this peer URL join. Errors: `address-invalid`, and those of a proposal. */
+    expect(peerUrl: string): Promise<void>
+    /** Resolves with false if there is no such data member. Errors: those of a proposal. */
+    remove(id: NodeId): Promise<boolean>
+  }
+}
+
+export type MembersView = Omit<MembersViewResponse, 'header'>
+
+export interface NodeAccess {
+  readonly control: AccessControl
+  readonly authenticator: Authenticator
+}
+
+export interface EtcdOptions {
+  /** Reported by Status. Clients parse it as a semantic version. */
+  readonly version: string
+  /** Storage version that Status and Snapshot report. */
+  readonly storageVersion: string
+  /** Limit for an encoded write request. */
+  readonly requestBytesMax: number
+  readonly transactionOperationsMax: number
+  readonly electionTimeoutMs: number
+  /** Interval of the progress notifications that idle watchers asked for. */
+  readonly progressNotifyIntervalMs: number
+  readonly watchersPerStreamMax: number
+  readonly watchersMax: number
+  readonly watchStreamsMax: number
+}
+
+export const defaultEtcdOptions: EtcdOptions = {
+  version: '3.6.0',
+  storageVersion: '3.6.0',
+  requestBytesMax: 1.5 * 1024 * 1024,
+  transactionOperationsMax: 128,
+  electionTimeoutMs: 1000,
+  progressNotifyIntervalMs: 10 * 60 * 1000,
+  watchersPerStreamMax: 100_000,
+  watchersMax: 1_000_000,
+  watchStreamsMax: 10_000,
+}
+
+/** Operations on this member alone. Optional ones have a default, so that tests and the simulator can omit them. */
+export interface MaintenanceHooks {
+  /** In bytes: size of the store's file, the part in use, and the configured quota (0: no quota). */
+  sizes(): { total: number; inUse: number; quota: number }
+  /** Known alarms of all members. */
+  alarms(): readonly Alarm[]
+  /** Resolves after this member had the time to clear the alarms whose cause is gone. Default: at once. */
+  settleAlarms?(): Promise<void>
+  /** On the leader: see `ClusterAlarms.answer`. Default: the question is rejected. */
+  answerAlarms?(question: Uint8Array): Uint8Array
+  /** Returns free space to the file system in the background. */
+  defragment(): void
+  /** Resolves when this member's store has deleted everything below the current compact revision. */
+  compacted(timeoutMs: number): Promise<void>
+  /** A complete snapshot of this member's current state. Ends with an error soon after `isWanted` has become false. */
+  openSnapshot(isWanted: () => boolean): Promise<SnapshotDownload>
+  createSha256(): { update(bytes: Uint8Array): void; digest(): Uint8Array }
+}
+
+export interface Alarm {
+  readonly memberId: NodeId
+  readonly kind: 'noSpace' | 'corrupt'
+}
+
+export interface SnapshotDownload {
+  readonly sizeBytes: number
+  /** Returns exactly `size` bytes. The caller never reads past the end. */
+  read(position: number, size: number): Promise<Uint8Array>
+  /** Called exactly once, after all reads. */
+  close(): void
+}

@@ -1,0 +1,76 @@
+import { QuorateError } from '../../base/util/index.ts'
+import { AclDirectory } from '../../cluster/auth/index.ts'
+import type { GrpcCall, GrpcMethod } from '../../net/grpc/index.ts'
+import { decodeTransactRequest, encodeTransactResponse } from '../codec/index.ts'
+import { currentAccessVersion } from '../mvcc/index.ts'
+import { checkUser, checkWrite } from './access.ts'
+import { checkedTransaction, transactionResponse } from './kv.ts'
+import { headerAt, sessionOf, unary, waitOptions, writeRules } from './methods.ts'
+import type { EtcdNode } from './node.ts'
+import { checkReadsOfWrite } from './transaction-reads.ts'
+
+/** quorate.Records of docs/quorate.proto: transactions that change keys and append records to topics. */
+export function recordsService(node: EtcdNode): [string, GrpcMethod][] {
+  const acls = new AclDirectory(node.core.catalog)
+  return [
+    [
+      '/quorate.Records/Transact',
+      unary(node, writeRules, (bytes, call) => transact(node, acls, bytes, call)),
+    ],
+  ]
+}
+
+async function transact(
+  node: EtcdNode,
+  acls: AclDirectory,
+  bytes: Uint8Array,
+  call: GrpcCall,
+): Promise<Uint8Array> {
+  const { txn, records } = decodeTransactRequest(bytes)
+  const transaction = checkedTransaction(txn ?? { compare: [], success: [], failure: [] }, node.options)
+  const accessVersion = (): number | undefined => {
+    checkWrite(node, call, transaction)
+    checkTopics(node, acls, call, new Set(records.map(({ topic }) => topic)))
+    return currentAccessVersion(node.core.catalog)
+  }
+  accessVersion()
+  if (node.transact === undefined) throw new QuorateError('unimplemented', 'this member has no topics')
+  if (sessionOf(call.metadata) !== undefined)
+    throw new QuorateError(
+      'invalid-argument',
+      'Transact takes no session: put a compare into the transaction',
+    )
+  const topicRecords = records.map(({ headers, ...record }) => ({
+    ...record,
+    headers: headers.map(({ name: key, value }) => ({ key, value })),
+  }))
+  const options = {
+    ...waitOptions(node, call),
+    commandBytesMax: node.options.requestBytesMax,
+    accessVersion,
+  }
+  await checkReadsOfWrite(node, call, transaction)
+  const done = await node.transact(transaction, topicRecords, options)
+  return encodeTransactResponse({
+    txn: transactionResponse(headerAt(node, done.revision), done.result),
+    records: done.records.map(({ partition, offset = -1 }) => ({ partition, offset })),
+  })
+}
+
+/** Topics have the access rules of Kafka. */
+function checkTopics(node: EtcdNode, acls: AclDirectory, call: GrpcCall, topics: ReadonlySet<string>): void {
+  checkUser(node, call, (control, user) => {
+    if (user !== undefined && control.isRoot(user)) return
+    const rules = acls.at(control.version)
+    const client = { user, host: hostOf(call.peer) }
+    for (const topic of topics) {
+      if (!rules.allows(client, 'write', 'topic', topic))
+        throw new QuorateError('permission-denied', `no permission to write to the topic ${topic}`)
+    }
+  })
+}
+
+/** The address without the port. One of IPv4 is written as such, also when the server listens on IPv6. */
+function hostOf(peer: string): string {
+  return peer.replace(/:\d*$/, '').replace(/^::ffff:(?=\d+\.)/, '')
+}

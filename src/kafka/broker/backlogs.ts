@@ -1,0 +1,142 @@
+import type { Time } from '../../base/io/index.ts'
+import { startOfShare } from '../share-groups/index.ts'
+import { type EventLog, type PartitionState, startOfLast, unreadBytes } from '../state/index.ts'
+import { type BacklogStore, partitionName, type Topic } from './contract.ts'
+import type { EventGroup } from './event-group.ts'
+import type { Traffic } from './traffic.ts'
+
+export interface BacklogsOptions {
+  readonly time: Pick<Time, 'monotonicMs'>
+  readonly traffic: Traffic
+  /** The event group with the committed offsets. */
+  coordinator(): Pick<EventLog, 'consumerGroups' | 'clockMs'> | undefined
+  /** Error: `not-leader`. */
+  leaderOf(topic: Topic, partition: number): LeadingGroup
+}
+
+type LeadingGroup = Pick<EventGroup, 'partition' | 'propose'> & { readonly log: Pick<EventLog, 'sharesIn'> }
+
+/**
+ * A group that commits nothing for this time, although there is something to read, has no members or is stuck. It no longer
+ * counts: otherwise a group that nobody needs would stop the producers for ever. A Java consumer has to ask for records every
+ * five minutes, so a slow one is not mistaken for it.
+ */
+const silentMsMax = 10 * 60 * 1_000
+/** The committed offsets are read again after this time. */
+const checkMs = 100
+const partitionsMax = 10_000
+
+/** Up to where a consumer group or a share group has read a partition. */
+interface Place {
+  readonly group: string
+  readonly offset: number
+  /** Another value after each commit. */
+  readonly commit: unknown
+  /** How old the commit is, as far as a node knows that has not seen it happen. */
+  readonly ageMs: number
+}
+
+/** A group as it was when it was last looked at. */
+interface Reader {
+  readonly commit: unknown
+  /** When it committed this, or still had nothing to read. */
+  readonly activeMs: number
+}
+
+interface Readers {
+  readonly checkedMs: number
+  readonly byGroup: ReadonlyMap<string, Reader>
+  /** Offset of the slowest group that counts. Undefined: there is none. */
+  readonly slowest: number | undefined
+}
+
+/** What consumer groups have not read of the partitions that this node leads. */
+export class Backlogs implements BacklogStore {
+  readonly #options: BacklogsOptions
+  readonly #readers = new Map<string, Readers>()
+  readonly #drops = new Map<string, Promise<void>>()
+
+  constructor(options: BacklogsOptions) {
+    this.#options = options
+  }
+
+  bytes(topic: Topic, partition: number): number {
+    const name = partitionName(topic, partition)
+    const group = this.#options.leaderOf(topic, partition)
+    const state = group.partition(name)
+    const slowest = this.#slowest(name, group, state)
+    return slowest === undefined ? 0 : unreadBytes(state, slowest)
+  }
+
+  async drop(topic: Topic, partition: number, bytesMax: number, timeoutMs: number): Promise<void> {
+    const name = partitionName(topic, partition)
+    // Two at the same time would count records twice.
+    const running = this.#drops.get(name)
+    if (running !== undefined) {
+      await running
+      return
+    }
+    const drop = this.#drop(topic, name, partition, bytesMax, timeoutMs)
+    this.#drops.set(name, drop)
+    try {
+      await drop
+    } finally {
+      this.#drops.delete(name)
+    }
+  }
+
+  async #drop(
+    topic: Topic,
+    name: string,
+    partition: number,
+    bytesMax: number,
+    timeoutMs: number,
+  ): Promise<void> {
+    const { leaderOf, traffic } = this.#options
+    const group = leaderOf(topic, partition)
+    const state = group.partition(name)
+    const startOffset = startOfLast(bytesMax, state)
+    // What was committed a moment ago must not count as dropped.
+    const slowest = this.#slowest(name, group, state, 0)
+    const first = Math.max(state.startOffset, slowest ?? startOffset)
+    if (startOffset <= first) return
+    await group.propose({ kind: 'trim', trims: [{ partition: name, startOffset }] }, 'trimmed', timeoutMs)
+    traffic.dropped(topic, startOffset - first)
+  }
+
+  #slowest(
+    name: string,
+    group: LeadingGroup,
+    { stableOffset }: PartitionState,
+    ageMsMax = checkMs,
+  ): number | undefined {
+    const nowMs = this.#options.time.monotonicMs()
+    const before = this.#readers.get(name)
+    if (before !== undefined && nowMs - before.checkedMs < ageMsMax) return before.slowest
+    const byGroup = new Map<string, Reader>()
+    let slowest: number | undefined
+    for (const place of this.#places(name, group)) {
+      const { offset, commit } = place
+      const known = before?.byGroup.get(place.group)
+      let activeMs = nowMs
+      if (offset < stableOffset) {
+        activeMs = known !== undefined && known.commit === commit ? known.activeMs : nowMs - place.ageMs
+      }
+      byGroup.set(place.group, { commit, activeMs })
+      if (nowMs - activeMs < silentMsMax) slowest = Math.min(slowest ?? offset, offset)
+    }
+    if (this.#readers.size >= partitionsMax) this.#readers.clear()
+    this.#readers.set(name, { checkedMs: nowMs, byGroup, slowest })
+    return slowest
+  }
+
+  *#places(name: string, { log }: LeadingGroup): Generator<Place, void, void> {
+    const { consumerGroups, clockMs = 0 } = this.#options.coordinator() ?? {}
+    for (const commit of consumerGroups?.offsetsIn(name) ?? []) {
+      const { group, offset, committedMs } = commit
+      yield { group, offset, commit, ageMs: clockMs - committedMs }
+    }
+    for (const { group, state, version } of log.sharesIn(name))
+      yield { group, offset: startOfShare(state), commit: version, ageMs: 0 }
+  }
+}

@@ -1,0 +1,137 @@
+import type { Time } from '../../base/io/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import {
+  type BatchHeader,
+  batchHeaderBytes,
+  compressionCodec,
+  errorCodes,
+  RecordCursor,
+  readBatchHeader,
+} from '../codec/index.ts'
+import { PartitionGate, type RecordCompression } from '../segments/index.ts'
+import type { FoundRecord } from './contract.ts'
+import {
+  type AcceptedRecords,
+  checkRecords,
+  type RecordRules,
+  type RefusedRecords,
+  stepsPerSlice,
+} from './record-check.ts'
+
+/** Nearly all batches expand to less. */
+const ordinaryBytesMax = 16 * 1024 * 1024
+
+/** Work on the uncompressed records of a batch. It yields where other work may run. */
+type Scan<T> = (records: Uint8Array) => Generator<void, T, void>
+
+/** A partition, for a search by time. */
+export interface SearchedPartition {
+  /** The first batch whose header has this time or a later one, among those with records from `offset` on. */
+  findBatch(timestamp: number, offset: number): Promise<Uint8Array | undefined>
+  startOffset(): number
+}
+
+/**
+ * Reads the records inside batches. Only three batches are expanded at a time, which bounds the memory and the threads that
+ * clients can occupy. Large ones have a queue of their own, so they do not delay the others.
+ */
+export class BatchInspector {
+  readonly #compression: RecordCompression
+  readonly #time: Pick<Time, 'yieldTurn'>
+  readonly #ordinary = new PartitionGate(2)
+  readonly #large = new PartitionGate(1)
+  /** Each search holds a batch. */
+  readonly #searches = new PartitionGate(2)
+
+  constructor(compression: RecordCompression, time: Pick<Time, 'yieldTurn'>) {
+    this.#compression = compression
+    this.#time = time
+  }
+
+  /** For a batch that `checkProducedBatch` has accepted. */
+  async check(batch: Uint8Array, rules: RecordRules): Promise<AcceptedRecords | RefusedRecords> {
+    const header = readBatchHeader(batch)
+    try {
+      return await this.#scan(batch, header, (records) => checkRecords(header, records, rules))
+    } catch (error) {
+      if (!isQuorateError(error, 'frame-malformed', 'request-too-large', 'unimplemented')) throw error
+      let errorCode: number = errorCodes.invalidRecord
+      if (error.code === 'request-too-large') errorCode = errorCodes.messageTooLarge
+      if (error.code === 'unimplemented') errorCode = errorCodes.unsupportedCompressionType
+      return { errorCode, text: error.message, recordErrors: [] }
+    }
+  }
+
+  /**
+   * The first record with this time or a later one. A header only says where to look: the record with its time may have been
+   * deleted or compacted away. Errors: those of `findBatch`.
+   */
+  async find(partition: SearchedPartition, timestamp: number): Promise<FoundRecord | undefined> {
+    for (let offset = 0; ; ) {
+      const { next, found } = await this.#searches.run(() => this.#searchBatch(partition, timestamp, offset))
+      if (next === undefined) return found
+      offset = next
+    }
+  }
+
+  /** Searches the next batch that may have the record. `next`: where the search goes on. */
+  async #searchBatch(
+    partition: SearchedPartition,
+    timestamp: number,
+    from: number,
+  ): Promise<{ readonly next?: number; readonly found?: FoundRecord }> {
+    await this.#time.yieldTurn()
+    const batch = await partition.findBatch(timestamp, from)
+    if (batch === undefined) return {}
+    const header = readBatchHeader(batch)
+    const offset = Math.max(header.baseOffset, partition.startOffset())
+    const scan: Scan<FoundRecord | undefined> = (records) =>
+      findRecord(header, records, { offset, timestamp })
+    const found = await this.#scan(batch, header, scan).catch((error: unknown) => {
+      if (!isQuorateError(error, 'frame-malformed', 'request-too-large', 'unimplemented')) throw error
+      // Earlier releases stored such batches. From its start, a consumer misses nothing.
+      return { offset, timestamp: header.maxTimestamp, leaderEpoch: header.leaderEpoch }
+    })
+    return found === undefined ? { next: header.lastOffset + 1 } : { found }
+  }
+
+  /** Errors: `request-too-large`, and those of the codec and of `scan`. */
+  async #scan<T>(batch: Uint8Array, { codec }: BatchHeader, scan: Scan<T>): Promise<T> {
+    const bytes = batch.subarray(batchHeaderBytes)
+    if (codec === compressionCodec.none) return await this.#finish(scan(bytes))
+    const attempt = async (bytesMax: number): Promise<{ readonly result: T } | undefined> => {
+      const records = await this.#compression.expand(codec, bytes, bytesMax)
+      return records && { result: await this.#finish(scan(records)) }
+    }
+    const { expandedBytesMax } = this.#compression
+    const done =
+      (await this.#ordinary.run(() => attempt(Math.min(ordinaryBytesMax, expandedBytesMax)))) ??
+      (await this.#large.run(() => attempt(expandedBytesMax)))
+    if (done !== undefined) return done.result
+    throw new QuorateError('request-too-large', `the records expand to more than ${expandedBytesMax} bytes`)
+  }
+
+  async #finish<T>(work: Generator<void, T, void>): Promise<T> {
+    for (;;) {
+      const step = work.next()
+      if (step.done === true) return step.value
+      await this.#time.yieldTurn()
+    }
+  }
+}
+
+/** The first record that has at least this offset and this timestamp. */
+function* findRecord(
+  header: BatchHeader,
+  records: Uint8Array,
+  wanted: { readonly offset: number; readonly timestamp: number },
+): Generator<void, FoundRecord | undefined, void> {
+  let count = 0
+  for (const cursor = new RecordCursor(header, records); cursor.next(); ) {
+    const { offset, timestamp } = cursor
+    if (offset >= wanted.offset && timestamp >= wanted.timestamp)
+      return { offset, timestamp, leaderEpoch: header.leaderEpoch }
+    if (++count % stepsPerSlice === 0) yield
+  }
+  return undefined
+}

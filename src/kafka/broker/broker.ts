@@ -1,0 +1,587 @@
+import { type Disk, type Entropy, type Logger, sleep, type Time, type Timer } from '../../base/io/index.ts'
+import { formatId, hexFromBytes, isQuorateError, present, QuorateError } from '../../base/util/index.ts'
+import { type Applied, type CatalogChange, type CatalogReads, changeCatalog } from '../../etcd/mvcc/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
+import { noCompression, type RecordCompression } from '../segments/index.ts'
+import type {
+  AbortedTransaction,
+  AppendResult,
+  PartitionName,
+  PartitionProducer,
+  PartitionState,
+} from '../state/index.ts'
+import { commandsOf, segmentsOf } from './append-commands.ts'
+import { AppendListeners } from './append-listeners.ts'
+import { Backlogs } from './backlogs.ts'
+import { BatchInspector } from './batch-inspector.ts'
+import { Compactor } from './compactor.ts'
+import { ConfigurationTable } from './configuration-table.ts'
+import {
+  type Append,
+  type Broker,
+  type BrokerAddress,
+  type Configuration,
+  type FoundRecord,
+  type PartitionLeader,
+  partitionName,
+  type Topic,
+  type TopicConfiguration,
+} from './contract.ts'
+import { CoordinatorStore } from './coordinator-store.ts'
+import type { EventGroup } from './event-group.ts'
+import { EventGroups } from './event-groups.ts'
+import { firstGroupNumber, GroupPlanner } from './group-planner.ts'
+import { runHousekeeping } from './housekeeping.ts'
+import { offlineBrokers } from './offline-brokers.ts'
+import { Outbox } from './outbox.ts'
+import { ProducerIds } from './producer-ids.ts'
+import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-check.ts'
+import { PartitionShares } from './share-store.ts'
+import { TopicBackups } from './topic-backups.ts'
+import { brokersChange, deletesTopic, TopicTable, topicChange } from './topic-table.ts'
+import { Traffic } from './traffic.ts'
+import { TransactionCoordinator } from './transaction-coordinator.ts'
+import { Waiters } from './waiters.ts'
+
+export interface BrokerOptions {
+  readonly node: QuorateNode<Applied>
+  readonly catalog: CatalogReads
+  readonly disk: Disk
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly logger: Logger
+  readonly dataDirectory: string
+  /** Default: none. Then only uncompressed batches pass `checkRecords`. */
+  readonly compression?: RecordCompression
+  /** Memory for the last batches of all event groups. Default: 48 MiB. */
+  readonly recentBytesMax?: number
+  /** Event groups that new topics use, at most. Default: 32. */
+  readonly eventGroupsMax?: number
+}
+
+const defaultEventGroups = 32
+const tickMs = 100
+const housekeepingTicks = 100
+const registerTimeoutMs = 5_000
+/** In a new cluster, the members publish their versions within this time. Older members never do. */
+const versionWaitMs = 3_000
+const registerRetryMs = 1_000
+/** With twelve event groups, batches of 256 KiB still fit into the memory that is used again. */
+const defaultRecentBytes = 48 * 1024 * 1024
+
+/**
+ * The topics on this node. Topics, event groups and brokers are in the catalog of group 0. The records are in event groups, which
+ * every member runs.
+ */
+export class TopicBroker implements Broker {
+  readonly groups: CoordinatorStore
+  readonly transactions: TransactionCoordinator
+  readonly shares: PartitionShares
+  readonly traffic: Traffic = new Traffic()
+  readonly backlogs: Backlogs
+  /** Transactions that change keys and append records. */
+  readonly outbox: Outbox
+  readonly backups: TopicBackups
+  readonly #options: BrokerOptions
+  readonly #table: TopicTable
+  readonly #groupConfigurations: ConfigurationTable
+  readonly #clientQuotas: ConfigurationTable
+  readonly #listeners = new AppendListeners()
+  readonly #waiters: Waiters
+  readonly #inspector: BatchInspector
+  readonly #eventGroups: EventGroups
+  readonly #planner: GroupPlanner
+  readonly #producerIds: ProducerIds
+  readonly #endWatch: () => void
+  #ticker: Timer | undefined
+  /** Runs between two attempts to register. */
+  #registration: Timer | undefined
+  #ticks = 0
+  /** Event groups that this node led at the last tick. */
+  #led: readonly number[] = []
+  #housekeeping: Promise<void> | undefined
+  #isHousekeepingDue = false
+  readonly #compactor: Compactor
+  #compacting: Promise<void> | undefined
+  #isStopped = false
+
+  /** Starts the event groups that the catalog names, now and later. */
+  constructor(options: BrokerOptions) {
+    this.#options = options
+    const { catalog, time, dataDirectory, recentBytesMax = defaultRecentBytes } = options
+    this.#table = new TopicTable(catalog, options.logger)
+    this.#groupConfigurations = new ConfigurationTable('group-configuration/', catalog, options.logger)
+    this.#clientQuotas = new ConfigurationTable('client-quota/', catalog, options.logger)
+    this.#waiters = new Waiters(time)
+    this.#inspector = new BatchInspector(options.compression ?? noCompression, time)
+    this.#eventGroups = new EventGroups({
+      ...options,
+      recentBytesMax,
+      directory: `${dataDirectory}/topics`,
+      appended: (partitions) => this.#listeners.appended(partitions),
+      started: () => this.#groupStarted(),
+    })
+    this.#planner = new GroupPlanner({
+      ...options,
+      table: this.#table,
+      groupsMax: options.eventGroupsMax ?? defaultEventGroups,
+      update: (timeoutMs, plan) => this.#update(timeoutMs, plan),
+    })
+    this.#compactor = new Compactor({
+      compression: noCompression,
+      ...options,
+      groups: () => this.#eventGroups.all,
+      topicById: (id) => this.topicById(id),
+      isStopped: () => this.#isStopped || this.backups.areOpen,
+    })
+    const firstGroup = (): EventGroup | undefined => this.#eventGroups.get(firstGroupNumber)
+    this.groups = new CoordinatorStore(firstGroup)
+    this.backlogs = new Backlogs({
+      time,
+      traffic: this.traffic,
+      coordinator: () => firstGroup()?.log,
+      leaderOf: (topic, partition) => this.#groupOf(topic, partition),
+    })
+    this.transactions = new TransactionCoordinator({
+      ...options,
+      group: (number) => this.#eventGroups.get(number),
+    })
+    this.shares = new PartitionShares(this.#eventGroups)
+    this.#producerIds = new ProducerIds((timeoutMs) => this.awaitGroup(firstGroupNumber, timeoutMs))
+    this.outbox = new Outbox({
+      ...options,
+      group: options.node.group,
+      traffic: this.traffic,
+      topic: (name) => this.topic(name),
+      segmentsOf,
+      eventGroup: (number) => this.#eventGroups.get(number),
+      awaitGroup: (number, timeoutMs) => this.awaitGroup(number, timeoutMs),
+    })
+    this.backups = new TopicBackups(options, this, () => this.#compacting)
+    this.#endWatch = catalog.onChange((names) => {
+      if (!Outbox.owns(names)) this.#catalogChanged()
+      this.outbox.changed(names)
+      // Whoever deletes a topic may need its disk space at once.
+      this.#isHousekeepingDue ||= deletesTopic(names)
+    })
+    this.#catalogChanged()
+  }
+
+  /** The event groups stop with the node. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#endWatch()
+    this.#ticker?.cancel()
+    this.#registration?.cancel()
+    this.#waiters.rejectAll(new QuorateError('stopped', 'this node is shutting down'))
+    await Promise.all([this.#eventGroups.stop(), this.#housekeeping, this.#compacting])
+  }
+
+  // ---- brokers ----------------------------------------------------------------------------------------------------
+
+  get clusterId(): string {
+    return formatId(this.#options.node.group.clusterId)
+  }
+
+  get address(): BrokerAddress | undefined {
+    return this.#brokerOf(this.#options.node.group.nodeId)
+  }
+
+  registered(timeoutMs: number): Promise<BrokerAddress> {
+    return this.#waiters.wait(() => this.address, timeoutMs, 'the registration of this node')
+  }
+
+  brokers(): readonly BrokerAddress[] {
+    const members = new Set(this.#options.node.group.members().map(({ id }) => id))
+    return this.#table.brokers.filter(({ member }) => members.has(member))
+  }
+
+  offlineBrokers(): ReadonlySet<number> {
+    return offlineBrokers(this.#options.node, this.#table.brokers)
+  }
+
+  confirmCatalog(timeoutMs: number): Promise<void> {
+    return this.#options.node.group.readBarrier({ timeoutMs })
+  }
+
+  /** Publishes where clients reach this node. Repeats that until the cluster knows it. */
+  register(address: { readonly host: string; readonly port: number }): void {
+    this.#register(address).catch((error: unknown) => {
+      if (!isQuorateError(error)) throw error
+      if (this.#isStopped) return
+      this.#options.logger.log('debug', 'broker-not-registered', { cause: error.message })
+      this.#registration = this.#options.time.startTimer(registerRetryMs, () => this.register(address))
+    })
+  }
+
+  async #register({ host, port }: { readonly host: string; readonly port: number }): Promise<void> {
+    const { node, logger } = this.#options
+    const member = node.group.nodeId
+    const id = await this.#update(registerTimeoutMs, () => {
+      const { brokers, brokersVersion } = this.#table
+      const known = brokers.find((broker) => broker.member === member)
+      if (known?.host === host && known.port === port) return { value: known.id, changes: [] }
+      const free = known?.id ?? 1 + Math.max(0, ...brokers.map((broker) => broker.id))
+      const others = brokers.filter((broker) => broker.member !== member)
+      const registered = [...others, { member, id: free, host, port }]
+      return { value: free, changes: [brokersChange(registered, brokersVersion)] }
+    })
+    logger.log('info', 'broker-registered', { id, host, port })
+  }
+
+  #brokerOf(member: bigint): BrokerAddress | undefined {
+    return this.#table.brokers.find((broker) => broker.member === member)
+  }
+
+  // ---- topics -----------------------------------------------------------------------------------------------------
+
+  topics(): readonly Topic[] {
+    return this.#table.topics
+  }
+
+  topic(name: string): Topic | undefined {
+    return this.#table.topic(name)
+  }
+
+  topicById(id: string): Topic | undefined {
+    return this.#table.topicById(id)
+  }
+
+  async createTopic(
+    { name, partitions, configuration }: Parameters<Broker['createTopic']>[0],
+    timeoutMs: number,
+  ): Promise<Topic> {
+    const bytes = new Uint8Array(16)
+    this.#options.entropy.fill(bytes)
+    const id = hexFromBytes(bytes)
+    const topic = await this.#update(timeoutMs, () => {
+      if (this.topic(name) !== undefined) throw new QuorateError('topic-exists', `topic ${name} exists`)
+      const planned = this.#planner.planPartitions([], partitions, this.#table.formerPartitions(name))
+      const isSuccessor = this.#table.deletedTopics.includes(name) || undefined
+      const created = {
+        name,
+        id,
+        partitions: planned.partitions,
+        configuration,
+        ...(isSuccessor && { isSuccessor }),
+      }
+      const change = topicChange(created, this.#table.versionOf(name))
+      return { value: created, changes: [...planned.changes, change] }
+    })
+    await this.#awaitLeaders(topic, timeoutMs)
+    return topic
+  }
+
+  async deleteTopic(name: string, timeoutMs: number): Promise<void> {
+    await this.#update(timeoutMs, () => ({
+      value: undefined,
+      changes: this.#table.removalOf(this.#requireTopic(name)),
+    }))
+  }
+
+  async addPartitions(name: string, partitions: number, timeoutMs: number): Promise<Topic> {
+    const topic = await this.#update(timeoutMs, () => {
+      const old = this.#requireTopic(name)
+      const count = old.partitions.length
+      if (partitions <= count) {
+        throw new QuorateError('invalid-argument', `topic ${name} has ${count} partitions already`)
+      }
+      const former = this.#table.formerPartitions(name)
+      const added = this.#planner.planPartitions(old.partitions, partitions - count, former)
+      const changed = { ...old, partitions: [...old.partitions, ...added.partitions] }
+      const change = topicChange(changed, this.#table.versionOf(name))
+      return { value: changed, changes: [...added.changes, change] }
+    })
+    await this.#awaitLeaders(topic, timeoutMs)
+    return topic
+  }
+
+  configureTopic(
+    name: string,
+    change: (configuration: TopicConfiguration) => TopicConfiguration,
+    timeoutMs: number,
+  ): Promise<Topic> {
+    return this.#update(timeoutMs, () => {
+      const old = this.#requireTopic(name)
+      const changed = { ...old, configuration: change(old.configuration) }
+      return { value: changed, changes: [topicChange(changed, this.#table.versionOf(name))] }
+    })
+  }
+
+  groupConfiguration(group: string): Configuration {
+    return this.#groupConfigurations.all.get(group) ?? {}
+  }
+
+  configuredGroups(): ReadonlyMap<string, Configuration> {
+    return this.#groupConfigurations.all
+  }
+
+  configureGroup(
+    group: string,
+    change: (configuration: Configuration) => Configuration,
+    timeoutMs: number,
+  ): Promise<Configuration> {
+    return this.#update(timeoutMs, () => this.#groupConfigurations.change(group, change))
+  }
+
+  onConfigured(listener: () => void): () => void {
+    return this.#groupConfigurations.onChange(listener)
+  }
+
+  clientQuotas(): ReadonlyMap<string, Configuration> {
+    return this.#clientQuotas.all
+  }
+
+  configureClientQuota(
+    clients: string,
+    change: (quota: Configuration) => Configuration,
+    timeoutMs: number,
+  ): Promise<Configuration> {
+    return this.#update(timeoutMs, () => this.#clientQuotas.change(clients, change))
+  }
+
+  #requireTopic(name: string): Topic {
+    const topic = this.topic(name)
+    if (topic === undefined) throw new QuorateError('topic-not-found', `there is no topic ${name}`)
+    return topic
+  }
+
+  /**
+   * Changes the catalog from its newest content. If another node changes it at the same time, `plan` runs again. Returns the
+   * value of the plan that succeeded.
+   */
+  async #update<T>(
+    timeoutMs: number,
+    plan: () => { readonly value: T; readonly changes: readonly CatalogChange[] },
+  ): Promise<T> {
+    const { node, time } = this.#options
+    const untilMs = time.monotonicMs() + timeoutMs
+    const leftMs = (): number => Math.max(1, untilMs - time.monotonicMs())
+    const versionUntilMs = time.monotonicMs() + Math.min(timeoutMs, versionWaitMs)
+    for (;;) {
+      await node.group.readBarrier({ timeoutMs: leftMs() })
+      const { value, changes } = plan()
+      if (changes.length === 0) return value
+      try {
+        await changeCatalog(node.group, changes, { timeoutMs: leftMs() })
+        return value
+      } catch (error) {
+        const isYoung =
+          isQuorateError(error, 'cluster-version-too-low') && time.monotonicMs() < versionUntilMs
+        if (!isYoung && !isQuorateError(error, 'catalog-changed')) throw error
+        if (isYoung) await sleep(time, tickMs)
+      }
+    }
+  }
+
+  #catalogChanged(): void {
+    this.#table.changed()
+    this.#groupConfigurations.changed()
+    this.#clientQuotas.changed()
+    this.#eventGroups.update(this.#table.groups)
+    this.#waiters.poll()
+  }
+
+  // ---- event groups -----------------------------------------------------------------------------------------------
+
+  /** Those that run on this node. */
+  get eventGroups(): Iterable<EventGroup> {
+    return this.#eventGroups.all
+  }
+
+  /** The first group starts the clock of this class, so that a node without topics does no work for them. */
+  #groupStarted(): void {
+    this.#waiters.poll()
+    if (this.#ticker === undefined && !this.#isStopped) this.#startTicker()
+  }
+
+  #startTicker(): void {
+    this.#ticker = this.#options.time.startTimer(tickMs, () => {
+      this.#startTicker()
+      this.#ticks++
+      this.#planner.poll()
+      this.groups.poll()
+      this.shares.poll()
+      this.transactions.poll()
+      this.outbox.poll()
+      this.#waiters.poll()
+      this.#wakeReaders()
+      const isRound = this.#ticks % housekeepingTicks === 0
+      if ((isRound || this.#isHousekeepingDue) && this.#housekeeping === undefined) this.#keepHouse()
+      if (isRound) this.#compact()
+    })
+  }
+
+  /** Readers that wait for records of a group must look for its new leader when this node no longer leads it. */
+  #wakeReaders(): void {
+    const self = this.#options.node.group.nodeId
+    const led = [...this.#eventGroups.all].filter(({ leader }) => leader === self).map(({ number }) => number)
+    const isLost = this.#led.some((number) => !led.includes(number))
+    this.#led = led
+    if (isLost) this.#listeners.wakeAll()
+  }
+
+  #keepHouse(): void {
+    this.#isHousekeepingDue = false
+    this.#housekeeping = runHousekeeping({
+      ...this.#options,
+      groups: () => this.#eventGroups.all,
+      topicById: (id) => this.topicById(id),
+      knowsAllTopics: () => this.#table.isWhole,
+      confirmTopics: (timeoutMs) => this.confirmCatalog(timeoutMs),
+      isStopped: () => this.#isStopped,
+    }).finally(() => {
+      this.#housekeeping = undefined
+    })
+  }
+
+  #compact(): void {
+    if (this.backups.areOpen) return
+    this.#compacting ??= this.#compactor.run().finally(() => {
+      this.#compacting = undefined
+    })
+  }
+
+  /** Resolves when this node runs the group and knows its leader. If it leads the group itself, it is ready to serve. */
+  awaitGroup(number: number, timeoutMs: number): Promise<EventGroup> {
+    const find = (): EventGroup | undefined => {
+      const group = this.#eventGroups.get(number)
+      const isLed = group?.leader === this.#options.node.group.nodeId ? group.isReady : group?.hasLeader
+      return isLed === true ? group : undefined
+    }
+    return this.#waiters.wait(find, timeoutMs, `the first leader of event group ${number}`)
+  }
+
+  /** Clients use a new topic at once. If its leaders take longer, they ask again. */
+  async #awaitLeaders({ partitions }: Topic, timeoutMs: number): Promise<void> {
+    const leaders = [...new Set(partitions)].map((number) => this.awaitGroup(number, timeoutMs))
+    await Promise.all(leaders).catch((error: unknown) => {
+      if (!isQuorateError(error, 'timeout')) throw error
+    })
+  }
+
+  #groupOf({ name, partitions }: Topic, partition: number): EventGroup {
+    const group = this.#eventGroups.get(partitions[partition] ?? 0)
+    if (group === undefined) {
+      throw new QuorateError('not-leader', `this node does not have partition ${partition} of ${name}`)
+    }
+    group.requireReady()
+    return group
+  }
+
+  #leaderOf(group: EventGroup | undefined): PartitionLeader {
+    if (group === undefined) return { broker: undefined, epoch: -1 }
+    return { broker: this.#brokerOf(group.leader), epoch: group.term }
+  }
+
+  // ---- partitions -------------------------------------------------------------------------------------------------
+
+  leaderOf({ partitions }: Topic, partition: number): PartitionLeader {
+    return this.#leaderOf(this.#eventGroups.get(partitions[partition] ?? 0))
+  }
+
+  replicasOf(_topic: Topic, _partition: number): readonly number[] {
+    return this.brokers().map(({ id }) => id)
+  }
+
+  async append(appends: readonly Append[], timeoutMs: number): Promise<readonly AppendResult[]> {
+    const [first] = appends
+    if (first === undefined) return []
+    const group = this.#groupOf(first.topic, first.partition)
+    const commands = commandsOf(appends).map((command) =>
+      group.propose({ kind: 'append', appends: command }, 'appended', timeoutMs),
+    )
+    const results = (await Promise.all(commands)).flatMap((appended) => appended.results)
+    this.traffic.appended(appends, results)
+    return results
+  }
+
+  checkRecords(batch: Uint8Array, rules: RecordRules): Promise<AcceptedRecords | RefusedRecords> {
+    return this.#inspector.check(batch, rules)
+  }
+
+  async appendAnywhere(append: Append, timeoutMs: number): Promise<AppendResult> {
+    const { topic, partition } = append
+    const group = await this.awaitGroup(topic.partitions[partition] ?? 0, timeoutMs)
+    const command = { kind: 'append', appends: commandsOf([append]).flat() } as const
+    const { results } = await group.propose(command, 'appended', timeoutMs)
+    return present(results[0], 'each batch has a result')
+  }
+
+  partition(topic: Topic, partition: number): PartitionState {
+    return this.#groupOf(topic, partition).partition(partitionName(topic, partition))
+  }
+
+  async confirmPartition(topic: Topic, partition: number, timeoutMs: number): Promise<PartitionState> {
+    await this.#groupOf(topic, partition).confirm(timeoutMs)
+    return this.#groupOf(topic, partition).compactedPartition(partitionName(topic, partition))
+  }
+
+  async read(
+    topic: Topic,
+    partition: number,
+    offset: number,
+    bytesMax: number,
+  ): Promise<readonly Uint8Array[]> {
+    const group = this.#groupOf(topic, partition)
+    const batches = await group.read(partitionName(topic, partition), offset, bytesMax)
+    this.traffic.read(topic, batches)
+    return batches
+  }
+
+  abortedTransactions(
+    topic: Topic,
+    partition: number,
+    offset: number,
+    end: number,
+  ): readonly AbortedTransaction[] {
+    const name = partitionName(topic, partition)
+    return this.#groupOf(topic, partition).log.abortedTransactions(name, offset, end)
+  }
+
+  producers(topic: Topic, partition: number): readonly PartitionProducer[] {
+    return this.#groupOf(topic, partition).log.producers(partitionName(topic, partition))
+  }
+
+  async findTimestamp(topic: Topic, partition: number, timestamp: number): Promise<FoundRecord | undefined> {
+    const searched = this.#groupOf(topic, partition).searched(partitionName(topic, partition))
+    return await this.#inspector.find(searched, timestamp)
+  }
+
+  async deleteRecords(topic: Topic, partition: number, offset: number, timeoutMs: number): Promise<number> {
+    const group = this.#groupOf(topic, partition)
+    const name = partitionName(topic, partition)
+    const startOffset = offset === -1 ? group.partition(name).endOffset : offset
+    const command = { kind: 'trim', trims: [{ partition: name, startOffset }] } as const
+    const { results } = await group.propose(command, 'trimmed', timeoutMs)
+    const [result] = results
+    if (result === undefined || result.errorCode !== 0) {
+      throw new QuorateError('offset-out-of-range', `${name} has no offset ${startOffset}`)
+    }
+    return result.startOffset
+  }
+
+  onAppended(partitions: readonly PartitionName[], listener: () => void): () => void {
+    return this.#listeners.add(partitions, listener)
+  }
+
+  // ---- coordinator ------------------------------------------------------------------------------------------------
+
+  async coordinator(timeoutMs: number): Promise<PartitionLeader> {
+    await this.#createFirstGroup(timeoutMs)
+    return this.#leaderOf(await this.awaitGroup(firstGroupNumber, timeoutMs))
+  }
+
+  async producerId(timeoutMs: number): Promise<number> {
+    await this.#createFirstGroup(timeoutMs)
+    return await this.#producerIds.next(timeoutMs)
+  }
+
+  async #createFirstGroup(timeoutMs: number): Promise<void> {
+    if (this.#table.groups.length > 0) return
+    await this.#update(timeoutMs, () => ({
+      value: undefined,
+      changes: this.#planner.planPartitions([], 0).changes,
+    }))
+  }
+}

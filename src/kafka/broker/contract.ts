@@ -1,0 +1,275 @@
+import type {
+  AbortedTransaction,
+  AppendResult,
+  CommittedOffset,
+  PartitionName,
+  PartitionProducer,
+  PartitionState,
+  PlacedShare,
+  SavedShare,
+  StoredOffset,
+  TransactionCommand,
+  TransactionResult,
+  TransactionRow,
+} from '../state/index.ts'
+import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-check.ts'
+
+/** Where clients reach a node that serves topics. */
+export interface BrokerAddress {
+  /** Kafka's node id: 1 and up. */
+  readonly id: number
+  readonly host: string
+  readonly port: number
+}
+
+export interface Topic {
+  readonly name: string
+  /** 32 hex digits. A topic that is created again has another id. */
+  readonly id: string
+  /** The event group of each partition. */
+  readonly partitions: readonly number[]
+  /** Only what differs from the defaults. Names are those of Kafka, such as `retention.ms`. */
+  readonly configuration: TopicConfiguration
+  /** A topic of this name was deleted not long ago, and its producers may continue here. */
+  readonly isSuccessor?: true
+}
+
+export type TopicConfiguration = Readonly<Record<string, string>>
+/** Names and values of something that has no defaults here. Values can be secrets. */
+export type Configuration = Readonly<Record<string, string>>
+
+export interface PartitionLeader {
+  /** Undefined while there is none, or while it has not published its address. */
+  readonly broker: BrokerAddress | undefined
+  /** Kafka's leader epoch: the Raft term of the event group. */
+  readonly epoch: number
+}
+
+export interface Append {
+  readonly topic: Topic
+  readonly partition: number
+  /** One checked record batch. */
+  readonly batch: Uint8Array
+  /** Number of the transaction of the batch, as `TransactionStore.join` returned it. */
+  readonly transaction?: number | undefined
+  /** A producer that is new to the partition may begin with any sequence number. Otherwise it gets `unknownProducerId`. */
+  readonly anySequence?: boolean | undefined
+}
+
+/** A record that was found by its timestamp. */
+export interface FoundRecord {
+  readonly offset: number
+  readonly timestamp: number
+  readonly leaderEpoch: number
+}
+
+/**
+ * The topics of the cluster, and the partitions that this node leads. The Kafka protocol and the API for Node programs use it.
+ *
+ * Methods with a partition fail with `not-leader` if another node leads it, or if this node does not yet know everything that was
+ * acknowledged before it became leader. All others work on every node.
+ */
+export interface Broker {
+  readonly clusterId: string
+  /** Undefined until the cluster knows the address of this node. */
+  readonly address: BrokerAddress | undefined
+  /** Waits for `address`. */
+  registered(timeoutMs: number): Promise<BrokerAddress>
+  /** Also those that are down. */
+  brokers(): readonly BrokerAddress[]
+  /** The ids of those that are down, as far as this node can tell. */
+  offlineBrokers(): ReadonlySet<number>
+  /** Resolves when this node knows every topic and configuration that was acknowledged before. Errors: those of `readBarrier`. */
+  confirmCatalog(timeoutMs: number): Promise<void>
+
+  topics(): readonly Topic[]
+  topic(name: string): Topic | undefined
+  topicById(id: string): Topic | undefined
+  /** The caller has checked the name and the configuration. Errors: `topic-exists`, those of `Group.propose`. */
+  createTopic(
+    topic: {
+      readonly name: string
+      readonly partitions: number
+      readonly configuration: TopicConfiguration
+    },
+    timeoutMs: number,
+  ): Promise<Topic>
+  /** Error: `topic-not-found`. */
+  deleteTopic(name: string, timeoutMs: number): Promise<void>
+  /** `partitions` is the new number. Errors: `topic-not-found`; `invalid-argument` if it has as many already. */
+  addPartitions(name: string, partitions: number, timeoutMs: number): Promise<Topic>
+  /** `change` may be called several times. Error: `topic-not-found`. */
+  configureTopic(
+    name: string,
+    change: (configuration: TopicConfiguration) => TopicConfiguration,
+    timeoutMs: number,
+  ): Promise<Topic>
+
+  /** Empty if the group has none. A group has a configuration independent of its members. */
+  groupConfiguration(group: string): Configuration
+  /** By group, those that have one. The map is not changed later. */
+  configuredGroups(): ReadonlyMap<string, Configuration>
+  /** `change` may be called several times. Error: `format-unsupported` if a later release has written the configuration. */
+  configureGroup(
+    group: string,
+    change: (configuration: Configuration) => Configuration,
+    timeoutMs: number,
+  ): Promise<Configuration>
+  /** Calls `listener`, which must not throw, after configurations of groups changed. Returns the function that ends this. */
+  onConfigured(listener: () => void): () => void
+
+  /** Quotas by the clients to which they apply. The map is not changed later. The protocol defines names and values. */
+  clientQuotas(): ReadonlyMap<string, Configuration>
+  /** Like `configureGroup`. */
+  configureClientQuota(
+    clients: string,
+    change: (quota: Configuration) => Configuration,
+    timeoutMs: number,
+  ): Promise<Configuration>
+
+  leaderOf(topic: Topic, partition: number): PartitionLeader
+  /** Node ids of the brokers that have a copy. */
+  replicasOf(topic: Topic, partition: number): readonly number[]
+
+  /**
+   * Resolves when the batches are durable on a majority and applied. All of them belong to the same event group. Results have the
+   * order of `appends`. Batches of successive calls keep their order within a partition.
+   */
+  append(appends: readonly Append[], timeoutMs: number): Promise<readonly AppendResult[]>
+  /** Reads all records of a batch that `checkProducedBatch` has accepted. */
+  checkRecords(batch: Uint8Array, rules: RecordRules): Promise<AcceptedRecords | RefusedRecords>
+  /**
+   * Like `append`, but on every node. The leader gets the batch through the log, so this is for a few records that the cluster
+   * itself writes. After `outcome-unknown`, the batch may be stored.
+   */
+  appendAnywhere(append: Append, timeoutMs: number): Promise<AppendResult>
+  /** The partition as of now. */
+  partition(topic: Topic, partition: number): PartitionState
+  /** The same, after the other voters have confirmed that this node still leads. So nothing acknowledged is missing. */
+  confirmPartition(topic: Topic, partition: number, timeoutMs: number): Promise<PartitionState>
+  /**
+   * Whole batches, beginning with the one that contains `offset`: that one always, more while they have at most `bytesMax`
+   * together. Empty at the end. Their memory belongs to the caller. Error: `offset-out-of-range`.
+   */
+  read(topic: Topic, partition: number, offset: number, bytesMax: number): Promise<readonly Uint8Array[]>
+  /** The aborted transactions with batches from `offset` to `end`. Consumers of committed records skip them. */
+  abortedTransactions(
+    topic: Topic,
+    partition: number,
+    offset: number,
+    end: number,
+  ): readonly AbortedTransaction[]
+  /** The producers with numbered batches. */
+  producers(topic: Topic, partition: number): readonly PartitionProducer[]
+  /** The first record with this time or a later one. */
+  findTimestamp(topic: Topic, partition: number, timestamp: number): Promise<FoundRecord | undefined>
+  /** Deletes all records before `offset`; -1 means all. Returns the new start. Error: `offset-out-of-range`. */
+  deleteRecords(topic: Topic, partition: number, offset: number, timeoutMs: number): Promise<number>
+  /**
+   * Calls `listener` after batches were appended to any of these partitions, and when this node no longer leads one of them.
+   * Returns the function that ends this.
+   */
+  onAppended(partitions: readonly PartitionName[], listener: () => void): () => void
+
+  /** The coordinator of all consumer groups. Creates the first event group if there is none. */
+  coordinator(timeoutMs: number): Promise<PartitionLeader>
+  readonly groups: GroupStore
+  readonly transactions: TransactionStore
+  readonly backlogs: BacklogStore
+  readonly shares: ShareStore
+  /** A new producer id, unique in the cluster. */
+  producerId(timeoutMs: number): Promise<number>
+}
+
+/** What consumer groups have not read. Calls fail with `not-leader` unless this node leads the partition. */
+export interface BacklogStore {
+  /** About as much as the slowest group has not read. 0 without a group. Groups that stopped reading do not count. */
+  bytes(topic: Topic, partition: number): number
+  /** Deletes the oldest records, so that at most `bytesMax` bytes are unread. Errors: those of `Group.propose`. */
+  drop(topic: Topic, partition: number, bytesMax: number, timeoutMs: number): Promise<void>
+}
+
+/** What the cluster keeps of consumer groups. Only the coordinator may call it; otherwise calls fail with `not-leader`. */
+export interface GroupStore {
+  /**
+   * Calls `listener` with the saved groups when this node has become the coordinator and knows everything that was acknowledged
+   * before, and with undefined when it no longer is.
+   */
+  onCoordinating(listener: (saved: ReadonlyMap<string, Uint8Array> | undefined) => void): void
+  commit(group: string, offsets: readonly CommittedOffset[], timeoutMs: number): Promise<void>
+  /** Nothing acknowledged is missing. */
+  offsets(group: string, timeoutMs: number): Promise<readonly StoredOffset[]>
+  /** `partitions` undefined: all. */
+  deleteOffsets(
+    group: string,
+    partitions: readonly PartitionName[] | undefined,
+    timeoutMs: number,
+  ): Promise<void>
+  /**
+   * Deletes the offsets that were not used for `unusedMs`, except those of groups that have members. Returns the groups that have
+   * none left.
+   */
+  expireOffsets(
+    hasMembers: (group: string) => boolean,
+    unusedMs: number,
+    timeoutMs: number,
+  ): Promise<readonly string[]>
+  /** Groups with offsets. */
+  names(): readonly string[]
+  /** `state` undefined: deletes it. */
+  save(group: string, state: Uint8Array | undefined, timeoutMs: number): Promise<void>
+}
+
+/**
+ * How far share groups are in partitions. Every node can call it. The leader of a partition knows everything about it, any other
+ * node what it knew when `catchUp` was called.
+ */
+export interface ShareStore {
+  /** Undefined: the group has not begun. */
+  find(topic: Topic, partition: number, group: string): SavedShare | undefined
+  /** How many groups have begun. */
+  count(topic: Topic, partition: number): number
+  /** All of them in the partitions that this node leads. Those that begin meanwhile may be among them. */
+  led(): Iterable<PlacedShare>
+  /**
+   * Calls `listener`, which must not throw, when this node has begun to lead partitions and knows everything that was
+   * acknowledged before. `shares` has all groups in these partitions.
+   */
+  onLeading(listener: (shares: Iterable<PlacedShare>) => void): void
+  partition(topic: Topic, partition: number): PartitionState
+  /** Resolves when this node knows everything that was acknowledged before the call. Errors: those of `Group.readBarrier`. */
+  catchUp(timeoutMs: number): Promise<void>
+  /**
+   * Replaces the state whose version is `version`; 0 means that there is none. Returns the new version, or undefined if somebody
+   * else has replaced it before. `state` undefined: deletes it. Errors: those of `Group.propose`.
+   */
+  save(
+    topic: Topic,
+    partition: number,
+    share: { readonly group: string; readonly version: number; readonly state: Uint8Array | undefined },
+    timeoutMs: number,
+  ): Promise<number | undefined>
+}
+
+export type JoinTransaction = Omit<Extract<TransactionCommand, { kind: 'joinTransaction' }>, 'kind'>
+
+/** Transactional producers. Calls fail with `not-leader` unless this node is the coordinator, except `join`. */
+export interface TransactionStore {
+  /**
+   * Applies a command. While the last transaction of the producer is still ending, it waits. Then the result has the error
+   * `concurrentTransactions` for `initProducer`, whose client asks again, and otherwise only if that takes over `timeoutMs`. The
+   * end of a transaction normally resolves when all its partitions have the outcome, and in any case when that is decided.
+   * Errors: those of `Group.propose`.
+   */
+  change(command: TransactionCommand, timeoutMs: number): Promise<TransactionResult>
+  /** Before a batch is appended: finds its transaction, or begins it. Every node can call it. */
+  join(request: JoinTransaction, timeoutMs: number): Promise<TransactionResult>
+  find(transactionalId: string): TransactionRow | undefined
+  all(): Iterable<TransactionRow>
+  /** Partitions whose committed offset an unfinished transaction is about to change. */
+  pendingOffsets(group: string): ReadonlySet<PartitionName>
+}
+
+export function partitionName(topic: Topic, partition: number): PartitionName {
+  return `${topic.id}-${partition}`
+}

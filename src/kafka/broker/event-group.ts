@@ -1,0 +1,326 @@
+import { type Disk, type Logger, sleep, type Time } from '../../base/io/index.ts'
+import { assert, isQuorateError, type NodeId, noNode, present, QuorateError } from '../../base/util/index.ts'
+import {
+  commandBytesLimit,
+  entryHeadBytes,
+  type Group,
+  type QuorateNode,
+} from '../../replication/groups/index.ts'
+import { type BatchHeader, readBatchHeader } from '../codec/index.ts'
+import {
+  answerPart,
+  copyOf,
+  FetchedSegments,
+  type FindCopies,
+  fetchPartitions,
+  PartitionFiles,
+  type PartitionThreads,
+} from '../segments/index.ts'
+import {
+  type EventCommand,
+  EventLog,
+  type EventResult,
+  encodeEventCommand,
+  type FileChanges,
+  type PartitionName,
+  type PartitionState,
+} from '../state/index.ts'
+import type { SearchedPartition } from './batch-inspector.ts'
+import { SentEntries } from './sent-entries.ts'
+import type { EventGroupEntry } from './topic-table.ts'
+
+export interface EventGroupOptions {
+  readonly node: Pick<QuorateNode<unknown>, 'startGroup' | 'group'>
+  readonly disk: Disk
+  readonly time: Time
+  readonly logger: Logger
+  /** Directory for the partition files of this group. */
+  readonly directory: string
+  /** For the partition files of all groups. */
+  readonly threads: PartitionThreads
+  /** Memory for the last batches of all partitions. */
+  readonly recentBytesMax: number
+  appended(partitions: readonly PartitionName[]): void
+  /** The member that should lead the group. */
+  preferredLeader(): NodeId | undefined
+  failed(error: unknown): void
+}
+
+/**
+ * The changes for the partition files are written in large steps, because the log already made them durable. After a crash, the
+ * log since the last snapshot is applied again; it has at most about twice this size.
+ */
+const limits = {
+  commandBytesMax: commandBytesLimit,
+  flushOperations: Number.MAX_SAFE_INTEGER,
+  flushBytes: 16 * 1024 * 1024,
+  flushIntervalMs: 1_000,
+  snapshotCount: 1,
+  snapshotLogShare: 0,
+}
+const emptyPartition: PartitionState = {
+  startOffset: 0,
+  endOffset: 0,
+  stableOffset: 0,
+  segments: [],
+  epochs: [],
+}
+const ownBufferBytesMin = 2 * 1024
+/** The leader writes its files about once a second. */
+const pauseMs = 200
+const askTimeoutMs = 10_000
+/** A consumer may wait for the answer, and another member may have it, too. */
+const copyTimeoutMs = 2_000
+
+/** One event group on this node: the log, the state and the files of its partitions. */
+export class EventGroup {
+  readonly number: number
+  readonly #options: EventGroupOptions
+  readonly #group: Group<EventResult>
+  readonly #log: EventLog
+  readonly #files: PartitionFiles
+  readonly #sentEntries = new SentEntries((index) => this.#group.holdsEntry(index))
+
+  private constructor(
+    options: EventGroupOptions,
+    number: number,
+    group: Group<EventResult>,
+    log: EventLog,
+    files: PartitionFiles,
+  ) {
+    this.#options = options
+    this.number = number
+    this.#group = group
+    this.#log = log
+    this.#files = files
+    const source = {
+      appliedIndex: () => log.appliedIndex,
+      segments: (partition: PartitionName) => this.partition(partition).segments,
+      files,
+    }
+    group.setQuestionHandler((question) => answerPart(question, source))
+  }
+
+  /** Errors: those of `startGroup`. */
+  static async start({ number, voters }: EventGroupEntry, options: EventGroupOptions): Promise<EventGroup> {
+    const { node, disk, logger, directory, threads, recentBytesMax, appended, preferredLeader, failed } =
+      options
+    const copies: FindCopies = (...segment) => (started === undefined ? [] : started.#copies(...segment))
+    const files = new PartitionFiles({ disk, logger, directory, threads, copies })
+    const fetched = new FetchedSegments()
+    let log: EventLog | undefined
+    let started: EventGroup | undefined
+    const group = await node.startGroup<EventResult, FileChanges>({
+      group: number,
+      voters,
+      limits,
+      files: {
+        commit: (changes) => {
+          // This node may have lost its leadership, and then it makes no further entries.
+          if (started !== undefined) started.#sentEntries.free()
+          fetched.clear()
+          return files.commit(changes)
+        },
+        complete: (read, isWanted) =>
+          present(started, 'a started group gets snapshots').#fetchFiles(read, isWanted, fetched),
+        close: () => files.close(),
+      },
+      createMachine: () => {
+        log = new EventLog({ recentBytesMax, appended })
+        return log
+      },
+      preferredLeader,
+      failed,
+    })
+    started = new EventGroup(options, number, group, present(log, 'an open group has a state machine'), files)
+    return started
+  }
+
+  get log(): EventLog {
+    return this.#log
+  }
+
+  /** Only for compaction and its measures. Records are read with `read`. */
+  get files(): PartitionFiles {
+    return this.#files
+  }
+
+  get term(): number {
+    return this.#group.term
+  }
+
+  get leader(): NodeId {
+    return this.#group.leader
+  }
+
+  /**
+   * This node leads the group and has applied everything that was acknowledged by earlier leaders. Before that, a partition
+   * may seem to end too early, and a consumer would be told that its offset does not exist. The first entry of its own term
+   * follows all of theirs.
+   */
+  get isReady(): boolean {
+    return this.#group.isSettledLeader && this.#log.appliedTerm === this.#group.term
+  }
+
+  /** Error `not-leader`. */
+  requireReady(): void {
+    if (!this.isReady)
+      throw new QuorateError('not-leader', `this node does not lead event group ${this.number}`)
+  }
+
+  get hasLeader(): boolean {
+    return this.#group.leader !== noNode
+  }
+
+  /** Resolves when this node has applied everything that was acknowledged before the call, and still leads. */
+  async confirm(timeoutMs: number): Promise<void> {
+    await this.#group.confirmLeadership({ timeoutMs })
+  }
+
+  /** Resolves when this node has applied everything that was acknowledged before the call. */
+  async catchUp(timeoutMs: number): Promise<void> {
+    await this.#group.readBarrier({ timeoutMs })
+  }
+
+  /** Errors: those of `Group.propose`. */
+  async propose<Kind extends EventResult['kind']>(
+    command: EventCommand,
+    kind: Kind,
+    timeoutMs: number,
+  ): Promise<Extract<EventResult, { kind: Kind }>> {
+    const encoded = encodeEventCommand(command, entryHeadBytes)
+    // The log copies small commands to memory that they share. Each buffer of its own would need more than its content.
+    const hasHeadSpace = encoded.length >= ownBufferBytesMin
+    const { result, index } = await this.#group.propose(encoded, { timeoutMs, hasHeadSpace })
+    if (hasHeadSpace) this.#sentEntries.applied(index, encoded)
+    assert(result.kind === kind, 'a command has the result of its kind')
+    return result as Extract<EventResult, { kind: Kind }>
+  }
+
+  /** Resolves when `isReached` returns true. It is called after entries were applied. Error: `revision-wait-timeout`. */
+  async waitApplied(isReached: () => boolean, timeoutMs: number): Promise<void> {
+    await this.#group.waitApplied(isReached, { timeoutMs })
+  }
+
+  partition(name: PartitionName): PartitionState {
+    return this.#log.partition(name) ?? emptyPartition
+  }
+
+  /** The same, with the sizes and timestamps that compaction has left. */
+  compactedPartition(name: PartitionName): PartitionState {
+    const state = this.partition(name)
+    if (this.#files.compactedEnd(name) === 0) return state
+    const segments = state.segments.map((segment) => {
+      const stored = this.#files.closedSegment(name, segment)
+      if (stored?.compaction === undefined) return segment
+      const { bytes, maxTimestamp } = stored.compaction
+      return { ...segment, bytes, maxTimestamp }
+    })
+    return { ...state, segments }
+  }
+
+  /** Error `offset-out-of-range`. */
+  async read(name: PartitionName, offset: number, bytesMax: number): Promise<readonly Uint8Array[]> {
+    const { startOffset, endOffset, segments } = this.partition(name)
+    if (offset < startOffset || offset > endOffset) {
+      const text = `offset ${offset} is not in ${name}, which has ${startOffset} to ${endOffset}`
+      throw new QuorateError('offset-out-of-range', text)
+    }
+    const isCompacted = offset < this.#files.compactedEnd(name)
+    const recent = isCompacted ? undefined : this.#log.readRecent(name, offset, bytesMax)
+    return recent ?? this.#files.read(name, segments, offset, bytesMax)
+  }
+
+  searched(name: PartitionName): SearchedPartition {
+    return {
+      findBatch: (timestamp, offset) => this.#findBatch(name, timestamp, offset),
+      startOffset: () => this.partition(name).startOffset,
+    }
+  }
+
+  async #findBatch(name: PartitionName, timestamp: number, offset: number): Promise<Uint8Array | undefined> {
+    await this.#files.ready()
+    const { startOffset, segments } = this.partition(name)
+    const first = Math.max(offset, startOffset)
+    // First the batches in memory, because they may be written to the files meanwhile.
+    const recent = this.#findRecent(name, timestamp, first)
+    const found = (await this.#files.find(name, segments, timestamp, first)) ?? recent
+    if (found === undefined) return undefined
+    const [batch] = await this.read(name, Math.max(found.baseOffset, this.partition(name).startOffset), 1)
+    return batch
+  }
+
+  /** Searches the batches that are not yet in the files. They stay in memory until they are. */
+  #findRecent(name: PartitionName, timestamp: number, first: number): BatchHeader | undefined {
+    const { endOffset } = this.partition(name)
+    for (let offset = Math.max(first, this.#files.endOffset(name)); offset < endOffset; ) {
+      const batch = this.#log.peekRecent(name, offset)
+      const header = readBatchHeader(present(batch, 'batches that are not in the files are in memory'))
+      if (header.maxTimestamp >= timestamp) return header
+      offset = header.lastOffset + 1
+    }
+    return undefined
+  }
+
+  // ---- partition files for other members --------------------------------------------------------------------------
+
+  /** Waits while too many questions are on their way. Errors: the others of `Group.askLeader`. */
+  async #askLeader(question: Uint8Array): Promise<Uint8Array> {
+    for (;;) {
+      try {
+        return await this.#group.askLeader(question, { timeoutMs: askTimeoutMs })
+      } catch (error) {
+        if (!isQuorateError(error, 'overloaded')) throw error
+        await sleep(this.#options.time, pauseMs)
+      }
+    }
+  }
+
+  #copies(...[partition, baseOffset]: Parameters<FindCopies>): ReturnType<FindCopies> {
+    const { group } = this.#options.node
+    const others = group.members().filter(({ id }) => id !== group.nodeId)
+    return others.map(({ id }) =>
+      copyOf(
+        (question) => this.#group.askReplica(id, question, { timeoutMs: copyTimeoutMs }),
+        partition,
+        baseOffset,
+      ),
+    )
+  }
+
+  /** Fetches what a received snapshot refers to. `read` passes the chunks of the snapshot. */
+  async #fetchFiles(
+    read: (visit: (chunk: Uint8Array) => void) => Promise<void>,
+    isWanted: () => boolean,
+    fetched: FetchedSegments,
+  ): Promise<void> {
+    const { disk, time, directory, logger } = this.#options
+    const received = new EventLog({ recentBytesMax: 0, appended: () => undefined })
+    const restore = received.beginRestore()
+    await read((chunk) => restore.write(chunk))
+    restore.finish()
+    const wanted = new Map(
+      Array.from(received.partitions(), (name) => [name, received.partition(name)?.segments ?? []]),
+    )
+    const startMs = time.monotonicMs()
+    await fetchPartitions(
+      {
+        snapshotIndex: received.appliedIndex,
+        disk,
+        directory,
+        present: (partition, { baseOffset }) => {
+          const own = this.partition(partition).segments.find((segment) => segment.baseOffset === baseOffset)
+          return own === undefined ? { bytes: 0, cleanEnd: 0 } : this.#files.present(partition, own)
+        },
+        askLeader: (question) => this.#askLeader(question),
+        copies: (partition, baseOffset) => this.#copies(partition, baseOffset),
+        fetched,
+        isWanted,
+        pause: () => sleep(time, pauseMs),
+      },
+      wanted,
+    )
+    const ms = Math.round(time.monotonicMs() - startMs)
+    logger.log('info', 'partition-files-received', { group: this.number, partitions: wanted.size, ms })
+  }
+}

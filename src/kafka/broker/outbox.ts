@@ -1,0 +1,316 @@
+import type { Logger, Time } from '../../base/io/index.ts'
+import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import {
+  type Applied,
+  additionName,
+  type CatalogEntry,
+  type CatalogReads,
+  changeCatalog,
+  currentAccessVersion,
+  encodeCommand,
+  type TransactionOperation,
+  type TransactionResult,
+  type WriteCommand,
+} from '../../etcd/mvcc/index.ts'
+import type { Group } from '../../replication/groups/index.ts'
+import {
+  type Append,
+  type AppendResult,
+  type DeliverCommand,
+  decodeEventCommand,
+  encodeEventCommand,
+} from '../state/index.ts'
+import { type PlannedRecord, type PlanOptions, planRecords, type TopicRecord } from './topic-records.ts'
+import type { Traffic } from './traffic.ts'
+import type { TransactionGroup } from './transaction-coordinator.ts'
+
+/** What is needed of an event group. */
+export type OutboxGroup = Pick<TransactionGroup, 'log' | 'isReady' | 'propose' | 'waitApplied'>
+
+export interface OutboxOptions extends Pick<PlanOptions, 'topic' | 'segmentsOf'> {
+  /** Group 0, which has the keys and the catalog. */
+  readonly group: Pick<Group<Applied>, 'propose'>
+  readonly catalog: CatalogReads
+  readonly time: Pick<Time, 'monotonicMs' | 'wallMs'>
+  readonly logger: Logger
+  readonly traffic: Pick<Traffic, 'appended'>
+  /** Undefined: this node does not run it yet. */
+  eventGroup(number: number): OutboxGroup | undefined
+  /** Resolves when this node runs the event group and knows its leader. Error: `timeout`. */
+  awaitGroup(number: number, timeoutMs: number): Promise<OutboxGroup>
+}
+
+export interface TransactOptions {
+  readonly timeoutMs: number
+  /** Called before the command is proposed. What it throws is the error of the call, and nothing has happened. */
+  admit?(write: WriteCommand, commandBytes: number): void
+  /** Returns the version of permissions at which the caller may do this. Default: the current one, without a check. */
+  accessVersion?(): number | undefined
+}
+
+export interface StoredRecord {
+  readonly topic: string
+  readonly partition: number
+  /** Undefined: the topic was deleted meanwhile, or this node received a snapshot instead of the record. */
+  readonly offset: number | undefined
+}
+
+export interface RecordTransactionResult {
+  /** Revision of the keys after the transaction. */
+  readonly revision: number
+  readonly result: TransactionResult
+  /** In the order of the given records. Empty if the compares did not hold. */
+  readonly records: readonly StoredRecord[]
+}
+
+/** Entries have the name `outbox/EVENT-GROUP/PLACE-IN-THE-LOG`. */
+const prefix = 'outbox/'
+/** An entry of the catalog can have this size. */
+const entryBytesMax = 1024 * 1024
+/** What can wait for its event groups, about half of the catalog. More than that is refused. */
+const waitingBytesMax = 32 * 1024 * 1024
+const deliverTimeoutMs = 5_000
+/** Deliveries that are proposed together. */
+const deliveriesMax = 100
+const deliveryBytesMax = 2 * 1024 * 1024
+const removalsMax = 1_000
+/** If an entry is in the catalog for this time, every node does the work of the leader. */
+const patienceMs = 1_000
+
+/**
+ * Transactions that change keys and append records to topics: both or neither.
+ *
+ * 1. One command of group 0 checks the compares, changes the keys and adds the records to the catalog. This decides everything.
+ * 2. The leader of each event group appends the records that wait for it, in the order of that log.
+ * 3. It removes them from the catalog.
+ *
+ * Whoever leads an event group continues with what waits there. If the leader is too far behind in the log of group 0, the other
+ * nodes do its work. The event group knows the name of the last delivery, so a step that is done twice changes nothing. And no
+ * delivery is left out: a node that is behind lacks the last entries, and has all before them that were not delivered.
+ */
+export class Outbox {
+  readonly #options: OutboxOptions
+  /** What the catalog has for each event group, in the order of the log, by the place in the log. */
+  readonly #waiting = new Map<number, Map<string, CatalogEntry>>()
+  #waitingBytes = 0
+  /** Of transactions that this node has proposed and that are not yet applied. */
+  #proposedBytes = 0
+  /** Event groups to which this node is delivering. */
+  readonly #delivering = new Set<number>()
+  #isRemoving = false
+  /** The first entry for each event group, and since when it is the first. */
+  readonly #oldest = new Map<number, { readonly place: string; readonly sinceMs: number }>()
+  #turn = 0
+
+  constructor(options: OutboxOptions) {
+    this.#options = options
+    this.changed(undefined)
+  }
+
+  /** Whether a change of the catalog is of interest only here. */
+  static owns(names: ReadonlySet<string> | undefined): boolean {
+    if (names === undefined) return false
+    for (const name of names) if (!name.startsWith(prefix)) return false
+    return true
+  }
+
+  /**
+   * Resolves when the transaction has happened and its records can be read. Errors: `records-pending` if only that took too long;
+   * `outcome-unknown`; after all others, nothing has happened and nothing will.
+   */
+  async transact(
+    transaction: TransactionOperation,
+    records: readonly TopicRecord[],
+    { timeoutMs, admit, accessVersion = () => currentAccessVersion(this.#options.catalog) }: TransactOptions,
+  ): Promise<RecordTransactionResult> {
+    const { group, time } = this.#options
+    const untilMs = time.monotonicMs() + timeoutMs
+    const leftMs = (): number => Math.max(1, untilMs - time.monotonicMs())
+    const timestamp = Math.floor(time.wallMs())
+    const plan = planRecords(records, { ...this.#options, timestamp, turn: this.#turn++ })
+    const additions = Array.from(plan.appends, ([number, appends]) => ({
+      prefix: `${prefix}${number}/`,
+      value: encodeEventCommand({ kind: 'append', appends }),
+    }))
+    const bytes = additions.reduce((sum, { value }) => sum + value.length, 0)
+    if (bytes > entryBytesMax) {
+      const text = `the records of a transaction have ${bytes} bytes, allowed are ${entryBytesMax}`
+      throw new QuorateError('request-too-large', text)
+    }
+    // A partition without a leader would let the caller wait after the decision.
+    const groups = await this.#leadGroups([...plan.appends.keys()], leftMs())
+    const write = { kind: 'catalogTransaction', transaction, additions } as const
+    const command = encodeCommand({ session: undefined, accessVersion: accessVersion(), write })
+    if (this.#waitingBytes + this.#proposedBytes + bytes > waitingBytesMax)
+      throw new QuorateError('overloaded', 'too many records wait for the leaders of their partitions')
+    admit?.(write, command.length)
+    this.#proposedBytes += bytes
+    const proposed = await group.propose(command, { timeoutMs: leftMs() }).finally(() => {
+      this.#proposedBytes -= bytes
+    })
+    const { revision, result } = proposed.result
+    if (result.kind === 'refused') throw new QuorateError(result.code, result.detail)
+    assert(result.kind === 'transaction', 'a command has the result of its kind')
+    if (!result.succeeded) return { revision, result, records: [] }
+    const name = additionName('', proposed)
+    await this.#awaitDelivery(groups, name, revision, leftMs())
+    for (const [number, appends] of plan.appends)
+      this.#options.traffic.appended(appends, this.#resultsOf(number, name))
+    return { revision, result, records: plan.records.map((record) => this.#storedRecord(record, name)) }
+  }
+
+  async #leadGroups(numbers: readonly number[], timeoutMs: number): Promise<readonly OutboxGroup[]> {
+    try {
+      return await Promise.all(numbers.map((number) => this.#options.awaitGroup(number, timeoutMs)))
+    } catch (error) {
+      if (!isQuorateError(error, 'timeout')) throw error
+      throw new QuorateError('leader-wait-timeout', `a partition has no leader: ${error.message}`)
+    }
+  }
+
+  async #awaitDelivery(
+    groups: readonly OutboxGroup[],
+    name: string,
+    revision: number,
+    timeoutMs: number,
+  ): Promise<void> {
+    try {
+      await Promise.all(
+        groups.map((group) => group.waitApplied(() => group.log.lastDelivery >= name, timeoutMs)),
+      )
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      const text = `the transaction was committed at revision ${revision}; its records will be appended`
+      throw new QuorateError('records-pending', text, { cause: error })
+    }
+  }
+
+  #storedRecord({ topic, partition, group, batchAt, recordAt }: PlannedRecord, name: string): StoredRecord {
+    const batch = this.#resultsOf(group, name)[batchAt]
+    const isStored = batch !== undefined && batch.baseOffset >= 0
+    return { topic, partition, offset: isStored ? batch.baseOffset + recordAt : undefined }
+  }
+
+  #resultsOf(number: number, name: string): readonly AppendResult[] {
+    return this.#options.eventGroup(number)?.log.deliveries.get(name) ?? []
+  }
+
+  // ---- delivery ---------------------------------------------------------------------------------------------------
+
+  /** The catalog has changed. Undefined: all entries may have. */
+  changed(names: ReadonlySet<string> | undefined): void {
+    const { catalog } = this.#options
+    if (names === undefined) {
+      this.#waiting.clear()
+      this.#waitingBytes = 0
+    }
+    for (const name of names ?? catalog.entries(prefix).map((entry) => entry.name))
+      if (name.startsWith(prefix)) this.#update(name)
+    this.#deliverAll()
+  }
+
+  #update(entryName: string): void {
+    const [, number, place = ''] = entryName.split('/')
+    const group = Number(number)
+    const waiting = this.#waiting.get(group) ?? new Map<string, CatalogEntry>()
+    this.#waiting.set(group, waiting)
+    this.#waitingBytes -= waiting.get(place)?.value.length ?? 0
+    const entry = this.#options.catalog.get(entryName)
+    if (entry === undefined) waiting.delete(place)
+    else waiting.set(place, entry)
+    this.#waitingBytes += entry?.value.length ?? 0
+  }
+
+  /** Continues what this or an earlier leader has begun. */
+  poll(): void {
+    const nowMs = this.#options.time.monotonicMs()
+    for (const [number, waiting] of this.#waiting) {
+      const [place] = waiting.keys()
+      if (place === undefined) this.#oldest.delete(number)
+      else if (this.#oldest.get(number)?.place !== place) this.#oldest.set(number, { place, sinceMs: nowMs })
+    }
+    this.#deliverAll()
+    if (!this.#isRemoving) this.#attempt(() => this.#removeDelivered())
+  }
+
+  #deliverAll(): void {
+    for (const [number, waiting] of this.#waiting)
+      if (waiting.size > 0 && !this.#delivering.has(number)) this.#attempt(() => this.#deliver(number))
+  }
+
+  /** After a failure, `poll` tries again, here or on the next leader. */
+  #attempt(work: () => Promise<void>): void {
+    work().catch((error: unknown) => {
+      if (!isQuorateError(error)) throw error
+      this.#options.logger.log('debug', 'records-not-delivered', { cause: error.message })
+    })
+  }
+
+  /** The event group if this node does the work for it. */
+  #servedGroup(number: number): OutboxGroup | undefined {
+    const group = this.#options.eventGroup(number)
+    const { sinceMs = Infinity } = this.#oldest.get(number) ?? {}
+    const isLate = this.#options.time.monotonicMs() - sinceMs >= patienceMs
+    return group?.isReady === true || isLate ? group : undefined
+  }
+
+  async #deliver(number: number): Promise<void> {
+    this.#delivering.add(number)
+    try {
+      for (;;) {
+        const group = this.#servedGroup(number)
+        const commands = group === undefined ? [] : this.#nextDeliveries(number, group)
+        if (group === undefined || commands.length === 0) return
+        await Promise.all(commands.map((command) => group.propose(command, 'appended', deliverTimeoutMs)))
+      }
+    } finally {
+      this.#delivering.delete(number)
+    }
+  }
+
+  /**
+   * Each command names the one before it, so they can be proposed together. A node that does not lead proposes one at a time, so
+   * that it adds little to the work of a leader that is only slow.
+   */
+  #nextDeliveries(number: number, { log, isReady }: OutboxGroup): DeliverCommand[] {
+    const countMax = isReady ? deliveriesMax : 1
+    const last = log.lastDelivery
+    const commands: DeliverCommand[] = []
+    let previous = last
+    let bytes = 0
+    for (const [name, { value }] of this.#waiting.get(number) ?? []) {
+      if (name <= last) continue
+      bytes += value.length
+      if (commands.length === countMax || (commands.length > 0 && bytes > deliveryBytesMax)) break
+      commands.push({ kind: 'deliver', previous, name, appends: appendsOf(value) })
+      previous = name
+    }
+    return commands
+  }
+
+  async #removeDelivered(): Promise<void> {
+    const names: string[] = []
+    for (const [number, waiting] of this.#waiting) {
+      const group = this.#servedGroup(number)
+      if (group === undefined) continue
+      for (const [name, entry] of waiting) {
+        if (name > group.log.lastDelivery || names.length === removalsMax) break
+        names.push(entry.name)
+      }
+    }
+    if (names.length === 0) return
+    this.#isRemoving = true
+    try {
+      const changes = names.map((name) => ({ name, value: undefined, expected: undefined }))
+      await changeCatalog(this.#options.group, changes, { timeoutMs: deliverTimeoutMs })
+    } finally {
+      this.#isRemoving = false
+    }
+  }
+}
+
+function appendsOf(value: Uint8Array): readonly Append[] {
+  const { command } = decodeEventCommand(value)
+  if (command.kind === 'append') return command.appends
+  throw new QuorateError('data-damaged', `the outbox has a command of the kind ${command.kind}`)
+}

@@ -1,0 +1,266 @@
+import type { Logger } from '../../base/io/index.ts'
+import { type NodeId, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import type { CatalogChange, CatalogEntry, CatalogReads } from '../../etcd/mvcc/index.ts'
+import type { BrokerAddress, Topic } from './contract.ts'
+
+/**
+ * The topics, the event groups and the brokers of the cluster, as the catalog of group 0 has them. Values are JSON, so that a
+ * later release can add fields. docs/formats/catalog.md has the names and fields.
+ */
+const topicPrefix = 'topic/'
+const groupPrefix = 'event-group/'
+const brokersName = 'brokers'
+const deletedTopicsName = 'deleted-topics'
+const deletedTopicsMax = 100
+const formerPrefix = 'former-partitions/'
+/** What is kept of deleted topics. A deletion removes the oldest entries beyond that, but not more than a command can hold. */
+const formerLimits = { count: 2_000, bytes: 4 * 1024 * 1024, removals: 500 } as const
+
+export interface EventGroupEntry {
+  readonly number: number
+  /** The voters at the creation of the group. */
+  readonly voters: readonly NodeId[]
+  /** The member that should lead the group, as `placement` has chosen it. */
+  readonly leader?: NodeId
+}
+
+export interface RegisteredBroker extends BrokerAddress {
+  readonly member: NodeId
+}
+
+/**
+ * The tables of the catalog as values. An entry is decoded again only after it has changed. One that this build cannot read is
+ * left out: a wrong entry must not stop every node at once.
+ */
+export class TopicTable {
+  readonly #catalog: CatalogReads
+  readonly #logger: Logger
+  readonly #decoded = new Map<string, { readonly version: number; readonly topic: Topic }>()
+  #byId = new Map<string, Topic>()
+  #topics: readonly Topic[] = []
+  #groups: readonly EventGroupEntry[] = []
+  #brokers: readonly RegisteredBroker[] = []
+  #deletedTopics: readonly string[] = []
+  /** Names of the entries that this build cannot read. */
+  readonly #unreadable = new Set<string>()
+  #isCurrent = false
+
+  constructor(catalog: CatalogReads, logger: Logger) {
+    this.#catalog = catalog
+    this.#logger = logger
+  }
+
+  /** The catalog has changed. */
+  changed(): void {
+    this.#isCurrent = false
+  }
+
+  /** False if there are entries that this build cannot read. Then a topic that is not in the table may exist. */
+  get isWhole(): boolean {
+    this.#read()
+    return this.#unreadable.size === 0
+  }
+
+  get topics(): readonly Topic[] {
+    this.#read()
+    return this.#topics
+  }
+
+  get groups(): readonly EventGroupEntry[] {
+    this.#read()
+    return this.#groups
+  }
+
+  get brokers(): readonly RegisteredBroker[] {
+    this.#read()
+    return this.#brokers
+  }
+
+  /** The names of the topics that were deleted last. */
+  get deletedTopics(): readonly string[] {
+    this.#read()
+    return this.#deletedTopics
+  }
+
+  topic(name: string): Topic | undefined {
+    this.#read()
+    return this.#decoded.get(topicPrefix + name)?.topic
+  }
+
+  topicById(id: string): Topic | undefined {
+    this.#read()
+    return this.#byId.get(id)
+  }
+
+  /** Whether the catalog has this event group, also in an entry that cannot be read. */
+  hasGroup(number: number): boolean {
+    return this.#catalog.get(groupPrefix + number) !== undefined
+  }
+
+  /** Version of the entry of a topic, for a change. 0: there is none. Error: `format-unsupported` if it cannot be read. */
+  versionOf(topicName: string): number {
+    return this.#versionOf(topicPrefix + topicName)
+  }
+
+  /** The same for the entry of an event group. */
+  versionOfGroup(number: number): number {
+    return this.#versionOf(groupPrefix + number)
+  }
+
+  /** The same for the entry with the brokers. */
+  get brokersVersion(): number {
+    return this.#versionOf(brokersName)
+  }
+
+  /** The event groups in which deleted topics of this name last had their partitions. */
+  formerPartitions(topicName: string): readonly number[] {
+    const entry = this.#catalog.get(formerPrefix + topicName)
+    try {
+      return entry === undefined ? [] : [...decode<Pick<Topic, 'partitions'>>(entry).partitions]
+    } catch {
+      // The entry is only advice.
+      return []
+    }
+  }
+
+  /** The changes that delete a topic. */
+  removalOf(topic: Topic): readonly CatalogChange[] {
+    const topicName = topic.name
+    const names = [...this.deletedTopics.filter((name) => name !== topicName), topicName]
+    const value = encode(names.slice(-deletedTopicsMax))
+    return [
+      { name: topicPrefix + topicName, value: undefined, expected: this.versionOf(topicName) },
+      { name: deletedTopicsName, value, expected: this.#versionOf(deletedTopicsName) },
+      ...this.#rememberPartitions(topic),
+    ]
+  }
+
+  #rememberPartitions(topic: Topic): CatalogChange[] {
+    const name = formerPrefix + topic.name
+    const partitions = [
+      ...topic.partitions,
+      ...this.formerPartitions(topic.name).slice(topic.partitions.length),
+    ]
+    const others = this.#catalog.entries(formerPrefix).filter((entry) => entry.name !== name)
+    let bytes = 0
+    const forgotten = others
+      .sort((left, right) => right.version - left.version)
+      .filter((entry, i) => {
+        bytes += entry.value.length
+        return i + 1 >= formerLimits.count || bytes > formerLimits.bytes
+      })
+      .slice(-formerLimits.removals)
+    return [
+      { name, value: encode({ partitions }), expected: undefined },
+      ...forgotten.map((entry) => ({ name: entry.name, value: undefined, expected: undefined })),
+    ]
+  }
+
+  /** A change would overwrite what an entry has that cannot be read. */
+  #versionOf(name: string): number {
+    this.#read()
+    if (this.#unreadable.has(name)) {
+      throw new QuorateError('format-unsupported', `this version cannot read the catalog entry ${name}`)
+    }
+    return this.#catalog.get(name)?.version ?? 0
+  }
+
+  #read(): void {
+    if (this.#isCurrent) return
+    this.#unreadable.clear()
+    const entries = this.#catalog.entries(topicPrefix)
+    const names = new Set(entries.map(({ name }) => name))
+    for (const name of this.#decoded.keys()) if (!names.has(name)) this.#decoded.delete(name)
+    for (const entry of entries) {
+      if (this.#decoded.get(entry.name)?.version === entry.version) continue
+      const topic = this.#decode(entry, decodeTopic)
+      if (topic === undefined) this.#decoded.delete(entry.name)
+      else this.#decoded.set(entry.name, { version: entry.version, topic })
+    }
+    this.#topics = entries.flatMap(({ name }) => this.#decoded.get(name)?.topic ?? [])
+    this.#byId = new Map(this.#topics.map((topic) => [topic.id, topic]))
+    this.#groups = this.#catalog
+      .entries(groupPrefix)
+      .flatMap((entry) => this.#decode(entry, decodeGroup) ?? [])
+    const brokers = this.#catalog.get(brokersName)
+    this.#brokers = (brokers && this.#decode(brokers, decodeBrokers)) ?? []
+    const deleted = this.#catalog.get(deletedTopicsName)
+    this.#deletedTopics = (deleted && this.#decode(deleted, decode<string[]>)) ?? []
+    this.#isCurrent = true
+  }
+
+  #decode<T>(entry: CatalogEntry, decodeEntry: (entry: CatalogEntry) => T): T | undefined {
+    try {
+      return decodeEntry(entry)
+    } catch (error) {
+      this.#unreadable.add(entry.name)
+      this.#logger.log('error', 'catalog-entry-unreadable', { name: entry.name, cause: String(error) })
+      return undefined
+    }
+  }
+}
+
+/** Whether a change of these entries may have deleted a topic. Undefined: all entries were replaced. */
+export function deletesTopic(names: ReadonlySet<string> | undefined): boolean {
+  return names?.has(deletedTopicsName) !== false
+}
+
+// ---- changes ----------------------------------------------------------------------------------------------
+
+export function topicChange(topic: Topic, expected: number): CatalogChange {
+  // Fields that a later release has added stay as they are.
+  const { name, ...value } = topic
+  return { name: topicPrefix + name, value: encode(value), expected }
+}
+
+export function groupChange(
+  { number, voters, leader, ...others }: EventGroupEntry,
+  expected: number,
+): CatalogChange {
+  const hexLeader = leader === undefined ? undefined : hexOf(leader)
+  const value = encode({ ...others, voters: voters.map(hexOf), leader: hexLeader })
+  return { name: groupPrefix + number, value, expected }
+}
+
+export function brokersChange(brokers: readonly RegisteredBroker[], expected: number): CatalogChange {
+  const value = encode(brokers.map((broker) => ({ ...broker, member: hexOf(broker.member) })))
+  return { name: brokersName, value, expected }
+}
+
+// ---- encoding ---------------------------------------------------------------------------------------------
+
+function encode(value: object): Uint8Array {
+  return utf8Encode(JSON.stringify(value))
+}
+
+/** An exception means that the entry cannot be read. */
+function decode<T>({ value }: CatalogEntry): T {
+  return JSON.parse(utf8Decode(value) ?? '') as T
+}
+
+function decodeTopic(entry: CatalogEntry): Topic {
+  const topic = decode<Omit<Topic, 'name'>>(entry)
+  const isTopic = typeof topic.id === 'string' && Array.isArray(topic.partitions)
+  if (!isTopic) throw new QuorateError('format-unsupported', 'the topic has no id or no partitions')
+  return { ...topic, configuration: topic.configuration ?? {}, name: entry.name.slice(topicPrefix.length) }
+}
+
+function decodeGroup(entry: CatalogEntry): EventGroupEntry {
+  const { voters, leader, ...others } = decode<{ voters: string[]; leader?: string }>(entry)
+  const number = Number(entry.name.slice(groupPrefix.length))
+  const known = { ...others, number, voters: voters.map(idOf) }
+  return leader === undefined ? known : { ...known, leader: idOf(leader) }
+}
+
+function decodeBrokers(entry: CatalogEntry): RegisteredBroker[] {
+  const brokers = decode<(BrokerAddress & { member: string })[]>(entry)
+  return brokers.map(({ member, ...address }) => ({ ...address, member: idOf(member) }))
+}
+
+function hexOf(id: NodeId): string {
+  return id.toString(16)
+}
+
+function idOf(hex: string): NodeId {
+  return BigInt(`0x${hex}`)
+}

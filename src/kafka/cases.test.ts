@@ -1,4 +1,0 @@
-import { createConversation } from '../../test/support/kafka/conversation.ts'
-import { runTestdata } from '../../test/support/testdata.ts'
-
-runTestdata('src/kafka/testdata', createConversation)

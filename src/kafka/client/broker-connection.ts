@@ -1,0 +1,213 @@
+import type { Address, Connection, Network, Time, Timer } from '../../base/io/index.ts'
+import { assert, concatBytes, emptyBytes, QuorateError } from '../../base/util/index.ts'
+import {
+  apiKeys,
+  errorCodes,
+  KafkaReader,
+  KafkaWriter,
+  type RequestHeader,
+  readApiVersionsResponse,
+  readResponseHeader,
+  writeApiVersionsRequest,
+  writeRequestHeader,
+} from '../codec/index.ts'
+import type { KafkaCall } from './calls.ts'
+import { type ClientLogin, logIn } from './login.ts'
+
+export interface ConnectionOptions {
+  readonly network: Network
+  readonly time: Time
+  readonly clientId: string
+  /** Called for each connection. Undefined: the client does not authenticate. */
+  login?(): ClientLogin | undefined
+}
+
+/** A Fetch response may exceed what was asked for by one batch, and a batch has at most 100 MiB in any configuration seen. */
+const answerBytesMax = 256 * 1024 * 1024
+const sizeBytes = 4
+
+/** Every server understands this version, so the client can learn which others there are. */
+const versionsCall: KafkaCall<undefined, ReadonlyMap<number, VersionRange>> = {
+  key: apiKeys.apiVersions,
+  name: 'ApiVersions',
+  versionMin: 0,
+  versionMax: 0,
+  write: (writer) =>
+    writeApiVersionsRequest(writer, { clientSoftwareName: '', clientSoftwareVersion: '' }, 0),
+  read(reader) {
+    const { errorCode, apiKeys: served } = readApiVersionsResponse(reader, 0)
+    if (errorCode !== errorCodes.none) throw new QuorateError('unimplemented', 'the server is too old')
+    return new Map(served.map(({ apiKey, minVersion, maxVersion }) => [apiKey, { minVersion, maxVersion }]))
+  },
+}
+
+interface VersionRange {
+  readonly minVersion: number
+  readonly maxVersion: number
+}
+
+interface Waiting {
+  answer(reader: KafkaReader): void
+  fail(error: QuorateError): void
+  readonly timer: Timer
+}
+
+/**
+ * A connection to one server. Requests are sent at once, and answers arrive in the same order. After any error on the wire the
+ * connection is closed, and all requests that wait get that error.
+ */
+export class BrokerConnection {
+  readonly #options: ConnectionOptions
+  readonly #address: string
+  readonly #connection: Connection
+  readonly #writer = new KafkaWriter()
+  readonly #waiting = new Map<number, Waiting>()
+  #versions: ReadonlyMap<number, VersionRange> | undefined
+  #requests = 0
+  #chunks: Uint8Array[] = []
+  #receivedBytes = 0
+  /** Received bytes that complete what is read next: the size of an answer, or the answer with its size. */
+  #wantedBytes = sizeBytes
+  #closed: QuorateError | undefined
+
+  /** Errors: `connect-failed`, `auth-failed`, `frame-malformed` if it is no Kafka server. */
+  static async open(
+    options: ConnectionOptions,
+    address: Address,
+    timeoutMs: number,
+  ): Promise<BrokerConnection> {
+    const connection = await options.network.connect(address, timeoutMs)
+    const opened = new BrokerConnection(options, `${address.host}:${address.port}`, connection)
+    try {
+      opened.#versions = await opened.#send(versionsCall, 0, undefined, timeoutMs)
+      const login = options.login?.()
+      if (login !== undefined) await logIn(opened, login, timeoutMs)
+    } catch (error) {
+      opened.close()
+      throw error
+    }
+    return opened
+  }
+
+  private constructor(options: ConnectionOptions, address: string, connection: Connection) {
+    this.#options = options
+    this.#address = address
+    this.#connection = connection
+    connection.setHandlers({
+      onData: (bytes) => this.#receive(bytes),
+      onDrain: () => undefined,
+      onClose: (reason) => this.#fail(new QuorateError('connection-lost', `${address}: ${reason}`)),
+    })
+  }
+
+  get isOpen(): boolean {
+    return this.#closed === undefined
+  }
+
+  /** Errors: `unimplemented` if the server does not know the request, `timeout`, `connection-lost`, `frame-malformed`. */
+  async call<Request, Response>(
+    call: KafkaCall<Request, Response>,
+    request: Request,
+    timeoutMs: number,
+  ): Promise<Response> {
+    const served = this.#versions?.get(call.key)
+    const version = Math.min(call.versionMax, served?.maxVersion ?? -1)
+    if (served === undefined || version < Math.max(call.versionMin, served.minVersion))
+      throw new QuorateError(
+        'unimplemented',
+        `${this.#address} does not serve ${call.name} in a known version`,
+      )
+    return await this.#send(call, version, request, timeoutMs)
+  }
+
+  close(): void {
+    this.#fail(new QuorateError('stopped', `the connection to ${this.#address} was closed`))
+  }
+
+  #send<Request, Response>(
+    call: KafkaCall<Request, Response>,
+    apiVersion: number,
+    request: Request,
+    timeoutMs: number,
+  ): Promise<Response> {
+    if (this.#closed !== undefined) return Promise.reject(this.#closed)
+    const correlationId = this.#requests
+    this.#requests = (this.#requests + 1) % 0x7fff_ffff
+    const header: RequestHeader = {
+      apiKey: call.key,
+      apiVersion,
+      correlationId,
+      clientId: this.#options.clientId,
+    }
+    this.#writer.begin()
+    writeRequestHeader(this.#writer, header)
+    call.write(this.#writer, request, apiVersion)
+    return new Promise((resolve, reject) => {
+      this.#waiting.set(correlationId, {
+        // Later answers would wait for the late one, so the connection is of no more use.
+        timer: this.#options.time.startTimer(timeoutMs, () =>
+          this.#fail(new QuorateError('timeout', `${this.#address} did not answer within ${timeoutMs} ms`)),
+        ),
+        fail: reject,
+        answer(reader) {
+          readResponseHeader(reader, header)
+          resolve(call.read(reader, apiVersion))
+        },
+      })
+      for (const part of this.#writer.finish().parts) this.#connection.write(part)
+    })
+  }
+
+  #receive(bytes: Uint8Array): void {
+    this.#chunks.push(bytes)
+    this.#receivedBytes += bytes.length
+    while (this.#receivedBytes >= this.#wantedBytes && this.isOpen) {
+      const received = concatBytes(this.#chunks)
+      const size = new DataView(received.buffer, received.byteOffset).getInt32(0)
+      if (size < sizeBytes || size > answerBytesMax) {
+        const text = `${this.#address} does not answer like a Kafka server`
+        this.#fail(new QuorateError('frame-malformed', text))
+        return
+      }
+      const end = sizeBytes + size
+      const isComplete = received.length >= end
+      this.#wantedBytes = isComplete ? sizeBytes : end
+      const rest = isComplete ? received.subarray(end) : received
+      this.#chunks = rest.length === 0 ? [] : [rest]
+      this.#receivedBytes = rest.length
+      if (isComplete) this.#answer(received.subarray(sizeBytes, end))
+    }
+  }
+
+  /** The first field of every response is the number of its request. */
+  #answer(response: Uint8Array): void {
+    const correlationId = new DataView(response.buffer, response.byteOffset).getInt32(0)
+    const waiting = this.#waiting.get(correlationId)
+    if (waiting === undefined) {
+      this.#fail(
+        new QuorateError('frame-malformed', `${this.#address} answered a question that nobody asked`),
+      )
+      return
+    }
+    try {
+      waiting.answer(new KafkaReader(response))
+      waiting.timer.cancel()
+      this.#waiting.delete(correlationId)
+    } catch (error) {
+      assert(error instanceof QuorateError, 'a reader fails only with an error code')
+      this.#fail(error)
+    }
+  }
+
+  #fail(error: QuorateError): void {
+    if (this.#closed !== undefined) return
+    this.#closed = error
+    this.#chunks = [emptyBytes]
+    this.#connection.destroy()
+    for (const { fail, timer } of this.#waiting.values()) {
+      timer.cancel()
+      fail(error)
+    }
+    this.#waiting.clear()
+  }
+}

@@ -1,0 +1,267 @@
+import {
+  type AlterShareGroupOffsetsRequest,
+  type AlterShareGroupOffsetsResponse,
+  apiKeys,
+  apis,
+  type ConsumerGroupDescribeRequest,
+  type ConsumerGroupDescribeResponse,
+  type CreateAclsRequest,
+  type CreateAclsResponse,
+  type CreatePartitionsRequest,
+  type CreatePartitionsResponse,
+  type CreateTopicsRequest,
+  type CreateTopicsResponse,
+  type DeleteAclsRequest,
+  type DeleteAclsResponse,
+  type DeleteGroupsRequest,
+  type DeleteGroupsResponse,
+  type DeleteTopicsRequest,
+  type DeleteTopicsResponse,
+  type DescribeAclsRequest,
+  type DescribeAclsResponse,
+  type DescribeConfigsRequest,
+  type DescribeConfigsResponse,
+  type DescribeGroupsRequest,
+  type DescribeGroupsResponse,
+  type DescribeShareGroupOffsetsRequest,
+  type DescribeShareGroupOffsetsResponse,
+  type FetchRequest,
+  type FetchResponse,
+  type FindCoordinatorRequest,
+  type FindCoordinatorResponse,
+  type HeartbeatRequest,
+  type HeartbeatResponse,
+  type IncrementalAlterConfigsRequest,
+  type IncrementalAlterConfigsResponse,
+  type InitProducerIdRequest,
+  type InitProducerIdResponse,
+  type JoinGroupRequest,
+  type JoinGroupResponse,
+  type KafkaReader,
+  type KafkaWriter,
+  type LeaveGroupRequest,
+  type LeaveGroupResponse,
+  type ListGroupsRequest,
+  type ListGroupsResponse,
+  type ListOffsetsRequest,
+  type ListOffsetsResponse,
+  type MetadataRequest,
+  type MetadataResponse,
+  type OffsetCommitRequest,
+  type OffsetCommitResponse,
+  type OffsetFetchRequest,
+  type OffsetFetchResponse,
+  type ProduceRequest,
+  type ProduceResponse,
+  readAlterShareGroupOffsetsResponse,
+  readConsumerGroupDescribeResponse,
+  readCreateAclsResponse,
+  readCreatePartitionsResponse,
+  readCreateTopicsResponse,
+  readDeleteAclsResponse,
+  readDeleteGroupsResponse,
+  readDeleteTopicsResponse,
+  readDescribeAclsResponse,
+  readDescribeConfigsResponse,
+  readDescribeGroupsResponse,
+  readDescribeShareGroupOffsetsResponse,
+  readFetchResponse,
+  readFindCoordinatorResponse,
+  readHeartbeatResponse,
+  readIncrementalAlterConfigsResponse,
+  readInitProducerIdResponse,
+  readJoinGroupResponse,
+  readLeaveGroupResponse,
+  readListGroupsResponse,
+  readListOffsetsResponse,
+  readMetadataResponse,
+  readOffsetCommitResponse,
+  readOffsetFetchResponse,
+  readProduceResponse,
+  readSaslAuthenticateResponse,
+  readSaslHandshakeResponse,
+  readShareAcknowledgeResponse,
+  readShareFetchResponse,
+  readShareGroupDescribeResponse,
+  readShareGroupHeartbeatResponse,
+  readSyncGroupResponse,
+  type SaslAuthenticateRequest,
+  type SaslAuthenticateResponse,
+  type SaslHandshakeRequest,
+  type SaslHandshakeResponse,
+  type ShareAcknowledgeRequest,
+  type ShareAcknowledgeResponse,
+  type ShareFetchRequest,
+  type ShareFetchResponse,
+  type ShareGroupDescribeRequest,
+  type ShareGroupDescribeResponse,
+  type ShareGroupHeartbeatRequest,
+  type ShareGroupHeartbeatResponse,
+  type SyncGroupRequest,
+  type SyncGroupResponse,
+  writeAlterShareGroupOffsetsRequest,
+  writeConsumerGroupDescribeRequest,
+  writeCreateAclsRequest,
+  writeCreatePartitionsRequest,
+  writeCreateTopicsRequest,
+  writeDeleteAclsRequest,
+  writeDeleteGroupsRequest,
+  writeDeleteTopicsRequest,
+  writeDescribeAclsRequest,
+  writeDescribeConfigsRequest,
+  writeDescribeGroupsRequest,
+  writeDescribeShareGroupOffsetsRequest,
+  writeFetchRequest,
+  writeFindCoordinatorRequest,
+  writeHeartbeatRequest,
+  writeIncrementalAlterConfigsRequest,
+  writeInitProducerIdRequest,
+  writeJoinGroupRequest,
+  writeLeaveGroupRequest,
+  writeListGroupsRequest,
+  writeListOffsetsRequest,
+  writeMetadataRequest,
+  writeOffsetCommitRequest,
+  writeOffsetFetchRequest,
+  writeProduceRequest,
+  writeSaslAuthenticateRequest,
+  writeSaslHandshakeRequest,
+  writeShareAcknowledgeRequest,
+  writeShareFetchRequest,
+  writeShareGroupDescribeRequest,
+  writeShareGroupHeartbeatRequest,
+  writeSyncGroupRequest,
+} from '../codec/index.ts'
+
+/** A kind of request with its response. */
+export interface KafkaCall<Request, Response> {
+  readonly key: number
+  readonly name: string
+  readonly versionMin: number
+  /** The newest version whose fields this client fills. The server may know only older ones. */
+  readonly versionMax: number
+  write(writer: KafkaWriter, request: Request, version: number): void
+  read(reader: KafkaReader, version: number): Response
+}
+
+function call<Request, Response>(
+  key: number,
+  write: KafkaCall<Request, Response>['write'],
+  read: KafkaCall<Request, Response>['read'],
+  versionMax: number = Number.POSITIVE_INFINITY,
+): KafkaCall<Request, Response> {
+  const api = apis.get(key)
+  if (api === undefined) throw new RangeError(`unknown API ${key}`)
+  const { name, versionMin } = api
+  return { key, name, versionMin, versionMax: Math.min(versionMax, api.versionMax), write, read }
+}
+
+interface Calls {
+  readonly describeAcls: KafkaCall<DescribeAclsRequest, DescribeAclsResponse>
+  readonly deleteAcls: KafkaCall<DeleteAclsRequest, DeleteAclsResponse>
+  readonly createAcls: KafkaCall<CreateAclsRequest, CreateAclsResponse>
+  readonly saslHandshake: KafkaCall<SaslHandshakeRequest, SaslHandshakeResponse>
+  readonly saslAuthenticate: KafkaCall<SaslAuthenticateRequest, SaslAuthenticateResponse>
+  readonly metadata: KafkaCall<MetadataRequest, MetadataResponse>
+  readonly produce: KafkaCall<ProduceRequest, ProduceResponse>
+  readonly fetch: KafkaCall<FetchRequest, FetchResponse>
+  readonly listOffsets: KafkaCall<ListOffsetsRequest, ListOffsetsResponse>
+  readonly initProducerId: KafkaCall<InitProducerIdRequest, InitProducerIdResponse>
+  readonly createTopics: KafkaCall<CreateTopicsRequest, CreateTopicsResponse>
+  readonly deleteTopics: KafkaCall<DeleteTopicsRequest, DeleteTopicsResponse>
+  readonly createPartitions: KafkaCall<CreatePartitionsRequest, CreatePartitionsResponse>
+  readonly describeConfigs: KafkaCall<DescribeConfigsRequest, DescribeConfigsResponse>
+  readonly alterConfigs: KafkaCall<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>
+  readonly findCoordinator: KafkaCall<FindCoordinatorRequest, FindCoordinatorResponse>
+  readonly listGroups: KafkaCall<ListGroupsRequest, ListGroupsResponse>
+  readonly describeGroups: KafkaCall<DescribeGroupsRequest, DescribeGroupsResponse>
+  readonly consumerGroupDescribe: KafkaCall<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>
+  readonly deleteGroups: KafkaCall<DeleteGroupsRequest, DeleteGroupsResponse>
+  readonly joinGroup: KafkaCall<JoinGroupRequest, JoinGroupResponse>
+  readonly syncGroup: KafkaCall<SyncGroupRequest, SyncGroupResponse>
+  readonly heartbeat: KafkaCall<HeartbeatRequest, HeartbeatResponse>
+  readonly leaveGroup: KafkaCall<LeaveGroupRequest, LeaveGroupResponse>
+  readonly offsetFetch: KafkaCall<OffsetFetchRequest, OffsetFetchResponse>
+  readonly offsetCommit: KafkaCall<OffsetCommitRequest, OffsetCommitResponse>
+  readonly shareGroupHeartbeat: KafkaCall<ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse>
+  readonly shareGroupDescribe: KafkaCall<ShareGroupDescribeRequest, ShareGroupDescribeResponse>
+  readonly shareFetch: KafkaCall<ShareFetchRequest, ShareFetchResponse>
+  readonly shareAcknowledge: KafkaCall<ShareAcknowledgeRequest, ShareAcknowledgeResponse>
+  readonly describeShareGroupOffsets: KafkaCall<
+    DescribeShareGroupOffsetsRequest,
+    DescribeShareGroupOffsetsResponse
+  >
+  readonly alterShareGroupOffsets: KafkaCall<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse>
+}
+
+/** What this client asks. Later versions name topics by id, or have one request for several groups. */
+export const calls: Calls = {
+  describeAcls: call(apiKeys.describeAcls, writeDescribeAclsRequest, readDescribeAclsResponse),
+  deleteAcls: call(apiKeys.deleteAcls, writeDeleteAclsRequest, readDeleteAclsResponse),
+  createAcls: call(apiKeys.createAcls, writeCreateAclsRequest, readCreateAclsResponse),
+  saslHandshake: call(apiKeys.saslHandshake, writeSaslHandshakeRequest, readSaslHandshakeResponse),
+  saslAuthenticate: call(
+    apiKeys.saslAuthenticate,
+    writeSaslAuthenticateRequest,
+    readSaslAuthenticateResponse,
+  ),
+  metadata: call(apiKeys.metadata, writeMetadataRequest, readMetadataResponse),
+  produce: call(apiKeys.produce, writeProduceRequest, readProduceResponse, 12),
+  fetch: call(apiKeys.fetch, writeFetchRequest, readFetchResponse, 12),
+  listOffsets: call(apiKeys.listOffsets, writeListOffsetsRequest, readListOffsetsResponse),
+  initProducerId: call(apiKeys.initProducerId, writeInitProducerIdRequest, readInitProducerIdResponse, 5),
+  createTopics: call(apiKeys.createTopics, writeCreateTopicsRequest, readCreateTopicsResponse),
+  deleteTopics: call(apiKeys.deleteTopics, writeDeleteTopicsRequest, readDeleteTopicsResponse, 5),
+  createPartitions: call(
+    apiKeys.createPartitions,
+    writeCreatePartitionsRequest,
+    readCreatePartitionsResponse,
+  ),
+  describeConfigs: call(apiKeys.describeConfigs, writeDescribeConfigsRequest, readDescribeConfigsResponse),
+  alterConfigs: call(
+    apiKeys.incrementalAlterConfigs,
+    writeIncrementalAlterConfigsRequest,
+    readIncrementalAlterConfigsResponse,
+  ),
+  findCoordinator: call(apiKeys.findCoordinator, writeFindCoordinatorRequest, readFindCoordinatorResponse, 3),
+  listGroups: call(apiKeys.listGroups, writeListGroupsRequest, readListGroupsResponse),
+  describeGroups: call(apiKeys.describeGroups, writeDescribeGroupsRequest, readDescribeGroupsResponse),
+  consumerGroupDescribe: call(
+    apiKeys.consumerGroupDescribe,
+    writeConsumerGroupDescribeRequest,
+    readConsumerGroupDescribeResponse,
+  ),
+  deleteGroups: call(apiKeys.deleteGroups, writeDeleteGroupsRequest, readDeleteGroupsResponse),
+  joinGroup: call(apiKeys.joinGroup, writeJoinGroupRequest, readJoinGroupResponse),
+  syncGroup: call(apiKeys.syncGroup, writeSyncGroupRequest, readSyncGroupResponse),
+  heartbeat: call(apiKeys.heartbeat, writeHeartbeatRequest, readHeartbeatResponse),
+  leaveGroup: call(apiKeys.leaveGroup, writeLeaveGroupRequest, readLeaveGroupResponse, 2),
+  offsetFetch: call(apiKeys.offsetFetch, writeOffsetFetchRequest, readOffsetFetchResponse, 7),
+  offsetCommit: call(apiKeys.offsetCommit, writeOffsetCommitRequest, readOffsetCommitResponse, 9),
+  shareGroupHeartbeat: call(
+    apiKeys.shareGroupHeartbeat,
+    writeShareGroupHeartbeatRequest,
+    readShareGroupHeartbeatResponse,
+  ),
+  shareGroupDescribe: call(
+    apiKeys.shareGroupDescribe,
+    writeShareGroupDescribeRequest,
+    readShareGroupDescribeResponse,
+  ),
+  shareFetch: call(apiKeys.shareFetch, writeShareFetchRequest, readShareFetchResponse),
+  shareAcknowledge: call(
+    apiKeys.shareAcknowledge,
+    writeShareAcknowledgeRequest,
+    readShareAcknowledgeResponse,
+  ),
+  describeShareGroupOffsets: call(
+    apiKeys.describeShareGroupOffsets,
+    writeDescribeShareGroupOffsetsRequest,
+    readDescribeShareGroupOffsetsResponse,
+  ),
+  alterShareGroupOffsets: call(
+    apiKeys.alterShareGroupOffsets,
+    writeAlterShareGroupOffsetsRequest,
+    readAlterShareGroupOffsetsResponse,
+  ),
+}

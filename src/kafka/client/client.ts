@@ -1,0 +1,310 @@
+import { type Address, sleep } from '../../base/io/index.ts'
+import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { apiKeys, type MetadataResponseTopic, zeroUuid } from '../codec/index.ts'
+import { BrokerConnection, type ConnectionOptions } from './broker-connection.ts'
+import { calls, type KafkaCall } from './calls.ts'
+import { canPass, check, refusalOf } from './refusals.ts'
+
+export interface KafkaClientOptions extends ConnectionOptions {
+  /** Where the client first asks. The servers then say where the others are. */
+  readonly brokers: readonly Address[]
+  /** An operation that fails is repeated for this long, unless its error cannot pass. */
+  readonly timeoutMs: number
+}
+
+export interface TopicPartition {
+  readonly topic: string
+  readonly partition: number
+}
+
+export interface PartitionPlace {
+  /** Undefined while there is none. */
+  readonly leader: number | undefined
+  readonly replicas: readonly number[]
+  readonly inSync: readonly number[]
+}
+
+export interface ClusterTopic {
+  readonly name: string
+  /** 32 hex digits. */
+  readonly id: string
+  readonly isInternal: boolean
+  /** By partition. */
+  readonly partitions: readonly PartitionPlace[]
+}
+
+const backoffMsMin = 50
+const backoffMsMax = 1_000
+/** A server that does not answer for this long is left, and another one is asked. */
+const answerMsMax = 10_000
+/** Servers that demand a login close the connections of other clients without a word. A restart can look like that, too. */
+const refusedMax = 3
+
+/** A request after whose failure it is unknown whether it was done must not be repeated: the second answer would mislead. */
+const refusedCodes = ['not-leader', 'no-leader', 'overloaded'] as const
+
+/** The servers of a Kafka cluster: connections, leaders and coordinators, and repetition until a deadline. */
+export class KafkaClient {
+  readonly #options: KafkaClientOptions
+  readonly #connections = new Map<string, Promise<BrokerConnection>>()
+  /** By node id. Empty before the first answer. */
+  #brokers: ReadonlyMap<number, Address> = new Map()
+  /** Topics whose leaders are probably still the same. */
+  readonly #topics = new Map<string, ClusterTopic>()
+  /** It is asked first, because another one may not answer at all. */
+  #lastAnswered: Address | undefined
+  #isClosed = false
+  /** Connections that servers closed instead of answering, before any answer. */
+  #refusedCount = 0
+  #isServed = false
+
+  constructor(options: KafkaClientOptions) {
+    assert(options.brokers.length > 0, 'a client knows a server')
+    this.#options = options
+  }
+
+  get time(): ConnectionOptions['time'] {
+    return this.#options.time
+  }
+
+  get timeoutMs(): number {
+    return this.#options.timeoutMs
+  }
+
+  /** All calls that wait fail with `stopped`. */
+  close(): void {
+    this.#isClosed = true
+    for (const connection of this.#connections.values()) {
+      connection.then(
+        (opened) => opened.close(),
+        () => undefined,
+      )
+    }
+  }
+
+  /** The topics with these names, or all. Error: `topic-not-found`. */
+  topics(names?: readonly string[]): Promise<readonly ClusterTopic[]> {
+    return this.repeat(async () => {
+      const wanted = names?.map((name) => ({ topicId: zeroUuid, name }))
+      const { brokers, topics } = await this.callAny(calls.metadata, {
+        topics: wanted,
+        allowAutoTopicCreation: false,
+        includeClusterAuthorizedOperations: false,
+        includeTopicAuthorizedOperations: false,
+      })
+      this.#brokers = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]))
+      const found = topics.map(clusterTopic).sort((left, right) => (left.name < right.name ? -1 : 1))
+      for (const topic of found) this.#topics.set(topic.name, topic)
+      return found
+    })
+  }
+
+  /** Node ids of all servers, after `topics` was called. */
+  brokerIds(): readonly number[] {
+    return [...this.#brokers.keys()]
+  }
+
+  /** The server that manages a consumer group. */
+  async coordinator(group: string): Promise<number> {
+    const request = { key: group, keyType: 0, coordinatorKeys: [] }
+    const { errorCode, errorMessage, nodeId, host, port } = await this.callAny(calls.findCoordinator, request)
+    check(errorCode, `coordinator of group ${group}`, errorMessage)
+    this.#brokers = new Map([...this.#brokers, [nodeId, { host, port }]])
+    return nodeId
+  }
+
+  /** Asks the coordinator of a consumer group, and again while there is none. `ask` throws if it is no longer that. */
+  atCoordinator<Answer>(group: string, ask: (broker: number) => Promise<Answer>): Promise<Answer> {
+    return this.repeat(async () => await ask(await this.coordinator(group)))
+  }
+
+  /**
+   * Asks the leaders of these partitions, and again while they change. `ask` gets the partitions of one leader and returns their
+   * answers, or their errors, in the same order. So does this method.
+   */
+  async atLeaders<Item extends TopicPartition, Answer>(
+    items: readonly Item[],
+    ask: (broker: number, items: readonly Item[]) => Promise<readonly (Answer | QuorateError)[]>,
+  ): Promise<readonly Answer[]> {
+    const answers = new Map<Item, Answer>()
+    await this.repeat(async () => {
+      const byLeader = await this.byLeader(items.filter((item) => !answers.has(item)))
+      const asked = [...byLeader].map(async ([broker, theirs]) => {
+        const results = await (broker === undefined
+          ? noLeader(theirs)
+          : ask(broker, theirs).catch((error: unknown) => theirs.map(() => ownError(error))))
+        return theirs.map((item, i) => ({ item, result: results[i] }))
+      })
+      let failure: QuorateError | undefined
+      for (const { item, result } of (await Promise.all(asked)).flat()) {
+        if (!(result instanceof QuorateError)) answers.set(item, result as Answer)
+        else if (failure === undefined || failure.retriable) failure = result
+      }
+      if (failure === undefined) return
+      this.forgetLeaders()
+      throw failure
+    })
+    return items.map((item) => answers.get(item) as Answer)
+  }
+
+  /** The next request to a leader asks for the leaders first. */
+  forgetLeaders(): void {
+    this.#topics.clear()
+  }
+
+  /** The partitions of each leader. Those without a leader are under undefined. Error: `topic-not-found`. */
+  async byLeader<Item extends TopicPartition>(
+    items: readonly Item[],
+  ): Promise<ReadonlyMap<number | undefined, readonly Item[]>> {
+    const names = new Set(items.map(({ topic }) => topic))
+    if (![...names].every((name) => this.#topics.has(name))) await this.topics([...names])
+    const byLeader = new Map<number | undefined, Item[]>()
+    for (const item of items) {
+      const { topic, partition } = item
+      const place = this.#topics.get(topic)?.partitions[partition]
+      if (place === undefined)
+        throw new QuorateError('topic-not-found', `topic ${topic} has no partition ${partition}`)
+      if (place.leader === undefined) this.#topics.delete(topic)
+      const theirs = byLeader.get(place.leader)
+      if (theirs === undefined) byLeader.set(place.leader, [item])
+      else theirs.push(item)
+    }
+    return byLeader
+  }
+
+  /** Asks the server with this node id. Errors: those of `BrokerConnection.call`, `no-leader` if nobody knows it. */
+  async callBroker<Request, Response>(
+    broker: number,
+    call: KafkaCall<Request, Response>,
+    request: Request,
+    answerMs: number = this.#answerMs,
+  ): Promise<Response> {
+    const address = this.#brokers.get(broker)
+    if (address === undefined) throw new QuorateError('no-leader', `node ${broker} is not in the cluster`)
+    return await this.#callAt(address, call, request, answerMs)
+  }
+
+  /** Asks any server that can be reached. */
+  async callAny<Request, Response>(call: KafkaCall<Request, Response>, request: Request): Promise<Response> {
+    const known = [this.#lastAnswered, ...this.#brokers.values(), ...this.#options.brokers]
+    const addresses = new Map(known.flatMap((address) => (address ? [[nameOf(address), address]] : [])))
+    let failure: unknown
+    for (const address of addresses.values()) {
+      try {
+        const response = await this.#callAt(address, call, request)
+        this.#lastAnswered = address
+        return response
+      } catch (error) {
+        if (!canPass(error)) throw error
+        failure = error
+      }
+    }
+    throw failure
+  }
+
+  /** Repeats `attempt` while its error can pass. The last error is thrown when the time is over. */
+  repeat<Result>(attempt: () => Promise<Result>): Promise<Result> {
+    return this.#repeatIf(canPass, attempt)
+  }
+
+  /** Like `repeat`, for a request that must not be done twice: it is repeated only if it was refused. */
+  repeatRefused<Result>(attempt: () => Promise<Result>): Promise<Result> {
+    return this.#repeatIf((error) => isQuorateError(error, ...refusedCodes), attempt)
+  }
+
+  async #repeatIf<Result>(
+    isRepeated: (error: unknown) => boolean,
+    attempt: () => Promise<Result>,
+  ): Promise<Result> {
+    const { time, timeoutMs } = this.#options
+    const deadlineMs = time.monotonicMs() + timeoutMs
+    for (let backoffMs = backoffMsMin; ; backoffMs = Math.min(2 * backoffMs, backoffMsMax)) {
+      try {
+        return await attempt()
+      } catch (error) {
+        // Nobody has ever answered, so the address is probably wrong. The user should know at once.
+        const isUnknown = this.#brokers.size === 0 && isQuorateError(error, 'connect-failed')
+        const isLate = time.monotonicMs() + backoffMs >= deadlineMs
+        if (this.#isClosed || isUnknown || isLate || !isRepeated(error)) throw error
+      }
+      await sleep(time, backoffMs)
+    }
+  }
+
+  async #callAt<Request, Response>(
+    address: Address,
+    call: KafkaCall<Request, Response>,
+    request: Request,
+    answerMs: number = this.#answerMs,
+  ): Promise<Response> {
+    // Answers keep the order of their requests, and servers answer Fetch only when there are records. Other calls must not wait
+    // for that.
+    const isLongPoll = call.key === apiKeys.fetch
+    const connection = await this.#connect(address, isLongPoll)
+    try {
+      const response = await connection.call(call, request, answerMs)
+      this.#isServed = true
+      return response
+    } catch (error) {
+      const isRefused = !this.#isServed && isQuorateError(error, 'connection-lost')
+      if (isRefused && this.#options.login?.() === undefined) this.#refusedCount++
+      if (!isRefused || this.#refusedCount < refusedMax) throw error
+      throw new QuorateError('permission-denied', `${nameOf(address)} serves no client without a login`)
+    }
+  }
+
+  get #answerMs(): number {
+    return Math.min(answerMsMax, this.#options.timeoutMs)
+  }
+
+  async #connect(address: Address, isLongPoll: boolean): Promise<BrokerConnection> {
+    if (this.#isClosed) throw new QuorateError('stopped', 'the client was closed')
+    const name = `${nameOf(address)} ${isLongPoll}`
+    const last = this.#connections.get(name)
+    const opened = await last?.catch(() => undefined)
+    if (opened?.isOpen === true) return opened
+    // Another caller may have begun to connect while this one waited.
+    const next = this.#connections.get(name)
+    if (next !== undefined && next !== last) return await next
+    const opening = BrokerConnection.open(this.#options, address, this.#answerMs)
+    this.#connections.set(name, opening)
+    return await opening
+  }
+}
+
+function nameOf({ host, port }: Address): string {
+  return `${host}:${port}`
+}
+
+function noLeader(items: readonly TopicPartition[]): readonly QuorateError[] {
+  return items.map(
+    ({ topic, partition }) =>
+      new QuorateError('no-leader', `partition ${partition} of ${topic} has no leader`),
+  )
+}
+
+function ownError(error: unknown): QuorateError {
+  if (error instanceof QuorateError) return error
+  throw error
+}
+
+function clusterTopic({
+  errorCode,
+  name = '',
+  topicId: id,
+  isInternal,
+  partitions,
+}: MetadataResponseTopic): ClusterTopic {
+  // A topic without a leader is complete otherwise; the partitions say which ones lack it.
+  const refusal = refusalOf(errorCode, `topic ${name}`)
+  if (refusal?.code === 'topic-not-found') throw new QuorateError(refusal.code, `there is no topic ${name}`)
+  if (refusal?.code === 'permission-denied')
+    throw new QuorateError(refusal.code, `no permission to see the topic ${name}`)
+  if (refusal !== undefined && refusal.code !== 'no-leader') throw refusal
+  const places: PartitionPlace[] = []
+  for (const { partitionIndex, leaderId, replicaNodes, isrNodes } of partitions) {
+    const leader = leaderId < 0 ? undefined : leaderId
+    places[partitionIndex] = { leader, replicas: replicaNodes, inSync: isrNodes }
+  }
+  return { name, id, isInternal, partitions: places }
+}

@@ -1,0 +1,75 @@
+/**
+ * What members of a consumer group tell each other through the coordinator, which does not read it.
+ *
+ * Subscription: i16 version | array of string topics | bytes user data; later versions add fields.
+ * Assignment:   i16 version | array of (string topic | array of i32 partition) | bytes user data.
+ *
+ * Source: ConsumerProtocolSubscription and ConsumerProtocolAssignment in the message definitions of Apache Kafka.
+ */
+import { concatBytes, emptyBytes, isQuorateError } from '../../base/util/index.ts'
+import { KafkaReader, KafkaWriter } from '../codec/index.ts'
+import type { TopicPartition } from './client.ts'
+import { byTopic } from './topics.ts'
+
+/** The size of a frame, before its first byte. */
+const framePrefixBytes = 4
+
+export function writeSubscription(topics: readonly string[]): Uint8Array {
+  return written((writer) => {
+    writer.count(topics.length)
+    for (const topic of topics) writer.string(topic)
+  })
+}
+
+export function readSubscription(bytes: Uint8Array): readonly string[] {
+  const topics: string[] = []
+  readKnown(bytes, (reader) => {
+    for (let left = reader.count('topics'); left > 0; left--) topics.push(reader.string('topic'))
+  })
+  return topics
+}
+
+export function writeAssignment(partitions: readonly TopicPartition[]): Uint8Array {
+  const topics = byTopic(partitions)
+  return written((writer) => {
+    writer.count(topics.length)
+    for (const [topic, theirs] of topics) {
+      writer.string(topic)
+      writer.count(theirs.length)
+      for (const { partition } of theirs) writer.int32(partition)
+    }
+  })
+}
+
+export function readAssignment(bytes: Uint8Array): readonly TopicPartition[] {
+  const partitions: TopicPartition[] = []
+  readKnown(bytes, (reader) => {
+    for (let topics = reader.count('topics'); topics > 0; topics--) {
+      const topic = reader.string('topic')
+      for (let left = reader.count('partitions'); left > 0; left--)
+        partitions.push({ topic, partition: reader.int32('partition') })
+    }
+  })
+  return partitions
+}
+
+/** Members may use a format of their own, for example those of Kafka Connect. Then nothing is known about it. */
+function readKnown(bytes: Uint8Array, read: (reader: KafkaReader) => void): void {
+  const reader = new KafkaReader(bytes)
+  try {
+    reader.begin('ConsumerProtocol', false)
+    reader.int16('version')
+    read(reader)
+  } catch (error) {
+    if (!isQuorateError(error, 'frame-malformed')) throw error
+  }
+}
+
+function written(write: (writer: KafkaWriter) => void): Uint8Array {
+  const writer = new KafkaWriter()
+  writer.begin()
+  writer.int16(0)
+  write(writer)
+  writer.bytes(emptyBytes)
+  return concatBytes(writer.finish().parts).subarray(framePrefixBytes)
+}

@@ -1,0 +1,60 @@
+import { emptyBytes, utf8Encode } from '../../base/util/index.ts'
+import type { BrokerConnection } from './broker-connection.ts'
+import { calls } from './calls.ts'
+import { check } from './refusals.ts'
+
+/** How a client proves who it is (SASL). */
+export interface ClientLogin {
+  /** Kafka's name, such as PLAIN. */
+  readonly mechanism: string
+  /**
+   * Begins an exchange. The function gets what the server has sent, first nothing, and returns the next message. Undefined: the
+   * exchange is complete. It throws if this is not the server that knows the user.
+   */
+  begin(): (received: Uint8Array) => Promise<Uint8Array | undefined>
+}
+
+/** The server learns the password, so use it with TLS. */
+export function passwordLogin(user: string, password: string): ClientLogin {
+  return singleMessage('PLAIN', async () => `\0${user}\0${password}`)
+}
+
+/** `token` is called for each connection. */
+export function tokenLogin(token: () => Promise<string>): ClientLogin {
+  return singleMessage('OAUTHBEARER', async () => `n,,\u0001auth=Bearer ${await token()}\u0001\u0001`)
+}
+
+function singleMessage(mechanism: string, message: () => Promise<string>): ClientLogin {
+  return {
+    mechanism,
+    begin() {
+      let isSent = false
+      return async () => {
+        if (isSent) return undefined
+        isSent = true
+        return utf8Encode(await message())
+      }
+    },
+  }
+}
+
+/** Errors: `auth-failed`, those of `BrokerConnection.call`. */
+export async function logIn(
+  connection: BrokerConnection,
+  login: ClientLogin,
+  timeoutMs: number,
+): Promise<void> {
+  const { mechanism } = login
+  const { errorCode, mechanisms } = await connection.call(calls.saslHandshake, { mechanism }, timeoutMs)
+  check(
+    errorCode,
+    'login',
+    `the server has no ${mechanism}, but ${mechanisms.join(', ') || 'no other mechanism'}`,
+  )
+  const next = login.begin()
+  for (let message = await next(emptyBytes); message !== undefined; ) {
+    const answer = await connection.call(calls.saslAuthenticate, { authBytes: message }, timeoutMs)
+    check(answer.errorCode, 'login', answer.errorMessage)
+    message = await next(answer.authBytes)
+  }
+}

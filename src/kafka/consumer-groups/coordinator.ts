@@ -1,0 +1,249 @@
+/** All groups of the classic protocol: finds the group of a request, and keeps the limits. */
+
+import { errorCodes } from '../codec/index.ts'
+import type {
+  DescribedGroup,
+  GroupLimits,
+  JoinRequest,
+  LeaveAnswer,
+  LeaveRequest,
+  ListedGroup,
+  MemberRequest,
+  RebalanceEvent,
+  SyncRequest,
+} from './contract.ts'
+import { epochGroupVersion } from './epoch-state-codec.ts'
+import { ConsumerGroup, type GroupEnvironment } from './group.ts'
+import { type AnswerJoin, type AnswerSync, joinError, syncError } from './member.ts'
+import type { SaveQueue } from './save-queue.ts'
+import { shareGroupVersion } from './share-group.ts'
+import { decodeGroup } from './state-codec.ts'
+
+/** What the coordinators of all protocols need. */
+export interface CoordinatorOptions {
+  /** Last saved state of each group. Groups of other protocols are ignored. */
+  readonly saved: ReadonlyMap<string, Uint8Array>
+  /** The coordinator begins at this time. */
+  readonly nowMs: number
+  /** All protocols save their groups here. The owner clears it after `close`. */
+  readonly saves: SaveQueue
+}
+
+export interface GroupCoordinatorOptions extends CoordinatorOptions {
+  readonly limits: GroupLimits
+  /** A new id that never repeats. It begins with `prefix`, which is the instance id or the client id. */
+  nextMemberId(prefix: string): string
+  log(event: RebalanceEvent): void
+}
+
+/** Limits the work for sessions: deadlines can be late by this time. */
+const tickDistanceMs = 10
+/** A tick that is later than this means that the process was not running. */
+const pauseMsMin = 1000
+
+/**
+ * The coordinator of consumer groups in the classic protocol.
+ *
+ * Every `answer` is called once, during the call or later, and it must not call the coordinator itself. `nowMs` is monotonic.
+ * After each call, `dueMs` can be earlier than before.
+ */
+export class GroupCoordinator {
+  readonly #options: GroupCoordinatorOptions
+  readonly #environment: GroupEnvironment
+  readonly #groups = new Map<string, ConsumerGroup>()
+  /** Groups that wait for members to join again. */
+  readonly #preparing = new Set<ConsumerGroup>()
+  #dueMs = Infinity
+
+  /** Errors: those of `decodeGroup`. */
+  constructor(options: GroupCoordinatorOptions) {
+    this.#options = options
+    const { limits, saved, saves, nowMs } = options
+    this.#environment = {
+      limits,
+      memory: { bytes: 0 },
+      nextMemberId: (prefix) => options.nextMemberId(prefix),
+      log: (event) => options.log(event),
+      save: (groupId, encode, done) =>
+        saves.add(groupId, encode, (errorCode, savedMs) => {
+          done(errorCode, savedMs)
+          const group = this.#groups.get(groupId)
+          if (group !== undefined) this.#settle(group)
+        }),
+    }
+    for (const [id, state] of saved) {
+      if (state[0] === epochGroupVersion || state[0] === shareGroupVersion) continue
+      const group = ConsumerGroup.restore(id, decodeGroup(state), this.#environment, nowMs)
+      this.#groups.set(id, group)
+      this.#settle(group)
+    }
+  }
+
+  /** When `tick` has to be called next. Infinity: not until another call. */
+  get dueMs(): number {
+    return this.#dueMs
+  }
+
+  /** Memory for names, metadata and assignments of all groups. */
+  get bytes(): number {
+    return this.#environment.memory.bytes
+  }
+
+  has(groupId: string): boolean {
+    return this.#groups.has(groupId)
+  }
+
+  /** Whether a rebalance has begun of which members still have to learn. */
+  get isAwaiting(): boolean {
+    return this.#preparing.size > 0
+  }
+
+  /** These members. */
+  *awaited(): Iterable<{ readonly clientId: string; readonly clientHost: string }> {
+    for (const group of this.#preparing) yield* group.awaited()
+  }
+
+  join(request: JoinRequest, nowMs: number, answer: AnswerJoin): void {
+    const { groupId, memberId, sessionTimeoutMs } = request
+    const { sessionTimeoutMsMin, sessionTimeoutMsMax } = this.#options.limits
+    if (groupId === '') {
+      answer(joinError(errorCodes.invalidGroupId, memberId))
+    } else if (sessionTimeoutMs < sessionTimeoutMsMin || sessionTimeoutMs > sessionTimeoutMsMax) {
+      answer(joinError(errorCodes.invalidSessionTimeout, memberId))
+    } else {
+      const group = this.#groups.get(groupId) ?? (memberId === '' ? this.#create(groupId, nowMs) : undefined)
+      if (group === undefined) {
+        answer(joinError(memberId === '' ? errorCodes.policyViolation : errorCodes.unknownMemberId, memberId))
+        return
+      }
+      group.join(request, nowMs, answer)
+      this.#settle(group)
+    }
+  }
+
+  sync(request: SyncRequest, nowMs: number, answer: AnswerSync): void {
+    const group = this.#groups.get(request.groupId)
+    if (group === undefined) {
+      answer(syncError(errorOfMissing(request.groupId)))
+      return
+    }
+    group.sync(request, nowMs, answer)
+    this.#settle(group)
+  }
+
+  /** Returns an error code, 0 for success. */
+  heartbeat(request: MemberRequest, nowMs: number): number {
+    const group = this.#groups.get(request.groupId)
+    return group === undefined ? errorOfMissing(request.groupId) : group.heartbeat(request, nowMs)
+  }
+
+  /**
+   * Whether the member may commit offsets now: an error code, 0 for yes. Clients without a group membership have
+   * generation -1 and no member id. They may do so while the group has no members.
+   */
+  checkCommit(request: MemberRequest, nowMs: number): number {
+    const group = this.#groups.get(request.groupId)
+    if (group !== undefined) return group.checkCommit(request, nowMs)
+    return request.generationId < 0 ? errorCodes.none : errorCodes.illegalGeneration
+  }
+
+  leave(request: LeaveRequest, nowMs: number): LeaveAnswer {
+    const group = this.#groups.get(request.groupId)
+    if (group !== undefined) {
+      const answer = group.leave(request, nowMs)
+      this.#settle(group)
+      return answer
+    }
+    if (request.groupId === '') return { errorCode: errorCodes.invalidGroupId, members: [] }
+    const members = request.members.map(({ memberId, groupInstanceId }) => {
+      return { memberId, groupInstanceId, errorCode: errorCodes.unknownMemberId }
+    })
+    return { errorCode: errorCodes.none, members }
+  }
+
+  /**
+   * The connection of a waiting JoinGroup or SyncGroup has ended, so `answer` is not called any more. The member has its
+   * session timeout to come back, and until then it holds up no one: it counts as joined, but does not become the leader.
+   */
+  cancel(groupId: string, answer: AnswerJoin | AnswerSync, nowMs: number): void {
+    const group = this.#groups.get(groupId)
+    if (group === undefined) return
+    group.cancel(answer, nowMs)
+    this.#settle(group)
+  }
+
+  /** Ends sessions and rebalances whose time is over. */
+  tick(nowMs: number): void {
+    const lateMs = nowMs - this.#dueMs
+    this.#dueMs = Infinity
+    for (const group of this.#groups.values()) {
+      // The heartbeats that came meanwhile are not read yet.
+      if (lateMs > pauseMsMin) group.postpone(lateMs)
+      if (group.wakeMs <= nowMs) group.tick(nowMs)
+      this.#settle(group)
+    }
+    this.#dueMs = Math.max(this.#dueMs, nowMs + tickDistanceMs)
+  }
+
+  list(): readonly ListedGroup[] {
+    return Array.from(this.#groups.values(), ({ id, protocolType, state }) => {
+      return { groupId: id, protocolType, groupState: state }
+    })
+  }
+
+  /** Undefined: there is no such group. */
+  describe(groupId: string): DescribedGroup | undefined {
+    return this.#groups.get(groupId)?.describe()
+  }
+
+  /** Deletes a group without members. Returns an error code, 0 for success. It is durable when `saves` confirms it. */
+  delete(groupId: string): number {
+    const group = this.#groups.get(groupId)
+    if (group === undefined) return errorCodes.groupIdNotFound
+    if (group.state !== 'Empty') return errorCodes.nonEmptyGroup
+    this.#forget(group)
+    return errorCodes.none
+  }
+
+  /** Answers all waiting requests with the error code, because another node is the coordinator now, for example. */
+  close(errorCode: number): void {
+    for (const group of this.#groups.values()) group.close(errorCode)
+    this.#groups.clear()
+    this.#preparing.clear()
+    this.#dueMs = Infinity
+  }
+
+  /** Undefined if there are too many groups. */
+  #create(groupId: string, nowMs: number): ConsumerGroup | undefined {
+    if (this.#groups.size >= this.#options.limits.groupsMax) {
+      let oldest: ConsumerGroup | undefined
+      for (const group of this.#groups.values()) {
+        if (group.state === 'Empty' && group.emptySinceMs < (oldest?.emptySinceMs ?? Infinity)) oldest = group
+      }
+      if (oldest === undefined) return undefined
+      this.#forget(oldest)
+    }
+    const group = new ConsumerGroup(groupId, this.#environment, nowMs)
+    this.#groups.set(groupId, group)
+    return group
+  }
+
+  #forget(group: ConsumerGroup): void {
+    this.#groups.delete(group.id)
+    const { isUnused } = group
+    group.close(errorCodes.unknownMemberId)
+    if (!isUnused) this.#options.saves.add(group.id, undefined, () => undefined)
+  }
+
+  /** After each change of a group. One that nobody could join, or whose first member never came, is forgotten. */
+  #settle(group: ConsumerGroup): void {
+    if (group.state === 'PreparingRebalance') this.#preparing.add(group)
+    else this.#preparing.delete(group)
+    if (group.isUnused) this.#groups.delete(group.id)
+    else this.#dueMs = Math.min(this.#dueMs, group.wakeMs)
+  }
+}
+
+function errorOfMissing(groupId: string): number {
+  return groupId === '' ? errorCodes.invalidGroupId : errorCodes.unknownMemberId
+}

@@ -1,0 +1,249 @@
+/** All groups of one coordinator whose partitions the server assigns. */
+import { isQuorateError } from '../../base/util/index.ts'
+import { errorCodes } from '../codec/index.ts'
+import type { LeaveAnswer, LeaveRequest, ListedGroup, MemberRequest, RebalanceEvent } from './contract.ts'
+import type { CoordinatorOptions } from './coordinator.ts'
+import { assignors } from './epoch-assignor.ts'
+import type {
+  DescribedEpochGroup,
+  EpochGroupLimits,
+  EpochGroupSettings,
+  EpochHeartbeatRequest,
+  TopicTable,
+} from './epoch-contract.ts'
+import { type AnswerHeartbeat, EpochGroup, type EpochGroupEnvironment, refuse } from './epoch-group.ts'
+import { decodeEpochGroup, epochGroupVersion } from './epoch-state-codec.ts'
+import { compilePattern } from './topic-pattern.ts'
+
+/** What the coordinators need that assign partitions themselves. */
+export interface AssigningOptions extends CoordinatorOptions {
+  readonly limits: EpochGroupLimits
+  /** A change applies from the next heartbeat of each member on. */
+  settingsOf(groupId: string): EpochGroupSettings
+  readonly topics: TopicTable
+}
+
+export interface EpochGroupCoordinatorOptions extends AssigningOptions {
+  /** A new id that never repeats. */
+  nextMemberId(): string
+  log(event: RebalanceEvent): void
+}
+
+/** As OffsetFetch names it. */
+interface OffsetReader {
+  readonly groupId: string
+  readonly memberId: string | undefined
+  readonly memberEpoch: number
+}
+
+/** Limits the work for sessions: they can end late by this time. */
+const tickDistanceMs = 100
+/** A tick that is later than this means that the process was not running. */
+const pauseMsMin = 1000
+
+/**
+ * The coordinator of the newer group protocol. `GroupCoordinators` knows which groups belong to it. Rules for `answer`,
+ * `nowMs` and `dueMs` as in `GroupCoordinator`.
+ */
+export class EpochGroupCoordinator {
+  readonly #options: EpochGroupCoordinatorOptions
+  readonly #environment: EpochGroupEnvironment
+  readonly #groups = new Map<string, EpochGroup>()
+  /** Answers that wait for a save. */
+  readonly #waiting = new Set<AnswerHeartbeat>()
+  #topics: TopicTable
+  #dueMs = Infinity
+
+  constructor(options: EpochGroupCoordinatorOptions) {
+    this.#options = options
+    this.#topics = options.topics
+    this.#environment = {
+      limits: options.limits,
+      settingsOf: (groupId) => options.settingsOf(groupId),
+      totals: { bytes: 0, members: 0 },
+      log: (event) => options.log(event),
+      saves: options.saves,
+    }
+    for (const [id, state] of options.saved) {
+      if (state[0] !== epochGroupVersion) continue
+      const group = EpochGroup.restore(id, decodeEpochGroup(state), this.#environment, options.nowMs)
+      this.#groups.set(id, group)
+      this.#settle(group)
+    }
+  }
+
+  get dueMs(): number {
+    return this.#dueMs
+  }
+
+  /** Memory for names, subscriptions and partitions of all groups. */
+  get bytes(): number {
+    return this.#environment.totals.bytes
+  }
+
+  has(groupId: string): boolean {
+    return this.#groups.has(groupId)
+  }
+
+  /** Topics were created, changed or deleted. Each group notices it with its next heartbeat. `topics` is not changed later. */
+  setTopics(topics: TopicTable): void {
+    this.#topics = topics
+  }
+
+  heartbeat(request: EpochHeartbeatRequest, nowMs: number, answer: AnswerHeartbeat): void {
+    const problem = problemOf(request)
+    if (problem !== undefined) {
+      answer(problem)
+      return
+    }
+    const { groupId, memberEpoch } = request
+    const group = this.#groups.get(groupId) ?? (memberEpoch === 0 ? this.#create(groupId, nowMs) : undefined)
+    if (group === undefined) {
+      const isFull = memberEpoch === 0
+      answer(
+        isFull
+          ? refuse(errorCodes.policyViolation, 'there are too many consumer groups')
+          : refuse(errorCodes.groupIdNotFound, `there is no group "${groupId}"`),
+      )
+      return
+    }
+    const memberId = request.memberId === '' ? this.#options.nextMemberId() : request.memberId
+    const once: AnswerHeartbeat = (result) => {
+      if (this.#waiting.delete(once)) answer(result)
+    }
+    this.#waiting.add(once)
+    group.heartbeat({ ...request, memberId }, this.#topics, nowMs, once)
+    this.#settle(group)
+  }
+
+  /** LeaveGroup, with which an administrator removes members. They themselves leave with a heartbeat. */
+  leave({ groupId, members }: LeaveRequest, nowMs: number): LeaveAnswer {
+    const group = this.#groups.get(groupId)
+    const errors = group?.remove(members, this.#topics, nowMs)
+    return {
+      errorCode: errorCodes.none,
+      members: members.map(({ memberId, groupInstanceId }, i) => {
+        return { memberId, groupInstanceId, errorCode: errors?.[i] ?? errorCodes.unknownMemberId }
+      }),
+    }
+  }
+
+  /** Whether the member may commit offsets now: an error code, 0 for yes. `generationId` is the epoch of the member. */
+  checkCommit(request: MemberRequest): number {
+    return this.#groups.get(request.groupId)?.checkCommit(request) ?? errorCodes.groupIdNotFound
+  }
+
+  /** Removes members whose time is over. */
+  tick(nowMs: number): void {
+    const lateMs = nowMs - this.#dueMs
+    this.#dueMs = Infinity
+    for (const group of this.#groups.values()) {
+      // The heartbeats that came meanwhile are not read yet.
+      if (lateMs > pauseMsMin) group.postpone(lateMs)
+      if (group.wakeMs <= nowMs) group.tick(this.#topics, nowMs)
+      this.#settle(group)
+    }
+    this.#dueMs = Math.max(this.#dueMs, nowMs + tickDistanceMs)
+  }
+
+  list(): readonly (Omit<ListedGroup, 'groupState'> & {
+    readonly groupState: DescribedEpochGroup['groupState']
+  })[] {
+    return Array.from(this.#groups.values(), ({ id, state }) => {
+      return { groupId: id, protocolType: 'consumer', groupState: state }
+    })
+  }
+
+  /** The topics that members of the group want. */
+  subscribedTopics(groupId: string): ReadonlySet<string> {
+    return this.#groups.get(groupId)?.subscribedTopics(this.#topics) ?? new Set()
+  }
+
+  /** Undefined: there is no such group. */
+  describe(groupId: string): DescribedEpochGroup | undefined {
+    return this.#groups.get(groupId)?.describe()
+  }
+
+  /** Whether the member may read committed offsets now: an error code, 0 for yes. Who names no member may do so at any time. */
+  checkFetch({ groupId, memberId, memberEpoch }: OffsetReader): number {
+    const group = this.#groups.get(groupId)
+    const isAnonymous = memberId === undefined && memberEpoch < 0
+    if (group === undefined || isAnonymous) return errorCodes.none
+    return group.checkEpoch(memberId ?? '', memberEpoch)
+  }
+
+  /** Deletes a group without members. Returns an error code, 0 for success. It is durable when `saves` confirms it. */
+  delete(groupId: string): number {
+    const group = this.#groups.get(groupId)
+    if (group === undefined) return errorCodes.groupIdNotFound
+    if (group.state !== 'Empty') return errorCodes.nonEmptyGroup
+    this.#forget(group)
+    return errorCodes.none
+  }
+
+  /** Answers all waiting requests with the error code, because another node is the coordinator now, for example. */
+  close(errorCode: number): void {
+    for (const answer of [...this.#waiting])
+      answer(refuse(errorCode, 'this node is no longer the coordinator'))
+    for (const group of this.#groups.values()) group.close()
+    this.#groups.clear()
+    this.#dueMs = Infinity
+  }
+
+  /** Undefined if there are too many groups. */
+  #create(groupId: string, nowMs: number): EpochGroup | undefined {
+    if (this.#groups.size >= this.#options.limits.groupsMax) {
+      let oldest: EpochGroup | undefined
+      for (const group of this.#groups.values()) {
+        if (group.state === 'Empty' && group.emptySinceMs < (oldest?.emptySinceMs ?? Infinity)) oldest = group
+      }
+      if (oldest === undefined) return undefined
+      this.#forget(oldest)
+    }
+    const group = new EpochGroup(groupId, this.#environment, nowMs)
+    this.#groups.set(groupId, group)
+    return group
+  }
+
+  #forget(group: EpochGroup): void {
+    this.#groups.delete(group.id)
+    group.close()
+    this.#options.saves.add(group.id, undefined, () => undefined)
+  }
+
+  #settle(group: EpochGroup): void {
+    if (group.isUnused) this.#groups.delete(group.id)
+    else this.#dueMs = Math.min(this.#dueMs, group.wakeMs)
+  }
+}
+
+/** What is wrong with the request itself. */
+function problemOf(request: EpochHeartbeatRequest): ReturnType<typeof refuse> | undefined {
+  const { version, memberId, memberEpoch, instanceId, serverAssignor, subscribedTopicRegex } = request
+  const invalid = (text: string): ReturnType<typeof refuse> => refuse(errorCodes.invalidRequest, text)
+  if (request.groupId === '') return invalid('the group id is empty')
+  if (memberId === '' && (version >= 1 || memberEpoch !== 0)) return invalid('the member id is empty')
+  if (instanceId === '' || request.rackId === '') return invalid('the instance id or the rack id is empty')
+  if (memberEpoch < -2) return invalid(`the member epoch ${memberEpoch} has no meaning`)
+  if (memberEpoch === -2 && instanceId === undefined)
+    return invalid('a member without instance id cannot be away')
+  if (memberEpoch === 0) {
+    if (request.rebalanceTimeoutMs < 0) return invalid('a member joins without a rebalance timeout')
+    if (request.topicPartitions?.length !== 0)
+      return invalid('a member has to give up its partitions before it joins')
+    if (request.subscribedTopicNames === undefined && subscribedTopicRegex === undefined) {
+      return invalid('a member joins without a subscription')
+    }
+  }
+  if (serverAssignor !== undefined && !assignors.has(serverAssignor)) {
+    const known = [...assignors.keys()].join(', ')
+    return refuse(errorCodes.unsupportedAssignor, `there is no assignor "${serverAssignor}"; known: ${known}`)
+  }
+  try {
+    compilePattern(subscribedTopicRegex ?? '')
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return refuse(errorCodes.invalidRegularExpression, error.message)
+  }
+  return undefined
+}

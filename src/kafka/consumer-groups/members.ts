@@ -1,0 +1,200 @@
+/**
+ * The members of one group, with their sessions and their waiting requests. A waiting request is answered exactly once:
+ * with what it asked for, when its member is removed, or when its client sends another one. Only `cancel` forgets it.
+ */
+
+import { errorCodes } from '../codec/index.ts'
+import type { GroupLimits, JoinAnswer, MemberRequest, SyncAnswer } from './contract.ts'
+import {
+  type AnswerJoin,
+  type AnswerSync,
+  joinError,
+  type Member,
+  sizeOfMember,
+  syncError,
+} from './member.ts'
+
+export class Members {
+  readonly #limits: GroupLimits
+  /** Of all groups together. */
+  readonly #memory: { bytes: number }
+  readonly #members = new Map<string, Member>()
+  /** Member ids of the static members. */
+  readonly #instances = new Map<string, string>()
+  /** Ids that clients got and have not joined with yet, and when they are forgotten. */
+  readonly #reservedIds = new Map<string, number>()
+  /** What this group counts in `memory`. */
+  bytes: number = 0
+  /** The end of the next session, or earlier. Renewals do not change it, because they are frequent. */
+  wakeMs: number = Infinity
+
+  constructor(limits: GroupLimits, memory: { bytes: number }) {
+    this.#limits = limits
+    this.#memory = memory
+  }
+
+  get size(): number {
+    return this.#members.size
+  }
+
+  get reservedCount(): number {
+    return this.#reservedIds.size
+  }
+
+  /** In the order in which they came. A copy, so that members can be removed meanwhile. */
+  all(): Member[] {
+    return [...this.#members.values()]
+  }
+
+  get(id: string | undefined): Member | undefined {
+    return id === undefined ? undefined : this.#members.get(id)
+  }
+
+  instance(instanceId: string | undefined): Member | undefined {
+    return instanceId === undefined ? undefined : this.get(this.#instances.get(instanceId))
+  }
+
+  /** The member, or the error code for its client. */
+  find({ memberId, groupInstanceId }: Pick<MemberRequest, 'memberId' | 'groupInstanceId'>): Member | number {
+    const member = groupInstanceId === undefined ? this.get(memberId) : this.instance(groupInstanceId)
+    if (member === undefined) return errorCodes.unknownMemberId
+    return member.id === memberId ? member : errorCodes.fencedInstanceId
+  }
+
+  insert(member: Member): void {
+    this.#members.set(member.id, member)
+    if (member.instanceId !== undefined) this.#instances.set(member.instanceId, member.id)
+    this.weigh(member)
+  }
+
+  /** Its waiting requests get the error code. */
+  remove(member: Member, errorCode: number): void {
+    this.#members.delete(member.id)
+    if (member.instanceId !== undefined) this.#instances.delete(member.instanceId)
+    this.#count(-member.bytes)
+    const { join, sync } = member
+    member.join = undefined
+    member.sync = undefined
+    // A client that is unknown begins again without an id.
+    join?.(joinError(errorCode, errorCode === errorCodes.unknownMemberId ? '' : member.id))
+    sync?.(syncError(errorCode))
+  }
+
+  /** To be called when names, metadata or assignment of the member have changed. */
+  weigh(member: Member): void {
+    const bytes = sizeOfMember(member)
+    this.#count(bytes - member.bytes)
+    member.bytes = bytes
+  }
+
+  // ---- ids without a member -----------------------------------------------------------------------------------
+
+  reserve(id: string, endMs: number): void {
+    const [oldest] = this.#reservedIds.keys()
+    // The client of the oldest id is told that it is unknown, and begins again.
+    if (this.#reservedIds.size >= this.#limits.membersPerGroupMax && oldest !== undefined)
+      this.release(oldest)
+    this.#reservedIds.set(id, endMs)
+    this.#count(id.length)
+    this.#wakeAt(endMs)
+  }
+
+  /** Whether the id was reserved. It no longer is. */
+  release(id: string): boolean {
+    if (!this.#reservedIds.delete(id)) return false
+    this.#count(-id.length)
+    return true
+  }
+
+  // ---- waiting requests ---------------------------------------------------------------------------------------
+
+  waitForJoin(member: Member, answer: AnswerJoin): void {
+    // A client sends one request at a time, so it has given up the earlier one.
+    member.join?.(joinError(errorCodes.rebalanceInProgress, member.id))
+    member.join = answer
+    member.hasJoined = true
+    member.deadlineMs = Infinity
+  }
+
+  waitForSync(member: Member, answer: AnswerSync): void {
+    member.sync?.(syncError(errorCodes.rebalanceInProgress))
+    member.sync = answer
+    member.owesSync = false
+    member.deadlineMs = Infinity
+  }
+
+  answerJoin(member: Member, answer: JoinAnswer, nowMs: number): void {
+    const { join } = member
+    member.hasJoined = false
+    if (join === undefined) return
+    member.join = undefined
+    member.canReturn = true
+    this.renew(member, nowMs)
+    join(answer)
+  }
+
+  answerSync(member: Member, answer: SyncAnswer, nowMs: number): void {
+    const { sync } = member
+    if (sync === undefined) return
+    member.sync = undefined
+    this.renew(member, nowMs)
+    sync(answer)
+  }
+
+  /** Forgets a waiting request without an answer. Returns its member. */
+  cancel(answer: AnswerJoin | AnswerSync, nowMs: number): Member | undefined {
+    for (const member of this.#members.values()) {
+      if (member.join !== answer && member.sync !== answer) continue
+      if (member.join === answer) member.join = undefined
+      else member.sync = undefined
+      this.renew(member, nowMs)
+      return member
+    }
+    return undefined
+  }
+
+  // ---- sessions -----------------------------------------------------------------------------------------------
+
+  /** The session of a member does not end while it waits for an answer. */
+  renew(member: Member, nowMs: number): void {
+    if (member.join !== undefined || member.sync !== undefined) return
+    member.deadlineMs = nowMs + member.sessionTimeoutMs
+    this.#wakeAt(member.deadlineMs)
+  }
+
+  /** The members whose sessions have ended. Reserved ids that are too old are forgotten. */
+  expired(nowMs: number): Member[] {
+    this.wakeMs = Infinity
+    for (const [id, endMs] of this.#reservedIds) {
+      if (endMs <= nowMs) this.release(id)
+      else this.#wakeAt(endMs)
+    }
+    const expired: Member[] = []
+    for (const member of this.#members.values()) {
+      if (member.deadlineMs <= nowMs) expired.push(member)
+      else this.#wakeAt(member.deadlineMs)
+    }
+    return expired
+  }
+
+  postpone(byMs: number): void {
+    for (const [id, endMs] of this.#reservedIds) this.#reservedIds.set(id, endMs + byMs)
+    for (const member of this.#members.values()) member.deadlineMs += byMs
+    this.wakeMs += byMs
+  }
+
+  /** Answers everyone who waits, and frees the memory. */
+  close(errorCode: number): void {
+    for (const member of this.all()) this.remove(member, errorCode)
+    for (const id of [...this.#reservedIds.keys()]) this.release(id)
+  }
+
+  #wakeAt(atMs: number): void {
+    if (atMs < this.wakeMs) this.wakeMs = atMs
+  }
+
+  #count(bytes: number): void {
+    this.bytes += bytes
+    this.#memory.bytes += bytes
+  }
+}

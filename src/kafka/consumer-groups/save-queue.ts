@@ -1,0 +1,103 @@
+import { errorCodes } from '../codec/index.ts'
+
+export type Saved = (errorCode: number, nowMs: number) => void
+
+/** Encodes the state when its save begins. Undefined: the group is deleted. */
+type Encode = (() => Uint8Array) | undefined
+
+interface Save {
+  readonly encode: Encode
+  readonly waiting: Saved[]
+  /** What has to be saved next. A newer state replaces an older one that was not begun. */
+  next: { readonly encode: Encode; readonly waiting: Saved[] } | undefined
+  /** Saves of this group that failed one after the other. */
+  failureCount: number
+  /** The save has failed, and begins again at this time. Undefined while it is under way. */
+  retryMs: number | undefined
+}
+
+/** A failed save is repeated after this time, then after twice as long, and so on. */
+const retryDelayMsMin = 1000
+const retryDelayMsMax = 60_000
+/** This takes five minutes. A coordinator that could save nothing for so long is about to be replaced. */
+const retryCountMax = 10
+
+/**
+ * Saves the states of groups in order, one save of a group at a time.
+ *
+ * Whoever waits for a save learns that it failed. The newest state is then saved again all the same: without this, the next
+ * coordinator would continue with members that left long ago.
+ */
+export class SaveQueue {
+  readonly #begin: (groupId: string, state: Uint8Array | undefined) => void
+  readonly #saves = new Map<string, Save>()
+  /** When `tick` has to be called next. */
+  dueMs: number = Infinity
+
+  /** `begin` makes the state durable, undefined deletes it, and then `ended` is called. */
+  constructor(begin: (groupId: string, state: Uint8Array | undefined) => void) {
+    this.#begin = begin
+  }
+
+  /** `done` is called when this state or a later one is durable, or with an error code. */
+  add(groupId: string, encode: Encode, done: Saved): void {
+    const save = this.#saves.get(groupId)
+    const isUnderWay = save !== undefined && save.retryMs === undefined
+    if (isUnderWay) {
+      save.next = { encode, waiting: save.next?.waiting ?? [] }
+      save.next.waiting.push(done)
+    } else this.#start(groupId, encode, [done], save?.failureCount)
+  }
+
+  /** Whether the newest state of the group is durable. */
+  isDurable(groupId: string): boolean {
+    return !this.#saves.has(groupId)
+  }
+
+  /** `done` is called when the newest state of the group is durable, or with an error code. */
+  confirm(groupId: string, nowMs: number, done: Saved): void {
+    const save = this.#saves.get(groupId)
+    if (save === undefined) done(errorCodes.none, nowMs)
+    else if (save.retryMs !== undefined) this.#start(groupId, save.encode, [done], save.failureCount)
+    else (save.next ?? save).waiting.push(done)
+  }
+
+  /** The save of this group that is under way has ended. */
+  ended(groupId: string, errorCode: number, nowMs: number): void {
+    const save = this.#saves.get(groupId)
+    if (save === undefined) return
+    const failureCount = errorCode === errorCodes.none ? 0 : save.failureCount + 1
+    // Before the callbacks, because they can add still newer states.
+    if (save.next !== undefined) this.#start(groupId, save.next.encode, save.next.waiting, failureCount)
+    else if (failureCount === 0) this.#saves.delete(groupId)
+    else this.#retryLater(save, failureCount, nowMs)
+    for (const done of save.waiting) done(errorCode, nowMs)
+  }
+
+  /** Repeats failed saves whose time has come. */
+  tick(nowMs: number): void {
+    this.dueMs = Infinity
+    for (const [groupId, { encode, failureCount, retryMs }] of this.#saves) {
+      if (retryMs === undefined) continue
+      if (retryMs <= nowMs) this.#start(groupId, encode, [], failureCount)
+      else this.dueMs = Math.min(this.dueMs, retryMs)
+    }
+  }
+
+  clear(): void {
+    this.#saves.clear()
+    this.dueMs = Infinity
+  }
+
+  #start(groupId: string, encode: Encode, waiting: Saved[], failureCount = 0): void {
+    this.#saves.set(groupId, { encode, waiting, next: undefined, failureCount, retryMs: undefined })
+    this.#begin(groupId, encode?.())
+  }
+
+  #retryLater(save: Save, failureCount: number, nowMs: number): void {
+    save.failureCount = failureCount
+    const delayMs = Math.min(retryDelayMsMin * 2 ** (failureCount - 1), retryDelayMsMax)
+    save.retryMs = failureCount > retryCountMax ? Infinity : nowMs + delayMs
+    this.dueMs = Math.min(this.dueMs, save.retryMs)
+  }
+}

@@ -1,0 +1,167 @@
+/** All share groups of one coordinator. */
+import { errorCodes } from '../codec/index.ts'
+import type {
+  DescribedShareGroup,
+  EpochGroupSettings,
+  ShareHeartbeatRequest,
+  TopicTable,
+} from './epoch-contract.ts'
+import type { AssigningOptions } from './epoch-coordinator.ts'
+import { type AnswerHeartbeat, type EpochGroupEnvironment, refuse } from './epoch-group.ts'
+import type { Saved } from './save-queue.ts'
+import { ShareGroup, shareGroupVersion } from './share-group.ts'
+
+/** Limits the work for sessions: they can end late by this time. */
+const tickDistanceMs = 100
+/** A tick that is later than this means that the process was not running. */
+const pauseMsMin = 1000
+
+/** Rules for `answer`, `nowMs` and `dueMs` as in `GroupCoordinator`. */
+export class ShareGroupCoordinator {
+  readonly #options: AssigningOptions
+  readonly #environment: EpochGroupEnvironment
+  readonly #groups = new Map<string, ShareGroup>()
+  /** Answers that wait for a save. */
+  readonly #waiting = new Set<AnswerHeartbeat>()
+  #topics: TopicTable
+  #dueMs = Infinity
+
+  constructor(options: AssigningOptions) {
+    const { limits, saves, topics, saved, nowMs } = options
+    const settingsOf = (groupId: string): EpochGroupSettings => options.settingsOf(groupId)
+    this.#options = options
+    this.#topics = topics
+    this.#environment = { limits, saves, totals: { bytes: 0, members: 0 }, settingsOf, log: () => undefined }
+    for (const [id, state] of saved) {
+      if (state[0] !== shareGroupVersion) continue
+      const group = ShareGroup.restore(id, state, this.#environment, nowMs)
+      this.#groups.set(id, group)
+      this.#settle(group)
+    }
+  }
+
+  get dueMs(): number {
+    return this.#dueMs
+  }
+
+  /** Memory for names and subscriptions of all groups. */
+  get bytes(): number {
+    return this.#environment.totals.bytes
+  }
+
+  has(groupId: string): boolean {
+    return this.#groups.has(groupId)
+  }
+
+  /** Topics were created, changed or deleted. Members notice it with their next heartbeat. `topics` is not changed later. */
+  setTopics(topics: TopicTable): void {
+    this.#topics = topics
+  }
+
+  heartbeat(request: ShareHeartbeatRequest, nowMs: number, answer: AnswerHeartbeat): void {
+    const { groupId, memberEpoch } = request
+    const problem = problemOf(request)
+    if (problem !== undefined) {
+      answer(refuse(errorCodes.invalidRequest, problem))
+      return
+    }
+    const group = this.#groups.get(groupId) ?? (memberEpoch === 0 ? this.#create(groupId) : undefined)
+    if (group === undefined) {
+      const isFull = memberEpoch === 0
+      const code = isFull ? errorCodes.policyViolation : errorCodes.groupIdNotFound
+      answer(
+        refuse(code, isFull ? 'there are too many share groups' : `there is no share group "${groupId}"`),
+      )
+      return
+    }
+    const once: AnswerHeartbeat = (result) => {
+      if (this.#waiting.delete(once)) answer(result)
+    }
+    this.#waiting.add(once)
+    group.heartbeat(request, this.#topics, nowMs, once)
+    this.#settle(group)
+  }
+
+  /** Removes silent members. */
+  tick(nowMs: number): void {
+    const lateMs = nowMs - this.#dueMs
+    this.#dueMs = Infinity
+    for (const group of this.#groups.values()) {
+      if (lateMs > pauseMsMin) group.postpone(lateMs)
+      if (group.wakeMs <= nowMs) group.tick(nowMs)
+      this.#settle(group)
+    }
+    this.#dueMs = Math.max(this.#dueMs, nowMs + tickDistanceMs)
+  }
+
+  list(): readonly {
+    readonly groupId: string
+    readonly protocolType: 'share'
+    readonly groupState: DescribedShareGroup['groupState']
+  }[] {
+    return Array.from(this.#groups.values(), ({ id, isEmpty }) => {
+      return { groupId: id, protocolType: 'share', groupState: isEmpty ? 'Empty' : 'Stable' }
+    })
+  }
+
+  /** Undefined: there is no such group. */
+  describe(groupId: string): DescribedShareGroup | undefined {
+    return this.#groups.get(groupId)?.describe(this.#topics)
+  }
+
+  /** Makes sure that the group exists. `done` gets an error code when that is durable. */
+  create(groupId: string, nowMs: number, done: Saved): void {
+    if (this.#groups.has(groupId)) this.#options.saves.confirm(groupId, nowMs, done)
+    else {
+      const group = this.#create(groupId)
+      if (group === undefined) done(errorCodes.policyViolation, nowMs)
+      else group.create(done)
+    }
+  }
+
+  /** Deletes a group without members. Returns an error code, 0 for success. It is durable when `saves` confirms it. */
+  delete(groupId: string): number {
+    const group = this.#groups.get(groupId)
+    if (group === undefined) return errorCodes.groupIdNotFound
+    if (!group.isEmpty) return errorCodes.nonEmptyGroup
+    this.#groups.delete(groupId)
+    group.close()
+    this.#options.saves.add(groupId, undefined, () => undefined)
+    return errorCodes.none
+  }
+
+  /** Answers all waiting requests with the error code, because another node is the coordinator now, for example. */
+  close(errorCode: number): void {
+    for (const answer of [...this.#waiting])
+      answer(refuse(errorCode, 'this node is no longer the coordinator'))
+    for (const group of this.#groups.values()) group.close()
+    this.#groups.clear()
+    this.#dueMs = Infinity
+  }
+
+  /** Undefined if there are too many groups. An empty one keeps its place in the topics, so none is deleted for a new one. */
+  #create(groupId: string): ShareGroup | undefined {
+    if (this.#groups.size >= this.#options.limits.groupsMax) return undefined
+    const group = new ShareGroup(groupId, this.#environment)
+    this.#groups.set(groupId, group)
+    return group
+  }
+
+  #settle(group: ShareGroup): void {
+    if (group.isUnused) this.#groups.delete(group.id)
+    else this.#dueMs = Math.min(this.#dueMs, group.wakeMs)
+  }
+}
+
+/** What is wrong with the request itself. */
+function problemOf({
+  groupId,
+  memberId,
+  memberEpoch,
+  subscribedTopicNames = [],
+}: ShareHeartbeatRequest): string | undefined {
+  if (groupId === '' || memberId === '') return 'the group id or the member id is empty'
+  if (memberEpoch < -1) return `the member epoch ${memberEpoch} has no meaning`
+  if (memberEpoch === 0 && subscribedTopicNames.length === 0) return 'a member joins without a subscription'
+  return undefined
+}

@@ -1,0 +1,43 @@
+/**
+ * What a consumer tells in its metadata, for the log only. Other kinds of groups have other metadata, and a consumer may send
+ * what it likes, so nothing may depend on it.
+ */
+import { isQuorateError } from '../../base/util/index.ts'
+import { KafkaReader } from '../codec/index.ts'
+import type { GroupProtocol } from './contract.ts'
+import { shorten } from './rebalance.ts'
+
+const topicsMax = 5
+const lengthMax = 300
+
+/** What a member did whose metadata has changed. Only the protocol that it prefers is compared. */
+export function describeChange(before: readonly GroupProtocol[], after: readonly GroupProtocol[]): string {
+  const old = topicsOf(before[0]?.metadata)
+  const current = topicsOf(after[0]?.metadata)
+  if (old === undefined || current === undefined) return 'changed its metadata'
+  // In cooperative rebalancing, a member does so after it has given up partitions.
+  if (old.join() === current.join()) return 'changed its metadata, but not its topics'
+  return `changed its topics from ${listOf(old)} to ${listOf(current)}`
+}
+
+/** Shape: i16 version | i32 count | topic names...; then fields that depend on the version. Undefined if it has another one. */
+function topicsOf(metadata: Uint8Array | undefined): readonly string[] | undefined {
+  if (metadata === undefined) return undefined
+  const reader = new KafkaReader(metadata)
+  try {
+    reader.begin('subscription', false)
+    reader.int16('version')
+    const topics: string[] = []
+    for (let left = reader.count('topics'); left > 0; left--) topics.push(reader.string('topics'))
+    return topics.sort()
+  } catch (error) {
+    if (isQuorateError(error, 'frame-malformed')) return undefined
+    throw error
+  }
+}
+
+function listOf(topics: readonly string[]): string {
+  if (topics.length === 0) return 'none'
+  const shown = shorten(topics.slice(0, topicsMax).join(', '), lengthMax)
+  return topics.length <= topicsMax ? shown : `${shown} and ${topics.length - topicsMax} more`
+}

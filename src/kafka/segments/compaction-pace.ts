@@ -1,0 +1,37 @@
+import { sleep, type Time } from '../../base/io/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
+
+/** Other callbacks of the event loop run after this time. */
+const sliceMs = 2
+/** After each slice, compaction rests for so many times its length. So it takes at most a quarter of a processor. */
+const restFactor = 3
+/** A slice seems long if the system had no processor for it. */
+const restMsMax = 50
+/** What compaction may read. It writes at most as much. */
+const bytesPerSecondMax = 32 * 1024 * 1024
+
+/** Slows compaction down, so that clients do not notice it. */
+export class CompactionPace {
+  readonly #time: Time
+  readonly #isStopped: () => boolean
+  #sliceStartMs = 0
+  /** What was read until now is allowed at this time. */
+  #allowedMs = 0
+
+  constructor(time: Time, isStopped: () => boolean) {
+    this.#time = time
+    this.#isStopped = isStopped
+  }
+
+  /** Call it after each short piece of work, with the bytes that it has read. Error: `stopped`. */
+  async step(bytes = 0): Promise<void> {
+    const nowMs = this.#time.monotonicMs()
+    this.#allowedMs = Math.max(this.#allowedMs, nowMs) + (bytes / bytesPerSecondMax) * 1_000
+    const workedMs = nowMs - this.#sliceStartMs
+    if (bytes === 0 && workedMs < sliceMs) return
+    const restMs = Math.min(workedMs * restFactor, restMsMax)
+    await sleep(this.#time, Math.max(restMs, this.#allowedMs - nowMs))
+    if (this.#isStopped()) throw new QuorateError('stopped', 'this node is shutting down')
+    this.#sliceStartMs = this.#time.monotonicMs()
+  }
+}

@@ -1,0 +1,64 @@
+import { isQuorateError } from '../../base/util/index.ts'
+
+/**
+ * Calls `action` for all items, at most `parallelMax` at a time. After an error no further call begins. Throws when all calls
+ * have ended: `disk-full` only if there was no other error, because callers repeat the work after it.
+ */
+export async function forEachParallel<T>(
+  items: Iterable<T>,
+  parallelMax: number,
+  action: (item: T) => Promise<void>,
+): Promise<void> {
+  const iterator = items[Symbol.iterator]()
+  const errors: unknown[] = []
+  const work = async (): Promise<void> => {
+    while (errors.length === 0) {
+      const next = iterator.next()
+      if (next.done === true) return
+      try {
+        await action(next.value)
+      } catch (error) {
+        errors.push(error)
+      }
+    }
+  }
+  await Promise.all(Array.from({ length: parallelMax }, work))
+  if (errors.length > 0) throw errors.find((error) => !isQuorateError(error, 'disk-full')) ?? errors[0]
+}
+
+/** Lets at most `parallelMax` actions run at a time. The others wait in the order of their calls. Callers limit their number. */
+export class PartitionGate {
+  readonly #parallelMax: number
+  readonly #waiting: (() => void)[] = []
+  #running = 0
+
+  constructor(parallelMax: number) {
+    this.#parallelMax = parallelMax
+  }
+
+  async run<T>(action: () => Promise<T>): Promise<T> {
+    if (this.#running < this.#parallelMax) this.#running++
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
+    try {
+      return await action()
+    } finally {
+      const next = this.#waiting.shift()
+      if (next === undefined) this.#running--
+      else next()
+    }
+  }
+
+  /** Runs `action` for all items. Ends as `forEachParallel` does. */
+  async forEach<T>(items: Iterable<T>, action: (item: T) => Promise<void>): Promise<void> {
+    await forEachParallel(items, this.#parallelMax, (item) => this.run(() => action(item)))
+  }
+}
+
+/**
+ * What the partition files of all event groups of a node do at a time. Node has four threads for all disks, and the log needs
+ * them, too.
+ */
+export class PartitionThreads {
+  readonly reads: PartitionGate = new PartitionGate(2)
+  readonly writes: PartitionGate = new PartitionGate(2)
+}

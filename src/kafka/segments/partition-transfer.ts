@@ -1,0 +1,437 @@
+import type { Disk, DiskFile } from '../../base/io/index.ts'
+import {
+  ByteReader,
+  ByteWriter,
+  concatBytes,
+  crc32c,
+  emptyBytes,
+  isQuorateError,
+  QuorateError,
+  utf8Decode,
+  utf8Encode,
+} from '../../base/util/index.ts'
+import type { PartitionName, Segment } from '../state/index.ts'
+import { compactionBytes, decodeCompaction, fileNumberOf } from './compacted-segment.ts'
+import type { PartitionFiles } from './partition-files.ts'
+import { forEachParallel } from './partition-parallel.ts'
+import {
+  compactedPath,
+  deletedName,
+  fetchedPath,
+  parseCompactedName,
+  partitionPath,
+  segmentPath,
+} from './partition-paths.ts'
+import { damagedAt, readUpTo, storedBatchAt } from './segment-batches.ts'
+import {
+  type FindCopies,
+  type ReadSegment,
+  readGood,
+  readGoodCopy,
+  type SegmentCopy,
+  type SegmentPlace,
+} from './segment-repair.ts'
+
+/**
+ * Copies partition files from the leader of an event group to a member that received a snapshot. All members append the same
+ * bytes to the same segments, so the member requests only what it lacks at the end of each.
+ *
+ *   question = u8 version | u53 last entry of the snapshot | sized partition name | u53 base offset of the segment |
+ *              u53 file number | u53 position | u32 bytes
+ *   answer   = u8 status | bytes, or u53 file number | u53 size
+ *
+ * Each member compacts for itself, so the leader may have a compacted file. The member then gets all of that file. It must not
+ * combine any two files: if a tombstone is missing in one, the value that it deleted must be missing in all earlier ones.
+ * Otherwise the value would return. The files of one member always fit together, and files are only ever compacted further. So
+ * the member begins with the newest segment, and takes an earlier one of its own only if that was compacted as far as the newer
+ * ones need.
+ *
+ * The leader does not check what it sends, so the member does. What is damaged there comes from other members.
+ *
+ * The leader may delete a segment meanwhile. Then the member notes that, and keeps the files that it has: its own state may still
+ * append to them. When the snapshot is installed, they are deleted.
+ */
+const questionVersion = 1
+const status = {
+  /** At least one byte from the position on. */
+  bytes: 0,
+  /** The segment was deleted after the snapshot. The log after the snapshot says so, too. */
+  deleted: 1,
+  /** The leader has not applied these records yet, or has not written them to its files. */
+  later: 2,
+  /** The segment is in another file, or was not compacted at all. */
+  otherFile: 3,
+} as const
+
+/** As much as a part of a snapshot. */
+const partBytes = 256 * 1024
+const partsParallelMax = 8
+/** Each change of the leader costs at most one. */
+const attemptsMax = 10
+
+/** Bytes of a file that another member wants. */
+export interface FilePart {
+  /** Number of a compacted file. 0: the segment as it was appended. */
+  readonly file: number
+  readonly position: number
+  readonly bytes: number
+}
+
+export interface SegmentPart extends FilePart {
+  /** The snapshot that refers to the segment contains the entries up to this one. */
+  readonly snapshotIndex: number
+  readonly partition: PartitionName
+  readonly baseOffset: number
+}
+
+/** The file that the leader has, with its size. Number 0: the segment as it was appended. */
+interface OtherFile {
+  readonly file: number
+  readonly size: number
+}
+
+/** Whether the file of the leader fits, or what the leader has instead. */
+type Copied = boolean | 'deleted' | OtherFile
+
+/** What the leader has. */
+export interface PartSource {
+  appliedIndex(): number
+  segments(partition: PartitionName): readonly Segment[]
+  readonly files: Pick<PartitionFiles, 'readPart'>
+}
+
+/**
+ * On the leader. A new leader answers before it is ready: it may need the member that asks to commit its first entry. A segment
+ * that it lacks was deleted only if it has applied everything that the snapshot contains.
+ */
+export async function answerPart(question: Uint8Array, source: PartSource): Promise<Uint8Array> {
+  const part = decodePart(question)
+  const { snapshotIndex, partition, baseOffset } = part
+  const find = (): Segment | undefined =>
+    source.segments(partition).find((one) => one.baseOffset === baseOffset)
+  const segment = find()
+  try {
+    if (segment !== undefined) return encodeAnswer(await source.files.readPart(partition, segment, part))
+  } catch (error) {
+    if (!isQuorateError(error, 'offset-out-of-range')) throw error
+    // The file is also missing while this member restores its own files.
+    if (find() !== undefined) return Uint8Array.of(status.later)
+  }
+  return Uint8Array.of(source.appliedIndex() < snapshotIndex ? status.later : status.deleted)
+}
+
+function encodeAnswer(answer: Uint8Array | OtherFile): Uint8Array {
+  if (answer instanceof Uint8Array)
+    return answer.length === 0
+      ? Uint8Array.of(status.later)
+      : concatBytes([Uint8Array.of(status.bytes), answer])
+  const writer = new ByteWriter(17)
+  writer.u8(status.otherFile)
+  writer.u53(answer.file)
+  writer.u53(answer.size)
+  return writer.copy()
+}
+
+function decodeOtherFile(answer: Uint8Array): OtherFile {
+  const reader = new ByteReader(answer, 1)
+  return { file: reader.u53(), size: reader.u53() }
+}
+
+/** What a member has of a segment. */
+export interface PresentSegment {
+  /** Of the segment as it was appended. Infinite if it has a compacted file, because that replaces all of them. */
+  readonly bytes: number
+  /** As in `Compaction`. 0: it has every record. */
+  readonly cleanEnd: number
+}
+
+/**
+ * Segments that were fetched from the first byte to the last, as they were appended. They are the same on all members, so the
+ * next attempt skips them, also if it is for another snapshot. Forget them when the state of this member changes its files.
+ */
+export class FetchedSegments {
+  readonly #bytes = new Map<string, number>()
+
+  add(partition: PartitionName, { baseOffset, bytes }: Segment): void {
+    this.#bytes.set(`${partition} ${baseOffset}`, bytes)
+  }
+
+  has(partition: PartitionName, { baseOffset, bytes }: Segment): boolean {
+    return (this.#bytes.get(`${partition} ${baseOffset}`) ?? -1) >= bytes
+  }
+
+  clear(): void {
+    this.#bytes.clear()
+  }
+}
+
+/** The files of a segment on another member, which `ask` reaches. */
+export function copyOf(
+  ask: (question: Uint8Array) => Promise<Uint8Array>,
+  partition: PartitionName,
+  baseOffset: number,
+): SegmentCopy {
+  const askPart = (part: FilePart): Promise<Uint8Array> =>
+    ask(encodePart({ snapshotIndex: 0, partition, baseOffset, ...part }))
+  const readFile =
+    (file: number): ReadSegment =>
+    async (position, bytes) => {
+      const answer = await askPart({ file, position, bytes })
+      return answer[0] === status.bytes ? answer.subarray(1) : emptyBytes
+    }
+  return {
+    read: readFile(0),
+    openCompacted: async () => {
+      const answer = await askPart({ file: 0, position: 0, bytes: 1 })
+      if (answer[0] !== status.otherFile) return undefined
+      const { file, size } = decodeOtherFile(answer)
+      const read = readFile(file)
+      const end = await read(size - compactionBytes, compactionBytes)
+      const compaction = decodeCompaction(end)
+      return compaction === undefined || fileNumberOf(end) !== file ? undefined : { compaction, read }
+    },
+  }
+}
+
+export interface FetchOptions {
+  /** Index of the last entry in the snapshot. */
+  readonly snapshotIndex: number
+  readonly disk: Disk
+  readonly directory: string
+  present(partition: PartitionName, segment: Segment): PresentSegment
+  readonly fetched: FetchedSegments
+  /** Error `timeout` if the leader does not answer. */
+  askLeader(question: Uint8Array): Promise<Uint8Array>
+  /** On other members than the leader. */
+  readonly copies: FindCopies
+  /** False when the member needs another snapshot instead, or ends. */
+  isWanted(): boolean
+  /** Resolves after a moment. */
+  pause(): Promise<void>
+}
+
+/**
+ * On the member: resolves when its files contain all segments of `wanted`, durably. Errors: those of `askLeader` and the disk;
+ * `leader-changed` if the segments are no longer wanted.
+ */
+export async function fetchPartitions(
+  options: FetchOptions,
+  wanted: ReadonlyMap<PartitionName, readonly Segment[]>,
+): Promise<void> {
+  const { disk, directory, present } = options
+  await disk.makeDirectory(directory)
+  await forEachParallel(wanted, partsParallelMax, async ([partition, segments]) => {
+    if (segments.every((segment) => present(partition, segment).bytes >= segment.bytes)) return
+    await disk.makeDirectory(partitionPath(directory, partition))
+    for (let attempts = 1; !(await new PartitionFetch(options, partition).run(segments)); attempts++) {
+      if (attempts === attemptsMax)
+        throw new QuorateError('timeout', `the leader of partition ${partition} changes too often`)
+    }
+    await disk.syncDirectory(partitionPath(directory, partition))
+  })
+}
+
+/** One attempt to fetch the files of a partition from one leader. */
+class PartitionFetch {
+  readonly #options: FetchOptions
+  readonly #partition: PartitionName
+  /** Earlier segments must be clean up to here. */
+  #cleanEndMin = 0
+  /** What the leader has instead of the segment that it was last asked for. */
+  #instead: 'deleted' | OtherFile | undefined
+
+  constructor(options: FetchOptions, partition: PartitionName) {
+    this.#options = options
+    this.#partition = partition
+  }
+
+  /** Returns false if another member leads now, whose files do not fit to those of the last leader. */
+  async run(segments: readonly Segment[]): Promise<boolean> {
+    for (const segment of segments.toReversed()) {
+      const { bytes, cleanEnd } = this.#options.present(this.#partition, segment)
+      if (bytes >= segment.bytes && cleanEnd >= this.#cleanEndMin) continue
+      if (this.#cleanEndMin === 0 && this.#options.fetched.has(this.#partition, segment)) continue
+      if (!(await this.#fetch(segment, bytes))) return false
+    }
+    return true
+  }
+
+  /** Returns false if the file of the leader does not fit. */
+  async #fetch(segment: Segment, presentBytes: number): Promise<boolean> {
+    // The state of this member may have been wrong, and then its files are, too.
+    if (presentBytes === 0) await this.#removeCompacted(segment)
+    let copied = await this.#copyOriginal(segment, presentBytes)
+    while (typeof copied === 'object') {
+      copied =
+        copied.file === 0
+          ? await this.#copyOriginal(segment, presentBytes)
+          : await this.#copyCompacted(segment, copied)
+    }
+    if (copied !== 'deleted') return copied
+    await this.#noteDeleted(segment)
+    return true
+  }
+
+  /** Copies what is missing of the segment as it was appended. Returns the file that the leader has instead. */
+  async #copyOriginal(segment: Segment, presentBytes: number): Promise<Copied> {
+    const { disk, directory } = this.#options
+    if (this.#cleanEndMin > 0) {
+      const answer = await this.#ask(segment, { file: 0, position: 0, bytes: 1 })
+      return answer instanceof Uint8Array ? false : answer
+    }
+    const path = segmentPath(directory, this.#partition, segment.baseOffset)
+    const file = await disk.open(path, { create: !(await disk.exists(path)) })
+    const readLeader: ReadSegment = async (position, bytes) => {
+      const answer = await this.#ask(segment, { file: 0, position, bytes })
+      this.#instead = answer instanceof Uint8Array ? undefined : answer
+      return answer instanceof Uint8Array ? answer : emptyBytes
+    }
+    const { baseOffset, bytes: end } = segment
+    let place: SegmentPlace = {
+      position: presentBytes,
+      nextOffset: presentBytes === 0 ? baseOffset : undefined,
+    }
+    try {
+      while (place.position < end) {
+        const good = await readGood(readLeader, place, { end })
+        if (this.#instead !== undefined) return this.#instead
+        const { bytes, nextOffset } = good ?? (await this.#readDamaged(segment, file, place, readLeader))
+        await file.write(place.position, [bytes])
+        place = { position: place.position + bytes.length, nextOffset }
+      }
+      await file.sync()
+      // The beginning may come from a state of this member that turns out to be wrong.
+      if (presentBytes === 0) this.#options.fetched.add(this.#partition, segment)
+      return true
+    } finally {
+      await file.close()
+    }
+  }
+
+  /**
+   * The next bytes of a segment that is damaged on the leader: from another member, or what this one had before. If nobody has
+   * them, they stay damaged, and their readers get an error.
+   */
+  async #readDamaged(
+    segment: Segment,
+    file: DiskFile,
+    place: SegmentPlace,
+    readLeader: ReadSegment,
+  ): Promise<{ readonly bytes: Uint8Array; readonly nextOffset: number | undefined }> {
+    const { baseOffset, bytes: end } = segment
+    const own = { read: (position: number, bytes: number) => readUpTo(file, position, bytes) }
+    const copies = [...this.#options.copies(this.#partition, baseOffset), own]
+    const good = await readGoodCopy(copies, place, end)
+    if (good !== undefined) return good
+    const damaged = await readLeader(place.position, end - place.position)
+    // The next batch is found if only the records are damaged.
+    const batch = storedBatchAt(damaged, 0, end - place.position)
+    const size = typeof batch === 'string' ? damaged.length : batch.size
+    return { bytes: damaged.subarray(0, size), nextOffset: undefined }
+  }
+
+  /** Copies a compacted file completely. Returns the file that the leader has by now instead. */
+  async #copyCompacted(segment: Segment, { file: number, size }: OtherFile): Promise<Copied> {
+    const { disk, directory } = this.#options
+    const unfinished = fetchedPath(directory, this.#partition)
+    await disk.remove(unfinished)
+    const file = await disk.open(unfinished, { create: true })
+    const end = new Uint8Array(compactionBytes)
+    const endPosition = size - compactionBytes
+    let checksum = 0
+    try {
+      for (let position = 0; position < size; ) {
+        // The end comes in a part of its own.
+        const bytes = (position < endPosition ? endPosition : size) - position
+        const answer = await this.#ask(segment, { file: number, position, bytes })
+        if (!(answer instanceof Uint8Array)) return answer
+        await file.write(position, [answer])
+        if (position < endPosition) checksum = crc32c(answer, checksum)
+        else end.set(answer, position - endPosition)
+        position += answer.length
+      }
+      await file.sync()
+    } finally {
+      await file.close()
+    }
+    const compaction = decodeCompaction(end)
+    if (compaction?.contentChecksum !== checksum || fileNumberOf(end) !== number)
+      throw damagedAt(unfinished, 0, 'its checksum is wrong')
+    const original = segmentPath(directory, this.#partition, segment.baseOffset)
+    await disk.rename(unfinished, compactedPath(original, number))
+    if (compaction.cleanEnd < this.#cleanEndMin) return false
+    this.#cleanEndMin = Math.max(this.#cleanEndMin, compaction.tombstonesEnd)
+    return true
+  }
+
+  async #noteDeleted({ baseOffset }: Segment): Promise<void> {
+    const { disk, directory } = this.#options
+    const path = `${partitionPath(directory, this.#partition)}/${deletedName(baseOffset)}`
+    if (!(await disk.exists(path))) await (await disk.open(path, { create: true })).close()
+  }
+
+  async #removeCompacted({ baseOffset }: Segment): Promise<void> {
+    const { disk, directory } = this.#options
+    const path = partitionPath(directory, this.#partition)
+    for (const name of await disk.list(path))
+      if (parseCompactedName(name)?.baseOffset === baseOffset) await disk.remove(`${path}/${name}`)
+  }
+
+  /** Returns at least one byte. Waits until the leader has it. */
+  async #ask({ baseOffset }: Segment, part: FilePart): Promise<Uint8Array | 'deleted' | OtherFile> {
+    const { snapshotIndex, askLeader, isWanted, pause } = this.#options
+    const bytes = Math.min(part.bytes, partBytes)
+    const question = encodePart({ ...part, snapshotIndex, bytes, partition: this.#partition, baseOffset })
+    for (;;) {
+      // A new leader may need this member, with another snapshot, before it can answer anything but "later".
+      if (!isWanted()) throw new QuorateError('leader-changed', 'the snapshot is no longer wanted')
+      const answer = await askLeader(question)
+      switch (answer[0]) {
+        case status.bytes:
+          return answer.subarray(1)
+        case status.deleted:
+          return 'deleted'
+        case status.otherFile:
+          return decodeOtherFile(answer)
+        default:
+          await pause()
+      }
+    }
+  }
+}
+
+function encodePart({
+  snapshotIndex,
+  partition,
+  baseOffset,
+  file,
+  position,
+  bytes,
+}: SegmentPart): Uint8Array {
+  const writer = new ByteWriter(96)
+  writer.u8(questionVersion)
+  writer.u53(snapshotIndex)
+  writer.sized(utf8Encode(partition))
+  writer.u53(baseOffset)
+  writer.u53(file)
+  writer.u53(position)
+  writer.u32(bytes)
+  return writer.copy()
+}
+
+/** Errors: `format-unsupported`, `frame-malformed`. */
+function decodePart(question: Uint8Array): SegmentPart {
+  const reader = new ByteReader(question)
+  const version = reader.u8()
+  if (version !== questionVersion) {
+    throw new QuorateError('format-unsupported', `a question for partition files has version ${version}`)
+  }
+  const snapshotIndex = reader.u53()
+  const partition = utf8Decode(reader.sized())
+  if (partition === undefined)
+    throw new QuorateError('frame-malformed', 'the name of a partition is not UTF-8')
+  const [baseOffset, file, position] = [reader.u53(), reader.u53(), reader.u53()]
+  const bytes = Math.min(reader.u32(), partBytes)
+  reader.finish('a question for partition files')
+  return { snapshotIndex, partition, baseOffset, file, position, bytes }
+}

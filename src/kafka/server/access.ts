@@ -1,0 +1,90 @@
+import {
+  type AclClient,
+  type AclRules,
+  type Authenticator,
+  type Credentials,
+  memberUser,
+} from '../../cluster/auth/index.ts'
+import type { CatalogChange, CatalogReads } from '../../etcd/mvcc/index.ts'
+import { ipOf } from './call.ts'
+import type { ClientSession } from './client-session.ts'
+import { everything, type Permissions, permissionsOf } from './permissions.ts'
+
+/** The users of the cluster and the rules for topics. Clients of etcd have the same users. */
+export interface KafkaAccess {
+  readonly users: KafkaUsers
+  readonly authenticator: Authenticator
+  /** Of new passwords. */
+  readonly scramIterations: number
+  /** Has the rules. */
+  readonly catalog: CatalogReads
+  /** The rules now, ready to be used. */
+  rules(): AclRules
+  /**
+   * Changes users or rules. `plan` is called again if somebody else has changed them meanwhile. Errors: those of `changeCatalog`
+   * and of `plan`.
+   */
+  change(plan: (catalog: CatalogReads) => readonly CatalogChange[]): Promise<void>
+}
+
+interface KafkaUser {
+  readonly roles: readonly string[]
+  /** Undefined: the user has no password. */
+  readonly credentials: Credentials | undefined
+}
+
+/** The part of `AccessControl` that is used here. */
+export interface KafkaUsers {
+  /** Clients need permissions. */
+  readonly isEnabled: boolean
+  /** Grows with each change of users and rules. */
+  readonly version: number
+  /** What only members know. Undefined before there are users. */
+  readonly tokenKey: Uint8Array | undefined
+  user(name: string): KafkaUser | undefined
+  userNames(): readonly string[]
+  /** The user may do everything. */
+  isRoot(name: string): boolean
+}
+
+const nothing: Permissions = { allows: () => false, allowsAny: () => false }
+
+export interface Caller {
+  readonly access: KafkaAccess | undefined
+  readonly session: ClientSession
+  readonly remote: string
+}
+
+/** What the client may do now. `Call.permissions` is as of the start of the request, and some requests wait for a long time. */
+export function currentPermissions(caller: Caller): Permissions {
+  const { access, session } = caller
+  if (access === undefined || !access.users.isEnabled) return everything
+  if (session.login?.isValid() === false) return nothing
+  return session.login?.user === memberUser ? everything : permissionsOfClient(access, clientOf(caller))
+}
+
+/** Whether the client has yet to log in before it may write. Until then it gets little memory. */
+export function isStranger(caller: Caller): boolean {
+  const { access, session } = caller
+  if (session.login !== undefined || session.certificateName !== undefined) return false
+  if (session.isLoginRequired) return true
+  if (access?.users.isEnabled !== true) return false
+  // The search goes through all rules, and this runs for each request.
+  const { version } = access.users
+  if (session.writing?.version !== version)
+    session.writing = { version, isAllowed: currentPermissions(caller).allowsAny('write', 'topic') }
+  return !session.writing.isAllowed
+}
+
+/** Who the rules take the client for. */
+export function clientOf({ access, session: { login, certificateName }, remote }: Caller): AclClient {
+  // A certificate can be older than the decision to delete its user.
+  const isKnown = certificateName !== undefined && access?.users.user(certificateName) !== undefined
+  return { user: login?.user ?? (isKnown ? certificateName : undefined), host: ipOf(remote) }
+}
+
+/** While access control is on. */
+export function permissionsOfClient(access: KafkaAccess, client: AclClient): Permissions {
+  const isRoot = client.user !== undefined && access.users.isRoot(client.user)
+  return isRoot ? everything : permissionsOf(access.rules(), client)
+}

@@ -1,0 +1,67 @@
+import type { Entropy, NodeBudget, Time } from '../../base/io/index.ts'
+import type { Broker } from '../broker/index.ts'
+import type { KafkaAccess } from './access.ts'
+import type { BacklogGate } from './backlog-gate.ts'
+import type { BrokerSettings } from './broker-settings.ts'
+import type { Exchange } from './client-connection.ts'
+import type { Failure } from './error-map.ts'
+import type { FetchMemory } from './fetch-memory.ts'
+import type { GroupHost } from './group-host.ts'
+import type { KafkaLimits } from './limits.ts'
+import type { Permissions } from './permissions.ts'
+import type { ClientQuotas } from './quotas.ts'
+import type { ShareHost } from './share-host.ts'
+
+/** What all handlers use. */
+export interface Services {
+  readonly broker: Broker
+  readonly time: Time
+  readonly entropy: Entropy
+  /** Undefined: there are no users, and everybody may do everything. */
+  readonly access: KafkaAccess | undefined
+  readonly limits: KafkaLimits
+  readonly budget: NodeBudget
+  readonly fetchMemory: FetchMemory
+  readonly settings: BrokerSettings
+  readonly groups: GroupHost
+  readonly quotas: ClientQuotas
+  readonly shares: ShareHost
+  readonly backlogs: BacklogGate
+  /** Logs an error that no handler expects. */
+  reportBug(error: unknown): void
+}
+
+/** One request on its way through a handler. */
+export interface Call extends Services, Exchange {
+  readonly version: number
+  readonly clientId: string
+  readonly permissions: Permissions
+}
+
+/** Serves one kind of request. */
+export interface Handler<Request, Response> {
+  /**
+   * Undefined: the request has no answer. A QuorateError is answered with `fail`; after an unknown outcome the client repeats
+   * such a request, so it must be harmless to do it twice.
+   */
+  handle(call: Call, request: Request): Promise<Response | undefined>
+  /** The answer if the whole request failed. Undefined: it has none. */
+  fail(request: Request, failure: Failure, call: Call): Response | undefined
+}
+
+const timeoutMsMax = 60_000
+
+/** The time that a client wants to wait, within limits. */
+export function timeoutOf(timeoutMs: number): number {
+  return Math.min(Math.max(timeoutMs, 100), timeoutMsMax)
+}
+
+/** Address of a client without its port. */
+export function hostOf(remote: string): string {
+  return remote.slice(0, Math.max(remote.lastIndexOf(':'), 0))
+}
+
+/** The same for rules about addresses: an IPv4 address is written as such, also when the server listens on IPv6. */
+export function ipOf(remote: string): string {
+  return hostOf(remote).replace(/^::ffff:(?=\d+\.)/, '')
+}

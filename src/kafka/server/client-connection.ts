@@ -1,0 +1,571 @@
+import type { Connection, Time, Timer } from '../../base/io/index.ts'
+import { assert, isQuorateError, QuorateError, RingQueue } from '../../base/util/index.ts'
+import { apiKeys } from '../codec/index.ts'
+import { joinSmall, sizeOf } from './answer-parts.ts'
+import type { ClientSession } from './client-session.ts'
+import type { KafkaCounts } from './counts.ts'
+import { foreignProtocol } from './foreign-protocol.ts'
+import type { KafkaLimits } from './limits.ts'
+import type { MemoryBudget, Space } from './memory-budget.ts'
+import type { RequestBuffers } from './request-buffers.ts'
+import { RequestReader } from './request-reader.ts'
+
+/** The bytes of an answer, in order. Undefined: the request has no answer. */
+export type Answer = readonly Uint8Array[] | undefined
+
+/** A request while it is served. */
+export interface Exchange {
+  /** Address of the client, for logs and lists of members. */
+  readonly remote: string
+  readonly session: ClientSession
+  /**
+   * Says that this request only waits from now on, so the next one of its connection may start. Without this call, the next one
+   * starts after the answer.
+   */
+  passOn(): void
+  /** `listener` is called when the answer is wanted at once: the connection has closed, or the server stops. */
+  onHurry(listener: () => void): () => void
+  /** The same for an answer that can leave at any time. It is also wanted when a later request awaits its turn. */
+  onWanted(listener: () => void): () => void
+  /**
+   * Resolves when all earlier requests of the connection are answered. An answer that is made before that may be old when it
+   * leaves, because theirs leave first.
+   */
+  awaitTurn(): Promise<void>
+  /** When it had arrived, or could have. */
+  readonly receivedMs: number
+  /** For this time, no further request of this connection is read or started. Returns the function that ends it earlier. */
+  pause(ms: number): () => void
+  /** Nobody else refers to the memory of these bytes, so it is freed when the answer is sent. */
+  freeAfterAnswer(bytes: Uint8Array): void
+  /** Closes the connection, because the client must learn of an error for which there is no answer. */
+  endConnection(cause: string): void
+  /** Reads no further request, and closes the connection when this one is answered. */
+  endAfterAnswer(cause: string): void
+}
+
+export interface ClientConnectionOptions {
+  readonly connection: Connection
+  readonly session: ClientSession
+  readonly time: Time
+  readonly limits: KafkaLimits
+  readonly counts: KafkaCounts
+  /** Request bytes of all connections. */
+  readonly requestMemory: MemoryBudget
+  readonly requestBuffers: RequestBuffers
+  /** Whether the client has yet to log in before it may write. */
+  isStranger(): boolean
+  /** Must keep nothing of `request` after its answer. A `frame-malformed` closes the connection. */
+  serve(request: Uint8Array, exchange: Exchange): Promise<Answer>
+  /** The server closes the connection because of a mistake of the client or a limit. */
+  onMistake(remote: string, cause: string): void
+  /** `answerBytes` has grown by at most this since the last call. */
+  onAnswersHeld(bytes: number): void
+  onClosed(): void
+}
+
+interface Request extends Exchange {
+  readonly bytes: Uint8Array
+  readonly claim: Claim
+  /** Undefined until it is known. `sent` keeps the place of a request without an answer. */
+  answer: readonly Uint8Array[] | undefined
+  /** What `freeAfterAnswer` was called with. */
+  readonly unused: Uint8Array[]
+}
+
+/** Memory that a request has or waits for. */
+interface Claim {
+  readonly space: Space
+  readonly bytes: number
+  /** Undefined while it waits. */
+  grantedMs: number | undefined
+}
+
+/** Other work of the event loop runs when a connection has started requests for this long. */
+const sliceMs = 2
+/** While others wait for memory, a client has this long to send a request, or to read an answer that holds up its requests. */
+const holdMsMax = 10_000
+
+/** A request that is read within this time after a pause was sent during the pause. */
+const lateMs = 1_000
+
+/**
+ * One connection of a client. Requests start in their order, and answers leave in the same order. A request starts when the one
+ * before it was answered or only waits (`passOn`). So producers have several batches under way, whose appends keep their order,
+ * and a heartbeat does not wait for a long poll.
+ *
+ * Invariants
+ * - A request is covered by the request memory from its first byte until its answer is known.
+ * - While too many answer bytes are unsent, no request is started, so a slow reader delays only itself.
+ */
+export class ClientConnection {
+  readonly remote: string
+  readonly #options: ClientConnectionOptions
+  readonly #reader: RequestReader
+  /** All requests without a sent answer, oldest first. */
+  readonly #requests: RingQueue<Request>
+  /** Those of them that have not started. */
+  readonly #waiting: RingQueue<Request>
+  /** The last one that started, until it is answered or only waits. */
+  #current: Request | undefined
+  /** Set while the current request awaits its turn. */
+  #onTurn: (() => void) | undefined
+  #isStarting = false
+  #isSendDue = false
+  /** Of the request that is being received. */
+  #claim: Claim | undefined
+  /** Bytes of the received requests whose answers are not known. */
+  #requestBytes = 0
+  /** When this connection last got its turn in the event loop. */
+  #sliceStartMs = 0
+  #isYielding = false
+  #isReadingPaused = false
+  /** Runs while the client has to wait because of its quota. */
+  #pause: { readonly timer: Timer; readonly untilMs: number } | undefined
+  /** When the last pause began and ended. */
+  #paused = { fromMs: 0, untilMs: Number.NEGATIVE_INFINITY }
+  /** Since when the client reads its answers too slowly. */
+  #blockedMs: number | undefined
+  #isStopping = false
+  #isClosed = false
+  #isFirstData = true
+  /** Bytes of answers that wait for an earlier answer. */
+  #heldBytes = 0
+  /** Of the answers since the last `onAnswersHeld`. */
+  #newAnswerBytes = 0
+  #lastTrafficMs: number
+  #lastBufferedBytes = 0
+  #timer: Timer | undefined
+  readonly #hurryListeners = new Set<() => void>()
+  readonly #wantedListeners = new Set<() => void>()
+
+  constructor(options: ClientConnectionOptions) {
+    const { connection, limits, time } = options
+    this.#options = options
+    this.remote = connection.remote
+    this.#reader = new RequestReader(limits.requestBytesMax, options.requestBuffers, (bytes) =>
+      connection.free?.(bytes),
+    )
+    this.#requests = new RingQueue(limits.requestCountMax)
+    this.#waiting = new RingQueue(limits.requestCountMax)
+    this.#lastTrafficMs = time.monotonicMs()
+    connection.setHandlers({
+      onData: (bytes) => this.#received(bytes),
+      onDrain: () => this.#drained(),
+      onClose: () => {
+        const unfinished = this.#isStopping ? undefined : this.#reader.unfinished
+        if (!this.#isClosed && unfinished !== undefined)
+          options.onMistake(this.remote, `the client closed it ${unfinished}`)
+        // A producer with acks=0 closes as soon as it has sent its batches.
+        this.#finish(this.#mayStart())
+      },
+    })
+    this.#watchTraffic()
+  }
+
+  /** Time since the last traffic; undefined while a request is in progress. */
+  get idleMs(): number | undefined {
+    return this.#requests.size > 0 ? undefined : this.#options.time.monotonicMs() - this.#lastTrafficMs
+  }
+
+  /** Bytes of answers that the client has not read. */
+  get answerBytes(): number {
+    return this.#heldBytes + this.#options.connection.bufferedBytes
+  }
+
+  /** How long the oldest unread answer has been in the way. */
+  get slowMs(): number {
+    const sinceMs = this.#blockedMs ?? (this.#heldBytes > 0 ? this.#requests.peek()?.receivedMs : undefined)
+    return sinceMs === undefined ? 0 : this.#options.time.monotonicMs() - sinceMs
+  }
+
+  /** Request memory for which others wait, and which only this client keeps from them. 0 if there is none. */
+  get hoardedBytes(): number {
+    const nowMs = this.#options.time.monotonicMs()
+    const [claim, oldest] = [this.#claim, this.#requests.peek()]
+    // A client that waits for its quota sends nothing, and a batch waits for the server.
+    if (this.#pause !== undefined) return 0
+    const isStuck =
+      nowMs - (this.#blockedMs ?? nowMs) >= holdMsMax ||
+      (oldest !== undefined && !isProduce(oldest.bytes) && nowMs - oldest.receivedMs >= holdMsMax)
+    const stuckBytes = isStuck && oldest?.claim.space.isWanted === true ? this.#requestBytes : 0
+    if (claim?.grantedMs === undefined || !claim.space.isWanted) return stuckBytes
+    const heldMs = nowMs - claim.grantedMs
+    // The first second is for the sender to get going.
+    const isSlow = this.#reader.receivedBytes < (claim.bytes * (heldMs - 1_000)) / holdMsMax
+    return stuckBytes + (isStuck || (isSlow && !this.#isReadingPaused) ? claim.bytes : 0)
+  }
+
+  /** Closes at once because of a mistake of the client or a limit. */
+  refuse(cause: string): void {
+    if (this.#isClosed) return
+    this.#options.onMistake(this.remote, cause)
+    this.close()
+  }
+
+  close(): void {
+    if (this.#isClosed) return
+    this.#finish()
+    this.#options.connection.destroy()
+  }
+
+  /** Reads no further request, and closes when all are answered. */
+  stop(): void {
+    if (this.#isClosed) return
+    this.#isStopping = true
+    this.#pauseReading()
+    this.#endPause()
+    this.#hurry()
+    this.#endIfDone()
+  }
+
+  /** `keepsBatches`: the Produce requests that have arrived are still served. */
+  #finish(keepsBatches = false): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#timer?.cancel()
+    this.#pause?.timer.cancel()
+    const claim = this.#claim
+    this.#claim = undefined
+    if (claim?.grantedMs === undefined) claim?.space.cancel(this)
+    else claim.space.give(claim.bytes)
+    this.#dropWaiting(keepsBatches)
+    this.#options.onClosed()
+    this.#hurry()
+  }
+
+  #dropWaiting(keepsBatches: boolean): void {
+    const waiting = Array.from({ length: this.#waiting.size }, () => this.#waiting.shift() ?? []).flat()
+    for (const request of waiting) {
+      if (keepsBatches && isProduce(request.bytes)) this.#waiting.push(request)
+      else this.#release(request)
+    }
+  }
+
+  #hurry(): void {
+    this.#want()
+    for (const listener of [...this.#hurryListeners]) listener()
+    this.#beginTurn()
+  }
+
+  /** Ends the long polls. */
+  #want(): void {
+    for (const listener of [...this.#wantedListeners]) listener()
+  }
+
+  #endIfDone(): void {
+    if (!this.#isStopping || this.#requests.size > 0 || this.#isClosed) return
+    this.#finish()
+    this.#options.connection.end()
+  }
+
+  // ---- requests ---------------------------------------------------------------------------------------------
+
+  #received(bytes: Uint8Array): void {
+    if (this.#isClosed) return
+    this.#options.counts.bytesReceived += bytes.length
+    this.#lastTrafficMs = this.#options.time.monotonicMs()
+    if (this.#requests.size === 0) this.#sliceStartMs = this.#lastTrafficMs
+    if (this.#isFirstData) {
+      this.#isFirstData = false
+      const foreign = foreignProtocol(bytes)
+      if (foreign !== undefined) {
+        this.#endForeign(foreign)
+        return
+      }
+    }
+    this.#reader.push(bytes)
+    this.#read()
+  }
+
+  #endForeign(foreign: { cause: string; answer: Uint8Array | undefined }): void {
+    const { connection, onMistake } = this.#options
+    onMistake(this.remote, foreign.cause)
+    this.#finish()
+    if (foreign.answer !== undefined) connection.write(foreign.answer)
+    connection.end()
+  }
+
+  /** Takes over complete requests until a limit is reached or bytes are missing. */
+  #read(): void {
+    try {
+      while (!this.#isClosed && !this.#isStopping) {
+        if (this.#blockedMs !== undefined || this.#pause !== undefined || this.#requests.isFull) {
+          this.#pauseReading()
+          return
+        }
+        // Messages of a login can be shorter than any request.
+        this.#reader.isRaw = this.#options.session.isRaw
+        const { size } = this.#reader
+        if (size === undefined) break
+        this.#claim ??= this.#claimMemory(size)
+        const claim = this.#claim
+        if (claim?.grantedMs === undefined) {
+          this.#pauseReading()
+          return
+        }
+        const bytes = this.#reader.read()
+        if (bytes === undefined) break
+        this.#claim = undefined
+        this.#add(bytes, claim)
+      }
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      this.refuse(error.message)
+    }
+    if (!this.#isReadingPaused || this.#isClosed || this.#isStopping) return
+    this.#isReadingPaused = false
+    this.#options.connection.resumeReading()
+  }
+
+  /** Undefined: earlier requests have to be answered first. Error: `frame-too-large`. */
+  #claimMemory(bytes: number): Claim | undefined {
+    const { requestMemory, limits, time, isStranger } = this.#options
+    const isUnknown = isStranger()
+    if (isUnknown && bytes > limits.strangerRequestBytesMax) {
+      // One of them may be its login.
+      if (this.#requests.size > 0) return undefined
+      const limit = `the limit of ${limits.strangerRequestBytesMax} bytes before a login`
+      throw new QuorateError('frame-too-large', `a request of ${bytes} bytes is larger than ${limit}`)
+    }
+    const space = requestMemory.spaceFor(bytes, isUnknown)
+    if (space.isShareUsed(this.#requestBytes)) return undefined
+    const claim: Claim = { space, bytes, grantedMs: undefined }
+    const granted = (): void => {
+      claim.grantedMs = time.monotonicMs()
+      this.#lastTrafficMs = claim.grantedMs
+      this.#read()
+    }
+    if (space.take(this, bytes, granted)) claim.grantedMs = time.monotonicMs()
+    return claim
+  }
+
+  #release({ claim }: Request): void {
+    this.#requestBytes -= claim.bytes
+    claim.space.give(claim.bytes)
+  }
+
+  #pauseReading(): void {
+    if (this.#isReadingPaused) return
+    this.#isReadingPaused = true
+    this.#options.connection.pauseReading()
+  }
+
+  #pauseFor(ms: number): () => void {
+    const { time } = this.#options
+    const untilMs = time.monotonicMs() + ms
+    if (ms <= 0 || this.#isClosed || this.#isStopping || untilMs <= (this.#pause?.untilMs ?? 0))
+      return () => undefined
+    if (this.#pause === undefined) this.#paused.fromMs = time.monotonicMs()
+    this.#pause?.timer.cancel()
+    const pause = { untilMs, timer: time.startTimer(ms, () => this.#endPause()) }
+    this.#pause = pause
+    this.#pauseReading()
+    return () => {
+      if (this.#pause === pause) this.#endPause()
+    }
+  }
+
+  #endPause(): void {
+    if (this.#pause === undefined) return
+    this.#pause.timer.cancel()
+    this.#pause = undefined
+    // The client was not silent.
+    this.#lastTrafficMs = this.#options.time.monotonicMs()
+    if (this.#claim?.grantedMs !== undefined) this.#claim.grantedMs = this.#lastTrafficMs
+    this.#paused.untilMs = this.#lastTrafficMs
+    this.#start()
+    this.#read()
+  }
+
+  #add(bytes: Uint8Array, claim: Claim): void {
+    const nowMs = this.#options.time.monotonicMs()
+    const isLate = nowMs - this.#paused.untilMs < lateMs
+    const request: Request = {
+      bytes,
+      claim,
+      answer: undefined,
+      unused: [],
+      remote: this.remote,
+      session: this.#options.session,
+      receivedMs: isLate ? this.#paused.fromMs : nowMs,
+      passOn: () => this.#passOn(request),
+      onHurry: (listener) => this.#listen(this.#hurryListeners, listener),
+      onWanted: (listener) => this.#listen(this.#wantedListeners, listener),
+      awaitTurn: () => this.#awaitTurn(request),
+      pause: (ms) => this.#pauseFor(ms),
+      freeAfterAnswer: (memory) => request.unused.push(memory),
+      endConnection: (cause) => this.refuse(cause),
+      endAfterAnswer: (cause) => {
+        this.#options.onMistake(this.remote, cause)
+        this.stop()
+      },
+    }
+    this.#requestBytes += bytes.length
+    this.#requests.push(request)
+    this.#waiting.push(request)
+    this.#start()
+  }
+
+  #passOn(request: Request): void {
+    if (this.#current !== request) return
+    this.#current = undefined
+    this.#start()
+  }
+
+  #awaitTurn(request: Request): Promise<void> {
+    assert(this.#current === request, 'a request that awaits its turn has not passed on')
+    if (this.#requests.peek() === request || this.#isStopping || this.#isClosed) return Promise.resolve()
+    this.#want()
+    return new Promise((resolve) => {
+      this.#onTurn = resolve
+    })
+  }
+
+  #beginTurn(): void {
+    this.#onTurn?.()
+    this.#onTurn = undefined
+  }
+
+  #listen(listeners: Set<() => void>, listener: () => void): () => void {
+    if (this.#isStopping || this.#isClosed) this.#options.time.startTimer(0, listener)
+    listeners.add(listener)
+    return () => listeners.delete(listener)
+  }
+
+  /** The client neither has to wait nor is behind with its answers. */
+  #mayStart(): boolean {
+    const isBehind = this.#blockedMs !== undefined || this.#heldBytes > this.#options.limits.answerBytesMax
+    return this.#pause === undefined && !isBehind
+  }
+
+  #start(): void {
+    // A request may pass on while it is started here.
+    if (this.#isStarting) return
+    this.#isStarting = true
+    const { serve, requestBuffers } = this.#options
+    while (this.#current === undefined && this.#mayStart()) {
+      if (this.#waiting.size === 0 || this.#yieldsTurn()) break
+      const request = this.#waiting.shift()
+      if (request === undefined) break
+      this.#current = request
+      serve(request.bytes, request).then(
+        (answer) => {
+          this.#release(request)
+          if (isProduce(request.bytes)) requestBuffers.give(request.bytes)
+          this.#answered(request, answer)
+        },
+        (error: unknown) => {
+          this.#release(request)
+          if (!isQuorateError(error)) throw error
+          this.refuse(error.message)
+          this.#dropWaiting(false)
+        },
+      )
+    }
+    this.#isStarting = false
+  }
+
+  /** Requests that need no waiting follow each other as promise jobs, so a pipeline would never let the event loop turn. */
+  #yieldsTurn(): boolean {
+    const { time } = this.#options
+    if (this.#isYielding) return true
+    if (time.monotonicMs() - this.#sliceStartMs < sliceMs) return false
+    this.#isYielding = true
+    void time.yieldTurn().then(() => {
+      this.#isYielding = false
+      this.#sliceStartMs = time.monotonicMs()
+      this.#start()
+    })
+    return true
+  }
+
+  // ---- answers ----------------------------------------------------------------------------------------------
+
+  #answered(request: Request, answer: Answer): void {
+    if (this.#isClosed) {
+      this.#passOn(request)
+      return
+    }
+    assert(request.answer === undefined, 'a request is answered once')
+    request.answer = answer ?? []
+    const size = sizeOf(request.answer)
+    this.#heldBytes += size
+    this.#newAnswerBytes += size
+    if (this.#current === request) this.#current = undefined
+    if (this.#isSendDue) return
+    this.#isSendDue = true
+    // One durable write answers several requests. The others follow before this runs, and all leave in one packet.
+    void Promise.resolve().then(() => this.#sendDue())
+  }
+
+  #sendDue(): void {
+    this.#isSendDue = false
+    if (this.#isClosed) return
+    this.#send()
+    // The answers may have ended the connection.
+    if (this.#isClosed) return
+    // Also after an earlier request: the answers that waited for this one no longer hold back new requests.
+    this.#start()
+    this.#read()
+    this.#endIfDone()
+  }
+
+  /** Sends all answers that no earlier one holds back. */
+  #send(): void {
+    const { connection, counts, onAnswersHeld, time } = this.#options
+    const parts: Uint8Array[] = []
+    const unused: Uint8Array[] = []
+    for (let next = this.#requests.peek(); next?.answer !== undefined; next = this.#requests.peek()) {
+      this.#requests.shift()
+      const size = sizeOf(next.answer)
+      this.#heldBytes -= size
+      counts.bytesSent += size
+      for (const part of next.answer) parts.push(part)
+      for (const memory of next.unused) unused.push(memory)
+      this.#lastTrafficMs = time.monotonicMs()
+    }
+    const joined = joinSmall(parts)
+    for (const [i, part] of joined.entries()) {
+      const isLast = i === joined.length - 1 && unused.length > 0
+      if (!connection.write(part, isLast ? unused : undefined)) this.#blockedMs ??= time.monotonicMs()
+    }
+    const newBytes = this.#newAnswerBytes
+    this.#newAnswerBytes = 0
+    onAnswersHeld(newBytes)
+    if (this.#requests.peek() === this.#current) this.#beginTurn()
+  }
+
+  #drained(): void {
+    if (this.#isClosed) return
+    this.#lastTrafficMs = this.#options.time.monotonicMs()
+    this.#blockedMs = undefined
+    this.#start()
+    this.#read()
+  }
+
+  // ---- silence ----------------------------------------------------------------------------------------------
+
+  /** Closes the connection of a client that is gone, that stopped inside a request, or that does not read. */
+  #watchTraffic(): void {
+    const { time, limits, connection } = this.#options
+    this.#timer = time.startTimer(Math.min(limits.stalledRequestMs, limits.idleMs), () => {
+      const { bufferedBytes } = connection
+      if (bufferedBytes !== this.#lastBufferedBytes) this.#lastTrafficMs = time.monotonicMs()
+      this.#lastBufferedBytes = bufferedBytes
+      const silentMs = time.monotonicMs() - this.#lastTrafficMs
+      const { unfinished } = this.#reader
+      if (unfinished !== undefined && !this.#isReadingPaused && silentMs >= limits.stalledRequestMs)
+        this.refuse(`no further byte arrived for ${limits.stalledRequestMs} ms ${unfinished}`)
+      else if (silentMs < limits.idleMs || (this.#requests.size > 0 && bufferedBytes === 0))
+        this.#watchTraffic()
+      else if (bufferedBytes > 0) this.refuse(`the client read no answer for ${limits.idleMs} ms`)
+      else this.close()
+    })
+  }
+}
+
+/** Only these requests are large, and their batches are copied into the log before the answer. */
+function isProduce(request: Uint8Array): boolean {
+  return request[0] === 0 && request[1] === apiKeys.produce
+}

@@ -1,0 +1,187 @@
+/**
+ * Groups whose partitions the server assigns: consumer groups of the newer protocol (KIP-848), and the members of share groups.
+ * The offsets of consumer groups and the list of groups are with those of all groups.
+ */
+import { QuorateError } from '../../base/util/index.ts'
+import {
+  type ConsumerGroupDescribeRequest,
+  type ConsumerGroupDescribeResponse,
+  type ConsumerGroupHeartbeatRequest,
+  type ConsumerGroupHeartbeatResponse,
+  type DescribedAssignment,
+  errorCodes,
+  type ShareGroupDescribeResponse,
+  type ShareGroupHeartbeatRequest,
+} from '../codec/index.ts'
+import type { EpochHeartbeatAnswer, TopicPartitions } from '../consumer-groups/index.ts'
+import { type Call, type Handler, hostOf } from './call.ts'
+import type { Failure } from './error-map.ts'
+import { mapInSlices } from './long-lists.ts'
+import { allowedOperations, forbidden, operationsUnknown } from './permissions.ts'
+
+// ---- heartbeats -----------------------------------------------------------------------------------------------
+
+/** The coordinator sorts and saves a subscription in one step. */
+const missingTopicsMax = 10_000
+
+/** Both protocols have the same answer. */
+type HeartbeatHandler<Request> = Handler<Request, ConsumerGroupHeartbeatResponse>
+
+export const consumerGroupHeartbeat: HeartbeatHandler<ConsumerGroupHeartbeatRequest> = heartbeatHandler(
+  ({ groups, version }, request, answer) =>
+    groups.use((coordinators, nowMs) => coordinators.heartbeat({ ...request, version }, nowMs, answer)),
+)
+
+export const shareGroupHeartbeat: HeartbeatHandler<ShareGroupHeartbeatRequest> = heartbeatHandler(
+  ({ groups }, request, answer) =>
+    groups.use((coordinators, nowMs) => coordinators.heartbeatShare(request, nowMs, answer)),
+)
+
+function heartbeatHandler<Request extends { readonly subscribedTopicNames: readonly string[] | undefined }>(
+  beat: (
+    call: Call,
+    request: Request & { readonly clientId: string; readonly clientHost: string },
+    answer: (result: EpochHeartbeatAnswer) => void,
+  ) => void,
+): HeartbeatHandler<Request> {
+  return {
+    async handle(call, request) {
+      const { clientId, remote, broker } = call
+      const { length } = request.subscribedTopicNames ?? []
+      if (length > missingTopicsMax && length > missingTopicsMax + broker.topics().length)
+        throw new QuorateError(
+          'invalid-argument',
+          `a subscription can have ${missingTopicsMax} topics more than the cluster`,
+        )
+      const answer = await new Promise<EpochHeartbeatAnswer>((resolve) => {
+        beat(call, { ...request, clientId, clientHost: hostOf(remote) }, resolve)
+      })
+      return { throttleTimeMs: 0, ...answer }
+    },
+    fail: (_, { errorCode, text }) => ({
+      throttleTimeMs: 0,
+      errorCode,
+      errorMessage: text,
+      memberId: undefined,
+      memberEpoch: 0,
+      heartbeatIntervalMs: 0,
+      assignment: undefined,
+    }),
+  }
+}
+
+// ---- descriptions ---------------------------------------------------------------------------------------------
+
+type DescribeHandler<Response> = Handler<ConsumerGroupDescribeRequest, Response>
+
+/** Kafka's number for members of the newer protocol. */
+const memberType = 1
+
+export const consumerGroupDescribe: DescribeHandler<ConsumerGroupDescribeResponse> = describeHandler(
+  'consumer group',
+  (call, groupId) => {
+    const group = call.groups.use(({ epochs }) => epochs.describe(groupId))
+    const members = group?.members.map((member) => ({
+      ...member,
+      assignment: withNames(call, member.assignment),
+      targetAssignment: withNames(call, member.targetAssignment),
+      memberType,
+    }))
+    return group && members && { ...group, members }
+  },
+)
+
+export const shareGroupDescribe: DescribeHandler<ShareGroupDescribeResponse> = describeHandler(
+  'share group',
+  (call, groupId) => {
+    const group = call.groups.use(({ shares }) => shares.describe(groupId))
+    const members = group?.members.map((member) => {
+      return { ...member, assignment: withNames(call, member.assignment) }
+    })
+    return group && members && { ...group, members }
+  },
+)
+
+interface Description<Member> {
+  readonly groupId: string
+  readonly groupState: string
+  readonly groupEpoch: number
+  readonly assignmentEpoch: number
+  readonly assignorName: string
+  readonly members: readonly Member[]
+}
+
+interface DescriptionAnswer<Member> extends Description<Member> {
+  readonly errorCode: number
+  readonly errorMessage: string | undefined
+  readonly authorizedOperations: number
+}
+
+/** What a client must be allowed to see of a member. */
+interface DescribedMember {
+  readonly subscribedTopicNames: readonly string[]
+  readonly assignment: DescribedAssignment
+}
+
+function describeHandler<Member extends DescribedMember>(
+  kind: string,
+  find: (call: Call, groupId: string) => Description<Member> | undefined,
+): DescribeHandler<{
+  readonly throttleTimeMs: number
+  readonly groups: readonly DescriptionAnswer<Member>[]
+}> {
+  const refused = (
+    groupId: string,
+    errorCode: number,
+    errorMessage: string | undefined,
+  ): DescriptionAnswer<Member> => {
+    const nothing = { groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorName: '', members: [] }
+    return { errorCode, errorMessage, groupId, ...nothing, authorizedOperations: operationsUnknown }
+  }
+  return {
+    async handle(call, { groupIds, includeAuthorizedOperations }) {
+      const groups = await mapInSlices(call.time, groupIds, (groupId) => {
+        const group = find(call, groupId)
+        // Tools then ask for a group of the classic protocol.
+        if (group === undefined)
+          return refused(groupId, errorCodes.groupIdNotFound, `there is no ${kind} "${groupId}"`)
+        const hidden = hiddenTopic(call, group.members)
+        if (hidden !== undefined) return refused(groupId, hidden.errorCode, hidden.text)
+        return {
+          errorCode: errorCodes.none,
+          errorMessage: undefined,
+          ...group,
+          authorizedOperations: allowedOperations(call, includeAuthorizedOperations, 'group', groupId),
+        }
+      })
+      return { throttleTimeMs: 0, groups }
+    },
+    fail: ({ groupIds }, { errorCode, text }) => ({
+      throttleTimeMs: 0,
+      groups: groupIds.map((groupId) => refused(groupId, errorCode, text)),
+    }),
+  }
+}
+
+/** Why the client may not see what these members read. */
+function hiddenTopic(call: Call, members: readonly DescribedMember[]): Failure | undefined {
+  const names = new Set<string>()
+  for (const { subscribedTopicNames, assignment } of members) {
+    for (const name of subscribedTopicNames) names.add(name)
+    for (const { topicName } of assignment.topicPartitions) names.add(topicName)
+  }
+  for (const name of names) {
+    const refused = forbidden(call, 'describe', 'topic', name)
+    if (refused !== undefined) return refused
+  }
+  return undefined
+}
+
+/** Without topics that were deleted meanwhile. */
+function withNames({ broker }: Call, assignment: readonly TopicPartitions[]): DescribedAssignment {
+  const topicPartitions = assignment.flatMap(({ topicId, partitions }) => {
+    const topic = broker.topicById(topicId)
+    return topic === undefined ? [] : [{ topicId, topicName: topic.name, partitions }]
+  })
+  return { topicPartitions }
+}

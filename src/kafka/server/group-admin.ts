@@ -1,0 +1,141 @@
+import {
+  type DeleteGroupsRequest,
+  type DeleteGroupsResponse,
+  type DescribeGroupsRequest,
+  type DescribeGroupsResponse,
+  type DescribeGroupsResponseGroup,
+  errorCodes,
+  type ListGroupsRequest,
+  type ListGroupsResponse,
+  type ListGroupsResponseGroup,
+} from '../codec/index.ts'
+import type { DescribedGroup } from '../consumer-groups/index.ts'
+import type { Call, Handler } from './call.ts'
+import { coordinatorFailure } from './group-host.ts'
+import { isCoordinator } from './groups.ts'
+import { mapInSlices, parallelItemsMax } from './long-lists.ts'
+import { allowedOperations, forbidden, operationsUnknown } from './permissions.ts'
+import { SharePlaces } from './share-offsets.ts'
+import { mapInTurns } from './turns.ts'
+
+const deleteTimeoutMs = 30_000
+
+/** A group that only has committed offsets, as programs without a membership leave them. */
+const emptyGroup = { protocolType: '', groupState: 'Empty' }
+
+export const listGroups: Handler<ListGroupsRequest, ListGroupsResponse> = {
+  async handle(call, { statesFilter, typesFilter }) {
+    const { broker, groups } = call
+    if (!(await isCoordinator(call))) return noGroups(errorCodes.none)
+    const all = new Map<string, ListGroupsResponseGroup>()
+    for (const groupId of broker.groups.names())
+      all.set(groupId, { groupId, ...emptyGroup, groupType: 'classic' })
+    for (const group of groups.use((coordinators) => coordinators.list())) all.set(group.groupId, group)
+    const states = new Set(statesFilter.map((state) => state.toLowerCase()))
+    const types = new Set(typesFilter.map((type) => type.toLowerCase()))
+    const seesAll = forbidden(call, 'describe', 'cluster') === undefined
+    const wanted = [...all.values()].filter(
+      ({ groupId, groupState, groupType }) =>
+        (seesAll || forbidden(call, 'describe', 'group', groupId) === undefined) &&
+        (states.size === 0 || states.has(groupState.toLowerCase())) &&
+        (types.size === 0 || types.has(groupType)),
+    )
+    return { throttleTimeMs: 0, errorCode: errorCodes.none, groups: wanted }
+  },
+  fail: (_, { errorCode }) => noGroups(errorCode),
+}
+
+function noGroups(errorCode: number): ListGroupsResponse {
+  return { throttleTimeMs: 0, errorCode, groups: [] }
+}
+
+export const describeGroups: Handler<DescribeGroupsRequest, DescribeGroupsResponse> = {
+  async handle(call, request) {
+    const withOffsets = new Set(call.broker.groups.names())
+    const groups = await mapInSlices(call.time, request.groups, (groupId) => {
+      const { found, isOther } = call.groups.use(({ classic, epochs }) => {
+        return { found: classic.describe(groupId), isOther: epochs.has(groupId) }
+      })
+      return {
+        ...describe(call, groupId, found, withOffsets.has(groupId) && !isOther),
+        authorizedOperations: allowedOperations(call, request.includeAuthorizedOperations, 'group', groupId),
+      }
+    })
+    return { throttleTimeMs: 0, groups }
+  },
+  fail: (request, failure) => ({
+    throttleTimeMs: 0,
+    groups: request.groups.map((groupId) => ({
+      ...noGroup(groupId),
+      errorCode: failure.errorCode,
+      errorMessage: failure.text,
+    })),
+  }),
+}
+
+function describe(
+  { version }: Call,
+  groupId: string,
+  found: DescribedGroup | undefined,
+  hasOnlyOffsets: boolean,
+): DescribeGroupsResponseGroup {
+  if (found !== undefined) return { ...noGroup(groupId), ...found }
+  if (hasOnlyOffsets) return { ...noGroup(groupId), ...emptyGroup }
+  // Older clients know a missing group by its state.
+  if (version < 6) return noGroup(groupId)
+  return {
+    ...noGroup(groupId),
+    errorCode: errorCodes.groupIdNotFound,
+    errorMessage: `there is no classic group "${groupId}"`,
+  }
+}
+
+function noGroup(groupId: string): DescribeGroupsResponseGroup {
+  return {
+    errorCode: errorCodes.none,
+    errorMessage: undefined,
+    groupId,
+    groupState: 'Dead',
+    protocolType: '',
+    protocolData: '',
+    members: [],
+    authorizedOperations: operationsUnknown,
+  }
+}
+
+export const deleteGroups: Handler<DeleteGroupsRequest, DeleteGroupsResponse> = {
+  async handle(call, { groupsNames }) {
+    const known = { withOffsets: new Set(call.broker.groups.names()), places: new SharePlaces(call) }
+    const results = await mapInTurns(call.time, groupsNames, parallelItemsMax, async (groupId) => ({
+      groupId,
+      errorCode: await deleteGroup(call, groupId, known),
+    }))
+    return { throttleTimeMs: 0, results }
+  },
+  fail: (request, { errorCode }) => ({
+    throttleTimeMs: 0,
+    results: request.groupsNames.map((groupId) => ({ groupId, errorCode })),
+  }),
+}
+
+async function deleteGroup(
+  { broker, groups }: Call,
+  groupId: string,
+  { withOffsets, places }: { readonly withOffsets: ReadonlySet<string>; readonly places: SharePlaces },
+): Promise<number> {
+  const hasOffsets = withOffsets.has(groupId)
+  const isShared = groups.use(({ shares }) => shares.has(groupId))
+  const errorCode = await new Promise<number>((resolve) => {
+    groups.use((coordinators, nowMs) => coordinators.delete(groupId, nowMs, resolve))
+  })
+  const isMissing = errorCode === errorCodes.groupIdNotFound
+  if (errorCode !== errorCodes.none && !isMissing) return errorCode
+  try {
+    // An earlier attempt may have deleted only the group, and not yet its places in the partitions.
+    const hadPlaces = (isShared || isMissing) && (await places.forget(groupId))
+    if (hasOffsets) await broker.groups.deleteOffsets(groupId, undefined, deleteTimeoutMs)
+    return isMissing && !hadPlaces && !hasOffsets ? errorCode : errorCodes.none
+  } catch (error) {
+    return coordinatorFailure(error).errorCode
+  }
+}

@@ -1,0 +1,268 @@
+import { QuorateError, utf8Encode } from '../../base/util/index.ts'
+import { partitionName, type Topic } from '../broker/index.ts'
+import {
+  errorCodes,
+  type OffsetCommitRequest,
+  type OffsetCommitRequestPartition,
+  type OffsetCommitResponse,
+  type OffsetDeleteRequest,
+  type OffsetDeleteResponse,
+  type OffsetFetchRequest,
+  type OffsetFetchRequestTopic,
+  type OffsetFetchResponse,
+  type OffsetFetchResponsePartition,
+  type OffsetFetchResponseTopic,
+} from '../codec/index.ts'
+import type { CommittedOffset, PartitionName } from '../state/index.ts'
+import type { Call, Handler } from './call.ts'
+import { coordinatorFailure } from './group-host.ts'
+import { firstTimes, mapInSlices, parallelItemsMax } from './long-lists.ts'
+import { forbidden } from './permissions.ts'
+import { mapInTurns } from './turns.ts'
+
+const offsetsTimeoutMs = 30_000
+/** offset.metadata.max.bytes of Kafka. */
+const metadataBytesMax = 4096
+/** kafkajs resets a group to the start with this offset, and must read it back. */
+const earliest = -2
+/** The log has no negative offsets. `earliest` is stored as 0, which means the same for lag and backlogs, with this metadata. */
+const earliestMark = '\0earliest\0'
+
+// ---- OffsetCommit -------------------------------------------------------------------------------------------
+
+export const offsetCommit: Handler<OffsetCommitRequest, OffsetCommitResponse> = {
+  async handle(call, request) {
+    const { broker, groups } = call
+    const { groupId, memberId, groupInstanceId, generationIdOrMemberEpoch: generationId } = request
+    if (call.budget.shortage('kafka')?.resource === 'memory') await checkRoom(call, groupId)
+    const member = { groupId, memberId, groupInstanceId, generationId }
+    const refused = groups.use((coordinators, nowMs) => coordinators.checkCommit(call.version, member, nowMs))
+    if (refused !== errorCodes.none) return commitAnswer(request, () => refused)
+    const changes = new Map<PartitionName, CommittedOffset | undefined>()
+    const answer = commitAnswer(request, (name, committed) => {
+      const topic = broker.topic(name)
+      const errorCode = commitProblem(topic, committed)
+      if (topic === undefined || errorCode !== errorCodes.none) return errorCode
+      const partition = partitionName(topic, committed.partitionIndex)
+      changes.set(partition, storedOffset(partition, committed))
+      return errorCode
+    })
+    const offsets = [...changes.values()].filter((offset) => offset !== undefined)
+    const removed = [...changes.keys()].filter((partition) => changes.get(partition) === undefined)
+    if (offsets.length > 0) await broker.groups.commit(groupId, offsets, offsetsTimeoutMs)
+    if (removed.length > 0) await broker.groups.deleteOffsets(groupId, removed, offsetsTimeoutMs)
+    return answer
+  },
+  fail: (request, { errorCode }) => commitAnswer(request, () => errorCode),
+}
+
+/** Consumers go on while memory is short, but no further group begins. Error: `overloaded`. */
+async function checkRoom({ broker, budget, groups }: Call, groupId: string): Promise<void> {
+  if (budget.shortage('kafka')?.isRefused !== true || groups.use((all) => all.has(groupId))) return
+  if ((await broker.groups.offsets(groupId, offsetsTimeoutMs)).length === 0)
+    throw new QuorateError('overloaded', 'the node has no memory for the offsets of another group')
+}
+
+/** Undefined for a negative offset that means that there is none. */
+function storedOffset(
+  partition: PartitionName,
+  {
+    committedOffset: offset,
+    committedLeaderEpoch,
+    committedMetadata: metadata = '',
+  }: OffsetCommitRequestPartition,
+): CommittedOffset | undefined {
+  const leaderEpoch = Math.max(committedLeaderEpoch, -1)
+  if (offset === earliest) return { partition, offset: 0, leaderEpoch, metadata: earliestMark + metadata }
+  return offset < 0 ? undefined : { partition, offset, leaderEpoch, metadata }
+}
+
+function commitAnswer(
+  request: OffsetCommitRequest,
+  errorOf: (topic: string, partition: OffsetCommitRequestPartition) => number,
+): OffsetCommitResponse {
+  const topics = request.topics.map(({ name, partitions }) => ({
+    name,
+    partitions: partitions.map((partition) => ({
+      partitionIndex: partition.partitionIndex,
+      errorCode: errorOf(name, partition),
+    })),
+  }))
+  return { throttleTimeMs: 0, topics }
+}
+
+export function commitProblem(topic: Topic | undefined, partition: OffsetCommitRequestPartition): number {
+  const { partitionIndex, committedOffset, committedMetadata = '' } = partition
+  if (topic?.partitions[partitionIndex] === undefined) return errorCodes.unknownTopicOrPartition
+  if (!Number.isSafeInteger(committedOffset)) return errorCodes.offsetOutOfRange
+  // A character has at most three bytes for each unit of its length.
+  const isShort = committedMetadata.length * 3 <= metadataBytesMax
+  if (!isShort && utf8Encode(committedMetadata).length > metadataBytesMax)
+    return errorCodes.offsetMetadataTooLarge
+  return errorCodes.none
+}
+
+// ---- OffsetFetch --------------------------------------------------------------------------------------------
+
+export const offsetFetch: Handler<OffsetFetchRequest, OffsetFetchResponse> = {
+  async handle(call, request) {
+    if (call.version < 8) {
+      const offsets = await GroupOffsets.read(call, request.groupId, request.requireStable)
+      const topics = await offsets.answer(request.topics)
+      return { throttleTimeMs: 0, topics, errorCode: errorCodes.none, groups: [] }
+    }
+    const read = new Map<string, Promise<GroupOffsets>>()
+    const groups = await mapInTurns(
+      call.time,
+      request.groups,
+      parallelItemsMax,
+      async ({ groupId, memberId, memberEpoch, topics }) => {
+        try {
+          const refused = call.groups.use(({ epochs }) =>
+            epochs.checkFetch({ groupId, memberId, memberEpoch }),
+          )
+          if (refused !== errorCodes.none) return { groupId, topics: [], errorCode: refused }
+          const offsets = read.get(groupId) ?? GroupOffsets.read(call, groupId, request.requireStable)
+          read.set(groupId, offsets)
+          return {
+            groupId,
+            topics: await (await offsets).answer(topics),
+            errorCode: errorCodes.none,
+          }
+        } catch (error) {
+          return { groupId, topics: [], errorCode: coordinatorFailure(error).errorCode }
+        }
+      },
+    )
+    return { throttleTimeMs: 0, topics: [], errorCode: errorCodes.none, groups }
+  },
+  fail: (request, { errorCode }) => ({
+    throttleTimeMs: 0,
+    // Version 1 has errors only here.
+    topics: (request.topics ?? []).map(({ name, partitionIndexes }) => ({
+      name,
+      partitions: partitionIndexes.map((partitionIndex) => ({ ...noOffset, partitionIndex, errorCode })),
+    })),
+    errorCode,
+    groups: request.groups.map(({ groupId }) => ({ groupId, topics: [], errorCode })),
+  }),
+}
+
+const noOffset: OffsetFetchResponsePartition = {
+  partitionIndex: -1,
+  committedOffset: -1,
+  committedLeaderEpoch: -1,
+  metadata: '',
+  errorCode: errorCodes.none,
+}
+
+/** The offsets of one group for one request. Each is answered once, however often the request asks for it. */
+class GroupOffsets {
+  readonly #call: Call
+  readonly #committed: ReadonlyMap<PartitionName, CommittedOffset>
+  readonly #pending: ReadonlySet<PartitionName>
+  readonly #isFirst = firstTimes()
+  #hasListedAll = false
+
+  private constructor(
+    call: Call,
+    committed: readonly CommittedOffset[],
+    pending: ReadonlySet<PartitionName>,
+  ) {
+    this.#call = call
+    this.#committed = new Map(committed.map((offset) => [offset.partition, offset]))
+    this.#pending = pending
+  }
+
+  /** `isStable`: an offset that a transaction is about to change is an error, after which the consumer asks again. */
+  static async read(call: Call, groupId: string, isStable: boolean): Promise<GroupOffsets> {
+    const { transactions, groups } = call.broker
+    // First, because a transaction may end while the offsets are read: the old offset would then seem to be stable.
+    const pending = isStable ? transactions.pendingOffsets(groupId) : new Set<PartitionName>()
+    return new GroupOffsets(call, await groups.offsets(groupId, offsetsTimeoutMs), pending)
+  }
+
+  /** `wanted` undefined: of all partitions with one. */
+  answer(wanted: readonly OffsetFetchRequestTopic[] | undefined): Promise<OffsetFetchResponseTopic[]> {
+    const call = this.#call
+    return mapInSlices(call.time, wanted ?? this.#allTopics(), ({ name, partitionIndexes }) => {
+      const refused = forbidden(call, 'describe', 'topic', name)
+      const topic = call.broker.topic(name)
+      const partitions = partitionIndexes
+        .filter((partitionIndex) => this.#isFirst(name, partitionIndex))
+        .map((partitionIndex) =>
+          refused === undefined
+            ? this.#answerOf(topic, partitionIndex)
+            : { ...noOffset, partitionIndex, errorCode: refused.errorCode },
+        )
+      return { name, partitions }
+    })
+  }
+
+  /** Those that the client may know, in order. */
+  #allTopics(): readonly OffsetFetchRequestTopic[] {
+    if (this.#hasListedAll) return []
+    this.#hasListedAll = true
+    const byId = new Map<string, number[]>()
+    for (const name of new Set([...this.#committed.keys(), ...this.#pending])) {
+      const [id = '', partition] = name.split('-')
+      const partitions = byId.get(id) ?? []
+      partitions.push(Number(partition))
+      byId.set(id, partitions)
+    }
+    const topics = [...byId].flatMap(([id, partitions]) => {
+      const name = this.#call.broker.topicById(id)?.name
+      if (name === undefined || forbidden(this.#call, 'describe', 'topic', name) !== undefined) return []
+      return [{ name, partitionIndexes: partitions.sort((left, right) => left - right) }]
+    })
+    return topics.sort((left, right) => (left.name < right.name ? -1 : 1))
+  }
+
+  #answerOf(topic: Topic | undefined, partitionIndex: number): OffsetFetchResponsePartition {
+    const name = topic === undefined ? '' : partitionName(topic, partitionIndex)
+    if (this.#pending.has(name))
+      return { ...noOffset, partitionIndex, errorCode: errorCodes.unstableOffsetCommit }
+    const found = this.#committed.get(name)
+    if (found === undefined) return { ...noOffset, partitionIndex }
+    const { offset, leaderEpoch, metadata } = found
+    const isEarliest = offset === 0 && metadata.startsWith(earliestMark)
+    return {
+      ...noOffset,
+      partitionIndex,
+      committedOffset: isEarliest ? earliest : offset,
+      committedLeaderEpoch: leaderEpoch,
+      metadata: isEarliest ? metadata.slice(earliestMark.length) : metadata,
+    }
+  }
+}
+
+// ---- OffsetDelete -------------------------------------------------------------------------------------------
+
+export const offsetDelete: Handler<OffsetDeleteRequest, OffsetDeleteResponse> = {
+  async handle({ broker, groups }, request) {
+    const { groupId } = request
+    const group = groups.use(({ classic }) => classic.describe(groupId))
+    const isKnown = group !== undefined || groups.use(({ epochs }) => epochs.has(groupId))
+    if (!isKnown && !broker.groups.names().includes(groupId))
+      return { throttleTimeMs: 0, errorCode: errorCodes.groupIdNotFound, topics: [] }
+    // The server does not read the topics of classic members, so it keeps the offsets of all while there are such members.
+    const hasClassicMembers = group !== undefined && group.groupState !== 'Empty'
+    const deleted: string[] = []
+    const subscribed = groups.use(({ epochs }) => epochs.subscribedTopics(groupId))
+    const topics = request.topics.map(({ name, partitions }) => {
+      const topic = broker.topic(name)
+      const isInUse = hasClassicMembers || subscribed.has(name)
+      const results = partitions.map(({ partitionIndex }) => {
+        if (isInUse) return { partitionIndex, errorCode: errorCodes.groupSubscribedToTopic }
+        if (topic?.partitions[partitionIndex] === undefined)
+          return { partitionIndex, errorCode: errorCodes.unknownTopicOrPartition }
+        deleted.push(partitionName(topic, partitionIndex))
+        return { partitionIndex, errorCode: errorCodes.none }
+      })
+      return { name, partitions: results }
+    })
+    if (deleted.length > 0) await broker.groups.deleteOffsets(groupId, deleted, offsetsTimeoutMs)
+    return { throttleTimeMs: 0, errorCode: errorCodes.none, topics }
+  },
+  fail: (_, { errorCode }) => ({ throttleTimeMs: 0, errorCode, topics: [] }),
+}

@@ -1,0 +1,283 @@
+import { type FoundRecord, hasPolicy, partitionName, type Topic } from '../broker/index.ts'
+import {
+  type CurrentLeader,
+  type DeleteRecordsRequest,
+  type DeleteRecordsRequestPartition,
+  type DeleteRecordsResponse,
+  type DeleteRecordsResponsePartition,
+  errorCodes,
+  type ListOffsetsRequest,
+  type ListOffsetsRequestPartition,
+  type ListOffsetsResponse,
+  type ListOffsetsResponsePartition,
+  type NodeEndpoint,
+  type OffsetForLeaderEpochRequest,
+  type OffsetForLeaderEpochRequestPartition,
+  type OffsetForLeaderEpochResponse,
+  type OffsetForLeaderEpochResponsePartition,
+} from '../codec/index.ts'
+import type { PartitionState } from '../state/index.ts'
+import { type Call, type Handler, timeoutOf } from './call.ts'
+import { type Failure, failureOf, refusal } from './error-map.ts'
+import { topicNameLengthMax } from './topic-name.ts'
+import { mapPartitions } from './turns.ts'
+
+/** How long the other voters may take to confirm that this node still leads. Clients repeat the request after that. */
+const confirmTimeoutMs = 10_000
+
+/** The isolation level of consumers that read no records of open and aborted transactions. */
+export const readCommitted = 1
+
+/** Why a client cannot use this partition here; undefined if it can. `leaderEpoch` is the one that the client knows, or -1. */
+export function partitionProblem(
+  { broker }: Call,
+  topic: Topic,
+  partition: number,
+  leaderEpoch: number,
+): Failure | undefined {
+  if (partition < 0 || partition >= topic.partitions.length)
+    return refusal('unknownTopicOrPartition', `topic "${topic.name}" has no partition ${partition}`)
+  const { epoch } = broker.leaderOf(topic, partition)
+  if (leaderEpoch < 0 || leaderEpoch === epoch) return undefined
+  return leaderEpoch < epoch
+    ? refusal('fencedLeaderEpoch', `the leader epoch is ${epoch}, not ${leaderEpoch} any more`)
+    : refusal('unknownLeaderEpoch', `the leader epoch is ${epoch}, and not yet ${leaderEpoch}`)
+}
+
+export function unknownTopic(name: string): Failure {
+  return refusal('unknownTopicOrPartition', `there is no topic "${name.slice(0, topicNameLengthMax)}"`)
+}
+
+/** The leader of a partition, for the client that asked the wrong node. */
+export function currentLeader({ broker }: Call, topic: Topic, partition: number): CurrentLeader {
+  const leader = broker.leaderOf(topic, partition)
+  return { leaderId: leader.broker?.id ?? -1, leaderEpoch: leader.epoch }
+}
+
+/** Addresses of the leaders in an answer, so that the client can connect without asking for metadata (KIP-951). */
+export function endpointsOf({ broker }: Call, leaders: Iterable<CurrentLeader | undefined>): NodeEndpoint[] {
+  const ids = new Set<number>()
+  for (const leader of leaders) if (leader !== undefined) ids.add(leader.leaderId)
+  // Nearly every answer. The list of brokers is decoded from that of the members.
+  if (ids.size === 0) return []
+  return broker
+    .brokers()
+    .filter(({ id }) => ids.has(id))
+    .map(({ id, host, port }) => ({ nodeId: id, host, port, rack: undefined }))
+}
+
+// ---- ListOffsets --------------------------------------------------------------------------------------------
+
+/** Times with a special meaning in ListOffsets. */
+const latest = -1
+const earliest = -2
+const maxTimestamp = -3
+const earliestLocal = -4
+const latestTiered = -5
+/** Searches by time in one partition and request. Each may expand a batch. Kafka allows one. */
+const searchesMax = 16
+
+export const listOffsets: Handler<ListOffsetsRequest, ListOffsetsResponse> = {
+  async handle(call, request) {
+    const shared = { isolationLevel: request.isolationLevel, searches: new Map<string, number>() }
+    const results = await mapPartitions(call.time, request.topics, ({ name }, partition) =>
+      listOffset(call, name, partition, shared),
+    )
+    return {
+      throttleTimeMs: 0,
+      topics: results.map(({ topic, partitions }) => ({ name: topic.name, partitions })),
+    }
+  },
+  fail: (request, { errorCode }) => ({
+    throttleTimeMs: 0,
+    topics: request.topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => offsetError(partitionIndex, errorCode)),
+    })),
+  }),
+}
+
+async function listOffset(
+  call: Call,
+  name: string,
+  { partitionIndex, timestamp, currentLeaderEpoch }: ListOffsetsRequestPartition,
+  { isolationLevel, searches }: { readonly isolationLevel: number; readonly searches: Map<string, number> },
+): Promise<ListOffsetsResponsePartition> {
+  const { broker } = call
+  const topic = broker.topic(name)
+  const problem =
+    topic === undefined
+      ? unknownTopic(name)
+      : partitionProblem(call, topic, partitionIndex, currentLeaderEpoch)
+  if (topic === undefined || problem !== undefined)
+    return offsetError(partitionIndex, problem?.errorCode ?? errorCodes.unknownTopicOrPartition)
+  const { epoch } = broker.leaderOf(topic, partitionIndex)
+  const answer = (offset: number, time = -1, leaderEpoch = epoch): ListOffsetsResponsePartition => ({
+    partitionIndex,
+    errorCode: errorCodes.none,
+    timestamp: time,
+    offset,
+    leaderEpoch,
+  })
+  try {
+    // A leader that was replaced without knowing it would miss the newest records.
+    const state = await broker.confirmPartition(topic, partitionIndex, confirmTimeoutMs)
+    const endOffset = isolationLevel === readCommitted ? state.stableOffset : state.endOffset
+    switch (timestamp) {
+      case latest:
+        return answer(endOffset)
+      case earliest:
+      case earliestLocal:
+        return answer(state.startOffset, -1, state.epochs[0]?.epoch)
+      case latestTiered:
+        return answer(-1, -1, -1)
+    }
+    const key = partitionName(topic, partitionIndex)
+    const searchCount = (searches.get(key) ?? 0) + 1
+    searches.set(key, searchCount)
+    if ((timestamp < 0 && timestamp !== maxTimestamp) || searchCount > searchesMax)
+      return offsetError(partitionIndex, errorCodes.invalidRequest)
+    const find: FindRecord = (time) => broker.findTimestamp(topic, partitionIndex, time)
+    const found = await (timestamp === maxTimestamp ? findNewest(state, find) : find(timestamp))
+    if (found === undefined || found.offset >= endOffset) return answer(-1, -1, -1)
+    return answer(found.offset, found.timestamp, found.leaderEpoch)
+  } catch (error) {
+    return offsetError(partitionIndex, failureOf(error, true).errorCode)
+  }
+}
+
+type FindRecord = (timestamp: number) => Promise<FoundRecord | undefined>
+
+/**
+ * The first record with the largest timestamp. Its segment knows that timestamp, unless a record with a larger one was deleted or
+ * compacted away. Then a binary search finds it.
+ */
+async function findNewest({ segments }: PartitionState, find: FindRecord): Promise<FoundRecord | undefined> {
+  let high = -1
+  for (const segment of segments) high = Math.max(high, segment.maxTimestamp)
+  let newest = await find(high)
+  if (newest !== undefined) return newest
+  newest = await find(-1)
+  // No record has the time `high` or a later one.
+  while (newest !== undefined && newest.timestamp + 1 < high) {
+    const middle: number = newest.timestamp + Math.floor((high - newest.timestamp) / 2)
+    const later: FoundRecord | undefined = await find(middle)
+    if (later === undefined) high = middle
+    else newest = later
+  }
+  return newest
+}
+
+function offsetError(partitionIndex: number, errorCode: number): ListOffsetsResponsePartition {
+  return { partitionIndex, errorCode, timestamp: -1, offset: -1, leaderEpoch: -1 }
+}
+
+// ---- OffsetForLeaderEpoch -----------------------------------------------------------------------------------
+
+/** A consumer asks where an epoch ended, to find out whether the log was cut behind its position. It never is, see `broker`. */
+export const offsetForLeaderEpoch: Handler<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse> = {
+  async handle(call, request) {
+    const results = await mapPartitions(call.time, request.topics, ({ topic }, partition) =>
+      epochEnd(call, topic, partition),
+    )
+    return {
+      throttleTimeMs: 0,
+      topics: results.map(({ topic: { topic }, partitions }) => ({ topic, partitions })),
+    }
+  },
+  fail: (request, { errorCode }) => ({
+    throttleTimeMs: 0,
+    topics: request.topics.map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.map(({ partition }) => ({
+        errorCode,
+        partition,
+        leaderEpoch: -1,
+        endOffset: -1,
+      })),
+    })),
+  }),
+}
+
+function epochEnd(
+  call: Call,
+  name: string,
+  { partition, currentLeaderEpoch, leaderEpoch: wanted }: OffsetForLeaderEpochRequestPartition,
+): OffsetForLeaderEpochResponsePartition {
+  const answer = (
+    errorCode: number,
+    leaderEpoch = -1,
+    endOffset = -1,
+  ): OffsetForLeaderEpochResponsePartition => ({
+    errorCode,
+    partition,
+    leaderEpoch,
+    endOffset,
+  })
+  const topic = call.broker.topic(name)
+  if (topic === undefined) return answer(errorCodes.unknownTopicOrPartition)
+  const problem = partitionProblem(call, topic, partition, currentLeaderEpoch)
+  if (problem !== undefined) return answer(problem.errorCode)
+  try {
+    const { epochs, startOffset, endOffset } = call.broker.partition(topic, partition)
+    const current = call.broker.leaderOf(topic, partition).epoch
+    if (wanted > current) return answer(errorCodes.none)
+    if (wanted === current) return answer(errorCodes.none, current, endOffset)
+    const after = epochs.findIndex(({ epoch }) => epoch > wanted)
+    if (after === 0) return answer(errorCodes.none, wanted, startOffset)
+    const before = after < 0 ? epochs.at(-1) : epochs[after - 1]
+    if (before === undefined) return answer(errorCodes.none)
+    return answer(errorCodes.none, before.epoch, after < 0 ? endOffset : epochs[after]?.startOffset)
+  } catch (error) {
+    return answer(failureOf(error, true).errorCode)
+  }
+}
+
+// ---- DeleteRecords ------------------------------------------------------------------------------------------
+
+export const deleteRecords: Handler<DeleteRecordsRequest, DeleteRecordsResponse> = {
+  async handle(call, request) {
+    const results = await mapPartitions(call.time, request.topics, ({ name }, partition) =>
+      deleteBefore(call, name, partition, timeoutOf(request.timeoutMs)),
+    )
+    return {
+      throttleTimeMs: 0,
+      topics: results.map(({ topic, partitions }) => ({ name: topic.name, partitions })),
+    }
+  },
+  fail: (request, { errorCode }) => ({
+    throttleTimeMs: 0,
+    topics: request.topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, lowWatermark: -1, errorCode })),
+    })),
+  }),
+}
+
+async function deleteBefore(
+  call: Call,
+  name: string,
+  { partitionIndex, offset }: DeleteRecordsRequestPartition,
+  timeoutMs: number,
+): Promise<DeleteRecordsResponsePartition> {
+  const refuse = (errorCode: number): DeleteRecordsResponsePartition => ({
+    partitionIndex,
+    lowWatermark: -1,
+    errorCode,
+  })
+  const topic = call.broker.topic(name)
+  if (topic === undefined) return refuse(errorCodes.unknownTopicOrPartition)
+  const problem = partitionProblem(call, topic, partitionIndex, -1)
+  if (problem !== undefined) return refuse(problem.errorCode)
+  // An old record may be the only value of its key.
+  if (hasPolicy(topic.configuration, 'compact') && !hasPolicy(topic.configuration, 'delete'))
+    return refuse(errorCodes.policyViolation)
+  if (offset < -1 || !Number.isSafeInteger(offset)) return refuse(errorCodes.offsetOutOfRange)
+  try {
+    const lowWatermark = await call.broker.deleteRecords(topic, partitionIndex, offset, timeoutMs)
+    return { partitionIndex, lowWatermark, errorCode: errorCodes.none }
+  } catch (error) {
+    // -1 means all records until now, and a repeated request would delete more.
+    return refuse(failureOf(error, offset >= 0).errorCode)
+  }
+}

@@ -1,0 +1,344 @@
+import { sleep } from '../../base/io/index.ts'
+import { partitionName } from '../broker/index.ts'
+import {
+  errorCodes,
+  type ProduceRequest,
+  type ProduceResponse,
+  type ProduceResponsePartition,
+} from '../codec/index.ts'
+import type { AppendResult } from '../state/index.ts'
+import { hasBacklogLimit } from './backlog-gate.ts'
+import { type Call, type Handler, timeoutOf } from './call.ts'
+import { type Failure, failureOf, refusal } from './error-map.ts'
+import { currentLeader, endpointsOf, unknownTopic } from './partitions.ts'
+import { type AcceptedBatch, ProduceCheck, type RefusedBatch } from './produce-check.ts'
+import { withinBudget } from './produce-shortage.ts'
+import { itemsPerTurn, mapInTurns } from './turns.ts'
+
+/** The broker makes one command of batches that have at most this size together. */
+const partBytesMax = 1024 * 1024
+/** A command is applied without a pause. */
+const partBatchesMax = 4 * itemsPerTurn
+/** Other work may run after this many bytes were copied into commands. */
+const turnBytesMax = 4 * partBytesMax
+/** Errors with a text in one response. A text is many times larger than the partition in the request. */
+const explainedErrorsMax = 100
+
+/** A batch that can be appended, and where its answer belongs. */
+interface CheckedBatch extends AcceptedBatch {
+  readonly answerAt: number
+}
+
+/** Clients repeat a batch sooner than this after an error that passes. */
+const earlierBatchMs = 1_000
+/** From this version on, partitions join a transaction with their first batch (KIP-890). */
+const joinVersionMin = 12
+
+/**
+ * Appends record batches as the client sent them. Compressed records stay compressed.
+ *
+ * All values of `acks` get the same safety: the answer follows when a majority has the batches on disk. With 0 there is no
+ * answer, and then an error ends the connection, as in Kafka. Otherwise the client would continue to send to a node that does
+ * not lead.
+ */
+export const produce: Handler<ProduceRequest, ProduceResponse> = withinBudget({
+  async handle(call, request) {
+    const { acks } = request
+    const refused =
+      acks < -1 || acks > 1 ? refusal('invalidRequiredAcks', `acks is -1, 0 or 1, not ${acks}`) : undefined
+    const answers: ProduceResponsePartition[] = []
+    if (refused === undefined) {
+      const checked = await withinBacklog(call, request, await checkAll(call, request, answers), answers)
+      const batches = await joinTransactions(call, request, checked, answers)
+      await appendAll(call, request, batches, answers)
+    } else
+      for (const { partitionData } of request.topicData)
+        for (const { index } of partitionData) answers.push(failed(index, refused))
+    return answerWith(call, request, answers)
+  },
+  fail: (request, failure, call) =>
+    answerWith(
+      call,
+      request,
+      request.topicData.flatMap(({ partitionData }) =>
+        partitionData.map(({ index }) => failed(index, failure)),
+      ),
+    ),
+})
+
+/** `answers` are in the order of the partitions in the request. */
+function answerWith(
+  call: Call,
+  request: ProduceRequest,
+  answers: readonly ProduceResponsePartition[],
+): ProduceResponse | undefined {
+  if (request.acks === 0) {
+    const error = answers.find(({ errorCode }) => errorCode !== errorCodes.none)
+    if (error !== undefined) call.endConnection(`a Produce request with acks=0 failed: ${error.errorMessage}`)
+    return undefined
+  }
+  let errorCount = 0
+  const shorten = (answer: ProduceResponsePartition): ProduceResponsePartition =>
+    answer.errorMessage !== undefined && ++errorCount > explainedErrorsMax
+      ? { ...answer, errorMessage: undefined }
+      : answer
+  let first = 0
+  const responses = request.topicData.map(({ name, partitionData }) => {
+    const partitionResponses = answers.slice(first, first + partitionData.length).map(shorten)
+    first += partitionData.length
+    return { name, partitionResponses }
+  })
+  const nodeEndpoints = endpointsOf(
+    call,
+    answers.map(({ currentLeader: leader }) => leader),
+  )
+  return { responses, throttleTimeMs: 0, nodeEndpoints }
+}
+
+/** Checks the batches. Those that are refused get their answer now. */
+async function checkAll(
+  call: Call,
+  request: ProduceRequest,
+  answers: ProduceResponsePartition[],
+): Promise<CheckedBatch[]> {
+  const batches: CheckedBatch[] = []
+  const checks = new ProduceCheck(call)
+  for (const { name, partitionData } of request.topicData) {
+    const topic = call.broker.topic(name) ?? unknownTopic(name)
+    for (const partition of partitionData) {
+      const checked = await checks.check(topic, partition)
+      if ('errorCode' in checked) answers.push(failed(partition.index, checked))
+      else {
+        batches.push({ ...checked, answerAt: answers.length })
+        // Its answer takes this place when it is known.
+        answers.push(failed(partition.index, unanswered))
+      }
+    }
+  }
+  return batches
+}
+
+const unanswered = refusal('unknownServerError', 'the batch has no result')
+
+/** Waits while the consumer groups of a topic are too far behind. Batches that are then refused get their answer now. */
+async function withinBacklog(
+  call: Call,
+  request: ProduceRequest,
+  batches: readonly CheckedBatch[],
+  answers: ProduceResponsePartition[],
+): Promise<readonly CheckedBatch[]> {
+  if (!batches.some(({ topic }) => hasBacklogLimit(topic))) return batches
+  const admitted: CheckedBatch[] = []
+  await mapInTurns(call.time, batches, 1, async (batch) => {
+    const failure = hasBacklogLimit(batch.topic)
+      ? await call.backlogs.admit(call, batch, timeoutOf(request.timeoutMs))
+      : undefined
+    if (failure === undefined) admitted.push(batch)
+    else answers[batch.answerAt] = failed(batch.partition, failure)
+  })
+  return admitted
+}
+
+/**
+ * Finds the transaction of each batch that has one. Batches that may not join it get their answer now. A late batch of an earlier
+ * transaction is among them, or the partition refuses it.
+ */
+async function joinTransactions(
+  call: Call,
+  request: ProduceRequest,
+  batches: readonly CheckedBatch[],
+  answers: ProduceResponsePartition[],
+): Promise<readonly CheckedBatch[]> {
+  const transactional = batches.filter(({ producer }) => producer !== undefined)
+  if (transactional.length === 0) return batches
+  const byProducer = Map.groupBy(transactional, ({ producer }) => `${producer?.id} ${producer?.epoch}`)
+  const transactions = new Map<CheckedBatch, number>()
+  await mapInTurns(call.time, [...byProducer.values()], 1, async (joining) => {
+    const joined = await join(call, request, joining)
+    for (const batch of joining) {
+      if (typeof joined === 'number') transactions.set(batch, joined)
+      else answers[batch.answerAt] = failed(batch.partition, joined)
+    }
+  })
+  return batches
+    .filter((batch) => batch.producer === undefined || transactions.has(batch))
+    .map((batch) => ({ ...batch, transaction: transactions.get(batch) }))
+}
+
+/** Returns the number of the transaction. The batches are of the same producer. */
+async function join(
+  call: Call,
+  { transactionalId, timeoutMs }: ProduceRequest,
+  batches: readonly CheckedBatch[],
+): Promise<number | Failure> {
+  const producer = batches[0]?.producer
+  if (transactionalId === undefined || producer === undefined)
+    return refusal('transactionalIdAuthorizationFailed', 'the request has no transactional id')
+  const partitions = batches.map(({ topic, partition }) => ({
+    partition: partitionName(topic, partition),
+    group: topic.partitions[partition] ?? 0,
+  }))
+  const canBegin = call.version >= joinVersionMin
+  const request = { transactionalId, producer, partitions, canBegin }
+  try {
+    const { errorCode, transaction } = await call.broker.transactions.join(request, timeoutOf(timeoutMs))
+    switch (errorCode) {
+      case errorCodes.none:
+        return transaction
+      case errorCodes.producerFenced:
+        return refusal('invalidProducerEpoch', 'the producer has a newer epoch')
+      case errorCodes.concurrentTransactions:
+        // After this code, all clients repeat the request.
+        return refusal('notEnoughReplicas', 'the last transaction of the producer is still ending')
+      case errorCodes.invalidTxnState:
+        return { errorCode, text: 'the partition has not joined the transaction' }
+      default:
+        return { errorCode, text: 'the transactional id belongs to another producer' }
+    }
+  } catch (error) {
+    return failureOf(error, true)
+  }
+}
+
+/**
+ * Divides the batches into parts that are appended or refused as a whole: those of one event group, with a limited size. If a
+ * part could fail after half of it was done, its client would repeat too much.
+ */
+function partsOf(batches: readonly CheckedBatch[]): CheckedBatch[][] {
+  const parts: CheckedBatch[][] = []
+  const open = new Map<number | undefined, { readonly part: CheckedBatch[]; bytes: number }>()
+  for (const batch of batches) {
+    const group = batch.topic.partitions[batch.partition]
+    let last = open.get(group)
+    if (
+      last === undefined ||
+      last.bytes + batch.batch.length > partBytesMax ||
+      last.part.length >= partBatchesMax
+    ) {
+      last = { part: [], bytes: 0 }
+      open.set(group, last)
+      parts.push(last.part)
+    }
+    last.part.push(batch)
+    last.bytes += batch.batch.length
+  }
+  return parts
+}
+
+/** Replaces the answers of the batches by their results. */
+async function appendAll(
+  call: Call,
+  request: ProduceRequest,
+  batches: readonly CheckedBatch[],
+  answers: ProduceResponsePartition[],
+): Promise<void> {
+  const appendPart = async (appends: readonly CheckedBatch[]): Promise<void> => {
+    try {
+      const results = await appendInOrder(call, appends, timeoutOf(request.timeoutMs))
+      for (const [i, { errorCode, baseOffset, startOffset }] of results.entries()) {
+        const batch = appends[i]
+        if (batch === undefined) continue
+        answers[batch.answerAt] = {
+          ...failed(batch.partition, outcomeOf(errorCode, batch)),
+          baseOffset,
+          logAppendTimeMs: batch.appendTimeMs,
+          logStartOffset: startOffset,
+        }
+      }
+    } catch (error) {
+      for (const { topic, partition, answerAt, isNumbered } of appends) {
+        const failure = failureOf(error, isNumbered)
+        const isElsewhere = failure.errorCode === errorCodes.notLeaderOrFollower
+        answers[answerAt] = {
+          ...failed(partition, failure),
+          currentLeader: isElsewhere ? currentLeader(call, topic, partition) : undefined,
+        }
+      }
+    }
+  }
+  const appending: Promise<void>[] = []
+  let startedShare = 0
+  for (const part of partsOf(batches)) {
+    if (startedShare >= 1) {
+      startedShare = 0
+      await call.time.yieldTurn()
+    }
+    const appended = appendPart(part)
+    // Its error is thrown below. Until then it must not count as unhandled.
+    appended.catch(() => undefined)
+    appending.push(appended)
+    for (const { batch } of part) startedShare += 1 / partBatchesMax + batch.length / turnBytesMax
+  }
+  // The appends have their order now, so the next request may start.
+  call.passOn()
+  await Promise.all(appending)
+}
+
+/**
+ * Appends the batches. If the first one of a producer does not begin with 0, an earlier one is still on its way, and the client
+ * sends this one again. But if the topic was deleted and created again, its producers continue with any number, and an error
+ * would end some of them. Then the batch is accepted after a moment, in case an earlier one is on its way here too.
+ */
+async function appendInOrder(
+  call: Call,
+  appends: readonly CheckedBatch[],
+  timeoutMs: number,
+): Promise<readonly AppendResult[]> {
+  const results = [...(await call.broker.append(appends, timeoutMs))]
+  const early: [number, CheckedBatch][] = []
+  for (const [i, result] of results.entries()) {
+    const batch = appends[i]
+    if (batch === undefined || result.errorCode !== errorCodes.unknownProducerId) continue
+    if (batch.topic.isSuccessor) early.push([i, batch])
+    else results[i] = { ...result, errorCode: errorCodes.outOfOrderSequenceNumber }
+  }
+  if (early.length === 0) return results
+  await sleep(call.time, earlierBatchMs)
+  const repeat = async ([i, batch]: [number, CheckedBatch]): Promise<void> => {
+    try {
+      results.splice(i, 1, ...(await call.broker.append([{ ...batch, anySequence: true }], timeoutMs)))
+    } catch (error) {
+      results.splice(i, 1, { ...failureOf(error, batch.isNumbered), baseOffset: -1, startOffset: -1 })
+    }
+  }
+  await Promise.all(early.map(repeat))
+  return results
+}
+
+/** The error code of an append and its explanation, as the client gets them. */
+function outcomeOf(errorCode: number, { producer }: CheckedBatch): Failure {
+  // A node that does not yet know the end of the last transaction took it for the present one. The client sends the batch again,
+  // and then it joins the right transaction, or is refused for good.
+  if (errorCode === errorCodes.invalidTxnState && producer !== undefined)
+    return refusal('notEnoughReplicas', 'this node did not know the transaction of the batch yet')
+  return { errorCode, text: textOf(errorCode) }
+}
+
+function textOf(errorCode: number): string | undefined {
+  switch (errorCode) {
+    case errorCodes.none:
+      return undefined
+    case errorCodes.invalidTxnState:
+      return 'the producer has an open transaction, and the batch does not belong to it'
+    case errorCodes.policyViolation:
+      return 'the partition has too many aborted transactions, which are forgotten only when their records are deleted'
+    default:
+      return 'the batch does not follow the last one of its producer'
+  }
+}
+
+function failed(
+  index: number,
+  { errorCode, text, recordErrors = [] }: RefusedBatch,
+): ProduceResponsePartition {
+  return {
+    index,
+    errorCode,
+    baseOffset: -1,
+    logAppendTimeMs: -1,
+    logStartOffset: -1,
+    recordErrors,
+    errorMessage: text,
+    currentLeader: undefined,
+  }
+}

@@ -1,0 +1,180 @@
+import { type Credentials, credentialsChange, type ScramMechanism } from '../../cluster/auth/index.ts'
+import type { CatalogChange } from '../../etcd/mvcc/index.ts'
+import {
+  type AlterUserScramCredentialsRequest,
+  type AlterUserScramCredentialsRequestUpsertion,
+  type AlterUserScramCredentialsResponse,
+  type DescribeUserScramCredentialsRequest,
+  type DescribeUserScramCredentialsResponse,
+  errorCodes,
+} from '../codec/index.ts'
+import { currentPermissions, type KafkaAccess } from './access.ts'
+import type { Handler } from './call.ts'
+import { type Failure, failureOf, none, refusal } from './error-map.ts'
+import { everything, forbidden, type Permissions } from './permissions.ts'
+
+/** The passwords of users, whom clients of etcd see as well. They arrive salted and hashed, so nobody here learns them. */
+
+interface Mechanism {
+  readonly number: number
+  readonly name: ScramMechanism
+  readonly field: Exclude<keyof Credentials, 'bcrypt'>
+}
+const mechanisms: readonly Mechanism[] = [
+  { number: 1, name: 'SCRAM-SHA-256', field: 'scramSha256' },
+  { number: 2, name: 'SCRAM-SHA-512', field: 'scramSha512' },
+]
+/** Limits of Kafka. */
+const [iterationsMin, iterationsMax] = [4096, 16_384]
+
+const noUsers = refusal('securityDisabled', 'this server has no users')
+/** All passwords of a request are hashed in one step. */
+const changesMax = 2_000
+const tooMany = refusal('invalidRequest', `a request can change ${changesMax} passwords`)
+
+// ---- describe -----------------------------------------------------------------------------------------------
+
+export const describeUserScramCredentials: Handler<
+  DescribeUserScramCredentialsRequest,
+  DescribeUserScramCredentialsResponse
+> = {
+  async handle({ access }, { users: wanted }) {
+    if (access === undefined) return described(noUsers, [])
+    const isAll = wanted === undefined || wanted.length === 0
+    const names = isAll ? access.users.userNames() : wanted.map(({ name }) => name)
+    const results = Array.from(Map.groupBy(names, String), ([user, { length: count }]) => {
+      const credentials = access.users.user(user)?.credentials ?? {}
+      const credentialInfos = mechanisms.flatMap(({ number, field }) => {
+        const iterations = credentials[field]?.iterations
+        return iterations === undefined ? [] : [{ mechanism: number, iterations }]
+      })
+      let failure = none
+      if (count > 1) failure = refusal('duplicateResource', `the request has ${user} more than once`)
+      else if (credentialInfos.length === 0) failure = refusal('resourceNotFound', `${user} has no password`)
+      return { user, ...answerOf(failure), credentialInfos: failure === none ? credentialInfos : [] }
+    })
+    return described(
+      none,
+      results.filter(({ errorCode }) => !isAll || errorCode === errorCodes.none),
+    )
+  },
+  fail: (_, failure) => described(failure, []),
+}
+
+function described(
+  failure: Failure,
+  results: DescribeUserScramCredentialsResponse['results'],
+): DescribeUserScramCredentialsResponse {
+  return { throttleTimeMs: 0, ...answerOf(failure), results }
+}
+
+function answerOf({ errorCode, text }: Failure): { errorCode: number; errorMessage: string | undefined } {
+  return { errorCode, errorMessage: text }
+}
+
+// ---- alter --------------------------------------------------------------------------------------------------
+
+/** A new password replaces the old one for all mechanisms, so that the old one opens nothing any more. */
+export const alterUserScramCredentials: Handler<
+  AlterUserScramCredentialsRequest,
+  AlterUserScramCredentialsResponse
+> = {
+  async handle(call, request) {
+    const { access } = call
+    if (access === undefined) return altered(request, () => noUsers)
+    if (request.deletions.length + request.upsertions.length > changesMax)
+      return altered(request, () => tooMany)
+    const deletions = Map.groupBy(request.deletions, ({ name }) => name)
+    const upsertions = Map.groupBy(request.upsertions, ({ name }) => name)
+    const failures = new Map<string, Failure>()
+    try {
+      await access.change(() => {
+        failures.clear()
+        // The client may have lost its permission since the request arrived.
+        const permissions = currentPermissions(call)
+        const refused = forbidden({ permissions }, 'alter', 'cluster')
+        return namesIn(request).flatMap((user) => {
+          const own = { deletions: deletions.get(user) ?? [], upsertions: upsertions.get(user) ?? [] }
+          const change = refused ?? changeOf(permissions, access, own, user)
+          if (!('errorCode' in change)) return [change]
+          failures.set(user, change)
+          return []
+        })
+      })
+    } catch (error) {
+      const failure = failureOf(error, true)
+      return altered(request, (user) => failures.get(user) ?? failure)
+    }
+    return altered(request, (user) => failures.get(user) ?? none)
+  },
+  fail: (request, failure) => altered(request, () => failure),
+}
+
+function namesIn({ deletions, upsertions }: AlterUserScramCredentialsRequest): readonly string[] {
+  return [...new Set([...deletions, ...upsertions].map(({ name }) => name))]
+}
+
+function altered(
+  request: AlterUserScramCredentialsRequest,
+  failureOfUser: (user: string) => Failure,
+): AlterUserScramCredentialsResponse {
+  return {
+    throttleTimeMs: 0,
+    results: namesIn(request).map((user) => ({ user, ...answerOf(failureOfUser(user)) })),
+  }
+}
+
+function changeOf(
+  permissions: Permissions,
+  access: KafkaAccess,
+  { deletions: deleted, upsertions: upserted }: AlterUserScramCredentialsRequest,
+  user: string,
+): CatalogChange | Failure {
+  const numbers = [...deleted, ...upserted].map(({ mechanism }) => mechanism)
+  if (new Set(numbers).size < numbers.length)
+    return refusal('duplicateResource', 'the request has a mechanism more than once')
+  if (user === '' || user.startsWith('\0'))
+    return refusal('unacceptableCredential', 'no user can have this name')
+  const before = access.users.user(user)
+  // Who has roles may do things outside of topics, and so could whoever knows the new password.
+  if (permissions !== everything && (before?.roles.length ?? 0) > 0)
+    return refusal(
+      'clusterAuthorizationFailed',
+      'only the role root may change the password of a user with roles',
+    )
+  if (upserted.length > 0 && before !== undefined && before.credentials === undefined)
+    return refusal('unacceptableCredential', 'the user was created without a password')
+  const credentials: { -readonly [Field in keyof Credentials]: Credentials[Field] } =
+    upserted.length > 0 ? {} : { ...before?.credentials }
+  for (const { mechanism: number } of deleted) {
+    const mechanism = mechanisms.find((each) => each.number === number)
+    if (mechanism === undefined) return unknownMechanism
+    if (before?.credentials?.[mechanism.field] === undefined)
+      return refusal('resourceNotFound', `the user has no password for ${mechanism.name}`)
+    delete credentials[mechanism.field]
+  }
+  // The hash of etcd is of the same password, and the next login with it would bring the verifiers back.
+  if (mechanisms.every(({ field }) => credentials[field] === undefined)) delete credentials.bcrypt
+  for (const upsertion of upserted) {
+    const mechanism = mechanisms.find(({ number }) => number === upsertion.mechanism)
+    if (mechanism === undefined) return unknownMechanism
+    const problem = upsertionProblem(upsertion)
+    if (problem !== undefined) return problem
+    credentials[mechanism.field] = access.authenticator.scramVerifier(mechanism.name, upsertion)
+  }
+  return credentialsChange(access.catalog, user, { roles: before?.roles ?? [], credentials })
+}
+
+const unknownMechanism = refusal('unsupportedSaslMechanism', 'there are SCRAM-SHA-256 and SCRAM-SHA-512')
+
+function upsertionProblem({
+  iterations,
+  salt,
+  saltedPassword,
+}: AlterUserScramCredentialsRequestUpsertion): Failure | undefined {
+  if (iterations < iterationsMin || iterations > iterationsMax)
+    return refusal('unacceptableCredential', `the iterations must be ${iterationsMin} to ${iterationsMax}`)
+  return salt.length === 0 || saltedPassword.length === 0
+    ? refusal('unacceptableCredential', 'the salt and the password must not be empty')
+    : undefined
+}

@@ -1,0 +1,60 @@
+import { isQuorateError, present } from '../../base/util/index.ts'
+import { type Api, apis, type KafkaReader, type KafkaWriter } from '../codec/index.ts'
+import type { Call } from './call.ts'
+import { type Failure, failureOf, refusal } from './error-map.ts'
+import { coordinatorFailure } from './group-host.ts'
+import type { GuardedHandler } from './guard.ts'
+
+/** The response to a request that was served. */
+export interface Served {
+  readonly response: object
+  write(writer: KafkaWriter): void
+}
+
+/** A kind of request that this server answers, in all versions that the codec knows. */
+export interface ServedApi extends Api {
+  /** Serves a request, whose header was read. Undefined: it has no answer. Error: `frame-malformed`. */
+  serve(call: Call, reader: KafkaReader): Promise<Served | undefined>
+}
+
+type Read<Request> = (reader: KafkaReader, version: number) => Request
+type Write<Response> = (writer: KafkaWriter, response: Response, version: number) => void
+type ToFailure = (error: unknown) => Failure
+
+const bug = refusal('unknownServerError', 'an error in the server, which is in its log')
+
+export function api<Request, Response extends object>(
+  key: number,
+  read: Read<Request>,
+  handler: GuardedHandler<Request, Response>,
+  write: Write<Response>,
+  toFailure: ToFailure = (error) => failureOf(error, true),
+): ServedApi {
+  return {
+    ...present(apis.get(key), 'the codec knows all served APIs'),
+    async serve(call, reader) {
+      const request = read(reader, call.version)
+      let response: Response | undefined
+      try {
+        response = await handler.handle(call, request)
+      } catch (error) {
+        if (!isQuorateError(error)) call.reportBug(error)
+        const failure = isQuorateError(error) ? toFailure(error) : bug
+        response = handler.fail(request, failure, call)
+      }
+      if (response === undefined) return undefined
+      const answer = response
+      return { response, write: (writer) => write(writer, answer, call.version) }
+    },
+  }
+}
+
+/** Requests to the coordinator of consumer groups and transactions. */
+export function groupApi<Request, Response extends object>(
+  key: number,
+  read: Read<Request>,
+  handler: GuardedHandler<Request, Response>,
+  write: Write<Response>,
+): ServedApi {
+  return api(key, read, handler, write, coordinatorFailure)
+}

@@ -1,0 +1,202 @@
+import {
+  type Address,
+  type Entropy,
+  type Listener,
+  type Logger,
+  type Network,
+  type NodeBudget,
+  type Time,
+  unlimitedBudget,
+} from '../../base/io/index.ts'
+import { concatBytes, QuorateError } from '../../base/util/index.ts'
+import type { Broker } from '../broker/index.ts'
+import {
+  apiKeys,
+  errorCodes,
+  KafkaReader,
+  KafkaWriter,
+  type RequestHeader,
+  readRequestHeader,
+  writeResponseHeader,
+} from '../codec/index.ts'
+import { currentPermissions, isStranger, type KafkaAccess } from './access.ts'
+import { BacklogGate } from './backlog-gate.ts'
+import { type BrokerSettings, defaultBrokerSettings } from './broker-settings.ts'
+import type { Call, Services } from './call.ts'
+import type { Answer, Exchange } from './client-connection.ts'
+import { ConnectionServer } from './connection-server.ts'
+import { countOne, createCounts, type KafkaCounts } from './counts.ts'
+import { FetchMemory } from './fetch-memory.ts'
+import { GroupHost } from './group-host.ts'
+import { defaultKafkaLimits, type KafkaLimits } from './limits.ts'
+import { ClientQuotas } from './quotas.ts'
+import { answerRaw } from './sasl.ts'
+import type { Served } from './served-api.ts'
+import { loginApis, servedApis, unknownApiVersions } from './served-apis.ts'
+import { ShareHost } from './share-host.ts'
+import type { MeasuredShares } from './share-measures.ts'
+
+export interface KafkaServerOptions {
+  readonly broker: Broker
+  readonly network: Network
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly logger: Logger
+  readonly limits?: Partial<KafkaLimits>
+  /** Default: no limit. */
+  readonly budget?: NodeBudget | undefined
+  /** Default: those of Kafka. */
+  readonly settings?: BrokerSettings | undefined
+  /** Needed to copy dead letters of share groups whose records are compressed. `codec` is a value of `compressionCodec`. */
+  decompress?(codec: number, bytes: Uint8Array): Promise<Uint8Array>
+  /** Undefined: there are no users. */
+  readonly access?: KafkaAccess | undefined
+}
+
+export interface KafkaServer {
+  readonly counts: Readonly<KafkaCounts>
+  /** The share groups in the partitions that this node leads. */
+  measureShares(): Promise<MeasuredShares>
+  /**
+   * Can be called for several addresses. `isLoginRequired`: clients there must authenticate, even while there is no access
+   * control. Errors: `address-in-use`, `address-invalid`.
+   */
+  listen(address: Address, isLoginRequired?: boolean): Promise<Listener>
+  /** Answers the requests that have arrived, and closes all connections. */
+  stop(): Promise<void>
+}
+
+/** Serves the topics and consumer groups of `broker` to Kafka clients. */
+export function createKafkaServer(options: KafkaServerOptions): KafkaServer {
+  const { broker, network, time, entropy, logger, access, settings = defaultBrokerSettings } = options
+  const limits = { ...defaultKafkaLimits, ...options.limits }
+  const { budget = unlimitedBudget } = options
+  const counts = createCounts()
+  const groups = new GroupHost({ broker, time, logger, entropy, budget })
+  const shares = new ShareHost(options)
+  const reportBug = (error: unknown): void => {
+    const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
+    logger.log('error', 'kafka-handler-failed', { error: text })
+  }
+  const quotas = new ClientQuotas(broker, time)
+  const backlogs = new BacklogGate()
+  const services = {
+    broker,
+    time,
+    entropy,
+    access,
+    limits,
+    budget,
+    fetchMemory: new FetchMemory(budget),
+    settings,
+    groups,
+    shares,
+    quotas,
+    backlogs,
+    reportBug,
+  }
+  const requests = new RequestServer(services, counts)
+  const serve = (request: Uint8Array, exchange: Exchange): Promise<Answer> =>
+    requests.serve(request, exchange)
+  const admit = (remote: string): number => quotas.connect(remote)
+  const connections = new ConnectionServer({
+    network,
+    time,
+    logger,
+    limits,
+    budget,
+    counts,
+    admit,
+    serve,
+    isStranger: (session, remote) => isStranger({ access, session, remote }),
+  })
+  return {
+    counts,
+    measureShares: () => shares.measures.read(),
+    listen: (address, isLoginRequired) => connections.listen(address, isLoginRequired),
+    async stop() {
+      groups.stop()
+      await connections.stop()
+      shares.stop()
+    },
+  }
+}
+
+/**
+ * Such a request can have so many elements that decoding it and encoding its answer each take a turn of the event loop. The node
+ * does one of these in a turn, however many connections send them. A Produce request is large because of its batches.
+ */
+const largeRequestBytesMin = 64 * 1024
+
+/** Finds the handler of a request, and writes its answer. */
+class RequestServer {
+  readonly #services: Services
+  readonly #counts: KafkaCounts
+  readonly #writer = new KafkaWriter()
+
+  constructor(services: Services, counts: KafkaCounts) {
+    this.#services = services
+    this.#counts = counts
+  }
+
+  /** Error: `frame-malformed` for a request that has no answer. The client must then lose its connection, as in Kafka. */
+  async serve(request: Uint8Array, exchange: Exchange): Promise<Answer> {
+    const { access, time } = this.#services
+    const { session, remote } = exchange
+    if (session.isRaw) return rawFrame(await answerRaw({ access, session }, request))
+    const reader = new KafkaReader(request)
+    const header = readRequestHeader(reader)
+    const { apiKey, apiVersion, clientId = '' } = header
+    const api = servedApis.get(apiKey)
+    if (api === undefined) throw unanswerable(header, `API ${apiKey}, which is not served`)
+    countOne(this.#counts.requests, api.name)
+    if (apiVersion < api.versionMin || apiVersion > api.versionMax) {
+      if (apiKey === apiKeys.apiVersions) return this.#write(header, unknownApiVersions)
+      const served = `${api.versionMin} to ${api.versionMax}`
+      throw unanswerable(
+        header,
+        `${api.name} in version ${apiVersion}, but the versions ${served} are served`,
+      )
+    }
+    const isLarge = request.length >= largeRequestBytesMin && apiKey !== apiKeys.produce
+    if (isLarge) await time.yieldBulkTurn()
+    const problem = loginApis.has(apiKey) ? undefined : session.problem(access)
+    if (problem !== undefined) throw unanswerable(header, `${api.name}, but ${problem}`)
+    const permissions = currentPermissions({ access, session, remote })
+    const call: Call = { ...this.#services, ...exchange, version: apiVersion, clientId, permissions }
+    const served = await api.serve(call, reader)
+    if (isLarge) await time.yieldBulkTurn()
+    return served === undefined ? undefined : this.#write(header, served)
+  }
+
+  #write(header: RequestHeader, { response, write }: Served): Answer {
+    this.#countErrors(response)
+    this.#writer.begin()
+    writeResponseHeader(this.#writer, header)
+    write(this.#writer)
+    return this.#writer.finish().parts
+  }
+
+  /** Counts all fields `errorCode` of a response. They are in the response, in its arrays, or in the arrays in these. */
+  #countErrors(response: object): void {
+    for (const field in response) {
+      const value = response[field as keyof object] as unknown
+      if (field === 'errorCode' && value !== errorCodes.none) countOne(this.#counts.errors, Number(value))
+      if (!Array.isArray(value)) continue
+      for (const element of value) {
+        if (typeof element !== 'object' || element === null || element instanceof Uint8Array) break
+        this.#countErrors(element)
+      }
+    }
+  }
+}
+
+function rawFrame(message: Uint8Array): Answer {
+  const size = new Uint8Array(4)
+  new DataView(size.buffer).setInt32(0, message.length)
+  return [concatBytes([size, message])]
+}
+
+function unanswerable({ clientId = '' }: RequestHeader, what: string): QuorateError {
+  return new QuorateError('frame-malformed', `the client "${clientId}" asked for ${what}`)
+}

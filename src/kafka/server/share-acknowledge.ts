@@ -1,0 +1,149 @@
+import {
+  type AcknowledgementBatch,
+  type CurrentLeader,
+  errorCodes,
+  type ShareAcknowledgeRequest,
+  type ShareAcknowledgeResponse,
+} from '../codec/index.ts'
+import { currentPermissions } from './access.ts'
+import type { Call, Handler } from './call.ts'
+import { type Failure, failureOf, none, refusal } from './error-map.ts'
+import type { HostedShare, SharePlace } from './hosted-share.ts'
+import { parallelItemsMax } from './long-lists.ts'
+import { currentLeader, endpointsOf, partitionProblem } from './partitions.ts'
+import { forbidden } from './permissions.ts'
+import { isFailure, isLastOf, type SessionPartition, type ShareSession } from './share-sessions.ts'
+import { shareSettings } from './share-settings.ts'
+import { mapInTurns } from './turns.ts'
+
+export const shareAcknowledge: Handler<ShareAcknowledgeRequest, ShareAcknowledgeResponse> = {
+  async handle(call, request) {
+    const session = call.shares.sessions.enter(request, call, false)
+    if (isFailure(session)) return answerWith(call, request, session, [])
+    const results = await mapInTurns(
+      call.time,
+      partitionsOf(request),
+      parallelItemsMax,
+      async ({ acknowledgementBatches, ...partition }) => {
+        const share = await acknowledge(call, session, partition, acknowledgementBatches)
+        return { ...partition, failure: 'errorCode' in share ? share : await saved(share) }
+      },
+    )
+    if (isLastOf(request)) call.shares.sessions.end(session)
+    return answerWith(call, request, none, results)
+  },
+  fail: (request, failure, call) => answerWith(call, request, failure, []),
+}
+
+/** The partitions of a request, without their topics. */
+export function partitionsOf<Partition extends { readonly partitionIndex: number }>(request: {
+  readonly topics: readonly { readonly topicId: string; readonly partitions: readonly Partition[] }[]
+}): readonly (SessionPartition & Partition)[] {
+  return request.topics.flatMap(({ topicId, partitions }) =>
+    partitions.map((each) => ({ ...each, topicId, partition: each.partitionIndex })),
+  )
+}
+
+/** The partition for the group of the session, or why the member cannot use it here. */
+export async function openShare(
+  call: Call,
+  { group }: ShareSession,
+  { topicId, partition }: SessionPartition,
+): Promise<HostedShare | Failure> {
+  const topic = call.broker.topicById(topicId)
+  if (topic === undefined) return refusal('unknownTopicId', `no topic has the id ${topicId}`)
+  const problem =
+    readRefusal(call, { topic, partition, group }) ?? partitionProblem(call, topic, partition, -1)
+  if (problem !== undefined) return problem
+  try {
+    return await call.shares.open({ topic, partition, group })
+  } catch (error) {
+    return failureOf(error, true)
+  }
+}
+
+/** With the permissions of this moment, because a member may have waited for a long time. */
+export function readRefusal(call: Call, { topic, group }: SharePlace): Failure | undefined {
+  const client = { permissions: currentPermissions(call) }
+  return forbidden(client, 'read', 'topic', topic.name) ?? forbidden(client, 'read', 'group', group)
+}
+
+/** Takes over what a member says about its records. The caller saves the partition before it answers. */
+export async function acknowledge(
+  call: Call,
+  session: ShareSession,
+  partition: SessionPartition,
+  batches: readonly AcknowledgementBatch[],
+): Promise<HostedShare | Failure> {
+  const share = await openShare(call, session, partition)
+  if ('errorCode' in share) return share
+  const errorCode = share.share.acknowledge(session.member, batches, call.time.monotonicMs())
+  if (errorCode === errorCodes.invalidRecordState)
+    return refusal('invalidRecordState', 'the member does not hold all of these records')
+  if (errorCode !== errorCodes.none)
+    return refusal('invalidRequest', 'the acknowledged records are not in order')
+  // Returned records are for somebody else.
+  share.changed()
+  return share
+}
+
+export async function saved(share: HostedShare): Promise<Failure> {
+  try {
+    await share.save()
+    return none
+  } catch (error) {
+    return failureOf(error, true)
+  }
+}
+
+/** For a client that asked the wrong node. */
+export function leaderFor(
+  call: Call,
+  { topicId, partition }: SessionPartition,
+  failure: Failure,
+): CurrentLeader {
+  const topic = call.broker.topicById(topicId)
+  const isElsewhere = failure.errorCode === errorCodes.notLeaderOrFollower && topic !== undefined
+  return isElsewhere ? currentLeader(call, topic, partition) : { leaderId: -1, leaderEpoch: -1 }
+}
+
+/** Puts the partitions of each topic together. */
+export function byTopic<Answer>(
+  answers: readonly { readonly topicId: string; readonly answer: Answer }[],
+): { readonly topicId: string; readonly partitions: Answer[] }[] {
+  const topics = new Map<string, Answer[]>()
+  for (const { topicId, answer } of answers) {
+    const partitions = topics.get(topicId)
+    if (partitions === undefined) topics.set(topicId, [answer])
+    else partitions.push(answer)
+  }
+  return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }))
+}
+
+function answerWith(
+  call: Call,
+  { groupId = '' }: ShareAcknowledgeRequest,
+  { errorCode, text }: Failure,
+  results: readonly (SessionPartition & { readonly failure: Failure })[],
+): ShareAcknowledgeResponse {
+  const responses = byTopic(
+    results.map((result) => ({
+      topicId: result.topicId,
+      answer: {
+        partitionIndex: result.partition,
+        errorCode: result.failure.errorCode,
+        errorMessage: result.failure.text,
+        currentLeader: leaderFor(call, result, result.failure),
+      },
+    })),
+  )
+  const leaders = responses.flatMap(({ partitions }) => partitions.map((each) => each.currentLeader))
+  return {
+    throttleTimeMs: 0,
+    errorCode,
+    errorMessage: text,
+    acquisitionLockTimeoutMs: shareSettings(call.broker, groupId).limits.lockMs,
+    responses,
+    nodeEndpoints: endpointsOf(call, leaders),
+  }
+}

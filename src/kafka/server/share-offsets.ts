@@ -1,0 +1,278 @@
+/** Where share groups are in partitions, for administrators. The leaders of the partitions notice a change by its version. */
+import { QuorateError } from '../../base/util/index.ts'
+import { type Broker, partitionName, type Topic } from '../broker/index.ts'
+import {
+  type AlterShareGroupOffsetsRequest,
+  type AlterShareGroupOffsetsResponse,
+  type DeleteShareGroupOffsetsRequest,
+  type DeleteShareGroupOffsetsResponse,
+  type DescribeShareGroupOffsetsRequest,
+  type DescribeShareGroupOffsetsRequestGroup,
+  type DescribeShareGroupOffsetsResponse,
+  type DescribeShareGroupOffsetsResponseGroup,
+  type DescribeShareGroupOffsetsResponsePartition,
+  errorCodes,
+} from '../codec/index.ts'
+import { SharePartition } from '../share-groups/index.ts'
+import type { Call, Handler } from './call.ts'
+import { type Failure, none, refusal } from './error-map.ts'
+import { coordinatorFailure } from './group-host.ts'
+import { distinct, firstTimes, mapInSlices, parallelItemsMax } from './long-lists.ts'
+import { forbidden } from './permissions.ts'
+import { shareSettings } from './share-settings.ts'
+import { mapInTurns } from './turns.ts'
+
+const timeoutMs = 30_000
+/** Members that are still busy can change the state at the same time. */
+const attemptsMax = 10
+/** Of a topic that does not exist. */
+const noTopicId = '0'.repeat(32)
+const repeated = refusal('invalidRequest', 'the request has this partition more than once')
+
+// ---- describe -------------------------------------------------------------------------------------------------
+
+export const describeShareGroupOffsets: Handler<
+  DescribeShareGroupOffsetsRequest,
+  DescribeShareGroupOffsetsResponse
+> = {
+  async handle(call, request) {
+    await call.broker.shares.catchUp(timeoutMs)
+    const groups = await mapInSlices(
+      call.time,
+      distinct(request.groups, ({ groupId }) => groupId),
+      (group) => describeGroup(call, group),
+    )
+    return { throttleTimeMs: 0, groups }
+  },
+  fail: ({ groups }, { errorCode, text }) => ({
+    throttleTimeMs: 0,
+    groups: groups.map(({ groupId }) => ({ groupId, topics: [], errorCode, errorMessage: text })),
+  }),
+}
+
+function describeGroup(
+  call: Call,
+  { groupId, topics: wanted }: DescribeShareGroupOffsetsRequestGroup,
+): DescribeShareGroupOffsetsResponseGroup {
+  const { broker, groups } = call
+  const refusalFor = (name: string): Failure | undefined => forbidden(call, 'describe', 'topic', name)
+  if (!groups.use(({ shares }) => shares.has(groupId)))
+    return { groupId, topics: [], ...answerOf(noGroup(groupId)) }
+  const isFirst = firstTimes()
+  const topics =
+    wanted === undefined
+      ? broker
+          .topics()
+          .filter(({ name }) => refusalFor(name) === undefined)
+          .map((topic) => {
+            const all = topic.partitions.map((_, partition) =>
+              describePartition(broker, groupId, topic, partition),
+            )
+            return {
+              topicName: topic.name,
+              topicId: topic.id,
+              partitions: all.filter((each) => each.startOffset >= 0),
+            }
+          })
+      : wanted.map(({ topicName, partitions }) => {
+          const refused = refusalFor(topicName)
+          if (refused !== undefined) {
+            const unseen = { startOffset: -1, leaderEpoch: 0, lag: -1, ...answerOf(refused) }
+            return {
+              topicName,
+              topicId: noTopicId,
+              partitions: partitions.map((partitionIndex) => ({ partitionIndex, ...unseen })),
+            }
+          }
+          const topic = broker.topic(topicName)
+          return {
+            topicName,
+            topicId: topic?.id ?? noTopicId,
+            partitions: partitions
+              .filter((partition) => isFirst(topicName, partition))
+              .map((partition) => describePartition(broker, groupId, topic, partition)),
+          }
+        })
+  const found = topics.filter(({ partitions }) => wanted !== undefined || partitions.length > 0)
+  return { groupId, topics: found, ...answerOf(none) }
+}
+
+/** A group that has not begun has the offset -1. */
+function describePartition(
+  broker: Broker,
+  group: string,
+  topic: Topic | undefined,
+  partitionIndex: number,
+): DescribeShareGroupOffsetsResponsePartition {
+  const unknown = { partitionIndex, startOffset: -1, leaderEpoch: 0, lag: -1 }
+  if (topic?.partitions[partitionIndex] === undefined)
+    return { ...unknown, ...answerOf(refusal('unknownTopicOrPartition', 'there is no such partition')) }
+  const saved = broker.shares.find(topic, partitionIndex, group)
+  if (saved === undefined) return { ...unknown, ...answerOf(none) }
+  const share = SharePartition.restore(saved.state, shareSettings(broker, group).limits, 0)
+  const { startOffset, endOffset } = broker.shares.partition(topic, partitionIndex)
+  share.deletedBefore(startOffset)
+  return {
+    partitionIndex,
+    startOffset: share.startOffset,
+    leaderEpoch: broker.leaderOf(topic, partitionIndex).epoch,
+    lag: share.lag(endOffset),
+    ...answerOf(none),
+  }
+}
+
+// ---- change ---------------------------------------------------------------------------------------------------
+
+export const alterShareGroupOffsets: Handler<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse> =
+  {
+    async handle(call, request) {
+      const { groupId } = request
+      const refused = (await creationFailure(call, groupId)) ?? refusalOf(call, groupId)
+      if (refused !== undefined) return { throttleTimeMs: 0, ...answerOf(refused), responses: [] }
+      const { limits } = shareSettings(call.broker, groupId)
+      const responses: AlterShareGroupOffsetsResponse['responses'][number][] = []
+      const isFirst = firstTimes()
+      for (const { topicName, partitions } of request.topics) {
+        const denied = forbidden(call, 'read', 'topic', topicName)
+        const topic = denied === undefined ? call.broker.topic(topicName) : undefined
+        const results = await mapInTurns(
+          call.time,
+          partitions,
+          parallelItemsMax,
+          async ({ partitionIndex, startOffset }) => {
+            const isValid = Number.isSafeInteger(startOffset) && startOffset >= 0
+            const problem =
+              denied ??
+              (isValid ? undefined : refusal('invalidRequest', `${startOffset} is no offset`)) ??
+              (isFirst(topicName, partitionIndex) ? undefined : repeated)
+            if (problem !== undefined) return { partitionIndex, ...answerOf(problem) }
+            const state = new SharePartition(startOffset, limits).encode()
+            return {
+              partitionIndex,
+              ...answerOf(await replace(call.broker, groupId, topic, partitionIndex, state)),
+            }
+          },
+        )
+        responses.push({ topicName, topicId: topic?.id ?? noTopicId, partitions: results })
+      }
+      return { throttleTimeMs: 0, ...answerOf(none), responses }
+    },
+    fail: (_, failure) => ({ throttleTimeMs: 0, ...answerOf(failure), responses: [] }),
+  }
+
+export const deleteShareGroupOffsets: Handler<
+  DeleteShareGroupOffsetsRequest,
+  DeleteShareGroupOffsetsResponse
+> = {
+  async handle(call, request) {
+    const { groupId } = request
+    const refused = refusalOf(call, groupId)
+    if (refused !== undefined) return { throttleTimeMs: 0, ...answerOf(refused), responses: [] }
+    const names = distinct(request.topics.map(({ topicName }) => topicName))
+    const responses = await mapInTurns(call.time, names, parallelItemsMax, async (topicName) => {
+      const denied = forbidden(call, 'read', 'topic', topicName)
+      if (denied !== undefined) return { topicName, topicId: noTopicId, ...answerOf(denied) }
+      const topic = call.broker.topic(topicName)
+      const result = topic === undefined ? noTopic(topicName) : await forgetTopic(call, groupId, topic)
+      return { topicName, topicId: topic?.id ?? noTopicId, ...answerOf(result) }
+    })
+    return { throttleTimeMs: 0, ...answerOf(none), responses }
+  },
+  fail: (_, failure) => ({ throttleTimeMs: 0, ...answerOf(failure), responses: [] }),
+}
+
+/** The places of share groups in all topics, for one request that deletes groups. */
+export class SharePlaces {
+  readonly #call: Call
+  /** Those that any share group reads. A request can name very many groups, and most topics have none. */
+  #topics: Promise<readonly Topic[]> | undefined
+
+  constructor(call: Call) {
+    this.#call = call
+  }
+
+  /** Deletes what a group has in all topics. Returns whether there was something. */
+  async forget(group: string): Promise<boolean> {
+    const { broker } = this.#call
+    this.#topics ??= this.#findTopics()
+    const topics = (await this.#topics).filter((topic) =>
+      topic.partitions.some((_, i) => broker.shares.find(topic, i, group) !== undefined),
+    )
+    for (const topic of topics) {
+      const { errorCode, text = '' } = await forgetTopic(this.#call, group, topic)
+      if (errorCode !== errorCodes.none) throw new QuorateError('timeout', text)
+    }
+    return topics.length > 0
+  }
+
+  async #findTopics(): Promise<readonly Topic[]> {
+    const { broker } = this.#call
+    await broker.shares.catchUp(timeoutMs)
+    return broker
+      .topics()
+      .filter((topic) => topic.partitions.some((_, i) => broker.shares.count(topic, i) > 0))
+  }
+}
+
+async function forgetTopic({ broker, time }: Call, group: string, topic: Topic): Promise<Failure> {
+  const results = await mapInTurns(time, [...topic.partitions.keys()], parallelItemsMax, (i) =>
+    replace(broker, group, topic, i, undefined),
+  )
+  return results.find(({ errorCode }) => errorCode !== errorCodes.none) ?? none
+}
+
+/** Saves another state. `state` undefined: the group begins again as if it were new. */
+async function replace(
+  broker: Broker,
+  group: string,
+  topic: Topic | undefined,
+  partition: number,
+  state: Uint8Array | undefined,
+): Promise<Failure> {
+  if (topic?.partitions[partition] === undefined)
+    return refusal('unknownTopicOrPartition', 'there is no such partition')
+  try {
+    for (let i = 0; i < attemptsMax; i++) {
+      const version = broker.shares.find(topic, partition, group)?.version ?? 0
+      if (version === 0 && state === undefined) return none
+      const share = { group, version, state }
+      if ((await broker.shares.save(topic, partition, share, timeoutMs)) !== undefined) return none
+    }
+    return refusal('nonEmptyGroup', `members are still busy in ${partitionName(topic, partition)}`)
+  } catch (error) {
+    return coordinatorFailure(error)
+  }
+}
+
+/** An administrator can set the start of a group before its first member joins. */
+async function creationFailure({ groups }: Call, groupId: string): Promise<Failure | undefined> {
+  const errorCode = await new Promise<number>((resolve) => {
+    groups.use((coordinators, nowMs) => coordinators.createShareGroup(groupId, nowMs, resolve))
+  })
+  if (errorCode === errorCodes.groupIdNotFound) return noGroup(groupId)
+  return errorCode === errorCodes.none
+    ? undefined
+    : { errorCode, text: 'the share group could not be created' }
+}
+
+/** Why offsets cannot be changed now. */
+function refusalOf({ groups }: Call, groupId: string): Failure | undefined {
+  const group = groups.use(({ shares }) => shares.describe(groupId))
+  if (group === undefined) return noGroup(groupId)
+  const count = group.members.length
+  return count === 0
+    ? undefined
+    : refusal('nonEmptyGroup', `the share group "${groupId}" has ${count} members`)
+}
+
+function noGroup(groupId: string): Failure {
+  return refusal('groupIdNotFound', `there is no share group "${groupId}"`)
+}
+
+function noTopic(name: string): Failure {
+  return refusal('unknownTopicOrPartition', `there is no topic "${name}"`)
+}
+
+function answerOf({ errorCode, text }: Failure): { errorCode: number; errorMessage: string | undefined } {
+  return { errorCode, errorMessage: text }
+}

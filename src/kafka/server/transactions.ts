@@ -1,0 +1,256 @@
+import { partitionName } from '../broker/index.ts'
+import {
+  type AddOffsetsToTxnRequest,
+  type AddOffsetsToTxnResponse,
+  type AddPartitionsToTxnRequest,
+  type AddPartitionsToTxnResponse,
+  type EndTxnRequest,
+  type EndTxnResponse,
+  errorCodes,
+  type InitProducerIdRequest,
+  type InitProducerIdResponse,
+  type TxnOffsetCommitRequest,
+  type TxnOffsetCommitRequestPartition,
+  type TxnOffsetCommitResponse,
+} from '../codec/index.ts'
+import type { CommittedOffset, ProducerEpoch, TransactionPartition } from '../state/index.ts'
+import type { Call, Handler } from './call.ts'
+import { failureOf } from './error-map.ts'
+import { commitProblem } from './group-offsets.ts'
+import { forbidden } from './permissions.ts'
+
+/** Clients wait for 30 s by default, and repeat the request then. */
+const changeTimeoutMs = 20_000
+const idTimeoutMs = 10_000
+/** Characters, as for topics. It limits the time that ListTransactions needs to compare an id with a pattern. */
+const transactionalIdLengthMax = 249
+/** From these versions on, a producer gets a new epoch with each transaction, and partitions join by themselves (KIP-890). */
+const newEpochVersion = { endTxn: 5, txnOffsetCommit: 5 } as const
+/** Earlier versions know the excluded producer only by INVALID_PRODUCER_EPOCH. */
+const fencedVersionMin = { initProducerId: 4, addPartitionsToTxn: 2, addOffsetsToTxn: 2, endTxn: 2 } as const
+
+/** Members of both group protocols are checked as in this version of OffsetCommit. Its newer errors get an older code here. */
+const offsetCommitVersion = 9
+
+function producerOf({ producerId, producerEpoch }: { producerId: number; producerEpoch: number }) {
+  return { id: producerId, epoch: producerEpoch }
+}
+
+/** Ids and epochs that no producer has would not fit into a command. */
+function isProducer({ id, epoch }: ProducerEpoch): boolean {
+  return id >= 0 && Number.isSafeInteger(id) && epoch >= 0
+}
+
+function errorFor(call: Call, errorCode: number, fencedMin: number): number {
+  return errorCode === errorCodes.producerFenced && call.version < fencedMin
+    ? errorCodes.invalidProducerEpoch
+    : errorCode
+}
+
+// ---- InitProducerId -----------------------------------------------------------------------------------------
+
+/** Gives a producer the id and the epoch with which it numbers its batches. */
+export const initProducerId: Handler<InitProducerIdRequest, InitProducerIdResponse> = {
+  async handle(call, request) {
+    const { transactionalId, transactionTimeoutMs: timeoutMs } = request
+    if (transactionalId === undefined) return await idempotentProducer(call)
+    if (transactionalId === '' || transactionalId.length > transactionalIdLengthMax)
+      return initAnswer(errorCodes.invalidRequest)
+    if (timeoutMs <= 0 || timeoutMs > call.settings.transactionTimeoutMsMax)
+      return initAnswer(errorCodes.invalidTransactionTimeout)
+    const producer = producerOf(request)
+    const known = request.producerId === -1 ? undefined : producer
+    if (known !== undefined && !isProducer(known)) return initAnswer(errorCodes.invalidRequest)
+    const command = { kind: 'initProducer', transactionalId, timeoutMs, known } as const
+    const result = await call.broker.transactions.change(command, changeTimeoutMs)
+    return {
+      ...initAnswer(errorFor(call, result.errorCode, fencedVersionMin.initProducerId)),
+      producerId: result.producer?.id ?? -1,
+      producerEpoch: result.producer?.epoch ?? -1,
+    }
+  },
+  fail: (_, { errorCode }) => initAnswer(errorCode),
+}
+
+/** Every node gives ids to producers without transactions, so they must not look for the coordinator after an error. */
+async function idempotentProducer({ broker }: Call): Promise<InitProducerIdResponse> {
+  try {
+    return {
+      ...initAnswer(errorCodes.none),
+      producerId: await broker.producerId(idTimeoutMs),
+      producerEpoch: 0,
+    }
+  } catch (error) {
+    return initAnswer(failureOf(error, true).errorCode)
+  }
+}
+
+function initAnswer(errorCode: number): InitProducerIdResponse {
+  return { throttleTimeMs: 0, errorCode, producerId: -1, producerEpoch: -1 }
+}
+
+// ---- AddPartitionsToTxn, AddOffsetsToTxn --------------------------------------------------------------------
+
+export const addPartitionsToTxn: Handler<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse> = {
+  async handle(call, request) {
+    const { transactionalId } = request
+    const producer = producerOf(request)
+    const partitions = new Map<string, TransactionPartition>()
+    const refused = new Map(
+      request.topics.map(({ name }) => [name, forbidden(call, 'write', 'topic', name)?.errorCode]),
+    )
+    let isComplete = request.topics.every(({ name }) => refused.get(name) === undefined)
+    for (const { name, partitions: wanted } of request.topics) {
+      const topic = call.broker.topic(name)
+      for (const partition of wanted) {
+        const group = topic?.partitions[partition]
+        if (topic === undefined || group === undefined) isComplete = false
+        else {
+          const joining = partitionName(topic, partition)
+          partitions.set(joining, { partition: joining, group })
+        }
+      }
+    }
+    if (!isProducer(producer)) return partitionsAnswer(request, () => errorCodes.invalidProducerIdMapping)
+    // All partitions join or none.
+    if (!isComplete)
+      return partitionsAnswer(request, (name, partition) => {
+        const isKnown = call.broker.topic(name)?.partitions[partition] !== undefined
+        const problem = refused.get(name)
+        return problem ?? (isKnown ? errorCodes.operationNotAttempted : errorCodes.unknownTopicOrPartition)
+      })
+    const command = {
+      kind: 'joinTransaction',
+      transactionalId,
+      producer,
+      partitions: [...partitions.values()],
+      canBegin: true,
+    } as const
+    const result = await call.broker.transactions.change(command, changeTimeoutMs)
+    const errorCode = errorFor(call, result.errorCode, fencedVersionMin.addPartitionsToTxn)
+    return partitionsAnswer(request, () => errorCode)
+  },
+  fail: (request, { errorCode }) => partitionsAnswer(request, () => errorCode),
+}
+
+function partitionsAnswer(
+  { topics }: AddPartitionsToTxnRequest,
+  errorOf: (topic: string, partition: number) => number,
+): AddPartitionsToTxnResponse {
+  const resultsByTopic = topics.map(({ name, partitions }) => ({
+    name,
+    resultsByPartition: partitions.map((partitionIndex) => ({
+      partitionIndex,
+      partitionErrorCode: errorOf(name, partitionIndex),
+    })),
+  }))
+  return { throttleTimeMs: 0, resultsByTopic }
+}
+
+/** The offsets come with TxnOffsetCommit. They are in the same event group as the transaction, so this only begins it. */
+export const addOffsetsToTxn: Handler<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse> = {
+  async handle(call, request) {
+    const { transactionalId } = request
+    const producer = producerOf(request)
+    if (!isProducer(producer)) return { throttleTimeMs: 0, errorCode: errorCodes.invalidProducerIdMapping }
+    const command = {
+      kind: 'joinTransaction',
+      transactionalId,
+      producer,
+      partitions: [],
+      canBegin: true,
+    } as const
+    const result = await call.broker.transactions.change(command, changeTimeoutMs)
+    const errorCode = errorFor(call, result.errorCode, fencedVersionMin.addOffsetsToTxn)
+    return { throttleTimeMs: 0, errorCode }
+  },
+  fail: (_, { errorCode }) => ({ throttleTimeMs: 0, errorCode }),
+}
+
+// ---- TxnOffsetCommit ----------------------------------------------------------------------------------------
+
+export const txnOffsetCommit: Handler<TxnOffsetCommitRequest, TxnOffsetCommitResponse> = {
+  async handle(call, request) {
+    const { broker, groups, version } = call
+    const { transactionalId, groupId, memberId, groupInstanceId, generationId } = request
+    const producer = producerOf(request)
+    if (!isProducer(producer)) return offsetsAnswer(request, () => errorCodes.invalidProducerIdMapping)
+    // Older clients do not say which member they are.
+    const isMember = generationId >= 0 || memberId !== '' || groupInstanceId !== undefined
+    const member = { groupId, memberId, groupInstanceId, generationId }
+    const refused = isMember
+      ? groups.use((coordinators, nowMs) => coordinators.checkCommit(offsetCommitVersion, member, nowMs))
+      : errorCodes.none
+    if (refused === errorCodes.staleMemberEpoch || refused === errorCodes.groupIdNotFound)
+      return offsetsAnswer(request, () => errorCodes.illegalGeneration)
+    if (refused !== errorCodes.none) return offsetsAnswer(request, () => refused)
+    // Of a partition that the request repeats, the last offset counts.
+    const offsets = new Map<string, CommittedOffset>()
+    const answer = offsetsAnswer(request, (name, partition) => {
+      const topic = broker.topic(name)
+      if (partition.committedOffset < 0) return errorCodes.offsetOutOfRange
+      const errorCode = commitProblem(topic, partition)
+      if (topic === undefined || errorCode !== errorCodes.none) return errorCode
+      const committed = partitionName(topic, partition.partitionIndex)
+      offsets.set(committed, {
+        partition: committed,
+        offset: partition.committedOffset,
+        leaderEpoch: Math.max(partition.committedLeaderEpoch, -1),
+        metadata: partition.committedMetadata ?? '',
+      })
+      return errorCode
+    })
+    if (offsets.size === 0) return answer
+    const canBegin = version >= newEpochVersion.txnOffsetCommit
+    const command = {
+      kind: 'addOffsets',
+      transactionalId,
+      producer,
+      canBegin,
+      group: groupId,
+      offsets: [...offsets.values()],
+    } as const
+    const { errorCode } = await broker.transactions.change(command, changeTimeoutMs)
+    if (errorCode === errorCodes.none) return answer
+    const code = errorCode === errorCodes.producerFenced ? errorCodes.invalidProducerEpoch : errorCode
+    return offsetsAnswer(request, () => code)
+  },
+  fail: (request, { errorCode }) => offsetsAnswer(request, () => errorCode),
+}
+
+function offsetsAnswer(
+  request: TxnOffsetCommitRequest,
+  errorOf: (topic: string, partition: TxnOffsetCommitRequestPartition) => number,
+): TxnOffsetCommitResponse {
+  const topics = request.topics.map(({ name, partitions }) => ({
+    name,
+    partitions: partitions.map((partition) => ({
+      partitionIndex: partition.partitionIndex,
+      errorCode: errorOf(name, partition),
+    })),
+  }))
+  return { throttleTimeMs: 0, topics }
+}
+
+// ---- EndTxn -------------------------------------------------------------------------------------------------
+
+export const endTxn: Handler<EndTxnRequest, EndTxnResponse> = {
+  async handle(call, request) {
+    const { transactionalId, committed: isCommitted } = request
+    const producer = producerOf(request)
+    if (!isProducer(producer)) return endAnswer(errorCodes.invalidProducerIdMapping)
+    const hasNewEpoch = call.version >= newEpochVersion.endTxn
+    const command = { kind: 'endTransaction', transactionalId, producer, isCommitted, hasNewEpoch } as const
+    const result = await call.broker.transactions.change(command, changeTimeoutMs)
+    return {
+      ...endAnswer(errorFor(call, result.errorCode, fencedVersionMin.endTxn)),
+      producerId: result.producer?.id ?? -1,
+      producerEpoch: result.producer?.epoch ?? -1,
+    }
+  },
+  fail: (_, { errorCode }) => endAnswer(errorCode),
+}
+
+function endAnswer(errorCode: number): EndTxnResponse {
+  return { throttleTimeMs: 0, errorCode, producerId: -1, producerEpoch: -1 }
+}

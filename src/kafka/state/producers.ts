@@ -1,0 +1,145 @@
+import { errorCodes } from '../codec/index.ts'
+
+/**
+ * Recognises repeated and missing batches of idempotent producers, within one partition. A producer numbers its records. It sends
+ * a batch again if it got no answer, with up to five batches under way.
+ *
+ * 1. A batch is accepted only if it continues the last accepted one, so no record is stored twice, missing or out of order.
+ * 2. The state changes only together with the partition: `check` changes nothing, and `accepted` follows the append.
+ * 3. A producer begins with 0. If its second batch arrives first, that one is refused, so the first one can still be stored. The
+ *    caller allows another number when the topic was deleted and created again.
+ * 4. A producer is forgotten after a day without a batch, or earlier if the partition has too many. Its next batch is then
+ *    accepted with any number, and so is the first one of every producer with a smaller id.
+ */
+const batchesKept = 5
+const expiryMs = 24 * 60 * 60 * 1_000
+/** Total of all partitions, about. A producer needs up to 700 bytes. */
+const producersMax = 1_000_000
+const perPartition = { min: 100, max: 10_000 } as const
+/** Sequence numbers continue with 0 after 2^31 - 1. */
+const sequenceCount = 2 ** 31
+
+export interface Producer {
+  readonly epoch: number
+  /** The last accepted batches, oldest first. There is at least one. */
+  readonly batches: readonly ProducerBatch[]
+  /** Group clock at the last of them. */
+  readonly usedMs: number
+}
+
+export interface ProducerBatch {
+  readonly baseSequence: number
+  readonly lastSequence: number
+  readonly baseOffset: number
+}
+
+export interface SequencedBatch {
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly baseSequence: number
+  readonly recordCount: number
+}
+
+export type SequenceCheck =
+  | { readonly kind: 'next' }
+  | { readonly kind: 'duplicate'; readonly baseOffset: number }
+  | { readonly kind: 'refused'; readonly errorCode: number }
+
+const next: SequenceCheck = { kind: 'next' }
+const outOfOrder: SequenceCheck = { kind: 'refused', errorCode: errorCodes.outOfOrderSequenceNumber }
+const unknown: SequenceCheck = { kind: 'refused', errorCode: errorCodes.unknownProducerId }
+const oldEpoch: SequenceCheck = { kind: 'refused', errorCode: errorCodes.invalidProducerEpoch }
+
+/** How many producers a partition remembers. It depends only on the state, so all replicas forget the same ones. */
+export function producersPerPartition(partitions: number): number {
+  return Math.min(Math.max(Math.floor(producersMax / partitions), perPartition.min), perPartition.max)
+}
+
+export class Producers {
+  /** The one with the latest batch is last. */
+  readonly #byId = new Map<number, Producer>()
+  /** The largest id of those whose memory was freed, or -1. Whoever has a larger one and is not known never had a batch here. */
+  #forgotten = -1
+
+  get forgotten(): number {
+    return this.#forgotten
+  }
+
+  get size(): number {
+    return this.#byId.size
+  }
+
+  entries(): Iterable<[number, Producer]> {
+    return this.#byId
+  }
+
+  check(batch: SequencedBatch, clockMs: number): SequenceCheck {
+    const producer = this.#byId.get(batch.producerId)
+    if (producer === undefined || isExpired(producer, clockMs))
+      return batch.baseSequence === 0 || batch.producerId <= this.#forgottenAt(clockMs) ? next : unknown
+    if (batch.producerEpoch < producer.epoch) return oldEpoch
+    if (batch.producerEpoch > producer.epoch) return batch.baseSequence === 0 ? next : outOfOrder
+    const last = producer.batches.at(-1)
+    if (last === undefined || batch.baseSequence === (last.lastSequence + 1) % sequenceCount) return next
+    const lastSequence = lastSequenceOf(batch)
+    const same = producer.batches.find(
+      (kept) => kept.baseSequence === batch.baseSequence && kept.lastSequence === lastSequence,
+    )
+    return same === undefined ? outOfOrder : { kind: 'duplicate', baseOffset: same.baseOffset }
+  }
+
+  /** The batch was appended at `baseOffset`. At most `countMax` producers are kept. */
+  accepted(batch: SequencedBatch, baseOffset: number, limits: { clockMs: number; countMax: number }): void {
+    const { clockMs, countMax } = limits
+    const { producerId, producerEpoch: epoch, baseSequence } = batch
+    const before = this.#byId.get(producerId)
+    const isContinued = before !== undefined && before.epoch === epoch && !isExpired(before, clockMs)
+    const last = { baseSequence, lastSequence: lastSequenceOf(batch), baseOffset }
+    // Unlike `push`, this allocates no memory for further elements. There can be 100,000 producers.
+    const batches = isContinued ? before.batches.slice(1 - batchesKept).concat(last) : [last]
+    this.#byId.delete(producerId)
+    this.#byId.set(producerId, { epoch, batches, usedMs: clockMs })
+    this.expire(clockMs)
+    for (const oldest of this.#byId.keys()) {
+      if (this.#byId.size <= countMax) return
+      this.#forget(oldest)
+    }
+  }
+
+  /** Frees the memory of expired producers. It changes no answer of `check`, so replicas may call it at different times. */
+  expire(clockMs: number): void {
+    for (const [id, producer] of this.#byId) {
+      if (!isExpired(producer, clockMs)) return
+      this.#forget(id)
+    }
+  }
+
+  /** The largest id of those that are forgotten, also if their memory is not free yet. */
+  #forgottenAt(clockMs: number): number {
+    let forgotten = this.#forgotten
+    for (const [id, producer] of this.#byId) {
+      if (!isExpired(producer, clockMs)) break
+      forgotten = Math.max(forgotten, id)
+    }
+    return forgotten
+  }
+
+  #forget(id: number): void {
+    this.#byId.delete(id)
+    this.#forgotten = Math.max(this.#forgotten, id)
+  }
+
+  /** Continues with the producers of a snapshot, which has them in the order of their last batch. */
+  restore(producers: Iterable<readonly [number, Producer]>, forgotten: number): void {
+    for (const [id, producer] of producers) this.#byId.set(id, producer)
+    this.#forgotten = forgotten
+  }
+}
+
+function isExpired({ usedMs }: Producer, clockMs: number): boolean {
+  return clockMs - usedMs >= expiryMs
+}
+
+function lastSequenceOf({ baseSequence, recordCount }: SequencedBatch): number {
+  return (baseSequence + recordCount - 1) % sequenceCount
+}

@@ -1,0 +1,186 @@
+import { assert, emptyBytes, RingQueue } from '../../base/util/index.ts'
+
+interface RecentBatch {
+  readonly tail: PartitionTail
+  readonly baseOffset: number
+  readonly endOffset: number
+  readonly bytes: Uint8Array
+}
+
+/** Memory that a batch needs besides its bytes, about. */
+const overheadBytes = 300
+const compactedAt = 64
+const slabBytesMax = 4 * 1024 * 1024
+/** The memory is at least this many slabs, and a slab has at least this many batches. */
+const slabShares = 4
+/** Empty slabs that are kept for later batches. */
+const emptySlabsMax = 2
+/** A dropped batch loses so much of its header that nobody can take it for a batch. */
+const erasedBytes = 17
+
+/** Memory for several batches. It is used again when all of them are dropped. */
+interface Slab {
+  readonly memory: Uint8Array
+  usedBytes: number
+  batches: number
+}
+
+/** The batches of one partition that are in memory: those at its end, without gaps. `RecentBatches` adds and drops them. */
+export class PartitionTail {
+  #batches: RecentBatch[] = []
+  /** Place of the oldest batch. Those before are dropped. */
+  #first = 0
+
+  add(batch: RecentBatch): void {
+    this.#batches.push(batch)
+  }
+
+  dropFirst(): void {
+    this.#batches[this.#first] = { tail: this, baseOffset: -1, endOffset: -1, bytes: emptyBytes }
+    this.#first++
+    const isEmpty = this.#first === this.#batches.length
+    if (!isEmpty && (this.#first < compactedAt || this.#first * 2 < this.#batches.length)) return
+    this.#batches = this.#batches.slice(this.#first)
+    this.#first = 0
+  }
+
+  /**
+   * Returns whole batches, beginning with the one that contains `offset`: the first one always, more while they have at most
+   * `bytesMax` together. Undefined if that one is not in memory. The batches are copies, one after the other in one buffer,
+   * because the memory of dropped batches is used again.
+   */
+  read(offset: number, bytesMax: number): Uint8Array[] | undefined {
+    const batches = this.#batches
+    const oldest = batches[this.#first]
+    if (oldest === undefined || offset < oldest.baseOffset) return undefined
+    const first = this.#placeOf(offset)
+    let [end, size] = [first, 0]
+    for (; end < batches.length; end++) {
+      const { length } = (batches[end] as RecentBatch).bytes
+      if (end > first && size + length > bytesMax) break
+      size += length
+    }
+    const copy = new Uint8Array(size)
+    let at = 0
+    return batches.slice(first, end).map(({ bytes }) => {
+      copy.set(bytes, at)
+      at += bytes.length
+      return copy.subarray(at - bytes.length, at)
+    })
+  }
+
+  /** The batch that contains `offset`, not copied. Undefined if it is not in memory. */
+  peek(offset: number): Uint8Array | undefined {
+    const oldest = this.#batches[this.#first]
+    if (oldest === undefined || offset < oldest.baseOffset) return undefined
+    return this.#batches[this.#placeOf(offset)]?.bytes
+  }
+
+  /** Place of the first batch that ends after `offset`. */
+  #placeOf(offset: number): number {
+    let low = this.#first
+    let high = this.#batches.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if ((this.#batches[middle] as RecentBatch).endOffset > offset) high = middle
+      else low = middle + 1
+    }
+    return low
+  }
+}
+
+/**
+ * Bounds the memory of recent batches. All partitions share one order, and the oldest batch is dropped first. A batch stays until
+ * the partition files contain it, even if that exceeds the bound, because readers find it nowhere else.
+ *
+ * Batches are in slabs that are used again. If each had memory of its own, the garbage collector would run for every few
+ * megabytes that producers send, and take a quarter of the processor time. So only the changes of the files may refer to these
+ * batches, and only until they are durable.
+ */
+export class RecentBatches {
+  readonly #bytesMax: number
+  /** `replication` limits the batches that are not in the files, so the queue needs no limit of its own. */
+  readonly #queue = new RingQueue<RecentBatch>(Number.MAX_SAFE_INTEGER)
+  #bytes = 0
+  #added = 0
+  /** So many of the added batches are in the files. */
+  #durable = 0
+  readonly #slabBytes: number
+  /** By the buffer of their memory. */
+  readonly #slabs = new Map<ArrayBufferLike, Slab>()
+  readonly #emptySlabs: Slab[] = []
+  #openSlab: Slab | undefined
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+    this.#slabBytes = Math.min(Math.floor(bytesMax / slabShares), slabBytesMax)
+  }
+
+  /** Number of batches that were ever added. */
+  get added(): number {
+    return this.#added
+  }
+
+  /** Memory for the batch that is added next. */
+  take(size: number): Uint8Array {
+    if (size > this.#slabBytes / slabShares) return new Uint8Array(size)
+    let slab = this.#openSlab
+    if (slab === undefined || slab.usedBytes + size > this.#slabBytes) {
+      this.#openSlab = undefined
+      if (slab?.batches === 0) this.#emptied(slab)
+      slab = this.#emptySlabs.pop() ?? this.#newSlab()
+      this.#openSlab = slab
+    }
+    slab.usedBytes += size
+    return slab.memory.subarray(slab.usedBytes - size, slab.usedBytes)
+  }
+
+  #newSlab(): Slab {
+    const slab = { memory: new Uint8Array(this.#slabBytes), usedBytes: 0, batches: 0 }
+    this.#slabs.set(slab.memory.buffer, slab)
+    return slab
+  }
+
+  #emptied(slab: Slab): void {
+    slab.usedBytes = 0
+    if (this.#emptySlabs.length < emptySlabsMax) this.#emptySlabs.push(slab)
+    else this.#slabs.delete(slab.memory.buffer)
+  }
+
+  /** The bytes of the batch are in memory from `take`. */
+  add(batch: RecentBatch): void {
+    const slab = this.#slabs.get(batch.bytes.buffer)
+    if (slab !== undefined) slab.batches++
+    batch.tail.add(batch)
+    this.#queue.push(batch)
+    this.#bytes += batch.bytes.length + overheadBytes
+    this.#added++
+    this.#dropOldest()
+  }
+
+  /** The first `added` batches are in the files. */
+  durable(added: number): void {
+    this.#durable = added
+    this.#dropOldest()
+  }
+
+  #dropOldest(): void {
+    while (this.#bytes > this.#bytesMax && this.#added - this.#queue.size < this.#durable) {
+      const oldest = this.#queue.shift()
+      if (oldest === undefined) return
+      oldest.tail.dropFirst()
+      this.#bytes -= oldest.bytes.length + overheadBytes
+      this.#release(oldest.bytes)
+    }
+  }
+
+  #release(bytes: Uint8Array): void {
+    const slab = this.#slabs.get(bytes.buffer)
+    if (slab === undefined) return
+    // Whoever still refers to the batch finds no batch there, instead of the records of another one.
+    bytes.fill(0xff, 0, erasedBytes)
+    slab.batches--
+    assert(slab.batches >= 0, 'a batch is released once')
+    if (slab.batches === 0 && slab !== this.#openSlab) this.#emptied(slab)
+  }
+}

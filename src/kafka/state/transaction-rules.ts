@@ -1,0 +1,219 @@
+import { unreachable } from '../../base/util/index.ts'
+import { errorCodes } from '../codec/index.ts'
+import type { CommittedOffset, PartitionName, ProducerEpoch, TransactionCommand } from './contract.ts'
+
+/**
+ * The rules of transactions: what a command does to one transactional producer.
+ *
+ *   open -> committing -> committed        open -> aborting -> aborted
+ *
+ * 1. The step to `committing` or `aborting` decides the outcome. Nothing changes it later.
+ * 2. The next transaction begins only when the last one has its markers in all partitions.
+ * 3. Only the present epoch of a producer can change its transaction.
+ * 4. A client that got no answer can repeat its request, and gets the same answer. So `previous` is what it had before.
+ * 5. A request that a coordinator got has no effect under the next one. The client has repeated it there, and has perhaps begun
+ *    another transaction.
+ */
+export interface TransactionalProducer {
+  readonly producer: ProducerEpoch
+  /** What the client had before its last request that gave it a new epoch. Undefined: nothing, or that was another client. */
+  readonly previous: ProducerEpoch | undefined
+  readonly timeoutMs: number
+  /** The open transaction, or the last one. Undefined: there was none in this epoch. */
+  readonly transaction: Transaction | undefined
+}
+
+export interface Transaction {
+  /** Grows from one transaction to the next, also of different producers. */
+  readonly number: number
+  readonly phase: TransactionPhase
+  /** Wall clock of the coordinator when it began. */
+  readonly startMs: number
+  /** For the markers. Its epoch is that of the batches or the next one. */
+  readonly producer: ProducerEpoch
+  /** With the number of the event group of each. Empty after the end. */
+  readonly partitions: ReadonlyMap<PartitionName, number>
+  /** By consumer group. Empty after the end. */
+  readonly offsets: ReadonlyMap<string, ReadonlyMap<PartitionName, CommittedOffset>>
+}
+
+export const transactionPhases = ['open', 'committing', 'aborting', 'committed', 'aborted'] as const
+export type TransactionPhase = (typeof transactionPhases)[number]
+
+export interface Change {
+  readonly errorCode: number
+  /** The new state. Undefined: it stays as it is. */
+  readonly next: TransactionalProducer | undefined
+}
+
+/** What the state machine adds to a command. */
+export interface Moment {
+  /** Number for a transaction that begins now. */
+  readonly number: number
+  readonly timeMs: number
+  /** An id that no producer has. It is used up if the new state has it. */
+  readonly freeProducerId: number
+  /** Of the log entry that has the command. */
+  readonly term: number
+}
+
+/** Clients cannot have a larger epoch. The marker of the last transaction may have the one after it. */
+const epochMax = 32_766
+
+const unchanged: Change = { errorCode: errorCodes.none, next: undefined }
+
+export function changeTransaction(
+  before: TransactionalProducer | undefined,
+  command: TransactionCommand,
+  moment: Moment,
+): Change {
+  if (command.term !== undefined && command.term !== moment.term) return refused(errorCodes.notCoordinator)
+  if (command.kind === 'initProducer') return initProducer(before, command, moment)
+  if (command.kind === 'expireTransaction' || command.kind === 'completeTransaction') {
+    const { transaction } = before ?? {}
+    if (before === undefined || transaction?.number !== command.transaction) return unchanged
+    if (command.kind === 'completeTransaction') return complete(before, transaction)
+    return transaction.phase === 'open' ? changed(expire(before, transaction, moment)) : unchanged
+  }
+  if (before === undefined || before.producer.id !== command.producer.id) {
+    const isRepeated = command.kind === 'endTransaction' && isSame(before?.previous, command.producer)
+    if (before === undefined || !isRepeated) return refused(errorCodes.invalidProducerIdMapping)
+  }
+  if (command.kind === 'endTransaction') return end(before, command, moment)
+  if (before.producer.epoch !== command.producer.epoch) return refused(errorCodes.producerFenced)
+  if (isEnding(before.transaction)) return refused(errorCodes.concurrentTransactions)
+  const open = before.transaction?.phase === 'open' ? before.transaction : undefined
+  if (open === undefined && !command.canBegin) return refused(errorCodes.invalidTxnState)
+  const transaction = open ?? newTransaction(before.producer, moment)
+  switch (command.kind) {
+    case 'joinTransaction': {
+      const missing = command.partitions.filter(({ partition }) => !transaction.partitions.has(partition))
+      if (missing.length === 0 && open !== undefined) return unchanged
+      if (!command.canBegin) return refused(errorCodes.invalidTxnState)
+      const partitions = new Map(transaction.partitions)
+      for (const { partition, group } of missing) partitions.set(partition, group)
+      return changed({ ...before, transaction: { ...transaction, partitions } })
+    }
+    case 'addOffsets': {
+      const ofGroup = new Map(transaction.offsets.get(command.group))
+      for (const offset of command.offsets) ofGroup.set(offset.partition, offset)
+      const offsets = new Map(transaction.offsets).set(command.group, ofGroup)
+      return changed({ ...before, transaction: { ...transaction, offsets } })
+    }
+    default:
+      return unreachable(command, 'a command has a kind')
+  }
+}
+
+export function isEnding(transaction: Transaction | undefined): boolean {
+  return transaction?.phase === 'committing' || transaction?.phase === 'aborting'
+}
+
+function initProducer(
+  before: TransactionalProducer | undefined,
+  { known, timeoutMs }: Extract<TransactionCommand, { kind: 'initProducer' }>,
+  moment: Moment,
+): Change {
+  if (before === undefined) {
+    const producer = { id: moment.freeProducerId, epoch: 0 }
+    return changed({ producer, previous: undefined, timeoutMs, transaction: undefined })
+  }
+  const isRepeated = isSame(known, before.previous)
+  if (known !== undefined && !isRepeated && !isSame(known, before.producer))
+    return refused(errorCodes.producerFenced)
+  if (isEnding(before.transaction)) return refused(errorCodes.concurrentTransactions)
+  const isLate = isRepeated && known !== undefined
+  if (before.transaction?.phase === 'open') {
+    // The client has used its new epoch since it sent this.
+    if (isLate) return refused(errorCodes.producerFenced)
+    // The client repeats its request, and gets its epoch when the markers are written.
+    const next = { ...expire(before, before.transaction, moment), previous: known }
+    return { errorCode: errorCodes.concurrentTransactions, next }
+  }
+  if (isLate) return unchanged
+  const producer = nextEpoch(before.producer, moment)
+  return changed({ producer, previous: known, timeoutMs, transaction: undefined })
+}
+
+function newTransaction(producer: ProducerEpoch, { number, timeMs }: Moment): Transaction {
+  return { number, phase: 'open', startMs: timeMs, producer, partitions: new Map(), offsets: new Map() }
+}
+
+function end(
+  before: TransactionalProducer,
+  command: Extract<TransactionCommand, { kind: 'endTransaction' }>,
+  moment: Moment,
+): Change {
+  const { producer, isCommitted, hasNewEpoch } = command
+  const { transaction } = before
+  const isDone = transaction?.phase === (isCommitted ? 'committed' : 'aborted')
+  const isUnderWay = transaction?.phase === (isCommitted ? 'committing' : 'aborting')
+  if (!isSame(producer, before.producer)) {
+    if (!hasNewEpoch || !isSame(producer, before.previous)) return refused(errorCodes.producerFenced)
+    return isDone || isUnderWay ? unchanged : refused(errorCodes.invalidTxnState)
+  }
+  if (transaction?.phase === 'open') {
+    const phase = isCommitted ? 'committing' : 'aborting'
+    if (!hasNewEpoch) return changed({ ...before, transaction: { ...transaction, phase } })
+    return changed({
+      ...before,
+      producer: nextEpoch(producer, moment),
+      previous: producer,
+      transaction: { ...transaction, phase, producer: markerEpoch(producer) },
+    })
+  }
+  if (hasNewEpoch) {
+    if (isEnding(transaction)) return refused(errorCodes.concurrentTransactions)
+    if (isCommitted) return refused(errorCodes.invalidTxnState)
+    // Nothing has arrived yet, but something can be on its way. The new epoch excludes it.
+    const empty: Transaction = { ...newTransaction(producer, moment), phase: 'aborted' }
+    return changed({
+      ...before,
+      producer: nextEpoch(producer, moment),
+      previous: producer,
+      transaction: empty,
+    })
+  }
+  return isDone || isUnderWay ? unchanged : refused(errorCodes.invalidTxnState)
+}
+
+/** Aborts the open transaction. Its producer needs a new epoch to continue. */
+function expire(
+  before: TransactionalProducer,
+  transaction: Transaction,
+  moment: Moment,
+): TransactionalProducer {
+  return {
+    ...before,
+    producer: nextEpoch(before.producer, moment),
+    previous: undefined,
+    transaction: { ...transaction, phase: 'aborting', producer: markerEpoch(before.producer) },
+  }
+}
+
+function complete(before: TransactionalProducer, transaction: Transaction): Change {
+  if (!isEnding(transaction)) return unchanged
+  const phase = transaction.phase === 'committing' ? 'committed' : 'aborted'
+  const ended: Transaction = { ...transaction, phase, partitions: new Map(), offsets: new Map() }
+  return changed({ ...before, transaction: ended })
+}
+
+function nextEpoch({ id, epoch }: ProducerEpoch, { freeProducerId }: Moment): ProducerEpoch {
+  return epoch < epochMax ? { id, epoch: epoch + 1 } : { id: freeProducerId, epoch: 0 }
+}
+
+function markerEpoch({ id, epoch }: ProducerEpoch): ProducerEpoch {
+  return { id, epoch: epoch + 1 }
+}
+
+function isSame(left: ProducerEpoch | undefined, right: ProducerEpoch | undefined): boolean {
+  return left?.id === right?.id && left?.epoch === right?.epoch
+}
+
+function changed(next: TransactionalProducer): Change {
+  return { errorCode: errorCodes.none, next }
+}
+
+function refused(errorCode: number): Change {
+  return { errorCode, next: undefined }
+}

@@ -1,0 +1,130 @@
+import { errorCodes } from '../codec/index.ts'
+import type { PartitionName, TransactionCommand, TransactionResult } from './contract.ts'
+import {
+  changeTransaction,
+  isEnding,
+  type Moment,
+  type Transaction,
+  type TransactionalProducer,
+} from './transaction-rules.ts'
+
+/** Unused producers are forgotten after this time: Kafka's default. */
+const expiryMs = 7 * 24 * 60 * 60 * 1_000
+
+/** Above this number, those that were not used for the longest time are forgotten earlier. */
+const defaultCountMax = 50_000
+/** They are forgotten together, because the search for them takes a few milliseconds. */
+const surplusShare = 1 / 10
+
+/** A transactional producer in the state of the first event group. */
+export interface TransactionRow extends TransactionalProducer {
+  readonly kind: 'transaction'
+  readonly transactionalId: string
+  /** Group clock at its last change. */
+  readonly usedMs: number
+  /** Number of the last snapshot that has this row. */
+  snapshot: number
+}
+
+/** All transactional producers. Rows never change: a write replaces the row. */
+export class Transactions {
+  readonly #rows = new Map<string, TransactionRow>()
+  /** Those with a transaction that is open or ending. */
+  readonly #unfinished = new Map<string, TransactionRow>()
+  readonly #beforeRemoval: (row: TransactionRow) => void
+  readonly #countMax: number
+
+  /** `beforeRemoval` is called before a row is deleted or replaced. */
+  constructor(beforeRemoval: (row: TransactionRow) => void, countMax: number = defaultCountMax) {
+    this.#beforeRemoval = beforeRemoval
+    this.#countMax = countMax
+  }
+
+  /** Rows that are added meanwhile may be among them, removed ones are not. */
+  rows(): IterableIterator<TransactionRow> {
+    return this.#rows.values()
+  }
+
+  get(transactionalId: string): TransactionRow | undefined {
+    return this.#rows.get(transactionalId)
+  }
+
+  unfinished(): Iterable<TransactionRow> {
+    return this.#unfinished.values()
+  }
+
+  /** Partitions whose offset for `group` can still be changed by a transaction. */
+  pendingOffsets(group: string): ReadonlySet<PartitionName> {
+    const pending = new Set<PartitionName>()
+    for (const { transaction } of this.#unfinished.values())
+      for (const partition of transaction?.offsets.get(group)?.keys() ?? []) pending.add(partition)
+    return pending
+  }
+
+  /** `committed` is the transaction that this command completes, if its offsets are now to be committed. */
+  apply(
+    command: TransactionCommand,
+    moment: Moment,
+    stamp: { readonly usedMs: number; readonly snapshot: number },
+  ): { readonly result: TransactionResult; readonly committed: Transaction | undefined } {
+    const { transactionalId } = command
+    const before = this.#rows.get(transactionalId)
+    if (before === undefined && command.kind === 'initProducer' && !this.#makeRoom()) {
+      const errorCode = errorCodes.coordinatorLoadInProgress
+      const result = { kind: 'transaction', errorCode, producer: undefined, transaction: 0 } as const
+      return { result, committed: undefined }
+    }
+    const { errorCode, next } = changeTransaction(before, command, moment)
+    if (next !== undefined) this.put({ kind: 'transaction', transactionalId, ...next, ...stamp })
+    const now = errorCode === errorCodes.none ? this.#rows.get(transactionalId) : undefined
+    const result: TransactionResult = {
+      kind: 'transaction',
+      errorCode,
+      producer: now?.producer,
+      transaction: now?.transaction?.number ?? 0,
+    }
+    const isCommitted =
+      next?.transaction?.phase === 'committed' && before?.transaction?.phase === 'committing'
+    return { result, committed: isCommitted ? before.transaction : undefined }
+  }
+
+  put(row: TransactionRow): void {
+    const before = this.#rows.get(row.transactionalId)
+    if (before !== undefined) this.#beforeRemoval(before)
+    this.#rows.set(row.transactionalId, row)
+    if (isUnfinished(row)) this.#unfinished.set(row.transactionalId, row)
+    else this.#unfinished.delete(row.transactionalId)
+  }
+
+  /** Forgets the producers that were not used for a week. */
+  expire(clockMs: number): void {
+    this.#forget(clockMs - expiryMs)
+  }
+
+  /**
+   * Returns false if there are too many unfinished transactions; the client then tries again. Depends only on the rows and not on
+   * their order, which differs between replicas after a snapshot.
+   */
+  #makeRoom(): boolean {
+    const surplus = Math.ceil(this.#countMax * surplusShare)
+    if (this.#rows.size < this.#countMax + surplus) return true
+    if (this.#rows.size - this.#unfinished.size < surplus) return false
+    const finished = [...this.#rows.values()].filter((row) => !isUnfinished(row))
+    const times = Float64Array.from(finished, ({ usedMs }) => usedMs).sort()
+    this.#forget(times[surplus - 1] ?? -1)
+    return true
+  }
+
+  /** Those that were last used at this time or earlier, and have no transaction that is unfinished. */
+  #forget(usedMs: number): void {
+    for (const row of this.#rows.values()) {
+      if (row.usedMs > usedMs || isUnfinished(row)) continue
+      this.#beforeRemoval(row)
+      this.#rows.delete(row.transactionalId)
+    }
+  }
+}
+
+function isUnfinished({ transaction }: TransactionalProducer): boolean {
+  return transaction?.phase === 'open' || isEnding(transaction)
+}

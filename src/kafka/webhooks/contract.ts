@@ -1,0 +1,68 @@
+import type { Address, Entropy, Logger, Network, Time } from '../../base/io/index.ts'
+import type { ClientLogin, ReadOptions } from '../client/index.ts'
+import type { Hmac, IpNetwork } from '../webhook-rules/index.ts'
+
+export interface EndpointRequest {
+  readonly url: string
+  readonly headers: Readonly<Record<string, string>>
+  readonly body: Uint8Array
+  /** Ends the request at any time. */
+  readonly signal: AbortSignal
+  /** The only addresses to which a connection may go. Must be called for each new connection, also if the host is an address. */
+  addresses(): Promise<readonly string[]>
+}
+
+export interface EndpointAnswer {
+  readonly status: number
+  readonly retryAfter: string | undefined
+}
+
+/** Requests to endpoints. Failures are any errors; their texts are shown to users. */
+export interface EndpointClient {
+  /** The addresses of a host name. */
+  resolve(host: string): Promise<readonly string[]>
+  /** Follows no redirect, and reads no more than the head of an answer and a bounded part of its body. */
+  post(request: EndpointRequest): Promise<EndpointAnswer>
+}
+
+export interface WebhookTopic {
+  readonly topicId: string
+  readonly partitionCount: number
+}
+
+/** What the node knows of the cluster. Webhooks need nothing else from it; they are Kafka clients otherwise. */
+export interface WebhookDirectory {
+  /** The configurations of all consumer groups that have one. */
+  configuredGroups(): ReadonlyMap<string, Readonly<Record<string, string>>>
+  /** The value of a setting, or its default. */
+  settingOf(configuration: Readonly<Record<string, string>>, setting: string): string | undefined
+  topic(name: string): WebhookTopic | undefined
+  /** Why the owner of the webhook may not do this now; undefined if it may. The connections themselves may do everything. */
+  ownerProblem(webhook: string, operation: 'read' | 'write', topic: string): string | undefined
+  /** Sets the state of this webhook to `gone`, unless it has another URL or was deleted meanwhile. */
+  disable(webhook: string, url: string): Promise<void>
+}
+
+export interface WebhookEnvironment {
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly logger: Logger
+  readonly network: Network
+  /** Where the servers of the cluster can be asked, this one first. */
+  readonly brokers: readonly Address[]
+  /** Called for each connection to them. Undefined: nobody has to authenticate. */
+  login?(): ClientLogin | undefined
+  readonly directory: WebhookDirectory
+  readonly endpoints: EndpointClient
+  readonly allowedNetworks: readonly IpNetwork[]
+  readonly hmac: Hmac
+  readonly decompress: ReadOptions['decompress']
+}
+
+/** Of one webhook on this node since its start. */
+export interface WebhookCounts {
+  delivered: number
+  /** Attempts, also those that were repeated with success. */
+  failed: number
+  deadLetters: number
+}

@@ -1,0 +1,190 @@
+import { latin1FromBytes } from '../../base/util/index.ts'
+import type { ReceivedRecord } from '../client/index.ts'
+import type { Progress } from '../webhook-rules/index.ts'
+import { type EventParts, PendingEvent } from './pending-event.ts'
+
+/** Above it, the lane wants no more records until half of them have begun. */
+const queuedBytesMax = 256 * 1024
+/** What a record needs besides its value. */
+const recordOverheadBytes = 200
+/** So many events can be settled before an earlier one that fails. After a crash, these are repeated. */
+const aheadMax = 1_000
+
+interface Queued {
+  readonly record: ReceivedRecord
+  /** Events with the same key keep their order. Undefined: none. */
+  readonly key: string | undefined
+}
+
+interface Begun {
+  readonly key: string | undefined
+  readonly event: PendingEvent
+  readonly settled: Promise<void>
+}
+
+const noProgress: Progress = { attempts: 0, problem: '' }
+
+/**
+ * The events of one partition. They begin in their order. `requests` of the webhook is how many can be pending at a time, and an
+ * event never begins before an earlier one with the same key is settled. With one request, all events keep their order.
+ */
+export class Lane {
+  readonly partition: number
+  /** Records from this offset on are not for this lane. */
+  readonly #end: number
+  readonly #parts: EventParts
+  /** In the order of their offsets. */
+  #queue: Queued[] = []
+  #queuedBytes = 0
+  /** Events that have begun and are not settled, by offset. */
+  readonly #pending = new Map<number, Begun>()
+  /** Offsets of settled events after `position`. */
+  readonly #ahead = new Set<number>()
+  /** Where reading continues: after everything in the queue. */
+  #next: number
+  /** Of the first event, from the node that had it before. */
+  #inherited: Progress | undefined
+  /**
+   * `add` and `skipTo` are called for everything from `next` on, without a gap. The lane ends that when it has no room; the
+   * caller begins it again.
+   */
+  isReading = false
+  #blocked: string | undefined
+  #isStopped = false
+
+  constructor(
+    parts: EventParts,
+    start: {
+      readonly partition: number
+      readonly offset: number
+      readonly end: number
+      readonly progress: Progress
+    },
+  ) {
+    this.#parts = parts
+    this.partition = start.partition
+    this.#next = start.offset
+    this.#end = start.end
+    this.#inherited = start.progress
+  }
+
+  /** The first record that is not settled. */
+  get position(): number {
+    return Math.min(this.#queue[0]?.record.offset ?? this.#next, ...this.#pending.keys())
+  }
+
+  get next(): number {
+    return this.#next
+  }
+
+  /** Of the event at `position`. */
+  get progress(): Progress {
+    const first = this.#pending.get(this.position)
+    if (first !== undefined) return first.event.progress
+    if (this.#blocked !== undefined && this.position === this.#next)
+      return { attempts: 0, problem: this.#blocked }
+    return this.#inherited ?? noProgress
+  }
+
+  /** It has room, but nobody reads for it. */
+  get needsReader(): boolean {
+    return !this.isReading && this.wantsRecords
+  }
+
+  get wantsRecords(): boolean {
+    if (this.#isStopped || this.#blocked !== undefined || this.#next >= this.#end) return false
+    if (this.#isResting || this.#ahead.size > aheadMax) return false
+    return this.#queuedBytes <= (this.isReading ? queuedBytesMax : queuedBytesMax / 2)
+  }
+
+  /** No event can begin for a while. */
+  get #isResting(): boolean {
+    const pending = [...this.#pending.values()]
+    return pending.length >= this.#parts.webhook.requests && pending.every(({ event }) => event.isResting)
+  }
+
+  add(records: readonly ReceivedRecord[]): void {
+    if (!this.wantsRecords) this.isReading = false
+    if (!this.isReading) return
+    for (const record of records) {
+      const { offset, key } = record
+      if (offset >= this.#end) break
+      this.#next = offset + 1
+      // These were read before.
+      if (this.#pending.has(offset) || this.#ahead.has(offset)) continue
+      this.#queue.push({ record, key: key && latin1FromBytes(key) })
+      this.#queuedBytes += sizeOf(record)
+    }
+    this.#begin()
+  }
+
+  /** There are no records for consumers before this offset, except for those that were added. */
+  skipTo(offset: number): void {
+    if (!this.isReading || offset <= this.#next) return
+    this.#next = Math.min(offset, this.#end)
+    this.#parts.changed()
+  }
+
+  /** What follows the queue cannot be delivered. Users see why, and can move the group. */
+  block(problem: string): void {
+    this.#blocked = problem
+    this.isReading = false
+    this.#parts.changed()
+  }
+
+  /** Resolves when the requests in flight have ended. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    const pending = [...this.#pending.values()]
+    for (const { event } of pending) event.stop()
+    await Promise.all(pending.map(({ settled }) => settled))
+  }
+
+  /** Begins as many events as possible. */
+  #begin(): void {
+    const busy = new Set([...this.#pending.values()].map(({ key }) => key))
+    busy.delete(undefined)
+    for (let i = 0; i < this.#queue.length && !this.#isStopped; ) {
+      if (this.#pending.size >= this.#parts.webhook.requests) return
+      const { record, key } = this.#queue[i] as Queued
+      if (busy.has(key)) {
+        i++
+        continue
+      }
+      if (key !== undefined) busy.add(key)
+      this.#queue.splice(i, 1)
+      this.#queuedBytes -= sizeOf(record)
+      const parts = { ...this.#parts, changed: () => this.#eventChanged() }
+      const event = new PendingEvent(parts, record, this.#inherited ?? noProgress)
+      this.#inherited = undefined
+      const settled = event.settle().then((isSettled) => this.#ended(record.offset, isSettled))
+      this.#pending.set(record.offset, { key, event, settled })
+    }
+  }
+
+  /** A resting lane forgets its queue and reads it again later: webhooks whose endpoints are down should need little memory. */
+  #eventChanged(): void {
+    if (this.#isResting) {
+      this.#next = this.#queue[0]?.record.offset ?? this.#next
+      this.#queue = []
+      this.#queuedBytes = 0
+      this.isReading = false
+    }
+    this.#parts.changed()
+  }
+
+  /** An event that is not settled keeps its place, so that nobody commits an offset after it. */
+  #ended(offset: number, isSettled: boolean): void {
+    if (!isSettled) return
+    this.#pending.delete(offset)
+    this.#ahead.add(offset)
+    const { position } = this
+    for (const each of this.#ahead) if (each < position) this.#ahead.delete(each)
+    this.#begin()
+    this.#parts.changed()
+  }
+}
+
+function sizeOf({ value }: ReceivedRecord): number {
+  return recordOverheadBytes + (value?.length ?? 0)
+}

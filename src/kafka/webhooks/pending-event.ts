@@ -1,0 +1,107 @@
+import type { Time } from '../../base/io/index.ts'
+import type { ReceivedRecord } from '../client/index.ts'
+import {
+  type Answer,
+  nextStep,
+  type Progress,
+  type Webhook,
+  type WebhookEvent,
+} from '../webhook-rules/index.ts'
+
+/** Longer waits are rests. */
+const waitMsMax = 10_000
+/** After a failure in the cluster. */
+const ownRetryMs = 5_000
+
+export interface EventParts {
+  readonly webhook: Webhook
+  readonly time: Time
+  /** At least 0 and below 1. */
+  random(): number
+  eventOf(record: ReceivedRecord): WebhookEvent
+  send(event: WebhookEvent): Promise<Answer>
+  /** Resolves when the event is in the dead letters. */
+  giveUp(event: WebhookEvent, attempts: number, problem: string): Promise<void>
+  /** Resolves when no node delivers for this webhook any more. */
+  disable(): Promise<void>
+  /** `progress` or `isResting` has changed. */
+  changed(): void
+}
+
+/** An event from its first attempt on this node until it is settled: delivered, or in the dead letters. */
+export class PendingEvent {
+  readonly #parts: EventParts
+  #record: ReceivedRecord
+  progress: Progress
+  /** It needs nothing but time for the next seconds, or for hours. */
+  isResting = false
+  #isStopped = false
+  /** Ends the present wait for the next attempt. */
+  #endWait: (() => void) | undefined
+
+  constructor(parts: EventParts, record: ReceivedRecord, progress: Progress) {
+    this.#parts = parts
+    this.#record = record
+    this.progress = progress
+  }
+
+  /** `settle` then resolves soon: when the present attempt has ended. */
+  stop(): void {
+    this.#isStopped = true
+    this.#endWait?.()
+  }
+
+  /** False: it was stopped, and remains for whoever delivers this partition later. Never rejects. */
+  async settle(): Promise<boolean> {
+    const { webhook, time, random, send, eventOf, giveUp, disable } = this.#parts
+    while (!this.#isStopped) {
+      const event = eventOf(this.#record)
+      const answer = await send(event)
+      // Nobody knows what became of an attempt that was interrupted.
+      if (this.#isStopped && 'problem' in answer) return false
+      const attempts = this.progress.attempts + 1
+      const step = nextStep(answer, attempts, webhook.retry, { random: random(), nowMs: time.wallMs() })
+      if (step.kind === 'done') return true
+      this.progress = { attempts, problem: step.problem }
+      if (step.kind === 'retry') {
+        await this.#wait(step.delayMs)
+        continue
+      }
+      try {
+        if (step.kind === 'giveUp') await giveUp(event, attempts, step.problem)
+        else await disable()
+        return step.kind === 'giveUp'
+      } catch (error) {
+        const reason = error instanceof Error ? error.message : String(error)
+        this.progress = { attempts, problem: `${step.problem}, and then: ${reason}` }
+        await this.#wait(ownRetryMs)
+      }
+    }
+    return false
+  }
+
+  async #wait(delayMs: number): Promise<void> {
+    if (this.#isStopped) return
+    this.isResting = delayMs > waitMsMax
+    // The record is a view of a whole answer, which would stay in memory.
+    if (this.isResting) this.#record = copyOf(this.#record)
+    this.#parts.changed()
+    await new Promise<void>((resolve) => {
+      const timer = this.#parts.time.startTimer(delayMs, resolve)
+      this.#endWait = () => {
+        timer.cancel()
+        resolve()
+      }
+    })
+    this.isResting = false
+  }
+}
+
+function copyOf(record: ReceivedRecord): ReceivedRecord {
+  return {
+    ...record,
+    key: record.key?.slice(),
+    value: record.value?.slice(),
+    headers: record.headers.map(({ key, value }) => ({ key, value: value?.slice() })),
+  }
+}

@@ -1,0 +1,120 @@
+import type { Timer } from '../../base/io/index.ts'
+import { deadLetterTopic, readWebhook } from '../webhook-rules/index.ts'
+import type { WebhookCounts, WebhookEnvironment } from './contract.ts'
+import { Delivery, type DeliveryPlan } from './delivery.ts'
+import { RequestSlots } from './request-slots.ts'
+
+/** Each one has a few connections to the servers. Further ones, in the order of their names, wait. */
+const webhookCountMax = 200
+const requestLimits = { shared: 256, perWebhookMax: 16 }
+/** How often topics and permissions are looked at. A new topic, partition or permission is noticed this much later. */
+const updateMs = 1_000
+
+interface Running {
+  readonly delivery: Delivery
+  /** The plan as text. */
+  readonly plan: string
+  isStopping: boolean
+}
+
+/** Delivers all webhooks of the cluster together with the other nodes. */
+export class Webhooks {
+  readonly #environment: WebhookEnvironment
+  readonly #slots = new RequestSlots(requestLimits)
+  /** By consumer group. */
+  readonly #running = new Map<string, Running>()
+  readonly #counts = new Map<string, WebhookCounts>()
+  /** Why the owners may not run them, by consumer group, as of the last update. */
+  #forbidden: ReadonlyMap<string, string> = new Map()
+  #timer: Timer | undefined
+  #isStopped = false
+  #wasFull = false
+
+  constructor(environment: WebhookEnvironment) {
+    this.#environment = environment
+    this.update()
+  }
+
+  /** By name, for all webhooks that this node has delivered for. */
+  get counts(): ReadonlyMap<string, Readonly<WebhookCounts>> {
+    return this.#counts
+  }
+
+  /** Starts, restarts and stops deliveries as the configurations say. Call it after one has changed. */
+  update(): void {
+    if (this.#isStopped) return
+    this.#timer?.cancel()
+    this.#timer = this.#environment.time.startTimer(updateMs, () => this.update())
+    const configured = this.#environment.directory.configuredGroups()
+    for (const name of this.#counts.keys()) if (!configured.has(name)) this.#counts.delete(name)
+    const plans = new Map(this.#plans().map((plan) => [plan.group, plan]))
+    for (const [group, running] of this.#running) {
+      const plan = plans.get(group)
+      if (plan === undefined || JSON.stringify(plan) !== running.plan) this.#stop(group, running)
+    }
+    for (const [group, plan] of plans) {
+      if (this.#running.has(group)) continue
+      const counts = this.#countsOf(plan.webhook.name)
+      const delivery = new Delivery(this.#environment, plan, { slots: this.#slots, counts })
+      this.#running.set(group, { delivery, plan: JSON.stringify(plan), isStopping: false })
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#timer?.cancel()
+    await Promise.all([...this.#running.values()].map(({ delivery }) => delivery.stop()))
+  }
+
+  /** The next update may start it again, but not before its member has left the group. */
+  #stop(group: string, running: Running): void {
+    if (running.isStopping) return
+    running.isStopping = true
+    void running.delivery.stop().then(() => {
+      this.#running.delete(group)
+      this.update()
+    })
+  }
+
+  #plans(): readonly DeliveryPlan[] {
+    const { directory, logger } = this.#environment
+    const plans: DeliveryPlan[] = []
+    const webhooks = [...directory.configuredGroups()]
+      .flatMap(
+        ([name, configuration]) =>
+          readWebhook(name, (setting) => directory.settingOf(configuration, setting)) ?? [],
+      )
+      .sort((left, right) => (left.name < right.name ? -1 : 1))
+    const isFull = webhooks.length > webhookCountMax
+    if (isFull && !this.#wasFull) logger.log('warn', 'webhooks-too-many', { served: webhookCountMax })
+    this.#wasFull = isFull
+    const forbidden = new Map<string, string>()
+    for (const { replayEnds, ...rest } of webhooks.slice(0, webhookCountMax)) {
+      // A replay does not interrupt the other delivery.
+      const webhook = { ...rest, replayEnds: [] }
+      const add = (group: string, name: string, ends: readonly number[] | undefined): void => {
+        const topic = directory.topic(name)
+        if (topic === undefined) return
+        const cause = directory.ownerProblem(webhook.name, 'read', name)
+        if (cause === undefined) plans.push({ group, webhook, topic: name, ...topic, ends })
+        else forbidden.set(group, cause)
+      }
+      if (webhook.state !== 'running') continue
+      add(webhook.name, webhook.topic, undefined)
+      const deadLetters = deadLetterTopic(webhook.name)
+      if (replayEnds.length > 0) add(deadLetters, deadLetters, replayEnds)
+    }
+    for (const [group, cause] of forbidden)
+      if (this.#forbidden.get(group) !== cause) logger.log('warn', 'webhook-forbidden', { group, cause })
+    this.#forbidden = forbidden
+    return plans
+  }
+
+  #countsOf(webhook: string): WebhookCounts {
+    const known = this.#counts.get(webhook)
+    if (known !== undefined) return known
+    const counts = { delivered: 0, failed: 0, deadLetters: 0 }
+    this.#counts.set(webhook, counts)
+    return counts
+  }
+}

@@ -1,0 +1,277 @@
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Address, Listener, Logger, NodeBudget, Time } from '../../base/io/index.ts'
+import { type ListenAt, listenAt, type TlsServer } from '../../base/platform/index.ts'
+import { assert } from '../../base/util/index.ts'
+import { CallCounts, Calls, type GrpcServices } from '../grpc/index.ts'
+import { AddressPenalties } from './address-penalties.ts'
+import { ClientConnection, type ConnectionContext } from './client-connection.ts'
+import { gunzip } from './gunzip.ts'
+import { defaultLimits, type GrpcLimits } from './limits.ts'
+import { nodeSessionFactory, ownSessionFactory } from './session-factories.ts'
+import { TurnQueue } from './turn-queue.ts'
+
+/** Longest interval between two checks of the connections' time limits. */
+const checkEveryMs = 1_000
+/** Options of accepted sockets, as Node's HTTP/1 server expects them. */
+const socketOptions = {
+  allowHalfOpen: true,
+  noDelay: true,
+  keepAlive: true,
+  keepAliveInitialDelay: 15_000,
+}
+/** Connections that are closed in one turn after their clients have disconnected. */
+const closesPerTurn = 50
+/** TLS handshakes that begin in one turn. The signature for one takes about a millisecond with an RSA key. */
+const handshakesPerTurn = 1
+
+export interface GrpcServerOptions {
+  readonly services: GrpcServices
+  /** Counts the calls for the metrics. */
+  readonly callCounts?: CallCounts
+  /** The HTTP/2 implementation: the http2 module (default) or Node's library. */
+  readonly http2Library?: 'own' | 'node'
+  readonly time: Time
+  readonly logger: Logger
+  readonly limits?: Partial<GrpcLimits>
+  /** Lowers `totalBufferedBytesMax` while the node has little memory. */
+  readonly budget?: NodeBudget | undefined
+  /** Gives listeners their ports. Default: from the system. */
+  readonly listenAt?: ListenAt | undefined
+  /** Handles HTTP/1 requests on the same port. Without it, such connections are closed. */
+  readonly onHttp1Request?: (request: IncomingMessage, response: ServerResponse) => void
+}
+
+export interface GrpcServer {
+  /**
+   * Starts a listener at `address`; port 0 selects a free port. With `tls`, it serves clients that use TLS, and others only
+   * if `isTlsOptional`.
+   *
+   * Closing the listener sends GOAWAY to all clients and ends streaming calls with UNAVAILABLE. Other open calls may finish
+   * within `closeGraceMs`. Throws `address-in-use` or `address-invalid`.
+   */
+  listen(address: Address, tls?: TlsServer, isTlsOptional?: boolean): Promise<Listener>
+  /** For calls that do not come over HTTP/2. */
+  readonly calls: Calls
+  /** Lifts the time limit for the body of an HTTP/1 request. */
+  keepOpen(request: IncomingMessage): void
+  readonly gauges: GrpcGauges
+}
+
+/** Figures of all listeners, for status and metrics. */
+export interface GrpcGauges {
+  readonly connectionCount: number
+  readonly openCallCount: number
+  readonly startedCallCount: number
+  readonly refusedConnectionCount: number
+}
+
+/** Creates a gRPC server that also serves HTTP/1 on the same port. */
+export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
+  const { services, callCounts = new CallCounts(), time, logger, onHttp1Request } = options
+  const limits: GrpcLimits = { ...defaultLimits, ...options.limits }
+  const counts = { connections: 0, refused: 0 }
+  const calls = new Calls({ ...limits, services, counts: callCounts, time, logger, defer, gunzip })
+  const sessionFactory = options.http2Library === 'node' ? nodeSessionFactory : ownSessionFactory
+  const penalties = new AddressPenalties(time)
+  const startSession = sessionFactory({ calls, time, logger, penalties, budget: options.budget }, limits)
+  const all = new Set<ClientConnection>()
+  const openRequests = new WeakSet<IncomingMessage>()
+  const listenWith = options.listenAt ?? listenAt
+  const shared = {
+    limits,
+    time,
+    logger,
+    startSession,
+    penalties,
+    counts,
+    all,
+    onHttp1Request,
+    openRequests,
+    listenWith,
+  }
+  return {
+    calls,
+    keepOpen: (request) => void openRequests.add(request),
+    listen: (address, tls, isTlsOptional = false) => startListening(address, { tls, isTlsOptional }, shared),
+    gauges: {
+      get connectionCount() {
+        return counts.connections
+      },
+      get openCallCount() {
+        return calls.openCount
+      },
+      get startedCallCount() {
+        return calls.startedCount
+      },
+      get refusedConnectionCount() {
+        return counts.refused
+      },
+    },
+  }
+}
+
+function defer(run: () => void): void {
+  setImmediate(run)
+}
+
+interface Shared {
+  readonly limits: GrpcLimits
+  readonly time: Time
+  readonly logger: Logger
+  readonly startSession: ConnectionContext['startSession']
+  readonly penalties: AddressPenalties
+  readonly counts: { connections: number; refused: number }
+  /** The connections of all listeners, oldest first. A connection leaves it as soon as another one replaces it. */
+  readonly all: Set<ClientConnection>
+  readonly onHttp1Request: GrpcServerOptions['onHttp1Request']
+  /** HTTP/1 requests whose bodies may stay open. */
+  readonly openRequests: WeakSet<IncomingMessage>
+  readonly listenWith: ListenAt
+}
+
+async function startListening(
+  address: Address,
+  { tls, isTlsOptional }: { readonly tls: TlsServer | undefined; readonly isTlsOptional: boolean },
+  shared: Shared,
+): Promise<Listener> {
+  const { limits, time, logger, counts, all } = shared
+  /** The connections of this listener. Each stays here until its socket has closed. */
+  const connections = new Set<ClientConnection>()
+  // Thousands of clients may disconnect at once, and each close costs as much as a call.
+  const closeQueue = new TurnQueue<ClientConnection>(time, closesPerTurn, (connection) => {
+    connection.endAfterClient()
+    return true
+  })
+  const emptied = Promise.withResolvers<void>()
+  let isClosing = false
+  const server = createHttp1Server(shared)
+  // The HTTP/1 server owns the port, so that it can enforce its own time limits. Its connection listener is removed here and
+  // called only for connections that turn out to be HTTP/1.
+  const [acceptHttp1, ...others] = server.listeners('connection')
+  assert(acceptHttp1 !== undefined && others.length === 0, 'the HTTP/1 server has one connection listener')
+  server.removeAllListeners('connection')
+
+  const context: ConnectionContext = {
+    limits,
+    time,
+    logger,
+    penalties: shared.penalties,
+    startTls: tls === undefined ? undefined : handshakeQueue(tls, time),
+    isTlsOptional,
+    startSession: shared.startSession,
+    onOtherProtocol(socket) {
+      if (shared.onHttp1Request === undefined) {
+        socket.destroy()
+        return
+      }
+      acceptHttp1.call(server, socket)
+      socket.resume()
+    },
+    onEnd: (connection) => closeQueue.add(connection),
+    onClose(connection) {
+      counts.connections--
+      all.delete(connection)
+      connections.delete(connection)
+      if (connections.size === 0 && isClosing) emptied.resolve()
+    },
+  }
+  server.on('connection', (socket: Socket) => {
+    if (counts.connections >= limits.connectionCountMax && !closeReplaceable(all)) {
+      counts.refused++
+      socket.on('error', () => undefined)
+      socket.destroy()
+      return
+    }
+    counts.connections++
+    const connection = new ClientConnection(socket, context)
+    all.add(connection)
+    connections.add(connection)
+  })
+
+  const listening = await shared.listenWith(server, address, socketOptions)
+  server.on('error', (error) => logger.log('error', 'accept-failed', { ...address, error: error.message }))
+  const sweep = setInterval(() => {
+    const nowMs = time.monotonicMs()
+    for (const connection of connections) connection.check(nowMs)
+  }, checkInterval(limits)).unref()
+  return {
+    address: { host: address.host, port: listening.port },
+    async close() {
+      isClosing = true
+      // From here on the system refuses new connections.
+      listening.close()
+      const ends = endConnections(connections, limits.closeGraceMs)
+      server.closeIdleConnections()
+      if (connections.size > 0) await emptied.promise
+      clearTimeout(ends)
+      clearInterval(sweep)
+    },
+  }
+}
+
+/** Spreads the handshakes of clients that connect at once over turns. */
+function handshakeQueue(tls: TlsServer, time: Time): ConnectionContext['startTls'] {
+  const queue = new TurnQueue<() => void>(time, handshakesPerTurn, (begin) => {
+    begin()
+    return true
+  })
+  return (socket, onSecure) =>
+    queue.add(() => {
+      if (!socket.destroyed) tls.accept(socket, onSecure)
+    })
+}
+
+/** Closes the oldest replaceable connection of all listeners. So idle connections cannot lock out new clients. */
+function closeReplaceable(all: Set<ClientConnection>): boolean {
+  for (const connection of all) {
+    if (!connection.isReplaceable) continue
+    // Remove it now: more connections may arrive before its socket reports the close.
+    all.delete(connection)
+    connection.destroy()
+    return true
+  }
+  return false
+}
+
+function createHttp1Server(shared: Shared): Server {
+  const { limits, time, logger, onHttp1Request, openRequests } = shared
+  const options = {
+    ...socketOptions,
+    maxHeaderSize: limits.headerBytesMax,
+    headersTimeout: limits.handshakeMs,
+    // Node's own limit has no exceptions.
+    requestTimeout: 0,
+    connectionsCheckingInterval: checkInterval(limits),
+  }
+  return createServer(options, (request, response) => {
+    // Ignore errors of a client that disconnects before it has read the response.
+    response.on('error', () => undefined)
+    const timer = time.startTimer(6 * limits.handshakeMs, () => {
+      if (request.complete || openRequests.has(request)) return
+      if (response.headersSent) request.destroy()
+      else response.writeHead(408, { connection: 'close' }).end()
+    })
+    request.on('close', () => timer.cancel())
+    try {
+      onHttp1Request?.(request, response)
+    } catch (error) {
+      const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
+      logger.log('error', 'http-handler-failed', { path: request.url, error: text })
+      request.socket.destroy()
+    }
+  })
+}
+
+function checkInterval(limits: GrpcLimits): number {
+  const shortest = Math.min(limits.handshakeMs, limits.pingAfterMs, limits.pingTimeoutMs, limits.idleMs)
+  return Math.max(10, Math.min(checkEveryMs, shortest / 2))
+}
+
+/** Closes all connections, and destroys those that are still open after `graceMs`. Returns the timer. */
+function endConnections(connections: Set<ClientConnection>, graceMs: number): NodeJS.Timeout {
+  for (const connection of connections) connection.close()
+  return setTimeout(() => {
+    for (const connection of connections) connection.destroy()
+  }, graceMs)
+}

@@ -1,0 +1,49 @@
+import type { Time } from '../../base/io/index.ts'
+
+/** Time that a queue uses per event-loop turn. The last item may exceed it. */
+const msPerTurn = 0.3
+
+/**
+ * Spreads work on many connections over event-loop turns, so that other connections are served in between.
+ *
+ * The queue waits for `yieldBulkTurn`: large reads and snapshots use the same turns, one kind of work at a time.
+ */
+export class TurnQueue<Item> {
+  readonly #time: Time
+  readonly #countPerTurn: number
+  readonly #process: (item: Item) => boolean
+  readonly #items = new Set<Item>()
+  #isScheduled = false
+
+  /** Finishes at most `countPerTurn` items per turn. `process` returns false to queue the item again. */
+  constructor(time: Time, countPerTurn: number, process: (item: Item) => boolean) {
+    this.#time = time
+    this.#countPerTurn = countPerTurn
+    this.#process = process
+  }
+
+  add(item: Item): void {
+    this.#items.add(item)
+    this.#schedule()
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#items.size === 0) return
+    this.#isScheduled = true
+    void this.#time.yieldBulkTurn().then(() => this.#run())
+  }
+
+  #run(): void {
+    this.#isScheduled = false
+    const endMs = this.#time.monotonicMs() + msPerTurn
+    let left = this.#countPerTurn
+    // An unfinished item moves to the end. The loop reaches it again if there is time left.
+    for (const item of this.#items) {
+      this.#items.delete(item)
+      if (this.#process(item)) left--
+      else this.#items.add(item)
+      if (left === 0 || this.#time.monotonicMs() >= endMs) break
+    }
+    this.#schedule()
+  }
+}

@@ -1,0 +1,135 @@
+import { sleep, type Time } from '../../base/io/index.ts'
+import { emptyBytes, formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
+import { slotCount } from '../../redis/crdt/index.ts'
+import type { Members } from '../anti-entropy/index.ts'
+import { type Question, readPiece, readSlots, writeQuestion } from './messages.ts'
+import { deliveryMsMax } from './source.ts'
+
+export interface RedisSummary {
+  /** Each slot is counted when its scan reaches it, so the number is exact only if no client wrote. */
+  readonly keyCount: number
+  /** Ids of the members whose last writes may be missing: they did not answer, or could not reach a source. */
+  readonly absentMembers: readonly string[]
+}
+
+/** Whole updates, or at the end a `RedisSummary` as JSON. The other field is empty. */
+export interface BackupPart {
+  readonly updates: Uint8Array
+  readonly summary: string
+}
+
+type Sources = ReadonlyMap<NodeId, readonly number[]>
+
+/** A member without an answer by then counts as down. */
+const slotsMsMax = 3_000
+const answerMsMax = 20_000
+/** A member that has no Redis address begins to copy the data when it is first asked. */
+const loadingMsMax = 10_000
+const retryMs = 500
+
+/**
+ * Yields the Redis data of the cluster in parts. It asks for the next one when the caller has taken one.
+ * `members.ask` must also reach this member itself. `scan` is a random number below 2^53.
+ *
+ * Error `cluster-unhealthy`: no member that answers has some of the slots, or a source has failed.
+ */
+export async function* collectRedisData(
+  members: Members,
+  time: Time,
+  scan: number,
+): AsyncGenerator<BackupPart, void, void> {
+  const ids = [...new Set([members.self, ...members.list().ids])]
+  const { served, sources } = await findSources(members, ids, time)
+  const deliver = { kind: 'deliver', members: [...sources.keys()] } as const
+  const delivered = await askAll(members, [...served.keys()], deliver, deliveryMsMax + slotsMsMax)
+  let keyCount = 0
+  for (const [source, slots] of sources) keyCount += yield* readScan(members, source, { scan, slots })
+  const absentMembers = ids.filter((id) => delivered.get(id)?.[0] !== 1).map(formatId)
+  yield { updates: emptyBytes, summary: JSON.stringify({ keyCount, absentMembers } satisfies RedisSummary) }
+}
+
+/** The answers that arrive in time, in the order of `ids`. */
+async function askAll(
+  members: Members,
+  ids: readonly NodeId[],
+  question: Question,
+  timeoutMs: number,
+): Promise<ReadonlyMap<NodeId, Uint8Array>> {
+  const bytes = writeQuestion(question)
+  const answers = await Promise.all(
+    ids.map((id) => members.ask(id, bytes, { timeoutMs }).catch(withoutAnswer)),
+  )
+  return new Map(ids.flatMap((id, at) => (answers[at] === undefined ? [] : [[id, answers[at]]])))
+}
+
+/** `served` has the members that have answered. */
+async function findSources(
+  members: Members,
+  ids: readonly NodeId[],
+  time: Time,
+): Promise<{ readonly served: ReadonlyMap<NodeId, Uint8Array>; readonly sources: Sources }> {
+  const endMs = time.monotonicMs() + loadingMsMax
+  for (;;) {
+    const served = await askAll(members, ids, { kind: 'slots' }, slotsMsMax)
+    const { sources, missingCount } = chooseSources(served)
+    if (missingCount === 0) return { served, sources }
+    if (time.monotonicMs() >= endMs)
+      throw missingError(
+        missingCount,
+        ids.filter((id) => !served.has(id)),
+      )
+    await sleep(time, retryMs)
+  }
+}
+
+/** Each slot comes from the first member that has it. */
+function chooseSources(served: ReadonlyMap<NodeId, Uint8Array>): {
+  readonly sources: Sources
+  readonly missingCount: number
+} {
+  const taken = new Set<number>()
+  const sources = new Map<NodeId, readonly number[]>()
+  for (const [id, bits] of served) {
+    const slots = readSlots(bits).filter((slot) => !taken.has(slot))
+    for (const slot of slots) taken.add(slot)
+    if (slots.length > 0) sources.set(id, slots)
+    if (taken.size === slotCount) break
+  }
+  return { sources, missingCount: slotCount - taken.size }
+}
+
+function missingError(count: number, silent: readonly NodeId[]): QuorateError {
+  const advice =
+    silent.length === 0 ? 'try again later' : `start or upgrade ${silent.map(formatId).join(', ')}`
+  const missing = `${count} of the ${slotCount} slots of Redis data`
+  return new QuorateError('cluster-unhealthy', `no member that answers has ${missing}: ${advice}`)
+}
+
+/** Returns the number of keys. */
+async function* readScan(
+  members: Members,
+  source: NodeId,
+  { scan, slots }: Pick<Extract<Question, { kind: 'open' }>, 'scan' | 'slots'>,
+): AsyncGenerator<BackupPart, number, void> {
+  const ask = (question: Question): Promise<Uint8Array> =>
+    members.ask(source, writeQuestion(question), { timeoutMs: answerMsMax })
+  try {
+    await ask({ kind: 'open', scan, slots })
+    for (let index = 0; ; index++) {
+      const { updates, keyCount, isLast } = readPiece(await ask({ kind: 'read', scan, index }))
+      if (updates.length > 0) yield { updates, summary: '' }
+      if (isLast) return keyCount
+    }
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    const text = `the Redis data of member ${formatId(source)} cannot be read: ${error.message}`
+    throw new QuorateError('cluster-unhealthy', text, { cause: error })
+  } finally {
+    await askAll(members, [source], { kind: 'close', scan }, slotsMsMax)
+  }
+}
+
+function withoutAnswer(error: unknown): undefined {
+  if (!isQuorateError(error)) throw error
+  return undefined
+}

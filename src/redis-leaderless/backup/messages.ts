@@ -1,0 +1,93 @@
+import { ByteReader, ByteWriter, type NodeId, QuorateError } from '../../base/util/index.ts'
+import { slotCount } from '../../redis/crdt/index.ts'
+import { questionKinds } from '../../replication/groups/index.ts'
+import type { Piece } from './scan.ts'
+
+/** Each can arrive twice. `scan` is a random number of the member that asks. */
+export type Question =
+  /** Which slots do you have completely? The answer is `slots`. */
+  | { readonly kind: 'slots' }
+  /** Give your writes so far to these members. The answer is `u8 areDelivered`. */
+  | { readonly kind: 'deliver'; readonly members: readonly NodeId[] }
+  | { readonly kind: 'open'; readonly scan: number; readonly slots: readonly number[] }
+  /** The answer is the piece with this index. */
+  | { readonly kind: 'read'; readonly scan: number; readonly index: number }
+  | { readonly kind: 'close'; readonly scan: number }
+
+const version = 1
+const kinds = ['slots', 'deliver', 'open', 'read', 'close'] as const
+const slotsBytes = slotCount / 8
+
+/**
+ * Shape: `u8 version | u8 11 | u8 kind | body`.
+ * - slots (1): nothing
+ * - deliver (2): `u64 member*`
+ * - open (3): `u53 scan | slots`
+ * - read (4): `u53 scan | varint index`
+ * - close (5): `u53 scan`
+ */
+export function writeQuestion(question: Question): Uint8Array {
+  const writer = new ByteWriter()
+  writer.raw(Uint8Array.of(version, questionKinds.redisBackup, kinds.indexOf(question.kind) + 1))
+  if ('scan' in question) writer.u53(question.scan)
+  if (question.kind === 'deliver') for (const id of question.members) writer.u64(id)
+  if (question.kind === 'open') writer.raw(writeSlots(question.slots))
+  if (question.kind === 'read') writer.varint(question.index)
+  return writer.view()
+}
+
+/** Errors: `frame-malformed`, `format-unsupported`. */
+export function readQuestion(bytes: Uint8Array): Question {
+  const reader = new ByteReader(bytes)
+  const [, , number = 0] = reader.raw(3)
+  const kind = kinds[number - 1]
+  switch (kind) {
+    case 'slots':
+      return { kind }
+    case 'deliver': {
+      const members: NodeId[] = []
+      while (reader.remaining > 0) members.push(reader.u64())
+      return { kind, members }
+    }
+    case 'open':
+      return { kind, scan: reader.u53(), slots: readSlots(reader.raw(slotsBytes)) }
+    case 'read':
+      return { kind, scan: reader.u53(), index: reader.varint() }
+    case 'close':
+      return { kind, scan: reader.u53() }
+    default:
+      throw new QuorateError('format-unsupported', 'a later build knows this question')
+  }
+}
+
+/** Shape: a bit for each slot, the lowest bit of a byte first. */
+export function writeSlots(slots: readonly number[]): Uint8Array {
+  const bits = new Uint8Array(slotsBytes)
+  for (const slot of slots) bits[slot >> 3] = (bits[slot >> 3] ?? 0) | (1 << (slot & 7))
+  return bits
+}
+
+export function readSlots(bits: Uint8Array): readonly number[] {
+  return slotsWhere((slot) => ((bits[slot >> 3] ?? 0) & (1 << (slot & 7))) !== 0)
+}
+
+export function slotsWhere(isWanted: (slot: number) => boolean): readonly number[] {
+  const slots: number[] = []
+  for (let slot = 0; slot < slotCount; slot++) if (isWanted(slot)) slots.push(slot)
+  return slots
+}
+
+/** Shape: `u8 isLast | varint keyCount | update*`. */
+export function writePiece({ isLast, keyCount, updates }: Piece): Uint8Array {
+  const writer = new ByteWriter(16 + updates.length)
+  writer.u8(Number(isLast))
+  writer.varint(keyCount)
+  writer.raw(updates)
+  return writer.view()
+}
+
+/** Error: `frame-malformed`. */
+export function readPiece(bytes: Uint8Array): Piece {
+  const reader = new ByteReader(bytes)
+  return { isLast: reader.u8() === 1, keyCount: reader.varint(), updates: reader.raw(reader.remaining) }
+}

@@ -1,0 +1,32 @@
+import { ByteReader } from '../../base/util/index.ts'
+import { hasValue, readUpdate } from '../../redis/crdt/index.ts'
+import { localGroupFirst } from '../../replication/groups/index.ts'
+import { snapshotHead } from '../store/index.ts'
+
+/** The log of a restored member begins after this entry. */
+const place = { index: 1, term: 1 } as const
+
+/** The state with which a member of a new cluster begins. Its clock learns the stamps from the updates. */
+export function restoredRedisGroup(pieces: Iterable<Uint8Array>): {
+  readonly group: number
+  readonly index: number
+  readonly term: number
+  readonly chunks: Iterable<Uint8Array>
+} {
+  return { group: localGroupFirst, ...place, chunks: chunksOf(pieces) }
+}
+
+function* chunksOf(pieces: Iterable<Uint8Array>): Generator<Uint8Array, void, void> {
+  yield snapshotHead({ ...place, mark: 0 })
+  yield* pieces
+}
+
+/** Only a cluster of one member can change these types. It decodes the whole piece. Error: `frame-malformed`. */
+export function hasListOrStream(piece: Uint8Array): boolean {
+  let isFound = false
+  for (const reader = new ByteReader(piece); reader.remaining > 0; ) {
+    const { part, place: content } = readUpdate(reader)
+    isFound ||= (part === 'list' || part === 'stream') && hasValue(content)
+  }
+  return isFound
+}

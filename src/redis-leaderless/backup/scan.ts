@@ -1,0 +1,108 @@
+import { ByteWriter, emptyBytes, QuorateError } from '../../base/util/index.ts'
+import { slotOf, type Update, writeUpdate } from '../../redis/crdt/index.ts'
+import type { SharedStore } from '../store/index.ts'
+
+export type ScannedStore = Pick<SharedStore, 'data' | 'followers' | 'isHeld'>
+
+export interface Piece {
+  /** Whole updates. Can be empty. */
+  readonly updates: Uint8Array
+  /** Keys in the slots that were reached so far, each slot as of then. */
+  readonly keyCount: number
+  readonly isLast: boolean
+}
+
+/** One call of `next` reads so much of the data, which takes about a millisecond. */
+const stepBytes = 256 * 1024
+const stepCountMax = 1_000
+/** A piece ends with the update that fills it. It must fit into a chunk of a snapshot. */
+const pieceBytes = 2 * 1024 * 1024
+/** Changes that the reader has not taken yet. */
+const waitingPiecesMax = 32
+
+/**
+ * Reads slots in small steps, and adds each change that clients make behind it. Without these changes, an element that moves from
+ * a later slot to an earlier one would be in neither.
+ */
+export class Scan {
+  readonly #store: ScannedStore
+  readonly #unread: Generator<Update | undefined, void, void>
+  /** The slots that are read or being read. */
+  readonly #reached = new Set<number>()
+  readonly #open = new ByteWriter()
+  #full: Uint8Array[] = []
+  #keyCount = 0
+  #state: 'reading' | 'ended' | 'overrun' = 'reading'
+
+  /** The caller must call `close`. */
+  constructor(store: ScannedStore, slots: readonly number[], wallMs: () => number) {
+    this.#store = store
+    this.#unread = this.#updatesOf(slots, wallMs)
+    store.followers.add(this.#changed)
+  }
+
+  /** Error `overloaded`: clients write faster than the caller reads. */
+  next(): Piece {
+    if (this.#state === 'overrun') {
+      const text =
+        'Redis clients write faster than the backup is received: save it closer to the cluster, or later'
+      throw new QuorateError('overloaded', text)
+    }
+    // The scan must not end in the middle of a transaction.
+    if (this.#state === 'reading' && !this.#store.isHeld) this.#step()
+    if (this.#full.length === 0) this.#endPiece()
+    const updates = this.#full.shift() ?? emptyBytes
+    return { updates, keyCount: this.#keyCount, isLast: this.#state === 'ended' && this.#full.length === 0 }
+  }
+
+  close(): void {
+    this.#store.followers.delete(this.#changed)
+  }
+
+  #step(): void {
+    let bytes = 0
+    for (let count = 0; count < stepCountMax && bytes < stepBytes; count++) {
+      const { value: update, done: isDone } = this.#unread.next()
+      if (update !== undefined) bytes += this.#add(update)
+      if (isDone !== true) continue
+      this.close()
+      this.#endPiece()
+      this.#state = 'ended'
+      return
+    }
+  }
+
+  /** Yields undefined for each slot, because empty ones take time, too. */
+  *#updatesOf(slots: readonly number[], wallMs: () => number): Generator<Update | undefined, void, void> {
+    const { data } = this.#store
+    for (const slot of slots) {
+      this.#reached.add(slot)
+      this.#keyCount += data.liveCountOf(slot, wallMs())
+      yield* data.updatesOf(slot)
+      yield undefined
+    }
+  }
+
+  readonly #changed = (update: Update): void => {
+    if (!this.#reached.has(slotOf(update.key))) return
+    this.#add(update)
+    if (this.#full.length <= waitingPiecesMax) return
+    this.close()
+    this.#full = []
+    this.#state = 'overrun'
+  }
+
+  /** Returns the size of the update. */
+  #add(update: Update): number {
+    const before = this.#open.size
+    writeUpdate(this.#open, update)
+    const { size } = this.#open
+    if (size >= pieceBytes) this.#endPiece()
+    return size - before
+  }
+
+  #endPiece(): void {
+    if (this.#open.size > 0) this.#full.push(this.#open.copy())
+    this.#open.reset()
+  }
+}

@@ -1,0 +1,114 @@
+import type { Time, Timer } from '../../base/io/index.ts'
+import { emptyBytes, type NodeId, QuorateError } from '../../base/util/index.ts'
+import type { Exchange } from '../anti-entropy/index.ts'
+import type { SharedStore } from '../store/index.ts'
+import { readQuestion, slotsWhere, writePiece, writeSlots } from './messages.ts'
+import { Scan, type ScannedStore } from './scan.ts'
+
+export interface BackupSourceOptions {
+  readonly self: NodeId
+  readonly store: ScannedStore & Pick<SharedStore, 'placement'>
+  readonly exchange: Pick<Exchange, 'keepers' | 'deliverTo'>
+  /** This member is new, and lacks data of the slots that it serves. */
+  readonly isLoading: () => boolean
+  readonly time: Time
+}
+
+interface OpenScan {
+  readonly scan: Scan
+  readonly placementVersion: number
+  /** The last answer, for a question that arrives twice. */
+  last: { readonly index: number; readonly answer: Uint8Array }
+  idle: Timer
+}
+
+/** A member waits so long until the sources have its writes. */
+export const deliveryMsMax = 10_000
+const scanCountMax = 4
+/** The member that asked is gone by then, or its client is. */
+const idleMsMax = 60_000
+
+/** Answers the member that collects a backup. */
+export class BackupSource {
+  readonly #options: BackupSourceOptions
+  readonly #scans = new Map<number, OpenScan>()
+
+  constructor(options: BackupSourceOptions) {
+    this.#options = options
+  }
+
+  /** Errors: `overloaded`, `cluster-unhealthy`, and those of `readQuestion`. */
+  async answer(bytes: Uint8Array): Promise<Uint8Array> {
+    const question = readQuestion(bytes)
+    switch (question.kind) {
+      case 'slots':
+        return writeSlots(slotsWhere(this.#served()))
+      case 'deliver':
+        return Uint8Array.of(Number(await this.#options.exchange.deliverTo(question.members, deliveryMsMax)))
+      case 'open':
+        this.#open(question.scan, question.slots)
+        return emptyBytes
+      case 'read':
+        await this.#options.time.yieldBulkTurn()
+        return this.#read(question.scan, question.index)
+      case 'close':
+        this.#close(question.scan)
+        return emptyBytes
+    }
+  }
+
+  stop(): void {
+    for (const id of [...this.#scans.keys()]) this.#close(id)
+  }
+
+  #served(): (slot: number) => boolean {
+    const { self, exchange, isLoading } = this.#options
+    const { keepers } = exchange
+    return isLoading() ? () => false : (slot) => keepers.serves(self, slot)
+  }
+
+  #open(id: number, slots: readonly number[]): void {
+    const { store, time } = this.#options
+    if (this.#scans.has(id)) return
+    if (this.#scans.size >= scanCountMax)
+      throw new QuorateError('overloaded', `${scanCountMax} backups are running already`)
+    if (!slots.every(this.#served())) throw movedError()
+    this.#scans.set(id, {
+      scan: new Scan(store, slots, () => time.wallMs()),
+      placementVersion: store.placement.version,
+      last: { index: -1, answer: emptyBytes },
+      idle: this.#closeLater(id),
+    })
+  }
+
+  #read(id: number, index: number): Uint8Array {
+    const open = this.#scans.get(id)
+    if (open !== undefined && index === open.last.index) return open.last.answer
+    if (open === undefined || index !== open.last.index + 1)
+      throw new QuorateError(
+        'cluster-unhealthy',
+        'the member has restarted, or the backup has paused for a minute',
+      )
+    // After a move, the member drops slots and hears nothing more about them.
+    if (open.placementVersion !== this.#options.store.placement.version) throw movedError()
+    open.last = { index, answer: writePiece(open.scan.next()) }
+    open.idle.cancel()
+    open.idle = this.#closeLater(id)
+    return open.last.answer
+  }
+
+  #closeLater(id: number): Timer {
+    return this.#options.time.startTimer(idleMsMax, () => this.#close(id))
+  }
+
+  #close(id: number): void {
+    const open = this.#scans.get(id)
+    open?.idle.cancel()
+    open?.scan.close()
+    this.#scans.delete(id)
+  }
+}
+
+function movedError(): QuorateError {
+  return new QuorateError('cluster-unhealthy', 'data has moved between the members meanwhile')
+}

@@ -1,0 +1,125 @@
+import {
+  ByteReader,
+  ByteWriter,
+  bytesFromLatin1,
+  latin1FromBytes,
+  type NodeId,
+  QuorateError,
+} from '../../base/util/index.ts'
+import type { Actor } from '../../redis/clocks/index.ts'
+import {
+  type Reply,
+  readReply,
+  readRequest,
+  readUpdates,
+  type SlotRequest,
+  type Updates,
+  writeReply,
+  writeRequest,
+  writeUpdates,
+} from '../paxos/index.ts'
+
+const version = 1
+const questionKind = 6
+
+/** What one member asks another. */
+export interface Question {
+  /**
+   * A read changes nothing: its answer is that of a promise. A copy asks what was accepted from a slot on, and has an answer of
+   * its own.
+   */
+  readonly request:
+    | SlotRequest
+    | { readonly kind: 'read'; readonly slot: number }
+    | { readonly kind: 'copy'; readonly slot: number; readonly from: NodeId }
+    /** Asks for the last write of an actor that the member knows. Has an answer of its own, too. */
+    | { readonly kind: 'known'; readonly actor: Actor }
+  /** The answer brings their places. */
+  readonly keys: readonly string[]
+  /** The clock of the member that asks. An old question has no answer. */
+  readonly wallMs: number
+  /** Of the members that it counts. */
+  readonly epoch: number
+}
+
+export interface Answer {
+  readonly reply: Reply<Updates>
+  /** The clock of the member. */
+  readonly wallMs: number
+  readonly found: Updates
+}
+
+/**
+ * Shape: `u8 version = 1 | u8 kind = 6 | u53 wallMs | u53 epoch | u8 type | request | list of keys`. The request is one of paxos
+ * for type 0, `varint slot` for a read, 1, `varint slot | u64 from` for a copy, 2, and `varint actor` for what is known, 3. The
+ * list begins with its length, a varint, and each key is sized.
+ */
+export function encodeQuestion({ request, keys, wallMs, epoch }: Question): Uint8Array {
+  const writer = new ByteWriter()
+  writer.u8(version)
+  writer.u8(questionKind)
+  writer.u53(Math.max(0, Math.floor(wallMs)))
+  writer.u53(epoch)
+  writeAsked(writer, request)
+  writer.varint(keys.length)
+  for (const key of keys) writer.sized(bytesFromLatin1(key))
+  return writer.copy()
+}
+
+/** Errors: `frame-malformed`, `format-unsupported`. */
+export function decodeQuestion(bytes: Uint8Array): Question {
+  const reader = new ByteReader(bytes)
+  if (reader.u8() !== version || reader.u8() !== questionKind) {
+    throw new QuorateError('format-unsupported', 'a question about keys needs a newer build')
+  }
+  const wallMs = reader.u53()
+  const epoch = reader.u53()
+  const request = readAsked(reader)
+  const keys: string[] = []
+  for (let left = reader.varint(); left > 0; left--) keys.push(latin1FromBytes(reader.sized()))
+  reader.finish('a question about keys')
+  return { request, keys, wallMs, epoch }
+}
+
+function writeAsked(writer: ByteWriter, request: Question['request']): void {
+  if (request.kind === 'read') {
+    writer.u8(1)
+    writer.varint(request.slot)
+  } else if (request.kind === 'copy') {
+    writer.u8(2)
+    writer.varint(request.slot)
+    writer.u64(request.from)
+  } else if (request.kind === 'known') {
+    writer.u8(3)
+    writer.varint(request.actor)
+  } else {
+    writer.u8(0)
+    writeRequest(writer, request)
+  }
+}
+
+function readAsked(reader: ByteReader): Question['request'] {
+  const type = reader.u8()
+  if (type === 1) return { kind: 'read', slot: reader.varint() }
+  if (type === 2) return { kind: 'copy', slot: reader.varint(), from: reader.u64() }
+  if (type === 3) return { kind: 'known', actor: reader.varint() }
+  return readRequest(reader)
+}
+
+/** Shape: `u53 wallMs | reply of paxos | list of updates`. */
+export function encodeAnswer({ reply, wallMs, found }: Answer): Uint8Array {
+  const writer = new ByteWriter()
+  writer.u53(Math.max(0, Math.floor(wallMs)))
+  writeReply(writer, reply)
+  writeUpdates(writer, found)
+  return writer.copy()
+}
+
+/** Errors: `frame-malformed`. */
+export function decodeAnswer(bytes: Uint8Array): Answer {
+  const reader = new ByteReader(bytes)
+  const wallMs = reader.u53()
+  const answer = { wallMs, reply: readReply(reader), found: readUpdates(reader) }
+  reader.finish('an answer about keys')
+  return answer
+}

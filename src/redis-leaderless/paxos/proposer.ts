@@ -1,0 +1,133 @@
+import { assert, type NodeId } from '../../base/util/index.ts'
+import type { Acceptor, Proposal, Reply, Request } from './acceptor.ts'
+import { type Ballot, compareBallots } from './ballot.ts'
+
+/** An attempt that was followed by more proposals than this has an unknown outcome. */
+const earlierCountMax = 32
+
+export type Step<V, D> =
+  /** More answers are needed. */
+  | { readonly kind: 'wait' }
+  | ({ readonly kind: 'prepared' } & Prepared<V, D>)
+  /** The change is made. All members should commit it. */
+  | { readonly kind: 'chosen' }
+  /** Somebody else is at the register. Begin again with a ballot above `above`, after a random pause. */
+  | { readonly kind: 'beaten'; readonly above: Ballot }
+
+/** What a member knows about a register. `found` is what it has in its data. */
+export interface Known<V, D> extends Pick<Acceptor<V>, 'last' | 'isCommitted'> {
+  readonly found: D
+}
+
+/** What a majority knows. */
+export interface Prepared<V, D> {
+  /** The data of each member that has answered. */
+  readonly found: readonly D[]
+  readonly last: Proposal<V> | undefined
+  /**
+   * The value of `last`, unless a majority has it in its data. It may count already, so the next proposal contains it, and so
+   * does what the next change sees.
+   */
+  readonly open: V | undefined
+}
+
+/** Sets of members. A decision needs a majority of each. There are two while a register moves. */
+export type Voters = readonly (readonly NodeId[])[]
+
+const wait = { kind: 'wait' } as const
+
+/**
+ * One attempt to change a register. `D` is what a member has in its data. The caller sends each request to all members, passes
+ * their answers to `receive`, and gives up after a deadline of its own.
+ */
+export class Proposer<V, D> {
+  readonly prepare: Request<V>
+  readonly #ballot: Ballot
+  readonly #voters: Voters
+  #phase: 'prepare' | 'prepared' | 'accept' | 'chosen' = 'prepare'
+  readonly #promises = new Map<NodeId, Known<V, D>>()
+  readonly #accepted = new Set<NodeId>()
+  #refused = new Set<NodeId>()
+  #above: Ballot
+  #last: Proposal<V> | undefined
+
+  constructor(ballot: Ballot, voters: Voters) {
+    this.#ballot = ballot
+    this.#above = ballot
+    this.#voters = voters
+    this.prepare = { kind: 'prepare', ballot }
+  }
+
+  /** `found` is what the member has in its data. It comes with a promise. */
+  receive(member: NodeId, reply: Reply<V>, found?: D): Step<V, D> {
+    if (reply.kind === 'refused') return this.#refuse(member, reply.promised)
+    if (reply.kind === 'promised' && this.#phase === 'prepare') {
+      assert(found !== undefined, 'a promise comes with the data of its member')
+      // A second copy of a promise is older than what the member knows, or the same.
+      if (this.#promises.has(member)) return wait
+      this.#promises.set(member, { last: reply.last, isCommitted: reply.isCommitted, found })
+      if (!isMajority(this.#voters, this.#promises)) return wait
+      this.#phase = 'prepared'
+      const prepared = survey([...this.#promises.values()])
+      this.#last = prepared.last
+      return { kind: 'prepared', ...prepared }
+    }
+    if (reply.kind === 'accepted' && this.#phase === 'accept') {
+      if (!isMajority(this.#voters, this.#accepted.add(member))) return wait
+      this.#phase = 'chosen'
+      return { kind: 'chosen' }
+    }
+    return wait
+  }
+
+  /** The request that makes the change, when a majority is prepared. `value` contains what was open. */
+  propose(value: V): Extract<Request<V>, { proposal: unknown }> {
+    assert(this.#phase === 'prepared', 'a majority is prepared')
+    this.#phase = 'accept'
+    this.#refused = new Set()
+    const last = this.#last
+    const earlier = last === undefined ? [] : [...last.earlier, last.ballot].slice(-earlierCountMax)
+    return { kind: 'accept', proposal: { ballot: this.#ballot, value, earlier } }
+  }
+
+  #refuse(member: NodeId, promised: Ballot): Step<V, D> {
+    const wasBeaten = this.#isBeaten
+    this.#refused.add(member)
+    if (compareBallots(promised, this.#above) > 0) this.#above = promised
+    return this.#isBeaten && !wasBeaten ? { kind: 'beaten', above: this.#above } : wait
+  }
+
+  get #isBeaten(): boolean {
+    return !isMajority(this.#voters, { has: (member) => !this.#refused.has(member) })
+  }
+}
+
+/** Whether these members are more than half of each set. */
+export function isMajority(voters: Voters, members: Pick<ReadonlySet<NodeId>, 'has'>): boolean {
+  return voters.every((set) => set.filter((member) => members.has(member)).length > set.length / 2)
+}
+
+/** What the members of a majority know together. */
+export function survey<V, D>(answers: readonly Known<V, D>[]): Prepared<V, D> {
+  const last = answers
+    .map((one) => one.last)
+    .reduce((one, other) => (one === undefined || isLower(one, other) ? other : one))
+  const isSettled = answers.every((one) => one.isCommitted && !isLower(one.last, last))
+  return { found: answers.map(({ found }) => found), last, open: isSettled ? undefined : last?.value }
+}
+
+function isLower(one: Proposal<unknown> | undefined, other: Proposal<unknown> | undefined): boolean {
+  return other !== undefined && (one === undefined || compareBallots(one.ballot, other.ballot) < 0)
+}
+
+/**
+ * What has become of an earlier attempt to make the same change, when a later attempt of it is prepared. `lost`: the change was
+ * not made, and will not be if the later attempt is chosen.
+ */
+export function outcomeOf(ballot: Ballot, last: Proposal<unknown> | undefined): 'made' | 'lost' | 'unknown' {
+  if (last === undefined || compareBallots(last.ballot, ballot) < 0) return 'lost'
+  const chain = [...last.earlier, last.ballot]
+  if (chain.some((one) => compareBallots(one, ballot) === 0)) return 'made'
+  const first = chain[0] as Ballot
+  return chain.length > earlierCountMax && compareBallots(ballot, first) < 0 ? 'unknown' : 'lost'
+}

@@ -1,0 +1,79 @@
+import { ByteWriter } from '../../base/util/index.ts'
+import { slotCount } from '../../redis/crdt/index.ts'
+import { type Acceptor, answer, newAcceptor, type Reply } from './acceptor.ts'
+import { compareBallots, noBallot } from './ballot.ts'
+import { type SlotRequest, type Updates, writeRequest } from './messages.ts'
+
+/** The acceptors of one member. Each slot is a register, so there is a bounded number of them and none is ever removed. */
+export class SlotAcceptors {
+  /**
+   * False for a new member of an older cluster, which may stand in for a lost one. It answers no proposer until it has what
+   * others have accepted before.
+   */
+  isComplete: boolean
+  readonly #slots = new Map<number, Acceptor<Updates>>()
+
+  constructor(isComplete = true) {
+    this.isComplete = isComplete
+  }
+
+  /** Nobody has ever asked. */
+  get isEmpty(): boolean {
+    return this.#slots.size === 0
+  }
+
+  of(slot: number): Acceptor<Updates> {
+    return this.#slots.get(slot) ?? newAcceptor
+  }
+
+  /**
+   * Answers a request. The caller merges `updates` into its data, and makes the request durable before it sends the reply, unless
+   * that is a refusal. After a restart, the same requests in the same order lead to the same acceptors.
+   */
+  answer(request: SlotRequest): { readonly reply: Reply<Updates>; readonly updates: Updates } {
+    const { acceptor, reply } = answer(this.of(request.slot), request)
+    this.#slots.set(request.slot, acceptor)
+    return { reply, updates: request.kind === 'commit' ? request.proposal.value : [] }
+  }
+
+  /** Requests that lead to the present state. */
+  *requests(): Generator<SlotRequest, void, void> {
+    for (const [slot, { promised, last }] of this.#slots) {
+      const accepted = this.#acceptedAt(slot)
+      if (accepted !== undefined) yield accepted
+      if (compareBallots(promised, last?.ballot ?? noBallot) > 0)
+        yield { kind: 'prepare', slot, ballot: promised }
+    }
+  }
+
+  /** The slots with a proposal that is not committed here. */
+  get openSlots(): readonly number[] {
+    return [...this.#slots].flatMap(([slot, { last, isCommitted }]) => (last && !isCommitted ? [slot] : []))
+  }
+
+  /**
+   * What was accepted in the wanted slots from `firstSlot` to `nextSlot`. They are as many as fit
+   * into `bytesMax`, and one more.
+   */
+  acceptedFrom(
+    firstSlot: number,
+    bytesMax: number,
+    isWanted: (slot: number) => boolean,
+  ): { requests: readonly SlotRequest[]; nextSlot: number } {
+    const requests: SlotRequest[] = []
+    const writer = new ByteWriter()
+    let nextSlot = firstSlot
+    for (; nextSlot < slotCount && writer.size < bytesMax; nextSlot++) {
+      const accepted = this.#acceptedAt(nextSlot)
+      if (accepted === undefined || !isWanted(nextSlot)) continue
+      requests.push(accepted)
+      writeRequest(writer, accepted)
+    }
+    return { requests, nextSlot }
+  }
+
+  #acceptedAt(slot: number): SlotRequest | undefined {
+    const { last, isCommitted } = this.of(slot)
+    return last === undefined ? undefined : { kind: isCommitted ? 'commit' : 'accept', slot, proposal: last }
+  }
+}

@@ -1,0 +1,81 @@
+import {
+  ByteReader,
+  ByteWriter,
+  isQuorateError,
+  type NodeId,
+  QuorateError,
+  utf8Decode,
+  utf8Encode,
+} from '../../base/util/index.ts'
+import { questionKinds } from '../../replication/groups/index.ts'
+import type { Members } from '../anti-entropy/index.ts'
+import type { MemberNews } from '../ring/index.ts'
+
+/** `status` has a `Status` as its answer, `leave` whether the member may be removed, and `ping` anything. */
+export type Question = (typeof questions)[number]
+
+/** What a member says about itself. `isSettled` holds for its epoch. */
+export interface Status extends Omit<MemberNews, 'id'> {
+  readonly epoch: number
+  /** It decides about locks, and is not about to be removed. */
+  readonly isStaying: boolean
+}
+
+const version = 1
+const questions = ['status', 'leave', 'ping'] as const
+
+/** Shape: `u8 version | u8 9 | u8 question`. */
+export function writeQuestion(question: Question): Uint8Array {
+  return Uint8Array.of(version, questionKinds.placement, questions.indexOf(question) + 1)
+}
+
+/** Errors: `format-unsupported`. */
+export function readQuestion([, , number = 0]: Uint8Array): Question {
+  const question = questions[number - 1]
+  if (question === undefined)
+    throw new QuorateError('format-unsupported', 'a later build knows this question')
+  return question
+}
+
+/** Shape: `u53 epoch | u8 isSettled | u8 isStaying | varint wanted, 0 for all | sized zone`. */
+export function writeStatus({ epoch, isSettled, isStaying, wanted, zone }: Status): Uint8Array {
+  const writer = new ByteWriter(32)
+  writer.u53(epoch)
+  writer.u8(Number(isSettled))
+  writer.u8(Number(isStaying))
+  writer.varint(wanted === 'all' ? 0 : wanted)
+  writer.sized(utf8Encode(zone))
+  return writer.view()
+}
+
+/** Errors: `frame-malformed`. */
+export function readStatus(bytes: Uint8Array): Status {
+  const reader = new ByteReader(bytes)
+  const [epoch, isSettled, isStaying] = [reader.u53(), reader.u8() === 1, reader.u8() === 1]
+  return {
+    epoch,
+    isSettled,
+    isStaying,
+    wanted: reader.varint() || 'all',
+    zone: utf8Decode(reader.sized()) ?? '',
+  }
+}
+
+/** Shape: `u8 mayLeave`. */
+export function writeLeft(mayLeave: boolean): Uint8Array {
+  return Uint8Array.of(Number(mayLeave))
+}
+
+/** Undefined if the member does not answer in time. */
+export async function askStatus(
+  members: Pick<Members, 'ask'>,
+  member: NodeId,
+  timeoutMs: number,
+): Promise<Status | undefined> {
+  try {
+    return readStatus(await members.ask(member, writeQuestion('status'), { timeoutMs }))
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return undefined
+  }
+}

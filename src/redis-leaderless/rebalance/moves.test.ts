@@ -1,0 +1,177 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { keyCountAt, lineOf, startSpread } from '../../../test/support/spread-cluster.ts'
+import { present } from '../../base/util/index.ts'
+import { slotOf } from '../../redis/crdt/index.ts'
+import { questionKinds } from '../../replication/groups/index.ts'
+
+const keysOf = (count: number): readonly string[] =>
+  Array.from({ length: count }, (_, index) => `key:${index}`)
+const sumOf = (numbers: readonly number[]): number => numbers.reduce((sum, number) => sum + number, 0)
+
+test('a member that joins gets its part, a little from each of the others, and goes on after a crash', async (t) => {
+  if (isLeftOut(t)) return
+  const { scheduler, cluster, clientAt } = await startSpread(9)
+  const [keys, text] = [keysOf(5_000), 'x'.repeat(500)]
+  const client = await clientAt(cluster.members[0])
+  assert.equal(await client(['MSET', ...keys.flatMap((key) => [key, text])]), '+OK')
+  await cluster.until(() => cluster.isEqual, 'the keepers have the same')
+  const before = cluster.members.map(keyCountAt)
+  await scheduler.complete(cluster.add())
+  const added = present(cluster.members.at(-1), 'one was added')
+  while (keyCountAt(added) < 700) await scheduler.run(10)
+  assert(!cluster.isPlaced && keyCountAt(added) < 1_200, 'the move is under way')
+  cluster.crash(added)
+  assert.equal(await client('DBSIZE'), ':5000')
+  // What is still on its way to the old process does not count.
+  await scheduler.run(30_000)
+  await scheduler.complete(cluster.start(added))
+  const kept = keyCountAt(added)
+  let bytes = 0
+  cluster.asked = (to, question) => {
+    if (to === added.id && question[1] === questionKinds.sharedData) bytes += question.length
+  }
+  await cluster.until(() => cluster.isPlaced && cluster.isEqual, 'the move is over')
+  const after = cluster.members.map(keyCountAt)
+  const part = keyCountAt(added)
+  assert(Math.abs(part / (3 * keys.length) - 1 / 10) < 0.02, `it has ${part} keys`)
+  assert.equal(sumOf(after), 3 * keys.length)
+  assert(
+    before.every((count, at) => Number(after[at]) < count),
+    `${before} -> ${after}`,
+  )
+  // Each of the three old keepers may send a key.
+  assert(kept > 600 && bytes < 3 * (part - kept) * 560 + 50_000, `${bytes} bytes for ${part - kept} keys`)
+})
+
+test('the copies of a key are in different zones, and all members get everything again if they ask for it', async () => {
+  const { cluster, clientAt, placeOf } = await startSpread(6, { kept: 'all' })
+  const keys = keysOf(30)
+  await (await clientAt(cluster.members[0]))(['MSET', ...keys.flatMap((key) => [key, key])])
+  const restartWith = async (kept: 'all' | number): Promise<void> => {
+    cluster.copies = { ...cluster.copies, kept }
+    for (const member of cluster.members) cluster.crash(member)
+    await cluster.startAll()
+    await cluster.until(() => cluster.isEqual, 'each key is with its keepers')
+  }
+  cluster.zoneOf = (id) => `zone ${id % 2n}`
+  await restartWith(2)
+  assert.equal(sumOf(cluster.members.map(keyCountAt)), 2 * keys.length)
+  for (const key of keys)
+    assert.deepEqual(
+      placeOf(key)
+        .keepers.map(({ id }) => id % 2n)
+        .sort(),
+      [0n, 1n],
+    )
+  await restartWith('all')
+  assert.deepEqual(cluster.members.map(keyCountAt), Array(6).fill(keys.length))
+})
+
+test('a member that starts with an old catalog still knows what it has given away', async () => {
+  const { scheduler, cluster } = await startSpread(4)
+  const member = present(cluster.members[3], 'the last member')
+  cluster.crash(member)
+  member.known = 1
+  await scheduler.complete(cluster.start(member))
+  assert.deepEqual(member.running?.store.placement, cluster.newest.placement)
+})
+
+test('new keepers know a decision that only the old ones had accepted', async () => {
+  const { scheduler, cluster, clientAt, placeOf } = await startSpread(3, { kept: 2 })
+  const locks = keysOf(20)
+  const client = await clientAt(cluster.members[0])
+  for (const key of locks) assert.equal(await client(`SET ${key} me NX`), '+OK')
+  // Until then, the keepers would finish open proposals by themselves.
+  await scheduler.run(10_000)
+  // The owner of a lock has changed: all keepers have accepted that, and no commit has arrived or will be made up for.
+  for (const key of locks) {
+    const { keepers } = placeOf(key)
+    const { data } = present(keepers[0]?.running, 'it runs').store
+    const stamp = Number(data.key(key)?.place('text', '').values[0]?.stamp) + 1
+    const place = { seen: [{ actor: 0, through: stamp }], values: [{ actor: 0, stamp, value: 'you' }] }
+    const value = [{ key, part: 'text', field: '', place }] as const
+    const proposal = { ballot: { counter: 1_000, proposer: 1 }, earlier: [], value }
+    for (const { running } of keepers)
+      running?.store.answerProposer({ kind: 'accept', slot: slotOf(key), proposal })
+  }
+  for (let count = 0; count < 5; count++) await scheduler.complete(cluster.add())
+  await cluster.until(() => cluster.isPlaced, 'the move is over')
+  assert(locks.some((key) => placeOf(key).keepers.every(({ hasJoined }) => hasJoined)))
+  for (const key of locks) assert.equal(await client(`SET ${key} third NX GET`), 'you', key)
+})
+
+for (const kept of ['all', 2] as const) {
+  test(`no answered write and no number is lost when running members are replaced at once (${kept} copies)`, async () => {
+    const { scheduler, cluster } = await startSpread(3, { kept })
+    let [count, number] = [0, 0]
+    for (const old of [...cluster.members]) {
+      await scheduler.complete(cluster.add())
+      const client = await cluster.connect(old)
+      const writing = (async () => {
+        for (let reply = ''; reply !== '-LOST'; ) {
+          reply = lineOf(await client.call('SADD', 'set', `${count}`))
+          if (/^:/.test(reply)) count++
+        }
+      })()
+      const counter = await cluster.connect(old)
+      const next = async (): Promise<void> => {
+        await counter.call('SET', 'number', '0', 'NX')
+        const reply = await counter.call('INCR', 'number')
+        if (typeof reply !== 'number') return next()
+        assert(reply > number, `${reply} after ${number}`)
+        number = reply
+      }
+      await scheduler.complete(next())
+      const handOver = (): Promise<void> => cluster.handOver(old).catch(handOver)
+      await scheduler.complete(handOver())
+      await scheduler.run(50)
+      cluster.remove(old)
+      await scheduler.complete(writing)
+    }
+    await cluster.until(() => cluster.isPlaced && cluster.isEqual, 'the new members have the same')
+    const client = await cluster.connect(present(cluster.members[0], 'a new member'))
+    const items = Array.from({ length: count }, (_, item) => `${item}`)
+    const found = await scheduler.complete(client.call('SMISMEMBER', 'set', ...items))
+    assert(count > 20)
+    assert.deepEqual(found, Array(count).fill(1))
+    assert(Number(await scheduler.complete(client.call('INCR', 'number'))) > number)
+  })
+}
+
+test('a member is not removed while the others cannot take its data, unless it is down', async () => {
+  const { scheduler, cluster, clientAt } = await startSpread(4, { kept: 'all' })
+  const [, , , leaving] = cluster.members
+  const client = await clientAt(leaving)
+  assert(leaving !== undefined)
+  cluster.cut([leaving], cluster.members.slice(1))
+  assert.equal(await client('SET a 1'), '+OK')
+  await assert.rejects(scheduler.complete(cluster.handOver(leaving)), { code: 'cluster-unhealthy' })
+  cluster.cut([leaving], cluster.members)
+  assert.equal(await client('SET a 2'), '+OK')
+  cluster.crash(leaving)
+  await scheduler.complete(cluster.handOver(leaving))
+})
+
+test('the others remember a removal while a member still has an old copy in a slot that it does not keep', async (t) => {
+  if (isLeftOut(t)) return
+  const { scheduler, cluster, clientAt, placeOf } = await startSpread(4)
+  const { keepers, others } = placeOf('a')
+  const { store, exchange } = present(others[0]?.running, 'one member does not keep it')
+  const near = await clientAt(keepers[0])
+  store.execute(['SET', 'a', 'old'])
+  // It cannot drop the slot while it takes writes there without a pause.
+  let isWriting = true
+  const write = (): void => {
+    exchange.changed({ key: '{a}other', part: 'text', field: '' })
+    if (isWriting) scheduler.after(2, write)
+  }
+  write()
+  await scheduler.run(500)
+  assert.equal(await near('DEL a'), ':1')
+  await scheduler.run(50_000)
+  isWriting = false
+  await cluster.until(() => cluster.isEqual, 'the member has dropped the slot')
+  assert.equal(await near('GET a'), '$-1')
+})

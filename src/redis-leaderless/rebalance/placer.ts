@@ -1,0 +1,144 @@
+import type { Logger, Time, Timer } from '../../base/io/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
+import type { Exchange, Members } from '../anti-entropy/index.ts'
+import type { Agreement } from '../cas/index.ts'
+import {
+  type KeeperCount,
+  keeperCountOf,
+  type MemberNews,
+  nextPlacement,
+  type Placement,
+} from '../ring/index.ts'
+import type { SharedStore } from '../store/index.ts'
+import type { AgreedPlacement } from './agreed-placement.ts'
+import type { HandOver } from './hand-over.ts'
+import { askStatus, type Status } from './messages.ts'
+
+export interface PlacerOptions {
+  readonly agreed: AgreedPlacement
+  readonly store: Pick<SharedStore, 'placement' | 'keepPlacement' | 'durable'>
+  readonly handOver: Pick<HandOver, 'isLeaving'>
+  readonly exchange: Exchange
+  readonly agreement: Agreement
+  readonly members: Members
+  /** What the operator of this member asks for. */
+  readonly wanted: KeeperCount
+  readonly zone: string
+  readonly time: Time
+  readonly logger: Logger
+  readonly failed: (error: unknown) => void
+}
+
+const stepMs = 500
+/** While nothing is to do, the leader asks so often whether a member has started with another zone or count. */
+const quietMs = 10_000
+const answerMsMax = 1_000
+
+/** Follows the placement on which the members agree. On the leader of group 0, it also takes the next steps. */
+export class Placer {
+  readonly #options: PlacerOptions
+  readonly #stopFollowing: () => void
+  /** The last round of questions that has found nothing to do. */
+  #quiet: { readonly epoch: number; readonly untilMs: number } | undefined
+  #timer: Timer | undefined
+  #isStopped = false
+
+  constructor(options: PlacerOptions) {
+    this.#options = options
+    this.#stopFollowing = options.agreed.follow(() => this.#follow())
+    this.#follow()
+    this.#schedule()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#stopFollowing()
+    this.#timer?.cancel()
+  }
+
+  /** Resolves when the member could not take it back after a crash. */
+  async status(): Promise<Status> {
+    const { store, exchange, agreement, handOver, wanted, zone } = this.#options
+    const status = {
+      ...{ wanted, zone, epoch: exchange.epoch },
+      isSettled: exchange.hasGivenAll && agreement.hasTakenOver,
+      isStaying: agreement.isVoting && !handOver.isLeaving,
+    }
+    if (status.isSettled && exchange.keepers.isMoving) await store.durable()
+    return status
+  }
+
+  /** For operators, with the next step. */
+  get problems(): readonly string[] {
+    const { store, wanted } = this.#options
+    const count = keeperCountOf(store.placement.next ?? store.placement.now)
+    if (count === wanted) return []
+    const what = `${count} members keep each key of Redis clients, and this one has --redis-copies ${wanted}`
+    return [`${what}: the number changes when all members run with the same`]
+  }
+
+  #follow(): void {
+    const { agreed, store, exchange, agreement, logger } = this.#options
+    try {
+      const { placement } = agreed.read()
+      if (placement.version <= store.placement.version) return
+      store.keepPlacement(placement)
+      logger.log(
+        'info',
+        placement.next === undefined ? 'redis-data-placed' : 'redis-data-moving',
+        describe(placement),
+      )
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      logger.log('error', 'redis-placement-unreadable', { cause: error.message })
+    }
+    exchange.follow()
+    agreement.followCluster()
+  }
+
+  #schedule(): void {
+    const { time, failed } = this.#options
+    if (this.#isStopped) return
+    this.#timer = time.startTimer(stepMs, () => this.#step().then(() => this.#schedule(), failed))
+  }
+
+  async #step(): Promise<void> {
+    const { agreed, store, exchange, agreement, members, wanted, time, logger } = this.#options
+    // Members can come and go while data moves.
+    agreement.followCluster()
+    const { epoch, keepers } = exchange
+    const isQuiet = this.#quiet?.epoch === epoch && time.monotonicMs() < this.#quiet.untilMs
+    if (!agreed.isLeader || isQuiet || (wanted === 'all' && !keepers.isSpread)) return
+    try {
+      const { replace } = agreed.read()
+      // After a new cluster was forced, the catalog can have an earlier version than this member.
+      const { placement } = store
+      const { ids } = members.list()
+      const news = await this.#askAll(epoch)
+      if (exchange.epoch !== epoch) return
+      const next = nextPlacement(placement, ids, news)
+      if (next !== placement) await replace(next)
+      else if (!keepers.isMoving && news.length === ids.length) {
+        this.#quiet = { epoch, untilMs: time.monotonicMs() + quietMs }
+      }
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      logger.log('debug', 'redis-placement-unchanged', { cause: error.message })
+    }
+  }
+
+  async #askAll(epoch: number): Promise<readonly MemberNews[]> {
+    const { members } = this.#options
+    const all = members.list().ids.map(async (id) => {
+      const status = await (id === members.self ? this.status() : askStatus(members, id, answerMsMax))
+      return status === undefined
+        ? []
+        : [{ ...status, id, isSettled: status.isSettled && status.epoch === epoch }]
+    })
+    return (await Promise.all(all)).flat()
+  }
+}
+
+function describe({ version, now, next = now }: Placement): Readonly<Record<string, string | number>> {
+  return { version, copies: keeperCountOf(next), ...(next !== 'all' && { members: next.members.length }) }
+}

@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import {
+  decodePlacement,
+  encodePlacement,
+  everywhere,
+  Keepers,
+  type MemberNews,
+  nextPlacement,
+  type Placement,
+} from './index.ts'
+
+const layoutOf = (count: number, ...ids: readonly bigint[]): Placement['now'] => ({
+  count,
+  members: ids.map((id) => ({ id, zone: '' })),
+})
+const newsOf = (ids: readonly bigint[], news: Partial<MemberNews> = {}): readonly MemberNews[] =>
+  ids.map((id) => ({ id, zone: '', wanted: 3, isSettled: true, ...news }))
+const four = [1n, 2n, 3n, 4n]
+const placed: Placement = { version: 2, now: layoutOf(3, ...four) }
+
+test('data begins to move when all members ask for the same number of copies', () => {
+  const some = newsOf([1n, 2n, 3n])
+  assert.equal(nextPlacement(everywhere, four, some), everywhere)
+  assert.equal(nextPlacement(everywhere, four, [...some, ...newsOf([4n], { wanted: 2 })]), everywhere)
+  assert.deepEqual(nextPlacement(everywhere, four, newsOf(four)), {
+    version: 1,
+    now: 'all',
+    next: placed.now,
+  })
+  assert.deepEqual(nextPlacement(placed, four, newsOf(four, { wanted: 'all' })), {
+    ...placed,
+    version: 3,
+    next: 'all',
+  })
+})
+
+test('a move ends when every member is settled, and not before', () => {
+  const moving: Placement = { version: 1, now: 'all', next: placed.now }
+  const some = newsOf([1n, 2n, 3n])
+  assert.equal(nextPlacement(moving, four, some), moving)
+  assert.equal(nextPlacement(moving, four, [...some, ...newsOf([4n], { isSettled: false })]), moving)
+  assert.deepEqual(nextPlacement(moving, four, newsOf(four)), placed)
+  assert.equal(nextPlacement(placed, four, newsOf(four)), placed)
+})
+
+test('members that join together get their parts in one move, each when it has answered', () => {
+  const present = [...four, 5n, 6n, 7n]
+  const moving = nextPlacement(placed, present, newsOf([1n, 5n, 6n], { wanted: 'all' }))
+  assert.deepEqual(moving, { version: 3, now: placed.now, next: layoutOf(3, ...four, 5n, 6n) })
+  assert.deepEqual(nextPlacement(moving, present, newsOf(present)).next, layoutOf(3, ...present))
+})
+
+test('the data of a lost member gets new keepers, and a move to a lost one is given up', () => {
+  assert.deepEqual(nextPlacement(placed, [1n, 2n, 3n], []).next, layoutOf(3, 1n, 2n, 3n))
+  const moving: Placement = { ...placed, next: layoutOf(3, ...four, 5n) }
+  assert.deepEqual(nextPlacement(moving, four, newsOf(four)), { version: 3, now: placed.now })
+})
+
+test('a member that starts in another zone gets another part', () => {
+  const { next } = nextPlacement(placed, four, newsOf([4n], { zone: 'east' }))
+  assert.deepEqual(next !== 'all' && next?.members.at(-1), { id: 4n, zone: 'east' })
+})
+
+test('while data moves, the old keepers serve, and both the old and the new ones decide', () => {
+  const ids = [...four, 5n, 6n]
+  const members = { ids, removed: [] }
+  const keepers = new Keepers(
+    { version: 1, now: layoutOf(3, 1n, 2n, 3n), next: layoutOf(3, 4n, 5n, 6n) },
+    members,
+  )
+  const { serving, all, sets } = keepers.of(7)
+  assert.deepEqual(serving.toSorted(), [1n, 2n, 3n])
+  assert.deepEqual(all.toSorted(), ids)
+  assert.deepEqual(
+    sets.map((set) => set.toSorted()),
+    [
+      [1n, 2n, 3n],
+      [4n, 5n, 6n],
+    ],
+  )
+  assert(keepers.keeps(4n, 7) && !keepers.serves(4n, 7))
+})
+
+test('a keeper counts until it is known to be removed, and a slot without keepers belongs to all', () => {
+  const placement: Placement = { version: 1, now: layoutOf(2, 1n, 2n) }
+  const servingOf = (removed: readonly bigint[]): readonly bigint[] =>
+    new Keepers(placement, { ids: [3n, 4n], removed }).of(0).serving.toSorted()
+  assert.deepEqual(servingOf([]), [1n, 2n])
+  assert.deepEqual(servingOf([1n]), [2n])
+  assert.deepEqual(servingOf([1n, 2n]), [3n, 4n])
+})
+
+test('a placement is JSON, and other text is refused', () => {
+  const placement: Placement = { version: 3, now: 'all', next: layoutOf(2, 255n) }
+  const text = '{"version":3,"now":"all","next":{"count":2,"members":[{"id":"00000000000000ff","zone":""}]}}'
+  assert.equal(utf8Decode(encodePlacement(placement)), text)
+  assert.deepEqual(decodePlacement(utf8Encode(text)), placement)
+  for (const bad of ['', 'null', '{"version":1}', text.replace('2', '0'), text.replace('ff', 'f')]) {
+    assert.throws(() => decodePlacement(utf8Encode(bad)), { code: 'frame-malformed' }, bad)
+  }
+})

@@ -1,0 +1,79 @@
+import { assert } from '../../base/util/index.ts'
+
+export interface RingMember {
+  readonly id: string
+  /** What fails together, such as a data center. '' for unknown. */
+  readonly zone: string
+}
+
+interface Point {
+  readonly position: number
+  readonly member: RingMember
+}
+
+/** How many copies of a slot are in zones of their own, and how many have to share one. */
+interface CopyCounts {
+  readonly apart: number
+  readonly shared: number
+}
+
+/** With fewer points, some members would have much more to do than others. */
+const pointsPerMember = 256
+
+/** Returns a function that names the keepers of a slot in their order: fewer than `copyCount` if there are not enough. */
+export function ringOf(
+  members: readonly RingMember[],
+  copyCount: number,
+): (slot: number) => readonly RingMember[] {
+  assert(copyCount > 0, 'a slot has at least one copy')
+  const points: Point[] = members.flatMap((member) =>
+    Array.from({ length: pointsPerMember }, (_, index) => ({
+      position: positionOf(`${member.id}#${index}`),
+      member,
+    })),
+  )
+  points.sort((one, other) => one.position - other.position || (one.member.id < other.member.id ? -1 : 1))
+  const zones = new Set(members.map((member) => (member.zone === '' ? member : member.zone)))
+  const apart = Math.min(copyCount, zones.size)
+  const counts = { apart, shared: Math.min(copyCount, members.length) - apart }
+  return (slot) => choose(points, positionOf(`slot ${slot}`), counts)
+}
+
+function choose(
+  points: readonly Point[],
+  position: number,
+  { apart, shared }: CopyCounts,
+): readonly RingMember[] {
+  const chosen: RingMember[] = []
+  /** Members in a zone that has a copy already. */
+  const spare: RingMember[] = []
+  const first = firstAt(points, position)
+  for (let i = 0; i < points.length && (chosen.length < apart || spare.length < shared); i++) {
+    const { member } = points[(first + i) % points.length] as Point
+    if (chosen.includes(member) || spare.includes(member)) continue
+    const isFree = member.zone === '' || chosen.every(({ zone }) => zone !== member.zone)
+    if (isFree) chosen.push(member)
+    else if (spare.length < shared) spare.push(member)
+  }
+  return [...chosen, ...spare]
+}
+
+/** The index of the first point at `position` or after it. */
+function firstAt(points: readonly Point[], position: number): number {
+  let [low, high] = [0, points.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if ((points[middle] as Point).position < position) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+/** A position on the ring. FNV-1a alone would leave similar texts close together. */
+function positionOf(text: string): number {
+  let hash = 0x811c9dc5
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
+  hash = Math.imul(hash ^ (hash >>> 16), 0x21f0aaad)
+  hash = Math.imul(hash ^ (hash >>> 15), 0x735a2d97)
+  return (hash ^ (hash >>> 15)) >>> 0
+}

@@ -1,0 +1,76 @@
+import type { NodeId } from '../../base/util/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import { slotCount, slotOf } from '../../redis/crdt/index.ts'
+import { type Forwarder, problems } from './forwarder.ts'
+import type { Words } from './plan.ts'
+
+/** What one member has replied, and for which slots that counts. */
+interface Share {
+  readonly reply: Reply
+  readonly counts: (slot: number) => boolean
+}
+
+const partlyFlushed: Reply = {
+  error: 'NOREPLICAS No member that keeps some of the keys answers. All others were removed.',
+}
+
+/** Runs `SCAN`, `KEYS`, `DBSIZE`, `RANDOMKEY` or a flush at all members. For each slot, the reply of one keeper counts. */
+export async function runOnAllKeys(
+  forwarder: Forwarder,
+  words: Words,
+  user: string | undefined,
+  random: () => number,
+): Promise<Reply> {
+  const name = (words[0] ?? '').toUpperCase()
+  const { keepers, replies } = await forwarder.toAll(
+    name === 'DBSIZE'
+      ? { kind: 'counts' }
+      : { kind: 'run', requests: [words], isTransaction: false, user, watched: [] },
+  )
+  const error = [...replies.values()].find(isError)
+  if (error !== undefined) return error
+  const sourceOf = (slot: number): NodeId | undefined => {
+    const { serving } = keepers.of(slot)
+    return serving.includes(forwarder.self) ? forwarder.self : serving.find((id) => replies.has(id))
+  }
+  const shares = [...replies].map(
+    ([id, reply]): Share => ({ reply, counts: (slot) => sourceOf(slot) === id }),
+  )
+  const isWhole = (first: number, end: number): boolean => {
+    for (let slot = first; slot < end; slot++) if (sourceOf(slot) === undefined) return false
+    return true
+  }
+  if (name === 'SCAN') {
+    const end = Math.min(...shares.map(({ reply }) => Number(listOf(reply)[0]) || slotCount))
+    if (!isWhole(Number(words[1]), end)) return problems.keeper
+    const found = shares.flatMap((share) => keysIn({ ...share, reply: listOf(share.reply)[1] ?? [] }))
+    return [end === slotCount ? '0' : `${end}`, found.filter((key) => slotOf(key) < end)]
+  }
+  if (name === 'RANDOMKEY') {
+    const found = shares.filter(({ reply }) => reply !== null)
+    if (found.length > 0) return found[Math.floor(random() * found.length)]?.reply ?? null
+  }
+  if (!isWhole(0, slotCount)) return name.startsWith('FLUSH') ? partlyFlushed : problems.keeper
+  if (name === 'KEYS') return shares.flatMap(keysIn)
+  if (name === 'DBSIZE') return shares.reduce((sum, share) => sum + countIn(share), 0)
+  return name === 'RANDOMKEY' ? null : { status: 'OK' }
+}
+
+export function isError(reply: Reply): reply is { readonly error: string } {
+  return typeof reply === 'object' && reply !== null && 'error' in reply
+}
+
+export function listOf(reply: Reply): readonly Reply[] {
+  return Array.isArray(reply) ? reply : []
+}
+
+function keysIn({ reply, counts }: Share): readonly string[] {
+  return listOf(reply).filter((key): key is string => typeof key === 'string' && counts(slotOf(key)))
+}
+
+function countIn({ reply, counts }: Share): number {
+  return listOf(reply).reduce(
+    (sum: number, count, slot) => (count !== 0 && counts(slot) ? sum + Number(count) : sum),
+    0,
+  )
+}

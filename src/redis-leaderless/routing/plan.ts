@@ -1,0 +1,117 @@
+import type { Reply } from '../../redis/codec/index.ts'
+import { findCommand, requestKeys, requestProblem } from '../../redis/commands/index.ts'
+import { slotOf } from '../../redis/crdt/index.ts'
+import { isAllowedInScripts, requestsOfWish } from '../../redis/server/index.ts'
+
+export type Words = readonly string[]
+
+/** Where requests run. */
+export type Plan =
+  /** They need no data, or are malformed. */
+  | { readonly kind: 'here' }
+  | { readonly kind: 'slot'; readonly slot: number }
+  /** One request for each slot. `join` gets their replies. */
+  | { readonly kind: 'parts'; readonly parts: readonly Part[]; join(replies: readonly Reply[]): Reply }
+  | { readonly kind: 'allKeys' }
+  | { readonly kind: 'refused'; readonly reply: Reply }
+
+export interface Part {
+  readonly slot: number
+  readonly words: Words
+}
+
+export const crossSlot: Reply = { error: "CROSSSLOT Keys in request don't hash to the same slot" }
+const here: Plan = { kind: 'here' }
+const aboutAllKeys = /^(SCAN|KEYS|DBSIZE|RANDOMKEY|FLUSHALL|FLUSHDB)$/i
+const splittable = /^(MGET|MSET|DEL|UNLINK|EXISTS|TOUCH)$/i
+
+export function planRequest(words: Words): Plan {
+  const [name = ''] = words
+  if (findCommand(name) !== undefined && requestProblem(words) !== undefined) return here
+  if (aboutAllKeys.test(name)) return { kind: 'allKeys' }
+  if (hasPatterns(words))
+    return refused('ERR SORT cannot look up keys by a pattern, because other members keep them')
+  const plan = planKeys(keysOf(words))
+  if (plan.kind !== 'refused' || !splittable.test(name)) return plan
+  const isPaired = /^mset$/i.test(name)
+  return isPaired && words.length % 2 === 0 ? here : split(words, isPaired ? 2 : 1)
+}
+
+/** `watched` are the keys that the client watches. */
+export function planTransaction(requests: readonly Words[], watched: readonly string[]): Plan {
+  const plan = planKeys([...watched, ...requests.flatMap(keysOf)])
+  const stray = requests.find(
+    (words) =>
+      aboutAllKeys.test(words[0] ?? '') || hasPatterns(words) || (plan.kind === 'slot' && !mayTravel(words)),
+  )
+  if (stray === undefined) return plan
+  return refused(
+    `EXECABORT Transaction discarded because it runs where its keys are, and '${stray[0]}' cannot run there`,
+  )
+}
+
+export function keysOf(words: Words): readonly string[] {
+  return (requestsOfWish(words) ?? [words]).flatMap((request) => requestKeys(request) ?? [])
+}
+
+export function planKeys(keys: readonly string[]): Plan {
+  const [slot, ...others] = new Set(keys.map(slotOf))
+  if (slot === undefined) return here
+  return others.length === 0 ? { kind: 'slot', slot } : { kind: 'refused', reply: crossSlot }
+}
+
+/** Whether the request can change something. */
+export function mayWrite(words: Words): boolean {
+  const [name = ''] = words
+  const command = findCommand(name)
+  return command === undefined ? !/_RO$/i.test(name) : command.isWrite === true
+}
+
+/**
+ * Whether a member can run the request without the data of its keys. The result of such a write merges with whatever the keepers
+ * have. `hasText` says whether this member has a text for a key: then clients can read what they wrote, and prolong it.
+ */
+export function needsNoKeeper(words: Words, hasText: (key: string) => boolean): boolean {
+  const [name = '', ...rest] = words
+  if (/^(SETEX|PSETEX|MSET|INCR|INCRBY|DECR|DECRBY|HSET|HMSET|HINCRBY|SADD|ZINCRBY|PUBLISH)$/i.test(name))
+    return true
+  if (/^SET$/i.test(name)) return !rest.slice(2).some((option) => /^(NX|XX|GET)$/i.test(option))
+  if (/^ZADD$/i.test(name)) return !/^(NX|XX|GT|LT|CH|INCR)$/i.test(rest[1] ?? '')
+  return /^(GET|MGET|EXISTS|EXPIRE|PEXPIRE|TTL|PTTL)$/i.test(name) && keysOf(words).every(hasText)
+}
+
+function refused(error: string): Plan {
+  return { kind: 'refused', reply: { error } }
+}
+
+function hasPatterns(words: Words): boolean {
+  const isSort = /^SORT(_RO)?$/i.test(words[0] ?? '')
+  return isSort && requestKeys(words) === undefined && words.slice(2).some((word) => word.includes('*'))
+}
+
+/** Other commands are about the connection, which stays here. */
+function mayTravel(words: Words): boolean {
+  const [name = ''] = words
+  const isForData = findCommand(name) !== undefined || requestsOfWish(words) !== undefined
+  return isForData || isAllowedInScripts(name) || /^(EVAL(SHA)?(_RO)?|UNWATCH)$/i.test(name)
+}
+
+/** Each key has `step` words. */
+function split([name = '', ...words]: Words, step: number): Plan {
+  const parts = new Map<number, { slot: number; words: string[]; index: number }>()
+  /** For each key its part, and its position there. */
+  const places: (readonly [part: number, position: number])[] = []
+  for (let at = 0; at < words.length; at += step) {
+    const slot = slotOf(words[at] ?? '')
+    const part = parts.get(slot) ?? { slot, words: [name], index: parts.size }
+    parts.set(slot, part)
+    places.push([part.index, part.words.length - 1])
+    part.words.push(...words.slice(at, at + step))
+  }
+  const join = (replies: readonly Reply[]): Reply => {
+    if (/^mget$/i.test(name))
+      return places.map(([part, at]) => (replies[part] as readonly Reply[])[at] ?? null)
+    return step === 2 ? { status: 'OK' } : replies.reduce((sum: number, count) => sum + Number(count), 0)
+  }
+  return { kind: 'parts', parts: [...parts.values()], join }
+}

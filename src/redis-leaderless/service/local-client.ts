@@ -1,0 +1,190 @@
+import type { Address, Connection, ConnectionHandlers, Listener, Network } from '../../base/io/index.ts'
+import { assert, bytesFromLatin1, latin1FromBytes, present, QuorateError } from '../../base/util/index.ts'
+import type { RedisAccess } from '../../redis/server/index.ts'
+
+/** An answer of the Redis protocol in version 2. Each character of a text is a byte. */
+export type LocalReply = string | number | null | { readonly error: string } | readonly LocalReply[]
+
+/** Half of a surrogate pair: no name in UTF-8 decodes to it, so neither a password nor a certificate leads to this user. */
+const programUser = 'program\ud800'
+/** Each request has a connection, so that one that waits for other members delays no other. They count as those of clients. */
+const connectionCountMax = 64
+const waitingCountMax = 100_000
+
+/** `access` with one more user, who may do everything: the program that runs this member. */
+export function withProgramUser({ control, authenticator }: RedisAccess): RedisAccess {
+  const program = { credentials: {}, roles: [] }
+  return {
+    authenticator,
+    control: {
+      get isEnabled() {
+        return control.isEnabled
+      },
+      user: (name) => (name === programUser ? program : control.user(name)),
+      isRoot: (name) => name === programUser || control.isRoot(name),
+      checkInterval: (user, kind, interval) => control.checkInterval(user, kind, interval),
+    },
+  }
+}
+
+/**
+ * A Redis client inside the process of a member. For the server it is a network with connections like any others, so its requests
+ * are decided, copied and made durable in the same way.
+ */
+export class LocalClient implements Network {
+  readonly #openData: () => Promise<unknown>
+  /** Undefined when the server has stopped. */
+  #accept: ((connection: Connection) => void) | undefined
+  #runningCount = 0
+  /** Each gets the turn of a request that has ended. */
+  readonly #waiting = new Set<() => void>()
+
+  /** `openData` resolves when the server has its data. */
+  constructor(openData: () => Promise<unknown>) {
+    this.#openData = openData
+  }
+
+  async listen(address: Address, accept: (connection: Connection) => void): Promise<Listener> {
+    this.#accept = accept
+    const close = async (): Promise<void> => {
+      this.#accept = undefined
+    }
+    return { address, close }
+  }
+
+  connect(): Promise<Connection> {
+    return Promise.reject(
+      new QuorateError('connect-failed', 'this network has only one server and one client'),
+    )
+  }
+
+  /**
+   * The answer to a request that has exactly one. `signal` ends its connection, or keeps it from being sent. Errors: `stopped`,
+   * `overloaded`, `connection-lost`, and those of `openData`.
+   */
+  async run(words: readonly string[], signal: AbortSignal): Promise<LocalReply> {
+    this.#assertListens()
+    await this.#openData()
+    await this.#takeTurn()
+    const connection = new LocalConnection()
+    const abort = (): void => connection.destroy()
+    signal.addEventListener('abort', abort)
+    try {
+      this.#assertListens()
+      if (signal.aborted) throw lost()
+      this.#accept?.(connection)
+      return await connection.ask(words)
+    } catch (error) {
+      this.#assertListens()
+      throw error
+    } finally {
+      signal.removeEventListener('abort', abort)
+      connection.destroy()
+      this.#passTurn()
+    }
+  }
+
+  #assertListens(): void {
+    if (this.#accept === undefined) throw new QuorateError('stopped', 'the node has stopped')
+  }
+
+  async #takeTurn(): Promise<void> {
+    if (this.#runningCount < connectionCountMax) this.#runningCount++
+    else if (this.#waiting.size < waitingCountMax)
+      await new Promise<void>((resolve) => this.#waiting.add(resolve))
+    else throw new QuorateError('overloaded', `${waitingCountMax} requests of this program wait already`)
+  }
+
+  #passTurn(): void {
+    const [next] = this.#waiting
+    if (next === undefined) {
+      this.#runningCount--
+      return
+    }
+    this.#waiting.delete(next)
+    next()
+  }
+}
+
+/** The side of the server, of a connection for one request. */
+class LocalConnection implements Connection {
+  readonly remote = 'program'
+  readonly clientName = programUser
+  readonly bufferedBytes = 0
+  readonly #answer = Promise.withResolvers<LocalReply | undefined>()
+  #handlers: ConnectionHandlers | undefined
+  #received = ''
+  #isClosed = false
+
+  async ask(words: readonly string[]): Promise<LocalReply> {
+    const request = `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`
+    if (!this.#isClosed) present(this.#handlers, 'the server reads').onData(bytesFromLatin1(request))
+    const reply = await this.#answer.promise
+    if (reply === undefined) throw lost()
+    return reply
+  }
+
+  setHandlers(handlers: ConnectionHandlers): void {
+    this.#handlers = handlers
+  }
+
+  write(bytes: Uint8Array): boolean {
+    this.#received += latin1FromBytes(bytes)
+    const read = readReply(this.#received, 0)
+    if (read !== undefined) this.#answer.resolve(read.reply)
+    return true
+  }
+
+  pauseReading(): void {
+    // No second request follows.
+  }
+
+  resumeReading(): void {
+    // Nothing was paused.
+  }
+
+  end(): void {
+    this.destroy()
+  }
+
+  destroy(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#answer.resolve(undefined)
+    void Promise.resolve().then(() => this.#handlers?.onClose('the request has ended'))
+  }
+}
+
+function lost(): QuorateError {
+  return new QuorateError('connection-lost', 'the session of the request was ended before its answer')
+}
+
+/** The reply that begins at `start`, and where it ends. Undefined if a part is missing. */
+function readReply(
+  text: string,
+  start: number,
+): { readonly reply: LocalReply; readonly end: number } | undefined {
+  const lineEnd = text.indexOf('\r\n', start)
+  if (lineEnd < 0) return undefined
+  const [type, line] = [text[start], text.slice(start + 1, lineEnd)]
+  let end = lineEnd + 2
+  if (type === '+') return { reply: line, end }
+  if (type === '-') return { reply: { error: line }, end }
+  const number = Number(line)
+  if (type === ':') return { reply: number, end }
+  if (number < 0) return { reply: null, end }
+  if (type === '$') {
+    return text.length < end + number + 2
+      ? undefined
+      : { reply: text.slice(end, end + number), end: end + number + 2 }
+  }
+  assert(type === '*', 'a session begins with version 2 of the protocol')
+  const items: LocalReply[] = []
+  while (items.length < number) {
+    const item = readReply(text, end)
+    if (item === undefined) return undefined
+    items.push(item.reply)
+    end = item.end
+  }
+  return { reply: items, end }
+}

@@ -1,0 +1,206 @@
+import {
+  type Address,
+  type Entropy,
+  type Logger,
+  type Network,
+  randomU32,
+  randomU64,
+  sleep,
+  type Time,
+} from '../../base/io/index.ts'
+import { isQuorateError, type NodeId, SeededRandom } from '../../base/util/index.ts'
+import type { Applied, CatalogReads } from '../../etcd/mvcc/index.ts'
+import { type RedisAccess, RedisServer, type RedisServerOptions } from '../../redis/server/index.ts'
+import {
+  type Group,
+  type MemberQuestions,
+  type QuorateNode,
+  questionKinds,
+} from '../../replication/groups/index.ts'
+import type { Members } from '../anti-entropy/index.ts'
+import { type BackupPart, collectRedisData } from '../backup/index.ts'
+import { askToLeave, placementInCatalog, readQuestion, writeLeft } from '../rebalance/index.ts'
+import type { MemberIds } from '../ring/index.ts'
+import { LocalClient, withProgramUser } from './local-client.ts'
+import { openRedisData, type RedisCopies, type RedisData, redisQuestionKinds } from './redis-data.ts'
+
+/** The start of a new member waits so long for the data, so that its first clients usually get no `LOADING`. */
+const loadingMsMax = 5_000
+const lookMs = 50
+/** Every build with this version of commands has Redis data. */
+const redisClusterVersion = 3
+
+interface ServedRedis {
+  readonly addresses: readonly Address[]
+  /** Undefined if this member serves none. */
+  readonly clients: RedisServer | undefined
+  /** For the program that runs this member. Its first request opens the data. */
+  readonly local: Pick<LocalClient, 'run'>
+  stop(): Promise<void>
+}
+
+interface RedisConfig {
+  readonly redisAddresses: readonly Address[]
+  /** An address in use is an error. */
+  readonly isRedisRequired: boolean
+  readonly redisCopies: RedisCopies
+  readonly zone: string
+  /** Scripts must end before an election begins. */
+  readonly electionMs?: number
+  /** Default: `keep-all`. */
+  readonly redisSplitRule?: string
+  /** A data member has some. */
+  readonly joinAddresses?: readonly Address[]
+}
+
+export interface RedisEnvironment
+  extends Pick<RedisServerOptions, 'memory' | 'freeBytes' | 'cpuMs' | 'budget'> {
+  readonly network: Network
+  /** For addresses with TLS. */
+  readonly secureNetwork?: Network | undefined
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly logger: Logger
+}
+
+interface RedisParts {
+  readonly node: QuorateNode<Applied>
+  readonly core: { readonly catalog: CatalogReads }
+  /** Says whether this side of a split cluster goes on. */
+  readonly gossip?: { readonly goesOn: boolean }
+  /** Everybody who has the data. Default: the members of group 0. */
+  readonly members?: { list(): MemberIds }
+  readonly questions: MemberQuestions
+  /** Default: there are no users, and everybody may do everything. */
+  readonly access?: RedisAccess
+  /** Learns how to ask for what is wrong with the copies of other members, and whether this one lacks its own. */
+  readonly monitor: {
+    dataProblems: () => readonly string[]
+    readonly health?: { isRedisLoading: () => boolean }
+  }
+}
+
+/**
+ * Listens for Redis clients, opens their data, and exchanges it with the other members. If an optional address is in use, the
+ * member only keeps the data. Errors: `address-in-use`, `address-invalid`, and those of `SharedStore.open`.
+ *
+ * A member without an address opens the data when another one asks for it. The others count on its copy: without it, they could
+ * forget no removal, and no majority would decide.
+ */
+export async function serveRedis(
+  config: RedisConfig,
+  environment: RedisEnvironment,
+  parts: RedisParts,
+): Promise<ServedRedis> {
+  const { logger, network, secureNetwork, time } = environment
+  const server = new RedisServer({
+    ...environment,
+    ...(config.electionMs !== undefined && { electionMs: config.electionMs }),
+    ...(parts.access && { access: withProgramUser(parts.access) }),
+  })
+  const addresses: Address[] = []
+  let opening: Promise<RedisData> | undefined
+  const open = (): Promise<RedisData> => {
+    if (opening === undefined) {
+      opening = openData(config, environment, parts, server)
+      opening.catch((error) => logger.log('error', 'redis-data-failed', { cause: String(error) }))
+    }
+    return opening
+  }
+  const stop = (): Promise<void> => {
+    opening?.then(
+      (data) => data.stop(),
+      () => undefined,
+    )
+    return server.stop()
+  }
+  const openLoaded = async (): Promise<void> => waitUntilLoaded(await open(), time)
+  const local = new LocalClient(openLoaded)
+  try {
+    await server.listen({ host: '', port: 0 }, local)
+    for (const address of config.redisAddresses) {
+      const own = address.isSecure && secureNetwork ? secureNetwork : network
+      try {
+        const listener = await server.listen(address, own)
+        addresses.push({ ...listener.address, ...(address.isSecure && { isSecure: true }) })
+      } catch (error) {
+        if (config.isRedisRequired || !isQuorateError(error, 'address-in-use')) throw error
+        logger.log('info', 'not-serving-redis', { cause: error.message })
+      }
+    }
+    if (config.redisAddresses.length > 0) await open()
+  } catch (error) {
+    await stop()
+    throw error
+  }
+  for (const kind of redisQuestionKinds) {
+    parts.questions.answer(kind, async (question) => {
+      // A member of a cluster without such data can leave at any time.
+      const isLeaving = kind === questionKinds.placement && readQuestion(question) !== 'status'
+      return isLeaving && opening === undefined ? writeLeft(true) : (await open()).answer(question)
+    })
+  }
+  const { health } = parts.monitor
+  if (addresses.length > 0 && health !== undefined) {
+    health.isRedisLoading = (await open()).isLoading
+    await openLoaded()
+  }
+  for (const { host, port } of addresses) logger.log('info', 'serving-redis', { host, port })
+  return { addresses, clients: addresses.length === 0 ? undefined : server, local, stop }
+}
+
+/** Resolves when a member may be removed, because the others have its data, or it is down. Error: `cluster-unhealthy`. */
+export function handOver(group: Group<unknown>, questions: MemberQuestions, member: NodeId): Promise<void> {
+  return askToLeave({ ask: askAnyMember(group, questions) }, member)
+}
+
+/** The Redis data of the whole cluster: see `collectRedisData`. */
+export function redisBackup(
+  { node, questions, members }: Pick<RedisParts, 'node' | 'questions' | 'members'>,
+  { entropy, time }: Pick<RedisEnvironment, 'entropy' | 'time'>,
+): AsyncIterable<BackupPart> {
+  const { group } = node
+  const list = (): MemberIds => members?.list() ?? node.memberIds
+  const scan = Number(BigInt.asUintN(53, randomU64(entropy)))
+  return collectRedisData({ self: group.nodeId, list, ask: askAnyMember(group, questions) }, time, scan)
+}
+
+function askAnyMember(group: Group<unknown>, questions: MemberQuestions): Members['ask'] {
+  return (to, question, call) =>
+    to === group.nodeId ? questions.askSelf(question) : group.askReplica(to, question, call)
+}
+
+async function waitUntilLoaded(data: RedisData, time: Time): Promise<void> {
+  const endMs = time.monotonicMs() + loadingMsMax
+  while (data.isLoading() && time.monotonicMs() < endMs) await sleep(time, lookMs)
+}
+
+async function openData(
+  { redisCopies, zone, redisSplitRule = 'keep-all', joinAddresses = [] }: RedisConfig,
+  { logger, time, entropy, budget }: RedisEnvironment,
+  { node, core, gossip, members, monitor }: RedisParts,
+  server: RedisServer,
+): Promise<RedisData> {
+  const random = new SeededRandom(randomU32(entropy))
+  const { group, hasJoined } = node
+  const data = await openRedisData({
+    ...{ node, hasJoined, server, zone, time, logger },
+    ...(budget && { budget }),
+    copies: redisCopies,
+    members: {
+      self: group.nodeId,
+      list: () => members?.list() ?? node.memberIds,
+      ask: (member, question, call) => group.askReplica(member, question, call),
+    },
+    placement: placementInCatalog(core.catalog, joinAddresses.length === 0 ? group : undefined),
+    isCutOff: redisSplitRule === 'keep-all' ? undefined : () => gossip?.goesOn === false,
+    hasOldMembers: () => group.status().clusterVersion < redisClusterVersion && joinAddresses.length === 0,
+    random: () => random.unit(),
+    failed: (error) => {
+      logger.log('error', 'redis-data-failed', { cause: String(error) })
+      void server.stop()
+    },
+  })
+  monitor.dataProblems = data.problems
+  return data
+}

@@ -1,0 +1,113 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { SeededRandom } from '../../base/util/index.ts'
+import { type DottedValues, mergeValues, nothing, removeSeen, writeValue } from './dotted-values.ts'
+
+type Cart = DottedValues<string>
+
+const [ada, bob, eve] = [1, 2, 3]
+const textOf = (place: Cart): string => place.values.map(({ value }) => value).join(' | ')
+const write = (place: Cart, context: Cart, actor: number, stamp: number, value: string): Cart =>
+  writeValue(place, context.seen, { actor, stamp, value })
+
+test('writes on both sides of a cut are both there after it, and the next write replaces them', () => {
+  const before = write(nothing, nothing, ada, 1, 'milk')
+  const left = write(before, before, ada, 2, 'milk, bread')
+  const right = write(before, before, bob, 3, 'milk, eggs')
+  const healed = mergeValues(left, right)
+  assert.equal(textOf(healed), 'milk, bread | milk, eggs')
+  assert.deepEqual(mergeValues(right, left), healed)
+
+  const solved = write(healed, healed, ada, 4, 'milk, bread, eggs')
+  assert.equal(textOf(mergeValues(right, solved)), 'milk, bread, eggs')
+})
+
+test('a removal takes only what it has seen', () => {
+  const seen = write(nothing, nothing, ada, 1, 'milk')
+  const unseen = write(seen, seen, bob, 2, 'eggs')
+  const removed = removeSeen(seen, seen.seen)
+  assert.equal(textOf(removed), '')
+  assert.equal(textOf(mergeValues(removed, unseen)), 'eggs')
+})
+
+test('an old copy does not bring a removed value back', () => {
+  const copy = write(nothing, nothing, ada, 1, 'milk')
+  const removed = removeSeen(copy, copy.seen)
+  assert.equal(textOf(mergeValues(copy, removed)), '')
+})
+
+test('a writer that has read elsewhere replaces what it has read there', () => {
+  const there = write(nothing, nothing, ada, 1, 'milk')
+  const here = write(nothing, there, bob, 2, 'bread')
+  assert.equal(textOf(here), 'bread')
+  assert.equal(textOf(mergeValues(here, there)), 'bread')
+})
+
+test('a thousand clients that take turns at all members leave no siblings', () => {
+  let places: Cart[] = [nothing, nothing, nothing]
+  for (let stamp = 1; stamp <= 1_000; stamp++) {
+    const at = stamp % 3
+    const place = places[at] as Cart
+    const written = write(place, place, at, stamp, `${stamp}`)
+    places = places.map((other) => mergeValues(other, written))
+  }
+  assert.equal(textOf(places[0] as Cart), '1000')
+  assert.equal(places[0]?.seen.length, 3)
+})
+
+/** What a member must have, by the plain sets of all writes that it knows and of those that were replaced. */
+interface Ledger {
+  readonly known: ReadonlySet<string>
+  readonly replaced: ReadonlySet<string>
+}
+
+test('random writes, removals and merges: each member has what plain sets of all writes say', () => {
+  const random = new SeededRandom(7)
+  const join = (one: Ledger, other: Ledger): Ledger => ({
+    known: new Set([...one.known, ...other.known]),
+    replaced: new Set([...one.replaced, ...other.replaced]),
+  })
+  const left = ({ known, replaced }: Ledger): string[] =>
+    [...known].filter((write) => !replaced.has(write)).sort()
+  for (let run = 0; run < 200; run++) {
+    const members = [ada, bob, eve].map((actor) => ({
+      actor,
+      place: nothing as Cart,
+      ledger: { known: new Set(), replaced: new Set() } as Ledger,
+    }))
+    for (let stamp = 1; stamp <= 40; stamp++) {
+      const one = random.pick(members)
+      const reader = random.pick(members)
+      const { known, replaced } = reader.ledger
+      const read = { known: new Set<string>(), replaced: new Set([...known, ...replaced]) }
+      if (random.chance(0.5)) {
+        one.place = mergeValues(one.place, reader.place)
+        one.ledger = join(one.ledger, reader.ledger)
+      } else if (random.chance(0.2)) {
+        one.place = removeSeen(one.place, reader.place.seen)
+        one.ledger = join(one.ledger, read)
+      } else {
+        one.place = write(one.place, reader.place, one.actor, stamp, `${stamp}`)
+        one.ledger = join(join(one.ledger, read), { known: new Set([`${stamp}`]), replaced: new Set() })
+      }
+      assert.deepEqual(
+        one.place.values.map(({ value }) => value).sort(),
+        left(one.ledger),
+        `run ${run}, stamp ${stamp}`,
+      )
+    }
+    const all = members.map(({ place }) => place)
+    const merged = all.reduce((one, other) => mergeValues(one, other))
+    assert.deepEqual(
+      all.reduceRight((one, other) => mergeValues(one, other)),
+      merged,
+    )
+    assert.deepEqual(mergeValues(merged, all[1] as Cart), merged)
+  }
+})
+
+test('values with the same stamp have the same order on all members', () => {
+  const [left, right] = [write(nothing, nothing, ada, 1, 'milk'), write(nothing, nothing, bob, 1, 'eggs')]
+  assert.equal(textOf(mergeValues(left, right)), 'milk | eggs')
+  assert.equal(textOf(mergeValues(right, left)), 'milk | eggs')
+})

@@ -1,0 +1,102 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { SeededRandom } from '../../base/util/index.ts'
+import { HybridClock, type Stamp, stampAt, wallTimeOf } from './hybrid-clock.ts'
+
+const start = Date.UTC(2026, 11, 24)
+const forever = Number.MAX_SAFE_INTEGER
+
+function next(clock: HybridClock, wallMs: number): Stamp {
+  const stamp = clock.next(wallMs)
+  assert(stamp !== undefined)
+  return stamp
+}
+
+test('a stamp tells the time, and thousands fit into a millisecond', () => {
+  const clock = new HybridClock(0, 500)
+  clock.reserve(forever)
+  const stamps = Array.from({ length: 5_000 }, () => next(clock, start))
+  assert.equal(wallTimeOf(stamps[0] as Stamp), start)
+  assert.equal(new Set(stamps).size, 5_000)
+  assert.equal(wallTimeOf(stamps.at(-1) as Stamp), start + 2)
+  assert(Number.isSafeInteger(stampAt(Date.UTC(2109, 0))))
+})
+
+test('while all wall clocks stand still, a write is later than everything that its member has heard of', () => {
+  const random = new SeededRandom(2)
+  const members = Array.from({ length: 3 }, () => {
+    const clock = new HybridClock(0, 500)
+    clock.reserve(forever)
+    return { clock, heard: 0 }
+  })
+  for (let step = 0; step < 1_000; step++) {
+    const [from, to] = [random.pick(members), random.pick(members)]
+    const stamp = next(from.clock, 0)
+    assert(stamp > from.heard, `step ${step}: ${stamp} after ${from.heard}`)
+    from.heard = stamp
+    assert(to.clock.accept(stamp, 0))
+    to.heard = Math.max(to.heard, stamp)
+  }
+})
+
+test('a wall clock that is set back by an hour does not stop the stamps from growing', () => {
+  const clock = new HybridClock(0, 500)
+  clock.reserve(forever)
+  const before = next(clock, start)
+  const after = next(clock, start - 3_600_000)
+  assert(after > before)
+  assert.equal(wallTimeOf(after), start)
+  assert.equal(wallTimeOf(next(clock, start + 10)), start + 10)
+})
+
+test('a stamp of another actor moves the clock, unless it is too far ahead', () => {
+  const clock = new HybridClock(0, 500)
+  clock.reserve(forever)
+  assert(clock.accept(stampAt(start + 400), start))
+  assert(next(clock, start) > stampAt(start + 400))
+  const last = clock.last
+  for (const stamp of [stampAt(start + 501), stampAt(Date.UTC(3000, 0)), 2 ** 63, Number.NaN, -1]) {
+    assert.equal(clock.accept(stamp, start), false)
+  }
+  assert.equal(clock.last, last)
+})
+
+test('a clock that was ahead itself still accepts what it has already reached', () => {
+  const clock = new HybridClock(0, 500)
+  clock.reserve(forever)
+  const ahead = next(clock, start + 3_600_000)
+  assert(clock.accept(ahead - 1, start))
+})
+
+test('stamps only grow over restarts, jumps of the wall clock and messages', () => {
+  const random = new SeededRandom(1)
+  for (let run = 0; run < 50; run++) {
+    let durableEnd = 0
+    let clock = new HybridClock(durableEnd, 500)
+    let wallMs = start
+    let highest = 0
+    for (let step = 0; step < 300; step++) {
+      wallMs += random.chance(0.02) ? random.between(-3_600_000, 3_600_000) : random.between(0, 50)
+      if (random.chance(0.05)) clock = new HybridClock(durableEnd, 500)
+      if (random.chance(0.2)) clock.accept(stampAt(wallMs + random.between(-1_000, 1_000)), wallMs)
+      const stamp = clock.next(wallMs)
+      if (stamp !== undefined) {
+        assert(stamp > highest, `run ${run}, step ${step}`)
+        highest = stamp
+      }
+      const end = clock.reservationFor(wallMs, 1_000)
+      if (end === undefined) assert(clock.next(wallMs) !== undefined, 'half of the reservation is left')
+      else durableEnd = Math.max(durableEnd, end)
+      // A crash can come between the durable write and this call.
+      if (end !== undefined && random.chance(0.9)) clock.reserve(end)
+    }
+  }
+})
+
+test('a clock issues no stamp that is not reserved', () => {
+  const clock = new HybridClock(0, 500)
+  assert.equal(clock.next(start), undefined)
+  clock.reserve(stampAt(start + 1_000))
+  assert.equal(clock.next(start + 999), stampAt(start + 999))
+  assert.equal(clock.next(start + 1_000), undefined)
+})

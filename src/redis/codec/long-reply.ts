@@ -1,0 +1,72 @@
+import type { Steps } from '../../base/util/index.ts'
+import { type Aggregate, headOf, listIn, type Reply, writeReply } from './reply.ts'
+
+/** So many bytes are written in one step. */
+const chunkSize = 32 * 1024
+/** No reply is shorter on the wire. */
+const replySizeMin = 3
+
+/** At most the size of a reply on the wire. It stops counting after `sizeMax`. */
+export function sizeOfReply(reply: Reply, sizeMax: number): number {
+  if (typeof reply === 'string') return replySizeMin + reply.length
+  if (typeof reply !== 'object' || reply === null) return replySizeMin
+  if (!Array.isArray(reply)) {
+    const content = contentOf(reply)
+    return content === undefined ? replySizeMin : sizeOfReply(content, sizeMax)
+  }
+  let size = 0
+  for (let at = 0; at < reply.length && size <= sizeMax; at++) size += sizeOfReply(reply[at], sizeMax - size)
+  return Math.max(size, replySizeMin)
+}
+
+/** Whether `writeReply` is quick enough for these replies. A lone string is, at any size. */
+export function isShortReply(replies: readonly Reply[]): boolean {
+  return (
+    (replies.length === 1 && typeof replies[0] === 'string') || sizeOfReply(replies, chunkSize) <= chunkSize
+  )
+}
+
+/** The bytes of replies in chunks, or undefined if they are more than `sizeMax`. */
+export function* writeInSteps(
+  replies: readonly Reply[],
+  version: 2 | 3,
+  sizeMax: number,
+): Steps<readonly string[] | undefined> {
+  const chunks: string[] = []
+  let parts: string[] = []
+  let [size, chunkEnd] = [0, chunkSize]
+  const open = [replies.values()]
+  for (let items = open.at(-1); items !== undefined; items = open.at(-1)) {
+    const { done, value } = items.next()
+    if (done === true) {
+      open.pop()
+      continue
+    }
+    const list = isAggregate(value) ? listIn(value, version) : undefined
+    if (list !== undefined) open.push(list[1].values())
+    const part = list === undefined ? writeReply(value, version) : headOf(...list)
+    parts.push(part)
+    size += part.length
+    if (size > sizeMax) return undefined
+    if (size < chunkEnd) continue
+    chunks.push(parts.join(''))
+    parts = []
+    chunkEnd = size + chunkSize
+    yield
+  }
+  return [...chunks, parts.join('')]
+}
+
+function isAggregate(reply: Reply): reply is Aggregate {
+  return (
+    typeof reply === 'object' && reply !== null && (Array.isArray(reply) || Array.isArray(contentOf(reply)))
+  )
+}
+
+/** The only field of a typed reply, if it can be long. */
+function contentOf(reply: Extract<Reply, object>): string | readonly Reply[] | undefined {
+  if ('status' in reply) return reply.status
+  if ('double' in reply) return undefined
+  const [content] = Object.values(reply)
+  return typeof content === 'boolean' ? undefined : content
+}

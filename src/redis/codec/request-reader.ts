@@ -1,0 +1,230 @@
+import { latin1FromRange } from '../../base/util/index.ts'
+import { splitInline } from './inline-request.ts'
+
+export interface RequestLimits {
+  /** The longest single text, in bytes. */
+  readonly textSizeMax: number
+  /** How many words a request can have, with its name. */
+  readonly wordCountMax: number
+}
+
+type Words = readonly string[]
+
+/** The longest line: a command that was typed, or the length of a text. */
+const lineSizeMax = 64 * 1024
+const shortLineSizeMax = 8
+const [star, dollar, minus, zero, carriageReturn, lineFeed] = [0x2a, 0x24, 0x2d, 0x30, 0x0d, 0x0a]
+/** So many are exact in a number. */
+const digitCountMax = 15
+const noBytes = new Uint8Array()
+const noRequests: readonly Words[] = []
+const nameSizeMax = 32
+
+/**
+ * Cuts the bytes of a client into requests. Call `push` with each chunk, then `next` until it returns undefined.
+ */
+export class RequestReader {
+  /** Change it when the client has logged in. */
+  limits: RequestLimits
+  #problem: string | undefined
+  /** Requests that were read ahead: those from `#aheadPosition` on. */
+  #ahead: readonly Words[] = []
+  #aheadPosition = 0
+  #aheadBytes = 0
+  /** The first word of the last request. Most repeat it, and a text that is used again need not be hashed again. */
+  #lastName = ''
+  /** Bytes that are not read yet: those of `#bytes` in [#position, #end). */
+  #bytes: Uint8Array = noBytes
+  /** Whether this reader has made `#bytes`, and may write into them. */
+  #isOwn = false
+  #position = 0
+  #end = 0
+  /** The request that is being read: its words so far, and how many are missing. */
+  #words: string[] = []
+  #missing = 0
+  /** The length of the next word, or -1 if its line has not come. */
+  #wordSize = -1
+  /** Of the words so far. */
+  #wordBytes = 0
+
+  constructor(limits: RequestLimits) {
+    this.limits = limits
+  }
+
+  /** What the reader holds of requests that are not read. */
+  get heldBytes(): number {
+    return this.#end - this.#position + this.#wordBytes + this.#aheadBytes
+  }
+
+  /** Of the request that is not complete. */
+  get wordCount(): number {
+    return this.#words.length
+  }
+
+  /** The next request is malformed: the text of the error with which Redis ends such a connection. */
+  get problem(): string | undefined {
+    return this.#aheadPosition < this.#ahead.length ? undefined : this.#problem
+  }
+
+  /** The reader keeps a view of `chunk` until its requests are read. */
+  push(chunk: Uint8Array): void {
+    const left = this.#end - this.#position
+    if (left === 0) {
+      this.#bytes = chunk
+      this.#isOwn = false
+      this.#position = 0
+      this.#end = chunk.length
+      return
+    }
+    if (this.#end + chunk.length > this.#bytes.length || !this.#isOwn) {
+      // Twice the size, so that a long text is copied a few times and not with each chunk.
+      const larger = new Uint8Array(Math.max(2 * left, left + chunk.length))
+      larger.set(this.#bytes.subarray(this.#position, this.#end))
+      this.#bytes = larger
+      this.#isOwn = true
+      this.#position = 0
+      this.#end = left
+    }
+    this.#bytes.set(chunk, this.#end)
+    this.#end += chunk.length
+  }
+
+  /** The words of the next request, or undefined if it is not complete. An empty request is left out, as Redis does. */
+  next(): Words | undefined {
+    if (this.#aheadPosition === this.#ahead.length) return this.#read()
+    const words = this.#ahead[this.#aheadPosition++]
+    if (this.#aheadPosition === this.#ahead.length) this.#keepAhead(noRequests, 0)
+    return words
+  }
+
+  /** What `next` will return, if it was read ahead. */
+  peek(): Words | undefined {
+    return this.#ahead[this.#aheadPosition]
+  }
+
+  /** Up to `countMax` of the requests that `next` will return. None while it has not returned those of the last call. */
+  readAhead(countMax: number): readonly Words[] {
+    if (this.#ahead.length > 0 || this.#position === this.#end) return noRequests
+    const before = this.heldBytes
+    const requests: Words[] = []
+    for (let words = this.#read(); words !== undefined; words = this.#read()) {
+      if (requests.push(words) === countMax) break
+    }
+    if (requests.length > 0) this.#keepAhead(requests, before - this.heldBytes)
+    return requests
+  }
+
+  #keepAhead(requests: readonly Words[], size: number): void {
+    this.#ahead = requests
+    this.#aheadPosition = 0
+    this.#aheadBytes = size
+  }
+
+  #read(): Words | undefined {
+    while (this.#problem === undefined) {
+      if (this.#missing === 0) {
+        if (this.#position === this.#end) return undefined
+        if (this.#bytes[this.#position] !== star) {
+          const first = this.#position
+          const end = this.#skipLine('too big inline request')
+          if (end < 0) return undefined
+          const words = splitInline(latin1FromRange(this.#bytes, first, end))
+          if (words === undefined) this.#problem = 'unbalanced quotes in request'
+          else if (words.length > 0) return words
+          continue
+        }
+        const first = this.#position + 1
+        const end = this.#skipLine('too big mbulk count string')
+        if (end < 0) return undefined
+        const count = numberIn(this.#bytes, first, end)
+        if (count === undefined || count > this.limits.wordCountMax)
+          this.#problem = 'invalid multibulk length'
+        else this.#missing = Math.max(0, count)
+        continue
+      }
+      const word = this.#word()
+      if (word === undefined) return undefined
+      this.#words.push(word)
+      this.#wordBytes += word.length
+      if (--this.#missing > 0) continue
+      const words = this.#words
+      this.#words = []
+      this.#wordBytes = 0
+      // An idle client must not keep the memory of its last large request.
+      if (this.#isOwn && this.#position === this.#end) this.push(noBytes)
+      return words
+    }
+    return undefined
+  }
+
+  #word(): string | undefined {
+    if (this.#wordSize < 0) {
+      if (this.#position === this.#end) return undefined
+      const type = this.#bytes[this.#position] as number
+      if (type !== dollar) {
+        this.#problem = `expected '$', got '${String.fromCharCode(type)}'`
+        return undefined
+      }
+      const first = this.#position + 1
+      const end = this.#skipLine('too big bulk count string')
+      if (end < 0) return undefined
+      const size = numberIn(this.#bytes, first, end)
+      if (size === undefined || size < 0 || size > this.limits.textSizeMax) {
+        this.#problem = 'invalid bulk length'
+        return undefined
+      }
+      this.#wordSize = size
+    }
+    const end = this.#position + this.#wordSize
+    if (this.#end < end + 2) return undefined
+    const isName = this.#words.length === 0 && this.#wordSize <= nameSizeMax
+    const word = isName ? this.#name(end) : latin1FromRange(this.#bytes, this.#position, end)
+    this.#position = end + 2
+    this.#wordSize = -1
+    return word
+  }
+
+  #name(end: number): string {
+    const [bytes, first, last] = [this.#bytes, this.#position, this.#lastName]
+    let isSame = end - first === last.length
+    for (let i = 0; isSame && i < last.length; i++) isSame = bytes[first + i] === last.charCodeAt(i)
+    if (!isSame) this.#lastName = latin1FromRange(bytes, first, end)
+    return this.#lastName
+  }
+
+  /** Returns the end of the text in the line, or -1 if the line is not complete. `problem` is for one that is too long. */
+  #skipLine(problem: string): number {
+    const end = this.#lineFeedPosition()
+    if ((end < 0 ? this.#end : end) - this.#position > lineSizeMax) {
+      this.#problem = problem
+      return -1
+    }
+    if (end < 0) return -1
+    const last = end > this.#position && this.#bytes[end - 1] === carriageReturn ? end - 1 : end
+    this.#position = end + 1
+    return last
+  }
+
+  /** -1 if there is none. Most lines are a short number: a loop finds their end sooner than `indexOf` begins. */
+  #lineFeedPosition(): number {
+    const bytes = this.#bytes
+    const shortEnd = Math.min(this.#end, this.#position + shortLineSizeMax)
+    for (let at = this.#position; at < shortEnd; at++) if (bytes[at] === lineFeed) return at
+    const found = bytes.indexOf(lineFeed, shortEnd)
+    return found < this.#end ? found : -1
+  }
+}
+
+/** The whole number in [first, end), or undefined if there is something else. Making a text first would take twice the time. */
+function numberIn(bytes: Uint8Array, first: number, end: number): number | undefined {
+  const isNegative = bytes[first] === minus
+  const firstDigit = isNegative ? first + 1 : first
+  if (firstDigit >= end || end - firstDigit > digitCountMax) return undefined
+  let number = 0
+  for (let i = firstDigit; i < end; i++) {
+    const digit = (bytes[i] as number) - zero
+    if (digit < 0 || digit > 9) return undefined
+    number = 10 * number + digit
+  }
+  return isNegative ? -number : number
+}

@@ -1,0 +1,150 @@
+import { eachInSteps, latin1FromBytes, type Steps, StringMap, someInSteps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { type Command, errors } from './command.ts'
+import type { Keyspace } from './keyspace.ts'
+import { parseIndex } from './numbers.ts'
+
+const read = { keys: [1, 1, 1], type: 'text' } as const
+
+/** For each byte, how many of its bits are set. */
+const bitCounts = Uint8Array.from({ length: 256 }, (_, byte) => byte.toString(2).replaceAll('0', '').length)
+
+/** The bits [first, end). */
+interface Range {
+  readonly first: number
+  readonly end: number
+}
+
+const wrongOffset: Reply = { error: 'ERR bit offset is not an integer or out of range' }
+
+/** The bits of a text, from the highest one of its first byte on. */
+export const bitCommands: Readonly<Record<string, Command>> = {
+  GETBIT: {
+    ...read,
+    arity: 3,
+    run: (keyspace, [key = '', word = '']) => {
+      const offset = readOffset(keyspace, word)
+      return offset === undefined ? wrongOffset : bitAt(keyspace.text(key) ?? '', offset)
+    },
+  },
+  SETBIT: { ...read, isWrite: true, arity: 4, run: setBit },
+  BITCOUNT: {
+    ...read,
+    arity: -2,
+    run: (keyspace, [key = '', ...words]) => {
+      const text = keyspace.text(key)
+      if (text === undefined) return 0
+      const range = words.length === 1 ? errors.syntax : readRange(words, text)
+      if ('error' in range) return range
+      return countBits(text, range)
+    },
+  },
+  BITPOS: { ...read, arity: -3, run: findBit },
+  BITOP: { keys: [2, -1, 1], isWrite: true, arity: -4, run: combine },
+}
+
+function countBits(text: string, { first, end }: Range): number {
+  let [offset, count] = [first, 0]
+  for (; offset < end && offset % 8 !== 0; offset++) count += bitAt(text, offset)
+  for (; offset + 8 <= end; offset += 8) count += bitCounts[text.charCodeAt(offset / 8)] as number
+  for (; offset < end; offset++) count += bitAt(text, offset)
+  return count
+}
+
+function setBit(keyspace: Keyspace, [key = '', word = '', bit = '']: readonly string[]): Reply {
+  const offset = readOffset(keyspace, word)
+  if (offset === undefined) return wrongOffset
+  if (!/^[01]$/.test(bit)) return { error: 'ERR bit is not an integer or out of range' }
+  const at = Math.floor(offset / 8)
+  const before = keyspace.text(key) ?? ''
+  // Other members may have another bit there. Otherwise nothing changes, also for WATCH.
+  if (keyspace.takesLists && at < before.length && bitAt(before, offset) === Number(bit)) return Number(bit)
+  const text = before.padEnd(at + 1, '\0')
+  const mask = 0x80 >> (offset % 8)
+  const byte = bit === '1' ? text.charCodeAt(at) | mask : text.charCodeAt(at) & ~mask
+  keyspace.setText(key, text.slice(0, at) + String.fromCharCode(byte) + text.slice(at + 1), 'keep')
+  return bitAt(text, offset)
+}
+
+function findBit(keyspace: Keyspace, [key = '', word = '', ...words]: readonly string[]): Reply {
+  const bit = parseIndex(word)
+  if (bit === undefined) return errors.notInteger
+  if (bit !== 0 && bit !== 1) return { error: 'ERR The bit argument must be 1 or 0.' }
+  const text = keyspace.text(key)
+  if (text === undefined) return -bit
+  const range = readRange(words, text)
+  if ('error' in range) return range
+  const without = bit === 1 ? 0 : 0xff
+  for (let offset = range.first; offset < range.end; offset++) {
+    if (text.charCodeAt(Math.floor(offset / 8)) === without) offset += 7 - (offset % 8)
+    else if (bitAt(text, offset) === bit) return offset
+  }
+  // Without an end, the text is followed by zeros.
+  return bit === 0 && words.length < 2 && range.first < range.end ? range.end : -1
+}
+
+function* combine(keyspace: Keyspace, [name = '', to = '', ...keys]: readonly string[]): Steps<Reply> {
+  const operation = name.toUpperCase()
+  if (!/^(AND|OR|XOR|NOT)$/.test(operation)) return errors.syntax
+  if (operation === 'NOT' && keys.length > 1) {
+    return { error: 'ERR BITOP NOT must be called with a single source key.' }
+  }
+  // A key that is named again changes nothing, or for XOR undoes itself.
+  const counts = new StringMap<number>()
+  yield* eachInSteps(keys, (key) => counts.set(key, (counts.get(key) ?? 0) + 1))
+  let [shortest, size] = [Number.POSITIVE_INFINITY, 0]
+  const hasOtherType = yield* someInSteps(counts.keys(), (key) => {
+    const { length } = keyspace.text(key) ?? ''
+    shortest = Math.min(shortest, length)
+    size = Math.max(size, length)
+    return (keyspace.typeOf(key) ?? 'text') !== 'text'
+  })
+  if (hasOtherType) return errors.wrongType
+  const bytes = new Uint8Array(size)
+  if (operation === 'AND' || operation === 'NOT') bytes.fill(0xff, 0, shortest)
+  for (const [key, count] of counts) {
+    if (operation !== 'XOR' || count % 2 === 1) mix(bytes, keyspace.text(key) ?? '', operation)
+    yield
+  }
+  if (size === 0) yield* keyspace.remove(to)
+  else keyspace.setText(to, latin1FromBytes(bytes))
+  yield* keyspace.removeReplaced()
+  return size
+}
+
+/** NOT is XOR into bytes of ones. */
+function mix(bytes: Uint8Array, text: string, operation: string): void {
+  const [isAnd, isOr] = [operation === 'AND', operation === 'OR']
+  for (let at = 0; at < text.length; at++) {
+    const one = bytes[at] as number
+    const other = text.charCodeAt(at)
+    bytes[at] = isAnd ? one & other : isOr ? one | other : one ^ other
+  }
+}
+
+function bitAt(text: string, offset: number): number {
+  const at = Math.floor(offset / 8)
+  return at < text.length ? (text.charCodeAt(at) >> (7 - (offset % 8))) & 1 : 0
+}
+
+function readOffset(keyspace: Keyspace, word: string): number | undefined {
+  const offset = parseIndex(word)
+  return offset === undefined || offset < 0 || offset >= keyspace.textSizeMax * 8 ? undefined : offset
+}
+
+/** The bits [first, end) of the text. `words`: the first and last byte, or bits with the word BIT. */
+function readRange(
+  [first, last, unit = 'BYTE', ...rest]: readonly string[],
+  text: string,
+): Range | { readonly error: string } {
+  if (rest.length > 0) return errors.syntax
+  const [from, to] = [parseIndex(first ?? '0'), parseIndex(last ?? '-1')]
+  if (from === undefined || to === undefined) return errors.notInteger
+  if (from < 0 && to < 0 && from > to) return { first: 0, end: 0 }
+  if (!/^(BYTE|BIT)$/i.test(unit)) return errors.syntax
+  const scale = unit.toUpperCase() === 'BIT' ? 1 : 8
+  const size = (text.length * 8) / scale
+  const start = Math.max(0, from < 0 ? from + size : from)
+  const end = Math.min(size, Math.max(0, to < 0 ? to + size : to) + 1)
+  return start < end ? { first: start * scale, end: end * scale } : { first: 0, end: 0 }
+}

@@ -1,0 +1,134 @@
+import { latin1FromBytes, mapInSteps, type Steps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { parseInteger } from '../crdt/index.ts'
+import { type Command, errors, type Refusal } from './command.ts'
+import type { Keyspace } from './keyspace.ts'
+
+const read = { keys: [1, 1, 1], type: 'text' } as const
+
+export const bitFieldCommands: Readonly<Record<string, Command>> = {
+  BITFIELD: { ...read, isWrite: true, arity: -2, run: (keyspace, words) => run(keyspace, words, true) },
+  BITFIELD_RO: { ...read, arity: -2, run: (keyspace, words) => run(keyspace, words, false) },
+}
+
+/** A whole number within a text. */
+interface Field {
+  readonly isSigned: boolean
+  readonly size: number
+  /** Of its first bit. */
+  readonly offset: number
+}
+
+/** What happens with a result that does not fit. */
+type Overflow = 'WRAP' | 'SAT' | 'FAIL'
+
+interface Action {
+  readonly name: string
+  readonly field: Field
+  readonly amount: bigint
+  readonly overflow: Overflow
+}
+
+const wrongType: Refusal = {
+  error: 'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.',
+}
+const wrongOffset: Refusal = { error: 'ERR bit offset is not an integer or out of range' }
+
+function* run(keyspace: Keyspace, [key = '', ...words]: readonly string[], mayWrite: boolean): Steps<Reply> {
+  const actions = yield* readActions(keyspace, words)
+  if ('error' in actions) return actions
+  const writes = actions.filter(({ name }) => name !== 'GET')
+  if (writes.length > 0 && !mayWrite) return { error: 'ERR BITFIELD_RO only supports the GET subcommand' }
+  const before = keyspace.text(key) ?? ''
+  const bits = new Uint8Array(
+    writes.reduce(
+      (most, { field }) => Math.max(most, Math.ceil((field.offset + field.size) / 8)),
+      before.length,
+    ),
+  )
+  for (let i = 0; i < before.length; i++) bits[i] = before.charCodeAt(i)
+  const replies = yield* mapInSteps(actions, ({ name, field, amount, overflow }): Reply => {
+    const number = readField(bits, field)
+    if (name === 'GET') return number
+    // Redis takes a negative number for a very large one here.
+    const given = field.isSigned ? amount : BigInt.asUintN(64, amount)
+    const next = fit(name === 'SET' ? given : number + amount, field, overflow)
+    if (next === undefined) return null
+    writeField(bits, field, next)
+    return name === 'SET' ? number : next
+  })
+  // As in Redis, the text also grows if no number fits.
+  const after = writes.length > 0 ? latin1FromBytes(bits) : undefined
+  if (after !== undefined && (after !== before || !keyspace.takesLists)) keyspace.setText(key, after, 'keep')
+  return replies
+}
+
+function* readActions(keyspace: Keyspace, words: readonly string[]): Steps<readonly Action[] | Refusal> {
+  const actions: Action[] = []
+  let overflow: Overflow = 'WRAP'
+  for (let i = 0; i < words.length; ) {
+    const name = (words[i] as string).toUpperCase()
+    const [first, second, third] = words.slice(i + 1, i + 4)
+    if (name === 'OVERFLOW' && first !== undefined) {
+      const chosen = first.toUpperCase()
+      if (chosen !== 'WRAP' && chosen !== 'SAT' && chosen !== 'FAIL') {
+        return { error: 'ERR Invalid OVERFLOW type specified' }
+      }
+      overflow = chosen
+      i += 2
+      continue
+    }
+    const hasAmount = name === 'SET' || name === 'INCRBY'
+    if ((name !== 'GET' && !hasAmount) || first === undefined || second === undefined) return errors.syntax
+    if (hasAmount && third === undefined) return errors.syntax
+    const field = readFieldName(first, second, keyspace.textSizeMax)
+    if ('error' in field) return field
+    const amount = hasAmount ? parseInteger(third as string) : 0n
+    if (amount === undefined) return errors.notInteger
+    actions.push({ name, field, amount, overflow })
+    i += hasAmount ? 4 : 3
+    yield
+  }
+  return actions
+}
+
+/** `u8` or `i16`, and an offset in bits, or in fields of this size after `#`. */
+function readFieldName(type: string, place: string, textSizeMax: number): Field | Refusal {
+  const [, sign, digits] = /^([iu])([1-9][0-9]?)$/.exec(type) ?? []
+  const size = Number(digits)
+  const isSigned = sign === 'i'
+  if (sign === undefined || size > (isSigned ? 64 : 63)) return wrongType
+  const number = parseInteger(place.replace(/^#/, ''))
+  const offset = Number(number ?? -1) * (place.startsWith('#') ? size : 1)
+  if (offset < 0 || offset + size > textSizeMax * 8) return wrongOffset
+  return { isSigned, size, offset }
+}
+
+/** Bits after the end of the text are zeros. */
+function readField(bits: Uint8Array, { isSigned, size, offset }: Field): bigint {
+  let number = 0n
+  for (let at = offset; at < offset + size; at++) {
+    number = (number << 1n) | BigInt(((bits[at >> 3] ?? 0) >> (7 - (at & 7))) & 1)
+  }
+  return isSigned ? BigInt.asIntN(size, number) : number
+}
+
+function writeField(bits: Uint8Array, { size, offset }: Field, number: bigint): void {
+  let left = BigInt.asUintN(size, number)
+  for (let at = offset + size - 1; at >= offset; at--) {
+    const mask = 0x80 >> (at & 7)
+    const byte = bits[at >> 3] as number
+    bits[at >> 3] = left & 1n ? byte | mask : byte & ~mask
+    left >>= 1n
+  }
+}
+
+/** Undefined if the number does not fit and may not change. */
+function fit(number: bigint, { isSigned, size }: Field, overflow: Overflow): bigint | undefined {
+  const wrapped = isSigned ? BigInt.asIntN(size, number) : BigInt.asUintN(size, number)
+  if (wrapped === number || overflow === 'WRAP') return wrapped
+  if (overflow === 'FAIL') return undefined
+  const top = 1n << BigInt(isSigned ? size - 1 : size)
+  if (number > 0n) return top - 1n
+  return isSigned ? -top : 0n
+}

@@ -1,0 +1,66 @@
+import type { Steps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import type { TypeName } from '../crdt/index.ts'
+import type { Keyspace } from './keyspace.ts'
+
+/** One command of the protocol. */
+export interface Command {
+  /**
+   * How many words a request has, with the name: exactly that many, or at least as many if it is negative.
+   */
+  readonly arity: number
+  /** Positions of the keys among the words: the first, the last (-1 is the last word), and the step between them. */
+  readonly keys?: readonly [first: number, last: number, step: number]
+  /** The type that all existing keys of the request must have. Any type if it is missing. */
+  readonly type?: TypeName
+  readonly isWrite?: boolean
+  /** `words` has the arguments after the name. Work that grows with them or with the data is done in steps. */
+  readonly run: (keyspace: Keyspace, words: readonly string[]) => Reply | Steps<Reply>
+}
+
+export type Refusal = { readonly error: string }
+
+/** The names of the types, as clients know them. */
+export const typeNames: Readonly<Record<TypeName, string>> = {
+  text: 'string',
+  set: 'set',
+  hash: 'hash',
+  sortedSet: 'zset',
+  list: 'list',
+  stream: 'stream',
+}
+
+/** Errors that several commands share, in the words of Redis: clients compare them. */
+export const errors: Readonly<Record<ErrorName, Refusal>> = {
+  syntax: { error: 'ERR syntax error' },
+  notInteger: { error: 'ERR value is not an integer or out of range' },
+  notFraction: { error: 'ERR value is not a valid float' },
+  wrongType: { error: 'WRONGTYPE Operation against a key holding the wrong kind of value' },
+  noKey: { error: 'ERR no such key' },
+  overflow: { error: 'ERR increment or decrement would overflow' },
+  notPositive: { error: 'ERR value is out of range, must be positive' },
+  // Not of Redis.
+  tooMuchWork: { error: 'ERR The request repeats too much work. Ask for less at a time.' },
+  keyTooLong: { error: 'ERR The name of the key is too long for so many elements' },
+  noLists: {
+    error: 'ERR Lists can only be changed while the cluster has one member, because they cannot merge',
+  },
+  noStreams: {
+    error: 'ERR Streams can only be changed while the cluster has one member, because they cannot merge',
+  },
+}
+
+type ErrorName =
+  | 'syntax'
+  | 'notInteger'
+  | 'notFraction'
+  | 'wrongType'
+  | 'noKey'
+  | 'overflow'
+  | 'notPositive'
+  | 'tooMuchWork'
+  | 'keyTooLong'
+  | 'noLists'
+  | 'noStreams'
+
+export const ok: Reply = { status: 'OK' }

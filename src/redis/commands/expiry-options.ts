@@ -1,0 +1,28 @@
+import type { Reply } from '../codec/index.ts'
+import { parseInteger } from '../crdt/index.ts'
+import { errors } from './command.ts'
+
+/** How commands give a time: seconds or milliseconds, from now or since 1970. */
+const units: Readonly<Record<string, { readonly scale: bigint; readonly isRelative: boolean }>> = {
+  EX: { scale: 1_000n, isRelative: true },
+  PX: { scale: 1n, isRelative: true },
+  EXAT: { scale: 1_000n, isRelative: false },
+  PXAT: { scale: 1n, isRelative: false },
+}
+
+export function isTimeOption(word: string): boolean {
+  return Object.hasOwn(units, word)
+}
+
+/** Milliseconds since 1970, or the error. `command` is its name in lower case. */
+export function readEnd(unit: string, text: string, nowMs: number, command: string): number | Reply {
+  const { scale, isRelative } = units[unit] as (typeof units)[string]
+  const amount = parseInteger(text)
+  if (amount === undefined) return errors.notInteger
+  const end = amount * scale + (isRelative ? BigInt(nowMs) : 0n)
+  // Beyond these, Redis would calculate with wrapped numbers.
+  if (end > 2n ** 63n - 1n || end < -(2n ** 63n)) {
+    return { error: `ERR invalid expire time in '${command}' command` }
+  }
+  return Number(end)
+}

@@ -1,0 +1,110 @@
+import { countInSteps, type Steps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { parseInteger } from '../crdt/index.ts'
+import { type Command, errors, ok } from './command.ts'
+import type { Keyspace } from './keyspace.ts'
+import { formatSum, parseLongDouble } from './long-double.ts'
+import { pickRandom } from './random-members.ts'
+import { listOf, pairsOf } from './reply-list.ts'
+
+const read = { keys: [1, 1, 1], type: 'hash' } as const
+const change = { ...read, isWrite: true } as const
+
+export const hashCommands: Readonly<Record<string, Command>> = {
+  HSET: { ...change, arity: -4, run: (keyspace, words) => setFields(keyspace, words, 'hset') },
+  HMSET: {
+    ...change,
+    arity: -4,
+    *run(keyspace, words) {
+      const reply = yield* setFields(keyspace, words, 'hmset')
+      return typeof reply === 'number' ? ok : reply
+    },
+  },
+  HSETNX: {
+    ...change,
+    arity: 4,
+    run: (keyspace, [key = '', field = '', text = '']) => {
+      if (keyspace.has(key, 'hash', field)) return 0
+      keyspace.setField(key, field, text)
+      return 1
+    },
+  },
+  HGET: { ...read, arity: 3, run: (keyspace, [key = '', field = '']) => keyspace.field(key, field) ?? null },
+  HMGET: {
+    ...read,
+    arity: -3,
+    run: (keyspace, [key = '', ...fields]) => listOf(fields, (field) => keyspace.field(key, field) ?? null),
+  },
+  HGETALL: { ...read, arity: 2, run: readAll },
+  HKEYS: { ...read, arity: 2, run: (keyspace, [key = '']) => listOf(keyspace.fields(key, 'hash'), String) },
+  HVALS: {
+    ...read,
+    arity: 2,
+    run: (keyspace, [key = '']) =>
+      listOf(keyspace.fields(key, 'hash'), (field) => keyspace.field(key, field) ?? null),
+  },
+  HLEN: { ...read, arity: 2, run: (keyspace, [key = '']) => keyspace.count(key, 'hash') },
+  HEXISTS: {
+    ...read,
+    arity: 3,
+    run: (keyspace, [key = '', field = '']) => Number(keyspace.has(key, 'hash', field)),
+  },
+  HSTRLEN: {
+    ...read,
+    arity: 3,
+    run: (keyspace, [key = '', field = '']) => (keyspace.field(key, field) ?? '').length,
+  },
+  HDEL: {
+    ...change,
+    arity: -3,
+    run: (keyspace, [key = '', ...fields]) =>
+      countInSteps(fields, (field) => keyspace.removeField(key, 'hash', field)),
+  },
+  HINCRBY: { ...change, arity: 4, run: addInteger },
+  HINCRBYFLOAT: { ...change, arity: 4, run: addFraction },
+  HRANDFIELD: {
+    ...read,
+    arity: -2,
+    run: (keyspace, [key = '', ...rest]) =>
+      pickRandom(keyspace, key, 'hash', rest, 'WITHVALUES', (field) => keyspace.field(key, field) ?? null),
+  },
+}
+
+function* readAll(keyspace: Keyspace, [key = '']: readonly string[]): Steps<Reply> {
+  const map = yield* pairsOf(keyspace.fields(key, 'hash'), (field) => keyspace.field(key, field) ?? null)
+  return 'error' in map ? map : { map }
+}
+
+function* setFields(
+  keyspace: Keyspace,
+  [key = '', ...words]: readonly string[],
+  command: string,
+): Steps<Reply> {
+  if (words.length % 2 === 1) return { error: `ERR wrong number of arguments for '${command}' command` }
+  let added = 0
+  for (let i = 0; i < words.length; i += 2) {
+    if (i > 0) yield
+    if (keyspace.setField(key, words[i] as string, words[i + 1] as string)) added++
+  }
+  return added
+}
+
+function addInteger(keyspace: Keyspace, [key = '', field = '', amount = '']: readonly string[]): Reply {
+  const number = parseInteger(amount)
+  if (number === undefined) return errors.notInteger
+  const sum = keyspace.add(key, 'hash', field, number)
+  if (sum === 'no integer') return { error: 'ERR hash value is not an integer' }
+  return sum === 'overflow' ? errors.overflow : sum
+}
+
+function addFraction(keyspace: Keyspace, [key = '', field = '', amount = '']: readonly string[]): Reply {
+  const number = parseLongDouble(amount)
+  if (number === undefined) return errors.notFraction
+  if (number === 'infinite') return { error: 'ERR value is NaN or Infinity' }
+  const before = parseLongDouble(keyspace.field(key, field) ?? '0')
+  if (before === undefined) return { error: 'ERR hash value is not a float' }
+  const text = formatSum(before, number)
+  if (text === undefined) return { error: 'ERR increment would produce NaN or Infinity' }
+  keyspace.setField(key, field, text)
+  return text
+}

@@ -1,0 +1,112 @@
+import { LoneValue } from '../clocks/index.ts'
+import { hasValue, type Place, type SharedData, type Update } from '../crdt/index.ts'
+
+/** A write is larger than it may be. `Journal` has undone nothing yet when it throws this. */
+export class TooLargeError extends Error {}
+
+/** One string with its key and field. Requests carry less, but a script can build such a string. */
+const valueBytesMax = 15 * 1024 * 1024
+/** What one command, script or transaction writes. Deletes do not count: the data itself bounds them. */
+const writtenBytesUsual = 512 * 1024 * 1024
+/** Any node allows so much, so most writes need not ask. */
+const writtenBytesMin = 16 * 1024 * 1024
+/** What a change takes besides its strings. */
+const changeBytes = 64
+
+/** Makes the changes of a keyspace, and can undo those of a transaction until it has ended. */
+export class Journal {
+  readonly #data: SharedData
+  readonly #keep: (update: Update) => void
+  /** The changes of the open transactions, and what each has replaced. */
+  #updates: Update[] = []
+  #replaced: Place<unknown>[] = []
+  /** Where the changes of the innermost transaction begin. -1 outside of one. */
+  #first = -1
+  #bytes = 0
+  /** Counts all changes, also those that were undone. */
+  changeCount = 0
+  /** Lowers a limit on a node with little memory. */
+  shareOf = (usualBytes: number): number => usualBytes
+
+  /** `keep` gets each change that can no longer be undone. */
+  constructor(data: SharedData, keep: (update: Update) => void) {
+    this.#data = data
+    this.#keep = keep
+  }
+
+  /** Errors: `TooLargeError`, only in a transaction. */
+  change(update: Update): void {
+    const { before } = this.#data.merge(update, true)
+    this.changeCount++
+    if (this.#first < 0) {
+      this.#keep(update)
+      return
+    }
+    const at = this.#updates.length - 1
+    const last = at >= this.#first ? this.#updates[at] : undefined
+    // A loop of APPEND or SETBIT would otherwise keep each version of its string.
+    if (last?.key === update.key && last.part === update.part && last.field === update.field) {
+      this.#bytes -= bytesOf(last)
+      this.#updates[at] = update
+    } else {
+      this.#updates.push(update)
+      this.#replaced.push(before)
+    }
+    const bytes = bytesOf(update)
+    this.#bytes += bytes
+    if (bytes > valueBytesMax + changeBytes)
+      throw new TooLargeError(
+        'ERR A value with its key and field can have at most 15 MiB. Nothing was changed.',
+      )
+    if (this.isTooMuch(this.#bytes)) throw tooMuchWritten()
+  }
+
+  /** Whether one transaction may not write so many bytes. */
+  isTooMuch(bytes: number): boolean {
+    return bytes > writtenBytesMin && bytes > this.shareOf(writtenBytesUsual)
+  }
+
+  /** If `run` throws, its changes are undone and nobody hears of them. Transactions can be nested. */
+  transact<Result>(run: () => Result): Result {
+    const outer = this.#first
+    this.#first = this.#updates.length
+    try {
+      return run()
+    } catch (error) {
+      this.#undo()
+      throw error
+    } finally {
+      this.#first = outer
+      if (outer < 0 && this.#updates.length > 0) this.#commit()
+    }
+  }
+
+  #undo(): void {
+    while (this.#updates.length > this.#first) {
+      const update = this.#updates.pop() as Update
+      this.#bytes -= bytesOf(update)
+      this.#data.restore({ ...update, place: this.#replaced.pop() } as Update)
+    }
+  }
+
+  #commit(): void {
+    const updates = this.#updates
+    this.#updates = []
+    this.#replaced = []
+    this.#bytes = 0
+    for (const update of updates) this.#keep(update)
+  }
+}
+
+export function tooMuchWritten(): TooLargeError {
+  return new TooLargeError(
+    'ERR A command, script or transaction can write at most 512 MiB, and less on a small node. Nothing was changed.',
+  )
+}
+
+/** 0 for a delete. Of concurrent values, only the last one counts. */
+function bytesOf({ key, field, place }: Update): number {
+  if (!hasValue(place)) return 0
+  const value = place instanceof LoneValue ? place.value : place.values.at(-1)?.value
+  return changeBytes + key.length + field.length + (typeof value === 'string' ? value.length : 0)
+}

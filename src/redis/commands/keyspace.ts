@@ -1,0 +1,453 @@
+import { eachInSteps, finish, type Steps } from '../../base/util/index.ts'
+import { type DottedValue, placeOf } from '../clocks/index.ts'
+import {
+  type Amount,
+  addToScore,
+  addToText,
+  type Elements,
+  emptyPlace,
+  type HashOrder,
+  hasValue,
+  integerIn,
+  isEntryField,
+  orderByHash,
+  orderByScore,
+  orderElements,
+  orderEntries,
+  type PartName,
+  type PartPlaces,
+  type Place,
+  remove,
+  type ScoreOrder,
+  type SharedData,
+  type SharedKey,
+  type StreamEntries,
+  type StreamGroup,
+  scoreOf,
+  type TextPlace,
+  type TypeName,
+  textOf,
+  type Update,
+  type Write,
+  write,
+} from '../crdt/index.ts'
+import { Journal } from './journal.ts'
+import { Watches } from './watches.ts'
+
+/** The types with members, fields or elements. */
+export type FieldsName = Exclude<TypeName, 'text'>
+
+/** What a command needs from the member that runs it. */
+export interface KeyspaceOwner {
+  /** Milliseconds since 1970. Commands of one transaction see the same time. */
+  readonly nowMs: number
+  /** The longest text, in bytes. */
+  readonly textSizeMax: number
+  /** No other member changes the data. Lists need this, because they cannot merge. */
+  readonly isOnlyWriter?: boolean
+  /** A number in [0, 1). */
+  random(): number
+  /** A new name for a write. */
+  nextWrite(): Write
+  /** Keeps a change on disk and sends it to the other replicas. */
+  keep(update: Update): void
+  /** No member's clock shows an earlier time. Only for requests that several members decide. */
+  readonly earliestMs?: number
+}
+
+/** A key with more elements is removed in steps. */
+const smallCountMax = 256
+/** Each change of an element stores the name of its key. For a long name, this limits name times elements. */
+const [shortNameSizeMax, repeatedNameBytesMax] = [1_024, 256 * 1024 * 1024]
+/** A sweep removes so many elements of large keys for each key that it may look at. */
+const sweptElementsPerKey = 10
+
+/** Whether a key with this name may have so many elements. */
+export function fitsName(key: string, count: number): boolean {
+  return key.length <= shortNameSizeMax || key.length * count <= repeatedNameBytesMax
+}
+
+/** The removal of an expired key, which takes several sweeps. It is void when the key has another expiry. */
+interface Sweeping {
+  readonly key: string
+  readonly end: SharedKey['end']
+  readonly steps: Steps<void>
+}
+
+/** The keys as commands see them: with one type each, and without those whose time is over. */
+export class Keyspace {
+  /** All changes go through it. */
+  readonly journal: Journal
+  readonly #data: SharedData
+  readonly #owner: KeyspaceOwner
+  /** As in Redis, they hear of a write that changes something, and of each write of a string or a field. */
+  readonly watches: Watches
+  /** Large keys that a string has replaced. It hides their elements until `removeReplaced`. */
+  #replaced: string[] = []
+  #sweeping: Sweeping | undefined
+  #firstMs: number | undefined
+
+  constructor(data: SharedData, owner: KeyspaceOwner) {
+    this.#data = data
+    this.#owner = owner
+    this.watches = new Watches(data)
+    this.journal = new Journal(data, (update) => owner.keep(update))
+  }
+
+  get nowMs(): number {
+    return this.#owner.nowMs
+  }
+
+  get textSizeMax(): number {
+    return this.#owner.textSizeMax
+  }
+
+  get takesLists(): boolean {
+    return this.#owner.isOnlyWriter === true
+  }
+
+  /** A number in [0, 1). */
+  random(): number {
+    return this.#owner.random()
+  }
+
+  /** The type of a key, or undefined if there is no such key. That counts as a use of the key. */
+  typeOf(key: string): TypeName | undefined {
+    this.#data.use(key, this.#second())
+    return this.peekType(key)
+  }
+
+  /** The same, without a use. */
+  peekType(key: string): TypeName | undefined {
+    return this.#live(key)?.type
+  }
+
+  /** Since the last use of the key on this member, or since its first request. */
+  idleSeconds(key: string): number {
+    return Math.max(0, this.#second() - this.#data.lastUse(key))
+  }
+
+  #second(): number {
+    this.#firstMs ??= this.nowMs
+    return ((this.nowMs - this.#firstMs) / 1_000) | 0
+  }
+
+  /** Whether others must leave the key alone. That is so for a while after its end, because the clocks of the members differ. */
+  isTaken(key: string): boolean {
+    const known = this.#data.key(key)
+    return known?.type !== undefined && known.endsAt > (this.#owner.earliestMs ?? this.nowMs)
+  }
+
+  /** The text of a key that is taken, also after its end. */
+  takenText(key: string): string {
+    return textOf(this.#data.key(key)?.place('text', '') ?? emptyPlace) ?? ''
+  }
+
+  /** When the key ends, in milliseconds since 1970: Infinity for never, undefined if there is no such key. */
+  endOf(key: string): number | undefined {
+    const known = this.#live(key)
+    return known?.type === undefined ? undefined : known.endsAt
+  }
+
+  text(key: string): string | undefined {
+    return this.#live(key)?.text
+  }
+
+  /** Replaces whatever is at the key. `endsAt` is Infinity for never, or 'keep'. */
+  setText(key: string, text: string, endsAt: number | 'keep' = Number.POSITIVE_INFINITY): void {
+    const known = this.#writable(key)
+    if (known?.type !== undefined && known.type !== 'text') {
+      if (known.elementCount > smallCountMax) this.#replaced.push(key)
+      else this.#removeParts(key, known, (part) => part !== 'expiry')
+    }
+    this.watches.touch(key)
+    this.#change(key, 'text', '', write(this.#place(key, 'text', ''), this.#owner.nextWrite(), text))
+    if (endsAt !== 'keep') this.setEnd(key, endsAt)
+  }
+
+  /** Whether `removeReplaced` has something to do. It must run before the command ends. */
+  get hasReplaced(): boolean {
+    return this.#replaced.length > 0
+  }
+
+  *removeReplaced(): Steps<void> {
+    for (const key of this.#replaced.splice(0)) {
+      const known = this.#data.key(key)
+      // A script that was undone can leave its key here.
+      if (known?.type === 'text')
+        yield* this.#removal(key, known, (part) => part !== 'text' && part !== 'expiry')
+    }
+  }
+
+  /** Whether a write must first remove many elements that have expired. */
+  hasLargeRemains(key: string): boolean {
+    const known = this.#data.key(key)
+    return known !== undefined && known.elementCount > smallCountMax && known.endsAt <= this.nowMs
+  }
+
+  /** All texts that were written to the key without knowledge of each other, and what they have replaced. */
+  textPlace(key: string): TextPlace {
+    return this.#place(key, 'text', '')
+  }
+
+  /**
+   * Replaces the texts of a key by `text`, or removes them, except for `kept`: some of those in `textPlace`. The end of the key
+   * stays.
+   */
+  replaceTexts(key: string, kept: readonly DottedValue<string>[], text: string | undefined): void {
+    const known = this.#writable(key)
+    // A type that is hidden could show when the last write is gone.
+    if (known !== undefined && text === undefined) {
+      this.#removeParts(key, known, (part) => part !== 'text' && part !== 'expiry')
+    }
+    const before = this.textPlace(key)
+    const after = text === undefined ? this.#removed(before) : write(before, this.#owner.nextWrite(), text)
+    const place = placeOf(after.seen, [...kept, ...after.values])
+    const { sums } = after
+    this.watches.touch(key)
+    this.#change(
+      key,
+      'text',
+      '',
+      sums === undefined ? place : { seen: place.seen, values: place.values, sums },
+    )
+  }
+
+  field(key: string, field: string): string | undefined {
+    return textOf(this.#place(key, 'hash', field))
+  }
+
+  /** Adds to the number in the text of a key or field, and returns the sum or what is wrong. */
+  add(key: string, part: 'text' | 'hash', field: string, amount: bigint): bigint | 'no integer' | 'overflow' {
+    this.#writable(key)
+    const before = this.#place(key, part, field)
+    const number = integerIn(before)
+    if (number === undefined) return 'no integer'
+    const place = addToText(before, this.#owner.nextWrite(), amount)
+    if (place === undefined) return 'overflow'
+    this.watches.touch(key)
+    this.#change(key, part, field, place)
+    return number + amount
+  }
+
+  /** Sets a field of a hash. Returns whether it is new. */
+  setField(key: string, field: string, text: string): boolean {
+    this.watches.touch(key)
+    return this.#set(key, 'hash', field, text)
+  }
+
+  /** Adds a member to a set. Returns whether it is new. */
+  addMember(key: string, member: string): boolean {
+    const isNew = this.#set(key, 'set', member, true as const)
+    if (isNew) this.watches.touch(key)
+    return isNew
+  }
+
+  score(key: string, member: string): number | undefined {
+    return scoreOf(this.#place(key, 'sortedSet', member))
+  }
+
+  /** Sets the score of a member. Returns whether the member is new. */
+  setScore(key: string, member: string, score: number): boolean {
+    if (this.score(key, member) !== score) this.watches.touch(key)
+    return this.#set(key, 'sortedSet', member, score)
+  }
+
+  /** Returns the new score, or undefined if it is no number: opposite infinities. */
+  addToScore(key: string, member: string, amount: number): number | undefined {
+    this.#writable(key)
+    const before = this.#place(key, 'sortedSet', member)
+    const name = this.#owner.nextWrite()
+    const added = addToScore(before, name, amount)
+    if (added === undefined) return undefined
+    // A sum that merges rounds in another order than Redis does. The only writer needs none.
+    const place = this.takesLists ? write(before, name, (scoreOf(before) ?? 0) + amount) : added
+    if (scoreOf(place) !== scoreOf(before)) this.watches.touch(key)
+    this.#change(key, 'sortedSet', member, place)
+    return scoreOf(place)
+  }
+
+  /** The members of a sorted set by their scores. It follows the changes of the set. */
+  order(key: string): ScoreOrder {
+    return this.#live(key)?.order ?? orderByScore([])
+  }
+
+  /** The elements of a list. They follow its changes. */
+  elements(key: string): Elements {
+    return this.#live(key)?.elements ?? orderElements([])
+  }
+
+  setElement(key: string, position: number, text: string): void {
+    this.watches.touch(key)
+    this.#set(key, 'list', `${position}`, text)
+  }
+
+  removeElement(key: string, position: number): void {
+    this.removeField(key, 'list', `${position}`)
+  }
+
+  /** The entries of a stream. They follow its changes. */
+  entries(key: string): StreamEntries {
+    return this.#live(key)?.entries ?? orderEntries()
+  }
+
+  /** The groups of a stream by their names. They follow its changes. */
+  groups(key: string): ReadonlyMap<string, StreamGroup> {
+    return this.#live(key)?.groups ?? new Map()
+  }
+
+  streamText(key: string, field: string): string | undefined {
+    return textOf(this.#place(key, 'stream', field))
+  }
+
+  setStreamText(key: string, field: string, text: string): void {
+    if (isEntryField(field) || this.count(key, 'stream') === 0) this.watches.touch(key)
+    this.#set(key, 'stream', field, text)
+  }
+
+  /** Whether the set, sorted set or hash has this member or field. */
+  has(key: string, part: FieldsName, field: string): boolean {
+    return hasValue(this.#place(key, part, field))
+  }
+
+  /** How many members or fields there are. */
+  count(key: string, part: FieldsName): number {
+    return this.#live(key)?.count(part) ?? 0
+  }
+
+  /** The members or fields, in no particular order. Valid until the next change. */
+  *fields(key: string, part: FieldsName): Iterable<string> {
+    for (const [field, place] of this.#live(key)?.places(part) ?? []) {
+      if (hasValue(place)) yield field
+    }
+  }
+
+  /** The members or fields by the hashes of their names. It follows the changes of the key. */
+  *byHash(key: string, part: FieldsName): Steps<HashOrder> {
+    const known = this.#live(key)
+    return known === undefined ? orderByHash([]) : yield* known.byHash(part)
+  }
+
+  /** Removes a member or field. Returns whether it was there. */
+  removeField(key: string, part: FieldsName, field: string): boolean {
+    const known = this.#live(key)
+    const place = this.#place(key, part, field)
+    if (known === undefined || !hasValue(place)) return false
+    if (part !== 'stream' || isEntryField(field)) this.watches.touch(key)
+    this.#change(key, part, field, this.#removed(place))
+    // A key without members is gone, with its expiry and what was hidden.
+    if (known.count(part) === 0) this.#removeParts(key, known, () => true)
+    return true
+  }
+
+  /** Returns whether the key was there. What is left of an expired one goes, too. */
+  *remove(key: string): Steps<boolean> {
+    const isThere = this.typeOf(key) !== undefined
+    if (isThere) this.watches.touch(key)
+    const known = this.#data.key(key)
+    if (known !== undefined && (isThere || this.hasLargeRemains(key)))
+      yield* this.#removal(key, known, () => true)
+    return isThere
+  }
+
+  /**
+   * Removes keys that have ended, so that they need no memory, and looks at about `countMax` keys. Returns false if there is more
+   * to do.
+   *
+   * `horizonMs`: this member has all changes that others have made up to then. One of them may have prolonged a key that ended
+   * later.
+   */
+  sweep(horizonMs: number, countMax: number): boolean {
+    if (this.#sweeping !== undefined) {
+      const { key, end, steps } = this.#sweeping
+      let isDone = this.#data.key(key)?.end !== end
+      const last = this.journal.changeCount + sweptElementsPerKey * countMax
+      while (!isDone && this.journal.changeCount < last) isDone = steps.next().done === true
+      if (isDone) this.#sweeping = undefined
+      return false
+    }
+    const { keys, isAll } = this.#data.endedKeys(Math.min(this.nowMs, horizonMs), countMax)
+    const last = this.journal.changeCount + sweptElementsPerKey * 2 * countMax
+    for (const key of keys) {
+      const known = this.#data.key(key)
+      if (known === undefined) continue
+      const isLarge = known.elementCount > smallCountMax
+      if (isLarge) this.#sweeping ??= { key, end: known.end, steps: this.#removal(key, known, () => true) }
+      if (isLarge || this.journal.changeCount >= last) this.#data.sweepAgain(key)
+      else this.#removeParts(key, known, () => true)
+    }
+    return isAll && this.#sweeping === undefined && this.journal.changeCount < last
+  }
+
+  /** Infinity for never. */
+  setEnd(key: string, endsAt: number): void {
+    const place = this.#place(key, 'expiry', '')
+    // Without an end, there is nothing to write down.
+    if (endsAt === Number.POSITIVE_INFINITY && place.values.length === 0) return
+    this.watches.touch(key)
+    this.#change(key, 'expiry', '', write(place, this.#owner.nextWrite(), endsAt))
+  }
+
+  /** The keys of a slot, in no particular order. */
+  keysOf(slot: number): readonly string[] {
+    return this.#data.liveKeysOf(slot, this.nowMs)
+  }
+
+  keyCountOf(slot: number): number {
+    return this.#data.liveCountOf(slot, this.nowMs)
+  }
+
+  #set<P extends FieldsName>(key: string, part: P, field: string, value: string | number | true): boolean {
+    this.#writable(key)
+    const place: Place<unknown> = this.#place(key, part, field)
+    const isNew = !hasValue(place)
+    this.#change(key, part, field, write(place, this.#owner.nextWrite(), value) as PartPlaces[P])
+    return isNew
+  }
+
+  #live(key: string): SharedKey | undefined {
+    const known = this.#data.key(key)
+    return known === undefined || known.endsAt <= this.nowMs ? undefined : known
+  }
+
+  /**
+   * The key for a write. What is left of an ended one is removed first, or it would come back with the new life. So is the end of
+   * a removed one: another member may have set it meanwhile.
+   */
+  #writable(key: string): SharedKey | undefined {
+    const known = this.#data.key(key)
+    if (known !== undefined && (known.endsAt <= this.nowMs || known.type === undefined)) {
+      this.#removeParts(key, known, () => true)
+    }
+    return known
+  }
+
+  #place<P extends PartName>(key: string, part: P, field: string): PartPlaces[P] {
+    return this.#live(key)?.place(part, field) ?? emptyPlace
+  }
+
+  #removeParts(key: string, known: SharedKey, isRemoved: (part: PartName) => boolean): void {
+    finish(this.#removal(key, known, isRemoved))
+  }
+
+  /** The expiry goes last, so an expired key stays hidden until it is gone. */
+  *#removal(key: string, known: SharedKey, isRemoved: (part: PartName) => boolean): Steps<void> {
+    for (const part of known.parts.filter(isRemoved)) {
+      const removeAt = ([field, place]: [string, Place<unknown>]): void => {
+        if (hasValue(place)) this.#change(key, part, field, this.#removed(known.place(part, field)))
+      }
+      if (part === 'text' || part === 'expiry') removeAt(['', known.place(part, '')])
+      // It can still have many places that were removed before.
+      else if (known.count(part) > 0) yield* eachInSteps(known.places(part), removeAt)
+    }
+  }
+
+  #removed<P extends Place<unknown>>(place: P): P {
+    return remove<unknown, Amount>(place, this.#owner.nextWrite()) as P
+  }
+
+  #change<P extends PartName>(key: string, part: P, field: string, place: PartPlaces[P]): void {
+    this.journal.change({ key, part, field, place })
+    this.#data.use(key, this.#second())
+  }
+}

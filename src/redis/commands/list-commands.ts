@@ -1,0 +1,297 @@
+import { eachInSteps, type Steps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { type Element, type Elements, positionFor, spread, textOf } from '../crdt/index.ts'
+import { type Command, errors, ok } from './command.ts'
+import type { Keyspace } from './keyspace.ts'
+import { parseIndex } from './numbers.ts'
+import { firstExisting, readPopFirst } from './pop-first.ts'
+
+const read = { keys: [1, 1, 1], type: 'list' } as const
+const change = { ...read, isWrite: true } as const
+
+/** How many elements are looked at in one go. */
+const portionSize = 500
+
+type Side = 'LEFT' | 'RIGHT'
+
+export const listCommands: Readonly<Record<string, Command>> = {
+  LPUSH: { ...change, arity: -3, run: (keyspace, words) => push(keyspace, words, 'LEFT') },
+  RPUSH: { ...change, arity: -3, run: (keyspace, words) => push(keyspace, words, 'RIGHT') },
+  LPUSHX: { ...change, arity: -3, run: (keyspace, words) => pushIfExists(keyspace, words, 'LEFT') },
+  RPUSHX: { ...change, arity: -3, run: (keyspace, words) => pushIfExists(keyspace, words, 'RIGHT') },
+  LPOP: { ...change, arity: -2, run: (keyspace, words) => pop(keyspace, words, 'LEFT') },
+  RPOP: { ...change, arity: -2, run: (keyspace, words) => pop(keyspace, words, 'RIGHT') },
+  LMPOP: { arity: -4, isWrite: true, run: popFirst },
+  LMOVE: {
+    keys: [1, 2, 1],
+    isWrite: true,
+    arity: 5,
+    run: (keyspace, [from = '', to = '', fromSide = '', toSide = '']) => {
+      const [first, second] = [sideOf(fromSide), sideOf(toSide)]
+      return first === undefined || second === undefined
+        ? errors.syntax
+        : move(keyspace, { key: from, side: first }, { key: to, side: second })
+    },
+  },
+  RPOPLPUSH: {
+    keys: [1, 2, 1],
+    isWrite: true,
+    arity: 3,
+    run: (keyspace, [from = '', to = '']) =>
+      move(keyspace, { key: from, side: 'RIGHT' }, { key: to, side: 'LEFT' }),
+  },
+  LLEN: { ...read, arity: 2, run: (keyspace, [key = '']) => keyspace.count(key, 'list') },
+  LRANGE: {
+    ...read,
+    arity: 4,
+    run: (keyspace, [key = '', ...words]) => {
+      const range = readRange(words, keyspace.count(key, 'list'))
+      return range === undefined
+        ? errors.notInteger
+        : keyspace
+            .elements(key)
+            .slice(...range)
+            .map(textIn)
+    },
+  },
+  LTRIM: {
+    ...change,
+    arity: 4,
+    *run(keyspace, [key = '', ...words]) {
+      const elements = keyspace.elements(key)
+      const range = readRange(words, elements.count)
+      if (range === undefined) return errors.notInteger
+      const removed = [...elements.slice(0, range[0]), ...elements.slice(range[1], elements.count)]
+      // As in Redis, also if all elements stay.
+      if (elements.count > 0) keyspace.watches.touch(key)
+      yield* removeAll(keyspace, key, removed)
+      return ok
+    },
+  },
+  LINDEX: {
+    ...read,
+    arity: 3,
+    run: (keyspace, [key = '', word = '']) => {
+      if (keyspace.typeOf(key) === undefined) return null
+      const element = elementAt(keyspace, key, word)
+      if (element === 'no integer') return errors.notInteger
+      return element === undefined ? null : textIn(element)
+    },
+  },
+  LSET: {
+    ...change,
+    arity: 4,
+    run: (keyspace, [key = '', word = '', text = '']) => {
+      if (keyspace.typeOf(key) === undefined) return errors.noKey
+      const element = elementAt(keyspace, key, word)
+      if (element === 'no integer') return errors.notInteger
+      if (element === undefined) return { error: 'ERR index out of range' }
+      keyspace.setElement(key, element.position, text)
+      return ok
+    },
+  },
+  LINSERT: { ...change, arity: 5, run: insert },
+  LREM: {
+    ...change,
+    arity: 4,
+    *run(keyspace, [key = '', count = '', text = '']) {
+      const number = parseIndex(count)
+      if (number === undefined) return errors.notInteger
+      const found: Element[] = []
+      yield* search(
+        keyspace.elements(key),
+        { text, isReverse: number < 0 },
+        (_, element) => found.push(element) === Math.abs(number),
+      )
+      yield* removeAll(keyspace, key, found)
+      return found.length
+    },
+  },
+  LPOS: { ...read, arity: -3, run: find },
+}
+
+function* push(keyspace: Keyspace, [key = '', ...texts]: readonly string[], side: Side): Steps<Reply> {
+  yield* eachInSteps(texts, (text) => pushOne(keyspace, key, text, side))
+  return keyspace.count(key, 'list')
+}
+
+function pushOne(keyspace: Keyspace, key: string, text: string, side: Side): void {
+  const elements = keyspace.elements(key)
+  // There is always a number left at the ends.
+  keyspace.setElement(key, positionFor(elements, side === 'LEFT' ? 0 : elements.count) as number, text)
+}
+
+function pushIfExists(keyspace: Keyspace, words: readonly string[], side: Side): Reply | Steps<Reply> {
+  return keyspace.typeOf(words[0] as string) === undefined ? 0 : push(keyspace, words, side)
+}
+
+function* pop(keyspace: Keyspace, [key = '', count, ...rest]: readonly string[], side: Side): Steps<Reply> {
+  if (rest.length > 0) {
+    return { error: `ERR wrong number of arguments for '${side === 'LEFT' ? 'lpop' : 'rpop'}' command` }
+  }
+  const number = count === undefined ? 1 : parseIndex(count)
+  if (number === undefined || number < 0) return errors.notPositive
+  const exists = keyspace.typeOf(key) !== undefined
+  if (count === undefined) return (yield* take(keyspace, key, side, 1))[0] ?? null
+  return exists ? yield* take(keyspace, key, side, number) : { noList: true }
+}
+
+/** Removes elements from an end. The one at the end comes first. */
+function* take(keyspace: Keyspace, key: string, side: Side, count: number): Steps<readonly string[]> {
+  const elements = keyspace.elements(key)
+  const taken =
+    side === 'LEFT'
+      ? elements.slice(0, count)
+      : [...elements.slice(elements.count - count, elements.count)].reverse()
+  yield* removeAll(keyspace, key, taken)
+  return taken.map(textIn)
+}
+
+function removeAll(keyspace: Keyspace, key: string, elements: readonly Element[]): Steps<void> {
+  return eachInSteps(elements, ({ position }) => keyspace.removeElement(key, position))
+}
+
+/** LMPOP: from the first of several lists that has elements. */
+function* popFirst(keyspace: Keyspace, words: readonly string[]): Steps<Reply> {
+  const request = readPopFirst(words, ['LEFT', 'RIGHT'])
+  if ('error' in request) return request
+  if (!keyspace.takesLists) return errors.noLists
+  const key = yield* firstExisting(keyspace, request.keys)
+  if (key === undefined) return { noList: true }
+  if (keyspace.typeOf(key) !== 'list') return errors.wrongType
+  return [key, yield* take(keyspace, key, request.from, request.count)]
+}
+
+interface End {
+  readonly key: string
+  readonly side: Side
+}
+
+function move(keyspace: Keyspace, from: End, to: End): Reply {
+  if (!keyspace.takesLists) return errors.noLists
+  if (keyspace.typeOf(from.key) === undefined) return null
+  if ([from, to].some(({ key }) => (keyspace.typeOf(key) ?? 'list') !== 'list')) return errors.wrongType
+  const elements = keyspace.elements(from.key)
+  const element = elements.at(from.side === 'LEFT' ? 0 : elements.count - 1) as Element
+  const text = textIn(element)
+  // First the new place: a list that has no element for a moment would lose its expiry.
+  pushOne(keyspace, to.key, text, to.side)
+  keyspace.removeElement(from.key, element.position)
+  return text
+}
+
+function* insert(
+  keyspace: Keyspace,
+  [key = '', where = '', pivot = '', text = '']: readonly string[],
+): Steps<Reply> {
+  const isAfter = where.toUpperCase() === 'AFTER'
+  if (!isAfter && where.toUpperCase() !== 'BEFORE') return errors.syntax
+  if (keyspace.typeOf(key) === undefined) return 0
+  const elements = keyspace.elements(key)
+  let index = -1
+  yield* search(elements, { text: pivot, isReverse: false }, (at) => {
+    index = isAfter ? at + 1 : at
+    return true
+  })
+  if (index < 0) return -1
+  let position = positionFor(elements, index)
+  if (position === undefined) {
+    yield* makeRoom(keyspace, key, index)
+    position = positionFor(elements, index) as number
+  }
+  keyspace.setElement(key, position, text)
+  return elements.count
+}
+
+function* makeRoom(keyspace: Keyspace, key: string, index: number): Steps<void> {
+  const elements = keyspace.elements(key)
+  const { first, positions } = spread(elements, index)
+  const moved = elements.slice(first, first + positions.length)
+  for (const [i, position] of positions.entries()) {
+    keyspace.setElement(key, position, textIn(moved[i] as Element))
+    yield
+  }
+  const kept = new Set(positions)
+  yield* removeAll(
+    keyspace,
+    key,
+    moved.filter(({ position }) => !kept.has(position)),
+  )
+}
+
+function* find(keyspace: Keyspace, [key = '', text = '', ...options]: readonly string[]): Steps<Reply> {
+  const given = new Map<string, number>()
+  for (let i = 0; i < options.length; i += 2) {
+    const name = (options[i] as string).toUpperCase()
+    if (!/^(RANK|COUNT|MAXLEN)$/.test(name) || i + 1 === options.length) return errors.syntax
+    const number = parseIndex(options[i + 1] as string)
+    if ((number ?? -1) < 0 && name !== 'RANK') return { error: `ERR ${name} can't be negative` }
+    if (number === undefined) return errors.notInteger
+    if (number === 0 && name === 'RANK') return { error: rankIsZero }
+    given.set(name, number)
+  }
+  const rank = given.get('RANK') ?? 1
+  const most = given.get('COUNT') ?? 1
+  const found: number[] = []
+  let left = Math.abs(rank) - 1
+  const wanted = { text, isReverse: rank < 0, compared: given.get('MAXLEN') ?? 0 }
+  yield* search(keyspace.elements(key), wanted, (index) => left-- <= 0 && found.push(index) === most)
+  return given.has('COUNT') ? found : (found[0] ?? null)
+}
+
+const rankIsZero =
+  "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... " +
+  'or use negative to start from the end of the list'
+
+interface Search {
+  readonly text: string
+  readonly isReverse: boolean
+  /** How many elements are looked at, or 0 for all. */
+  readonly compared?: number
+}
+
+/** Visits the elements with a text, from one end to the other, until `visit` returns true. */
+function* search(
+  elements: Elements,
+  { text, isReverse, compared = 0 }: Search,
+  visit: (index: number, element: Element) => boolean,
+): Steps<void> {
+  const end = compared === 0 ? elements.count : Math.min(elements.count, compared)
+  // The first match is often near.
+  for (let first = 0; first < end; first += portionSize) {
+    const last = Math.min(end, first + portionSize)
+    const start = isReverse ? elements.count - last : first
+    const portion = elements.slice(start, start + last - first)
+    for (let i = 0; i < portion.length; i++) {
+      const at = isReverse ? portion.length - 1 - i : i
+      const element = portion[at] as Element
+      if (textIn(element) === text && visit(start + at, element)) return
+    }
+    yield
+  }
+}
+
+function textIn({ place }: Element): string {
+  return textOf(place) ?? ''
+}
+
+/** `[first, end)` of a list with `count` elements. Below 0, clients count from the end. */
+function readRange([first = '', last = '']: readonly string[], count: number): [number, number] | undefined {
+  const [from, to] = [parseIndex(first), parseIndex(last)]
+  if (from === undefined || to === undefined) return undefined
+  const start = Math.max(0, from < 0 ? from + count : from)
+  const end = Math.min(count, (to < 0 ? to + count : to) + 1)
+  return start < end ? [start, end] : [0, 0]
+}
+
+function elementAt(keyspace: Keyspace, key: string, word: string): Element | undefined | 'no integer' {
+  const index = parseIndex(word)
+  if (index === undefined) return 'no integer'
+  const elements = keyspace.elements(key)
+  return elements.at(index < 0 ? index + elements.count : index)
+}
+
+function sideOf(word: string): Side | undefined {
+  const side = word.toUpperCase()
+  return side === 'LEFT' || side === 'RIGHT' ? side : undefined
+}

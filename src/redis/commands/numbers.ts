@@ -1,0 +1,19 @@
+import { parseInteger } from '../crdt/index.ts'
+
+/** An integer in its shortest form, or undefined. It is for counts and positions: beyond 2^53 it is not exact. */
+export function parseIndex(text: string): number | undefined {
+  if (/^[0-9]$/.test(text)) return Number(text)
+  const number = parseInteger(text)
+  return number === undefined ? undefined : Number(number)
+}
+
+/** A fraction, also as `1e3`, `inf` or `-Infinity`, or undefined. */
+export function parseFraction(text: string): number | undefined {
+  if (/^[+-]?inf(inity)?$/i.test(text)) {
+    return text.startsWith('-') ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY
+  }
+  // Each digit has one place in the pattern. Otherwise a long text of digits would be tried in very many ways.
+  if (!/^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)(e[+-]?[0-9]+)?$/i.test(text)) return undefined
+  const number = Number(text)
+  return Number.isFinite(number) ? number : undefined
+}

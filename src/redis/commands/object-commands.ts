@@ -1,0 +1,69 @@
+import type { Reply } from '../codec/index.ts'
+import { parseInteger } from '../crdt/index.ts'
+import type { Command } from './command.ts'
+import type { FieldsName, Keyspace } from './keyspace.ts'
+
+export const objectCommands: Readonly<Record<string, Command>> = {
+  OBJECT: { keys: [2, 2, 1], arity: -2, run: describe },
+}
+
+/** Above these sizes, Redis stores a key in another way. */
+const [shortText, smallText, smallCount, smallSortedCount] = [44, 64, 512, 128]
+
+/** Tools show the encoding. Quorate stores keys in one way only. */
+function describe(keyspace: Keyspace, [what = '', key, ...rest]: readonly string[]): Reply {
+  const name = what.toLowerCase()
+  if (!/^(encoding|freq|idletime|refcount)$/.test(name)) {
+    return { error: `ERR unknown subcommand '${what}'. Try OBJECT HELP.` }
+  }
+  if (key === undefined || rest.length > 0) {
+    return { error: `ERR wrong number of arguments for 'object|${name}' command` }
+  }
+  if (keyspace.peekType(key) === undefined) return null
+  if (name === 'encoding') return encodingOf(keyspace, key)
+  if (name === 'idletime') return keyspace.idleSeconds(key)
+  if (name === 'refcount') return 1
+  return { error: 'ERR An LFU maxmemory policy is not selected, access frequency not tracked.' }
+}
+
+/** As Redis 7.0 stores a new key with this content. */
+function encodingOf(keyspace: Keyspace, key: string): string {
+  const type = keyspace.peekType(key)
+  switch (type) {
+    case 'set': {
+      const isSmall = keyspace.count(key, type) <= smallCount
+      return isSmall && hasOnly(keyspace, key, type, (text) => parseInteger(text) !== undefined)
+        ? 'intset'
+        : 'hashtable'
+    }
+    case 'hash': {
+      const isSmall = keyspace.count(key, type) <= smallCount
+      const isShort = (field: string): boolean =>
+        field.length <= smallText && (keyspace.field(key, field) ?? '').length <= smallText
+      return isSmall && hasOnly(keyspace, key, type, isShort) ? 'listpack' : 'hashtable'
+    }
+    case 'sortedSet': {
+      const isSmall = keyspace.count(key, type) <= smallSortedCount
+      return isSmall && hasOnly(keyspace, key, type, ({ length }) => length <= smallText)
+        ? 'listpack'
+        : 'skiplist'
+    }
+    case 'list':
+      return 'quicklist'
+    case 'stream':
+      return 'stream'
+  }
+  const text = keyspace.text(key) ?? ''
+  if (parseInteger(text) !== undefined) return 'int'
+  return text.length <= shortText ? 'embstr' : 'raw'
+}
+
+function hasOnly(
+  keyspace: Keyspace,
+  key: string,
+  type: FieldsName,
+  condition: (text: string) => boolean,
+): boolean {
+  for (const field of keyspace.fields(key, type)) if (!condition(field)) return false
+  return true
+}

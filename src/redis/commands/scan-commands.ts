@@ -1,0 +1,117 @@
+import { filterInSteps, mapInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
+import { formatDouble, type Reply } from '../codec/index.ts'
+import { slotCount } from '../crdt/index.ts'
+import { type Command, errors, typeNames } from './command.ts'
+import { Glob } from './glob.ts'
+import type { FieldsName, Keyspace } from './keyspace.ts'
+import { parseIndex } from './numbers.ts'
+import { listOf, pairsOf, ReplyList } from './reply-list.ts'
+
+/** Collections up to this size are answered in one go, as Redis does. */
+const smallCountMax = 128
+
+export const scanCommands: Readonly<Record<string, Command>> = {
+  SCAN: { arity: -2, run: scanKeys },
+  HSCAN: scanWith('hash', (keyspace, key, field) => keyspace.field(key, field) ?? ''),
+  SSCAN: scanWith('set'),
+  ZSCAN: scanWith('sortedSet', (keyspace, key, member) => formatDouble(keyspace.score(key, member) ?? 0)),
+}
+
+/** The cursor is the next slot. A key never changes its slot, so a complete scan finds each key that was there all the time. */
+function* scanKeys(keyspace: Keyspace, [cursor = '', ...words]: readonly string[]): Steps<Reply> {
+  if (!isCursor(cursor)) return invalidCursor
+  const options = readOptions(words)
+  if ('error' in options) return options
+  const { glob, type } = options
+  const isWanted = (key: string): boolean =>
+    glob?.matches(key) !== false &&
+    (type === undefined || typeNames[keyspace.peekType(key) ?? 'text'] === type)
+  const found = new ReplyList()
+  let slot = Number(cursor)
+  for (let seen = 0; slot < slotCount && seen < options.count && !found.isFull; slot++) {
+    const keys = keyspace.keysOf(slot)
+    if (keys.length === 0) continue
+    seen += keys.length
+    yield* someInSteps(keys, (key) => isWanted(key) && found.add(key))
+    yield
+  }
+  return found.isFull ? found.reply : [slot >= slotCount ? '0' : `${slot}`, found.reply]
+}
+
+/** `detailOf` gives what follows each field. */
+function scanWith(
+  part: FieldsName,
+  detailOf?: (keyspace: Keyspace, key: string, field: string) => string,
+): Command {
+  return {
+    keys: [1, 1, 1],
+    type: part,
+    arity: -3,
+    *run(keyspace, [key = '', cursor = '', ...words]) {
+      if (!isCursor(cursor)) return invalidCursor
+      if (keyspace.typeOf(key) === undefined) return ['0', []]
+      const options = readOptions(words)
+      if ('error' in options) return options
+      if (options.type !== undefined) return errors.syntax
+      const { fields, next } = yield* fieldsFrom(keyspace, key, part, Number(cursor), options.count)
+      const wanted = yield* filterInSteps(fields, (field) => options.glob?.matches(field) !== false)
+      const found = yield* detailOf === undefined
+        ? listOf(wanted, String)
+        : pairsOf(wanted, (field) => detailOf(keyspace, key, field))
+      return 'error' in found ? found : [next, found]
+    },
+  }
+}
+
+/** The cursor is the next hash. What stays has the same one, so a complete scan finds it. */
+function* fieldsFrom(
+  keyspace: Keyspace,
+  key: string,
+  part: FieldsName,
+  cursor: number,
+  count: number,
+): Steps<{ readonly fields: readonly string[]; readonly next: string }> {
+  if (cursor === 0 && keyspace.count(key, part) <= Math.max(count, smallCountMax)) {
+    return { fields: yield* mapInSteps(keyspace.fields(key, part), String), next: '0' }
+  }
+  const order = yield* keyspace.byHash(key, part)
+  const first = order.countBefore(({ hash }) => hash < cursor)
+  const last = order.at(Math.min(first + count, order.count) - 1)
+  // With all that have the same hash, because the next step begins after it.
+  const end = last === undefined ? first : order.countBefore(({ hash }) => hash <= last.hash)
+  return {
+    fields: order.slice(first, end).map(({ field }) => field),
+    next: last === undefined || end >= order.count ? '0' : `${last.hash + 1}`,
+  }
+}
+
+function isCursor(text: string): boolean {
+  return /^[0-9]{1,20}$/.test(text)
+}
+
+const invalidCursor: Reply = { error: 'ERR invalid cursor' }
+
+interface ScanOptions {
+  readonly count: number
+  readonly glob: Glob | undefined
+  readonly type: string | undefined
+}
+
+function readOptions(options: readonly string[]): ScanOptions | { readonly error: string } {
+  let [count, pattern, type]: [number, string | undefined, string | undefined] = [10, undefined, undefined]
+  for (let i = 0; i < options.length; i += 2) {
+    const value = options[i + 1]
+    const name = options[i]?.toUpperCase()
+    if (value === undefined) return errors.syntax
+    if (name === 'COUNT') {
+      const number = parseIndex(value)
+      if (number === undefined) return errors.notInteger
+      if (number < 1) return errors.syntax
+      count = number
+    } else if (name === 'MATCH') pattern = value
+    else if (name === 'TYPE') type = value.toLowerCase()
+    else return errors.syntax
+  }
+  const glob = pattern === undefined ? undefined : Glob.parse(pattern)
+  return glob !== undefined && 'error' in glob ? glob : { count, glob, type }
+}

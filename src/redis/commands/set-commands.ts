@@ -1,0 +1,168 @@
+import {
+  countInSteps,
+  eachInSteps,
+  filterInSteps,
+  mapInSteps,
+  type Steps,
+  StringMap,
+  StringSet,
+  someInSteps,
+} from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { type Command, errors } from './command.ts'
+import { fitsName, type Keyspace } from './keyspace.ts'
+import { parseIndex } from './numbers.ts'
+import { pickRandom, randomFields } from './random-members.ts'
+import { listOf } from './reply-list.ts'
+
+const read = { keys: [1, 1, 1], type: 'set' } as const
+const change = { ...read, isWrite: true } as const
+const readMany = { keys: [1, -1, 1], type: 'set' } as const
+
+type Combine = (keyspace: Keyspace, keys: readonly string[]) => Steps<readonly string[]>
+
+export const setCommands: Readonly<Record<string, Command>> = {
+  SADD: {
+    ...change,
+    arity: -3,
+    run: (keyspace, [key = '', ...members]) =>
+      countInSteps(members, (member) => keyspace.addMember(key, member)),
+  },
+  SREM: {
+    ...change,
+    arity: -3,
+    run: (keyspace, [key = '', ...members]) =>
+      countInSteps(members, (member) => keyspace.removeField(key, 'set', member)),
+  },
+  SMEMBERS: { ...read, arity: 2, run: (keyspace, [key = '']) => asSet(membersOf(keyspace, key)) },
+  SCARD: { ...read, arity: 2, run: (keyspace, [key = '']) => keyspace.count(key, 'set') },
+  SISMEMBER: {
+    ...read,
+    arity: 3,
+    run: (keyspace, [key = '', member = '']) => Number(keyspace.has(key, 'set', member)),
+  },
+  SMISMEMBER: {
+    ...read,
+    arity: -3,
+    run: (keyspace, [key = '', ...members]) =>
+      listOf(members, (member) => Number(keyspace.has(key, 'set', member))),
+  },
+  SMOVE: { keys: [1, 2, 1], isWrite: true, arity: 4, run: move },
+  SPOP: { ...change, arity: -2, run: pop },
+  SRANDMEMBER: {
+    ...read,
+    arity: -2,
+    run: (keyspace, [key = '', ...rest]) => pickRandom(keyspace, key, 'set', rest),
+  },
+  SUNION: { ...readMany, arity: -2, run: (keyspace, keys) => asSet(union(keyspace, keys)) },
+  SINTER: { ...readMany, arity: -2, run: (keyspace, keys) => asSet(intersection(keyspace, keys)) },
+  SDIFF: { ...readMany, arity: -2, run: (keyspace, keys) => asSet(difference(keyspace, keys)) },
+  SUNIONSTORE: storeWith(union),
+  SINTERSTORE: storeWith(intersection),
+  SDIFFSTORE: storeWith(difference),
+  SINTERCARD: { arity: -3, run: intersectionCount },
+}
+
+function move(keyspace: Keyspace, [from = '', to = '', member = '']: readonly string[]): Reply {
+  if (keyspace.typeOf(from) === undefined) return 0
+  if ([from, to].some((key) => (keyspace.typeOf(key) ?? 'set') !== 'set')) return errors.wrongType
+  if (!keyspace.has(from, 'set', member)) return 0
+  if (from === to) return 1
+  keyspace.removeField(from, 'set', member)
+  keyspace.addMember(to, member)
+  return 1
+}
+
+function* pop(keyspace: Keyspace, [key = '', count, ...rest]: readonly string[]): Steps<Reply> {
+  if (rest.length > 0) return errors.syntax
+  const number = count === undefined ? 1 : parseIndex(count)
+  if (number === undefined || number < 0) return errors.notPositive
+  const popped = yield* randomFields(keyspace, key, 'set', number)
+  yield* eachInSteps(popped, (member) => keyspace.removeField(key, 'set', member))
+  return count === undefined ? (popped[0] ?? null) : { set: popped }
+}
+
+/** The key for the result may have any type: it is replaced. */
+function storeWith(combine: Combine): Command {
+  return {
+    keys: [2, -1, 1],
+    type: 'set',
+    isWrite: true,
+    arity: -3,
+    *run(keyspace, [to = '', ...keys]) {
+      const members = yield* combine(keyspace, keys)
+      if (!fitsName(to, members.length)) return errors.keyTooLong
+      yield* keyspace.remove(to)
+      yield* eachInSteps(members, (member) => keyspace.addMember(to, member))
+      return members.length
+    },
+  }
+}
+
+function* asSet(members: Steps<readonly string[]>): Steps<Reply> {
+  return { set: yield* members }
+}
+
+function membersOf(keyspace: Keyspace, key: string): Steps<readonly string[]> {
+  return mapInSteps(keyspace.fields(key, 'set'), String)
+}
+
+function* union(keyspace: Keyspace, keys: readonly string[]): Steps<readonly string[]> {
+  const all = new StringSet()
+  for (const key of yield* distinct(keys)) {
+    yield* eachInSteps(keyspace.fields(key, 'set'), (member) => all.add(member))
+    yield
+  }
+  return yield* mapInSteps(all, String)
+}
+
+/** What is left is never larger than the next set, so the work is at most the size of all sets. */
+function* intersection(keyspace: Keyspace, keys: readonly string[]): Steps<readonly string[]> {
+  const sets = yield* mapInSteps(yield* distinct(keys), (key) => ({ key, count: keyspace.count(key, 'set') }))
+  const smallest = sets.reduce((one, other) => (other.count < one.count ? other : one)).key
+  let left = yield* membersOf(keyspace, smallest)
+  for (const { key } of sets) {
+    if (key !== smallest) left = yield* filterInSteps(left, (member) => keyspace.has(key, 'set', member))
+    yield
+  }
+  return left
+}
+
+function* difference(
+  keyspace: Keyspace,
+  [first = '', ...others]: readonly string[],
+): Steps<readonly string[]> {
+  const left = new StringMap<number>()
+  yield* eachInSteps(keyspace.fields(first, 'set'), (member) => left.set(member, 1))
+  for (const key of yield* distinct(others)) yield* subtract(keyspace, left, key)
+  return yield* mapInSteps(left.keys(), String)
+}
+
+/** Removes the members of a set or sorted set from `left`. It walks the smaller of the two. */
+export function* subtract(keyspace: Keyspace, left: StringMap<number>, key: string): Steps<void> {
+  const type = keyspace.typeOf(key) === 'sortedSet' ? 'sortedSet' : 'set'
+  const members = keyspace.count(key, type) < left.size ? keyspace.fields(key, type) : left.keys()
+  yield* eachInSteps(members, (member) => keyspace.has(key, type, member) && left.delete(member))
+  yield
+}
+
+export function* distinct(keys: readonly string[]): Steps<StringSet> {
+  const all = new StringSet()
+  yield* eachInSteps(keys, (key) => all.add(key))
+  return all
+}
+
+function* intersectionCount(keyspace: Keyspace, [count = '', ...words]: readonly string[]): Steps<Reply> {
+  const number = parseIndex(count)
+  if (number === undefined || number < 1) return { error: 'ERR numkeys should be greater than 0' }
+  if (number > words.length) return { error: "ERR Number of keys can't be greater than number of args" }
+  const keys = words.slice(0, number)
+  const [option, limit, ...rest] = words.slice(number)
+  if (option !== undefined && (option.toUpperCase() !== 'LIMIT' || limit === undefined || rest.length > 0))
+    return errors.syntax
+  const most = limit === undefined ? 0 : parseIndex(limit)
+  if (most === undefined || most < 0) return { error: "ERR LIMIT can't be negative" }
+  if (yield* someInSteps(keys, (key) => (keyspace.typeOf(key) ?? 'set') !== 'set')) return errors.wrongType
+  const found = (yield* intersection(keyspace, keys)).length
+  return most === 0 ? found : Math.min(found, most)
+}

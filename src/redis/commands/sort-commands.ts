@@ -1,0 +1,181 @@
+import { eachInSteps, mapInSteps, type Steps, someInSteps, sortInSteps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { textOf } from '../crdt/index.ts'
+import { type Command, errors, type Refusal } from './command.ts'
+import { tooMuchWritten } from './journal.ts'
+import { fitsName, type Keyspace } from './keyspace.ts'
+import { parseFraction, parseIndex } from './numbers.ts'
+import { ReplyList } from './reply-list.ts'
+
+export const sortCommands: Readonly<Record<string, Command>> = {
+  SORT: { keys: [1, 1, 1], isWrite: true, arity: -2, run: (keyspace, words) => sort(keyspace, words, true) },
+  SORT_RO: { keys: [1, 1, 1], arity: -2, run: (keyspace, words) => sort(keyspace, words, false) },
+}
+
+export interface SortOptions {
+  /** Names the keys whose texts are compared instead of the elements. */
+  readonly by: string | undefined
+  readonly isReverse: boolean
+  /** As texts, not as numbers. */
+  readonly isText: boolean
+  readonly limit: readonly [offset: number, count: number]
+  /** What is shown for each element. */
+  readonly shown: readonly string[]
+  /** The key for the result. */
+  readonly target: string | undefined
+}
+
+/** How many texts GET can show. Without a limit, a short request could fill the memory. */
+const shownCountMax = 5_000_000
+/** The bytes of all names that patterns stand for. */
+const namedBytesMax = 512 * 1024 * 1024
+
+interface Item {
+  readonly element: string
+  /** What counts for the order. */
+  readonly text: string | undefined
+  readonly number: number
+}
+
+/** `words`: those after the key. */
+export function readSortOptions(words: readonly string[], mayStore: boolean): SortOptions | Refusal {
+  let options: SortOptions = {
+    ...{ by: undefined, isReverse: false, isText: false },
+    ...{ limit: [0, -1], shown: [], target: undefined },
+  }
+  const shown: string[] = []
+  for (let i = 0; i < words.length; i++) {
+    const option = (words[i] as string).toUpperCase()
+    const [value, second] = words.slice(i + 1, i + 3)
+    if (option === 'ASC' || option === 'DESC') options = { ...options, isReverse: option === 'DESC' }
+    else if (option === 'ALPHA') options = { ...options, isText: true }
+    else if (option === 'LIMIT' && second !== undefined) {
+      const limit = [value as string, second].map(parseIndex)
+      if (!limit.every((number) => number !== undefined)) return errors.notInteger
+      options = { ...options, limit: [limit[0] as number, limit[1] as number] }
+      i += 2
+    } else if (value === undefined) return errors.syntax
+    else {
+      i++
+      if (option === 'BY') options = { ...options, by: value }
+      else if (option === 'GET') shown.push(value)
+      else if (option === 'STORE' && mayStore) options = { ...options, target: value }
+      else return errors.syntax
+    }
+  }
+  return { ...options, shown }
+}
+
+function* sort(keyspace: Keyspace, [key = '', ...words]: readonly string[], mayStore: boolean): Steps<Reply> {
+  const options = readSortOptions(words, mayStore)
+  if ('error' in options) return options
+  const { by, target, shown } = options
+  const elements = yield* elementsOf(keyspace, key, options)
+  if (elements === undefined) return errors.wrongType
+  if (target !== undefined && !keyspace.takesLists) return errors.noLists
+  if (elements.length * (by?.length ?? 0) > namedBytesMax) return errors.tooMuchWork
+  let items = yield* mapInSteps(elements, (element) => itemOf(keyspace, element, options))
+  // A pattern without a star is the same for all: it means that the order does not matter.
+  const isSorted = by === undefined || by.includes('*')
+  if (isSorted && !options.isText && items.some(({ number }) => Number.isNaN(number))) {
+    return { error: "ERR One or more scores can't be converted into double" }
+  }
+  if (isSorted)
+    items = yield* sortInSteps(
+      items,
+      (one, other) => compare(one, other, options) * (options.isReverse ? -1 : 1),
+    )
+  const chosen = cut(items, options.limit)
+  if (chosen.length * shown.length > shownCountMax) return { error: 'ERR value is out of range' }
+  const patternBytes = shown.reduce((sum, { length }) => sum + length, 0)
+  const namedBytes = chosen.reduce(
+    (sum, { element }) => sum + shown.length * element.length + patternBytes,
+    0,
+  )
+  if (namedBytes > namedBytesMax) return errors.tooMuchWork
+  const list = new ReplyList()
+  const patterns = shown.length === 0 ? ['#'] : shown
+  for (const { element } of chosen) {
+    if (yield* someInSteps(patterns, (pattern) => list.add(lookUp(keyspace, pattern, element) ?? null))) break
+    yield
+  }
+  const { reply } = list
+  return target === undefined || 'error' in reply
+    ? reply
+    : yield* store(keyspace, target, reply as (string | null)[])
+}
+
+function* store(keyspace: Keyspace, target: string, texts: readonly (string | null)[]): Steps<Reply> {
+  if (!fitsName(target, texts.length)) return errors.keyTooLong
+  const bytes = texts.reduce((sum, text) => sum + (text?.length ?? 0), 0)
+  if (keyspace.journal.isTooMuch(bytes)) return { error: tooMuchWritten().message }
+  yield* keyspace.remove(target)
+  let position = 0
+  yield* eachInSteps(texts, (text) => keyspace.setElement(target, position++, text ?? ''))
+  return texts.length
+}
+
+/** Undefined if the key has another type. */
+function* elementsOf(
+  keyspace: Keyspace,
+  key: string,
+  { by, isReverse, target }: SortOptions,
+): Steps<readonly string[] | undefined> {
+  switch (keyspace.typeOf(key)) {
+    case undefined:
+      return []
+    case 'list': {
+      const elements = yield* mapInSteps(keyspace.elements(key), ({ place }) => textOf(place) ?? '')
+      return by?.includes('*') === false && isReverse ? elements.reverse() : elements
+    }
+    case 'set': {
+      const members = yield* mapInSteps(keyspace.fields(key, 'set'), String)
+      return by?.includes('*') === false && target !== undefined
+        ? yield* sortInSteps(members, compareTexts)
+        : members
+    }
+    case 'sortedSet': {
+      const members = yield* mapInSteps(keyspace.order(key), ({ member }) => member)
+      return by?.includes('*') === false && isReverse ? members.reverse() : members
+    }
+  }
+  return undefined
+}
+
+function itemOf(keyspace: Keyspace, element: string, { by, isText }: SortOptions): Item {
+  const text = by === undefined ? element : lookUp(keyspace, by, element)
+  const number = isText || text === undefined ? 0 : text === '' ? 0 : (parseFraction(text) ?? Number.NaN)
+  return { element, text, number }
+}
+
+function compare(one: Item, other: Item, { isText }: SortOptions): number {
+  if (isText) return compareTexts(one.text, other.text)
+  return one.number === other.number
+    ? compareTexts(one.element, other.element)
+    : one.number < other.number
+      ? -1
+      : 1
+}
+
+/** A missing text comes first. */
+function compareTexts(one: string | undefined, other: string | undefined): number {
+  if (one === other) return 0
+  return one === undefined || (other !== undefined && one < other) ? -1 : 1
+}
+
+function cut(items: readonly Item[], [offset, count]: SortOptions['limit']): readonly Item[] {
+  const first = Math.max(0, offset)
+  return items.slice(first, count < 0 ? items.length : first + count)
+}
+
+/** `#` is the element, `name:*` a text, and `name:*->field` a field of a hash. */
+function lookUp(keyspace: Keyspace, pattern: string, element: string): string | undefined {
+  if (pattern === '#') return element
+  const star = pattern.indexOf('*')
+  if (star < 0) return undefined
+  const arrow = pattern.indexOf('->', star + 1)
+  const hasField = arrow >= 0 && arrow + 2 < pattern.length
+  const key = pattern.slice(0, star) + element + pattern.slice(star + 1, hasField ? arrow : pattern.length)
+  if (keyspace.typeOf(key) !== (hasField ? 'hash' : 'text')) return undefined
+  return hasField ? keyspace.field(key, pattern.slice(arrow + 2)) : keyspace.text(key)
+}

@@ -1,0 +1,203 @@
+import {
+  eachInSteps,
+  mapInSteps,
+  type Steps,
+  StringMap,
+  StringSet,
+  someInSteps,
+  sortInSteps,
+} from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import type { Scored } from '../crdt/index.ts'
+import { type Command, errors } from './command.ts'
+import { fitsName, type Keyspace } from './keyspace.ts'
+import { parseFraction, parseIndex } from './numbers.ts'
+import { distinct, subtract } from './set-commands.ts'
+import { scoredReply } from './sorted-set-commands.ts'
+
+/** Members with their scores, before they are in order. */
+type Scores = StringMap<number>
+type Join = (one: number, other: number) => number
+type Combine = (keyspace: Keyspace, sources: readonly Source[], join: Join) => Steps<Scores>
+
+interface Source {
+  readonly key: string
+  readonly type: 'set' | 'sortedSet'
+  readonly count: number
+  readonly weight: number
+}
+
+/** A key counts each time that it is named, with another weight. So many members may be read again in one request. */
+const repeatedCountMax = 10_000_000
+
+const joins: Readonly<Record<string, Join>> = {
+  // Infinities of both signs give 0, as in Redis.
+  SUM: (one, other) => (Number.isNaN(one + other) ? 0 : one + other),
+  MIN: Math.min,
+  MAX: Math.max,
+}
+
+export const sortedSetAlgebra: Readonly<Record<string, Command>> = {
+  ZUNION: { arity: -3, run: (keyspace, words) => show(keyspace, words, 'zunion', union) },
+  ZINTER: { arity: -3, run: (keyspace, words) => show(keyspace, words, 'zinter', intersection) },
+  ZDIFF: { arity: -3, run: (keyspace, words) => show(keyspace, words, 'zdiff', difference) },
+  ZINTERCARD: { arity: -3, run: intersectionCount },
+  ZUNIONSTORE: {
+    arity: -4,
+    isWrite: true,
+    run: (keyspace, words) => store(keyspace, words, 'zunionstore', union),
+  },
+  ZINTERSTORE: {
+    arity: -4,
+    isWrite: true,
+    run: (keyspace, words) => store(keyspace, words, 'zinterstore', intersection),
+  },
+  ZDIFFSTORE: {
+    arity: -4,
+    isWrite: true,
+    run: (keyspace, words) => store(keyspace, words, 'zdiffstore', difference),
+  },
+}
+
+function* show(
+  keyspace: Keyspace,
+  words: readonly string[],
+  command: string,
+  combine: Combine,
+): Steps<Reply> {
+  const withScores = words.at(-1)?.toUpperCase() === 'WITHSCORES'
+  const result = yield* calculate(keyspace, withScores ? words.slice(0, -1) : words, command, combine)
+  if ('error' in result) return result
+  const unsorted = yield* mapInSteps(result.scores, ([member, score]): Scored => ({ member, score }))
+  const members = yield* sortInSteps(
+    unsorted,
+    (one, other) => one.score - other.score || (one.member < other.member ? -1 : 1),
+  )
+  return withScores ? yield* scoredReply(members) : members.map(({ member }) => member)
+}
+
+function* store(
+  keyspace: Keyspace,
+  [to = '', ...words]: readonly string[],
+  command: string,
+  combine: Combine,
+): Steps<Reply> {
+  const result = yield* calculate(keyspace, words, command, combine)
+  if ('error' in result) return result
+  if (!fitsName(to, result.scores.size)) return errors.keyTooLong
+  yield* keyspace.remove(to)
+  yield* eachInSteps(result.scores, ([member, score]) => keyspace.setScore(to, member, score))
+  return result.scores.size
+}
+
+/** `words`: how many keys, the keys, and then options. */
+function* calculate(
+  keyspace: Keyspace,
+  [count = '', ...words]: readonly string[],
+  command: string,
+  combine: Combine,
+): Steps<{ readonly scores: Scores } | { readonly error: string }> {
+  const number = parseIndex(count)
+  if (number === undefined) return errors.notInteger
+  if (number < 1) return { error: `ERR at least 1 input key is needed for '${command}' command` }
+  if (number > words.length) return errors.syntax
+  const keys = words.slice(0, number)
+  if (yield* someInSteps(keys, (key) => !/^(set|sortedSet)$/.test(keyspace.typeOf(key) ?? 'set')))
+    return errors.wrongType
+  const options = readOptions(words.slice(number), number, command)
+  if ('error' in options) return options
+  const seen = new StringSet()
+  let [at, repeatedCount] = [0, 0]
+  const sources = yield* mapInSteps(keys, (key): Source => {
+    const type = keyspace.typeOf(key) === 'set' ? 'set' : 'sortedSet'
+    const size = keyspace.count(key, type)
+    if (seen.has(key)) repeatedCount += size
+    seen.add(key)
+    return { key, type, count: size, weight: options.weights[at++] as number }
+  })
+  if (repeatedCount > repeatedCountMax) return errors.tooMuchWork
+  return { scores: yield* combine(keyspace, sources, options.join) }
+}
+
+function* intersectionCount(keyspace: Keyspace, words: readonly string[]): Steps<Reply> {
+  const end = 1 + Math.max(0, parseIndex(words[0] as string) ?? 0)
+  const [option, limit, ...rest] = words.slice(end)
+  const result = yield* calculate(keyspace, words.slice(0, end), 'zintercard', intersection)
+  if ('error' in result) return result
+  if (option !== undefined && (option.toUpperCase() !== 'LIMIT' || limit === undefined || rest.length > 0))
+    return errors.syntax
+  const most = limit === undefined ? 0 : parseIndex(limit)
+  if (most === undefined || most < 0) return { error: "ERR LIMIT can't be negative" }
+  return most === 0 ? result.scores.size : Math.min(result.scores.size, most)
+}
+
+function readOptions(
+  words: readonly string[],
+  keyCount: number,
+  command: string,
+): { readonly weights: readonly number[]; readonly join: Join } | { readonly error: string } {
+  let weights: readonly (number | undefined)[] = Array.from({ length: keyCount }, () => 1)
+  let join = joins.SUM as Join
+  for (let i = 0; i < words.length; ) {
+    const word = command.startsWith('zdiff') ? undefined : words[i]?.toUpperCase()
+    if (word === 'WEIGHTS' && i + keyCount < words.length) {
+      weights = words.slice(i + 1, i + 1 + keyCount).map(parseFraction)
+      if (weights.includes(undefined)) return { error: 'ERR weight value is not a float' }
+      i += 1 + keyCount
+    } else if (word === 'AGGREGATE' && i + 1 < words.length) {
+      const named = joins[words[i + 1]?.toUpperCase() ?? '']
+      if (named === undefined) return errors.syntax
+      join = named
+      i += 2
+    } else {
+      return errors.syntax
+    }
+  }
+  return { weights: weights as readonly number[], join }
+}
+
+/** The members of a plain set have the score 1. Undefined for one that is not there. */
+function scoreIn(keyspace: Keyspace, { key, type, weight }: Source, member: string): number | undefined {
+  const score =
+    type === 'set' ? (keyspace.has(key, type, member) ? 1 : undefined) : keyspace.score(key, member)
+  if (score === undefined) return undefined
+  return Number.isNaN(score * weight) ? 0 : score * weight
+}
+
+/** Redis begins with the smallest, and the rounding of a sum depends on the order. */
+function bySize(sources: readonly Source[]): Steps<Source[]> {
+  return sortInSteps(sources, (one, other) => one.count - other.count)
+}
+
+function* union(keyspace: Keyspace, sources: readonly Source[], join: Join): Steps<Scores> {
+  const all: Scores = new StringMap()
+  for (const source of yield* bySize(sources)) {
+    yield* eachInSteps(keyspace.fields(source.key, source.type), (member) => {
+      const [before, score] = [all.get(member), scoreIn(keyspace, source, member) as number]
+      all.set(member, before === undefined ? score : join(before, score))
+    })
+    yield
+  }
+  return all
+}
+
+function* intersection(keyspace: Keyspace, sources: readonly Source[], join: Join): Steps<Scores> {
+  const sorted = yield* bySize(sources)
+  const left = yield* union(keyspace, sorted.slice(0, 1), join)
+  for (const source of sorted.slice(1)) {
+    yield* eachInSteps(left, ([member, before]) => {
+      const score = scoreIn(keyspace, source, member)
+      if (score === undefined) left.delete(member)
+      else left.set(member, join(before, score))
+    })
+    yield
+  }
+  return left
+}
+
+function* difference(keyspace: Keyspace, sources: readonly Source[], join: Join): Steps<Scores> {
+  const left = yield* union(keyspace, sources.slice(0, 1), join)
+  for (const key of yield* distinct(sources.slice(1).map(({ key }) => key)))
+    yield* subtract(keyspace, left, key)
+  return left
+}

@@ -1,0 +1,162 @@
+import { countInSteps, eachInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import type { Scored } from '../crdt/index.ts'
+import { type Command, errors } from './command.ts'
+import type { Keyspace } from './keyspace.ts'
+import { parseFraction, parseIndex } from './numbers.ts'
+import { firstExisting, readPopFirst } from './pop-first.ts'
+import { pickRandom } from './random-members.ts'
+import { listOf } from './reply-list.ts'
+
+const read = { keys: [1, 1, 1], type: 'sortedSet' } as const
+const change = { ...read, isWrite: true } as const
+const noNumber = { error: 'ERR resulting score is not a number (NaN)' }
+
+export const sortedSetCommands: Readonly<Record<string, Command>> = {
+  ZADD: { ...change, arity: -4, run: addScores },
+  ZINCRBY: {
+    ...change,
+    arity: 4,
+    run: (keyspace, [key = '', amount = '', member = '']) => {
+      const number = parseFraction(amount)
+      if (number === undefined) return errors.notFraction
+      const score = keyspace.addToScore(key, member, number)
+      return score === undefined ? noNumber : { double: score }
+    },
+  },
+  ZREM: {
+    ...change,
+    arity: -3,
+    run: (keyspace, [key = '', ...members]) =>
+      countInSteps(members, (member) => keyspace.removeField(key, 'sortedSet', member)),
+  },
+  ZCARD: { ...read, arity: 2, run: (keyspace, [key = '']) => keyspace.count(key, 'sortedSet') },
+  ZSCORE: {
+    ...read,
+    arity: 3,
+    run: (keyspace, [key = '', member = '']) => scoreReply(keyspace, key, member),
+  },
+  ZMSCORE: {
+    ...read,
+    arity: -3,
+    run: (keyspace, [key = '', ...members]) => listOf(members, (member) => scoreReply(keyspace, key, member)),
+  },
+  ZRANK: { ...read, arity: 3, run: (keyspace, words) => rank(keyspace, words, false) },
+  ZREVRANK: { ...read, arity: 3, run: (keyspace, words) => rank(keyspace, words, true) },
+  ZPOPMIN: { ...change, arity: -2, run: (keyspace, words) => pop(keyspace, words, false) },
+  ZPOPMAX: { ...change, arity: -2, run: (keyspace, words) => pop(keyspace, words, true) },
+  ZMPOP: { arity: -4, isWrite: true, run: popFirst },
+  ZRANDMEMBER: {
+    ...read,
+    arity: -2,
+    run: (keyspace, [key = '', ...rest]) =>
+      pickRandom(keyspace, key, 'sortedSet', rest, 'WITHSCORES', (member) =>
+        scoreReply(keyspace, key, member),
+      ),
+  },
+}
+
+/** Members and scores in turn, as RESP2 sends them. RESP3 has a list for each. */
+export function* scoredReply(members: readonly Scored[]): Steps<Reply> {
+  return { pairs: yield* scoredPairs(members) }
+}
+
+function* scoredPairs(members: readonly Scored[]): Steps<readonly Reply[]> {
+  const items: Reply[] = []
+  yield* eachInSteps(members, ({ member, score }) => items.push(member, { double: score }))
+  return items
+}
+
+function scoreReply(keyspace: Keyspace, key: string, member: string): Reply {
+  const score = keyspace.score(key, member)
+  return score === undefined ? null : { double: score }
+}
+
+function rank(keyspace: Keyspace, [key = '', member = '']: readonly string[], isReverse: boolean): Reply {
+  const score = keyspace.score(key, member)
+  if (score === undefined) return null
+  const order = keyspace.order(key)
+  const position = order.rankOf({ member, score })
+  return isReverse ? order.count - 1 - position : position
+}
+
+function* pop(
+  keyspace: Keyspace,
+  [key = '', count, ...rest]: readonly string[],
+  isLast: boolean,
+): Steps<Reply> {
+  if (rest.length > 0) return errors.syntax
+  const number = count === undefined ? 1 : parseIndex(count)
+  if (number === undefined || number < 0) return errors.notPositive
+  const popped = yield* take(keyspace, key, isLast, number)
+  return yield* count === undefined ? scoredPairs(popped) : scoredReply(popped)
+}
+
+/** ZMPOP: from the first of several sorted sets that has members. */
+function* popFirst(keyspace: Keyspace, words: readonly string[]): Steps<Reply> {
+  const request = readPopFirst(words, ['MIN', 'MAX'])
+  if ('error' in request) return request
+  const key = yield* firstExisting(keyspace, request.keys)
+  if (key === undefined) return { noList: true }
+  if (keyspace.typeOf(key) !== 'sortedSet') return errors.wrongType
+  const popped = yield* take(keyspace, key, request.from === 'MAX', request.count)
+  return [key, yield* mapInSteps(popped, ({ member, score }) => [member, { double: score }])]
+}
+
+/** Removes members from an end. The one at the end comes first. */
+function* take(keyspace: Keyspace, key: string, isLast: boolean, count: number): Steps<readonly Scored[]> {
+  const order = keyspace.order(key)
+  const taken = isLast ? [...order.slice(order.count - count, order.count)].reverse() : order.slice(0, count)
+  yield* eachInSteps(taken, ({ member }) => keyspace.removeField(key, 'sortedSet', member))
+  return taken
+}
+
+function* addScores(keyspace: Keyspace, [key = '', ...words]: readonly string[]): Steps<Reply> {
+  const options = new Set<string>()
+  let first = 0
+  while (/^(nx|xx|gt|lt|ch|incr)$/i.test(words[first] ?? ''))
+    options.add((words[first++] as string).toUpperCase())
+  const pairs = words.slice(first)
+  if (pairs.length === 0 || pairs.length % 2 === 1) return errors.syntax
+  if (options.has('NX') && options.has('XX')) {
+    return { error: 'ERR XX and NX options at the same time are not compatible' }
+  }
+  if ([...options].filter((option) => /^(NX|GT|LT)$/.test(option)).length > 1) {
+    return { error: 'ERR GT, LT, and/or NX options at the same time are not compatible' }
+  }
+  const isAddition = options.has('INCR')
+  if (isAddition && pairs.length > 2)
+    return { error: 'ERR INCR option supports a single increment-element pair' }
+  const scores = yield* mapInSteps(
+    pairs.filter((_, index) => index % 2 === 0),
+    parseFraction,
+  )
+  if (scores.includes(undefined)) return errors.notFraction
+
+  let [added, updated] = [0, 0]
+  for (const [index, number] of scores.entries()) {
+    if (index > 0) yield
+    const member = pairs[2 * index + 1] as string
+    const before = keyspace.score(key, member)
+    const score = isAddition ? (before ?? 0) + (number as number) : (number as number)
+    if (Number.isNaN(score) && !options.has('NX')) return noNumber
+    if (!isAllowed(options, before, score)) {
+      if (isAddition) return null
+      continue
+    }
+    if (isAddition) keyspace.addToScore(key, member, number as number)
+    // Also the same score again: another member may be removing this one.
+    else keyspace.setScore(key, member, score)
+    if (isAddition) return { double: keyspace.score(key, member) ?? score }
+    if (before === undefined) added++
+    else if (score !== before) updated++
+  }
+  return options.has('CH') ? added + updated : added
+}
+
+function isAllowed(options: ReadonlySet<string>, before: number | undefined, score: number): boolean {
+  if (before === undefined) return !options.has('XX')
+  return (
+    !options.has('NX') && !(options.has('GT') && score <= before) && !(options.has('LT') && score >= before)
+  )
+}

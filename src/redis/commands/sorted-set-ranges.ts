@@ -1,0 +1,200 @@
+import { eachInSteps, type Steps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import type { Scored, ScoreOrder } from '../crdt/index.ts'
+import { type Command, errors } from './command.ts'
+import { fitsName, type Keyspace } from './keyspace.ts'
+import { parseIndex } from './numbers.ts'
+import { memberBound, notFraction, notText, scoreBound } from './range-bounds.ts'
+import { scoredReply } from './sorted-set-commands.ts'
+
+const read = { keys: [1, 1, 1], type: 'sortedSet' } as const
+const change = { ...read, isWrite: true } as const
+
+/** How the ends of a range are given: as positions, scores, or members of one score. */
+type By = 'position' | 'score' | 'member'
+
+interface RangeOptions {
+  by: By
+  isReverse: boolean
+  withScores: boolean
+  offset: number
+  /** Below 0 for all. */
+  limit: number
+}
+
+export const sortedSetRanges: Readonly<Record<string, Command>> = {
+  ZRANGE: {
+    ...read,
+    arity: -4,
+    run: (keyspace, words) => range(keyspace, words, 'WITHSCORES BYSCORE BYLEX REV LIMIT'),
+  },
+  ZREVRANGE: {
+    ...read,
+    arity: -4,
+    run: (keyspace, words) => range(keyspace, words, 'WITHSCORES', { isReverse: true }),
+  },
+  ZRANGEBYSCORE: {
+    ...read,
+    arity: -4,
+    run: (keyspace, words) => range(keyspace, words, 'WITHSCORES LIMIT', { by: 'score' }),
+  },
+  ZREVRANGEBYSCORE: {
+    ...read,
+    arity: -4,
+    run: (keyspace, words) => range(keyspace, words, 'WITHSCORES LIMIT', { by: 'score', isReverse: true }),
+  },
+  ZRANGEBYLEX: {
+    ...read,
+    arity: -4,
+    run: (keyspace, words) => range(keyspace, words, 'LIMIT', { by: 'member' }),
+  },
+  ZREVRANGEBYLEX: {
+    ...read,
+    arity: -4,
+    run: (keyspace, words) => range(keyspace, words, 'LIMIT', { by: 'member', isReverse: true }),
+  },
+  ZRANGESTORE: { keys: [1, 2, 1], isWrite: true, arity: -5, run: storeRange },
+  ZCOUNT: { ...read, arity: 4, run: (keyspace, words) => count(keyspace, words, 'score') },
+  ZLEXCOUNT: { ...read, arity: 4, run: (keyspace, words) => count(keyspace, words, 'member') },
+  ZREMRANGEBYRANK: {
+    ...change,
+    arity: 4,
+    run: (keyspace, words) => removeRange(keyspace, words, 'position'),
+  },
+  ZREMRANGEBYSCORE: { ...change, arity: 4, run: (keyspace, words) => removeRange(keyspace, words, 'score') },
+  ZREMRANGEBYLEX: { ...change, arity: 4, run: (keyspace, words) => removeRange(keyspace, words, 'member') },
+}
+
+function range(
+  keyspace: Keyspace,
+  [key = '', first = '', last = '', ...words]: readonly string[],
+  allowed: string,
+  given: Partial<RangeOptions> = {},
+): Reply | Steps<Reply> {
+  const options = readOptions(words, allowed, given)
+  if ('error' in options) return options
+  const found = select(keyspace.order(key), first, last, options)
+  if (!Array.isArray(found)) return found as Reply
+  const members: readonly Scored[] = found
+  return options.withScores ? scoredReply(members) : members.map(({ member }) => member)
+}
+
+function* storeRange(
+  keyspace: Keyspace,
+  [to = '', from = '', first = '', last = '', ...words]: readonly string[],
+): Steps<Reply> {
+  const options = readOptions(words, 'BYSCORE BYLEX REV LIMIT', {})
+  if ('error' in options) return options
+  if ((keyspace.typeOf(from) ?? 'sortedSet') !== 'sortedSet') return errors.wrongType
+  const found = select(keyspace.order(from), first, last, options)
+  if (!Array.isArray(found)) return found as Reply
+  if (!fitsName(to, found.length)) return errors.keyTooLong
+  yield* keyspace.remove(to)
+  yield* eachInSteps<Scored>(found, ({ member, score }) => keyspace.setScore(to, member, score))
+  return found.length
+}
+
+function readOptions(
+  words: readonly string[],
+  allowed: string,
+  given: Partial<RangeOptions>,
+): RangeOptions | { readonly error: string } {
+  const options: RangeOptions = {
+    by: 'position',
+    isReverse: false,
+    withScores: false,
+    offset: 0,
+    limit: -1,
+    ...given,
+  }
+  let hasLimit = false
+  for (let i = 0; i < words.length; i++) {
+    const word = (words[i] as string).toUpperCase()
+    if (!allowed.split(' ').includes(word)) return errors.syntax
+    if (word === 'WITHSCORES') options.withScores = true
+    else if (word === 'BYSCORE') options.by = 'score'
+    else if (word === 'BYLEX') options.by = 'member'
+    else if (word === 'REV') options.isReverse = true
+    else {
+      if (i + 2 >= words.length) return errors.syntax
+      const [offset, limit] = [parseIndex(words[++i] as string), parseIndex(words[++i] as string)]
+      if (offset === undefined || limit === undefined) return errors.notInteger
+      Object.assign(options, { offset, limit })
+      hasLimit = true
+    }
+  }
+  if (hasLimit && options.by === 'position') {
+    return { error: 'ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX' }
+  }
+  if (options.withScores && options.by === 'member') {
+    return { error: 'ERR syntax error, WITHSCORES not supported in combination with BYLEX' }
+  }
+  return options
+}
+
+/** The members of a range, or the error. In a reverse range, the higher end comes first. */
+function select(
+  order: ScoreOrder,
+  first: string,
+  last: string,
+  options: RangeOptions,
+): readonly Scored[] | Reply {
+  const { by, isReverse, offset, limit } = options
+  const isSwapped = isReverse && by !== 'position'
+  const positions = positionsOf(order, isSwapped ? last : first, isSwapped ? first : last, by)
+  if (!('first' in positions)) return positions
+  let { first: from, end } = positions
+  if (isReverse && by === 'position') [from, end] = [order.count - end, order.count - from]
+  if (offset < 0) return []
+  if (isReverse) {
+    end -= offset
+    if (limit >= 0) from = Math.max(from, end - limit)
+  } else {
+    from += offset
+    if (limit >= 0) end = Math.min(end, from + limit)
+  }
+  if (from >= end) return []
+  const found = order.slice(from, end)
+  return isReverse ? [...found].reverse() : found
+}
+
+type Positions = { readonly first: number; readonly end: number }
+
+/** The positions [first, end) of a range, or the error. */
+function positionsOf(
+  order: ScoreOrder,
+  first: string,
+  last: string,
+  by: By,
+): Positions | { readonly error: string } {
+  if (by !== 'position') {
+    const boundOf = by === 'score' ? scoreBound : memberBound
+    const [isBefore, isWithin] = [boundOf(first, false), boundOf(last, true)]
+    if (isBefore === undefined || isWithin === undefined) return by === 'score' ? notFraction : notText
+    return { first: order.countBefore(isBefore), end: order.countBefore(isWithin) }
+  }
+  const [from, to] = [parseIndex(first), parseIndex(last)]
+  if (from === undefined || to === undefined) return errors.notInteger
+  return {
+    first: Math.max(0, from < 0 ? from + order.count : from),
+    end: Math.min(order.count, (to < 0 ? to + order.count : to) + 1),
+  }
+}
+
+function count(keyspace: Keyspace, [key = '', first = '', last = '']: readonly string[], by: By): Reply {
+  const positions = positionsOf(keyspace.order(key), first, last, by)
+  return 'first' in positions ? Math.max(0, positions.end - positions.first) : positions
+}
+
+function* removeRange(
+  keyspace: Keyspace,
+  [key = '', first = '', last = '']: readonly string[],
+  by: By,
+): Steps<Reply> {
+  const order = keyspace.order(key)
+  const positions = positionsOf(order, first, last, by)
+  if (!('first' in positions)) return positions
+  const found = positions.first < positions.end ? order.slice(positions.first, positions.end) : []
+  yield* eachInSteps(found, ({ member }) => keyspace.removeField(key, 'sortedSet', member))
+  return found.length
+}

@@ -1,0 +1,211 @@
+import { countInSteps, mapInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { type Delivery, deliveryField, type StreamGroup, textOfDelivery } from '../crdt/index.ts'
+import { type Command, errors, type Refusal } from './command.ts'
+import type { Keyspace } from './keyspace.ts'
+import { parseIndex } from './numbers.ts'
+import { findEntry, showEachOnce, showEntry } from './stream.ts'
+import { findGroup, type GroupName, groupState, keepGroup, touchConsumer } from './stream-groups.ts'
+import { firstId, noId, readBound, readId, showId } from './stream-ids.ts'
+import { nameProblem } from './stream-requests.ts'
+
+const read = { keys: [1, 1, 1], type: 'stream' } as const
+const change = { ...read, isWrite: true } as const
+/** XAUTOCLAIM looks at so many deliveries for each that it may take. */
+const looksPerClaim = 10
+
+/** What consumers have got and not acknowledged. */
+export const streamClaims: Readonly<Record<string, Command>> = {
+  XACK: { ...change, arity: -4, run: acknowledge },
+  XPENDING: { ...read, arity: -3, run: listPending },
+  XCLAIM: { ...change, arity: -6, run: claim },
+  XAUTOCLAIM: { ...change, arity: -6, run: claimNext },
+}
+
+function* acknowledge(keyspace: Keyspace, [key = '', group = '', ...words]: readonly string[]): Steps<Reply> {
+  if (findGroup(keyspace, { key, group }) === undefined) return 0
+  const ids = yield* mapInSteps(words, (word) => readId(word))
+  if (!ids.every((id) => id !== undefined)) return noId
+  return yield* countInSteps(ids, (id) => keyspace.removeField(key, 'stream', deliveryField(group, id)))
+}
+
+function* listPending(keyspace: Keyspace, [key = '', group = '', ...words]: readonly string[]): Steps<Reply> {
+  const found = findGroup(keyspace, { key, group })
+  if (words.length === 0) return found === undefined ? noGroup({ key, group }) : summary(found)
+  const hasIdle = /^idle$/i.test(words[0] ?? '')
+  const idleMs = hasIdle ? parseIndex(words[1] ?? '') : 0
+  if (idleMs === undefined) return errors.notInteger
+  const [first = '', last = '', countMax, consumer, ...rest] = words.slice(hasIdle ? 2 : 0)
+  if (countMax === undefined || rest.length > 0) return errors.syntax
+  const count = parseIndex(countMax)
+  if (count === undefined) return errors.notInteger
+  const [start, end] = [readBound(first, false), readBound(last, true)]
+  if (typeof start === 'object') return start
+  if (typeof end === 'object') return end
+  if (found === undefined) return noGroup({ key, group })
+  const deliveries = consumer === undefined ? found.deliveries : found.consumers.get(consumer)?.deliveries
+  const shown: Reply[] = []
+  const { nowMs } = keyspace
+  for (const one of deliveriesFrom(deliveries, start)) {
+    if (shown.length >= count || one.id > end) break
+    yield
+    if (nowMs - one.atMs < idleMs) continue
+    shown.push([showId(one.id), one.consumer, Math.max(0, nowMs - one.atMs), one.count])
+  }
+  return shown
+}
+
+/** How many there are, the first and the last one, and how many each consumer has. */
+function summary({ deliveries, consumers }: StreamGroup): Reply {
+  const [first, last] = [deliveries.at(0), deliveries.at(deliveries.count - 1)]
+  if (first === undefined || last === undefined) return [0, null, null, { noList: true }]
+  const counts = [...consumers].flatMap(([name, own]) =>
+    own.deliveries.count === 0 ? [] : [[name, `${own.deliveries.count}`] as const],
+  )
+  return [
+    deliveries.count,
+    showId(first.id),
+    showId(last.id),
+    counts.sort(([one], [other]) => (one < other ? -1 : 1)),
+  ]
+}
+
+const portionSize = 100
+
+/** From an id on. Valid until the next change. */
+function* deliveriesFrom(
+  deliveries: StreamGroup['deliveries'] | undefined,
+  start: string,
+): Iterable<Delivery> {
+  let at = deliveries?.countBefore(({ id }) => id < start) ?? 0
+  for (let hasMore = true; hasMore; at += portionSize) {
+    const portion = deliveries?.slice(at, at + portionSize) ?? []
+    yield* portion
+    hasMore = portion.length === portionSize
+  }
+}
+
+interface ClaimOptions {
+  readonly atMs: number
+  readonly count: number | undefined
+  readonly isForced: boolean
+  readonly isOnlyIds: boolean
+  readonly lastId: string
+}
+
+function* claim(keyspace: Keyspace, words: readonly string[]): Steps<Reply> {
+  const [key = '', group = '', consumer = '', idle = '', ...rest] = words
+  const name = { key, group }
+  const found = findGroup(keyspace, name)
+  if (found === undefined) return noGroup(name)
+  const problem = nameProblem(consumer)
+  if (problem !== undefined) return problem
+  const idleMs = parseIndex(idle)
+  if (idleMs === undefined) return { error: 'ERR Invalid min-idle-time argument for XCLAIM' }
+  const ids: string[] = []
+  yield* someInSteps(rest, (word) => {
+    const id = readId(word)
+    if (id !== undefined) ids.push(id)
+    return id === undefined
+  })
+  const options = readClaimOptions(keyspace, rest.slice(ids.length))
+  if ('error' in options) return options
+  const state = groupState(found)
+  if (options.lastId > state.lastId) keepGroup(keyspace, name, { ...state, lastId: options.lastId })
+  const claimed: Reply[] = []
+  const show = showEachOnce()
+  for (const id of ids) {
+    yield
+    const before = found.deliveries.find({ id, consumer, atMs: 0, count: 0 })
+    const entry = findEntry(keyspace, key, id)
+    if (entry === undefined) {
+      // A deleted entry is nobody's work.
+      if (before !== undefined) keyspace.removeField(key, 'stream', deliveryField(group, id))
+      continue
+    }
+    if (before === undefined ? !options.isForced : keyspace.nowMs - before.atMs < idleMs) continue
+    const count = options.count ?? (before?.count ?? 1) + Number(!options.isOnlyIds)
+    deliver(keyspace, name, { id, consumer, atMs: options.atMs, count })
+    claimed.push(options.isOnlyIds ? showId(id) : show(entry))
+  }
+  return claimed
+}
+
+function readClaimOptions({ nowMs }: Keyspace, words: readonly string[]): ClaimOptions | Refusal {
+  let options: ClaimOptions = {
+    atMs: nowMs,
+    count: undefined,
+    isForced: false,
+    isOnlyIds: false,
+    lastId: firstId,
+  }
+  for (let i = 0; i < words.length; i++) {
+    const option = (words[i] as string).toUpperCase()
+    const value = words[i + 1]
+    if (option === 'FORCE') options = { ...options, isForced: true }
+    else if (option === 'JUSTID') options = { ...options, isOnlyIds: true }
+    else if (/^(IDLE|TIME|RETRYCOUNT|LASTID)$/.test(option) && value !== undefined) {
+      i++
+      const number = option === 'LASTID' ? readId(value) : parseIndex(value)
+      if (typeof number === 'string') options = { ...options, lastId: number }
+      else if (number === undefined) {
+        return option === 'LASTID' ? noId : { error: `ERR Invalid ${option} option argument for XCLAIM` }
+      } else if (option === 'RETRYCOUNT') options = { ...options, count: number < 0 ? undefined : number }
+      else options = { ...options, atMs: option === 'IDLE' ? nowMs - number : number }
+    } else return { error: `ERR Unrecognized XCLAIM option '${words[i]}'` }
+  }
+  const isPast = options.atMs >= 0 && options.atMs <= nowMs
+  return isPast ? options : { ...options, atMs: nowMs }
+}
+
+function* claimNext(keyspace: Keyspace, words: readonly string[]): Steps<Reply> {
+  const [key = '', group = '', consumer = '', idle = '', start = '', ...options] = words
+  const idleMs = parseIndex(idle)
+  if (idleMs === undefined) return { error: 'ERR Invalid min-idle-time argument for XAUTOCLAIM' }
+  const first = readBound(start, false)
+  if (typeof first === 'object') return first
+  let [countMax, isOnlyIds] = [100, false]
+  for (let i = 0; i < options.length; i++) {
+    if (/^justid$/i.test(options[i] as string)) isOnlyIds = true
+    else if (/^count$/i.test(options[i] as string) && i + 1 < options.length) {
+      countMax = parseIndex(options[++i] as string) ?? 0
+      if (countMax < 1) return { error: 'ERR COUNT must be > 0' }
+    } else return errors.syntax
+  }
+  const name = { key, group }
+  const found = findGroup(keyspace, name)
+  if (found === undefined) return noGroup(name)
+  const problem = nameProblem(consumer)
+  if (problem !== undefined) return problem
+  const claimed: Reply[] = []
+  const deleted: string[] = []
+  let next = '0-0'
+  let looksLeft = countMax * looksPerClaim
+  const at = found.deliveries.countBefore(({ id }) => id < first)
+  for (const { id, atMs, count } of found.deliveries.slice(at, at + looksLeft + 1)) {
+    if (looksLeft-- === 0 || claimed.length + deleted.length === countMax) {
+      next = showId(id)
+      break
+    }
+    yield
+    const entry = findEntry(keyspace, key, id)
+    if (entry === undefined) {
+      keyspace.removeField(key, 'stream', deliveryField(group, id))
+      deleted.push(showId(id))
+    } else if (keyspace.nowMs - atMs >= idleMs) {
+      deliver(keyspace, name, { id, consumer, atMs: keyspace.nowMs, count: count + Number(!isOnlyIds) })
+      claimed.push(isOnlyIds ? showId(id) : showEntry(entry))
+    }
+  }
+  return [next, claimed, deleted]
+}
+
+/** The consumer has the entry now, and nobody else. */
+export function deliver(keyspace: Keyspace, name: GroupName, delivery: Delivery): void {
+  touchConsumer(keyspace, name, delivery.consumer)
+  keyspace.setStreamText(name.key, deliveryField(name.group, delivery.id), textOfDelivery(delivery))
+}
+
+function noGroup({ key, group }: GroupName): Refusal {
+  return { error: `NOGROUP No such key '${key}' or consumer group '${group}'` }
+}

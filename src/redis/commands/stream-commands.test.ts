@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { countWork } from '../../../test/support/count-work.ts'
+import { heal, Member } from '../../../test/support/redis-member.ts'
+import { isLeftOut, isThorough } from '../../../test/support/slow.ts'
+
+test('an entry costs the same in a long stream as in a short one', () => {
+  const member = new Member()
+  const add = (): void => {
+    for (let i = 0; i < 100; i++) member.run('XADD', 's', 'MAXLEN', '~', '200000', '*', 'f', 'v')
+  }
+  add()
+  const short = countWork(add)
+  const length = isThorough ? 100_000 : 20_000
+  for (let i = 0; i < length; i++) member.keyspace.setStreamText('s', `g${5_000_000 + i}a0`, '1,1,1 1fv')
+  const long = countWork(add)
+  assert.ok(long < 3 * short, `${long} steps instead of ${short}`)
+})
+
+test('ids and counts go on after the last entry was removed, also on a copy', () => {
+  const [member, copy] = [new Member(), new Member(2)]
+  member.run('XADD', 's', '5-1', 'f', 'v')
+  member.run('XADD', 's', '5-*', 'f', 'v')
+  assert.equal(member.run('XDEL', 's', '5-2'), ':1')
+  assert.equal(member.run('XTRIM', 's', 'MAXLEN', '0'), ':1')
+  heal(member, copy)
+  for (const one of [member, copy]) {
+    assert.equal(one.run('XADD', 's', '5-2', 'f', 'v').slice(0, 4), '-ERR')
+    assert.equal(one.run('XADD', 's', '5-*', 'f', 'v'), '$3 5-3')
+    assert.match(one.run('XINFO', 'STREAM', 's'), /max-deleted-entry-id \$3 5-2 \$13 entries-added :3 /)
+  }
+})
+
+test('ids follow the clock, and also the last entry while the clock is behind', () => {
+  const member = new Member()
+  assert.equal(member.run('XADD', 's', '*', 'f', 'v'), '$9 1000000-0')
+  assert.equal(member.run('XADD', 's', '*', 'f', 'v'), '$9 1000000-1')
+  member.nowMs -= 5
+  assert.equal(member.run('XADD', 's', '*', 'f', 'v'), '$9 1000000-2')
+  member.nowMs += 7
+  assert.equal(member.run('XADD', 's', '*', 'f', 'v'), '$9 1000002-0')
+})
+
+test('with ~, portions of a hundred entries go', () => {
+  const member = new Member()
+  for (let i = 0; i < 250; i++) member.run('XADD', 's', '*', 'f', 'v')
+  assert.equal(member.run('XTRIM', 's', 'MAXLEN', '~', '10', 'LIMIT', '150'), ':100')
+  assert.equal(member.run('XTRIM', 's', 'MAXLEN', '~', '10'), ':100')
+  assert.equal(member.run('XLEN', 's'), ':50')
+})
+
+test('while several members change the data, streams can only be read', () => {
+  const member = new Member()
+  member.run('XADD', 's', '1-1', 'f', 'v')
+  member.isOnlyWriter = false
+  for (const line of ['XADD s * f v', 'XDEL s 1-1', 'COPY s t', 'XREAD BLOCK 0 STREAMS s $'])
+    assert.match(member.run(...line.split(' ')), /^-ERR Streams can only be changed/, line)
+  assert.equal(member.run('XLEN', 's'), ':1')
+})
+
+test('the answer for a stream that is named very often has an end', (t) => {
+  if (isLeftOut(t)) return
+  const member = new Member()
+  for (let i = 0; i < 2_000; i++) member.run('XADD', 's', '*', 'f', 'v')
+  const [names, ids] = ['s', '0'].map((word) => Array.from({ length: 1_000 }, () => word)) as [
+    string[],
+    string[],
+  ]
+  const { named } = member.reply('XREAD', 'STREAMS', ...names, ...ids) as { named: readonly unknown[] }
+  assert.equal(named.length, 2 * 551)
+})

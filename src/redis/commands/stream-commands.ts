@@ -1,0 +1,152 @@
+import { filterInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { type Command, errors, ok } from './command.ts'
+import type { Keyspace } from './keyspace.ts'
+import { parseIndex } from './numbers.ts'
+import { listOf } from './reply-list.ts'
+import { entriesIn, keepState, pack, removeEntries, type StreamRange, showEntry, stateOf } from './stream.ts'
+import { firstId, idOf, nextId, noId, partsOf, readBound, readId, readNumber, showId } from './stream-ids.ts'
+import { readTrimOptions, trim } from './stream-trim.ts'
+
+const read = { keys: [1, 1, 1], type: 'stream' } as const
+const change = { ...read, isWrite: true } as const
+
+export const streamCommands: Readonly<Record<string, Command>> = {
+  XADD: { ...change, arity: -5, run: add },
+  XLEN: { ...read, arity: 2, run: (keyspace, [key = '']) => keyspace.entries(key).count },
+  XRANGE: {
+    ...read,
+    arity: -4,
+    run: (keyspace, [key = '', first = '', last = '', ...options]) =>
+      range(keyspace, key, { first, last, options, isReverse: false }),
+  },
+  XREVRANGE: {
+    ...read,
+    arity: -4,
+    run: (keyspace, [key = '', last = '', first = '', ...options]) =>
+      range(keyspace, key, { first, last, options, isReverse: true }),
+  },
+  XDEL: { ...change, arity: -3, run: remove },
+  XTRIM: {
+    ...change,
+    arity: -4,
+    run: (keyspace, [key = '', ...words]) => {
+      const options = readTrimOptions(words, 'XTRIM')
+      return 'error' in options ? options : trim(keyspace, key, options)
+    },
+  },
+  XSETID: { ...change, arity: -3, run: setLastId },
+}
+
+function* add(keyspace: Keyspace, [key = '', ...words]: readonly string[]): Steps<Reply> {
+  const options = readTrimOptions(words, 'XADD')
+  if ('error' in options) return options
+  const [id = '', ...fields] = options.rest
+  if (id !== '*' && readId(id.replace(/-\*$/, '')) === undefined) return noId
+  if (fields.length === 0 || fields.length % 2 !== 0) {
+    return { error: "ERR wrong number of arguments for 'xadd' command" }
+  }
+  if (readId(id) === firstId) return { error: 'ERR The ID specified in XADD must be greater than 0-0' }
+  if (options.needsStream && keyspace.typeOf(key) === undefined) return null
+  const state = stateOf(keyspace, key)
+  const next = idAfter(state.lastId, id, keyspace.nowMs)
+  if (typeof next === 'object') return next
+  const text = pack([`${state.addedCount + 1}`, ...fields])
+  if (text.length > keyspace.textSizeMax) return { error: 'ERR Elements are too large to be stored' }
+  keyspace.setStreamText(key, next, text)
+  yield* trim(keyspace, key, options)
+  return showId(next)
+}
+
+/** The id for a new entry. `word`: an id, `*`, or milliseconds with `-*`. */
+function idAfter(last: string, word: string, nowMs: number): string | { readonly error: string } {
+  const following = nextId(last)
+  if (following === undefined) {
+    return { error: 'ERR The stream has exhausted the last possible ID, unable to add more items' }
+  }
+  const ms = word === '*' ? `${nowMs}` : word.endsWith('-*') ? readNumber(word.slice(0, -2)) : undefined
+  let id = ms === undefined ? readId(word) : idOf([ms, '0'])
+  // The clock can be behind the last entry.
+  if (word === '*' || (ms !== undefined && ms === partsOf(following)[0])) {
+    id = id !== undefined && id > following ? id : following
+  }
+  if (id !== undefined && id > last) return id
+  return { error: 'ERR The ID specified in XADD is equal or smaller than the target stream top item' }
+}
+
+interface RangeWords {
+  readonly first: string
+  readonly last: string
+  readonly options: readonly string[]
+  readonly isReverse: boolean
+}
+
+function range(
+  keyspace: Keyspace,
+  key: string,
+  { first, last, options, isReverse }: RangeWords,
+): Reply | Steps<Reply> {
+  const start = readBound(first, false)
+  if (typeof start === 'object') return start
+  const end = readBound(last, true)
+  if (typeof end === 'object') return end
+  let countMax: number | undefined
+  for (let i = 0; i < options.length; i += 2) {
+    if (!/^count$/i.test(options[i] as string) || i + 1 === options.length) return errors.syntax
+    countMax = parseIndex(options[i + 1] as string)
+    if (countMax === undefined) return errors.notInteger
+  }
+  const found: StreamRange = { first: start, last: end, isReverse }
+  if (countMax === undefined) return listOf(entriesIn(keyspace, key, found), showEntry)
+  if (keyspace.typeOf(key) === undefined) return []
+  if (countMax <= 0) return { noList: true }
+  return listOf(entriesIn(keyspace, key, { ...found, countMax }), showEntry)
+}
+
+function* remove(keyspace: Keyspace, [key = '', ...words]: readonly string[]): Steps<Reply> {
+  if (keyspace.typeOf(key) === undefined) return 0
+  const ids = yield* mapInSteps(words, (word) => readId(word))
+  if (!ids.every((id) => id !== undefined)) return noId
+  const removed = yield* filterInSteps(new Set(ids), (id) => keyspace.has(key, 'stream', id))
+  if (removed.length === 0) return 0
+  const state = stateOf(keyspace, key)
+  let { deletedId } = state
+  for (const id of removed) if (id > deletedId) deletedId = id
+  keepState(keyspace, key, { ...state, deletedId })
+  yield* removeEntries(keyspace, key, removed)
+  return removed.length
+}
+
+function setLastId(keyspace: Keyspace, [key = '', last = '', ...options]: readonly string[]): Reply {
+  const id = readId(last)
+  if (id === undefined) return noId
+  let [addedCount, deletedId]: [number | undefined, string | undefined] = [undefined, undefined]
+  for (let i = 0; i < options.length; i += 2) {
+    const [option = '', value] = [options[i]?.toUpperCase(), options[i + 1]]
+    if (value === undefined || !/^(ENTRIESADDED|MAXDELETEDID)$/.test(option)) return errors.syntax
+    if (option === 'ENTRIESADDED') {
+      addedCount = parseIndex(value)
+      if (addedCount === undefined) return errors.notInteger
+      if (addedCount < 0) return { error: 'ERR entries_added must be positive' }
+    } else {
+      deletedId = readId(value)
+      if (deletedId === undefined) return noId
+      if (id < deletedId) {
+        return { error: 'ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id' }
+      }
+    }
+  }
+  if (keyspace.typeOf(key) === undefined) return errors.noKey
+  const state = stateOf(keyspace, key)
+  const entries = keyspace.entries(key)
+  if (id < (entries.at(entries.count - 1)?.id ?? firstId)) {
+    return { error: 'ERR The ID specified in XSETID is smaller than the target stream top item' }
+  }
+  if (entries.count > (addedCount ?? entries.count)) {
+    return { error: 'ERR The entries_added specified in XSETID is smaller than the target stream length' }
+  }
+  // As in Redis, 0-0 changes nothing.
+  if (deletedId === undefined || deletedId === firstId) deletedId = state.deletedId
+  keepState(keyspace, key, { lastId: id, addedCount: addedCount ?? state.addedCount, deletedId })
+  return ok
+}

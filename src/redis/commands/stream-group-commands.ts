@@ -1,0 +1,114 @@
+import type { Steps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { type Command, errors, ok } from './command.ts'
+import type { Keyspace } from './keyspace.ts'
+import { parseIndex } from './numbers.ts'
+import { keepState, stateOf } from './stream.ts'
+import {
+  findGroup,
+  type GroupName,
+  keepGroup,
+  removeConsumer,
+  removeGroup,
+  touchConsumer,
+} from './stream-groups.ts'
+import { noId, readId, readLooseId } from './stream-ids.ts'
+import { nameProblem } from './stream-requests.ts'
+
+/** How many words follow the name of the group, at least. */
+const wordCounts: Readonly<Record<string, number>> = {
+  CREATE: 1,
+  SETID: 1,
+  DESTROY: 0,
+  CREATECONSUMER: 1,
+  DELCONSUMER: 1,
+}
+
+const noStream =
+  'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option ' +
+  'to create an empty stream automatically.'
+
+export const streamGroupCommands: Readonly<Record<string, Command>> = {
+  XGROUP: { keys: [2, 2, 1], type: 'stream', isWrite: true, arity: -2, run: manage },
+}
+
+function* manage(keyspace: Keyspace, [action = '', key, group, ...words]: readonly string[]): Steps<Reply> {
+  const name = action.toUpperCase()
+  const count = wordCounts[name]
+  if (count === undefined) return { error: `ERR unknown subcommand '${action}'. Try XGROUP HELP.` }
+  const hasOptions = name === 'CREATE' || name === 'SETID'
+  if (
+    key === undefined ||
+    group === undefined ||
+    words.length < count ||
+    (!hasOptions && words.length > count)
+  ) {
+    return { error: `ERR wrong number of arguments for 'xgroup|${action.toLowerCase()}' command` }
+  }
+  const options = hasOptions ? readGroupOptions(words.slice(1), name === 'CREATE') : noOptions
+  if (options === undefined) {
+    return { error: `ERR unknown subcommand or wrong number of arguments for '${action}'. Try XGROUP HELP.` }
+  }
+  if ('error' in options) return options
+  const exists = keyspace.typeOf(key) !== undefined
+  if (!exists && !options.makesStream) return { error: noStream }
+  const named = { key, group }
+  const [word = ''] = words
+  const problem = nameProblem(group, word)
+  if (problem !== undefined) return problem
+  if (name === 'CREATE') return create(keyspace, named, word, options)
+  if (name === 'DESTROY') return Number(yield* removeGroup(keyspace, named))
+  if (findGroup(keyspace, named) === undefined) return noGroupFor(named)
+  if (name === 'SETID') return setId(keyspace, named, word, options)
+  if (name === 'CREATECONSUMER') return Number(touchConsumer(keyspace, named, word))
+  return yield* removeConsumer(keyspace, named, word)
+}
+
+interface GroupOptions {
+  readonly makesStream: boolean
+  readonly readCount: number | undefined
+}
+
+const noOptions: GroupOptions = { makesStream: false, readCount: undefined }
+
+/** Undefined if there is an unknown one. */
+function readGroupOptions(
+  words: readonly string[],
+  isNew: boolean,
+): GroupOptions | { readonly error: string } | undefined {
+  let { makesStream, readCount } = noOptions
+  for (let i = 0; i < words.length; i++) {
+    const option = (words[i] as string).toUpperCase()
+    if (option === 'MKSTREAM' && isNew) makesStream = true
+    else if (option === 'ENTRIESREAD' && i + 1 < words.length) {
+      const count = parseIndex(words[++i] as string)
+      if (count === undefined) return errors.notInteger
+      if (count < -1) return { error: 'ERR value for ENTRIESREAD must be positive or -1' }
+      readCount = count < 0 ? undefined : count
+    } else return undefined
+  }
+  return { makesStream, readCount }
+}
+
+function create(keyspace: Keyspace, name: GroupName, word: string, { readCount }: GroupOptions): Reply {
+  const state = stateOf(keyspace, name.key)
+  const id = word === '$' ? state.lastId : readId(word)
+  if (id === undefined) return noId
+  // A stream exists as soon as it has a state.
+  if (keyspace.typeOf(name.key) === undefined) keepState(keyspace, name.key, state)
+  if (findGroup(keyspace, name) !== undefined)
+    return { error: 'BUSYGROUP Consumer Group name already exists' }
+  keepGroup(keyspace, name, { lastId: id, readCount })
+  return ok
+}
+
+function setId(keyspace: Keyspace, name: GroupName, word: string, { readCount }: GroupOptions): Reply {
+  const id = word === '$' ? stateOf(keyspace, name.key).lastId : readLooseId(word)
+  if (id === undefined) return noId
+  keepGroup(keyspace, name, { lastId: id, readCount })
+  return ok
+}
+
+export function noGroupFor({ key, group }: GroupName): { readonly error: string } {
+  return { error: `NOGROUP No such consumer group '${group}' for key name '${key}'` }
+}

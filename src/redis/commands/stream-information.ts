@@ -1,0 +1,151 @@
+import { filterInSteps, mapInSteps, type Steps, sortInSteps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import type { StreamConsumer, StreamGroup } from '../crdt/index.ts'
+import { type Command, errors } from './command.ts'
+import type { Keyspace } from './keyspace.ts'
+import { parseIndex } from './numbers.ts'
+import { entriesIn, showEntry } from './stream.ts'
+import { noGroupFor } from './stream-group-commands.ts'
+import { countsOf, findGroup, groupState, lagOf } from './stream-groups.ts'
+import { firstId, lastId, showId } from './stream-ids.ts'
+
+export const streamInformation: Readonly<Record<string, Command>> = {
+  XINFO: { keys: [2, 2, 1], type: 'stream', arity: -2, run: describe },
+}
+
+/** How many entries and deliveries XINFO STREAM FULL shows. */
+const shownCountDefault = 10
+
+function* describe(keyspace: Keyspace, [what = '', key, ...options]: readonly string[]): Steps<Reply> {
+  const name = what.toLowerCase()
+  if (!/^(stream|groups|consumers)$/.test(name))
+    return { error: `ERR unknown subcommand '${what}'. Try XINFO HELP.` }
+  const isWrong = name === 'groups' ? options.length > 0 : name === 'consumers' && options.length !== 1
+  if (key === undefined || isWrong)
+    return { error: `ERR wrong number of arguments for 'xinfo|${name}' command` }
+  if (keyspace.typeOf(key) === undefined) return errors.noKey
+  if (name === 'groups') return yield* describeGroups(keyspace, key)
+  const [option] = options
+  if (name === 'consumers') return yield* describeConsumers(keyspace, key, option as string)
+  if (option === undefined) return describeStream(keyspace, key)
+  const [, countName = 'COUNT', count = `${shownCountDefault}`] = options
+  if (!/^full$/i.test(option) || !/^count$/i.test(countName) || !/^(1|3)$/.test(`${options.length}`)) {
+    return { error: `ERR unknown subcommand or wrong number of arguments for '${what}'. Try XINFO HELP.` }
+  }
+  const countMax = parseIndex(count)
+  if (countMax === undefined) return errors.notInteger
+  return yield* describeAll(
+    keyspace,
+    key,
+    countMax < 0 ? shownCountDefault : countMax || Number.POSITIVE_INFINITY,
+  )
+}
+
+function describeStream(keyspace: Keyspace, key: string): Reply {
+  const entries = keyspace.entries(key)
+  const [first, last] = [entries.at(0), entries.at(entries.count - 1)]
+  return {
+    map: [
+      ...headOf(keyspace, key),
+      ...['groups', keyspace.groups(key).size],
+      ...['first-entry', first === undefined ? null : showEntry(first)],
+      ...['last-entry', last === undefined ? null : showEntry(last)],
+    ],
+  }
+}
+
+function headOf(keyspace: Keyspace, key: string): readonly Reply[] {
+  const stream = countsOf(keyspace, key)
+  // There is no such tree here. Clients expect the numbers.
+  const nodeCount = Math.ceil(stream.count / 100)
+  return [
+    ...['length', stream.count],
+    ...['radix-tree-keys', nodeCount],
+    ...['radix-tree-nodes', nodeCount + 1],
+    ...['last-generated-id', showId(stream.lastId)],
+    ...['max-deleted-entry-id', showId(stream.deletedId)],
+    ...['entries-added', stream.addedCount],
+    ...['recorded-first-entry-id', showId(stream.firstEntry)],
+  ]
+}
+
+function* describeGroups(keyspace: Keyspace, key: string): Steps<Reply> {
+  const stream = countsOf(keyspace, key)
+  return yield* mapInSteps(yield* groupsOf(keyspace, key), ([name, group]) => {
+    const state = groupState(group)
+    return {
+      map: [
+        ...['name', name],
+        ...['consumers', group.consumers.size],
+        ...['pending', group.deliveries.count],
+        ...['last-delivered-id', showId(state.lastId)],
+        ...['entries-read', state.readCount ?? null],
+        ...['lag', lagOf(stream, state) ?? null],
+      ],
+    }
+  })
+}
+
+function* describeConsumers(keyspace: Keyspace, key: string, group: string): Steps<Reply> {
+  const found = findGroup(keyspace, { key, group })
+  if (found === undefined) return noGroupFor({ key, group })
+  return yield* mapInSteps(yield* consumersOf(found), ([name, { text, deliveries }]) => ({
+    map: [
+      ...['name', name],
+      ...['pending', deliveries.count],
+      ...['idle', Math.max(0, keyspace.nowMs - Number(text))],
+    ],
+  }))
+}
+
+/** XINFO STREAM FULL. */
+function* describeAll(keyspace: Keyspace, key: string, countMax: number): Steps<Reply> {
+  const stream = countsOf(keyspace, key)
+  const groups: Reply[] = []
+  for (const [name, group] of yield* groupsOf(keyspace, key)) {
+    const state = groupState(group)
+    const pending = yield* mapInSteps(
+      group.deliveries.slice(0, countMax),
+      ({ id, consumer, atMs, count }) => [showId(id), consumer, atMs, count],
+    )
+    const consumers = yield* mapInSteps(yield* consumersOf(group), ([consumer, { text, deliveries }]) => ({
+      map: [
+        ...['name', consumer],
+        ...['seen-time', Number(text)],
+        ...['pel-count', deliveries.count],
+        ...['pending', deliveries.slice(0, countMax).map(({ id, atMs, count }) => [showId(id), atMs, count])],
+      ],
+    }))
+    groups.push({
+      map: [
+        ...['name', name],
+        ...['last-delivered-id', showId(state.lastId)],
+        ...['entries-read', state.readCount ?? null],
+        ...['lag', lagOf(stream, state) ?? null],
+        ...['pel-count', group.deliveries.count],
+        ...['pending', pending],
+        ...['consumers', consumers],
+      ],
+    })
+  }
+  const entries = yield* mapInSteps(
+    entriesIn(keyspace, key, { first: firstId, last: lastId, countMax }),
+    showEntry,
+  )
+  return { map: [...headOf(keyspace, key), 'entries', entries, 'groups', groups] }
+}
+
+function* groupsOf(keyspace: Keyspace, key: string): Steps<readonly (readonly [string, StreamGroup])[]> {
+  return yield* sortInSteps(
+    yield* filterInSteps(keyspace.groups(key), ([, { text }]) => text !== undefined),
+    byName,
+  )
+}
+
+function consumersOf({ consumers }: StreamGroup): Steps<(readonly [string, StreamConsumer])[]> {
+  return sortInSteps([...consumers], byName)
+}
+
+function byName([one]: readonly [string, unknown], [other]: readonly [string, unknown]): number {
+  return one < other ? -1 : 1
+}

@@ -1,0 +1,79 @@
+import type { Steps } from '../../base/util/index.ts'
+import { errors, type Refusal } from './command.ts'
+import type { Keyspace } from './keyspace.ts'
+import { parseIndex } from './numbers.ts'
+import { removeEntries } from './stream.ts'
+import { noId, readId } from './stream-ids.ts'
+
+/** What XADD and XTRIM say before their other words. */
+export interface TrimOptions {
+  /** How many entries stay at most, or the first id that stays. */
+  readonly keep: number | string | undefined
+  /** With `~`, entries go only in portions, and at most `limit` of them. */
+  readonly isRough: boolean
+  readonly limit: number
+  /** XADD adds nothing if there is no stream. */
+  readonly needsStream: boolean
+  /** The words after these options. */
+  readonly rest: readonly string[]
+}
+
+/** As in Redis, so that a stream with MAXLEN ~ is as long as there. */
+const portionSize = 100
+const limitDefault = 100 * portionSize
+
+const both = 'ERR syntax error, MAXLEN and MINID options at the same time are not compatible'
+const limitAlone = 'ERR syntax error, LIMIT cannot be used without specifying a trimming strategy'
+const limitExact = 'ERR syntax error, LIMIT cannot be used without the special ~ option'
+
+/** Reads the options of XADD up to the first other word, or those of XTRIM, which has nothing else. */
+export function readTrimOptions(words: readonly string[], command: 'XADD' | 'XTRIM'): TrimOptions | Refusal {
+  let [keep, limit]: [TrimOptions['keep'], number | undefined] = [undefined, undefined]
+  let [isRough, needsStream] = [false, false]
+  let at = 0
+  for (; at < words.length; at++) {
+    const option = (words[at] as string).toUpperCase()
+    const hasValue = at + 1 < words.length
+    if ((option === 'MAXLEN' || option === 'MINID') && hasValue) {
+      if (keep !== undefined) return { error: both }
+      isRough = words[at + 1] === '~'
+      if (/^[~=]$/.test(words[at + 1] as string) && at + 2 < words.length) at++
+      const found = option === 'MAXLEN' ? readCount(words[++at], option) : (readId(words[++at] ?? '') ?? noId)
+      if (typeof found === 'object') return found
+      keep = found
+    } else if (option === 'LIMIT' && hasValue) {
+      const found = readCount(words[++at], option)
+      if (typeof found === 'object') return found
+      limit = found
+    } else if (option === 'NOMKSTREAM' && command === 'XADD') needsStream = true
+    else if (command === 'XADD') break
+    else return errors.syntax
+  }
+  if (limit && keep === undefined) return { error: limitAlone }
+  if (limit !== undefined && !isRough) return { error: limitExact }
+  return { keep, isRough, limit: limit || limitDefault, needsStream, rest: words.slice(at) }
+}
+
+function readCount(word = '', option: string): number | Refusal {
+  const count = parseIndex(word)
+  if (count === undefined) return errors.notInteger
+  return count < 0 ? { error: `ERR The ${option} argument must be >= 0.` } : count
+}
+
+/** Removes the oldest entries, and returns how many. */
+export function* trim(keyspace: Keyspace, key: string, { keep, isRough, limit }: TrimOptions): Steps<number> {
+  if (keep === undefined) return 0
+  const entries = keyspace.entries(key)
+  const surplus =
+    typeof keep === 'number' ? Math.max(0, entries.count - keep) : entries.countBefore(({ id }) => id < keep)
+  const most = isRough ? Math.min(surplus, limit) : surplus
+  const count = isRough && most < entries.count ? Math.floor(most / portionSize) * portionSize : most
+  if (count > 0) {
+    yield* removeEntries(
+      keyspace,
+      key,
+      entries.slice(0, count).map(({ id }) => id),
+    )
+  }
+  return count
+}

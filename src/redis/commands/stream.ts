@@ -1,0 +1,97 @@
+import { eachInSteps, type Steps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { emptyPlace, type StreamEntry, textOf } from '../crdt/index.ts'
+import type { Keyspace } from './keyspace.ts'
+import { firstId, showId } from './stream-ids.ts'
+
+/** What a stream knows beside its entries. */
+export interface StreamState {
+  /** The highest id so far. New entries have higher ones. */
+  readonly lastId: string
+  /** How many entries were ever added. */
+  readonly addedCount: number
+  /** The highest id that XDEL has removed. */
+  readonly deletedId: string
+}
+
+/** Several texts in one: their lengths, then the texts. */
+export function pack(texts: readonly string[]): string {
+  return `${texts.map(({ length }) => length).join()} ${texts.join('')}`
+}
+
+export function unpack(packed = ''): readonly string[] {
+  let at = packed.indexOf(' ') + 1
+  if (at === 0) return []
+  const texts: string[] = []
+  for (const length of packed.slice(0, at - 1).split(',')) {
+    const end = at + Number(length)
+    texts.push(packed.slice(at, end))
+    at = end
+  }
+  return texts
+}
+
+/** The first text of a packed one. The others can be many. */
+function firstText(packed = ''): string {
+  const at = packed.indexOf(' ') + 1
+  return packed.slice(at, at + Number.parseInt(packed, 10))
+}
+
+/** An entry also holds how many were added with it. So to add one is a single change, as long as it stays. */
+export function stateOf(keyspace: Keyspace, key: string): StreamState {
+  const [lastId = firstId, addedCount = 0, deletedId = firstId] = unpack(keyspace.streamText(key, ''))
+  const entries = keyspace.entries(key)
+  const last = entries.at(entries.count - 1)
+  if (last === undefined || last.id <= lastId) return { lastId, addedCount: Number(addedCount), deletedId }
+  return { lastId: last.id, addedCount: Number(firstText(textOf(last.place))), deletedId }
+}
+
+export function keepState(keyspace: Keyspace, key: string, state: StreamState): void {
+  keyspace.setStreamText(key, '', pack([state.lastId, `${state.addedCount}`, state.deletedId]))
+}
+
+/** Entries that exist. */
+export function* removeEntries(keyspace: Keyspace, key: string, ids: readonly string[]): Steps<void> {
+  const state = stateOf(keyspace, key)
+  // The last entry holds the state, and a stream without entries still exists.
+  if (ids.includes(state.lastId)) keepState(keyspace, key, state)
+  yield* eachInSteps(ids, (id) => keyspace.removeField(key, 'stream', id))
+}
+
+export interface StreamRange {
+  readonly first: string
+  readonly last: string
+  readonly countMax?: number
+  readonly isReverse?: boolean
+}
+
+export function entriesIn(keyspace: Keyspace, key: string, range: StreamRange): readonly StreamEntry[] {
+  const { first, last, countMax = Number.POSITIVE_INFINITY, isReverse = false } = range
+  const entries = keyspace.entries(key)
+  const start = entries.countBefore(({ id }) => id < first)
+  if (!isReverse && countMax < entries.count) {
+    return entries.slice(start, start + countMax).filter(({ id }) => id <= last)
+  }
+  const end = entries.countBefore(({ id }) => id <= last)
+  return isReverse
+    ? [...entries.slice(Math.max(start, end - countMax), end)].reverse()
+    : entries.slice(start, end)
+}
+
+export function findEntry(keyspace: Keyspace, key: string, id: string): StreamEntry | undefined {
+  return keyspace.entries(key).find({ id, place: emptyPlace })
+}
+
+export function showEntry({ id, place }: StreamEntry): Reply {
+  return [showId(id), unpack(textOf(place)).slice(1)]
+}
+
+/** A `showEntry` for a request that can name an entry many times. They all share one reply. */
+export function showEachOnce(): (entry: StreamEntry) => Reply {
+  const shown = new Map<StreamEntry, Reply>()
+  return (entry) => {
+    const reply = shown.get(entry) ?? showEntry(entry)
+    shown.set(entry, reply)
+    return reply
+  }
+}

@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Member } from '../../../test/support/redis-member.ts'
+
+test('PFCOUNT knows about how many different elements there were', () => {
+  const member = new Member()
+  const users = Array.from({ length: 2_000 }, (_, i) => `user ${i}`)
+  member.run('PFADD', 'monday', ...users.slice(0, 1_200))
+  member.run('PFADD', 'tuesday', ...users.slice(800))
+  assert.equal(member.run('PFADD', 'monday', 'user 7', 'user 8'), ':0')
+  // Redis 7.0 has the same numbers.
+  assert.equal(member.run('PFCOUNT', 'monday'), ':1206')
+  assert.equal(member.run('PFCOUNT', 'monday', 'tuesday'), ':2001')
+})
+
+test('other text is no HyperLogLog, and a made-up one has a number, too', () => {
+  const member = new Member()
+  member.run('SET', 'text', 'hello')
+  assert.equal(member.run('PFADD', 'text', 'a'), '-WRONGTYPE Key is not a valid HyperLogLog string value.')
+  member.run('SET', 'text', `HYLLa${'\x33'.repeat(20_000)}`)
+  assert.equal(member.run('PFCOUNT', 'text'), `:${Number.MAX_SAFE_INTEGER}`)
+  member.run('SET', 'text', 'HYLLf\xff')
+  assert.equal(member.run('PFCOUNT', 'text'), ':0')
+})
+
+test('a key that is named very often is read once', (t) => {
+  const member = new Member()
+  member.run('PFADD', 'a', 'x', 'y')
+  const reads = t.mock.method(member.keyspace, 'text')
+  assert.equal(member.run('PFCOUNT', ...Array.from({ length: 1_000 }, () => 'a')), ':2')
+  assert.equal(reads.mock.callCount(), 1)
+})

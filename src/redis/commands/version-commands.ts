@@ -1,0 +1,118 @@
+// Commands that Redis does not have: they show all texts that were written to a key without knowledge of each other.
+//
+// A context comes from a client, so nothing of it is stored. It only selects among the texts that this member has. So a forged
+// one can do no more than SET or DEL: it removes no later write, moves no clock and adds no actor.
+import { bytesFromLatin1, crc32c, finish } from '../../base/util/index.ts'
+import { type DottedValue, isSeen, type Seen, type Stamp, wallTimeOf } from '../clocks/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { type TextPlace, textOf } from '../crdt/index.ts'
+import { type Command, errors } from './command.ts'
+import { isTimeOption, readEnd } from './expiry-options.ts'
+import type { Keyspace } from './keyspace.ts'
+
+/** A client that never reads would add a version with each write. Their bytes together are limited like those of one text. */
+const versionCountMax = 100
+/** Enough for 3,000 actors. */
+const contextSizeMax = 64 * 1024
+
+const foreignContext: Reply = {
+  error: 'BADCONTEXT The context is not one that VGET has returned for this key',
+}
+const tooManyVersions: Reply = {
+  error:
+    'CONFLICT The versions of the key would be too many or too large. Read them, and replace them by one',
+}
+const unseenIncrements: Reply = { error: 'CONFLICT The key has increments that the context has not seen' }
+
+export const versionCommands: Readonly<Record<string, Command>> = {
+  VGET: { arity: 2, keys: [1, 1, 1], type: 'text', run: getVersions },
+  VSET: { arity: -4, keys: [1, 1, 1], type: 'text', isWrite: true, run: setVersion },
+  VDEL: { arity: 3, keys: [1, 1, 1], type: 'text', isWrite: true, run: removeVersions },
+}
+
+/** Shape: `[context, [[text, milliseconds since 1970], ...]]`. The last version is the one that GET returns. */
+function getVersions(keyspace: Keyspace, [key = '']: readonly string[]): Reply {
+  const place = keyspace.textPlace(key)
+  const versions = place.values.slice(0, -1).map(({ value, stamp }) => [value, wallTimeOf(stamp)])
+  const text = textOf(place)
+  // Increments do not conflict. They count on top of the last text.
+  const stamps = [...place.values, ...incrementsOf(place)].map(({ stamp }) => stamp)
+  if (text !== undefined) versions.push([text, wallTimeOf(Math.max(...stamps))])
+  return [writeContext(key, place.seen), versions]
+}
+
+/** `VSET key context text [EX | PX | EXAT | PXAT time]` returns how many versions the key has afterwards. */
+function setVersion(
+  keyspace: Keyspace,
+  [key = '', context = '', text = '', ...options]: readonly string[],
+): Reply {
+  const endsAt = readEndOption(options, keyspace.nowMs)
+  if (endsAt !== undefined && typeof endsAt !== 'number') return endsAt
+  const kept = unseenValues(keyspace.textPlace(key), readContext(key, context))
+  if (!Array.isArray(kept)) return kept as Reply
+  const size = kept.reduce((sum, { value }) => sum + value.length, text.length)
+  if (kept.length >= versionCountMax || (kept.length > 0 && size > keyspace.textSizeMax))
+    return tooManyVersions
+  keyspace.replaceTexts(key, kept, text)
+  if (endsAt !== undefined) keyspace.setEnd(key, endsAt)
+  return kept.length + 1
+}
+
+/** `VDEL key context` returns how many versions the key has afterwards. */
+function removeVersions(keyspace: Keyspace, [key = '', context = '']: readonly string[]): Reply {
+  const place = keyspace.textPlace(key)
+  const kept = unseenValues(place, readContext(key, context))
+  if (!Array.isArray(kept)) return kept as Reply
+  if (kept.length === 0) finish(keyspace.remove(key))
+  else if (kept.length < place.values.length || incrementsOf(place).length > 0) {
+    keyspace.replaceTexts(key, kept, undefined)
+  }
+  return kept.length
+}
+
+/** The texts that stay, or an error. A sum cannot be replaced in part, because only its last total is known. */
+function unseenValues(place: TextPlace, context: readonly Seen[] | undefined): DottedValue<string>[] | Reply {
+  if (context === undefined) return foreignContext
+  const areSumsSeen = incrementsOf(place).every(({ actor, stamp }) =>
+    isSeen(context, { actor, stamp, value: 0 }),
+  )
+  return areSumsSeen ? place.values.filter((value) => !isSeen(context, value)) : unseenIncrements
+}
+
+/** The sums that count. */
+function incrementsOf({
+  sums = [],
+}: TextPlace): readonly { readonly actor: number; readonly stamp: Stamp }[] {
+  return sums.filter(({ stamp, replacedThrough }) => replacedThrough < stamp)
+}
+
+/** Milliseconds since 1970, an error, or undefined without an option. */
+function readEndOption(options: readonly string[], nowMs: number): number | Reply | undefined {
+  if (options.length === 0) return undefined
+  const [unit, time = ''] = [(options[0] ?? '').toUpperCase(), options[1]]
+  if (options.length !== 2 || !isTimeOption(unit)) return errors.syntax
+  const endsAt = readEnd(unit, time, nowMs, 'vset')
+  const isPositive = typeof endsAt !== 'number' || Number(time) > 0
+  return isPositive ? endsAt : { error: "ERR invalid expire time in 'vset' command" }
+}
+
+/**
+ * Shape: `(actor "." through ".")* checksum`, with numbers in base 36. The checksum also covers the key: the context of another
+ * key would remove versions that nobody has seen.
+ */
+function writeContext(key: string, seen: readonly Seen[]): string {
+  const text = seen.map(({ actor, through }) => `${actor.toString(36)}.${through.toString(36)}.`).join('')
+  return text + crc32c(bytesFromLatin1(`${text} ${key}`)).toString(36)
+}
+
+/** An empty text has seen nothing. Undefined: `writeContext` has not made it for this key. */
+function readContext(key: string, context: string): readonly Seen[] | undefined {
+  if (context === '') return []
+  if (context.length > contextSizeMax) return undefined
+  const numbers = context.split('.').map((digits) => Number.parseInt(digits, 36))
+  const seen: Seen[] = []
+  for (let at = 0; at + 2 < numbers.length; at += 2) {
+    seen.push({ actor: numbers[at] as number, through: numbers[at + 1] as number })
+  }
+  return writeContext(key, seen) === context ? seen : undefined
+}

@@ -1,0 +1,106 @@
+import { LoneValue } from '../clocks/index.ts'
+import { finish, mixNumber, mixText } from './hash.ts'
+import type { Place } from './place.ts'
+import type { PlaceChange } from './shared-key.ts'
+import { slotCount } from './slot.ts'
+
+/** Where a place is. */
+interface Name {
+  readonly key: string
+  readonly part: string
+  readonly field: string
+}
+
+type PlaceContent = Name & { readonly place: Place<unknown> }
+
+/** A digest has two halves of 32 bits, each from a hash with its own seed. */
+const [lowSeed, highSeed] = [0x811c9dc5, 0x9747b28c]
+
+/**
+ * The digests of slots, which follow their changes. They lie side by side, so that a change finds its digest in the cache of the
+ * processor.
+ */
+export class SlotDigests {
+  readonly #halves = new Int32Array(2 * slotCount)
+  readonly #isFollowed = new Uint8Array(slotCount)
+
+  /** Undefined if the slot is not followed. */
+  of(slot: number): number | undefined {
+    if (this.#isFollowed[slot] === 0) return undefined
+    return numberOf(this.#halves[2 * slot] as number, this.#halves[2 * slot + 1] as number)
+  }
+
+  /** `places` are all that the slot has now. */
+  follow(slot: number, places: Iterable<PlaceContent>): void {
+    this.#halves.set(halvesOf(places), 2 * slot)
+    this.#isFollowed[slot] = 1
+  }
+
+  drop(slot: number): void {
+    this.#isFollowed[slot] = 0
+  }
+
+  change(slot: number, name: Name, change: PlaceChange): void {
+    if (this.#isFollowed[slot] === 0) return
+    const halves = this.#halves
+    halves[2 * slot] = (halves[2 * slot] as number) ^ differenceOf(hashOfName(lowSeed, name), change)
+    halves[2 * slot + 1] = (halves[2 * slot + 1] as number) ^ differenceOf(hashOfName(highSeed, name), change)
+  }
+}
+
+/** A number below 2^53 that is equal if the places are, in any order. */
+export function digestOfPlaces(places: Iterable<PlaceContent>): number {
+  return numberOf(...halvesOf(places))
+}
+
+export function digestOfPlace(place: PlaceContent): number {
+  return digestOfPlaces([place])
+}
+
+/** Whether the place has something else after the change. */
+export function isChanged(change: PlaceChange): boolean {
+  return differenceOf(lowSeed, change) !== 0 || differenceOf(highSeed, change) !== 0
+}
+
+/** The hashes of all places, added bit by bit without carry. So their order, which differs between members, does not matter. */
+function halvesOf(places: Iterable<PlaceContent>): [low: number, high: number] {
+  let [low, high] = [0, 0]
+  for (const content of places) {
+    low ^= hashOf(hashOfName(lowSeed, content), content.place)
+    high ^= hashOf(hashOfName(highSeed, content), content.place)
+  }
+  return [low, high]
+}
+
+function numberOf(low: number, high: number): number {
+  return (high & 0x1f_ffff) * 0x1_0000_0000 + (low >>> 0)
+}
+
+function differenceOf(seed: number, { before, after }: PlaceChange): number {
+  return hashOf(seed, before) ^ hashOf(seed, after)
+}
+
+function hashOfName(seed: number, { key, part, field }: Name): number {
+  return mixText(mixText(mixText(seed, key), part), field)
+}
+
+/** The stamps stand for the values: no two writes have the same. */
+function hashOf(seed: number, place: Place<unknown>): number {
+  if (place instanceof LoneValue) {
+    const { actor, stamp } = place
+    return finish(mixWrite(mixWrite(seed, actor, stamp), actor, stamp))
+  }
+  // There is no such place.
+  if (place.seen.length === 0) return 0
+  let hash = seed
+  for (const { actor, through } of place.seen) hash = mixWrite(hash, actor, through)
+  for (const { actor, stamp } of place.values) hash = mixWrite(hash, actor, stamp)
+  for (const { actor, stamp, replacedThrough } of place.sums ?? []) {
+    hash = mixNumber(mixWrite(hash, actor, stamp), replacedThrough)
+  }
+  return finish(hash)
+}
+
+function mixWrite(seed: number, actor: number, stamp: number): number {
+  return mixNumber(mixNumber(seed, actor), stamp)
+}

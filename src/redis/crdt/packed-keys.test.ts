@@ -1,0 +1,171 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { SeededRandom } from '../../base/util/index.ts'
+import { LoneValue } from '../clocks/index.ts'
+import { CellIndex } from './cell-index.ts'
+import { Cells, cellSizeMax, noAddress } from './cells.ts'
+import { seededHashOf } from './hash.ts'
+import { HashPlaces } from './hash-places.ts'
+import { PackedKeys, type PackedPlaces } from './packed-keys.ts'
+import { LoneSum, type Place, remove } from './place.ts'
+import { SharedData } from './shared-data.ts'
+import { slotOf } from './slot.ts'
+
+const stamp = 2 ** 52 + 1
+const textPlace = (text: string): LoneValue<string> => new LoneValue(7, stamp, text)
+const removed = <Value>(value: Value): Place<Value, never> =>
+  remove(new LoneValue(7, 1, value), { actor: 7, stamp })
+const textAt = (packed: PackedKeys, key: string): string | undefined => packed.get(key)?.text.values[0]?.value
+
+test('texts, counters and ends come back as they were', () => {
+  const packed = new PackedKeys(1, slotOf)
+  const allBytes = String.fromCharCode(...Array.from({ length: 256 }, (_, byte) => byte))
+  const keys: Record<string, PackedPlaces> = {
+    '': { text: textPlace(''), end: undefined },
+    [allBytes]: { text: textPlace(allBytes), end: undefined },
+    session: { text: new LoneValue(2 ** 31 - 1, stamp, 'x'), end: new LoneValue(0, stamp + 1, 2 ** 63) },
+    kept: { text: new LoneValue(0, 1, 'x'), end: new LoneValue(3, 2, Number.POSITIVE_INFINITY) },
+    lowest: {
+      text: new LoneSum({ actor: 7, stamp }, stamp - 5, -(2n ** 63n)),
+      end: new LoneValue(7, 9, 1_000),
+    },
+  }
+  for (const [key, { text, end }] of Object.entries(keys)) assert(packed.set(key, text, end))
+  for (const [key, places] of Object.entries(keys)) assert.deepEqual(packed.get(key), places)
+})
+
+test('a key that a cell cannot hold is refused, and its old cell goes', () => {
+  const unusual: Record<string, Partial<PackedPlaces>> = {
+    long: { text: textPlace('x'.repeat(cellSizeMax)) },
+    removed: { text: removed('x') },
+    'large actor': { text: new LoneValue(2 ** 31, stamp, 'x') },
+    'large sum': { text: new LoneSum({ actor: 7, stamp }, 1, 2n ** 63n) },
+    'removed end': { text: textPlace('x'), end: removed(5) },
+    'only an end': { end: new LoneValue(7, 2, 5) },
+  }
+  const packed = new PackedKeys(1, slotOf)
+  for (const [key, { text, end }] of Object.entries(unusual)) {
+    packed.set(key, textPlace('old'), undefined)
+    assert.equal(packed.set(key, text, end), false, key)
+    assert.equal(packed.get(key), undefined, key)
+  }
+  assert.equal(packed.size, 0)
+})
+
+test('two keys with the same hash stay apart', () => {
+  const byHash = new Map<number, string>()
+  let [one, other]: [string | undefined, string] = [undefined, '']
+  for (let i = 1_000_000; one === undefined; i++) {
+    other = `${i}`
+    one = byHash.get(seededHashOf(1, other))
+    byHash.set(seededHashOf(1, other), other)
+  }
+  assert.notEqual(seededHashOf(2, one), seededHashOf(2, other), 'only with this seed')
+  const packed = new PackedKeys(1, slotOf)
+  packed.set(one, textPlace('one'), undefined)
+  assert.equal(packed.get(other), undefined)
+  packed.set(other, textPlace('other'), undefined)
+  assert.deepEqual([textAt(packed, one), textAt(packed, other)], ['one', 'other'])
+  packed.delete(one)
+  assert.deepEqual([textAt(packed, one), textAt(packed, other)], [undefined, 'other'])
+})
+
+test('keys that come, grow, shrink and go at random are those of a Map', () => {
+  const random = new SeededRandom(1)
+  const packed = new PackedKeys(1, slotOf)
+  const model = new Map<string, string>()
+  const names = Array.from({ length: 6_000 }, (_, i) => `{${i % 5}}${i}`)
+  // Pages and tables fill, empty, and fill again.
+  for (const removalsOfTen of [1, 9, 3, 10]) {
+    for (let step = 0; step < 15_000; step++) {
+      const key = random.pick(names)
+      if (random.between(0, 10) < removalsOfTen) {
+        packed.delete(key)
+        model.delete(key)
+      } else {
+        model.set(key, `${step}`.padEnd(random.pick([5, 5, 30, 700]), key))
+        packed.set(key, textPlace(model.get(key) as string), undefined)
+      }
+    }
+    for (const key of names) assert.equal(textAt(packed, key), model.get(key))
+    for (const slot of new Set(names.map(slotOf))) {
+      const expected = [...model.keys()].filter((key) => slotOf(key) === slot)
+      assert.deepEqual([...packed.keysOf(slot, () => true)].sort(), expected.sort())
+      assert.equal(packed.countOf(slot), expected.length)
+    }
+  }
+})
+
+test('the index finds all cells of a hash, also where a run of entries passes the end of its table', () => {
+  const random = new SeededRandom(1)
+  const index = new CellIndex()
+  const hashes = [0, 1, 2, 0xfffd, 0xfffe, 0xffff]
+  const model = new Map<number, number>()
+  for (let step = 0; step < 2_000; step++) {
+    const address = random.between(0, 24)
+    const known = model.get(address)
+    if (known === undefined) {
+      model.set(address, random.pick(hashes))
+      index.add(model.get(address) as number, address)
+    } else {
+      model.delete(address)
+      index.remove(known, address)
+    }
+    const found = new Map<number, number>()
+    for (const hash of hashes) {
+      for (let at = index.find(hash); at !== noAddress; at = index.find(hash, at)) found.set(at, hash)
+    }
+    assert.deepEqual(found, model)
+  }
+})
+
+test('the memory of cells returns when most of them are freed, wherever those are', () => {
+  const cells = new Cells()
+  const addresses = Array.from({ length: 50_000 }, () => cells.take(400))
+  assert(cells.heldBytes < 1.01 * 50_000 * 400)
+  for (let left = 50_000; left > 1_000; left--) cells.free(addresses[7_919 % left] as number)
+  assert(cells.heldBytes <= 3 * 1_024 * 400)
+})
+
+test('who reads a slot over several turns gets each key that stays, as it is then, while cells move', () => {
+  const data = new SharedData()
+  const set = (key: string, text: string, later: number): void => {
+    data.merge({ key, part: 'text', field: '', place: new LoneValue(7, stamp + later, text) })
+  }
+  const names = Array.from({ length: 30 }, (_, i) => `{a}${i}`)
+  for (const key of names) set(key, 'first', 0)
+  const read = new Map<string, unknown>()
+  for (const { key, place } of data.updatesOf(slotOf('a'))) {
+    assert.equal(place.values[0]?.value, data.key(key)?.text)
+    read.set(key, place)
+    // Each key goes to a cell of another size, or to the heap.
+    for (const name of names) set(name, 'x'.repeat((read.size % 3) * 3_000), read.size)
+  }
+  assert.deepEqual([...read.keys()].sort(), names.sort())
+})
+
+test('a walk over a large hash gets each field that stays, while fields are removed and written again', () => {
+  const places = new HashPlaces(1)
+  const fields = Array.from({ length: 2_000 }, (_, i) => `${i}`)
+  for (const field of fields) places.set(field, textPlace(field))
+  const random = new SeededRandom(1)
+  const read = new Set<string>()
+  for (const [field, place] of places) {
+    assert.deepEqual(place, places.get(field))
+    read.add(field)
+    const changed = random.pick(fields)
+    places.set(changed, random.pick([removed('x'), textPlace('again')]))
+  }
+  assert.deepEqual([read.size, places.size], [2_000, 2_000])
+  for (const field of fields) places.delete(field)
+  assert.deepEqual([places.size, [...places]], [0, []])
+})
+
+test('the memory of a size returns when its records have moved on to other sizes', () => {
+  const cells = new Cells()
+  for (let size = 100; size < cellSizeMax; size += 100) {
+    const addresses = Array.from({ length: 1_000 }, () => cells.take(size))
+    for (const address of addresses.reverse()) cells.free(address)
+  }
+  assert(cells.heldBytes < 100_000, `${cells.heldBytes} bytes`)
+})

@@ -1,0 +1,255 @@
+import { latin1FromRange, putLatin1 } from '../../base/util/index.ts'
+import { LoneValue } from '../clocks/index.ts'
+import { CellIndex } from './cell-index.ts'
+import { type Address, Cells, noAddress } from './cells.ts'
+import { seededHashOf } from './hash.ts'
+import { LoneSum, type Place } from './place.ts'
+import type { TextPlace } from './text.ts'
+
+/** All places of a packed key. */
+export interface PackedPlaces {
+  readonly text: TextPlace
+  readonly end: Place<number, never> | undefined
+}
+
+/** Where the fields of a key are in its cell. The text follows the name. For a counter, `f64 since | i64 total` does. */
+const at = {
+  /** i32. The neighbours are keys of the same chain. */
+  hash: 0,
+  next: 4,
+  previous: 8,
+  /** u16 */
+  chain: 12,
+  nameSize: 14,
+  textSize: 16,
+  /** i32. That of the end is `noActor` if the key has no such place. */
+  actor: 20,
+  endActor: 24,
+  /** f64 */
+  stamp: 28,
+  endStamp: 36,
+  endsAt: 44,
+  /** i32. See `SharedData.use`. */
+  used: 52,
+  name: 56,
+} as const
+
+const counterMark = 0xffff
+const counterSize = 16
+const noActor = -1
+const prefetchedSizeMax = 256
+const actorMax = 2 ** 31 - 1
+
+/** Keys that are listed together, such as those of a slot. Their cells are linked. */
+interface Chain {
+  first: Address
+  count: number
+}
+
+/**
+ * The usual keys, as bytes outside the heap: a short text or a counter, and perhaps an end, each from one actor. As objects, a
+ * key needs 200 bytes more, a search waits for memory seven times instead of twice, and the garbage collector moves each text.
+ */
+export class PackedKeys {
+  readonly #cells = new Cells()
+  readonly #index = new CellIndex()
+  readonly #chains = new Map<number, Chain>()
+  readonly #seed: number
+  readonly #chainOf: (key: string) => number
+  #size = 0
+  /** Without a use of what `prefetch` reads, V8 could leave out the reads. */
+  prefetched = 0
+  /** The key that was searched last: a change follows its search. */
+  #key: string | undefined
+  #hash = 0
+  #address = noAddress
+
+  /** Who knows `seed` can choose keys that make the search slow. `chainOf` returns a number below 65,536. */
+  constructor(seed: number, chainOf: (key: string) => number) {
+    this.#seed = seed | 0
+    this.#chainOf = chainOf
+  }
+
+  get size(): number {
+    return this.#size
+  }
+
+  /**
+   * Brings what a search for these keys reads into the cache of the processor. It waits for many reads from memory at once if
+   * they follow each other closely, and none depends on another.
+   */
+  prefetch(keys: readonly string[]): void {
+    const hashes = keys.map((key) => (key.length > prefetchedSizeMax ? 0 : seededHashOf(this.#seed, key)))
+    for (const hash of hashes) this.prefetched ^= this.#index.touch(hash)
+    for (const address of hashes.map((hash) => this.#index.find(hash))) {
+      if (address !== noAddress) this.prefetched ^= this.#cells.touch(address)
+    }
+  }
+
+  has(key: string): boolean {
+    return this.#find(key) !== noAddress
+  }
+
+  get(key: string): PackedPlaces | undefined {
+    const address = this.#find(key)
+    if (address === noAddress) return undefined
+    const { bytes, numbers } = this.#cells.pageOf(address)
+    const cell = this.#cells.offsetOf(address)
+    const first = cell + at.name + key.length
+    const actor = numbers.getInt32(cell + at.actor, true)
+    const stamp = numbers.getFloat64(cell + at.stamp, true)
+    const size = numbers.getUint16(cell + at.textSize, true)
+    const text =
+      size === counterMark
+        ? new LoneSum({ actor, stamp }, numbers.getFloat64(first, true), numbers.getBigInt64(first + 8, true))
+        : new LoneValue(actor, stamp, latin1FromRange(bytes, first, first + size))
+    const endActor = numbers.getInt32(cell + at.endActor, true)
+    if (endActor === noActor) return { text, end: undefined }
+    const endStamp = numbers.getFloat64(cell + at.endStamp, true)
+    return { text, end: new LoneValue(endActor, endStamp, numbers.getFloat64(cell + at.endsAt, true)) }
+  }
+
+  /** Keeps the places of a key. If they are not of the usual kind, this returns false and has the key no longer. */
+  set(key: string, text: Place<unknown> | undefined, end: Place<unknown> | undefined): boolean {
+    if (!isUsualText(text) || !(end === undefined || isUsualValue<number>(end))) {
+      this.delete(key)
+      return false
+    }
+    const size = text instanceof LoneValue ? text.value.length : counterSize
+    const address = this.#cellFor(key, at.name + key.length + size)
+    if (address === noAddress) return false
+    const { bytes, numbers } = this.#cells.pageOf(address)
+    const cell = this.#cells.offsetOf(address)
+    const first = cell + at.name + key.length
+    numbers.setInt32(cell + at.actor, text.actor, true)
+    numbers.setFloat64(cell + at.stamp, text.stamp, true)
+    numbers.setInt32(cell + at.endActor, end?.actor ?? noActor, true)
+    numbers.setFloat64(cell + at.endStamp, end?.stamp ?? 0, true)
+    numbers.setFloat64(cell + at.endsAt, end?.value ?? Number.POSITIVE_INFINITY, true)
+    if (text instanceof LoneValue) {
+      numbers.setUint16(cell + at.textSize, size, true)
+      putLatin1(bytes, first, text.value)
+    } else {
+      numbers.setUint16(cell + at.textSize, counterMark, true)
+      numbers.setFloat64(first, text.since, true)
+      numbers.setBigInt64(first + 8, text.total, true)
+    }
+    return true
+  }
+
+  delete(key: string): void {
+    const address = this.#find(key)
+    if (address === noAddress) return
+    this.#address = noAddress
+    this.#size--
+    this.#index.remove(this.#hash, address)
+    const chain = this.#chainAt(address)
+    this.#link(chain, this.#read(address, at.previous), this.#read(address, at.next))
+    if (--(this.#chains.get(chain) as Chain).count === 0) this.#chains.delete(chain)
+    const moved = this.#cells.free(address)
+    if (moved === noAddress) return
+    this.#index.move(this.#read(address, at.hash), moved, address)
+    this.#link(this.#chainAt(address), this.#read(address, at.previous), address)
+    this.#link(this.#chainAt(address), address, this.#read(address, at.next))
+  }
+
+  /** Of a key that is here. */
+  use(key: string, second: number): void {
+    this.#write(this.#find(key), at.used, second)
+  }
+
+  lastUse(key: string): number {
+    return this.#read(this.#find(key), at.used)
+  }
+
+  countOf(chain: number): number {
+    return this.#chains.get(chain)?.count ?? 0
+  }
+
+  /** The keys of a chain whose end `isWanted` accepts. No key may change before the last one is taken. */
+  *keysOf(chain: number, isWanted: (endsAt: number) => boolean): Iterable<string> {
+    const first = this.#chains.get(chain)?.first ?? noAddress
+    for (let address = first; address !== noAddress; address = this.#read(address, at.next)) {
+      const { bytes, numbers } = this.#cells.pageOf(address)
+      const cell = this.#cells.offsetOf(address)
+      if (!isWanted(numbers.getFloat64(cell + at.endsAt, true))) continue
+      yield latin1FromRange(
+        bytes,
+        cell + at.name,
+        cell + at.name + numbers.getUint16(cell + at.nameSize, true),
+      )
+    }
+  }
+
+  #find(key: string): Address {
+    if (key === this.#key) return this.#address
+    const hash = seededHashOf(this.#seed, key)
+    let address = this.#index.find(hash)
+    while (address !== noAddress && !this.#hasName(address, key)) address = this.#index.find(hash, address)
+    this.#key = key
+    this.#hash = hash
+    this.#address = address
+    return address
+  }
+
+  #hasName(address: Address, key: string): boolean {
+    const { bytes, numbers } = this.#cells.pageOf(address)
+    const cell = this.#cells.offsetOf(address)
+    if (numbers.getUint16(cell + at.nameSize, true) !== key.length) return false
+    for (let i = 0; i < key.length; i++) if (bytes[cell + at.name + i] !== key.charCodeAt(i)) return false
+    return true
+  }
+
+  /** The cell of the key if it has the right size, or a new one in its place. */
+  #cellFor(key: string, size: number): Address {
+    const old = this.#find(key)
+    if (old !== noAddress && this.#cells.fits(old, size)) return old
+    this.delete(key)
+    const address = this.#cells.take(size)
+    if (address === noAddress) return noAddress
+    const { bytes, numbers } = this.#cells.pageOf(address)
+    const cell = this.#cells.offsetOf(address)
+    const chain = this.#chainOf(key)
+    numbers.setInt32(cell + at.hash, this.#hash, true)
+    numbers.setInt32(cell + at.used, 0, true)
+    numbers.setUint16(cell + at.chain, chain, true)
+    numbers.setUint16(cell + at.nameSize, key.length, true)
+    putLatin1(bytes, cell + at.name, key)
+    const list = this.#chains.get(chain) ?? { first: noAddress, count: 0 }
+    if (list.count++ === 0) this.#chains.set(chain, list)
+    this.#link(chain, address, list.first)
+    this.#link(chain, noAddress, address)
+    this.#index.add(this.#hash, address)
+    this.#size++
+    this.#address = address
+    return address
+  }
+
+  /** Makes two keys of a chain neighbours. `noAddress` is the place before the first, and after the last. */
+  #link(chain: number, previous: Address, next: Address): void {
+    if (previous === noAddress) (this.#chains.get(chain) as Chain).first = next
+    else this.#write(previous, at.next, next)
+    if (next !== noAddress) this.#write(next, at.previous, previous)
+  }
+
+  #chainAt(address: Address): number {
+    return this.#cells.pageOf(address).numbers.getUint16(this.#cells.offsetOf(address) + at.chain, true)
+  }
+
+  #read(address: Address, field: number): number {
+    return this.#cells.pageOf(address).numbers.getInt32(this.#cells.offsetOf(address) + field, true)
+  }
+
+  #write(address: Address, field: number, value: number): void {
+    this.#cells.pageOf(address).numbers.setInt32(this.#cells.offsetOf(address) + field, value, true)
+  }
+}
+
+function isUsualText(text: unknown): text is LoneValue<string> | LoneSum<bigint> {
+  if (!(text instanceof LoneSum)) return isUsualValue(text)
+  return text.actor <= actorMax && BigInt.asIntN(64, text.total) === text.total
+}
+
+function isUsualValue<Value>(place: unknown): place is LoneValue<Value> {
+  return place instanceof LoneValue && place.actor <= actorMax
+}

@@ -1,0 +1,417 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { isThorough } from '../../../test/support/slow.ts'
+import { ByteReader, ByteWriter, isQuorateError, SeededRandom } from '../../base/util/index.ts'
+import { stampAt } from '../clocks/index.ts'
+import {
+  addToScore,
+  addToText,
+  digestOfPlace,
+  emptyPlace,
+  hasValue,
+  type Place,
+  readUpdate,
+  remove,
+  SharedData,
+  scoreOf,
+  slotCount,
+  slotOf,
+  textOf,
+  type Update,
+  type Write,
+  write,
+  writeUpdate,
+} from './index.ts'
+
+/** A member of a cluster that a test cuts and heals. It applies each change at once and keeps it for the others. */
+class Replica {
+  readonly data = new SharedData()
+  readonly log: Update[] = []
+  readonly #actor: number
+  #stamp = 0
+
+  constructor(actor: number) {
+    this.#actor = actor
+  }
+
+  set(key: string, text: string): void {
+    this.#change({
+      key,
+      part: 'text',
+      field: '',
+      place: write(this.#place(key, 'text'), this.#name(), text),
+    })
+  }
+
+  add(key: string, amount: bigint): boolean {
+    const place = addToText(this.#place(key, 'text'), this.#name(), amount)
+    if (place !== undefined) this.#change({ key, part: 'text', field: '', place })
+    return place !== undefined
+  }
+
+  addMember(key: string, field: string): void {
+    const place = this.#place(key, 'set', field)
+    this.#change({
+      key,
+      part: 'set',
+      field,
+      place: write(place, this.#name(), true),
+    })
+  }
+
+  removeMember(key: string, field: string): void {
+    this.#change({ key, part: 'set', field, place: remove(this.#place(key, 'set', field), this.#name()) })
+  }
+
+  setScore(key: string, field: string, score: number): void {
+    const place = write(this.#place(key, 'sortedSet', field), this.#name(), score)
+    this.#change({ key, part: 'sortedSet', field, place })
+  }
+
+  addScore(key: string, field: string, amount: number): void {
+    const place = addToScore(this.#place(key, 'sortedSet', field), this.#name(), amount)
+    assert(place !== undefined)
+    this.#change({ key, part: 'sortedSet', field, place })
+  }
+
+  expireAt(key: string, wallMs: number): void {
+    const place = this.#place(key, 'expiry')
+    this.#change({
+      key,
+      part: 'expiry',
+      field: '',
+      place: write(place, this.#name(), wallMs),
+    })
+  }
+
+  remove(key: string): void {
+    const known = this.data.key(key)
+    for (const part of known?.parts ?? []) {
+      for (const [field, place] of known?.places(part) ?? []) {
+        this.#change({ key, part, field, place: remove(place as Place<unknown>, this.#name()) } as Update)
+      }
+    }
+  }
+
+  text(key: string): string | undefined {
+    return textOf(this.#place(key, 'text'))
+  }
+
+  members(key: string): string[] {
+    const places = [...(this.data.key(key)?.places('set') ?? [])]
+    return places.filter(([, place]) => hasValue(place)).map(([field]) => field)
+  }
+
+  score(key: string, field: string): number | undefined {
+    return scoreOf(this.#place(key, 'sortedSet', field))
+  }
+
+  #place<P extends Update['part']>(key: string, part: P, field = ''): Update<P>['place'] {
+    return this.data.key(key)?.place(part, field) ?? emptyPlace
+  }
+
+  #name(): { actor: number; stamp: number } {
+    this.#stamp = Math.max(this.#stamp + 1, stampAt(clock++))
+    return { actor: this.#actor, stamp: this.#stamp }
+  }
+
+  #change(update: Update): void {
+    this.data.merge(update)
+    this.log.push(update)
+  }
+}
+
+let clock = 1_000
+/** Everybody gets everything, as after the end of a cut. */
+function heal(...replicas: readonly Replica[]): void {
+  const updates = replicas.flatMap(({ log }) => log)
+  for (const { data } of replicas) for (const update of updates) data.merge(update)
+}
+
+function pair(): [Replica, Replica] {
+  return [new Replica(1), new Replica(2)]
+}
+
+test('the later of two texts wins', () => {
+  const [left, right] = pair()
+  left.set('name', 'first')
+  right.set('name', 'second')
+  heal(left, right)
+  assert.deepEqual([left.text('name'), right.text('name')], ['second', 'second'])
+})
+
+test('increments on both sides of a cut add up, also after another text', () => {
+  const [left, right] = pair()
+  left.set('visits', '10')
+  heal(left, right)
+  left.add('visits', 1n)
+  right.add('visits', 5n)
+  left.add('visits', 1n)
+  heal(left, right)
+  assert.deepEqual([left.text('visits'), right.text('visits')], ['17', '17'])
+  right.set('visits', '0')
+  left.add('visits', 3n)
+  heal(left, right)
+  assert.equal(left.text('visits'), '3', 'the three were added without knowledge of the zero')
+  assert.equal(right.add('visits', 2n ** 63n - 1n), false, 'more than 64 bits')
+  right.set('visits', 'none')
+  assert.equal(right.add('visits', 1n), false, 'no number')
+})
+
+test('a member that is added to a set while it is removed elsewhere stays', () => {
+  const [left, right] = pair()
+  left.addMember('online', 'ada')
+  left.addMember('online', 'bob')
+  heal(left, right)
+  left.remove('online')
+  right.addMember('online', 'ada')
+  heal(left, right)
+  assert.deepEqual([left.members('online'), right.members('online')], [['ada'], ['ada']])
+})
+
+test('scores: the last one wins, and increments add up', () => {
+  const [left, right] = pair()
+  left.setScore('game', 'ada', 10)
+  heal(left, right)
+  left.addScore('game', 'ada', 0.5)
+  right.addScore('game', 'ada', 2)
+  heal(left, right)
+  assert.deepEqual([left.score('game', 'ada'), right.score('game', 'ada')], [12.5, 12.5])
+  left.addScore('game', 'bob', 0.1)
+  left.setScore('game', 'bob', 1)
+  left.addScore('game', 'bob', 0.2)
+  assert.equal(left.score('game', 'bob'), 1.2, 'as if nothing had been added before')
+})
+
+test('the longer life wins, and later a shorter one can be set', () => {
+  const [left, right] = pair()
+  left.set('session', 'x')
+  heal(left, right)
+  left.expireAt('session', 5_000)
+  right.expireAt('session', 3_000)
+  heal(left, right)
+  assert.equal(right.data.key('session')?.endsAt, 5_000)
+  right.expireAt('session', 1_000)
+  heal(left, right)
+  assert.equal(left.data.key('session')?.endsAt, 1_000)
+})
+
+test('a key with two types shows the one that was changed last', () => {
+  const [left, right] = pair()
+  left.set('thing', 'text')
+  right.addMember('thing', 'member')
+  heal(left, right)
+  assert.deepEqual([left.data.key('thing')?.type, right.data.key('thing')?.type], ['set', 'set'])
+  left.remove('thing')
+  heal(left, right)
+  assert.equal(right.data.key('thing')?.type, undefined)
+})
+
+test('of two types that were written in the same moment, all members show the same one', () => {
+  const [left, right] = pair()
+  left.addMember('thing', 'member')
+  clock--
+  right.setScore('thing', 'member', 1)
+  heal(left, right)
+  assert.equal(left.data.key('thing')?.type, right.data.key('thing')?.type)
+})
+
+test('the type of a key does not depend on removals, because members forget them at different times', () => {
+  const [left, right] = pair()
+  left.addMember('thing', 'first')
+  left.addMember('thing', 'second')
+  right.set('thing', 'text')
+  heal(left, right)
+  left.removeMember('thing', 'first')
+  heal(left, right)
+  assert.deepEqual([left.data.key('thing')?.type, right.data.key('thing')?.type], ['text', 'text'])
+  left.addMember('thing', 'third')
+  heal(left, right)
+  assert.equal(right.data.key('thing')?.type, 'set')
+  left.removeMember('thing', 'third')
+  heal(left, right)
+  assert.equal(right.data.key('thing')?.type, 'text', 'the last write that is left')
+})
+
+test('scores that have grown to infinity, up here and down there, leave a number', () => {
+  const [left, right] = pair()
+  for (let i = 0; i < 2; i++) {
+    left.addScore('game', 'ada', 1.7e308)
+    right.addScore('game', 'ada', -1.7e308)
+  }
+  heal(left, right)
+  assert.deepEqual([left.score('game', 'ada'), right.score('game', 'ada')], [0, 0])
+})
+
+test('an update that no member can have written is refused', () => {
+  const seen = [{ actor: 1, through: 5 }]
+  const sum = { actor: 1, since: 3, stamp: 5, total: 2, replacedThrough: 0, replaced: 0 }
+  const updates: readonly unknown[] = [
+    { key: 'k', part: 'text', field: 'f', place: { seen, values: [] } },
+    { key: 'k', part: 'expiry', field: '', place: { seen, values: [], sums: [sum] } },
+    {
+      key: 'k',
+      part: 'sortedSet',
+      field: 'm',
+      place: { seen, values: [], sums: [{ ...sum, replacedThrough: 6 }] },
+    },
+  ]
+  for (const update of updates) {
+    assert.throws(
+      () => decoded(update as Update),
+      (error) => isQuorateError(error, 'frame-malformed'),
+    )
+  }
+})
+
+test('a removed key is forgotten when all members know the removal', () => {
+  const replica = new Replica(1)
+  const { data } = replica
+  replica.set('k', 'v')
+  replica.remove('k')
+  replica.set('again', 'v')
+  replica.remove('again')
+  const horizon = stampAt(clock + 1_000)
+  data.forgetBefore(stampAt(clock - 1_000))
+  assert.notEqual(data.digestOf(slotOf('k')), 0, 'not yet')
+  replica.set('again', 'w')
+  data.forgetBefore(horizon)
+  assert.equal(data.key('k'), undefined)
+  assert.equal(data.digestOf(slotOf('k')), 0)
+  assert.equal(replica.text('again'), 'w')
+})
+
+test('keys with the same text in braces share a slot, and slots are those of Redis Cluster', () => {
+  assert.equal(slotOf('123456789'), 0x31c3)
+  assert.equal(slotOf('{user7}:name'), slotOf('{user7}:cart'))
+  assert.notEqual(slotOf('foo{}{bar}'), slotOf('bar'))
+  assert.equal(slotOf('foo{{bar}}zap'), slotOf('{bar'))
+})
+
+test('random changes on three members, merged in any order: all answer alike, and no increment is lost', () => {
+  for (let seed = 1; seed <= (isThorough ? 40 : 10); seed++) {
+    const random = new SeededRandom(seed)
+    const replicas = [new Replica(1), new Replica(2), new Replica(3)]
+    // Its digests follow the changes from the start. Those of the others are made at the end.
+    for (const { data } of replicas.slice(0, 1)) data.keepsDigests = true
+    let sum = 0n
+    for (let step = 0; step < 150; step++) {
+      const one = random.pick(replicas)
+      const key = random.pick(['a', 'b', 'c'])
+      const field = random.pick(['x', 'y'])
+      const amount = BigInt(random.between(-5, 10))
+      if (one.add('counter', amount)) sum += amount
+      const actions = [
+        () => one.set(key, `${step}`),
+        () => one.add(key, amount),
+        () => one.addMember(key, field),
+        () => one.addScore(key, field, step / 3),
+        () => one.expireAt(key, step),
+        () => one.remove(key),
+        // One update arrives early, and perhaps again later.
+        () => random.pick(replicas).data.merge(random.pick(one.log)),
+      ]
+      random.pick(actions)()
+    }
+    const updates = replicas.flatMap(({ log }) => log)
+    for (const { data } of replicas) {
+      for (let left = updates.length * 2; left > 0; left--) data.merge(decoded(random.pick(updates)))
+      for (const update of updates) data.merge(update)
+    }
+    for (const { data } of replicas) {
+      for (let slot = 0; slot < slotCount; slot++) {
+        assert.equal(data.digestOf(slot), replicas[0]?.data.digestOf(slot), `seed ${seed}`)
+      }
+    }
+    for (const replica of replicas) assert.equal(replica.text('counter'), `${sum}`, `seed ${seed}`)
+    const views = replicas.map((replica) =>
+      ['a', 'b', 'c'].map((key) => [
+        replica.data.key(key)?.type,
+        replica.data.key(key)?.endsAt,
+        replica.text(key),
+        replica.members(key).sort(),
+        replica.score(key, 'x'),
+      ]),
+    )
+    assert.deepEqual(views[1], views[0], `seed ${seed}`)
+    assert.deepEqual(views[2], views[0], `seed ${seed}`)
+  }
+})
+
+test('the short forms of a text, a counter and a score have the bytes of their lists', () => {
+  const replica = new Replica(1)
+  replica.set('text', 'v')
+  for (const amount of [5n, -12n]) replica.add('counter', amount)
+  for (const amount of [0.5, 2]) replica.addScore('scores', 'ann', amount)
+  const bytesOf = (update: Update): Uint8Array => {
+    const writer = new ByteWriter()
+    writeUpdate(writer, update)
+    return writer.copy()
+  }
+  for (const update of replica.log) {
+    const { seen, values, sums } = update.place
+    assert.notEqual(update.place.constructor, Object)
+    assert.deepEqual(bytesOf(update), bytesOf({ ...update, place: { seen, values, sums } } as Update))
+  }
+})
+
+test('the digest of a place is the same in every build, because members compare it', () => {
+  const by = (actor: number, later: number): Write => ({ actor, stamp: 2 ** 51 + later })
+  const text = write(emptyPlace, by(7, 1), 'x')
+  const places = [
+    text,
+    write(text, by(9, 2), 'y'),
+    addToText(emptyPlace, by(7, 3), 5n),
+    remove(text, by(7, 4)),
+  ]
+  assert.deepEqual(
+    places.map((place = emptyPlace) => digestOfPlace({ key: 'cart', part: 'hash', field: 'pears', place })),
+    [4166253989758863, 340103665718926, 396113142190935, 289405872423128],
+  )
+})
+
+function decoded(update: Update): Update {
+  const writer = new ByteWriter()
+  writeUpdate(writer, update)
+  const reader = new ByteReader(writer.copy())
+  const read = readUpdate(reader)
+  reader.finish('an update')
+  return read
+}
+
+test('keys of one slot that end together are found in portions, and none is left out', () => {
+  const replica = new Replica(1)
+  for (let i = 0; i < 250; i++) {
+    replica.set(`{app}${i}`, 'x')
+    replica.expireAt(`{app}${i}`, 1_000 + i)
+  }
+  const counts: number[] = []
+  for (let isDone = false; !isDone; ) {
+    const { keys, isAll } = replica.data.endedKeys(1_229, 10)
+    for (const key of keys) replica.remove(key)
+    counts.push(keys.length)
+    isDone = isAll
+  }
+  assert.deepEqual(counts, [100, 100, 30, 0])
+})
+
+test('a key that is written and removed all the time is remembered as one removal', () => {
+  const data = new SharedData()
+  const name = { key: 'lock', part: 'text', field: '' } as const
+  for (let second = 1; second <= 1_000; second++) {
+    const stamp = stampAt(second * 1_000)
+    const place = data.key('lock')?.place('text', '') ?? emptyPlace
+    const written = write(place, { actor: 1, stamp }, 'x')
+    data.merge({ ...name, place: written })
+    data.merge({ ...name, place: remove(written, { actor: 1, stamp: stamp + 1 }) })
+  }
+  let lookedAt = 0
+  const key = data.key.bind(data)
+  data.key = (text) => {
+    lookedAt++
+    return key(text)
+  }
+  data.forgetBefore(stampAt(2_000_000))
+  assert.equal(lookedAt, 1)
+  assert.equal(key('lock'), undefined)
+})

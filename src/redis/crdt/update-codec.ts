@@ -1,0 +1,184 @@
+import { type ByteReader, type ByteWriter, latin1FromBytes, QuorateError } from '../../base/util/index.ts'
+import { type DottedValue, LoneValue, placeOf, type Seen } from '../clocks/index.ts'
+import { type Amount, LoneSum, type Sum, withSums } from './place.ts'
+import type { Update } from './shared-data.ts'
+import type { PartName } from './shared-key.ts'
+
+/** The number of a part in the format is its place here plus one. */
+const parts: readonly PartName[] = ['text', 'set', 'hash', 'sortedSet', 'expiry', 'list', 'stream']
+
+const fraction = new DataView(new ArrayBuffer(8))
+const fractionBytes = new Uint8Array(fraction.buffer)
+
+type Content = 'text' | 'presence' | 'number'
+
+const contentOf: Record<PartName, Content> = {
+  text: 'text',
+  set: 'presence',
+  hash: 'text',
+  sortedSet: 'number',
+  expiry: 'number',
+  list: 'text',
+  stream: 'text',
+}
+
+/**
+ * Shape: `u8 part | sized key | sized field | list of seen | list of values | list of sums`. A list begins with its length, a
+ * varint.
+ * - seen: `varint actor | varint through`, in the order of the actors
+ * - value: `varint index of its actor in the first list | varint through minus stamp | content`. The content is `sized text` for
+ *   text and fields, `f64` for scores and the expiry, and nothing for members of a set.
+ * - sum: `varint actor | varint since | varint stamp | amount total | varint replacedThrough | amount replaced`. An amount is
+ *   `sized` decimal digits for text and fields, and `f64` for scores.
+ */
+export function writeUpdate(writer: ByteWriter, { key, part, field, place }: Update): void {
+  writer.u8(parts.indexOf(part) + 1)
+  writer.sizedLatin1(key)
+  writer.sizedLatin1(field)
+  if (place instanceof LoneValue || place instanceof LoneSum) {
+    writeLonePlace(writer, place)
+    return
+  }
+  const { seen, values, sums = [] } = place
+  writer.varint(seen.length)
+  for (const { actor, through } of seen) {
+    writer.varint(actor)
+    writer.varint(through)
+  }
+  writer.varint(values.length)
+  for (const { actor, stamp, value } of values) {
+    const index = seen.findIndex((one) => one.actor === actor)
+    writer.varint(index)
+    writer.varint((seen[index] as Seen).through - stamp)
+    writeContent(writer, value)
+  }
+  writer.varint(sums.length)
+  for (const { actor, since, stamp, total, replacedThrough, replaced } of sums) {
+    writer.varint(actor)
+    writer.varint(since)
+    writer.varint(stamp)
+    writeContent(writer, typeof total === 'bigint' ? `${total}` : total)
+    writer.varint(replacedThrough)
+    writeContent(writer, typeof replaced === 'bigint' ? `${replaced}` : replaced)
+  }
+}
+
+/** The same bytes, without making the lists. */
+function writeLonePlace(writer: ByteWriter, place: LoneValue<unknown> | LoneSum<Amount>): void {
+  const { actor, stamp } = place
+  writer.varint(1)
+  writer.varint(actor)
+  writer.varint(stamp)
+  if (place instanceof LoneValue) {
+    writer.varint(1)
+    writer.varint(0)
+    writer.varint(0)
+    writeContent(writer, place.value)
+    writer.varint(0)
+    return
+  }
+  const { since, total } = place
+  writer.varint(0)
+  writer.varint(1)
+  writer.varint(actor)
+  writer.varint(since)
+  writer.varint(stamp)
+  writeContent(writer, typeof total === 'bigint' ? `${total}` : total)
+  writer.varint(0)
+  writeContent(writer, typeof total === 'bigint' ? '0' : 0)
+}
+
+/** Errors: `frame-malformed`. */
+export function readUpdate(reader: ByteReader): Update {
+  const part = parts[reader.u8() - 1]
+  if (part === undefined) throw new QuorateError('frame-malformed', 'an update has an unknown part')
+  const key = latin1FromBytes(reader.sized())
+  const field = latin1FromBytes(reader.sized())
+  if (field !== '' && (part === 'text' || part === 'expiry')) {
+    throw new QuorateError('frame-malformed', 'an update has a field in a part without fields')
+  }
+  if (part === 'list' && (field !== `${Number(field)}` || !Number.isFinite(Number(field)))) {
+    throw new QuorateError('frame-malformed', 'an element of a list has a position that is no number')
+  }
+  const seen: Seen[] = []
+  for (let left = reader.varint(); left > 0; left--) {
+    const one = { actor: reader.varint(), through: reader.varint() }
+    if (one.actor <= (seen.at(-1)?.actor ?? -1)) {
+      throw new QuorateError('frame-malformed', 'the actors of an update are not in order')
+    }
+    seen.push(one)
+  }
+  const values: DottedValue<unknown>[] = []
+  for (let left = reader.varint(); left > 0; left--) {
+    const one = seen[reader.varint()]
+    const stamp = (one?.through ?? -1) - reader.varint()
+    if (one === undefined || stamp < 0) {
+      throw new QuorateError('frame-malformed', 'an update has a value that it has not seen')
+    }
+    const last = values.at(-1)
+    if (last !== undefined && (stamp - last.stamp || one.actor - last.actor) <= 0) {
+      throw new QuorateError('frame-malformed', 'the values of an update are not in order')
+    }
+    values.push({ actor: one.actor, stamp, value: readContent(reader, contentOf[part]) })
+  }
+  const place = placeOf(seen, values)
+  const sums = readSums(reader, contentOf[part])
+  if (sums.length > 0 && part === 'expiry') {
+    throw new QuorateError('frame-malformed', 'an update adds to the end of a key')
+  }
+  return { key, part, field, place: sums.length === 0 ? place : withSums(place, sums) } as Update
+}
+
+function readSums(reader: ByteReader, content: Content): Sum[] {
+  const sums: Sum[] = []
+  for (let left = reader.varint(); left > 0; left--) {
+    const sum = {
+      actor: reader.varint(),
+      since: reader.varint(),
+      stamp: reader.varint(),
+      total: readAmount(reader, content),
+      replacedThrough: reader.varint(),
+      replaced: readAmount(reader, content),
+    }
+    if (sum.actor <= (sums.at(-1)?.actor ?? -1) || sum.stamp < sum.since) {
+      throw new QuorateError('frame-malformed', 'the sums of an update are not in order')
+    }
+    if (sum.replacedThrough > sum.stamp) {
+      throw new QuorateError('frame-malformed', 'an update replaces additions that it does not have')
+    }
+    sums.push(sum)
+  }
+  return sums
+}
+
+function readAmount(reader: ByteReader, content: Content): Amount {
+  const amount = readContent(reader, content)
+  if (typeof amount === 'number') return amount
+  if (typeof amount !== 'string' || !/^-?[0-9]{1,40}$/.test(amount)) {
+    throw new QuorateError('frame-malformed', 'an update has a sum that is no number')
+  }
+  return BigInt(amount)
+}
+
+function writeContent(writer: ByteWriter, content: unknown): void {
+  if (typeof content === 'string') writer.sizedLatin1(content)
+  else if (typeof content === 'number') writer.raw(bytesOf(content))
+}
+
+function readContent(reader: ByteReader, content: Content): string | number | true {
+  if (content === 'text') return latin1FromBytes(reader.sized())
+  return content === 'number' ? readNumber(reader) : true
+}
+
+/** Valid until the next call. */
+function bytesOf(number: number): Uint8Array {
+  fraction.setFloat64(0, number, true)
+  return fractionBytes
+}
+
+function readNumber(reader: ByteReader): number {
+  const bytes = reader.raw(8)
+  const number = new DataView(bytes.buffer, bytes.byteOffset, 8).getFloat64(0, true)
+  if (Number.isNaN(number)) throw new QuorateError('frame-malformed', 'an update has a number that is none')
+  return number
+}

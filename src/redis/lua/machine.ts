@@ -1,0 +1,550 @@
+import { present } from '../../base/util/index.ts'
+import { CallStack } from './call-stack.ts'
+import { type Check, costs, Meter } from './meter.ts'
+import { formatNumber, parseNumber, power } from './numbers.ts'
+import { describe, errorAt, placeOf } from './sites.ts'
+import {
+  type Body,
+  isResumable,
+  LuaError,
+  type LuaFunction,
+  none,
+  type Result,
+  type Resumable,
+  Table,
+  typeName,
+  type Value,
+} from './values.ts'
+
+export interface Limits {
+  /** The longest text that a script can make, in bytes. */
+  readonly textSizeMax: number
+  readonly check: Check
+}
+
+type TailCall = readonly [callee: LuaFunction, site: string, values: readonly Value[]]
+
+/** What the way to a metamethod adds to the depth, and what a call of a `Body` does. */
+const methodDepth = 2
+const bodyDepth = 3
+/** Values that a function can return, as in Lua. */
+export const unpackedMax = 7_999
+/** Values of one call: they are on the stack, too. */
+const valueCountMax = 10_000
+/** Tables that stand for each other by `__index`, as in Lua. */
+const chainMax = 100
+/** V8 hashes a longer string by its length alone, so a table compares it with its other keys of that length. */
+const hashedSizeMax = 16_383
+/** What a function returns when its caller must make its tail call. */
+const tailCallPending: readonly Value[] = []
+
+/** Runs what `translate` has made of a script: its code calls the operators of Lua here. `sites` explains their `site`. */
+export class Machine {
+  readonly meter: Meter
+  /** The table of global names. */
+  readonly globals: Table = new Table()
+  /** The methods of strings, and the metatable that has them as `__index`. No script may change either. */
+  strings: Table = new Table()
+  readonly stringMetatable: Table = new Table()
+  /** The function of that name: loops over tables are told by it. */
+  next: Value
+  /** What `pcall` returns for an error: the host can change it. */
+  showCaught: (error: Value) => Value = (error) => error
+  readonly none: readonly Value[] = none
+  /** That of the coroutine that runs. */
+  stack: CallStack = new CallStack()
+  /** The script that runs has resumable functions, so what it loads must have them, too. */
+  usesCoroutines = false
+  readonly #textSizeMax: number
+  #tailCall: TailCall | undefined
+  /** What `tostring` shows. Real addresses would tell a client about the process. */
+  #addresses: Map<Value, number> | undefined
+  #longKeyBytes = 0
+
+  constructor({ textSizeMax, check }: Limits) {
+    this.#textSizeMax = textSizeMax
+    this.meter = new Meter(check)
+  }
+
+  /** Runs a whole script. */
+  run(script: LuaFunction): Result {
+    this.usesCoroutines = isResumable(script)
+    return this.call(script, '', none)
+  }
+
+  /** Forgets the last script, after its result or error has been read. Returns what `Meter.reset` does. */
+  reset(): number {
+    this.stack = new CallStack()
+    this.#addresses = undefined
+    this.usesCoroutines = false
+    this.#longKeyBytes = 0
+    this.#tailCall = undefined
+    return this.meter.reset()
+  }
+
+  /** An error at the innermost call. */
+  error(text: string): LuaError {
+    return errorAt(this.stack.siteAt(1), text)
+  }
+
+  /** The place of the innermost call that the script itself has made. */
+  get place(): string {
+    const { sites, count } = this.stack
+    let at = count - 1
+    while (sites[at] === '') at--
+    return placeOf(sites[at] ?? '')
+  }
+
+  call(callee: Value, site: string, values: readonly Value[]): Result {
+    this.#enterWith(site, values, 1)
+    return this.leave(this.callable(callee)(...values))
+  }
+
+  call2(callee: Value, site: string, a: Value, b: Value): Result {
+    return this.leave(this.callable(callee)(a, this.enter(site, b)))
+  }
+
+  /**
+   * Generated code calls as `call2` does, with any number of values. So each call has a place of its own in JavaScript, where V8
+   * can inline the callee.
+   */
+  callable(callee: Value): LuaFunction {
+    return typeof callee === 'function' ? callee : this.#standIn(callee)
+  }
+
+  /** Begins a call when its values are made. Returns the last of them. */
+  enter(site: string, last: Value): Value {
+    this.stack.push(site, 1)
+    this.meter.spend(costs.call)
+    return last
+  }
+
+  leave(result: Result): Result {
+    this.stack.pop()
+    return result === tailCallPending ? this.#makeTailCalls() : result
+  }
+
+  /** `callable` for `return f()`. Deep in the stack it leaves the call to the caller, so any number takes the room of one. */
+  tailCallable(callee: Value): LuaFunction {
+    return this.stack.isHalfFull && typeof callee === 'function'
+      ? this.#deferred(callee)
+      : this.callable(callee)
+  }
+
+  /** `leave` for `return f()`. */
+  leaveTail(result: Result): Result {
+    this.stack.pop()
+    return result
+  }
+
+  /** `call` for `return f()`. */
+  tailCall(callee: Value, site: string, values: readonly Value[]): Result {
+    const callable = this.tailCallable(callee)
+    this.#enterWith(site, values, 1)
+    return this.leaveTail(callable(...values))
+  }
+
+  /** Called as a plain function, it cannot yield. */
+  resumable(body: Body): Resumable {
+    const run = (...values: Value[]): Result => {
+      this.stack.depth += bodyDepth
+      const step = body(...values).next()
+      if (step.done === true) return step.value
+      throw new LuaError('attempt to yield across metamethod/C-call boundary', this.place)
+    }
+    return Object.assign(run, { body })
+  }
+
+  /** `call` in a resumable function. */
+  *callYielding(first: Value, firstSite: string, firstValues: readonly Value[]): ReturnType<Body> {
+    for (
+      let [callee, site, values] = [first, firstSite, firstValues];
+      ;
+      [callee, site, values] = this.#takeTailCall()
+    ) {
+      if (!isResumable(callee)) return this.call(callee, site, values)
+      this.#enterWith(site, values, bodyDepth)
+      const result = yield* callee.body(...values)
+      this.stack.pop()
+      if (result !== tailCallPending) return result
+    }
+  }
+
+  /** `tailCall` in a resumable function. */
+  *tailCallYielding(callee: Value, site: string, values: readonly Value[]): ReturnType<Body> {
+    if (this.stack.isHalfFull && typeof callee === 'function') return this.tailCall(callee, site, values)
+    return yield* this.callYielding(callee, site, values)
+  }
+
+  /** What is called for a value that is no function. */
+  #standIn(callee: Value): LuaFunction {
+    return (...values) => {
+      const [method, site] = [this.metamethod(callee, '__call'), this.stack.siteAt(1)]
+      if (typeof method !== 'function') throw errorAt(site, `attempt to call ${describe(callee, site, 1)}`)
+      this.stack.depth += methodDepth
+      return method(callee, ...values)
+    }
+  }
+
+  #deferred(callee: LuaFunction): LuaFunction {
+    return (...values) => {
+      this.#tailCall = [callee, this.stack.siteAt(1), values]
+      return tailCallPending
+    }
+  }
+
+  #enterWith(site: string, { length }: readonly Value[], weight: number): void {
+    if (length > valueCountMax) throw errorAt(site, 'stack overflow')
+    this.stack.push(site, weight + (length >> 5))
+    this.meter.spend(costs.call + 2 * length)
+  }
+
+  #makeTailCalls(): Result {
+    for (;;) {
+      const [callee, site, values] = this.#takeTailCall()
+      this.#enterWith(site, values, 2)
+      const result = this.leaveTail(callee(...values))
+      if (result !== tailCallPending) return result
+    }
+  }
+
+  #takeTailCall(): TailCall {
+    const call = present(this.#tailCall, 'a tail call is pending')
+    this.#tailCall = undefined
+    return call
+  }
+
+  first(result: Result): Value {
+    return isList(result) ? result[0] : result
+  }
+
+  all(result: Result): readonly Value[] {
+    if (!isList(result)) return [result]
+    this.meter.spend(2 * result.length)
+    return result
+  }
+
+  is(value: Value): boolean {
+    return value !== undefined && value !== false
+  }
+
+  index(object: Value, key: Value, site: string): Value {
+    this.meter.spend(costs.field)
+    if (object instanceof Table) {
+      const value = object.get(key)
+      if (value !== undefined || object.metatable === undefined) return value
+    } else if (typeof object === 'string') return this.strings.get(key)
+    return this.#indexOther(object, key, site)
+  }
+
+  #indexOther(first: Value, key: Value, site: string): Value {
+    let object = first
+    for (let count = 0; count < chainMax; count++) {
+      const value = object instanceof Table ? object.get(key) : undefined
+      if (value !== undefined) return value
+      this.meter.spend(costs.field)
+      const method = this.metamethod(object, '__index')
+      if (typeof method === 'function') return this.#callMethod(method, site, object, key)
+      if (method === undefined) {
+        if (object instanceof Table) return undefined
+        throw errorAt(site, `attempt to index ${describe(object, site, count === 0 ? 1 : -1)}`)
+      }
+      object = method
+    }
+    throw errorAt(site, 'loop in gettable')
+  }
+
+  setIndex(object: Value, key: Value, value: Value, site: string): void {
+    if (object instanceof Table && object.metatable === undefined) this.setRaw(object, key, value, site)
+    else this.#setIndexOther(object, key, value, site)
+  }
+
+  #setIndexOther(first: Value, key: Value, value: Value, site: string): void {
+    let object = first
+    for (let count = 0; count < chainMax; count++) {
+      if (!(object instanceof Table))
+        throw errorAt(site, `attempt to index ${describe(object, site, count === 0 ? 1 : -1)}`)
+      const { metatable } = object
+      const method =
+        metatable === undefined || object.get(key) !== undefined ? undefined : metatable.get('__newindex')
+      if (method === undefined) {
+        this.setRaw(object, key, value, site)
+        return
+      }
+      this.meter.spend(costs.field)
+      if (typeof method === 'function') {
+        this.call(method, site, [object, key, value])
+        return
+      }
+      object = method
+    }
+    throw errorAt(site, 'loop in settable')
+  }
+
+  /** Without metamethods. Library functions have no site of their own. */
+  setRaw(table: Table, key: Value, value: Value, site?: string): void {
+    if (table.isReadonly || key === undefined || Number.isNaN(key)) throw this.#refusal(table, key, site)
+    this.meter.spend(2 * costs.field)
+    if (typeof key === 'string' && key.length > hashedSizeMax) this.#expectLongKey(key)
+    table.set(key, value)
+  }
+
+  #refusal({ isReadonly }: Table, key: Value, site: string | undefined): LuaError {
+    const problem = isReadonly
+      ? 'Attempt to modify a readonly table'
+      : `table index is ${key === undefined ? 'nil' : 'NaN'}`
+    return site === undefined ? new LuaError(problem, this.place) : errorAt(site, problem)
+  }
+
+  #expectLongKey(key: string): void {
+    this.#longKeyBytes += key.length
+    this.meter.expect(this.#longKeyBytes)
+  }
+
+  add(a: Value, b: Value, site: string): Value {
+    return typeof a === 'number' && typeof b === 'number' ? a + b : this.#arithmetic('__add', a, b, site)
+  }
+
+  subtract(a: Value, b: Value, site: string): Value {
+    return typeof a === 'number' && typeof b === 'number' ? a - b : this.#arithmetic('__sub', a, b, site)
+  }
+
+  multiply(a: Value, b: Value, site: string): Value {
+    return typeof a === 'number' && typeof b === 'number' ? a * b : this.#arithmetic('__mul', a, b, site)
+  }
+
+  divide(a: Value, b: Value, site: string): Value {
+    return typeof a === 'number' && typeof b === 'number' ? a / b : this.#arithmetic('__div', a, b, site)
+  }
+
+  modulo(a: Value, b: Value, site: string): Value {
+    this.meter.spend(4)
+    return typeof a === 'number' && typeof b === 'number'
+      ? operations.__mod(a, b)
+      : this.#arithmetic('__mod', a, b, site)
+  }
+
+  power(a: Value, b: Value, site: string): Value {
+    return this.#arithmetic('__pow', a, b, site)
+  }
+
+  negate(a: Value, site: string): Value {
+    return typeof a === 'number' ? -a : this.#arithmetic('__unm', a, a, site)
+  }
+
+  #arithmetic(name: keyof typeof operations, a: Value, b: Value, site: string): Value {
+    this.meter.spend(name === '__pow' ? costs.allocation : costs.conversion)
+    const [left, right] = [asNumber(a), asNumber(b)]
+    if (left !== undefined && right !== undefined) return operations[name](left, right)
+    const method = this.metamethod(a, name) ?? this.metamethod(b, name)
+    if (method !== undefined) return this.#callMethod(method, site, a, b)
+    const shown = left === undefined ? describe(a, site, 1) : describe(b, site, 2)
+    throw errorAt(site, `attempt to perform arithmetic on ${shown}`)
+  }
+
+  concatenate(a: Value, b: Value, site: string): Value {
+    const left = typeof a === 'string' ? a : this.textOf(a)
+    const right = typeof b === 'string' ? b : this.textOf(b)
+    if (left === undefined || right === undefined) {
+      const method = this.metamethod(a, '__concat') ?? this.metamethod(b, '__concat')
+      if (method !== undefined) return this.#callMethod(method, site, a, b)
+      const shown = left === undefined ? describe(a, site, 1) : describe(b, site, 2)
+      throw errorAt(site, `attempt to concatenate ${shown}`)
+    }
+    // V8 copies nothing yet.
+    this.checkSize(left.length + right.length, 0, site)
+    this.meter.spend(costs.concatenation)
+    return left + right
+  }
+
+  /** A string, or a number as one. */
+  textOf(value: Value): string | undefined {
+    if (typeof value === 'number') this.meter.spend(value % 1 === 0 ? costs.allocation : 6 * costs.conversion)
+    return asText(value)
+  }
+
+  /** Call it before making a text of this size. `added` is what has to be copied for it. */
+  checkSize(size: number, added: number = size, site?: string): void {
+    if (!(size <= this.#textSizeMax)) throw errorAt(site ?? this.stack.siteAt(1), 'string length overflow')
+    this.meter.expect(size)
+    if (added > 0) this.meter.copy(added)
+  }
+
+  size(value: Value, site: string): Value {
+    if (typeof value === 'string') return value.length
+    if (value instanceof Table) return value.list.length
+    throw errorAt(site, `attempt to get length of ${describe(value, site, 1)}`)
+  }
+
+  equals(a: Value, b: Value, site: string): boolean {
+    if (typeof a === 'string' && typeof b === 'string') this.#chargeComparison(a, b)
+    if (a === b) return true
+    if (!(a instanceof Table && b instanceof Table)) return false
+    const method = this.metamethod(a, '__eq')
+    if (method === undefined || method !== this.metamethod(b, '__eq')) return false
+    return this.is(this.#callMethod(method, site, a, b))
+  }
+
+  isLess(a: Value, b: Value, site: string): boolean {
+    if (typeof a === 'number' && typeof b === 'number') return a < b
+    if (typeof a !== 'string' || typeof b !== 'string')
+      return this.#compare('__lt', a, b, site) ?? refuseOrder(a, b, site)
+    this.#chargeComparison(a, b)
+    return a < b
+  }
+
+  isAtMost(a: Value, b: Value, site: string): boolean {
+    if (typeof a === 'number' && typeof b === 'number') return a <= b
+    if (typeof a !== 'string' || typeof b !== 'string')
+      return (
+        this.#compare('__le', a, b, site) ?? !(this.#compare('__lt', b, a, site) ?? refuseOrder(a, b, site))
+      )
+    this.#chargeComparison(a, b)
+    return a <= b
+  }
+
+  /** Most strings differ early. `Meter.expect` covers the others. */
+  #chargeComparison(a: string, b: string): void {
+    this.meter.spend(costs.field + Math.min(a.length, b.length, 1_024))
+  }
+
+  isMore(a: Value, b: Value, site: string): boolean {
+    return this.isLess(b, a, site)
+  }
+
+  isAtLeast(a: Value, b: Value, site: string): boolean {
+    return this.isAtMost(b, a, site)
+  }
+
+  /** `layout` has a letter for each field: v for a value, and k for a key with its value. The rest are values. */
+  table(values: Value[], layout = '', site = ''): Table {
+    this.meter.spend(costs.allocation + 2 * values.length)
+    if (layout === '') return Table.constructed(values)
+    return values.length === 2 * layout.length && !layout.includes('v')
+      ? this.#record(values, site)
+      : this.#mixed(values, layout, site)
+  }
+
+  /** `pairs` has each key before its value. */
+  #record(pairs: readonly Value[], site: string): Table {
+    const table = new Table()
+    for (let i = 0; i < pairs.length; i += 2) this.setRaw(table, pairs[i], pairs[i + 1], site)
+    return table
+  }
+
+  #mixed(values: readonly Value[], layout: string, site: string): Table {
+    const list: Value[] = []
+    const pairs: Value[] = []
+    let at = 0
+    for (const letter of layout) {
+      if (letter === 'k') pairs.push(values[at++])
+      const into = letter === 'k' ? pairs : list
+      into.push(values[at++])
+    }
+    for (; at < values.length; at++) list.push(values[at])
+    const count = list.length
+    const table = Table.constructed(list)
+    for (let i = 0; i < pairs.length; i += 2) {
+      const key = pairs[i]
+      // A value in its place wins over one with its number.
+      const isTaken = typeof key === 'number' && key >= 1 && key <= count && key % 1 === 0
+      if (!isTaken) this.setRaw(table, key, pairs[i + 1], site)
+    }
+    return table
+  }
+
+  /** Undefined if the values do not have the same metamethod. */
+  #compare(name: string, a: Value, b: Value, site: string): boolean | undefined {
+    const method = this.metamethod(a, name)
+    if (method === undefined || method !== this.metamethod(b, name)) return undefined
+    return this.is(this.#callMethod(method, site, a, b))
+  }
+
+  /** A bound or the step of a loop that counts. */
+  bound(value: Value, name: string, site: string): number {
+    if (typeof value === 'number') return value
+    this.meter.spend(costs.conversion)
+    const number = asNumber(value)
+    if (number === undefined) throw errorAt(site, `'for' ${name} must be a number`)
+    return number
+  }
+
+  /** What a loop with `in` calls for the next values. Nothing is left when the first one is nil. */
+  iterate(values: readonly Value[], site: string): () => readonly Value[] {
+    const [callee, object] = values
+    let control = values[2]
+    // The usual loop over a table, without looking for the last key again and again.
+    if (callee === this.next && object instanceof Table && control === undefined)
+      return object.entries(this.meter)
+    return () => {
+      const found = this.all(this.call2(callee, site, object, control))
+      control = found[0]
+      return found
+    }
+  }
+
+  #callMethod(method: Value, site: string, a: Value, b: Value): Value {
+    const { stack } = this
+    const { depth } = stack
+    stack.depth += methodDepth
+    const result = this.first(this.call2(method, placeOf(site), a, b))
+    stack.depth = depth
+    return result
+  }
+
+  metatableOf(value: Value): Table | undefined {
+    if (typeof value === 'string') return this.stringMetatable
+    return value instanceof Table ? value.metatable : undefined
+  }
+
+  metamethod(value: Value, name: string): Value {
+    return this.metatableOf(value)?.get(name)
+  }
+
+  /** As `tostring`, without `__tostring`. */
+  show(value: Value): string {
+    const text = this.textOf(value)
+    if (text !== undefined) return text
+    if (value === undefined) return 'nil'
+    if (typeof value === 'boolean') return `${value}`
+    if (typeName(value) === 'userdata') return 'userdata: (nil)'
+    this.meter.spend(costs.conversion)
+    this.#addresses ??= new Map()
+    const address = this.#addresses.get(value) ?? this.#addresses.size + 1
+    this.#addresses.set(value, address)
+    return `${typeName(value)}: 0x${(address * 16).toString(16).padStart(12, '0')}`
+  }
+}
+
+const operations = {
+  __add: (a: number, b: number) => a + b,
+  __sub: (a: number, b: number) => a - b,
+  __mul: (a: number, b: number) => a * b,
+  __div: (a: number, b: number) => a / b,
+  __mod: (a: number, b: number) => a - Math.floor(a / b) * b,
+  __pow: power,
+  __unm: (a: number) => -a,
+} as const
+
+export function isList(result: Result): result is readonly Value[] {
+  return Array.isArray(result)
+}
+
+export function asNumber(value: Value): number | undefined {
+  if (typeof value === 'number') return value
+  return typeof value === 'string' ? parseNumber(value) : undefined
+}
+
+export function asText(value: Value): string | undefined {
+  if (typeof value === 'string') return value
+  return typeof value === 'number' ? formatNumber(value) : undefined
+}
+
+function refuseOrder(a: Value, b: Value, site: string): never {
+  const [left, right] = [typeName(a), typeName(b)]
+  // Lua tells types apart by their third letter.
+  throw errorAt(
+    site,
+    `attempt to compare ${left[2] === right[2] ? `two ${left} values` : `${left} with ${right}`}`,
+  )
+}

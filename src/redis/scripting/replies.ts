@@ -1,0 +1,151 @@
+import { formatDouble, type Reply } from '../codec/index.ts'
+import { costs, type Machine, type Meter, Table, toInteger, type Value } from '../lua/index.ts'
+import { ended } from './script-limit.ts'
+
+/** A table within a table, and so on. */
+const levelMax = 100
+/** No client may have more unread replies. A table can hold one long string many times. */
+const replyBytesMax = 32 * 1024 * 1024
+/** What an element costs here and in the codec, and the least that it takes there. */
+const elementSteps = 100
+const elementBytesMin = 3
+
+/** What a script sees of a reply. `version` is that of the protocol, which a script can choose. */
+export function valueFromReply(machine: Machine, reply: Reply, version: 2 | 3): Value {
+  machine.meter.spend(costs.item)
+  if (typeof reply === 'string') machine.meter.expect(reply.length)
+  if (typeof reply === 'string' || typeof reply === 'number') return reply
+  if (typeof reply === 'bigint') return Number(reply)
+  const missing = version === 2 ? false : undefined
+  if (reply === null) return missing
+  if (isList(reply)) return listFrom(machine, reply, version)
+  if ('status' in reply) return tableWith('ok', reply.status)
+  if ('error' in reply) return tableWith('err', reply.error)
+  if ('noList' in reply) return missing
+  if ('push' in reply) return listFrom(machine, reply.push, version)
+  if ('named' in reply)
+    return valueFromReply(machine, version === 2 ? listsOf(reply.named) : { map: reply.named }, version)
+  if (version === 3) return typedFrom(machine, reply)
+  if ('double' in reply) return formatDouble(reply.double)
+  if ('boolean' in reply) return Number(reply.boolean)
+  if ('verbatim' in reply) return reply.verbatim
+  if ('bigNumber' in reply) return reply.bigNumber
+  return listFrom(machine, 'map' in reply ? reply.map : 'set' in reply ? reply.set : reply.pairs, version)
+}
+
+type Typed = Exclude<
+  Reply,
+  | string
+  | number
+  | bigint
+  | null
+  | readonly Reply[]
+  | { status: string }
+  | { error: string }
+  | { push: unknown }
+  | { named: unknown }
+  | { noList: true }
+>
+
+/** Version 3 of the protocol names the types that Lua does not have by the only key of a table. */
+function typedFrom(machine: Machine, reply: Typed): Value {
+  if ('double' in reply) return tableWith('double', reply.double)
+  if ('boolean' in reply) return reply.boolean
+  if ('bigNumber' in reply) return tableWith('big_number', reply.bigNumber)
+  if ('verbatim' in reply) {
+    const text = tableWith('string', reply.verbatim)
+    text.set('format', reply.format ?? 'txt')
+    return tableWith('verbatim_string', text)
+  }
+  const table = new Table()
+  if ('set' in reply) {
+    for (const member of reply.set) machine.setRaw(table, valueFromReply(machine, member, 3), true)
+    return tableWith('set', table)
+  }
+  const items: readonly Reply[] = 'map' in reply ? reply.map : reply.pairs
+  for (let i = 0; i < items.length; i += 2) {
+    const [key, value] = [items[i] as Reply, items[i + 1] as Reply]
+    if ('pairs' in reply) table.set(i / 2 + 1, listFrom(machine, [key, value], 3))
+    else machine.setRaw(table, valueFromReply(machine, key, 3), valueFromReply(machine, value, 3))
+  }
+  return 'pairs' in reply ? table : tableWith('map', table)
+}
+
+function listsOf(items: readonly Reply[]): readonly Reply[] {
+  return items.flatMap((item, at) => (at % 2 === 0 ? [[item, items[at + 1] as Reply]] : []))
+}
+
+function isList(reply: Reply): reply is readonly Reply[] {
+  return Array.isArray(reply)
+}
+
+function listFrom(machine: Machine, items: readonly Reply[], version: 2 | 3): Table {
+  return new Table(items.map((item) => valueFromReply(machine, item, version)))
+}
+
+function tableWith(key: string, value: Value): Table {
+  const table = new Table()
+  table.set(key, value)
+  return table
+}
+
+/** What a client gets for the value that a script returns. Errors: `LimitError`; a table that contains itself has no end. */
+export function replyFromValue(meter: Meter, result: Value, version: 2 | 3): Reply {
+  let bytes = 0
+  const counted = (text: string): string => {
+    bytes += text.length + elementBytesMin
+    if (bytes > replyBytesMax) throw ended('its reply has more than 32 MiB')
+    meter.spend(elementSteps + text.length)
+    return text
+  }
+  const convert = (value: Value, level: number): Reply => {
+    if (typeof value === 'string') return counted(value)
+    counted('')
+    if (typeof value === 'number') return integerFrom(value)
+    if (typeof value === 'boolean') return version === 3 ? { boolean: value } : value ? 1 : null
+    if (!(value instanceof Table)) return null
+    if (level > levelMax) return { error: 'ERR reached lua stack limit' }
+    const inner = (item: Value): Reply => convert(item, level + 1)
+    const special = value.map && scalarFrom(value, counted)
+    if (special !== undefined) return special
+    const [map, set] = [value.get('map'), value.get('set')]
+    if (map instanceof Table) return { map: entriesOf(meter, map).flatMap((entry) => entry.map(inner)) }
+    if (set instanceof Table) return { set: entriesOf(meter, set).map(([member]) => inner(member)) }
+    const items: Reply[] = []
+    // Redis takes the first nil for the end.
+    for (const item of value.list) {
+      if (item === undefined) break
+      items.push(inner(item))
+    }
+    return items
+  }
+  return convert(result, 0)
+}
+
+/** The reply that a table such as `{ok = 'OK'}` stands for. */
+function scalarFrom(table: Table, counted: (text: string) => string): Reply | undefined {
+  const [error, status, double, number, text] = ['err', 'ok', 'double', 'big_number', 'verbatim_string'].map(
+    (name) => table.get(name),
+  )
+  if (typeof error === 'string') return { error: counted(error).replace(/^-/, '') }
+  if (typeof status === 'string') return { status: counted(status) }
+  if (typeof double === 'number') return { double }
+  if (typeof number === 'string') return { bigNumber: counted(number) }
+  const [verbatim, format] = text instanceof Table ? [text.get('string'), text.get('format')] : []
+  return typeof verbatim === 'string' && typeof format === 'string'
+    ? { verbatim: counted(verbatim), format }
+    : undefined
+}
+
+/** Fractions are cut off. */
+function integerFrom(number: number): Reply {
+  const whole = Math.trunc(number)
+  return Number.isSafeInteger(whole) ? whole || 0 : toInteger(number)
+}
+
+function entriesOf(meter: Meter, table: Table): readonly (readonly Value[])[] {
+  const entries: (readonly Value[])[] = []
+  const next = table.entries(meter)
+  for (let entry = next(); entry[0] !== undefined; entry = next()) entries.push(entry)
+  return entries
+}

@@ -1,0 +1,164 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { startMachine, startScripts } from '../../../test/support/scripts.ts'
+import { compile } from '../lua/index.ts'
+
+const tooLong = { error: 'ERR The script was ended because it ran too long. Nothing was changed.' }
+const debit = "redis.call('set', 'from', 'debited')"
+/** Counts as all steps that a script has, and takes no time: V8 does not build a repeated string until it is read. */
+const useSteps = "for i = 1, 60 do local s = ('x'):rep(3e7) end"
+
+/** A clock that moves on by so much each time that it is read. */
+function ticking(stepMs: number): () => number {
+  let nowMs = 0
+  return () => {
+    nowMs += stepMs
+    return nowMs
+  }
+}
+
+test('a script that is ended has no effect, also if it catches errors', () => {
+  const { run } = startScripts()
+  for (const source of [`${debit} ${useSteps}`, `${debit} pcall(function() ${useSteps} end)`])
+    assert.deepEqual(run(source), tooLong)
+  const large = run(`${debit} redis.pcall('set', 'a', ('x'):rep(2 ^ 24))`)
+  assert.match(JSON.stringify(large), /at most 15 MiB/)
+  const reply = run(`${debit} local t = {('x'):rep(2 ^ 20)} for i = 1, 6 do t = {t, t} end return t`)
+  assert.match(JSON.stringify(reply), /its reply has more than 32 MiB/)
+  assert.equal(run("return redis.call('dbsize')"), 0)
+})
+
+test('a busy machine does not end a short script', () => {
+  const { run } = startScripts({ monotonicMs: ticking(5_000) })
+  assert.equal(run(`${debit} local x = 0 for i = 1, 1e6 do x = x + 1 end return x`), 1e6)
+  assert.deepEqual(run(useSteps), tooLong)
+})
+
+test('a quiet machine lets a script go on for its time, which in a cluster ends before an election', () => {
+  for (const [isAlone, electionMs, takesMs, reply] of [
+    [true, 100, 900, null],
+    [true, 5_000, 1_100, tooLong],
+    [false, undefined, 900, tooLong],
+    [false, undefined, 700, null],
+    [false, 2_000, 900, null],
+  ] as const) {
+    let isStarted = false
+    const monotonicMs = (): number => {
+      const nowMs = isStarted ? takesMs : 0
+      isStarted = true
+      return nowMs
+    }
+    assert.deepEqual(startScripts({ monotonicMs, electionMs }, { isAlone }).run(useSteps), reply)
+  }
+})
+
+test('in a cluster, a script keeps steps for undoing its writes', () => {
+  const source = "local s = ('x'):rep(1e7) for i = 1, 80 do redis.call('set', 'a', s) end"
+  assert.equal(startScripts({}, { isAlone: true }).run(source), null)
+  assert.deepEqual(startScripts({}, { isAlone: false }).run(source), tooLong)
+})
+
+test('work that no step has counted ends a script by its CPU time', () => {
+  const { run } = startScripts({ monotonicMs: ticking(400), cpuMs: ticking(600) })
+  assert.deepEqual(run("for i = 1, 10 do redis.call('keys', '*') end"), tooLong)
+})
+
+test('a script is ended when it takes more memory than the budget has for it', () => {
+  const used = ticking(100 * 1024 * 1024)
+  const options = { monotonicMs: ticking(1), freeBytes: () => 2 ** 40 - used() }
+  const source = "for i = 1, 5 do redis.call('set', 'a', i) end"
+  assert.equal(startScripts(options).run(source), null)
+  const { run } = startScripts({ ...options, budget: { bufferBytesMax: () => 200 * 1024 * 1024 } })
+  assert.match(JSON.stringify(run(source)), /too much memory/)
+  assert.equal(run("return redis.call('exists', 'a')"), 0)
+})
+
+test('scripts with nothing between them share one limit', () => {
+  const { scripts, run } = startScripts()
+  const half = useSteps.replace('60', '30')
+  assert.deepEqual([run(half), run(half)], [null, null])
+  assert.deepEqual(
+    scripts.together(() => [run(half), run(half), run('return 1')]),
+    [null, tooLong, tooLong],
+  )
+  assert.equal(run('return 1'), 1)
+})
+
+/** The steps of `work`, after `prepare` has made `x`. */
+function stepsOf(prepare: string, work: string): number {
+  let steps = 0
+  const check = (more: number): void => {
+    steps += more
+  }
+  const machine = startMachine({ textSizeMax: 2 ** 25, check })
+  const prepared = machine.run(
+    compile(machine, `local x = ${prepare} return function() ${work} end`, 'script'),
+  )
+  machine.reset()
+  steps = 0
+  machine.call(machine.first(prepared), '', [])
+  return steps + machine.reset()
+}
+
+test('every function whose work grows with its input counts it', () => {
+  const text = (part: string): string => `('${part}'):rep(N)`
+  const filled = (key: string): string =>
+    `(function() local t = {} for i = 1, N do t[${key}] = i end return t end)()`
+  const [list, map] = [filled('i'), filled("'k' .. i")]
+  const cases: readonly (readonly [string, readonly string[]])[] = [
+    [
+      text('a'),
+      ["x:find('b')", "x:find('b', 1, true)", "x:match('a*')", "x:gsub('a', 'b')", "x:gmatch('b')()"],
+    ],
+    [
+      text('a'),
+      ["x:find('%bab')", "('a'):find(x)", "('a'):find('[' .. x .. ']')", "('a'):gsub('a', x)", 'x:rep(2)'],
+    ],
+    [text('a'), ['x:upper()', 'x:lower()', 'x:reverse()', 'x:byte(1, -1)', 'x:format()', "('%q'):format(x)"]],
+    [
+      text('a'),
+      ['tonumber(x, 16)', 'redis.sha1hex(x)', 'cjson.encode(x)', 'cmsgpack.pack(x)', 'cmsgpack.unpack(x)'],
+    ],
+    [
+      text('a'),
+      ["redis.call('get', x)", "redis.acl_check_cmd('get', x)", 'redis.log(0, x)', 'redis.error_reply(x)'],
+    ],
+    [
+      text('a'),
+      ["pcall(struct.unpack, 's', x)", "loadstring('--' .. x)", "loadstring('return [[' .. x .. ']]')"],
+    ],
+    [text('x'), ['struct.pack(x)', 'struct.size(x)', 'struct.unpack(x, x)']],
+    [text(' '), ["cjson.decode(x .. '1')", 'loadstring(x)']],
+    [text('f() '), ['loadstring(x)']],
+    [text('1,'), ["cjson.decode('[' .. x .. '1]')"]],
+    [list, ['table.concat(x)', 'table.sort(x)', 'table.insert(x, 1, 0)', 'table.remove(x, 1)', 'unpack(x)']],
+    [
+      list,
+      [
+        'cjson.encode(x)',
+        'cmsgpack.pack(x)',
+        'table.foreachi(x, function() end)',
+        'for _ in pairs(x) do end',
+      ],
+    ],
+    [
+      map,
+      [
+        'table.maxn(x)',
+        'cjson.encode(x)',
+        'cmsgpack.pack(x)',
+        "next(x, 'k' .. N)",
+        'table.foreach(x, function() end)',
+      ],
+    ],
+    [`redis.call('rpush', 'l', unpack(${list}))`, ["redis.call('lrange', 'l', 0, -1)"]],
+    [`loadstring('local y = 0 for i = 1, 9 do ' .. ${text('y = y + 1 ')} .. 'end')`, ['x()']],
+  ]
+  for (const [prepare, works] of cases) {
+    for (const work of works) {
+      const stepsWith = (size: number): number =>
+        stepsOf(prepare.replaceAll('N', `${size}`), work.replaceAll('N', `${size}`))
+      assert(stepsWith(500) - stepsWith(100) >= 100, work)
+    }
+  }
+})

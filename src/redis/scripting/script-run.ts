@@ -1,0 +1,98 @@
+import { isSteps, type Steps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { isWriteRequest } from '../commands/index.ts'
+import { costs, type Meter } from '../lua/index.ts'
+import type { ScriptLimit } from './script-limit.ts'
+
+/** The client that has sent a script, and its data. */
+export interface Caller {
+  /** Undefined without a login. */
+  readonly user: string | undefined
+  /** No other member waits for this one. */
+  readonly isAlone: boolean
+  /** Runs a command with the permissions that the client has now. */
+  call(words: readonly string[]): Reply | Steps<Reply>
+  /** Whether those permissions allow a command. Undefined if there is no such command. */
+  mayCall(words: readonly string[]): boolean | undefined
+  /** The error for a request that can add data, if the node is short of memory or disk space. */
+  shortageFor(words: readonly string[]): Reply | undefined
+  /** If `run` throws, none of its commands has any effect. */
+  atOnce<Result>(run: () => Result): Result
+}
+
+interface RunOptions {
+  readonly caller: Caller
+  readonly meter: Meter
+  readonly limit: ScriptLimit
+  readonly isReadOnly: boolean
+  /** Its shebang has settled whether it may write while memory is short. */
+  readonly ignoresShortage: boolean
+  /** A number in [0, 1). */
+  readonly random: () => number
+}
+
+/** What a command costs: to start it, for each word, and for each of its own steps. */
+const commandSteps = 600
+const wordSteps = 60
+const writtenWordSteps = 400
+const stepsPerYield = 3_000
+
+const writeRefused: Reply = { error: 'ERR Write commands are not allowed from read-only scripts.' }
+
+/** One run of a script. */
+export class ScriptRun {
+  readonly caller: Caller
+  /** Version of the protocol in which the script sees replies. */
+  version: 2 | 3 = 2
+  readonly #options: RunOptions
+  #hasWritten = false
+  /** That of `drand48`, once the script has set it. */
+  #randomState: bigint | undefined
+
+  constructor(options: RunOptions) {
+    this.caller = options.caller
+    this.#options = options
+  }
+
+  /** Runs a command and counts its work. */
+  call(words: readonly string[]): Reply {
+    const { caller, meter, limit, isReadOnly, ignoresShortage } = this.#options
+    const isWrite = isWriteRequest(words)
+    if (isReadOnly && (isWrite || /^publish$/i.test(words[0] ?? ''))) return writeRefused
+    // As in Redis: a script that has begun to write is not stopped halfway.
+    const shortage = isWrite && !this.#hasWritten && !ignoresShortage ? caller.shortageFor(words) : undefined
+    if (shortage !== undefined) return shortage
+    this.#hasWritten ||= isWrite
+    const spend = (steps: number): void => {
+      if (isWrite) limit.reserve(steps)
+      meter.spend(steps)
+    }
+    let bytes = 0
+    for (const word of words) bytes += word.length
+    spend(
+      commandSteps +
+        words.length * (isWrite ? writtenWordSteps : wordSteps) +
+        Math.ceil(bytes * costs.copiedByte),
+    )
+    const reply = caller.call(words)
+    if (!isSteps(reply)) return reply
+    let result: Reply = null
+    const steps = function* (): Steps<void> {
+      result = yield* reply
+    }
+    // If the script is ended, the loop closes the command.
+    for (const _ of steps()) spend(stepsPerYield)
+    return result
+  }
+
+  /** A number in [0, 1). After `seed`, the numbers are those that Redis has for that seed. */
+  random(): number {
+    if (this.#randomState === undefined) return this.#options.random()
+    this.#randomState = BigInt.asUintN(48, this.#randomState * 0x5_deec_e66dn + 11n)
+    return (Number(this.#randomState >> 17n) % 0x7fff_ffff) / 0x7fff_ffff
+  }
+
+  seed(seed: number): void {
+    this.#randomState = (BigInt(seed >>> 0) << 16n) | 0x330en
+  }
+}

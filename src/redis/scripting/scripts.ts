@@ -1,0 +1,222 @@
+import { present } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { TooLargeError } from '../commands/index.ts'
+import { compile, LimitError, LuaError, Machine, Table, type Value } from '../lua/index.ts'
+import { installGlobals } from './environment.ts'
+import { defaultJsonSettings, type JsonSettings } from './json-library.ts'
+import { errorText } from './redis-library.ts'
+import { replyFromValue } from './replies.ts'
+import { type Script, ScriptCache } from './script-cache.ts'
+import { ended, type Gauges, ScriptLimit } from './script-limit.ts'
+import { type Caller, ScriptRun } from './script-run.ts'
+import { sha1 } from './sha1.ts'
+import { readShebang } from './shebang.ts'
+
+export interface ScriptsOptions extends Pick<Gauges, 'monotonicMs' | 'freeBytes'> {
+  /** Default: only steps count. */
+  readonly cpuMs?: Gauges['cpuMs'] | undefined
+  /** Default: 1,000. */
+  readonly electionMs?: number | undefined
+  /** That of the node. */
+  readonly budget?: { bufferBytesMax(usualBytes: number): number } | undefined
+  /** A number in [0, 1). */
+  readonly random: () => number
+  /** Gets the level and the text of `redis.log`. */
+  readonly log: (level: number, text: string) => void
+}
+
+type Refusal = { readonly error: string }
+
+const textSizeMax = 32 * 1024 * 1024
+/** The memory of one script and that of the cache, on a large node. */
+const scriptBytesUsual = 2 * 1024 * 1024 * 1024
+const cacheBytesUsual = 320 * 1024 * 1024
+/** Garbage counts until V8 collects it, which it need not do for less than this. */
+const scriptBytesMin = 128 * 1024 * 1024
+/** A request of the kind that adds data. */
+const anyWrite = ['SET', '', '']
+
+/** Runs the scripts of clients. The first one makes the libraries. */
+export class Scripts {
+  readonly #options: ScriptsOptions
+  readonly #gauges: Gauges
+  readonly #cache: ScriptCache
+  /** By user, because they change what other scripts compute. */
+  readonly #jsonSettings = new Map<string | undefined, JsonSettings>()
+  #machine: Machine | undefined
+  /** That of the script that is compiled or runs, or of all scripts in `together`. */
+  #limit: ScriptLimit | undefined
+  #run: ScriptRun | undefined
+
+  constructor(options: ScriptsOptions) {
+    const { monotonicMs, freeBytes, cpuMs = () => 0, electionMs = 1_000, budget } = options
+    const share = (usualBytes: number): number => budget?.bufferBytesMax(usualBytes) ?? usualBytes
+    const scriptBytesMax = (): number => Math.max(scriptBytesMin, share(scriptBytesUsual))
+    this.#options = options
+    this.#gauges = { monotonicMs, freeBytes, cpuMs, scriptBytesMax, electionMs }
+    this.#cache = new ScriptCache({ countMax: 10_000, bytesMax: () => share(cacheBytesUsual) })
+  }
+
+  /** EVAL and EVAL_RO: `words` are the source, the number of keys, the keys, and other values. */
+  evaluate(words: readonly string[], isReadOnly: boolean, caller: Caller): Reply {
+    return this.#limited(caller.isAlone, () =>
+      this.#start(() => this.#load(words[0] ?? ''), words, isReadOnly, caller),
+    )
+  }
+
+  /** EVALSHA and EVALSHA_RO: as `evaluate`, with the hash of the source. */
+  evaluateSha(words: readonly string[], isReadOnly: boolean, caller: Caller): Reply {
+    return this.#limited(caller.isAlone, () =>
+      this.#start(() => this.#cache.useSha(words[0] ?? ''), words, isReadOnly, caller),
+    )
+  }
+
+  /** SCRIPT LOAD: returns the hash. */
+  load(source: string, isAlone = false): Reply {
+    return this.#limited(isAlone, () => {
+      const script = this.#load(source)
+      return 'error' in script ? script : script.sha
+    })
+  }
+
+  /** All scripts of `run` share the limit of one, because nothing else runs between them. Those after its end fail at once. */
+  together<Result>(run: () => Result, isAlone = false): Result {
+    if (this.#limit !== undefined) return run()
+    this.#limit = new ScriptLimit(this.#gauges, isAlone)
+    try {
+      return run()
+    } finally {
+      this.#limit = undefined
+    }
+  }
+
+  has(sha: string): boolean {
+    return this.#cache.find(sha) !== undefined
+  }
+
+  /** Counts as a use of the script. */
+  sourceOf(sha: string): string | undefined {
+    return this.#cache.useSha(sha)?.source
+  }
+
+  /**
+   * Whether a script may write a key only if nobody else has, as scripts for locks do. `script` is a source, or the hash of a
+   * known one.
+   */
+  takesKeys(script: string): boolean {
+    const source = this.#cache.find(script)?.source ?? script
+    return /['"]set['"]/i.test(source)
+      ? /['"](nx|exists|get)['"]/i.test(source)
+      : /['"]setnx['"]/i.test(source)
+  }
+
+  flush(): void {
+    this.#cache.clear()
+    this.#jsonSettings.clear()
+  }
+
+  /** The reply of `run`, or why it was ended. */
+  #limited(isAlone: boolean, run: () => Reply): Reply {
+    const machine = this.#open()
+    return this.together(() => {
+      try {
+        this.#limit?.resume()
+        return run()
+      } catch (error) {
+        if (error instanceof LimitError || error instanceof TooLargeError) return { error: error.message }
+        // JavaScript has limits of its own, such as the size of a Map.
+        if (error instanceof RangeError) return { error: ended('it used too much memory').message }
+        throw error
+      } finally {
+        this.#limit?.add(machine.reset())
+        this.#run = undefined
+        machine.globals.set('KEYS', false)
+        machine.globals.set('ARGV', false)
+      }
+    }, isAlone)
+  }
+
+  #start(
+    find: () => Script | Refusal | undefined,
+    words: readonly string[],
+    isReadOnly: boolean,
+    caller: Caller,
+  ): Reply {
+    const count = words[1] ?? ''
+    const keysEnd = 2 + Number(count)
+    if (!/^-?[0-9]{1,15}$/.test(count)) return { error: 'ERR value is not an integer or out of range' }
+    if (keysEnd > words.length) return { error: "ERR Number of keys can't be greater than number of args" }
+    if (keysEnd < 2) return { error: "ERR Number of keys can't be negative" }
+    const script = find()
+    if (script === undefined) return { error: 'NOSCRIPT No matching script. Please use EVAL.' }
+    if ('error' in script) return script
+    const { flags } = script
+    if (flags.hasShebang && !flags.isReadOnly && !flags.allowsOom && !isReadOnly) {
+      const shortage = caller.shortageFor(anyWrite)
+      if (shortage !== undefined) return shortage
+    }
+    const { globals, meter } = this.#open()
+    globals.set('KEYS', new Table(words.slice(2, keysEnd)))
+    globals.set('ARGV', new Table(words.slice(keysEnd)))
+    for (const word of words) meter.expect(word.length)
+    const run = new ScriptRun({
+      caller,
+      meter,
+      limit: present(this.#limit, 'a script has a limit'),
+      isReadOnly: isReadOnly || flags.isReadOnly,
+      ignoresShortage: flags.hasShebang,
+      random: this.#options.random,
+    })
+    this.#run = run
+    return caller.atOnce(() => this.#runScript(script, run))
+  }
+
+  /** An error of the script is its reply, so its changes stay. Whatever else is thrown undoes them. */
+  #runScript({ main, sha }: Script, run: ScriptRun): Reply {
+    const machine = this.#open()
+    try {
+      const value = machine.first(machine.run(main))
+      return replyFromValue(machine.meter, value, run.version)
+    } catch (error) {
+      if (!(error instanceof LuaError)) throw error
+      const text = errorText(error.value) ?? `ERR ${showError(machine, error.value)}`
+      return { error: `${text} script: ${sha}, on @${error.place || machine.place}.` }
+    }
+  }
+
+  #load(source: string): Script | Refusal {
+    const known = this.#cache.useSource(source)
+    if (known !== undefined) return known
+    const head = readShebang(source)
+    if ('error' in head) return head
+    const machine = this.#open()
+    try {
+      const main = compile(machine, head.code, 'user_script')
+      const script = { sha: sha1(source, machine.meter), source, flags: head.flags, main }
+      this.#cache.add(script)
+      return script
+    } catch (error) {
+      if (!(error instanceof LuaError)) throw error
+      return { error: `ERR Error compiling script (new function): ${machine.show(error.value)}` }
+    }
+  }
+
+  #open(): Machine {
+    if (this.#machine !== undefined) return this.#machine
+    const machine = new Machine({ textSizeMax, check: (steps, ahead) => this.#limit?.check(steps, ahead) })
+    const run = (): ScriptRun => present(this.#run, 'a script runs')
+    const jsonSettings = (): JsonSettings => {
+      const { user } = run().caller
+      const settings = this.#jsonSettings.get(user) ?? defaultJsonSettings()
+      this.#jsonSettings.set(user, settings)
+      return settings
+    }
+    installGlobals(machine, { run, jsonSettings, log: this.#options.log })
+    this.#machine = machine
+    return machine
+  }
+}
+
+function showError(machine: Machine, value: Value): string {
+  return value instanceof Table ? 'an error without a text' : machine.show(value)
+}

@@ -1,0 +1,58 @@
+import type { Steps } from '../../base/util/index.ts'
+
+/** What the server did since its start. All only grow, except `connections` and `heldBytes`. */
+export interface RedisCounts {
+  /** Open connections. */
+  connections: number
+  connectionsAccepted: number
+  connectionsRefused: number
+  /** Connections that the server closed because they held too much memory. */
+  connectionsOverfull: number
+  commands: number
+  /** Answers that are errors. */
+  errors: number
+  bytesReceived: number
+  bytesSent: number
+  /** Memory for requests that are not complete, wait or are queued, unsent answers, watched keys and subscriptions. */
+  heldBytes: number
+}
+
+export function createCounts(): RedisCounts {
+  return {
+    connections: 0,
+    connectionsAccepted: 0,
+    connectionsRefused: 0,
+    connectionsOverfull: 0,
+    commands: 0,
+    errors: 0,
+    bytesReceived: 0,
+    bytesSent: 0,
+    heldBytes: 0,
+  }
+}
+
+/** At most this part of the time goes into counting keys. */
+const countShare = 1 / 100
+
+/** Says how many keys there are. A number that took long to find is used for a while. */
+export class KeyCount {
+  /** The result of the last `read`. */
+  latest = 0
+  readonly #count: () => Steps<number>
+  readonly #monotonicMs: () => number
+  #validUntilMs = Number.NEGATIVE_INFINITY
+
+  constructor(count: () => Steps<number>, monotonicMs: () => number) {
+    this.#count = count
+    this.#monotonicMs = monotonicMs
+  }
+
+  *read(): Steps<number> {
+    const startedMs = this.#monotonicMs()
+    if (startedMs < this.#validUntilMs) return this.latest
+    this.latest = yield* this.#count()
+    const endedMs = this.#monotonicMs()
+    this.#validUntilMs = endedMs + (endedMs - startedMs) / countShare
+    return this.latest
+  }
+}

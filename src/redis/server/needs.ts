@@ -1,0 +1,89 @@
+import { bytesFromLatin1 } from '../../base/util/index.ts'
+import type { AccessKind } from '../../cluster/auth/index.ts'
+import { findCommand, requestKeys } from '../commands/index.ts'
+import { requestsOfWish } from './blocking-commands.ts'
+
+/** A permission that a request needs. Channels count as keys of the same name. */
+export interface Need {
+  readonly kind: AccessKind
+  readonly of: 'keys' | 'channels'
+  /** As in etcd: an empty end is for a single key, and a zero byte for all keys from there. */
+  readonly interval: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array }
+}
+
+const beforeLogin = /^(AUTH|HELLO|QUIT|RESET)$/
+/** They touch no data. What only administrators may do is refused by the command itself. */
+const afterLogin =
+  /^(ACL|CLIENT|CLUSTER|COMMAND|CONFIG|DISCARD|ECHO|EXEC|INFO|MULTI|PING|PUNSUBSCRIBE|ROLE|SELECT|TIME|UNSUBSCRIBE|UNWATCH|WAIT)$/
+
+/** Each command of a script is checked when the script calls it. */
+const aboutScripts = /^(EVAL(SHA)?(_RO)?|SCRIPT)$/
+
+/**
+ * What a client needs for a request. `nothing`: not even a login. `root`: the role root, also for all commands without a rule.
+ *
+ * Whoever changes a key can also read it: most commands that change something tell what was there.
+ */
+export function needsOf(words: readonly string[]): Iterable<Need> | 'nothing' | 'root' {
+  const [name = '', ...rest] = words
+  const command = name.toUpperCase()
+  if (beforeLogin.test(command)) return 'nothing'
+  if (afterLogin.test(command) || aboutScripts.test(command)) return []
+  switch (command) {
+    case 'WATCH':
+      return needsFor(rest, (key) => [need('read', 'keys', key)])
+    case 'SUBSCRIBE':
+      return needsFor(rest, (channel) => [need('read', 'channels', channel)])
+    case 'PSUBSCRIBE':
+      return needsFor(rest, (pattern) => [needOfPattern('channels', pattern)])
+    case 'PUBLISH':
+      return rest.slice(0, 1).map((channel) => need('write', 'channels', channel))
+    case 'PUBSUB':
+      return /^numsub$/i.test(rest[0] ?? '')
+        ? needsFor(rest.slice(1), (channel) => [need('read', 'channels', channel)])
+        : [needOfPattern('channels', rest[1] ?? '')]
+    case 'KEYS':
+      return [needOfPattern('keys', rest[0] ?? '')]
+    case 'SCAN':
+      return [needOfPattern('keys', patternOfScan(rest))]
+  }
+  const waiting = requestsOfWish(words)
+  if (waiting !== undefined) return needsFor(waiting, (request) => needsOf(request) as Iterable<Need>)
+  const known = findCommand(name)
+  if (known === undefined) return 'root'
+  const kinds: readonly AccessKind[] = known.isWrite === true ? ['read', 'write'] : ['read']
+  const keys = requestKeys(words)
+  if (keys === undefined) return kinds.map((kind) => ({ kind, of: 'keys', interval: prefixInterval('') }))
+  return needsFor(keys, (key) => kinds.map((kind) => need(kind, 'keys', key)))
+}
+
+/** One by one, because a request can name a million keys. */
+function* needsFor<Item>(items: readonly Item[], of: (item: Item) => Iterable<Need>): Iterable<Need> {
+  for (const item of items) yield* of(item)
+}
+
+function need(kind: AccessKind, of: Need['of'], name: string): Need {
+  return { kind, of, interval: { key: bytesFromLatin1(name), rangeEnd: new Uint8Array(0) } }
+}
+
+/** Each option has a value, and the last pattern counts. */
+function patternOfScan([, ...options]: readonly string[]): string {
+  let pattern = ''
+  for (let i = 0; i < options.length; i += 2)
+    if (/^match$/i.test(options[i] ?? '')) pattern = options[i + 1] ?? ''
+  return pattern
+}
+
+/** Everything that begins with the text before the first special character. */
+function needOfPattern(of: Need['of'], pattern: string): Need {
+  return { kind: 'read', of, interval: prefixInterval(/^[^*?[\\]*/.exec(pattern)?.[0] ?? '') }
+}
+
+function prefixInterval(prefix: string): Need['interval'] {
+  const key = bytesFromLatin1(prefix)
+  const last = key.findLastIndex((byte) => byte < 0xff)
+  if (last < 0) return { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd: Uint8Array.of(0) }
+  const rangeEnd = key.slice(0, last + 1)
+  rangeEnd[last] = (rangeEnd[last] as number) + 1
+  return { key, rangeEnd }
+}

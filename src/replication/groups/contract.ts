@@ -1,0 +1,173 @@
+import type { ClusterId, NodeId } from '../../base/util/index.ts'
+import type { PeerProgress, Role } from '../raft/index.ts'
+
+/** Each call has a deadline. A call without an answer by then is rejected. */
+export interface CallOptions {
+  readonly timeoutMs: number
+}
+
+export interface AskOptions extends CallOptions {
+  /** The question is not repeated, so a lost one has no answer. */
+  readonly isSentOnce?: boolean
+}
+
+export interface ProposeOptions extends CallOptions {
+  /**
+   * The buffer of the command has `entryHeadBytes` unused bytes before it, and nobody else uses or changes it any more. Then the
+   * log entry is made there, without a copy of the command.
+   */
+  readonly hasHeadSpace?: boolean
+}
+
+/** The result of a command, as this replica computed it when it applied the command. */
+export interface Proposed<Result> {
+  readonly result: Result
+  readonly index: number
+  readonly term: number
+}
+
+/** One member of the cluster, as of the last applied configuration. */
+export interface Member {
+  readonly id: NodeId
+  /** Empty until the member has started for the first time. */
+  readonly name: string
+  readonly peerUrls: readonly string[]
+  readonly clientUrls: readonly string[]
+  readonly isLearner: boolean
+  /** The learner becomes a voter as soon as it has caught up, because it was added as a voter. */
+  readonly promoteWhenReady: boolean
+}
+
+/** Who belongs to the cluster. Another object after each change. */
+export interface MemberIds {
+  /** Also those whose removal is not complete. */
+  readonly ids: readonly NodeId[]
+  /** They never return. */
+  readonly removed: readonly NodeId[]
+}
+
+/** Members that do not belong to group 0 of this node, and that it exchanges questions with. */
+export interface OutsideMembers {
+  readonly members: readonly OutsideMember[]
+  /** They never return. */
+  readonly removed: readonly NodeId[]
+}
+export interface OutsideMember {
+  readonly id: NodeId
+  readonly peerUrls: readonly string[]
+  /** It belongs to group 0 of the cluster, which this node has joined without a vote. */
+  readonly isInCore: boolean
+}
+
+/** A node that wants to become a data member. */
+export interface JoinRequest {
+  readonly id: NodeId
+  readonly name: string
+  readonly peerUrls: readonly string[]
+  /** It has shown a certificate from an authority that the members accept. */
+  readonly isChecked: boolean
+}
+
+/** A replicated group on this node, as the APIs see it. Every node accepts every call, unless the method says otherwise. */
+export interface Group<Result> {
+  readonly clusterId: ClusterId
+  readonly nodeId: NodeId
+  readonly term: number
+  /** 0n if it is unknown. */
+  readonly leader: NodeId
+  /** This node leads and has committed an entry of its own term. Only then may it serve leases. */
+  readonly isSettledLeader: boolean
+  /** The APIs of a learner serve only requests that need no quorum. */
+  readonly isLearner: boolean
+
+  /**
+   * Replicates a command and resolves when this node has applied it. Without a leader, the command waits for one. If a leader is
+   * lost before it commits the command, the next leader gets it. The command is applied once at most.
+   *
+   * Errors after which nothing was or will be done: `leader-wait-timeout`, `overloaded`, `no-leader` (this replica has no state),
+   * `request-too-large`, `cluster-version-too-low` (a member does not know the command), `disk-full`, `stopped`.
+   * After `outcome-unknown`, the command may have been applied, or may still be.
+   */
+  propose(command: Uint8Array, options: ProposeOptions): Promise<Proposed<Result>>
+  /** Whether this node has the entry at `index` in memory, for its disk or for other members. */
+  holdsEntry(index: number): boolean
+  /**
+   * Resolves when this replica has applied every entry that was committed at the time of the call, so that a read is
+   * linearizable. A quorum round that begins after the call confirms the leader. Without a leader, the call waits for one.
+   * Errors: `timeout`, `overloaded`, `stopped`, `no-leader` (this replica has no state).
+   */
+  readBarrier(options: CallOptions): Promise<void>
+  /**
+   * Like `readBarrier`, but only for the leader: it also confirms that this node still leads.
+   * Errors: `not-leader`, `leader-changed`, and those of `readBarrier`.
+   */
+  confirmLeadership(options: CallOptions): Promise<void>
+  /** Resolves when `isReached` returns true. It is called after each slice of applied entries. Error: `revision-wait-timeout`. */
+  waitApplied(isReached: () => boolean, options: CallOptions): Promise<void>
+  /**
+   * Returns the leader's answer to a question that needs no log entry, such as the renewal of a lease. The question is repeated
+   * until an answer arrives, so the leader may handle it more than once.
+   */
+  askLeader(question: Uint8Array, options: CallOptions): Promise<Uint8Array>
+  /**
+   * Returns the answer of this group on another node, whether that leads or not. The question may be repeated.
+   * Errors: `no-leader` if the node cannot be reached, and those of `askLeader`.
+   */
+  askReplica(replica: NodeId, question: Uint8Array, options: AskOptions): Promise<Uint8Array>
+  /**
+   * `handler` answers the questions of `askLeader` while this node leads, and those of `askReplica`. Its QuorateErrors are sent
+   * to the caller.
+   */
+  setQuestionHandler(handler: (question: Uint8Array) => Promise<Uint8Array>): void
+
+  members(): readonly Member[]
+  /** The changes resolve with the new members when the change is committed. Errors: the membership codes, those of `propose`. */
+  addMember(
+    peerUrls: readonly string[],
+    isLearner: boolean,
+    options: CallOptions,
+  ): Promise<{ added: Member; members: readonly Member[] }>
+  removeMember(id: NodeId, options: CallOptions): Promise<readonly Member[]>
+  updateMember(id: NodeId, peerUrls: readonly string[], options: CallOptions): Promise<readonly Member[]>
+  promoteMember(id: NodeId, options: CallOptions): Promise<readonly Member[]>
+  /**
+   * Resolves when `to` leads. Errors: `not-leader` (only the leader accepts the call), `transferee-invalid`, `outcome-unknown`.
+   */
+  transferLeadership(to: NodeId, options: CallOptions): Promise<void>
+
+  status(): GroupStatus
+}
+
+/** Indices of a group that raft does not know. */
+export interface GroupMarks {
+  /** The last entry whose effect is durable in the store. */
+  readonly durableAppliedIndex: number
+  /** The log on disk begins after this index. */
+  readonly lowWaterMark: number
+  /** Entry of the last applied configuration. 0 for the first configuration, and while a snapshot is installed. */
+  readonly configurationIndex: number
+}
+
+/** Entries and limits of the queues, by name. */
+export type GroupQueues = Readonly<Record<string, { readonly size: number; readonly bound: number }>>
+
+export interface GroupStatus extends GroupMarks {
+  readonly role: Role
+  readonly term: number
+  readonly leader: NodeId
+  readonly isLearner: boolean
+  readonly firstIndex: number
+  readonly lastIndex: number
+  /** Term of the last entry. The log with the higher last term is more complete. If the terms are equal, the longer log is. */
+  readonly lastTerm?: number
+  readonly durableIndex: number
+  readonly commitIndex: number
+  readonly appliedIndex: number
+  readonly digest: number
+  /** The newest command version that all members understand. */
+  readonly clusterVersion: number
+  readonly peers: ReadonlyMap<NodeId, PeerProgress>
+  readonly queues: GroupQueues
+  /** Problems for the operator, such as damage or a full disk. */
+  readonly problems: readonly string[]
+}

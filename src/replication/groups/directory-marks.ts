@@ -1,0 +1,38 @@
+import type { Disk } from '../../base/io/index.ts'
+
+/**
+ * Empty files in the data directory that a start reads before it opens anything else.
+ * - `state-lost`: the state of group 0 was found wrong. Its store and snapshots must not be used, and another member must
+ *   send the state. `state-lost-N` is the same for group N.
+ * - `store-closed`: the store was closed in order and not opened since. Without this mark, a start verifies the store.
+ * - `new-cluster-forced`: `--force-new-cluster` took effect. The flag is ignored until a start without it removes the mark.
+ * - `restoring`: a backup is being restored into this directory. No member starts from it.
+ *
+ * Format: docs/formats/directory-marks.md.
+ */
+export type DirectoryMark =
+  | 'state-lost'
+  | `state-lost-${number}`
+  | 'store-closed'
+  | 'new-cluster-forced'
+  | 'restoring'
+
+export function hasMark(disk: Disk, directory: string, mark: DirectoryMark): Promise<boolean> {
+  return disk.exists(`${directory}/${mark}`)
+}
+
+/** The mark is durable when the promise resolves. */
+export async function setMark(disk: Disk, directory: string, mark: DirectoryMark): Promise<void> {
+  if (!(await hasMark(disk, directory, mark))) {
+    const file = await disk.open(`${directory}/${mark}`, { create: true })
+    await file.sync()
+    await file.close()
+  }
+  await disk.syncDirectory(directory)
+}
+
+/** The removal is durable when the promise resolves. A missing mark is no error. */
+export async function clearMark(disk: Disk, directory: string, mark: DirectoryMark): Promise<void> {
+  await disk.remove(`${directory}/${mark}`)
+  await disk.syncDirectory(directory)
+}

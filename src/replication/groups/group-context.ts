@@ -1,0 +1,103 @@
+import type { Logger, Maybe, Time } from '../../base/io/index.ts'
+import type { ClusterId, NodeId } from '../../base/util/index.ts'
+import { createRaft, type EntryId, type RaftNode, type RaftRestore } from '../raft/index.ts'
+import type { SnapshotStore, WriteAheadLog } from '../wal/index.ts'
+import type { GroupHost } from './group-host.ts'
+import type { GroupVotes } from './member-changes.ts'
+import type { MemberList } from './members.ts'
+import type { GroupLimits } from './options.ts'
+import type { Participants } from './participants.ts'
+import type { PeerMessage } from './peer-codec.ts'
+import type { Peers } from './peers.ts'
+import type { Incarnation } from './proposals.ts'
+import type { StateCondition } from './state-condition.ts'
+import type { GroupFiles, StateBackend, StateMachine } from './state-machine.ts'
+
+/** What every group gets from its node. */
+export interface GroupBasics {
+  readonly group: number
+  readonly clusterId: ClusterId
+  readonly nodeId: NodeId
+  readonly incarnation: Incarnation
+  readonly seed: number
+  readonly time: Time
+  readonly logger: Logger
+  readonly maybe?: Maybe | undefined
+  readonly limits: GroupLimits
+  readonly host: Pick<GroupHost, 'add' | 'remove' | 'schedule' | 'disk' | 'pauses' | 'appliedBytes'>
+  readonly peers: Pick<Peers, 'send' | 'hasChannel' | 'messagesVersion'>
+  /** The command version that all members of the cluster understand, as of the last applied entry of group 0. */
+  clusterVersion(): number
+}
+
+/** Everything that a group needs to run. The state machine is already recovered. */
+export interface GroupDependencies<Result> extends GroupBasics {
+  readonly log: WriteAheadLog
+  readonly snapshots: SnapshotStore
+  /** Undefined if the state is kept only in memory and in snapshots. */
+  readonly backend: StateBackend | undefined
+  /** Undefined if snapshots contain the whole state. */
+  readonly files: Pick<GroupFiles<unknown>, 'complete'> | undefined
+  readonly machine: StateMachine<Result>
+  readonly restore: RaftRestore
+  /** The last entry that `machine` has applied. */
+  readonly applied: EntryId
+  /** This member was started to continue alone. */
+  readonly isForced: boolean
+  /** The participants that group 0 wants for this group. Undefined in group 0, whose members change by request. */
+  readonly participants: (() => Participants | undefined) | undefined
+  /** The voter that should lead this group. Undefined: whoever is elected. */
+  readonly preferredLeader: () => NodeId | undefined
+  /** In group 0: the other groups of this node. */
+  readonly otherGroups: () => readonly GroupVotes[]
+  /** The state was found wrong before this start, so `machine` is empty. */
+  readonly isStateLost: boolean
+  /** Sets a durable mark in the data directory: the state must not be used. */
+  markStateLost(): Promise<void>
+  clearStateLost(): Promise<void>
+  /** Receives the peers that this node must reach: the members, and leaving members until their removal is committed. */
+  membersChanged(members: MemberList): void
+  /** The group has failed and does nothing any more. */
+  ended(error: unknown): void
+}
+
+/** The dependencies of a group and the services that it offers to its parts. */
+export interface GroupContext<Result> extends GroupDependencies<Result> {
+  readonly raft: RaftNode
+  readonly condition: StateCondition
+  /** Returns false if the message was dropped. */
+  send(to: NodeId, message: PeerMessage): boolean
+  /** Runs `action` at the start of the next turn. An exception in it ends the group. */
+  event(action: () => void): void
+  /** Requests a turn. */
+  schedule(): void
+  isStopped(): boolean
+  /** Ends the group. */
+  failed(error: unknown): void
+}
+
+/**
+ * Groups beside group 0 have half the ticks, fewer heartbeats and less memory for their log, because there may be many of them.
+ * Their election timeout is the same. A leader that dies is noticed by its connections all the same, and a read sends a heartbeat
+ * at once.
+ */
+export function limitsOf(group: number, limits: GroupLimits): GroupLimits {
+  const { tickMs, electionTicks } = limits
+  if (group === 0) return limits
+  const own = { ...limits, windowBytesMax: Math.ceil(limits.windowBytesMax / 4) }
+  if (electionTicks < 10) return own
+  return { ...own, tickMs: 2 * tickMs, electionTicks: Math.ceil(electionTicks / 2) }
+}
+
+export function newRaft<Result>({
+  nodeId,
+  group,
+  seed,
+  limits,
+  restore,
+}: GroupDependencies<Result>): RaftNode {
+  const { electionTicks, appendBytesMax, inflightMax, windowBytesMax, uncommittedBytesMax } = limits
+  const heartbeatTicks = group === 0 ? 1 : Math.max(1, Math.floor(0.4 * electionTicks))
+  const sizes = { appendBytesMax, inflightMax, windowBytesMax, uncommittedBytesMax }
+  return createRaft({ id: nodeId, group, electionTicks, heartbeatTicks, seed, ...sizes }, restore)
+}

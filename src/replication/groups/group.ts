@@ -1,0 +1,600 @@
+import {
+  type ClusterId,
+  type ErrorCode,
+  formatId,
+  type NodeId,
+  noNode,
+  QuorateError,
+  RingQueue,
+} from '../../base/util/index.ts'
+import {
+  checkSentMessage,
+  type Message,
+  type RaftNode,
+  type RaftView,
+  type Ready,
+  type Role,
+  type StorageOperation,
+} from '../raft/index.ts'
+import type {
+  AskOptions,
+  CallOptions,
+  Group,
+  GroupMarks,
+  GroupQueues,
+  GroupStatus,
+  Member,
+  Proposed,
+  ProposeOptions,
+} from './contract.ts'
+import { DiskWatch } from './disk-watch.ts'
+import { type GroupContext, type GroupDependencies, newRaft } from './group-context.ts'
+import type { HostedGroup } from './group-host.ts'
+import { GroupState } from './group-state.ts'
+import { groupStatus } from './group-status.ts'
+import { LeaderTaskRunner } from './leader-tasks.ts'
+import { LeadershipTransfer } from './leadership-transfer.ts'
+import { readLog } from './log-reader.ts'
+import { MemberChanges } from './member-changes.ts'
+import type { MemberList } from './members.ts'
+import type { PublishedFacts } from './membership.ts'
+import { hasParticipants, nextChange, type Participants, participantsFor } from './participants.ts'
+import type { PeerMessage } from './peer-codec.ts'
+import { Proposals } from './proposals.ts'
+import { Questions } from './questions.ts'
+import { AppliedWaiters, ReaderQueue } from './readers.ts'
+import { notLeaderError, stateLostText, stoppedError } from './refusals.ts'
+import { StateCondition } from './state-condition.ts'
+import type { SnapshotSource } from './state-machine.ts'
+import { StorageQueue } from './storage-queue.ts'
+
+/**
+ * One replicated group on this node. It connects raft with the disk, the peers, the state machine and the clients.
+ *
+ * The group works in turns. Calls, messages, ticks and finished writes only queue something and request a turn, and `#turn`
+ * handles everything that waits. Only two things change the group between turns: `MemberChanges` proposes a change to raft, and
+ * `SnapshotInstall` replaces the state while nothing is applied.
+ *
+ * A write passes `propose`, then in a turn `Proposals.proposeWaiting` and `#carryOut` (to the disk and the peers). In later turns
+ * follow `#stored`, `#carryOut` again when the entry is committed, `Applier.applySlice`, and `Proposals.applied`.
+ */
+export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
+  readonly #context: GroupContext<Result>
+  readonly #raft: RaftNode
+  readonly #condition: StateCondition
+
+  // Input for the next turn.
+  readonly #events: (() => void)[] = []
+  readonly #inbox: RingQueue<{ from: NodeId; message: PeerMessage }>
+  readonly #lostPeers: { readonly id: NodeId; readonly isDown: boolean }[] = []
+  #isTurnDue = false
+
+  // Calls of clients that wait.
+  readonly #proposals: Proposals<Result>
+  readonly #readers: ReaderQueue
+  readonly #appliedWaiters: AppliedWaiters
+  readonly #questions: Questions
+  readonly #changes: MemberChanges
+
+  readonly #storage: StorageQueue
+  readonly #diskWatch: DiskWatch
+  readonly #state: GroupState<Result>
+  readonly #leaderTasks: LeaderTaskRunner
+  readonly #leadership: LeadershipTransfer
+
+  #lastTickMs: number
+  #isStopped = false
+
+  constructor(deps: GroupDependencies<Result>) {
+    // Some parts need each other. Their callbacks refer to parts that are created later, and run only after `start`.
+    this.#raft = newRaft(deps)
+    this.#context = this.#newContext(deps)
+    const context = this.#context
+    const { limits, time, maybe, host } = context
+    this.#condition = context.condition
+    this.#inbox = new RingQueue(limits.inboxMax)
+    this.#storage = new StorageQueue({
+      ...context,
+      install: (operation) => this.#state.install(operation),
+      completed: (operation) => this.#event(() => this.#stored(operation)),
+      diskFull: () => this.#reportDisk(),
+    })
+    const storage = this.#storage
+    this.#diskWatch = new DiskWatch({ ...context, storage, disk: host.disk })
+    this.#proposals = new Proposals({
+      ...context,
+      disk: host.disk,
+      comparesTerms: (id) => context.peers.messagesVersion(id) >= 1,
+    })
+    const proposals = this.#proposals
+    this.#state = new GroupState({ ...context, storage, proposals, diskFull: () => this.#reportDisk() })
+    this.#readers = new ReaderQueue(limits.readersMax, maybe)
+    this.#appliedWaiters = new AppliedWaiters(limits.readersMax, time)
+    this.#questions = new Questions({
+      ...context,
+      answerNode: (question) => this.#changes.handleRequest(question),
+    })
+    this.#changes = new MemberChanges({
+      ...context,
+      applied: this.#state.members,
+      waiters: this.#appliedWaiters,
+      appliedIndex: () => this.#state.appliedEnd.index,
+      askLeader: (question, options) => this.#questions.ask('node', question, options),
+      readBarrier: (options) => this.readBarrier(options),
+      proposed: context.schedule,
+    })
+    this.#leaderTasks = new LeaderTaskRunner({
+      ...context,
+      isSettledLeader: () => this.isSettledLeader,
+      propose: (command) => proposals.proposeOwn(command),
+      confirmLeadership: () => this.confirmLeadership({ timeoutMs: limits.electionTicks * limits.tickMs }),
+    })
+    this.#leadership = new LeadershipTransfer({ ...context, waiters: this.#appliedWaiters })
+    this.#lastTickMs = time.monotonicMs()
+  }
+
+  start(): void {
+    this.#state.members.updatePeers()
+    this.#context.host.add(this)
+    // The only voter becomes leader with its first tick. It has no one to wait for, so that tick comes at once.
+    const { voters, outgoing } = this.#raft.configuration
+    const isAlone = outgoing.length === 0 && voters.length === 1 && voters[0] === this.nodeId
+    if (isAlone) this.#event(() => this.#raft.tick())
+    this.#schedule()
+  }
+
+  /** Hands over the leadership if possible, answers all waiting calls, and makes the state durable. */
+  async stop(): Promise<void> {
+    if (!this.#isStopped) {
+      const hasOthers = this.#raft.configuration.voters.length > 1
+      if (this.#raft.role === 'leader' && hasOthers) await this.#leadership.handOver()
+      this.#end('stopped', 'this node is shutting down')
+    }
+    await this.#state.stop()
+  }
+
+  /** Ends the group at once and answers all waiting calls, because its data can no longer be relied on. */
+  fail(error: unknown): void {
+    if (this.#isStopped) return
+    this.#end('stopped', 'this node stopped because of a failure; its log has the cause')
+    this.#context.ended(error)
+  }
+
+  // ---- called by the APIs ---------------------------------------------------------------------------------------
+
+  get tickMs(): number {
+    return this.#context.limits.tickMs
+  }
+
+  get number(): number {
+    return this.#context.group
+  }
+
+  get clusterId(): ClusterId {
+    return this.#context.clusterId
+  }
+
+  get nodeId(): NodeId {
+    return this.#context.nodeId
+  }
+
+  get raftView(): RaftView {
+    return this.#raft
+  }
+
+  get term(): number {
+    return this.#raft.term
+  }
+
+  get leader(): NodeId {
+    return this.#raft.leader
+  }
+
+  get isSettledLeader(): boolean {
+    return this.#raft.isSettledLeader && this.#condition.phase !== 'lost'
+  }
+
+  get isLearner(): boolean {
+    return this.#raft.configuration.learners.includes(this.nodeId)
+  }
+
+  /** The participants that the other groups should have. Undefined during a change, which may remove one of them. */
+  get participants(): Participants | undefined {
+    const { configuration, possible, list } = this.#state.members
+    const isSettled = configuration.outgoing.length === 0 && possible.length === 1
+    return isSettled ? participantsFor(list) : undefined
+  }
+
+  isVoter(id: NodeId): boolean {
+    const { possible } = this.#state.members
+    return possible.every(({ voters, outgoing }) => outgoing.length === 0 && voters.includes(id))
+  }
+
+  hasVote(id: NodeId): boolean {
+    const { possible } = this.#state.members
+    return possible.some(({ voters, outgoing }) => voters.includes(id) || outgoing.includes(id))
+  }
+
+  get appliedMembers(): MemberList {
+    return this.#state.members.list
+  }
+
+  /** A node that connects with one of these ids is refused. */
+  get removedMembers(): readonly NodeId[] {
+    return this.#state.members.removed
+  }
+
+  get marks(): GroupMarks {
+    return this.#state.marks
+  }
+
+  /** The queues that refuse what exceeds their bound. */
+  get queues(): GroupQueues {
+    const { limits } = this.#context
+    return {
+      update: { size: this.#proposals.queueSize, bound: limits.updateQueueMax },
+      waiting: { size: this.#proposals.waitingSize, bound: limits.waitingMax },
+      readers: { size: this.#readers.size, bound: limits.readersMax },
+      appliedWaiters: { size: this.#appliedWaiters.waiters.size, bound: limits.readersMax },
+      inbox: { size: this.#inbox.size, bound: limits.inboxMax },
+      questions: { size: this.#questions.size, bound: limits.questionsMax },
+    }
+  }
+
+  status(): GroupStatus {
+    return groupStatus(this.#context, this.#state, this.queues)
+  }
+
+  propose(command: Uint8Array, options: ProposeOptions): Promise<Proposed<Result>> {
+    if (this.#isStopped) return Promise.reject(stoppedError())
+    this.#schedule()
+    return this.#proposals.propose(command, options)
+  }
+
+  holdsEntry(index: number): boolean {
+    // Until the term is durable, messages to other members wait with their entries.
+    return this.#raft.durableState.term < this.#raft.term || this.#raft.endAt(index) !== undefined
+  }
+
+  readBarrier(options: CallOptions): Promise<void> {
+    return this.#read(options, false)
+  }
+
+  confirmLeadership(options: CallOptions): Promise<void> {
+    if (!this.isSettledLeader) return Promise.reject(notLeaderError(this.#raft.leader))
+    return this.#read(options, true)
+  }
+
+  #read(options: CallOptions, leaderOnly: boolean): Promise<void> {
+    if (this.#isStopped) return Promise.reject(stoppedError())
+    if (this.#condition.phase === 'lost') return Promise.reject(new QuorateError('no-leader', stateLostText))
+    const deadlineMs = this.#context.time.monotonicMs() + options.timeoutMs
+    return new Promise((resolve, reject) => {
+      const isQueued = this.#readers.add({ deadlineMs, leaderOnly, resolve, reject })
+      if (isQueued) this.#schedule()
+      else reject(new QuorateError('overloaded', `${this.#readers.size} reads are waiting already`))
+    })
+  }
+
+  /** Reads the state as of now, in chunks. Waits for other snapshots to end. Call `done`. Errors: `no-leader`, `stopped`. */
+  async openSnapshot(): Promise<SnapshotSource> {
+    return (await this.#state.writer.openCut()).source
+  }
+
+  waitApplied(isReached: () => boolean, options: CallOptions): Promise<void> {
+    return this.#appliedWaiters.wait(isReached, options)
+  }
+
+  askLeader(question: Uint8Array, options: CallOptions): Promise<Uint8Array> {
+    return this.#questions.ask('api', question, options)
+  }
+
+  askReplica(replica: NodeId, question: Uint8Array, options: AskOptions): Promise<Uint8Array> {
+    return this.#questions.askReplica(replica, question, options)
+  }
+
+  setQuestionHandler(handler: (question: Uint8Array) => Promise<Uint8Array>): void {
+    this.#questions.setApiHandler(handler)
+  }
+
+  members(): readonly Member[] {
+    return this.#changes.members()
+  }
+
+  addMember(
+    peerUrls: readonly string[],
+    isLearner: boolean,
+    options: CallOptions,
+  ): Promise<{ added: Member; members: readonly Member[] }> {
+    return this.#changes.add(peerUrls, isLearner, options)
+  }
+
+  removeMember(id: NodeId, options: CallOptions): Promise<readonly Member[]> {
+    return this.#changes.remove(id, options)
+  }
+
+  updateMember(id: NodeId, peerUrls: readonly string[], options: CallOptions): Promise<readonly Member[]> {
+    return this.#changes.update(id, peerUrls, options)
+  }
+
+  promoteMember(id: NodeId, options: CallOptions): Promise<readonly Member[]> {
+    return this.#changes.promote(id, options)
+  }
+
+  /** Adds the facts about this member to the member list, unless it already has them. */
+  publish(facts: Omit<PublishedFacts, 'commandVersion'>, options: CallOptions): Promise<void> {
+    const { commandVersion } = this.#context.machine
+    return this.#changes.publish(this.nodeId, { ...facts, commandVersion }, options)
+  }
+
+  transferLeadership(to: NodeId, options: CallOptions): Promise<void> {
+    return this.#leadership.transfer(to, options)
+  }
+
+  // ---- called by the host ---------------------------------------------------------------------------------------
+
+  /** A message of a peer. It is dropped if the inbox is full, because raft repeats what matters. */
+  receive(from: NodeId, message: PeerMessage): void {
+    if (this.#isStopped || this.#context.maybe?.('inbox-full')) return
+    if (this.#inbox.push({ from, message })) this.#schedule()
+  }
+
+  peerLost(id: NodeId): void {
+    this.#event(() => {
+      this.#raft.peerUnreachable(id)
+      this.#state.peerLost(id)
+    })
+  }
+
+  peerDisconnected(id: NodeId): void {
+    this.#losePeer({ id, isDown: false })
+  }
+
+  peerDown(id: NodeId): void {
+    this.#losePeer({ id, isDown: true })
+  }
+
+  #losePeer(lost: { readonly id: NodeId; readonly isDown: boolean }): void {
+    if (this.#isStopped) return
+    this.#lostPeers.push(lost)
+    this.#schedule()
+  }
+
+  tick(): void {
+    this.#event(() => this.#tick())
+  }
+
+  runTurn(): void {
+    this.#isTurnDue = false
+    if (this.#isStopped) return
+    try {
+      this.#turn()
+    } catch (error) {
+      this.fail(error)
+    }
+  }
+
+  // ---- the turn -------------------------------------------------------------------------------------------------
+
+  #event(action: () => void): void {
+    if (this.#isStopped) return
+    this.#events.push(action)
+    this.#schedule()
+  }
+
+  #schedule(): void {
+    if (this.#isTurnDue || this.#isStopped) return
+    this.#isTurnDue = true
+    this.#context.host.schedule(this)
+  }
+
+  #turn(): void {
+    for (const event of this.#events.splice(0)) event()
+    for (let count = this.#inbox.size; count > 0; count--) {
+      const item = this.#inbox.shift()
+      if (item !== undefined) this.#handle(item.from, item.message)
+    }
+    // After the inbox: a message that was sent before the connection ended does not show that the peer is alive.
+    for (const { id, isDown } of this.#lostPeers.splice(0)) {
+      if (isDown) this.#raft.peerDown(id)
+      else this.#raft.peerDisconnected(id)
+    }
+    this.#proposals.proposeWaiting()
+    if (this.#readers.size > 0) {
+      const round = this.#readers.startRound(this.#context.time.monotonicMs())
+      if (round !== undefined) this.#raft.readIndex(round)
+    }
+    while (this.#raft.hasReady()) this.#carryOut(this.#raft.ready())
+    this.#apply()
+    while (this.#raft.hasReady()) this.#carryOut(this.#raft.ready())
+    // During an install the new state may be complete while the member list is still the old one.
+    if (this.#condition.phase !== 'serving') return
+    if (this.#readers.size > 0) this.#readers.applied(this.#context.machine.appliedIndex)
+    // At the end, because a snapshot that is about to replace the state is in the storage queue by now.
+    if (this.#state.comparison.hasNews && this.#state.discardIfWrong()) this.#stateLost()
+    else this.#state.flusher.poll()
+  }
+
+  #handle(from: NodeId, message: PeerMessage): void {
+    switch (message.kind) {
+      case 'forward':
+      case 'forwardInTerm':
+        this.#proposals.proposeForwarded(from, message)
+        break
+      case 'forwardRefused':
+        this.#proposals.refused(message.sequences, message.code)
+        break
+      case 'question':
+        this.#questions.asked(from, message)
+        break
+      case 'answer':
+        this.#questions.answered(message)
+        break
+      case 'snapshotRequest':
+      case 'snapshotPart':
+      case 'snapshotGone':
+      case 'installSnapshot':
+      case 'stateRequest':
+      case 'digest':
+        this.#state.receive(from, message)
+        break
+      case 'ping':
+      case 'pong':
+        break
+      default:
+        this.#raft.step(message)
+        if (this.#context.maybe?.('message-twice')) this.#raft.step(message)
+    }
+  }
+
+  /** Does what raft wants done. */
+  #carryOut(ready: Ready): void {
+    const { applier, comparison, members, offers, writer } = this.#state
+    for (const change of ready.roleChanges) this.#roleChanged(change)
+    if (ready.corruption !== undefined) comparison.logsDiffer(ready.corruption)
+    if (ready.configuration !== undefined) members.updatePeers()
+    for (const message of ready.messages) this.#send(message)
+    for (const operation of ready.storage) this.#storage.push(operation)
+    for (const entry of ready.committed) applier.committed(entry)
+    for (const state of ready.readStates) this.#readers.confirmed(state.request, state.index)
+    for (const request of ready.readFailures) this.#readers.failed(request)
+    // Reads that had no leader, or a lost one, ask the new leader now and not at the next tick.
+    if (ready.roleChanges.length > 0 && this.#raft.leader !== noNode) {
+      this.#readers.askAgain()
+      this.#schedule()
+    }
+    for (const read of ready.logReads) readLog(this.#context, writer, read)
+    for (const peer of ready.snapshotsWanted) offers.wanted(peer)
+  }
+
+  /** The operation is durable, so raft may send the messages that depend on it. */
+  #stored(operation: StorageOperation): void {
+    for (const message of this.#raft.storageCompleted(operation.sequence)) this.#send(message)
+  }
+
+  /** Every raft message leaves here. The check stops a vote or an acknowledgement that is not durable yet. */
+  #send(message: Message): void {
+    checkSentMessage(message, this.#raft)
+    this.#sendTo(message.to, message)
+  }
+
+  /** Returns false if the message was dropped. Raft is notified if it would otherwise wait for an answer. */
+  #sendTo(to: NodeId, message: PeerMessage): boolean {
+    const { group, peers } = this.#context
+    if (peers.send(to, group, message)) return true
+    const isAwaited = message.kind === 'appendRequest' || message.kind === 'installSnapshot'
+    if (isAwaited && peers.hasChannel(to)) this.peerLost(to)
+    return false
+  }
+
+  #apply(): void {
+    if (this.#condition.phase !== 'serving') return
+    const { machine, limits } = this.#context
+    const { applier, writer } = this.#state
+    if (applier.applySlice()) {
+      if (this.#appliedWaiters.waiters.size > 0) this.#appliedWaiters.wake()
+      if (this.#proposals.appliedUpTo(applier.appliedEnd.term)) this.#schedule()
+    }
+    const hasWork = machine.maintain()
+    if (hasWork || applier.hasWork) this.#schedule()
+    if (applier.appliedEnd.index - writer.lastIndex >= limits.snapshotCount) writer.poll()
+  }
+
+  #tick(): void {
+    const { time, limits, host } = this.#context
+    const nowMs = time.monotonicMs()
+    const lateMs = nowMs - this.#lastTickMs
+    this.#lastTickMs = nowMs
+    this.#tickRaft()
+    const electionMs = limits.tickMs * limits.electionTicks
+    const cause = this.#raft.leader === noNode ? 'there was no leader' : 'no majority confirmed the read'
+    this.#readers.tick(nowMs, electionMs / 2, `${cause} in time`)
+    this.#proposals.tick(nowMs)
+    this.#questions.tick(nowMs)
+    this.#appliedWaiters.tick(nowMs)
+    this.#storage.tick()
+    this.#diskWatch.tick()
+    const mayLead = !host.disk.isFull && !host.disk.isHung && this.#condition.phase !== 'lost'
+    if (!mayLead && this.#raft.role === 'leader') this.#raft.resign()
+    this.#state.tick()
+    this.#leaderTasks.tick(nowMs, lateMs > electionMs)
+    if (!this.isSettledLeader) return
+    this.#changes.promoteReadyLearner()
+    this.#changes.cancelAbandonedRemoval()
+    this.#followGroupZero()
+  }
+
+  /** A new group has no other leader, so the preferred one need not wait for an election timeout to find that out. */
+  #tickRaft(): void {
+    const { limits, host, preferredLeader } = this.#context
+    this.#raft.tick({ isPatient: host.pauses.isPatient })
+    const isFirst = (): boolean => this.#raft.term === 0 && preferredLeader() === this.nodeId
+    for (let i = 1; i < limits.electionTicks && isFirst(); i++) this.#raft.tick()
+  }
+
+  /** Takes over the members of group 0, one change at a time. Then moves the leadership to the preferred leader. */
+  #followGroupZero(): void {
+    const { participants, preferredLeader } = this.#context
+    const wanted = participants?.()
+    if (wanted === undefined) return
+    const { configuration } = this.#raft
+    const change = nextChange(configuration, wanted, this.nodeId, this.#changes.view)
+    if (change !== undefined) {
+      const isLeaving = !change.voters.includes(this.nodeId)
+      if (isLeaving && this.#leadership.tickLeaving(preferredLeader())) return
+      this.#raft.proposeConfiguration(change)
+    } else if (hasParticipants(configuration, wanted)) this.#leadership.tickTowards(preferredLeader())
+  }
+
+  // ---- what changes the whole group -----------------------------------------------------------------------------
+
+  #roleChanged(change: { role: Role; term: number; leader: NodeId; cause: string }): void {
+    const { role, term, cause } = change
+    const leader = change.leader === noNode ? 'none' : formatId(change.leader)
+    this.#context.logger.log('info', 'role', { role, term, leader, cause })
+    if (role !== 'leader') this.#leaderTasks.deposed()
+    this.#leadership.leaderChanged()
+    this.#proposals.leaderChanged()
+    if (role !== 'leader') this.#questions.leaderChanged()
+  }
+
+  /** This replica still votes and acknowledges entries, but serves no client until it has a new state. */
+  #stateLost(): void {
+    this.#leaderTasks.end()
+    this.#proposals.failProposed('the state of this member is wrong')
+    this.#readers.rejectAll('no-leader', stateLostText)
+    this.#raft.resign()
+    this.#schedule()
+  }
+
+  /** Log and store notice a full disk separately. While either does, the next ticks hand over the leadership. */
+  #reportDisk(): void {
+    const { host, group } = this.#context
+    host.disk.reportFull(group, this.#storage.isDiskFull || this.#state.flusher.isDiskFull)
+  }
+
+  #end(code: ErrorCode, text: string): void {
+    this.#isStopped = true
+    this.#context.host.remove(this)
+    this.#storage.stop()
+    this.#leaderTasks.end()
+    this.#proposals.end(text)
+    this.#readers.rejectAll(code, text)
+    this.#questions.rejectAll(code, text)
+    this.#appliedWaiters.stop(code, text)
+  }
+
+  #newContext(deps: GroupDependencies<Result>): GroupContext<Result> {
+    const failed = (error: unknown): void => this.fail(error)
+    return {
+      ...deps,
+      raft: this.#raft,
+      condition: new StateCondition({ ...deps, failed }),
+      send: (to, message) => this.#sendTo(to, message),
+      event: (action) => this.#event(action),
+      schedule: () => this.#schedule(),
+      isStopped: () => this.#isStopped,
+      failed,
+    }
+  }
+}

@@ -1,0 +1,80 @@
+import { type Address, type Network, sleep, type Time } from '../../base/io/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
+import { decodeYouAre, encodeWhoAmI, type WhoAmI, type YouAre } from './handshake.ts'
+import { FrameReader, frameClass, framesOf } from './peer-frame.ts'
+
+const answerBytesMax = 4 * 1024 * 1024
+const connectTimeoutMs = 1_000
+const answerTimeoutMs = 2_000
+const retryMs = 200
+
+/**
+ * Asks a running cluster for the member with these peer URLs. The answer has its id, the id of the cluster, and the member
+ * list. The addresses are tried one after the other until a member answers. Errors: `handshake-refused` if no member was
+ * added with these URLs; `no-leader` if no member answers in time.
+ */
+export async function askWhoIAm(options: {
+  network: Network
+  time: Time
+  addresses: readonly Address[]
+  question: WhoAmI
+  timeoutMs: number
+}): Promise<YouAre> {
+  const { time, addresses, timeoutMs } = options
+  const deadlineMs = time.monotonicMs() + timeoutMs
+  let lastFailure = 'no address was given'
+  while (time.monotonicMs() < deadlineMs) {
+    for (const address of addresses) {
+      try {
+        return await askOne(options, address)
+      } catch (error) {
+        if (!(error instanceof QuorateError)) throw error
+        if (error.code === 'handshake-refused') throw error
+        lastFailure = `${address.host}:${address.port}: ${error.message}`
+      }
+    }
+    await sleep(time, retryMs)
+  }
+  throw new QuorateError(
+    'no-leader',
+    `no member of the cluster told this node its member id (${lastFailure})`,
+  )
+}
+
+async function askOne(
+  { network, time, question }: { network: Network; time: Time; question: WhoAmI },
+  address: Address,
+): Promise<YouAre> {
+  const connection = await network.connect(address, connectTimeoutMs)
+  try {
+    const payload = await new Promise<Uint8Array>((resolve, reject) => {
+      const reader = new FrameReader(answerBytesMax)
+      const timer = time.startTimer(answerTimeoutMs, () =>
+        reject(new QuorateError('timeout', 'no answer in time')),
+      )
+      connection.setHandlers({
+        onData: (bytes) => {
+          try {
+            const [message] = reader.push(bytes)
+            if (message === undefined) return
+            timer.cancel()
+            resolve(message.payload)
+          } catch (error) {
+            reject(error)
+          }
+        },
+        onDrain: () => undefined,
+        onClose: (reason) => {
+          timer.cancel()
+          reject(new QuorateError('connection-lost', reason))
+        },
+      })
+      const payload = encodeWhoAmI(question)
+      for (const frame of framesOf({ frameClass: frameClass.bulk, group: 0, payload }))
+        connection.write(frame)
+    })
+    return decodeYouAre(payload)
+  } finally {
+    connection.destroy()
+  }
+}

@@ -1,0 +1,197 @@
+import type { ByteReader, ByteWriter, ErrorCode } from '../../base/util/index.ts'
+import type { EntryId } from '../raft/index.ts'
+import { readCode, readCount, readEntryId, readText, writeEntryId, writeText } from './wire-fields.ts'
+
+/**
+ * The messages between two nodes that do not belong to raft.
+ * - forwardInTerm: a follower sends commands to the leader, once. The leader may propose them only in this term.
+ * - forward: the same for a peer with messages version 0, which does not compare terms.
+ * - forwardRefused: the leader did not propose these commands, so they have no effect.
+ * - question, answer: a request that only the leader can answer, or only this replica, without a log entry.
+ * - snapshotRequest, snapshotPart, snapshotGone: the receiver requests a snapshot file part by part, so it sets the pace.
+ * - digest: a checksum of the state, to compare replicas.
+ * - stateRequest: a member that lost its state asks the leader for a snapshot that ends at `leastIndex` or later.
+ * - ping, pong: keep a quiet connection open and show that the peer is alive.
+ */
+export type NodeMessage =
+  | {
+      readonly kind: 'forward'
+      readonly high: number
+      readonly low: number
+      readonly commands: readonly ForwardedCommand[]
+    }
+  | {
+      readonly kind: 'forwardInTerm'
+      readonly term: number
+      readonly high: number
+      readonly low: number
+      readonly commands: readonly ForwardedCommand[]
+    }
+  | { readonly kind: 'forwardRefused'; readonly code: ErrorCode; readonly sequences: readonly number[] }
+  | {
+      readonly kind: 'question'
+      readonly id: number
+      readonly audience: Audience
+      readonly bytes: Uint8Array
+    }
+  | {
+      readonly kind: 'answer'
+      readonly id: number
+      readonly code: ErrorCode | undefined
+      readonly text: string
+      readonly bytes: Uint8Array
+    }
+  | {
+      readonly kind: 'snapshotRequest'
+      readonly end: EntryId
+      readonly position: number
+      readonly bytesMax: number
+    }
+  | {
+      readonly kind: 'snapshotPart'
+      readonly end: EntryId
+      readonly position: number
+      readonly sizeBytes: number
+      readonly bytes: Uint8Array
+    }
+  | { readonly kind: 'snapshotGone'; readonly end: EntryId }
+  | { readonly kind: 'digest'; readonly index: number; readonly digest: number }
+  | { readonly kind: 'stateRequest'; readonly leastIndex: number }
+  | { readonly kind: 'ping' }
+  | { readonly kind: 'pong' }
+
+export interface ForwardedCommand {
+  readonly sequence: number
+  readonly command: Uint8Array
+}
+
+/**
+ * Who answers a question: the leader itself (membership changes), its handler that the API registered, or that handler of any
+ * replica. The order is that of the format.
+ */
+const audiences = ['node', 'api', 'replica'] as const
+export type Audience = (typeof audiences)[number]
+
+/** Writes the fields that follow the type byte. Format: docs/formats/peer-frame.md. */
+export function writeNodeMessage(writer: ByteWriter, message: NodeMessage): void {
+  switch (message.kind) {
+    case 'forward':
+      writeCommands(writer, message)
+      break
+    case 'forwardInTerm':
+      writer.u53(message.term)
+      writeCommands(writer, message)
+      break
+    case 'forwardRefused':
+      writeText(writer, message.code)
+      writer.varint(message.sequences.length)
+      for (const sequence of message.sequences) writer.varint(sequence)
+      break
+    case 'question':
+      writer.varint(message.id)
+      writer.u8(audiences.indexOf(message.audience))
+      writer.sized(message.bytes)
+      break
+    case 'answer':
+      writer.varint(message.id)
+      writeText(writer, message.code ?? '')
+      writeText(writer, message.text)
+      writer.sized(message.bytes)
+      break
+    case 'snapshotRequest':
+      writeEntryId(writer, message.end)
+      writer.u53(message.position)
+      writer.varint(message.bytesMax)
+      break
+    case 'snapshotPart':
+      writeEntryId(writer, message.end)
+      writer.u53(message.position)
+      writer.u53(message.sizeBytes)
+      writer.sized(message.bytes)
+      break
+    case 'snapshotGone':
+      writeEntryId(writer, message.end)
+      break
+    case 'digest':
+      writer.u53(message.index)
+      writer.u53(message.digest)
+      break
+    case 'stateRequest':
+      writer.u53(message.leastIndex)
+      break
+    case 'ping':
+    case 'pong':
+      break
+  }
+}
+
+export function readNodeMessage(reader: ByteReader, kind: NodeMessage['kind']): NodeMessage {
+  switch (kind) {
+    case 'forward':
+      return { kind, ...readCommands(reader) }
+    case 'forwardInTerm':
+      return { kind, term: reader.u53(), ...readCommands(reader) }
+    case 'forwardRefused': {
+      const code = readCode(reader) ?? 'no-leader'
+      const sequences: number[] = []
+      for (let count = readCount(reader); count > 0; count--) sequences.push(reader.varint())
+      return { kind, code, sequences }
+    }
+    case 'question':
+      return {
+        kind,
+        id: reader.varint(),
+        audience: audiences[reader.u8()] ?? 'api',
+        bytes: reader.sized(),
+      }
+    case 'answer':
+      return {
+        kind,
+        id: reader.varint(),
+        code: readCode(reader),
+        text: readText(reader),
+        bytes: reader.sized(),
+      }
+    case 'snapshotRequest':
+      return { kind, end: readEntryId(reader), position: reader.u53(), bytesMax: reader.varint() }
+    case 'snapshotPart':
+      return {
+        kind,
+        end: readEntryId(reader),
+        position: reader.u53(),
+        sizeBytes: reader.u53(),
+        bytes: reader.sized(),
+      }
+    case 'snapshotGone':
+      return { kind, end: readEntryId(reader) }
+    case 'digest':
+      return { kind, index: reader.u53(), digest: reader.u53() }
+    case 'stateRequest':
+      return { kind, leastIndex: reader.u53() }
+    case 'ping':
+    case 'pong':
+      return { kind }
+  }
+}
+
+type ForwardedCommands = Pick<Extract<NodeMessage, { kind: 'forward' }>, 'high' | 'low' | 'commands'>
+
+function writeCommands(writer: ByteWriter, { high, low, commands }: ForwardedCommands): void {
+  writer.u32(high)
+  writer.u32(low)
+  writer.varint(commands.length)
+  for (const { sequence, command } of commands) {
+    writer.varint(sequence)
+    writer.sized(command)
+  }
+}
+
+function readCommands(reader: ByteReader): ForwardedCommands {
+  const high = reader.u32()
+  const low = reader.u32()
+  const commands: ForwardedCommand[] = []
+  for (let count = readCount(reader); count > 0; count--) {
+    commands.push({ sequence: reader.varint(), command: reader.sized() })
+  }
+  return { high, low, commands }
+}

@@ -1,0 +1,54 @@
+import type { Address, Disk, Entropy, Logger, Maybe, Network, Time } from '../../base/io/index.ts'
+import type { StoreBackend } from '../tables/index.ts'
+import type { GroupLimits } from './options.ts'
+import type { StoredStateMachine } from './state-machine.ts'
+
+/** A member in the initial configuration of the cluster. */
+export interface InitialMember {
+  readonly name: string
+  readonly peerUrls: readonly string[]
+}
+
+export interface NodeOptions<Result> {
+  readonly disk: Disk
+  readonly network: Network
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly logger: Logger
+  /** Default: never. */
+  readonly maybe?: Maybe | undefined
+  readonly dataDirectory: string
+  readonly name: string
+  /** Where the other members reach this one. */
+  readonly peerUrls: readonly string[]
+  readonly clientUrls: readonly string[]
+  /** Empty for a single node that no other node joins. */
+  readonly listenPeerAddresses: readonly Address[]
+  readonly initialCluster: readonly InitialMember[]
+  readonly initialToken: string
+  /** `existing`: this node was added to a running cluster, and asks it for its identity. */
+  readonly initialState: 'new' | 'existing'
+  /** This member continues as the only one. For a cluster that has lost its majority for good. Default: false. */
+  readonly forceNewCluster?: boolean
+  /**
+   * Members of a running cluster, which this node joins as a data member: without a vote and without the log. Then its group 0 is
+   * only its own. Default: none.
+   */
+  readonly joinAddresses?: readonly Address[]
+  /** Called before a new data member asks to join. If it rejects, the start ends and the cluster learns nothing of this node. */
+  beforeJoining?(): Promise<void>
+  /** Only nodes with a certificate from known authorities can connect to the peer addresses. Default: false. */
+  readonly arePeersChecked?: boolean
+  /** Addresses to dial instead of the peer URLs, by member name, for example those of a proxy. */
+  readonly dialAddresses: ReadonlyMap<string, Address>
+  readonly limits: GroupLimits
+  readonly segmentBytesMax: number
+  /** `wasClosedCleanly`: the store was not opened since a clean close. Otherwise its content must be checked. */
+  openBackend(directory: string, wasClosedCleanly: boolean): Promise<StoreBackend>
+  createMachine(backend: StoreBackend): StoredStateMachine<Result>
+  /**
+   * The node has failed and does nothing any more. Its store stays open for running reads. The caller ends these reads, and then
+   * calls `stop`.
+   */
+  failed(error: unknown): void
+}

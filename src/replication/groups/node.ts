@@ -1,0 +1,626 @@
+import { type Logger, randomU32 } from '../../base/io/index.ts'
+import {
+  assert,
+  emptyBytes,
+  isQuorateError,
+  type NodeId,
+  noNode,
+  present,
+  QuorateError,
+  SeededRandom,
+} from '../../base/util/index.ts'
+import type { Configuration, RaftRestore, RaftView } from '../raft/index.ts'
+import type { StoreBackend } from '../tables/index.ts'
+import { openSnapshotStore, openWriteAheadLog, type SnapshotStore, type WriteAheadLog } from '../wal/index.ts'
+import type {
+  CallOptions,
+  Group,
+  GroupMarks,
+  GroupQueues,
+  JoinRequest,
+  MemberIds,
+  OutsideMembers,
+} from './contract.ts'
+import { checkDataOwner, newestMembers } from './data-owner.ts'
+import { clearMark, hasMark, setMark } from './directory-marks.ts'
+import { establishIdentity } from './establish-identity.ts'
+import { clearForcedMark, forceGroup, forceNewCluster, requireMemberData } from './force-new-cluster.ts'
+import { ReplicatedGroup } from './group.ts'
+import { type GroupBasics, limitsOf } from './group-context.ts'
+import { GroupHost } from './group-host.ts'
+import { type Identity, writeIdentity } from './identity.ts'
+import type { GroupVotes } from './member-changes.ts'
+import { idsWithData } from './member-ids.ts'
+import { configurationOf, decodeMemberList, encodeMemberList, type MemberList } from './members.ts'
+import { findMember } from './membership.ts'
+import type { NodeOptions } from './node-options.ts'
+import { openNodeStore, recordCleanClose } from './open-store.ts'
+import { commandBytesLimit, type GroupLimits } from './options.ts'
+import { normalizeUrl } from './peer-url.ts'
+import { Peers } from './peers.ts'
+import { recoverGroup } from './recovery.ts'
+import { stoppedError } from './refusals.ts'
+import type { GroupFiles, SnapshotSource, StateMachine, StoredStateMachine } from './state-machine.ts'
+
+/** The group that replicates the member list. */
+const groupZero = 0
+/** From this number on, each member has groups of its own. They take no part in changes of the members. */
+export const localGroupFirst = 0x7fff_fff0
+const publishTimeoutMs = 5_000
+const publishRetryMs = 500
+
+/** A running member of a cluster. */
+export interface QuorateNode<Result> {
+  /** Group 0. */
+  readonly group: Group<Result>
+  /** The live state of raft in group 0, for metrics and tests. */
+  readonly raft: RaftView
+  /**
+   * The voters of group 0 without those that are about to be removed. They also vote in all other groups. Undefined while the
+   * member list changes.
+   */
+  readonly lastingVoters: readonly NodeId[] | undefined
+  readonly memberIds: MemberIds
+  /** The data directory was created for a member of a running cluster. */
+  readonly hasJoined: boolean
+  /** Parts of the status of group 0 that are cheap to read. */
+  readonly marks: GroupMarks
+  readonly queues: GroupQueues
+  readonly log: WriteAheadLog
+  readonly name: string
+  /**
+   * Starts another group on this node. Its log is in the same files, and its state is in memory. Unless it is local, every
+   * member of the cluster must start it with the same definition. It stops with the node. Errors: the data codes, `stopped`.
+   */
+  startGroup<Answer, Changes>(definition: GroupDefinition<Answer, Changes>): Promise<Group<Answer>>
+  /** Returns the state of group 0 as of now. Waits until no other snapshot is open. The caller must call `done`. */
+  openSnapshot(): Promise<SnapshotSource>
+  /**
+   * Resolves when the member list contains the id of this data directory. From then on, the cluster notices if the directory is
+   * lost.
+   * Errors: `revision-wait-timeout`, `stopped`.
+   */
+  published(options: CallOptions): Promise<void>
+  /** The members of the last `reach`. Before that, those that a data member knew when it joined. */
+  readonly outside: OutsideMembers
+  /** Connects to these members when there is something to send, and accepts no more connections from the removed ones. */
+  reach(outside: OutsideMembers): void
+  /** Peers of this cluster that were not in the last `reach`. They have connected to this node, or `seekMembers` found them. */
+  readonly reportedPeers: readonly NodeId[]
+  /** How long this node has had no connection to a member of group 0. 0 while it has one, and for itself. */
+  unreachableMs(member: NodeId): number
+  /** Asks once at each of `joinAddresses` for the members of group 0. Failures and other clusters are only logged. */
+  seekMembers(): Promise<void>
+  /** `admit` decides about nodes that want to join as data members. Its error `handshake-refused` is sent to them. */
+  admitWith(admit: (request: JoinRequest) => Promise<void>): void
+  /** Publishes other client URLs than those in the options. */
+  advertise(clientUrls: readonly string[]): void
+  /** Asks all groups for snapshots, which release their log. A log that no longer grows would keep its files for ever. */
+  shortenLog(): void
+  /** Ends the node at once, like a failure: it answers no more calls and writes nothing. */
+  fail(error: unknown): void
+  stop(): Promise<void>
+}
+
+/**
+ * Opens or creates the data directory, recovers group 0, listens for peers and starts the group. The caller holds the lock of the
+ * directory. Errors: the data codes, `address-in-use`, `handshake-refused`, `no-leader` (no cluster to join was found).
+ */
+export async function openNode<Result>(options: NodeOptions<Result>): Promise<QuorateNode<Result>> {
+  if (options.forceNewCluster === true) await requireMemberData(options.disk, options.dataDirectory)
+  const identity = await establishIdentity(options)
+  const running = new RunningNode(options, identity)
+  await running.open()
+  return running
+}
+
+/** A group other than group 0. Its participants follow the members of group 0. */
+export interface GroupDefinition<Result, Changes = never> {
+  /** 1 or more. From `localGroupFirst` on, only this member has the group, whoever joins or leaves the cluster. */
+  readonly group: number
+  /** The voters of the new group. Later changes are in its log. */
+  readonly voters: readonly NodeId[]
+  /** Returns an empty state. */
+  createMachine(): StateMachine<Result, Changes>
+  /**
+   * The voter that should lead the group, so that the leaders of many groups are spread over the nodes. The leadership moves
+   * there when that voter is ready. Without it, whoever is elected goes on.
+   */
+  preferredLeader?(): NodeId | undefined
+  /** Undefined if snapshots contain the whole state. */
+  readonly files?: GroupFiles<Changes>
+  /** Differences from the limits of the node. */
+  readonly limits?: Partial<GroupLimits>
+  /** The group has failed and does nothing any more. The node and its other groups continue. */
+  failed(error: unknown): void
+}
+
+class RunningNode<Result> implements QuorateNode<Result> {
+  readonly #options: NodeOptions<Result>
+  readonly #identity: Identity
+  readonly #random: SeededRandom
+  readonly #host: GroupHost
+  readonly #peers: Peers
+  #clientUrls: readonly string[]
+  #log: WriteAheadLog | undefined
+  #backend: StoreBackend | undefined
+  /** Undefined until its state is complete. */
+  #machine: StoredStateMachine<Result> | undefined
+  #group: ReplicatedGroup<Result> | undefined
+  /** All groups except group 0, by number. */
+  readonly #others = new Map<number, ReplicatedGroup<unknown>>()
+  /** The files of these groups. */
+  readonly #files: Pick<GroupFiles<unknown>, 'close'>[] = []
+  /** Groups that have a log on this node and have not started yet. Group 0 changes no votes before it knows theirs. */
+  readonly #awaited = new Set<number>()
+  #memberIds: (MemberIds & { readonly list: MemberList; readonly newest: Configuration }) | undefined
+  #isOpen = false
+  #isStopped = false
+  #hasFailed = false
+  #failure: unknown
+  #stopping: Promise<void> | undefined
+
+  constructor(options: NodeOptions<Result>, identity: Identity) {
+    const { time, logger, maybe, limits, entropy, clientUrls } = options
+    this.#options = options
+    this.#identity = identity
+    this.#clientUrls = clientUrls
+    this.#random = new SeededRandom(randomU32(entropy))
+    this.#host = new GroupHost({ time, logger, maybe, ...limits })
+    this.#peers = new Peers({
+      node: options,
+      identity,
+      random: this.#random,
+      groups: this.#host,
+      members: firstMembers(identity),
+      failed: (error) => this.#fail(error),
+    })
+  }
+
+  get name(): string {
+    return this.#options.name
+  }
+
+  get group(): ReplicatedGroup<Result> {
+    if (this.#group === undefined) throw new QuorateError('stopped', 'the node is not open')
+    return this.#group
+  }
+
+  get memberIds(): MemberIds {
+    const { appliedMembers: list, raftView } = this.group
+    const newest = raftView.configuration
+    if (this.#memberIds?.list !== list || this.#memberIds.newest !== newest) {
+      const ids = idsWithData(list, newest, this.#identity.nodeId)
+      this.#memberIds = { list, newest, ids, removed: list.removed }
+    }
+    return this.#memberIds
+  }
+
+  get hasJoined(): boolean {
+    return this.#identity.isJoined || this.#identity.isDataMember === true
+  }
+
+  get marks(): GroupMarks {
+    return this.group.marks
+  }
+
+  get queues(): GroupQueues {
+    return this.group.queues
+  }
+
+  get raft(): RaftView {
+    return this.group.raftView
+  }
+
+  get lastingVoters(): readonly NodeId[] | undefined {
+    const { participants, raftView } = this.group
+    return participants?.voters.filter((id) => raftView.configuration.voters.includes(id))
+  }
+
+  get log(): WriteAheadLog {
+    if (this.#log === undefined) throw new QuorateError('stopped', 'the node is not open')
+    return this.#log
+  }
+
+  openSnapshot(): Promise<SnapshotSource> {
+    return this.group.openSnapshot()
+  }
+
+  published(options: CallOptions): Promise<void> {
+    const { nodeId, directoryId } = this.#identity
+    const { group } = this
+    return group.waitApplied(
+      () => findMember(group.appliedMembers, nodeId)?.directoryId === directoryId,
+      options,
+    )
+  }
+
+  advertise(clientUrls: readonly string[]): void {
+    this.#clientUrls = clientUrls
+    this.#publishLater(0)
+  }
+
+  get outside(): OutsideMembers {
+    return this.#peers.outside
+  }
+
+  reach(outside: OutsideMembers): void {
+    this.#peers.reach(outside)
+  }
+
+  get reportedPeers(): readonly NodeId[] {
+    return this.#peers.reportedPeers
+  }
+
+  unreachableMs(member: NodeId): number {
+    return this.#peers.unreachableMs(member)
+  }
+
+  seekMembers(): Promise<void> {
+    return this.#peers.seekMembers()
+  }
+
+  admitWith(admit: (request: JoinRequest) => Promise<void>): void {
+    this.#peers.admitWith(admit)
+  }
+
+  shortenLog(): void {
+    this.#host.shortenLog()
+  }
+
+  fail(error: unknown): void {
+    this.#fail(error)
+  }
+
+  // ---- start ------------------------------------------------------------------------------------------------------
+
+  async open(): Promise<void> {
+    try {
+      await this.#open()
+      this.#isOpen = true
+      if (this.#failure !== undefined) throw this.#failure
+    } catch (error) {
+      await this.stop().catch(() => undefined)
+      throw error
+    }
+  }
+
+  async #open(): Promise<void> {
+    const { disk, logger, dataDirectory, limits, name } = this.#options
+    const { clusterId, nodeId, isReady, isJoined } = this.#identity
+    const log = await this.#openLog()
+    for (const { group } of log.recovered)
+      if (group !== groupZero && group < localGroupFirst) this.#awaited.add(group)
+    if (!isReady) await writeIdentity(disk, dataDirectory, { ...this.#identity, isReady: true })
+    const isStateLost = await hasMark(disk, dataDirectory, 'state-lost')
+    const snapshots = await this.#openSnapshots(groupZero)
+    const first = firstMembers(this.#identity)
+    const members = newestMembers({ log, snapshots, group: groupZero, first })
+    checkDataOwner(this.#options, this.#identity, members)
+    const store = await openNodeStore(this.#options, isStateLost)
+    const { backend } = store
+    this.#backend = backend
+    const recovered = await recoverGroup({
+      group: groupZero,
+      log,
+      snapshots,
+      ...store,
+      isStored: true,
+      logger,
+      limits,
+      isStateLost,
+      bootstrap: bootstrapConfiguration(first, isJoined),
+      createMachine: () => this.#options.createMachine(backend),
+    })
+    const { machine, applied } = recovered
+    const forced = await this.#forced(recovered.restore, log, isStateLost)
+    const restore = forced ?? recovered.restore
+    this.#machine = machine
+    const group = new ReplicatedGroup<Result>({
+      ...this.#groupBasics(groupZero, limits),
+      log,
+      snapshots,
+      backend,
+      files: undefined,
+      machine,
+      restore,
+      isForced: forced !== undefined,
+      applied,
+      participants: undefined,
+      preferredLeader: () => undefined,
+      otherGroups: () => [
+        ...[...this.#others.values()].filter((other) => other.number < localGroupFirst),
+        ...(this.#awaited.size > 0 ? [unknownVotes] : []),
+      ],
+      isStateLost,
+      markStateLost: () => setMark(disk, dataDirectory, 'state-lost'),
+      clearStateLost: () => clearMark(disk, dataDirectory, 'state-lost'),
+      membersChanged: (list) => {
+        if (list.clusterVersion > machine.commandVersion) {
+          this.#fail(tooOldError(list.clusterVersion, machine.commandVersion))
+        } else this.#peers.update(list)
+      },
+      ended: (error) => this.#fail(error),
+    })
+    this.#group = group
+    if (this.#identity.isDataMember === true) this.#peers.reach(coreMembers(this.#identity))
+    await this.#peers.listen(group)
+    group.start()
+    this.#publishLater(0)
+    logger.log('info', 'node-open', {
+      name,
+      cluster: clusterId,
+      member: nodeId,
+      applied: applied.index,
+      logEnd: restore.end.index,
+      term: restore.hardState.term,
+    })
+  }
+
+  async startGroup<Answer, Changes>(definition: GroupDefinition<Answer, Changes>): Promise<Group<Answer>> {
+    const { group: number, voters, createMachine, files } = definition
+    assert(number > groupZero && !this.#others.has(number), 'each group starts once')
+    const { disk, dataDirectory, logger: nodeLogger, forceNewCluster: isForceAsked } = this.#options
+    const { nodeId } = this.#identity
+    const { log, group: first } = this
+    const isLocal = number >= localGroupFirst
+    const logger: Logger = {
+      log: (level, event, fields) => nodeLogger.log(level, event, { group: number, ...fields }),
+    }
+    const limits = { ...this.#options.limits, ...definition.limits }
+    // The first batch after a restore says what the files must have, so they are not cleared before.
+    const backend = files && {
+      commit: (changes: Changes) => files.commit(changes),
+      clear: () => Promise.resolve(),
+    }
+    const mark = `state-lost-${number}` as const
+    const snapshots = await this.#openSnapshots(number)
+    const { machine, applied, restore, isStateLost } = await recoverGroup({
+      group: number,
+      log,
+      snapshots,
+      backend,
+      isStored: false,
+      machine: createMachine(),
+      discarded: undefined,
+      logger,
+      limits,
+      isStateLost: await hasMark(disk, dataDirectory, mark),
+      stateDamaged: async (cause) => {
+        if (isLocal || isAlone(first.raftView.configuration, nodeId)) throw aloneError(cause)
+        // Log, term and vote are whole, and the other members have the state.
+        logger.log('error', 'state-damaged', { cause: cause.message })
+        await setMark(disk, dataDirectory, mark)
+      },
+      bootstrap: { voters, outgoing: [], learners: [], context: emptyBytes },
+      createMachine,
+    })
+    // The first batch says which data the files must have. Later it would delete what this node has fetched meanwhile. If the
+    // state is lost, the files stay as they are until the new one is here.
+    const restored = backend === undefined || isStateLost ? undefined : machine.takeBatch()
+    if (restored !== undefined) {
+      await backend?.commit(restored.batch)
+      machine.flushed()
+    }
+    const isForced =
+      isForceAsked === true &&
+      isAlone(first.raftView.configuration, nodeId) &&
+      !isAlone(present(restore.configurations.at(-1), 'a group has a configuration').configuration, nodeId)
+    const group = new ReplicatedGroup<Answer>({
+      ...this.#groupBasics(number, limits),
+      logger,
+      log,
+      snapshots,
+      backend,
+      files,
+      machine,
+      restore: isForced ? await forceGroup({ log, group: number, restore }, nodeId) : restore,
+      isForced,
+      applied,
+      participants: () => (isLocal ? undefined : first.participants),
+      preferredLeader: () => definition.preferredLeader?.(),
+      otherGroups: () => [],
+      isStateLost,
+      markStateLost: () => setMark(disk, dataDirectory, mark),
+      clearStateLost: () => clearMark(disk, dataDirectory, mark),
+      membersChanged: () => undefined,
+      ended: (error) => this.#groupFailed(definition, error),
+    })
+    if (this.#isStopped) throw stoppedError()
+    if (files !== undefined) this.#files.push(files)
+    this.#others.set(number, group)
+    this.#awaited.delete(number)
+    group.start()
+    return group
+  }
+
+  async #openLog(): Promise<WriteAheadLog> {
+    const { disk, time, logger, dataDirectory, limits, segmentBytesMax, maybe } = this.#options
+    const { clusterId, nodeId, isReady } = this.#identity
+    const directory = `${dataDirectory}/wal`
+    if (isReady && !((await disk.exists(directory)) && (await disk.list(directory)).length > 0)) {
+      throw new QuorateError(
+        'data-damaged',
+        `${directory} is missing or empty, but this member had a log there. It may have voted, so it must not start as a ` +
+          'new member. Remove it and add it again with an empty data directory.',
+      )
+    }
+    this.#log = await openWriteAheadLog({
+      disk,
+      time,
+      logger,
+      maybe,
+      directory,
+      clusterId,
+      nodeId,
+      segmentBytesMax,
+      entryBytesMax: Math.max(limits.commandBytesMax, commandBytesLimit) + 1024,
+    })
+    return this.#log
+  }
+
+  #openSnapshots(group: number): Promise<SnapshotStore> {
+    const { disk, time, logger, dataDirectory } = this.#options
+    const directory = `${dataDirectory}/snapshots`
+    return openSnapshotStore({ disk, time, logger, directory, clusterId: this.#identity.clusterId, group })
+  }
+
+  #groupBasics(group: number, limits: GroupLimits): GroupBasics {
+    const { time, logger, maybe, entropy } = this.#options
+    const { clusterId, nodeId } = this.#identity
+    return {
+      group,
+      clusterId,
+      nodeId,
+      incarnation: { high: randomU32(entropy), low: randomU32(entropy) },
+      seed: this.#random.nextU32(),
+      time,
+      logger,
+      maybe,
+      limits: limitsOf(group, limits),
+      host: this.#host,
+      peers: this.#peers,
+      clusterVersion: () => this.group.appliedMembers.clusterVersion,
+    }
+  }
+
+  /** Returns the changed start of raft if this member continues alone, else undefined. */
+  async #forced(
+    restore: RaftRestore,
+    log: WriteAheadLog,
+    isStateLost: boolean,
+  ): Promise<RaftRestore | undefined> {
+    const { disk, dataDirectory, logger, forceNewCluster: isAsked = false } = this.#options
+    const identity = this.#identity
+    if (isAsked) {
+      const group = groupZero
+      return forceNewCluster({ disk, dataDirectory, logger, log, group, identity, isStateLost, restore })
+    }
+    await clearForcedMark(disk, dataDirectory)
+    return undefined
+  }
+
+  // ---- this member in the member list -----------------------------------------------------------------------------
+
+  #publishLater(delayMs: number): void {
+    this.#options.time.startTimer(delayMs, () => {
+      if (this.#isStopped) return
+      this.#publish().then(
+        () => undefined,
+        (error: unknown) => {
+          if (this.#stopping !== undefined) return
+          if (isQuorateError(error, 'data-wiped')) this.#fail(error)
+          else if (isQuorateError(error)) this.#publishLater(publishRetryMs)
+          else this.#fail(error)
+        },
+      )
+    })
+  }
+
+  async #publish(): Promise<void> {
+    const { name, peerUrls } = this.#options
+    const { nodeId, directoryId } = this.#identity
+    const { group } = this
+    await group.waitApplied(() => group.leader !== noNode, { timeoutMs: publishTimeoutMs })
+    await group.publish({ name, clientUrls: this.#clientUrls, directoryId }, { timeoutMs: publishTimeoutMs })
+    // The only member of a cluster must report a new address itself, because no other member can.
+    const isAlone = group.members().every(({ id }) => id === nodeId)
+    if (isAlone && peerUrls.length > 0) {
+      await group.updateMember(nodeId, peerUrls.map(normalizeUrl), { timeoutMs: publishTimeoutMs })
+    }
+    this.#options.logger.log('info', 'member-published', { name })
+  }
+
+  // ---- the end ------------------------------------------------------------------------------------------------
+
+  stop(): Promise<void> {
+    this.#stopping ??= this.#stop()
+    return this.#stopping
+  }
+
+  async #stop(): Promise<void> {
+    await Promise.all([this.#group, ...this.#others.values()].map((group) => group?.stop()))
+    this.#isStopped = true
+    const machine = this.#hasFailed ? undefined : this.#machine
+    let state: Uint8Array | undefined
+    try {
+      await this.#peers.close()
+      await this.#log?.close()
+      state = machine?.storedState
+      await Promise.all(this.#files.map((files) => files.close()))
+    } finally {
+      await this.#backend?.close()
+    }
+    if (machine !== undefined) await recordCleanClose(this.#options, machine, state)
+  }
+
+  /** A failure of the disk ends the node. Any other failure ends only the group. */
+  #groupFailed({ group, failed }: Pick<GroupDefinition<unknown>, 'group' | 'failed'>, error: unknown): void {
+    if (this.#isStopped) return
+    if (isQuorateError(error, 'disk-failed')) {
+      this.#fail(error)
+      return
+    }
+    this.#others.delete(group)
+    this.#options.logger.log('error', 'group-failed', { group, ...causeOf(error) })
+    failed(error)
+  }
+
+  #fail(error: unknown): void {
+    if (this.#isStopped) return
+    this.#isStopped = true
+    this.#hasFailed = true
+    this.#options.logger.log('error', 'node-failed', causeOf(error))
+    for (const group of [this.#group, ...this.#others.values()]) group?.fail(error)
+    this.#peers.disconnect()
+    // During `openNode`, the caller gets the error from that call.
+    if (this.#isOpen) this.#options.failed(error)
+    else this.#failure = error
+  }
+}
+
+/** Votes that may be there or not. */
+const unknownVotes: GroupVotes = {
+  isVoter: () => false,
+  hasVote: () => true,
+  readBarrier: () => Promise.resolve(),
+}
+
+function isAlone({ voters, outgoing }: Configuration, nodeId: NodeId): boolean {
+  return outgoing.length === 0 && voters.length === 1 && voters[0] === nodeId
+}
+
+/** The state of a group is damaged, and nobody else has it. */
+function aloneError(cause: QuorateError): QuorateError {
+  const text = `no other member could send the state again, so restore a backup of the data directory (${cause.message})`
+  return new QuorateError('data-damaged', text, { cause })
+}
+
+function causeOf(error: unknown): { code: string; cause: string } {
+  const cause = error instanceof Error ? (error.stack ?? error.message) : String(error)
+  return { code: isQuorateError(error) ? error.code : 'internal', cause }
+}
+
+/** The node stops before the first command that this build does not understand. */
+function tooOldError(used: number, known: number): QuorateError {
+  const text = `the cluster may use commands of version ${used}, but this build knows only ${known}: start a newer build`
+  return new QuorateError('format-unsupported', text)
+}
+
+/** The group 0 of a data member is only its own. */
+function firstMembers({ members, nodeId, isDataMember }: Identity): MemberList {
+  const list = decodeMemberList(members)
+  return isDataMember === true ? { ...list, members: list.members.filter(({ id }) => id === nodeId) } : list
+}
+
+/** Whom a data member knows from the time when it joined. */
+function coreMembers({ members, nodeId }: Identity): OutsideMembers {
+  const others = decodeMemberList(members).members.filter(({ id }) => id !== nodeId)
+  return { members: others.map(({ id, peerUrls }) => ({ id, peerUrls, isInCore: true })), removed: [] }
+}
+
+/** A joining node gets its configuration from the log, so it starts without voters. */
+function bootstrapConfiguration(members: MemberList, isJoined: boolean): Configuration {
+  if (!isJoined) return configurationOf(members)
+  return { voters: [], outgoing: [], learners: [], context: encodeMemberList(members) }
+}

@@ -1,0 +1,308 @@
+import type { Address, Connection, Logger, Maybe, Network, Time, Timer } from '../../base/io/index.ts'
+import {
+  concatBytes,
+  formatId,
+  type NodeId,
+  present,
+  QuorateError,
+  RingQueue,
+  type SeededRandom,
+} from '../../base/util/index.ts'
+import { decodeHelloAnswer, encodeHello, type Hello, type Refusal } from './handshake.ts'
+import { classOf, encodePeerMessage, type PeerMessage } from './peer-codec.ts'
+import { FrameReader, frameClass, framesOf } from './peer-frame.ts'
+
+export interface PeerChannelOptions {
+  readonly network: Network
+  readonly time: Time
+  readonly logger: Logger
+  /** Injects faults in simulations. Default: never. */
+  readonly maybe?: Maybe | undefined
+  readonly random: SeededRandom
+  readonly peer: NodeId
+  /** Addresses of the peer, at least one. After a failed attempt, the next one is used. */
+  addresses(): readonly Address[]
+  hello(): Omit<Hello, 'to'>
+  readonly connectTimeoutMs: number
+  /** Time between two pings. If the peer sends nothing for more than four intervals, the connection is closed. */
+  readonly pingIntervalMs: number
+  readonly queueBytesMax: number
+  /** A channel on which nothing was sent for so long, except pings, is no longer needed. Default: it is always needed. */
+  readonly unusedMsMax?: number | undefined
+  /** Whether the peer may use this data directory. */
+  admits(directoryId: bigint): boolean
+  /** The peer accepted the handshake, so messages can be sent. */
+  onOpen(): void
+  /** An open connection ended. */
+  onLost(reason: string): void
+  /** An attempt to connect failed, before or during the handshake. */
+  onDialFailed(cause: string): void
+  /** The peer refused the handshake. */
+  onRefused(refusal: Refusal): void
+  /** The channel is no longer needed. */
+  onUnused?(): void
+}
+
+const queueFramesMax = 65_536
+/** The memory of smaller frames costs the garbage collector little. */
+const freedBytesMin = 16 * 1024
+/** Control frames are joined into writes of about this size. */
+const joinedBytesMax = 8 * 1024
+const backoffMsMin = 50
+const backoffMsMax = 2_000
+const helloAnswerBytesMax = 64 * 1024
+
+/**
+ * The connection on which this node sends to one peer. A lost connection is dialled again, with exponential back-off.
+ *
+ * Control frames go before bulk frames. `send` drops a message that cannot be queued and returns false; raft repeats what
+ * matters. The queue ends with its connection, so a new connection never carries a message of an old one.
+ */
+export class PeerChannel {
+  readonly #options: PeerChannelOptions
+  readonly #maybe: Maybe | undefined
+  #control = new RingQueue<Uint8Array>(queueFramesMax)
+  #bulk = new RingQueue<Uint8Array>(queueFramesMax)
+  #queuedBytes = 0
+  #connection: Connection | undefined
+  #isOpen = false
+  #messagesVersion = 0
+  #isBlocked = false
+  #isPumpDue = false
+  #isClosed = false
+  #backoffMs = backoffMsMin
+  #failedDialCount = 0
+  #retry: Timer | undefined
+  #pinger: Timer | undefined
+  /** Ping intervals since the peer last sent something. A pause of this process counts as one, however long it is. */
+  #silentIntervals = 0
+  #lastUsedMs: number
+  #lastOpenMs: number
+
+  constructor(options: PeerChannelOptions) {
+    this.#options = options
+    this.#maybe = options.maybe
+    this.#lastUsedMs = options.time.monotonicMs()
+    this.#lastOpenMs = this.#lastUsedMs
+    this.#dial()
+  }
+
+  /** Time since the last connection ended, or since the first attempt. 0 while there is one. */
+  get unreachableMs(): number {
+    return this.#isOpen ? 0 : this.#options.time.monotonicMs() - this.#lastOpenMs
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen
+  }
+
+  /** Newest version of the messages that the peer understands, from its last handshake. 0 before the first one. */
+  get messagesVersion(): number {
+    return this.#messagesVersion
+  }
+
+  get queuedBytes(): number {
+    return this.#queuedBytes
+  }
+
+  /** Queues a message. False: the peer is not connected or its queue is full, and the message is dropped. */
+  send(group: number, message: PeerMessage): boolean {
+    if (message.kind !== 'ping') this.#lastUsedMs = this.#options.time.monotonicMs()
+    if (this.#isOpen && this.#maybe?.('peer-reconnect')) this.#lost('closed by an injected fault')
+    if (!this.#isOpen) return false
+    if (this.#maybe?.('peer-message-lost')) return true
+    const kind = classOf(message)
+    const queue = kind === frameClass.control ? this.#control : this.#bulk
+    const frames = framesOf({ frameClass: kind, group, payload: encodePeerMessage(message) })
+    const overBytes = kind === frameClass.bulk && this.#queuedBytes > this.#options.queueBytesMax
+    if (overBytes || queue.size + frames.length > queue.capacity) return false
+    for (const frame of frames) {
+      queue.push(frame)
+      this.#queuedBytes += frame.length
+    }
+    if (mayWait(group, message)) this.#pumpSoon()
+    else this.#pump()
+    return true
+  }
+
+  /**
+   * Ends the pause between two attempts to connect, because the peer has shown that it runs. Without this, a peer that was
+   * away would stay unreachable until the pause ends.
+   */
+  dialNow(): void {
+    // An attempt under way may have started before the peer did, and then it fails. The next one must follow soon.
+    this.#backoffMs = backoffMsMin
+    if (this.#retry === undefined) return
+    this.#retry.cancel()
+    this.#dial()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#retry?.cancel()
+    this.#retry = undefined
+    this.#drop('closed')
+  }
+
+  #dial(): void {
+    this.#retry = undefined
+    const { network, addresses, connectTimeoutMs } = this.#options
+    const all = addresses()
+    const address = present(all[this.#failedDialCount % all.length], 'a peer has an address')
+    network.connect(address, connectTimeoutMs).then(
+      (connection) => this.#startHandshake(connection, address),
+      (error: unknown) => this.#lost(error instanceof Error ? error.message : String(error)),
+    )
+  }
+
+  #startHandshake(connection: Connection, { isSecure }: Address): void {
+    if (this.#isClosed) {
+      connection.destroy()
+      return
+    }
+    this.#connection = connection
+    const reader = new FrameReader(helloAnswerBytesMax)
+    connection.setHandlers({
+      onData: (bytes) => this.#received(connection, reader, bytes),
+      onDrain: () => {
+        this.#isBlocked = false
+        this.#pump()
+      },
+      onClose: (reason) => {
+        if (this.#connection !== connection) return
+        const hint = isSecure ? 'the log of that member has the cause' : 'that member may need https'
+        this.#lost(this.#isOpen ? reason : `${reason} before its answer; ${hint}`)
+      },
+    })
+    const hello = encodeHello({ ...this.#options.hello(), to: this.#options.peer })
+    for (const frame of framesOf({ frameClass: frameClass.control, group: 0, payload: hello }))
+      connection.write(frame)
+    this.#silentIntervals = 0
+    this.#schedulePing()
+  }
+
+  #received(connection: Connection, reader: FrameReader, bytes: Uint8Array): void {
+    if (this.#connection !== connection) return
+    try {
+      for (const { payload } of reader.push(bytes)) {
+        this.#silentIntervals = 0
+        // After the handshake, the peer sends only pongs here.
+        if (!this.#isOpen) this.#finishHandshake(payload)
+      }
+    } catch (error) {
+      if (!(error instanceof QuorateError)) throw error
+      connection.destroy()
+      if (this.#connection === connection) this.#lost(error.message)
+    }
+  }
+
+  #finishHandshake(payload: Uint8Array): void {
+    const answer = decodeHelloAnswer(payload)
+    if (answer.kind === 'refused') {
+      this.#options.onRefused(answer)
+      throw new QuorateError('handshake-refused', answer.text)
+    }
+    if (!this.#options.admits(answer.directoryId)) {
+      const text = `member ${formatId(this.#options.peer)} answered with another data directory than before`
+      throw new QuorateError('data-wiped', text)
+    }
+    this.#isOpen = true
+    this.#messagesVersion = answer.messagesVersion ?? 0
+    this.#backoffMs = backoffMsMin
+    this.#options.onOpen()
+  }
+
+  /** Sends when the groups whose turns are due now have had them. */
+  #pumpSoon(): void {
+    if (this.#isPumpDue) return
+    this.#isPumpDue = true
+    void Promise.resolve().then(() => {
+      this.#isPumpDue = false
+      this.#pump()
+    })
+  }
+
+  #pump(): void {
+    const connection = this.#connection
+    if (connection === undefined || !this.#isOpen) return
+    while (!this.#isBlocked) {
+      const frame = this.#nextFrames()
+      if (frame === undefined) return
+      this.#queuedBytes -= frame.length
+      if (!connection.write(frame, frame.length >= freedBytesMin ? [frame] : undefined))
+        this.#isBlocked = true
+    }
+  }
+
+  /** The next frame, or all waiting control frames if they are small: many groups have their heartbeats at the same time. */
+  #nextFrames(): Uint8Array | undefined {
+    const first = this.#control.shift()
+    if (first === undefined) return this.#bulk.shift()
+    if (this.#control.size === 0) return first
+    const frames = [first]
+    let bytes = first.length
+    while (bytes < joinedBytesMax) {
+      const frame = this.#control.shift()
+      if (frame === undefined) break
+      frames.push(frame)
+      bytes += frame.length
+    }
+    return concatBytes(frames)
+  }
+
+  #schedulePing(): void {
+    const { time, pingIntervalMs } = this.#options
+    this.#pinger?.cancel()
+    this.#pinger = time.startTimer(pingIntervalMs, () => {
+      if (this.#isUnused) this.#options.onUnused?.()
+      else if (++this.#silentIntervals > 4) this.#lost('the peer sends nothing')
+      else {
+        this.send(0, { kind: 'ping' })
+        this.#schedulePing()
+      }
+    })
+  }
+
+  get #isUnused(): boolean {
+    const { time, unusedMsMax = Number.POSITIVE_INFINITY } = this.#options
+    return time.monotonicMs() - this.#lastUsedMs > unusedMsMax
+  }
+
+  #lost(reason: string): void {
+    const wasOpen = this.#isOpen
+    this.#drop(reason)
+    if (this.#isClosed) return
+    if (!wasOpen) {
+      this.#failedDialCount++
+      this.#options.onDialFailed(reason)
+      if (this.#isUnused) {
+        this.#options.onUnused?.()
+        return
+      }
+    }
+    const { time, random } = this.#options
+    const delayMs = this.#backoffMs * (0.5 + random.unit())
+    this.#backoffMs = Math.min(this.#backoffMs * 2, backoffMsMax)
+    this.#retry?.cancel()
+    this.#retry = time.startTimer(delayMs, () => this.#dial())
+  }
+
+  #drop(reason: string): void {
+    const wasOpen = this.#isOpen
+    if (wasOpen) this.#lastOpenMs = this.#options.time.monotonicMs()
+    this.#pinger?.cancel()
+    this.#isOpen = false
+    this.#isBlocked = false
+    this.#connection?.destroy()
+    this.#connection = undefined
+    this.#control = new RingQueue(queueFramesMax)
+    this.#bulk = new RingQueue(queueFramesMax)
+    this.#queuedBytes = 0
+    if (wasOpen) this.#options.onLost(reason)
+  }
+}
+
+/** Group 0 is alone, and its reads wait for heartbeats. The others may be many, and mostly idle. */
+function mayWait(group: number, { kind }: PeerMessage): boolean {
+  return group !== 0 && (kind === 'heartbeat' || kind === 'heartbeatResponse')
+}

@@ -1,0 +1,269 @@
+import { type Logger, type Maybe, sleep, type Time } from '../../base/io/index.ts'
+import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import type { RaftNode, RaftRestore, SnapshotMetadata } from '../raft/index.ts'
+import type { SnapshotStore, WriteAheadLog } from '../wal/index.ts'
+import type { AppliedMembers } from './applied-members.ts'
+import type { Applier, StoreFlusher } from './applier.ts'
+import type { GroupHost } from './group-host.ts'
+import type { GroupLimits } from './options.ts'
+import { stoppedError } from './refusals.ts'
+import type { StateCondition } from './state-condition.ts'
+import type { SnapshotSource, StateMachine } from './state-machine.ts'
+import type { StorageQueue } from './storage-queue.ts'
+
+export interface SnapshotWriterOptions<Result> {
+  readonly group: number
+  readonly time: Time
+  readonly logger: Logger
+  readonly maybe?: Maybe | undefined
+  readonly limits: GroupLimits
+  readonly log: WriteAheadLog
+  readonly snapshots: SnapshotStore
+  readonly machine: StateMachine<Result>
+  readonly restore: Pick<RaftRestore, 'base'>
+  readonly raft: Pick<RaftNode, 'isSettledLeader' | 'lastIndex' | 'proposeNoop' | 'released'>
+  readonly host: Pick<GroupHost, 'appliedBytes'> & Partial<Pick<GroupHost, 'shortenings'>>
+  readonly members: Pick<AppliedMembers, 'index' | 'configuration'>
+  readonly applier: Pick<Applier<Result>, 'appliedEnd' | 'appliedBytes'>
+  readonly flusher: Pick<StoreFlusher<Result>, 'durableIndex' | 'flush' | 'reach'>
+  readonly storage: Pick<StorageQueue, 'awaits'>
+  /** Undefined if snapshots contain the whole state. */
+  readonly files: object | undefined
+  readonly condition: Pick<StateCondition, 'phase' | 'lossCount'>
+  /** Whether a peer that was sent a snapshot, or is being sent one, still needs the log from `index` on. */
+  needsLog(index: number): boolean
+  /** Runs `action` in the next turn of the group. */
+  event(action: () => void): void
+  isStopped(): boolean
+  failed(error: unknown): void
+}
+
+/** One snapshot may be damaged, so two are kept. While another is written, there are three. */
+export const snapshotsKept = 2
+const logPollMs = 5
+
+/**
+ * Writes a snapshot when the log has grown enough, and then releases the log before the oldest snapshot that is kept. The log on
+ * disk begins after that _low-water mark_.
+ *
+ * A _cut_ is the state as of one index, read in chunks while further entries are applied.
+ *
+ * 1. One cut is open at a time.
+ * 2. The low-water mark is never after the oldest snapshot that is kept, and never after the durable content of the store.
+ * 3. If the state proves to be wrong while a snapshot is written, the snapshot is dropped.
+ * 4. A snapshot that refers to files is saved when they have everything up to its index.
+ * 5. A snapshot with changes after its index is saved when the log has them.
+ */
+export class SnapshotWriter<Result> {
+  /** End of the last snapshot. */
+  lastIndex: number
+  readonly #options: SnapshotWriterOptions<Result>
+  #isWriting = false
+  /** Resolves when no snapshot is being written. */
+  #writing: Promise<void> = Promise.resolve()
+  /** Resolves when the last requested cut is closed. */
+  #cut: Promise<void> = Promise.resolve()
+  #lowWaterMark: number
+  /** `applier.appliedBytes` when the last snapshot began. */
+  #bytesAtLast: number
+  /** `host.appliedBytes` when the last snapshot began. */
+  #bytesOfAllAtLast = 0
+  /** `host.shortenings` when it was last looked at. */
+  #shortenings = 0
+  /** Snapshots that are still needed to release all of the log before the last request. */
+  #snapshotsOwed = 0
+
+  constructor(options: SnapshotWriterOptions<Result>) {
+    this.#options = options
+    this.lastIndex = options.snapshots.list()[0]?.mark.end.index ?? 0
+    this.#lowWaterMark = options.restore.base.index
+    // After a restart it is unknown how much of the log is newer than the last snapshot. This assumes all of it.
+    this.#bytesAtLast = -options.log.gauges.bytes
+  }
+
+  /** The log on disk begins after this index. */
+  get lowWaterMark(): number {
+    return this.#lowWaterMark
+  }
+
+  /**
+   * Starts a snapshot if the log has grown enough since the last one. Called with each tick, and in each turn once there are
+   * `snapshotCount` new entries.
+   */
+  poll(): void {
+    const { limits, snapshots, raft } = this.#options
+    const entries = this.#options.applier.appliedEnd.index - this.lastIndex
+    const isChosen = entries > 0 && this.#options.maybe?.('snapshot')
+    const isPinning = !this.#isWriting && (this.#isPinning() || this.#owesSnapshot())
+    if (isPinning) this.#options.flusher.flush()
+    // One new entry is enough: none is added while another one is on its way.
+    const isQuiet = raft.lastIndex === this.#options.applier.appliedEnd.index
+    if (isPinning && entries === 0 && isQuiet && raft.isSettledLeader) raft.proposeNoop()
+    if (this.#isWriting || entries === 0) return
+    if (entries < limits.snapshotCount && !isChosen && !isPinning) return
+    // A peer that receives a snapshot needs the log after it. Releasing that log now would make it need snapshot after snapshot.
+    const newest = snapshots.list()[0]
+    if (this.#options.needsLog(newest?.mark.end.index ?? 0)) return
+    if (isChosen || isPinning || this.#logBytesSinceLast > this.#logBytesMax) this.start()
+  }
+
+  get #logBytesSinceLast(): number {
+    return this.#options.applier.appliedBytes - this.#bytesAtLast
+  }
+
+  /**
+   * Uses the size of the last snapshot. The current state may grow as fast as the log, and then the log would never exceed it.
+   */
+  get #logBytesMax(): number {
+    const { limits, snapshots } = this.#options
+    const share = limits.snapshotLogShare * (snapshots.list()[0]?.sizeBytes ?? 0)
+    return Math.max(share, limits.snapshotLogBytesMin)
+  }
+
+  /**
+   * Whether this group keeps log files that other groups have filled since its last snapshot. All groups share the files, so one
+   * old entry of a quiet group keeps all later files. A new snapshot releases them. If there is no entry since the last snapshot,
+   * the leader first adds an empty one.
+   */
+  #isPinning(): boolean {
+    const ofAll = this.#options.host.appliedBytes - this.#bytesOfAllAtLast
+    return ofAll - this.#logBytesSinceLast > this.#logBytesMax
+  }
+
+  /** Whether the node is short of disk space, and a snapshot takes less of it than the log. */
+  #owesSnapshot(): boolean {
+    const { host, snapshots, log } = this.#options
+    const { shortenings = 0 } = host
+    if (shortenings > this.#shortenings) {
+      this.#shortenings = shortenings
+      const isSmall = snapshotsKept * (snapshots.list()[0]?.sizeBytes ?? 0) < log.gauges.bytes
+      this.#snapshotsOwed = isSmall ? snapshotsKept : 0
+    }
+    return this.#snapshotsOwed > 0
+  }
+
+  /** Starts a snapshot of the current state, unless one is being written. */
+  start(): void {
+    if (this.#isWriting || this.#options.applier.appliedEnd.index === 0) return
+    this.#isWriting = true
+    this.#snapshotsOwed = Math.max(this.#snapshotsOwed - 1, 0)
+    this.#writing = this.#write().then(
+      () => {
+        this.#isWriting = false
+      },
+      (error: unknown) => {
+        this.#isWriting = false
+        if (!isQuorateError(error, 'disk-full', 'no-leader', 'leader-changed', 'stopped'))
+          this.#options.failed(error)
+        else this.#options.logger.log('warn', 'snapshot-failed', { cause: error.message })
+      },
+    )
+  }
+
+  /** Returns a cut of the state and its metadata, as soon as no other cut is open. Errors: `no-leader`, `stopped`. */
+  async openCut(): Promise<{ source: SnapshotSource; mark: SnapshotMetadata }> {
+    const { machine, members } = this.#options
+    const before = this.#cut
+    let release: () => void = () => undefined
+    this.#cut = new Promise((resolve) => {
+      release = resolve
+    })
+    await before
+    const isStopped = this.#options.isStopped()
+    if (isStopped || this.#options.condition.phase !== 'serving') {
+      release()
+      throw isStopped ? stoppedError() : new QuorateError('no-leader', 'the state is being replaced')
+    }
+    // No `await` between source and mark, so that nothing is applied between them.
+    const source = machine.openSnapshot()
+    const { index: configurationIndex, configuration } = members
+    const mark: SnapshotMetadata = {
+      end: this.#options.applier.appliedEnd,
+      configuration,
+      configurationIndex,
+    }
+    assert(source.appliedIndex === mark.end.index, 'a cut contains the state as of its mark')
+    const cut: SnapshotSource = {
+      appliedIndex: source.appliedIndex,
+      appliedTerm: source.appliedTerm,
+      next: () => {
+        // After a stop, the store may be closed.
+        if (this.#options.isStopped()) throw stoppedError()
+        return source.next()
+      },
+      isLogged: source.isLogged,
+      done: () => {
+        source.done()
+        release()
+      },
+    }
+    return { source: cut, mark }
+  }
+
+  /** A received snapshot that ends at `index` has replaced the state, and the log unless `keepsLog`. */
+  installed(index: number, keepsLog: boolean): void {
+    this.lastIndex = index
+    if (!keepsLog) this.#lowWaterMark = index
+    this.#startCounting()
+  }
+
+  #startCounting(): void {
+    this.#bytesAtLast = this.#options.applier.appliedBytes
+    this.#bytesOfAllAtLast = this.#options.host.appliedBytes
+  }
+
+  /** Resolves when no snapshot is being written. */
+  async settle(): Promise<void> {
+    await this.#writing
+  }
+
+  async #write(): Promise<void> {
+    const { snapshots, logger, time, files, flusher } = this.#options
+    const { source, mark } = await this.openCut()
+    const startMs = time.monotonicMs()
+    const lossCount = this.#options.condition.lossCount
+    this.#startCounting()
+    try {
+      if (files !== undefined) await flusher.reach(mark.end.index)
+      const { isLogged } = source
+      const file = await snapshots.save(mark, () => source.next(), isLogged && (() => this.#until(isLogged)))
+      this.lastIndex = Math.max(this.lastIndex, mark.end.index)
+      if (lossCount !== this.#options.condition.lossCount) {
+        snapshots.forget(file)
+        return
+      }
+      const ms = Math.round(time.monotonicMs() - startMs)
+      logger.log('info', 'snapshot-saved', { index: mark.end.index, bytes: file.sizeBytes, ms })
+    } finally {
+      source.done()
+    }
+    await this.#release()
+  }
+
+  async #until(isLogged: () => boolean): Promise<void> {
+    while (!isLogged()) {
+      if (this.#options.isStopped()) throw stoppedError()
+      await sleep(this.#options.time, logPollMs)
+    }
+  }
+
+  /**
+   * Releases the log up to the second newest snapshot, or up to an older one if the store has not reached that index yet. Older
+   * snapshots are deleted only afterwards, because the snapshot at the start of the log contains the configuration for it.
+   */
+  async #release(): Promise<void> {
+    const { snapshots, log, logger, group } = this.#options
+    const durableIndex = this.#options.flusher.durableIndex
+    const kept = snapshots
+      .list()
+      .findIndex(({ mark: { end } }, slot) => slot + 1 >= snapshotsKept && end.index <= durableIndex)
+    const oldest = snapshots.list()[kept]
+    if (oldest === undefined || this.#options.isStopped()) return
+    const { end } = oldest.mark
+    await log.release(group, end)
+    this.#lowWaterMark = Math.max(this.#lowWaterMark, end.index)
+    logger.log('info', 'log-released', { index: end.index })
+    this.#options.event(() => this.#options.raft.released(end))
+    await snapshots.prune(kept + 1, (mark) => this.#options.storage.awaits(mark.end.index))
+  }
+}

@@ -1,0 +1,6 @@
+/**
+ * lmdb: the backend of `tables` on a real disk.
+ *
+ * Files in reading order: `store`, `bytes`, `space`; the checks of a file before LMDB opens it: `file`, `layout`, `pages`.
+ */
+export { type LmdbStoreOptions, openLmdbStore } from './store.ts'

@@ -1,0 +1,236 @@
+import type { Disk, DiskFile } from '../../base/io/index.ts'
+import {
+  assert,
+  ByteReader,
+  ByteWriter,
+  type ClusterId,
+  crc32c,
+  formatId,
+  type NodeId,
+  QuorateError,
+} from '../../base/util/index.ts'
+import type { HardState } from '../raft/index.ts'
+import { damaged } from './damage.ts'
+
+/** "QRHS" in the file. */
+const magic = 0x5348_5251
+const formatVersion = 1
+/** One sector: the disk writes it as a whole or not at all. */
+const copyBytes = 512
+const pairBytes = 2 * copyBytes
+const checksumPosition = copyBytes - 4
+/** Far above the number of groups on a node. It bounds the memory that a damaged file size can request. */
+const pairCountMax = 1_000_000
+
+/** A position in the journal: a segment and a byte in it. */
+export interface JournalPosition {
+  readonly sequence: number
+  readonly position: number
+}
+
+export interface SavedState {
+  readonly group: number
+  readonly hardState: HardState
+  /** Everything before this position was durable when the state was saved. */
+  readonly syncedThrough: JournalPosition
+  /** See `RecoveredGroup.endBeforeCut`. */
+  readonly endBeforeCut: number | undefined
+}
+
+interface Ids {
+  readonly clusterId: ClusterId
+  readonly nodeId: NodeId
+}
+
+interface Pair {
+  readonly number: number
+  writeSequence: number
+  /** The copy to write next, 0 or 1. Never the one written last, because that may be the only whole one. */
+  nextCopy: number
+}
+
+/**
+ * The hard states of all groups. Each has two copies in sectors of their own. A save writes one copy after the other and ends
+ * when both are durable. So one copy is whole at any time: a torn copy belongs to a save that was not acknowledged, and a copy
+ * that is corrupted later has an equal twin.
+ */
+export class HardStateFile {
+  readonly #file: DiskFile
+  readonly #ids: Ids
+  readonly #pairs = new Map<number, Pair>()
+  #pairCount = 0
+  readonly #freeNumbers: number[] = []
+
+  private constructor(file: DiskFile, ids: Ids) {
+    this.#file = file
+    this.#ids = ids
+  }
+
+  /** Errors: `data-damaged`, `data-wrong-cluster`, `format-unsupported`, and those of the disk. */
+  static async open(
+    disk: Disk,
+    path: string,
+    options: Ids & { create: boolean },
+  ): Promise<{ file: HardStateFile; states: SavedState[] }> {
+    const diskFile = await disk.open(path, { create: options.create, durableWrites: true })
+    const file = new HardStateFile(diskFile, options)
+    try {
+      return { file, states: await file.#load() }
+    } catch (error) {
+      await diskFile.close()
+      throw error
+    }
+  }
+
+  /** Resolves when the states are durable. Error `disk-full`: the states saved before still hold. One call at a time. */
+  async save(states: readonly SavedState[]): Promise<void> {
+    const copies = states.map((state) => {
+      const pair = this.#pairOf(state.group)
+      pair.writeSequence++
+      return { pair, bytes: encodeCopy(state, this.#ids, pair) }
+    })
+    for (let round = 0; round < 2; round++) {
+      const writes = copies.map(({ pair, bytes }) => this.#writeCopy(pair, bytes))
+      // Wait for all writes before reporting an error. Otherwise the next save could overlap them.
+      for (const result of await Promise.allSettled(writes)) {
+        if (result.status === 'rejected') throw result.reason
+      }
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#file.close()
+  }
+
+  async #writeCopy(pair: Pair, bytes: Uint8Array): Promise<void> {
+    await this.#file.write(pair.number * pairBytes + pair.nextCopy * copyBytes, [bytes])
+    pair.nextCopy = 1 - pair.nextCopy
+  }
+
+  async #load(): Promise<SavedState[]> {
+    const size = await this.#file.size()
+    this.#pairCount = Math.ceil(size / pairBytes)
+    if (this.#pairCount > pairCountMax) throw this.#damaged(0, size, 'the file is too large')
+    const bytes = new Uint8Array(this.#pairCount * pairBytes)
+    await this.#file.read(0, bytes.subarray(0, size))
+    const states: SavedState[] = []
+    for (let number = 0; number < this.#pairCount; number++) {
+      const newest = this.#newestCopy(bytes, number)
+      if (newest === undefined) {
+        this.#freeNumbers.push(number)
+        continue
+      }
+      const { state, writeSequence, copy } = newest
+      if (this.#pairs.has(state.group)) throw this.#damagedPair(number, 'a group has two pairs of copies')
+      this.#pairs.set(state.group, { number, writeSequence, nextCopy: 1 - copy })
+      states.push(state)
+    }
+    return states
+  }
+
+  /** Returns undefined for a pair whose first save did not end. */
+  #newestCopy(
+    bytes: Uint8Array,
+    number: number,
+  ): { state: SavedState; writeSequence: number; copy: number } | undefined {
+    const at = number * pairBytes
+    const copies = [0, 1].map((copy) => bytes.subarray(at + copy * copyBytes, at + (copy + 1) * copyBytes))
+    let newest: { state: SavedState; writeSequence: number; copy: number } | undefined
+    for (const [copy, content] of copies.entries()) {
+      const decoded = decodeCopy(content, number)
+      if (decoded === undefined) continue
+      this.#checkIdentity(decoded.ids)
+      const { state, writeSequence } = decoded
+      if (newest === undefined || writeSequence > newest.writeSequence)
+        newest = { state, writeSequence, copy }
+    }
+    // The second copy is written after the first one is durable. If it is still zero, the save was not acknowledged.
+    const isUnfinished = copies[1]?.every((byte) => byte === 0)
+    if (newest === undefined && !isUnfinished) {
+      throw this.#damagedPair(number, 'both copies of a hard state are damaged')
+    }
+    return newest
+  }
+
+  #checkIdentity(ids: Ids): void {
+    if (ids.clusterId === this.#ids.clusterId && ids.nodeId === this.#ids.nodeId) return
+    throw new QuorateError(
+      'data-wrong-cluster',
+      `${this.#file.path} belongs to cluster ${formatId(ids.clusterId)}, node ${formatId(ids.nodeId)}; this is cluster ` +
+        `${formatId(this.#ids.clusterId)}, node ${formatId(this.#ids.nodeId)}`,
+    )
+  }
+
+  #pairOf(group: number): Pair {
+    const found = this.#pairs.get(group)
+    if (found !== undefined) return found
+    const pair = { number: this.#freeNumbers.pop() ?? this.#pairCount++, writeSequence: 0, nextCopy: 0 }
+    assert(pair.number < pairCountMax, 'the number of groups is within its limit')
+    this.#pairs.set(group, pair)
+    return pair
+  }
+
+  #damagedPair(number: number, what: string): QuorateError {
+    return this.#damaged(number * pairBytes, (number + 1) * pairBytes, what)
+  }
+
+  #damaged(first: number, end: number, what: string): QuorateError {
+    return damaged(this.#file.path, { first, end }, what)
+  }
+}
+
+/**
+ * Shape: u32 magic | u32 version | u32 pair | u32 group | u64 cluster | u64 node | u53 write sequence | u53 term |
+ *        u64 vote | u53 commit | u53 synced-through segment | u32 synced-through position | u53 cut end, 0: none | zeros |
+ *        u32 crc32c
+ */
+function encodeCopy(state: SavedState, ids: Ids, pair: Pair): Uint8Array {
+  const writer = new ByteWriter(copyBytes)
+  writer.u32(magic)
+  writer.u32(formatVersion)
+  writer.u32(pair.number)
+  writer.u32(state.group)
+  writer.u64(ids.clusterId)
+  writer.u64(ids.nodeId)
+  writer.u53(pair.writeSequence)
+  writer.u53(state.hardState.term)
+  writer.u64(state.hardState.vote)
+  writer.u53(state.hardState.commit)
+  writer.u53(state.syncedThrough.sequence)
+  writer.u32(state.syncedThrough.position)
+  writer.u53(state.endBeforeCut ?? 0)
+  writer.raw(new Uint8Array(checksumPosition - writer.size))
+  writer.u32(crc32c(writer.view()))
+  return writer.copy()
+}
+
+function decodeCopy(
+  bytes: Uint8Array,
+  pairNumber: number,
+): { state: SavedState; ids: Ids; writeSequence: number } | undefined {
+  const reader = new ByteReader(bytes)
+  if (reader.u32() !== magic) return undefined
+  if (new ByteReader(bytes, checksumPosition).u32() !== crc32c(bytes, 0, 0, checksumPosition))
+    return undefined
+  const version = reader.u32()
+  if (version !== formatVersion) {
+    throw new QuorateError(
+      'format-unsupported',
+      `hard-state format ${version} is unknown, this program reads ${formatVersion}`,
+    )
+  }
+  if (reader.u32() !== pairNumber) return undefined
+  const group = reader.u32()
+  const ids = { clusterId: reader.u64(), nodeId: reader.u64() }
+  const writeSequence = reader.u53()
+  const hardState = { term: reader.u53(), vote: reader.u64(), commit: reader.u53() }
+  const syncedThrough = { sequence: reader.u53(), position: reader.u32() }
+  const endBeforeCut = reader.u53()
+  const state = {
+    group,
+    hardState,
+    syncedThrough,
+    endBeforeCut: endBeforeCut === 0 ? undefined : endBeforeCut,
+  }
+  return { state, ids, writeSequence }
+}

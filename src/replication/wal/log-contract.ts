@@ -1,0 +1,91 @@
+import type { Disk, Logger, Maybe, Time } from '../../base/io/index.ts'
+import type { ClusterId, NodeId } from '../../base/util/index.ts'
+import type { Configuration, Entry, EntryId, HardState } from '../raft/index.ts'
+
+export interface WriteAheadLogOptions {
+  readonly disk: Disk
+  readonly time: Time
+  readonly logger: Logger
+  /** Fault injection for tests. Default: never. */
+  readonly maybe?: Maybe | undefined
+  readonly directory: string
+  readonly clusterId: ClusterId
+  readonly nodeId: NodeId
+  /** Segments are preallocated, and grow up to this size. The next batch that does not fit starts a new segment. */
+  readonly segmentBytesMax: number
+  /** Largest payload of one entry. */
+  readonly entryBytesMax: number
+}
+
+/** The state of a group when the log was opened. All of it is durable. */
+export interface RecoveredGroup {
+  readonly group: number
+  readonly hardState: HardState
+  /** The entry before the first one in the log. */
+  readonly base: EntryId
+  readonly end: EntryId
+  /** The highest index that a torn tail may have held. Set if such a tail was cut: its entries may have been acknowledged. */
+  readonly endBeforeCut: number | undefined
+  /** Configuration entries above the base, oldest first. */
+  readonly configurations: readonly { index: number; configuration: Configuration }[]
+}
+
+/**
+ * One write of a group. The log applies the hard state first, then the truncation, then the entries.
+ * The entries follow the last one written, no term exceeds the term of the hard state, and nothing up to the base is truncated.
+ * A new term or vote is durable when the write resolves. A new commit index may be saved later, and only as far as the entries
+ * are durable.
+ */
+export interface LogWrite {
+  readonly group: number
+  readonly hardState: HardState | undefined
+  readonly truncateAfter: number | undefined
+  readonly entries: readonly Entry[]
+}
+
+/**
+ * The write-ahead log of a node: the records of all its groups in one journal. Calls that arrive during a durable write are
+ * merged into the next one (group commit).
+ * A failed write is final: every later call rejects with `disk-failed`. The exception is a full disk, see `write`.
+ */
+export interface WriteAheadLog {
+  readonly recovered: readonly RecoveredGroup[]
+  /**
+   * Resolves when the write is durable, in the order of the calls.
+   * Error `disk-full`: this write and all queued behind it had no effect. Later writes of the group fail in the same way until
+   * the rejected entries are written again.
+   */
+  write(write: LogWrite): Promise<void>
+  /**
+   * Returns durable entries of [first, end): at least one, then as many as fit into `bytesMax`. Errors: `log-released` if
+   * first <= base, `log-index-out-of-range` if `first` is above the last durable entry, `data-damaged`.
+   */
+  read(
+    group: number,
+    first: number,
+    end: number,
+    bytesMax: number,
+  ): Promise<{ previous: EntryId; entries: Entry[] }>
+  /** Releases the entries up to `base`. A snapshot at `base` must be durable. Segments are removed in the background. */
+  release(group: number, base: EntryId): Promise<void>
+  /** Replaces the log by an installed snapshot: it is empty, and the next entry follows `base`. Resolves when durable. */
+  reset(group: number, base: EntryId, hardState: HardState | undefined): Promise<void>
+  /** For status and metrics. */
+  readonly gauges: LogGauges
+  close(): Promise<void>
+}
+
+export interface LogGauges {
+  readonly segments: number
+  readonly bytes: number
+  readonly durableWrites: number
+  readonly recordsWritten: number
+  readonly queuedBytes: number
+  /** Duration of the last durable write in milliseconds. */
+  readonly lastWriteMs: number
+  /**
+   * All durable writes by duration. `counts[n]` of them took up to 2^n ms, and more than the writes in the count before. The last
+   * count has no such limit.
+   */
+  readonly writeTimes: { readonly counts: readonly number[]; readonly sumMs: number }
+}

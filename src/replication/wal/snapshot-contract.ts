@@ -1,0 +1,66 @@
+import type { Disk, Logger, Time } from '../../base/io/index.ts'
+import type { SnapshotMetadata } from '../raft/index.ts'
+
+/** Options of the snapshots of one group. Groups may share a directory. */
+export interface SnapshotStoreOptions {
+  readonly disk: Disk
+  readonly time: Time
+  readonly logger: Logger
+  readonly directory: string
+  readonly clusterId: bigint
+  readonly group: number
+}
+
+export interface SnapshotStore {
+  /** The whole snapshots, newest first. Files with a damaged header are logged and left out. */
+  list(): readonly SnapshotFile[]
+  /**
+   * Writes a snapshot from the chunks that `next` returns between disk writes. Resolves when the snapshot is durable and listed.
+   * If one of the same mark is already listed, returns that one and writes nothing. The written file becomes a snapshot only
+   * when `approve` resolves.
+   */
+  save(
+    mark: SnapshotMetadata,
+    next: () => Uint8Array | undefined,
+    approve?: () => Promise<void>,
+  ): Promise<SnapshotFile>
+  /** Removes a snapshot with unusable content from the list. The next `prune` removes its file. */
+  forget(file: SnapshotFile): void
+  /**
+   * Calls `onChunk` for every chunk in order. A chunk is valid until `onChunk` resolves. Error `data-damaged` names the file and
+   * the byte range; the caller must then discard all chunks.
+   */
+  load(file: SnapshotFile, onChunk: (chunk: Uint8Array) => void | Promise<void>): Promise<void>
+  /** Reads raw bytes of the file for a transfer, without verifying them. The same bytes make the same file on the other node. */
+  readPart(file: SnapshotFile, position: number, bytesMax: number): Promise<Uint8Array>
+  /** Receives the raw bytes of a file from a peer. Continues an earlier attempt, see `receivedBytes`. */
+  beginReceive(mark: SnapshotMetadata, sizeBytes: number): Promise<SnapshotReceiver>
+  /**
+   * Keeps the newest `count` snapshots and those that are needed. Removes all others, and left-over temporary files. A file that
+   * was read within the last minute is kept for a later call, because a transfer may be between two parts.
+   */
+  prune(count: number, isNeeded?: (mark: SnapshotMetadata) => boolean): Promise<void>
+}
+
+export interface SnapshotFile {
+  /** The last entry that the snapshot contains, and the configuration after it. */
+  readonly mark: SnapshotMetadata
+  readonly path: string
+  readonly sizeBytes: number
+}
+
+/** Fetches the data that a received snapshot refers to. `read` passes the chunks of the snapshot. */
+export type CompleteSnapshot = (read: (visit: (chunk: Uint8Array) => void) => Promise<void>) => Promise<void>
+
+export interface SnapshotReceiver {
+  readonly receivedBytes: number
+  /** Writes the next part. Error `invalid-argument` if it does not start at `receivedBytes`. */
+  write(position: number, part: Uint8Array): Promise<void>
+  /**
+   * Verifies every checksum and syncs the file. Then calls `complete`, and lists the snapshot when that has resolved. After an
+   * error of `complete`, the received bytes stay for the next attempt. Error `data-damaged`: the file was removed, start again.
+   */
+  finish(complete?: CompleteSnapshot): Promise<SnapshotFile>
+  /** Ends the attempt and keeps the received bytes for the next one. */
+  abandon(): Promise<void>
+}

@@ -1,0 +1,168 @@
+// What programs notice when connections and members fail: as little as possible, and never something wrong.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import test, { type TestContext } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { freePorts } from '../../../test/support/ports.ts'
+import { SilentProxy } from '../../../test/support/silent-proxy.ts'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { isQuorateError } from '../../base/util/index.ts'
+import { type KeyStore, openQuorate, type Quorate, type QuorateOptions } from '../embedded/index.ts'
+import { connect } from './index.ts'
+
+interface Parts {
+  readonly node: Quorate
+  /** Each looks like a member of its own. */
+  readonly proxies: readonly SilentProxy[]
+  readonly client: KeyStore
+}
+
+async function open(t: TestContext, proxyCount: number, flags: QuorateOptions['flags'] = {}): Promise<Parts> {
+  const node = await openQuorate({ listenKafka: false, flags })
+  const target = new URL(node.clientUrl ?? '').host
+  const proxies = await Promise.all(Array.from({ length: proxyCount }, () => SilentProxy.open(target)))
+  const client = connect(proxies.map(({ endpoint }) => endpoint))
+  t.after(async () => {
+    await client.close()
+    for (const proxy of proxies) proxy.close()
+    await node.close()
+  })
+  await client.put('/first', 'x')
+  return { node, proxies, client }
+}
+
+const numberOf = (value: Uint8Array | undefined): number => Number(new TextDecoder().decode(value))
+
+test('reads go on while members fail, and each write is done once or says that nobody knows', async (t) => {
+  if (isLeftOut(t)) return
+  const { node, proxies, client } = await open(t, 2)
+  let isOver = false
+  let done = 0
+  let unknown = 0
+  const write = async (key: string): Promise<void> => {
+    while (!isOver) {
+      try {
+        await client.put(key, 'x')
+        done++
+      } catch (error) {
+        if (!isQuorateError(error, 'outcome-unknown')) throw error
+        unknown++
+      }
+    }
+  }
+  const read = async (): Promise<void> => {
+    while (!isOver) assert.ok(await client.get('/first'))
+  }
+  const work = [...Array.from({ length: 5 }, (_, i) => write(`/writes/${i}`)), read(), read()]
+  for (let i = 0; i < 20; i++) {
+    await sleep(20)
+    for (const proxy of proxies) proxy.cut()
+  }
+  isOver = true
+  await Promise.all(work)
+  const versions = (await node.list('/writes/')).reduce((sum, { version }) => sum + version, 0)
+  assert.ok(versions >= done && versions <= done + unknown, `${versions} of ${done} and ${unknown}`)
+  assert.ok(unknown > 0, 'some connections were cut while a write was under way')
+})
+
+test('a watch continues after each lost connection without a gap, and leaves no watcher behind', async (t) => {
+  if (isLeftOut(t)) return
+  const { node, proxies, client } = await open(t, 2)
+  const last = 300
+  const watches = Array.from({ length: 20 }, () => client.watch('/count'))
+  await client.get('/first')
+  const read = async (events: AsyncIterable<{ pair: { value: Uint8Array } }>): Promise<void> => {
+    let expected = 1
+    for await (const { pair } of events) {
+      assert.equal(numberOf(pair.value), expected++)
+      if (expected > last) return
+    }
+  }
+  const readers = watches.map(read)
+  for (let i = 1; i <= last; i++) {
+    await node.put('/count', String(i))
+    if (i % 10 === 0) for (const proxy of proxies) proxy.cut()
+    if (i % 10 === 5) await sleep(5)
+  }
+  await Promise.all(readers)
+  await client.get('/first')
+  assert.equal(node.status().core.watchers, 0)
+})
+
+test('a large transaction arrives in parts, and each change once although connections fail between them', async (t) => {
+  if (isLeftOut(t)) return
+  const { proxies, client, node } = await open(t, 2, { 'max-request-bytes': 30_000 })
+  const names = Array.from({ length: 20 }, (_, i) => `/many/${String(i).padStart(2, '0')}`)
+  const value = 'x'.repeat(1_000)
+  const change = { success: names.map((key) => ({ kind: 'put' as const, key, value })) }
+  const { revision } = await node.transaction(change)
+  const revisionCount = 50
+  for (let i = 0; i < revisionCount; i++) await node.transaction(change)
+  let isOver = false
+  let cuts = 0
+  const cut = async (): Promise<void> => {
+    for (; !isOver; cuts++) {
+      for (const proxy of proxies) proxy.cut()
+      await sleep(20 + 5 * (cuts % 7))
+    }
+  }
+  const cutting = cut()
+  const expected = Array.from({ length: revisionCount * names.length }, (_, i) => names[i % names.length])
+  const seen: string[] = []
+  for await (const { pair } of client.watch('/many/', {
+    prefix: true,
+    previous: true,
+    fromRevision: revision + 1,
+  })) {
+    seen.push(new TextDecoder().decode(pair.key))
+    if (seen.length === expected.length) break
+  }
+  isOver = true
+  await cutting
+  assert.deepEqual(seen, expected)
+})
+
+test('a member that falls silent is replaced: reads have no error, a watch goes on, and a lease is kept', async (t) => {
+  if (isLeftOut(t)) return
+  const { node, proxies, client } = await open(t, 2)
+  const lease = await client.holdLease(3)
+  const events = client.watch('/after')
+  await client.put('/held', 'x', { lease })
+  for (const proxy of proxies) if (proxy.isUsed) proxy.fallSilent()
+  assert.ok(await client.get('/first'))
+  await node.put('/after', 'x')
+  assert.equal((await events.next()).value?.kind, 'put')
+  assert.equal(lease.signal.aborted, false)
+  assert.ok(await node.get('/held'))
+})
+
+test('without any member, a lease is lost here before it ends in the cluster', async (t) => {
+  if (isLeftOut(t)) return
+  const { node, proxies, client } = await open(t, 1)
+  const lease = await client.holdLease(2)
+  await client.put('/held', 'x', { lease })
+  for (const proxy of proxies) proxy.fallSilent()
+  const isFreed = node.watch('/held').next()
+  await once(lease.signal, 'abort')
+  assert.ok(await node.get('/held'), 'the key is still there')
+  assert.equal(lease.signal.reason.code, 'lease-not-found')
+  await isFreed
+})
+
+test('a wrong address and a wrong protocol are reported at once', async (t) => {
+  if (isLeftOut(t)) return
+  const node = await openQuorate()
+  t.after(() => node.close())
+  const [freePort] = await freePorts(1)
+  const cases: readonly [code: string, RegExp, KeyStore][] = [
+    ['connect-failed', /ECONNREFUSED/, connect(`127.0.0.1:${freePort}`)],
+    ['connect-failed', /may not speak HTTP\/2/, connect(node.kafkaBroker ?? '')],
+  ]
+  for (const [code, text, client] of cases) {
+    const startedMs = performance.now()
+    await assert.rejects(client.get('a'), { code, message: text })
+    await assert.rejects(client.watch('a').next(), { code, message: text })
+    assert.ok(performance.now() - startedMs < 5_000)
+    await client.close()
+  }
+})

@@ -1,0 +1,93 @@
+import {
+  type CompactionRequest,
+  type DeleteRangeRequest,
+  type DeleteRangeResponse,
+  decodeAuthenticateResponse,
+  decodeDeleteRangeResponse,
+  decodeHeaderResponse,
+  decodeLeaseGrantResponse,
+  decodeLeaseKeepAliveResponse,
+  decodeLeaseTimeToLiveResponse,
+  decodePutResponse,
+  decodeRangeResponse,
+  decodeTransactResponse,
+  decodeTxnResponse,
+  encodeAuthenticateRequest,
+  encodeCompactionRequest,
+  encodeDeleteRangeRequest,
+  encodeLeaseGrantRequest,
+  encodeLeaseIdRequest,
+  encodeLeaseTimeToLiveRequest,
+  encodePutRequest,
+  encodeRangeRequest,
+  encodeTransactRequest,
+  encodeTxnRequest,
+  type HeaderResponse,
+  type LeaseGrantRequest,
+  type LeaseGrantResponse,
+  type LeaseTimeToLiveRequest,
+  type LeaseTimeToLiveResponse,
+  type PutRequest,
+  type PutResponse,
+  type RangeRequest,
+  type RangeResponse,
+  type TransactRequest,
+  type TransactResponse,
+  type TxnRequest,
+  type TxnResponse,
+} from '../../etcd/codec/index.ts'
+
+/** A method with one request and one answer. */
+export interface Method<Request, Answer> {
+  readonly path: string
+  readonly encode: (request: Request) => Uint8Array
+  readonly decode: (bytes: Uint8Array) => Answer
+}
+
+function method<Request, Answer>(
+  path: string,
+  encode: (request: Request) => Uint8Array,
+  decode: (bytes: Uint8Array) => Answer,
+): Method<Request, Answer> {
+  return { path: `/${path}`, encode, decode }
+}
+
+/** The methods that the client calls. */
+export const methods: {
+  readonly range: Method<RangeRequest, RangeResponse>
+  readonly put: Method<PutRequest, PutResponse>
+  readonly deleteRange: Method<DeleteRangeRequest, DeleteRangeResponse>
+  readonly transaction: Method<TxnRequest, TxnResponse>
+  /** Only Quorate has it. */
+  readonly transact: Method<TransactRequest, TransactResponse>
+  readonly compact: Method<CompactionRequest, HeaderResponse>
+  readonly grantLease: Method<LeaseGrantRequest, LeaseGrantResponse>
+  readonly revokeLease: Method<{ readonly id: bigint }, HeaderResponse>
+  /** A stream of requests and answers. The client sends one request, and the server ends the call after its answer. */
+  readonly renewLease: Method<{ readonly id: bigint }, { readonly ttl: number }>
+  readonly getLease: Method<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>
+  readonly authenticate: Method<
+    { readonly name: string; readonly password: string },
+    { readonly token: string }
+  >
+} = {
+  range: method('etcdserverpb.KV/Range', encodeRangeRequest, decodeRangeResponse),
+  put: method('etcdserverpb.KV/Put', encodePutRequest, decodePutResponse),
+  deleteRange: method('etcdserverpb.KV/DeleteRange', encodeDeleteRangeRequest, decodeDeleteRangeResponse),
+  transaction: method('etcdserverpb.KV/Txn', encodeTxnRequest, decodeTxnResponse),
+  transact: method('quorate.Records/Transact', encodeTransactRequest, decodeTransactResponse),
+  compact: method('etcdserverpb.KV/Compact', encodeCompactionRequest, decodeHeaderResponse),
+  grantLease: method('etcdserverpb.Lease/LeaseGrant', encodeLeaseGrantRequest, decodeLeaseGrantResponse),
+  revokeLease: method('etcdserverpb.Lease/LeaseRevoke', encodeLeaseIdRequest, decodeHeaderResponse),
+  renewLease: method('etcdserverpb.Lease/LeaseKeepAlive', encodeLeaseIdRequest, decodeLeaseKeepAliveResponse),
+  getLease: method(
+    'etcdserverpb.Lease/LeaseTimeToLive',
+    encodeLeaseTimeToLiveRequest,
+    decodeLeaseTimeToLiveResponse,
+  ),
+  authenticate: method(
+    'etcdserverpb.Auth/Authenticate',
+    encodeAuthenticateRequest,
+    decodeAuthenticateResponse,
+  ),
+}

@@ -1,0 +1,200 @@
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { cancelled, type WaitOptions } from '../embedded/index.ts'
+import type { CallEnd } from './call-end.ts'
+import type { Call, CallHandlers } from './connection.ts'
+import type { Credentials } from './credentials.ts'
+import type { Link, Members } from './members.ts'
+import type { Method } from './methods.ts'
+import { errorOf, nextStep } from './refusals.ts'
+
+/**
+ * `read`: changes nothing, so it can be repeated. `localRead`: also works at a member without a leader. `write`: is repeated only
+ * if it has certainly not happened. `repeatable`: a write that has the same effect if it happens twice.
+ */
+export type CallKind = 'read' | 'localRead' | 'write' | 'repeatable'
+
+export interface CallContext {
+  readonly members: Members
+  readonly credentials: Credentials
+  /** Settles when the watches that the program has begun before this call are open. Undefined if they are. */
+  readonly earlierWatches: Promise<void> | undefined
+}
+
+/** Members are tried at once, then after this time. It doubles with each round. */
+const pauseMs = 25
+const pauseMsMax = 500
+/** With a longer delay, a timer of Node fires at once. */
+const timerMsMax = 2 ** 31 - 1
+/** A server that refuses new tokens as well will not change its mind. */
+const loginsMax = 2
+
+/** Runs a call, at several members if necessary, until it has an answer, its time has passed or its signal is aborted. */
+export function callMethod<Request, Answer>(
+  context: CallContext,
+  method: Method<Request, Answer>,
+  request: Request,
+  kind: CallKind,
+  wait: WaitOptions,
+): Promise<Answer> {
+  return new Promise((resolve, reject) => {
+    const call = new UnaryCall(context, method, method.encode(request), kind, wait, { resolve, reject })
+    if (context.earlierWatches === undefined) call.start()
+    else void context.earlierWatches.then(() => call.start())
+  })
+}
+
+interface Settle<Answer> {
+  resolve(answer: Answer): void
+  reject(error: unknown): void
+}
+
+class UnaryCall<Answer> implements CallHandlers {
+  readonly #context: CallContext
+  readonly #method: Method<never, Answer>
+  readonly #message: Uint8Array
+  readonly #kind: CallKind
+  readonly #wait: WaitOptions
+  readonly #settle: Settle<Answer>
+  readonly #timer: NodeJS.Timeout
+  #link: Link | undefined
+  #call: Call | undefined
+  #answer: Answer | undefined
+  #attempts = 0
+  #attemptedMs = 0
+  #token: string | undefined
+  #logins = 0
+  /** Why the last attempt had no answer. */
+  #lastError: QuorateError | undefined
+  #isOver = false
+
+  constructor(
+    context: CallContext,
+    method: Method<never, Answer>,
+    message: Uint8Array,
+    kind: CallKind,
+    wait: WaitOptions,
+    settle: Settle<Answer>,
+  ) {
+    this.#context = context
+    this.#method = method
+    this.#message = message
+    this.#kind = kind
+    this.#wait = wait
+    this.#settle = settle
+    this.#timer = setTimeout(() => this.#expire(), Math.min(wait.timeoutMs, timerMsMax)).unref()
+    wait.signal?.addEventListener('abort', this.#abort, { once: true })
+  }
+
+  start(): void {
+    if (this.#isOver) return
+    const { members, credentials } = this.#context
+    const { link } = members.main
+    if (link === undefined || credentials.token === undefined) {
+      void this.#prepare()
+      return
+    }
+    this.#attempts++
+    this.#attemptedMs = performance.now()
+    this.#link = link
+    this.#token = credentials.token
+    const needsLeader = this.#kind !== 'localRead'
+    const headers = credentials.headers(this.#method.path, link.endpoint, needsLeader, this.#wait.timeoutMs)
+    this.#call = link.connection.open({ headers, message: this.#message, isEndless: false }, this)
+  }
+
+  onMessage(message: Uint8Array): void {
+    try {
+      this.#answer = this.#method.decode(message)
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  onEnd(end: CallEnd): void {
+    this.#call = undefined
+    if (this.#isOver) return
+    // Only a call that has succeeded has an answer. So the status after it may be lost.
+    if (this.#answer !== undefined && (end.kind === 'lost' || end.status === 0)) {
+      this.#finish()
+      this.#settle.resolve(this.#answer)
+      return
+    }
+    if (end.kind === 'status' && end.status === 0) {
+      this.#fail(new QuorateError('frame-malformed', 'the answer is empty'))
+      return
+    }
+    const isWrite = this.#kind === 'write'
+    const error = errorOf(end, isWrite, this.#link?.endpoint.text ?? '')
+    const step = nextStep(end, isWrite)
+    const { members, credentials } = this.#context
+    if (
+      step === 'fail' ||
+      (step === 'login' && (++this.#logins > loginsMax || !credentials.drop(this.#token)))
+    ) {
+      this.#fail(error)
+      return
+    }
+    this.#lastError = error
+    if (step === 'elsewhere' && this.#link !== undefined) members.avoid(this.#link, error.message)
+    this.#startLater()
+  }
+
+  /** Waits for what an attempt needs. */
+  async #prepare(): Promise<void> {
+    const { members, credentials } = this.#context
+    try {
+      await members.main.connect()
+      if (credentials.token === undefined) await credentials.renew(this.#wait)
+      this.start()
+    } catch (error) {
+      // The login may have been that of another call, which had less time.
+      const mayPass =
+        isQuorateError(error, 'timeout') || (isQuorateError(error, 'connect-failed') && members.hasConnected)
+      if (!mayPass) this.#fail(error)
+      else {
+        this.#lastError = error
+        this.start()
+      }
+    }
+  }
+
+  #startLater(): void {
+    const rounds = Math.floor(this.#attempts / this.#context.members.count)
+    const delayMs = rounds === 0 ? 0 : Math.min(pauseMs * 2 ** (rounds - 1), pauseMsMax)
+    if (delayMs === 0) this.start()
+    else setTimeout(() => this.start(), delayMs).unref()
+  }
+
+  #expire(): void {
+    const link = this.#link
+    if (this.#call !== undefined && link !== undefined && link.connection.receivedMs < this.#attemptedMs) {
+      this.#context.members.avoid(link, 'the server does not answer')
+    }
+    const isUnknown = this.#kind === 'write' && this.#call !== undefined
+    const cause = this.#lastError
+    const reason = cause === undefined ? '' : `; ${cause.message}`
+    const text = `no answer within ${this.#wait.timeoutMs} ms${reason}`
+    this.#fail(
+      isUnknown
+        ? new QuorateError('outcome-unknown', `${text}; the write may have happened or not`, { cause })
+        : new QuorateError('timeout', text, { cause }),
+    )
+  }
+
+  readonly #abort = (): void => {
+    this.#fail(cancelled(this.#wait.signal as AbortSignal))
+  }
+
+  #fail(error: unknown): void {
+    if (this.#isOver) return
+    this.#finish()
+    this.#call?.cancel()
+    this.#settle.reject(error)
+  }
+
+  #finish(): void {
+    this.#isOver = true
+    clearTimeout(this.#timer)
+    this.#wait.signal?.removeEventListener('abort', this.#abort)
+  }
+}

@@ -1,0 +1,204 @@
+import {
+  concatBytes,
+  copyBytes,
+  isQuorateError,
+  QuorateError,
+  utf8Decode,
+  utf8Encode,
+} from '../../base/util/index.ts'
+import type { KeyValue, TransactionResult } from '../../etcd/mvcc/index.ts'
+import type { CompareInput, Key, OperationInput, RangeInput, WatchOptions } from '../api/index.ts'
+import { type CoordinationEnvironment, persist, Wait } from './environment.ts'
+import { KeptLease } from './kept-lease.ts'
+import { invalid } from './options.ts'
+
+/**
+ * Locks and elections are lines of contenders, as in etcd: each contender is a key "NAME/LEASE" with its lease in hexadecimal.
+ * The one that was created first is the owner. The others wait, and each watches only the one before it.
+ *
+ * A contender whose value is `sharedValue` shares the lock with others like it, and waits only for those that do not. For etcd's
+ * clients it is an owner like any other.
+ */
+export interface Contender {
+  readonly lease: KeptLease
+  /** "NAME/", which all keys of the line begin with. */
+  readonly prefix: Uint8Array
+  readonly key: Uint8Array
+  /** Its place in the line, and its fencing token. */
+  readonly createRevision: number
+}
+
+export interface ContendOptions {
+  readonly ttlSeconds: number
+  readonly waitMs: number
+  readonly signal: AbortSignal | undefined
+  /** Its value is `sharedValue`. Others may have the same value, which then means nothing. */
+  readonly isShared?: boolean
+}
+
+/** What the owner of a line does before its wait ends. */
+export interface Turn {
+  readonly own: Contender
+  readonly signal: AbortSignal
+  /** Must be called before it waits for others. */
+  waiting(): void
+}
+
+export const sharedValue = 'shared'
+
+/**
+ * Resolves when the new contender is the owner, or with what `proceed` returns then: another key of the same lease. If it
+ * fails, no key is left.
+ */
+export async function becomeOwner(
+  environment: CoordinationEnvironment,
+  name: Key,
+  value: Key,
+  { ttlSeconds, waitMs, signal, isShared = false }: ContendOptions,
+  proceed = async ({ own }: Turn): Promise<Contender> => own,
+): Promise<Contender> {
+  const prefix = linePrefix(name)
+  const wait = new Wait(environment.time, signal)
+  let lease: KeptLease | undefined
+  try {
+    lease = await KeptLease.open(environment, ttlSeconds, wait.signal)
+    wait.endWith(lease.signal)
+    const waiting = (): void => wait.endAfter(waitMs, 'others had it')
+    const first = await enter(environment, lease, prefix, value, wait.signal)
+    if (!first.isFirst) await waitForTurn(environment, first, isShared, { signal: wait.signal, waiting })
+    const own = await proceed({ own: first, signal: wait.signal, waiting })
+    lease.guard(own.key, own.createRevision)
+    // The program may have been paused since the answer was sent.
+    if (!lease.isAlive) throw lease.signal.reason
+    return own
+  } catch (error) {
+    await lease?.release()
+    throw error
+  } finally {
+    wait.done()
+  }
+}
+
+/** The keys of the line begin with the name and a slash. */
+export function linePrefix(name: Key): Uint8Array {
+  const bytes = typeof name === 'string' ? utf8Encode(name) : copyBytes(name)
+  if (bytes.length === 0) throw invalid('the name is empty')
+  return concatBytes([bytes, utf8Encode('/')])
+}
+
+/** The owner of the line: the contender that was created first. */
+export function ownerOf(prefix: Uint8Array): RangeInput {
+  return { kind: 'range', key: prefix, prefix: true, limit: 1, sortTarget: 'create', sortOrder: 'ascend' }
+}
+
+/** Holds as long as the contender is in the line. An owner stays the owner until its key is deleted. */
+export function isInLine({ key, createRevision }: Pick<Contender, 'key' | 'createRevision'>): CompareInput {
+  return { key, target: 'create', number: createRevision }
+}
+
+/** Adds the lease to the line. It can be repeated, because no other lease has this key. */
+async function enter(
+  environment: CoordinationEnvironment,
+  lease: KeptLease,
+  prefix: Uint8Array,
+  value: Key,
+  signal: AbortSignal,
+): Promise<Contender & { readonly isFirst: boolean }> {
+  const key = lease.keyIn(prefix)
+  const findOwner = ownerOf(prefix)
+  const result = await persist(environment, signal, () =>
+    environment.store.transaction(
+      {
+        compare: [{ key, target: 'create' }],
+        success: [{ kind: 'put', key, value, lease: lease.id }, findOwner],
+        failure: [{ kind: 'range', key }, findOwner],
+      },
+      { signal },
+    ),
+  )
+  const createRevision = result.succeeded ? result.revision : pairsOf(result, 0)[0]?.createRevision
+  const [owner] = pairsOf(result, 1)
+  if (createRevision === undefined || owner === undefined) throw goneError()
+  return { lease, prefix, key, createRevision, isFirst: owner.createRevision === createRevision }
+}
+
+export function goneError(): QuorateError {
+  return new QuorateError('lease-not-found', 'its key was deleted by somebody else, or its lease has ended')
+}
+
+async function waitForTurn(
+  environment: CoordinationEnvironment,
+  own: Contender,
+  isShared: boolean,
+  { signal, waiting }: Omit<Turn, 'own'>,
+): Promise<void> {
+  const findPrevious: RangeInput = {
+    ...ownerOf(own.prefix),
+    sortOrder: 'descend',
+    createRevisionMax: own.createRevision - 1,
+    ...(isShared ? { limit: 0 } : { keysOnly: true }),
+  }
+  for (;;) {
+    const result = await persist(environment, signal, () =>
+      environment.store.transaction({ compare: [isInLine(own)], success: [findPrevious] }, { signal }),
+    )
+    if (!result.succeeded) throw goneError()
+    const previous = pairsOf(result, 0).find(({ value }) => !(isShared && utf8Decode(value) === sharedValue))
+    if (previous === undefined) return
+    waiting()
+    await untilChanged(environment, { key: previous.key, fromRevision: result.revision + 1, signal })
+  }
+}
+
+/** Resolves when the key was deleted, or something in the range was changed, or when that cannot be known. */
+export async function untilChanged(
+  environment: CoordinationEnvironment,
+  { key, ...options }: { readonly key: Uint8Array } & WatchOptions & { readonly signal: AbortSignal },
+): Promise<void> {
+  const isRange = options.prefix === true || options.rangeEnd !== undefined
+  await persist(environment, options.signal, async () => {
+    try {
+      for await (const { kind } of environment.store.watch(key, options))
+        if (kind === 'delete' || isRange) return
+    } catch (error) {
+      // The next read shows what has happened since.
+      if (!isQuorateError(error, 'revision-compacted')) throw error
+    }
+  })
+}
+
+export function pairsOf({ results }: TransactionResult, i: number): readonly KeyValue[] {
+  const result = results[i]
+  return result?.kind === 'range' ? result.pairs : []
+}
+
+/**
+ * Takes a contender out of its line and gives its lease the key `to`, with other changes, if the conditions hold. Returns
+ * undefined if they do not. It can be repeated, because no other lease makes this key.
+ */
+export async function moveTo(
+  environment: CoordinationEnvironment,
+  { own, signal }: Turn,
+  to: Uint8Array,
+  also: { readonly compare?: readonly CompareInput[]; readonly success?: readonly OperationInput[] } = {},
+): Promise<Contender | undefined> {
+  const { compare = [], success = [] } = also
+  const lease = own.lease.id
+  const result = await persist(environment, signal, () =>
+    environment.store.transaction(
+      {
+        compare: [isInLine(own), ...compare],
+        success: [
+          { kind: 'deleteRange', key: own.key },
+          { kind: 'put', key: to, value: '', lease },
+          ...success,
+        ],
+        failure: [{ kind: 'range', key: to }],
+      },
+      { signal },
+    ),
+  )
+  const existing = pairsOf(result, 0).find((pair) => pair.lease === lease)
+  const createRevision = result.succeeded ? result.revision : existing?.createRevision
+  return createRevision === undefined ? undefined : { ...own, key: to, createRevision }
+}

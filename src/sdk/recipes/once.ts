@@ -1,0 +1,43 @@
+import type { Key } from '../api/index.ts'
+import { goneError } from './contender.ts'
+import type { CoordinationEnvironment } from './environment.ts'
+import { type Lock, withLock } from './lock.ts'
+import { checkOptions, type WaitOptions } from './options.ts'
+import { jsonBytes, jsonOf } from './values.ts'
+
+export interface OnceOptions extends WaitOptions {
+  /** Seconds after which the result is forgotten. Default: never. */
+  readonly keepSeconds?: number | undefined
+}
+
+/** The result of `work` is the value of `key`. A lock of the same name keeps others from doing the work meanwhile. */
+export async function once<T>(
+  environment: CoordinationEnvironment,
+  key: Key,
+  work: (lock: Lock) => Promise<T>,
+  options: OnceOptions = {},
+): Promise<T> {
+  checkOptions('once', options, ['waitMs', 'signal', 'keepSeconds'])
+  const { keepSeconds, ...wait } = options
+  const { store } = environment
+  const earlier = await store.get(key)
+  if (earlier !== undefined) return jsonOf<T>(earlier)
+  return withLock(
+    environment,
+    key,
+    async (lock) => {
+      const existing = await store.get(key)
+      if (existing !== undefined) return jsonOf<T>(existing)
+      const result = await work(lock)
+      const value = jsonBytes(result ?? null)
+      const lease = keepSeconds === undefined ? undefined : await store.grantLease(keepSeconds)
+      const { succeeded } = await store.transaction({
+        compare: [lock.condition],
+        success: [{ kind: 'put', key, value, lease }],
+      })
+      if (!succeeded) throw goneError()
+      return result
+    },
+    wait,
+  )
+}

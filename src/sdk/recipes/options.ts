@@ -1,0 +1,31 @@
+import { QuorateError } from '../../base/util/index.ts'
+
+/** Lifetime of the lease of everything that a program owns, and its longest wait for a lock, unless it asks for others. */
+export const ttlSecondsDefault = 10
+export const lockWaitMsDefault = 60_000
+
+export interface WaitOptions {
+  /** Milliseconds to wait. Then the error is `timeout`; 0 fails at once. */
+  readonly waitMs?: number | undefined
+  /** Ends the wait, with the error `cancelled`. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export function invalid(text: string): QuorateError {
+  return new QuorateError('invalid-argument', text)
+}
+
+/** Rejects unknown names, so that a typing error does not select a default. */
+export function checkOptions(call: string, given: object | undefined, known: readonly string[]): void {
+  if (given === undefined) return
+  if (typeof given !== 'object' || given === null) throw invalid(`${call}: the options are not an object`)
+  const unknown = Object.keys(given).find((name) => !known.includes(name))
+  if (unknown !== undefined) throw invalid(`${call} has no option ${unknown}; it has ${known.join(', ')}`)
+}
+
+/** Checks a duration in milliseconds. Infinity means no limit. */
+export function waitMsOf(call: string, given: number | undefined, otherwise: number): number {
+  const waitMs = given ?? otherwise
+  if (typeof waitMs === 'number' && waitMs >= 0) return waitMs
+  throw invalid(`${call}: waitMs must be a number of milliseconds that is not negative`)
+}

@@ -1,0 +1,190 @@
+import {
+  copyBytes,
+  isQuorateError,
+  latin1FromBytes,
+  QuorateError,
+  utf8Encode,
+} from '../../base/util/index.ts'
+import type { KeyValue } from '../../etcd/mvcc/index.ts'
+import type {
+  CallOptions,
+  CompareInput,
+  Key,
+  LeaseReference,
+  OperationInput,
+  RangeInput,
+} from '../api/index.ts'
+import { type CoordinationEnvironment, pause, randomUnit, Wait } from './environment.ts'
+import { checkOptions } from './options.ts'
+import { hasModRevision, jsonBytes, jsonOf, textOf } from './values.ts'
+
+/** The keys as a transaction sees them: as they were at its first read, with its own changes. */
+export interface TransactionKeys {
+  /** A pair that this transaction has put has version and revisions 0. */
+  get(key: Key): Promise<KeyValue | undefined>
+  getText(key: Key): Promise<string | undefined>
+  getJson<T>(key: Key): Promise<T | undefined>
+  /** Returns the pairs whose keys have the prefix, ordered by key. */
+  list(prefix: Key): Promise<readonly KeyValue[]>
+  put(key: Key, value: Key, options?: { readonly lease?: LeaseReference | undefined }): void
+  putJson(key: Key, value: unknown): void
+  delete(key: Key): void
+}
+
+const attemptsMax = 30
+/** Longest delay before the second attempt. It doubles with each further one. */
+const firstDelayMsMax = 4
+const delayMsMax = 500
+
+export async function runTransaction<T>(
+  environment: CoordinationEnvironment,
+  work: (keys: TransactionKeys) => Promise<T>,
+  options: Pick<CallOptions, 'signal'> = {},
+): Promise<T> {
+  checkOptions('runTransaction', options, ['signal'])
+  const wait = new Wait(environment.time, options.signal)
+  // Each call has a deadline of its own, and the function has the time that it needs.
+  wait.endAfter(Number.POSITIVE_INFINITY, '')
+  const { signal } = wait
+  try {
+    for (let attempt = 1; attempt <= attemptsMax; attempt++) {
+      const attempted = new Attempt(environment, signal)
+      try {
+        const result = await work(attempted)
+        if (await attempted.commit()) return result
+      } catch (error) {
+        signal.throwIfAborted()
+        // The state of the first read is gone. The next attempt reads a newer one.
+        if (!(attempted.hasRead && isQuorateError(error, 'revision-compacted'))) throw error
+      }
+      const limitMs = Math.min(firstDelayMsMax * 2 ** attempt, delayMsMax)
+      await pause(environment, limitMs * randomUnit(environment.entropy), signal)
+    }
+  } finally {
+    wait.done()
+  }
+  const text = `others changed the keys of this transaction during each of its ${attemptsMax} attempts`
+  throw new QuorateError('conflict', text)
+}
+
+const unstored = { createRevision: 0, modRevision: 0, version: 0, lease: 0n }
+
+interface Change {
+  /** Undefined if the key is deleted. */
+  readonly pair: KeyValue | undefined
+  readonly operation: OperationInput
+}
+
+/** One run of the function. It records what was read, and keeps the changes until the end. */
+class Attempt implements TransactionKeys {
+  readonly #environment: CoordinationEnvironment
+  readonly #signal: AbortSignal
+  /** Revision of the first read. All others see the same state. */
+  #revision = 0
+  #firstRead: Promise<unknown> | undefined
+  /** What the commit must find unchanged: keys, and prefixes. */
+  readonly #keysRead = new Map<string, CompareInput>()
+  readonly #prefixesRead = new Map<string, CompareInput>()
+  /** By key. */
+  readonly #changes = new Map<string, Change>()
+
+  constructor(environment: CoordinationEnvironment, signal: AbortSignal) {
+    this.#environment = environment
+    this.#signal = signal
+  }
+
+  get hasRead(): boolean {
+    return this.#revision > 0
+  }
+
+  async get(key: Key): Promise<KeyValue | undefined> {
+    const bytes = bytesOf(key)
+    const change = this.#changes.get(latin1FromBytes(bytes))
+    if (change !== undefined) return change.pair
+    const [pair] = await this.#read({ kind: 'range', key: bytes })
+    this.#keysRead.set(latin1FromBytes(bytes), hasModRevision(bytes, pair?.modRevision ?? 0))
+    return pair
+  }
+
+  async getText(key: Key): Promise<string | undefined> {
+    const pair = await this.get(key)
+    return pair === undefined ? undefined : textOf(pair)
+  }
+
+  async getJson<T>(key: Key): Promise<T | undefined> {
+    const pair = await this.get(key)
+    return pair === undefined ? undefined : jsonOf<T>(pair)
+  }
+
+  async list(prefix: Key): Promise<readonly KeyValue[]> {
+    const bytes = bytesOf(prefix)
+    const listed = await this.#read({ kind: 'range', key: bytes, prefix: true })
+    const name = latin1FromBytes(bytes)
+    // One condition finds new and changed keys, and one for each key finds that it was deleted.
+    const isUnchanged = { target: 'mod', result: 'less', number: this.#revision + 1 } as const
+    this.#prefixesRead.set(name, { ...isUnchanged, key: bytes, prefix: true })
+    const pairs = new Map<string, KeyValue>()
+    for (const pair of listed) {
+      const key = latin1FromBytes(pair.key)
+      this.#keysRead.set(key, hasModRevision(pair.key, pair.modRevision))
+      pairs.set(key, pair)
+    }
+    for (const [key, { pair }] of this.#changes) {
+      if (!key.startsWith(name)) continue
+      if (pair === undefined) pairs.delete(key)
+      else pairs.set(key, pair)
+    }
+    return [...pairs].sort(([left], [right]) => (left < right ? -1 : 1)).map(([, pair]) => pair)
+  }
+
+  put(key: Key, value: Key, { lease }: { readonly lease?: LeaseReference | undefined } = {}): void {
+    const pair = { key: bytesOf(key), value: bytesOf(value) }
+    this.#changes.set(latin1FromBytes(pair.key), {
+      pair: { ...unstored, ...pair },
+      operation: { kind: 'put', ...pair, lease },
+    })
+  }
+
+  putJson(key: Key, value: unknown): void {
+    this.put(key, jsonBytes(value))
+  }
+
+  delete(key: Key): void {
+    const bytes = bytesOf(key)
+    this.#changes.set(latin1FromBytes(bytes), {
+      pair: undefined,
+      operation: { kind: 'deleteRange', key: bytes },
+    })
+  }
+
+  /** Returns false if others have changed what was read. What was only read is from one revision and needs no check. */
+  async commit(): Promise<boolean> {
+    this.#signal.throwIfAborted()
+    if (this.#changes.size === 0) return true
+    const { succeeded } = await this.#environment.store.transaction(
+      {
+        compare: [...this.#keysRead.values(), ...this.#prefixesRead.values()],
+        success: [...this.#changes.values()].map(({ operation }) => operation),
+      },
+      { signal: this.#signal },
+    )
+    return succeeded
+  }
+
+  async #read(range: RangeInput): Promise<readonly KeyValue[]> {
+    // Reads can run at the same time, but the first one selects the revision. It begins at once, so that there is only one.
+    if (this.#firstRead !== undefined) await this.#firstRead
+    const reading = this.#environment.store.transaction(
+      { success: [{ ...range, revision: this.#revision }] },
+      { signal: this.#signal },
+    )
+    this.#firstRead ??= reading
+    const { results, revision } = await reading
+    if (this.#revision === 0) this.#revision = revision
+    return results[0]?.kind === 'range' ? results[0].pairs : []
+  }
+}
+
+function bytesOf(key: Key): Uint8Array {
+  return typeof key === 'string' ? utf8Encode(key) : copyBytes(key)
+}

@@ -1,0 +1,35 @@
+import { QuorateError } from '../../base/util/index.ts'
+import {
+  commitOffsets,
+  describeGroup,
+  findOffsets,
+  type KafkaClient,
+  offsetAt,
+} from '../../kafka/client/index.ts'
+
+export interface GroupMove {
+  readonly group: string
+  readonly topic: string
+  /** `start`, `end`, or a time in milliseconds since 1970: the first record of that time or later. */
+  readonly to: string
+}
+
+/**
+ * Lets a group without members continue at another place of a topic, in all partitions. Errors: `invalid-argument` if it has
+ * members or does not exist, and those of the access rules.
+ */
+export async function moveGroup(client: KafkaClient, { group, topic, to }: GroupMove): Promise<void> {
+  const timestamp = to === 'start' || to === 'end' ? offsetAt[to] : Number(to)
+  if (to === '' || !Number.isSafeInteger(timestamp) || (to !== 'start' && to !== 'end' && timestamp < 0)) {
+    throw new QuorateError('invalid-argument', `"${to}" is no place in a topic`)
+  }
+  const found = await describeGroup(client, group)
+  if (found === undefined) throw new QuorateError('invalid-argument', `there is no group ${group}`)
+  const { length } = found.members
+  if (length > 0) throw new QuorateError('invalid-argument', `group ${group} has members; stop them first`)
+  const [described] = await client.topics([topic])
+  const partitions = (described?.partitions ?? []).map((_, partition) => ({ topic, partition }))
+  const offsets = await findOffsets(client, partitions, timestamp)
+  const positions = partitions.map((place, i) => ({ ...place, offset: offsets[i] ?? 0 }))
+  await commitOffsets(client, group, positions)
+}

@@ -1,0 +1,59 @@
+import type { Socket } from 'node:net'
+import { clientNameOf } from '../../base/platform/index.ts'
+import { decodeRangeResponse, encodeRangeRequest, type RangeResponse } from '../../etcd/codec/index.ts'
+import { type CallContext, type Calls, GrpcError, grpcStatus, startLocalCall } from '../../net/grpc/index.ts'
+
+const timeoutMs = 5_000
+
+export type RangeQuestion = Parameters<typeof encodeRangeRequest>[0]
+
+/** A range over these keys. The page also works without a leader, so it shows what this member knows. */
+export function localRange(
+  key: Uint8Array,
+  rangeEnd: Uint8Array,
+  changes: Partial<RangeQuestion>,
+): RangeQuestion {
+  return {
+    ...{ limit: 0, revision: 0, sortOrder: 0, sortTarget: 0, serializable: true, keysOnly: true },
+    ...{ countOnly: false, minModRevision: 0, maxModRevision: 0, minCreateRevision: 0, maxCreateRevision: 0 },
+    ...changes,
+    key,
+    rangeEnd,
+  }
+}
+
+/** The services of etcd for one visitor, with the permissions and limits of any client. */
+export class VisitorCalls {
+  readonly #calls: Calls
+  readonly #context: CallContext
+  readonly #metadata: ReadonlyMap<string, string>
+
+  /** `token`: of the user, if there is one. */
+  constructor(calls: Calls, socket: Socket, token: string | undefined) {
+    this.#calls = calls
+    const peer = `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`
+    this.#context = calls.context(peer, clientNameOf(socket))
+    this.#metadata = new Map(token === undefined ? [] : [['authorization', token]])
+  }
+
+  /** Errors: those of `Range`, as a GrpcError. */
+  async range(question: RangeQuestion): Promise<RangeResponse> {
+    return decodeRangeResponse(await this.#call('/etcdserverpb.KV/Range', encodeRangeRequest(question)))
+  }
+
+  /** Throws a GrpcError if the server demands a user and there is none. Every user may call `Status`. */
+  async checkUser(): Promise<void> {
+    await this.#call('/etcdserverpb.Maintenance/Status', new Uint8Array(0))
+  }
+
+  async #call(path: string, request: Uint8Array): Promise<Uint8Array> {
+    const call = startLocalCall(this.#calls, this.#context, { path, metadata: this.#metadata, timeoutMs })
+    call.send(request)
+    call.halfClose()
+    const answer = await call.next()
+    if (answer !== undefined) await call.next()
+    const { status = grpcStatus.internal, text = '' } = call.ending ?? {}
+    if (answer === undefined || status !== grpcStatus.ok) throw new GrpcError(status, text)
+    return answer
+  }
+}

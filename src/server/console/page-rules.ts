@@ -1,0 +1,80 @@
+import { isIP } from 'node:net'
+import type { BrowserRules } from '../../etcd/gateway/index.ts'
+
+export interface PageRules extends BrowserRules {
+  /** Host names in the URLs of this member. */
+  readonly ownNames: ReadonlySet<string>
+}
+
+/** The headers with which a browser says where a request comes from and where it believes to send it. */
+export interface RequestSource {
+  readonly host: string
+  readonly origin: string | undefined
+  /** The browser has compared the name with the certificate of this server. */
+  readonly isSecure: boolean
+}
+
+/**
+ * Returns why a request for the page is refused, or undefined.
+ *
+ * Another site must not read keys through the browser of somebody who can reach this server. Its scripts get no answer from this
+ * server unless `--cors` names the site. But its owner can let the name of the site resolve to this server (DNS rebinding). Then
+ * the browser takes both for one site. Only the header `Host` shows it: this server does not know that name.
+ */
+export function refusalOf(rules: PageRules, { host, origin, isSecure }: RequestSource): string | undefined {
+  const { origins, hosts } = rules
+  const scheme = isSecure ? 'https' : 'http'
+  const name = nameOf(host)
+  if (!isSecure && hosts.size > 0 && !hosts.has('*')) {
+    if (!hosts.has(name)) return `--host-whitelist of this server does not contain ${JSON.stringify(name)}`
+  } else if (!isSecure && !isOwnName(rules, name) && !origins.has('*') && !origins.has(`http://${host}`)) {
+    return (
+      `This server does not know the name ${JSON.stringify(name)}. Open the page with an IP address or with a name from ` +
+      `--advertise-client-urls, or start the server with --cors http://${host}`
+    )
+  }
+  if (origin === undefined || origin === `${scheme}://${host}` || origins.has('*') || origins.has(origin)) {
+    return undefined
+  }
+  return `--cors of this server does not contain ${JSON.stringify(origin)}`
+}
+
+/** What decides whether a browser may change something. */
+export interface ChangeSource extends RequestSource {
+  /** The header `Sec-Fetch-Site`. Browsers send it to servers with TLS and to this machine. */
+  readonly site: string | undefined
+  readonly token: string | undefined
+  /** Nobody can write at this address. */
+  readonly isReadOnly: boolean
+  /** Access control is on. */
+  readonly hasUsers: boolean
+}
+
+/**
+ * Returns why a change is refused that `refusalOf` would let pass as a question, or undefined.
+ *
+ * The token is what another site lacks: the page keeps it in its tab and sends it in a header, so no browser adds it by itself,
+ * as it does with cookies and certificates. The origin must be this page as well, even if `--cors` lets every site read.
+ */
+export function changeRefusalOf({ origins }: PageRules, source: ChangeSource): string | undefined {
+  const { host, origin, isSecure, site, token, isReadOnly, hasUsers } = source
+  if (isReadOnly) return 'Nobody can change anything at this address.'
+  if (!hasUsers) return 'Changes need a user, and access control is off.'
+  if (token === undefined || token === '') return 'Log in to change something.'
+  const isOwn = origin === `${isSecure ? 'https' : 'http'}://${host}`
+  if (origin !== undefined && (isOwn || origins.has(origin)) && (site ?? 'same-origin') === 'same-origin') {
+    return undefined
+  }
+  return 'Only the page of this server itself may send changes.'
+}
+
+/** Whether no stranger can let this name resolve to this server. Names without a dot cannot be registered. */
+function isOwnName({ ownNames }: PageRules, name: string): boolean {
+  if (name === '') return false
+  return isIP(name) !== 0 || !name.includes('.') || name.endsWith('.localhost') || ownNames.has(name)
+}
+
+/** The host without its port, in lower case, and an IPv6 address without brackets. */
+function nameOf(host: string): string {
+  return (/^\[(.*)\](?::[0-9]*)?$/.exec(host)?.[1] ?? host.replace(/:[0-9]*$/, '')).toLowerCase()
+}

@@ -1,0 +1,239 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { TLSSocket } from 'node:tls'
+import { isQuorateError } from '../../base/util/index.ts'
+import type { Gateway } from '../../etcd/gateway/index.ts'
+import { deleteGroup, type KafkaClient, type ReadOptions } from '../../kafka/client/index.ts'
+import { type Calls, GrpcError, grpcStatus } from '../../net/grpc/index.ts'
+import { moveGroup } from './group-changes.ts'
+import { readLevel } from './level-reader.ts'
+import type { LockFinder } from './lock-finder.ts'
+import { VisitorCalls } from './own-calls.ts'
+import type { ClusterReport } from './page-data.ts'
+import { isPageFile, sendFile } from './page-files.ts'
+import { changeRefusalOf, type PageRules, refusalOf } from './page-rules.ts'
+import { readRecordsOf, readTopics } from './topic-reader.ts'
+
+export interface PageOptions {
+  readonly rules: PageRules
+  readonly calls: Calls
+  /** Undefined: the server has no JSON API, so the page shows no keys. */
+  readonly gateway: Pick<Gateway, 'handle'> | undefined
+  readonly locks: LockFinder
+  /** Whether access control is on. */
+  hasUsers(): boolean
+  report(): Promise<ClusterReport>
+  /** Undefined while the server has no address for Kafka clients. */
+  topics(): TopicSource | undefined
+}
+
+export interface TopicSource {
+  /** A client of this server for one request, with the token of the user. Error: a GrpcError without a needed token. */
+  connect(token: string | undefined): KafkaClient
+  readonly decompress: ReadOptions['decompress']
+}
+
+type HttpHandler = (request: IncomingMessage, response: ServerResponse) => void
+
+/** The calls of the JSON API that the page may make, below /page/v3/. */
+const readingCalls: ReadonlySet<string> = new Set([
+  '/v3/kv/range',
+  '/v3/lease/timetolive',
+  '/v3/auth/authenticate',
+  '/v3/quorate/log',
+])
+
+/** What changes something. Each such request must pass `changeRefusalOf` first. */
+const changes: ReadonlySet<string> = new Set([
+  ...['/page/v3/kv/txn', '/page/v3/lease/revoke'],
+  ...['/page/groups/move', '/page/groups/delete'],
+])
+
+/**
+ * The browser loads scripts, styles and data only from this server, shows the page in no frame, and refuses to turn text into
+ * markup or code.
+ */
+const contentSecurityPolicy = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "img-src 'self'",
+  "connect-src 'self'",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+  "require-trusted-types-for 'script'",
+  "trusted-types 'none'",
+].join('; ')
+
+/** The cluster in the browser has the checksums of the server, which are WebAssembly. It loads no data. */
+const patternsSecurityPolicy = contentSecurityPolicy
+  .replace("script-src 'self'", "script-src 'self' 'wasm-unsafe-eval'")
+  .replace("connect-src 'self'", "connect-src 'none'")
+
+const headers: readonly (readonly [string, string])[] = [
+  ['cross-origin-opener-policy', 'same-origin'],
+  ['cross-origin-resource-policy', 'same-origin'],
+  ['referrer-policy', 'no-referrer'],
+  ['x-content-type-options', 'nosniff'],
+  ['x-frame-options', 'DENY'],
+]
+
+const limitMax = 1_000
+const recordsDefault = 50
+const noKafkaText =
+  'This member has no address for Kafka clients, so it cannot show topics. Open another one.'
+
+/** Serves the page and its data, and everything else with `other`. `isReadOnly`: nobody can change anything through the page. */
+export function createPageHandler(
+  options: PageOptions,
+  other: HttpHandler,
+  { isReadOnly }: { readonly isReadOnly: boolean },
+): HttpHandler {
+  return (request, response) => {
+    const url = URL.parse(request.url ?? '/', 'http://localhost')
+    if (url === null || !(isPageFile(url.pathname) || url.pathname.startsWith('/page/'))) {
+      other(request, response)
+      return
+    }
+    for (const [name, value] of headers) response.setHeader(name, value)
+    const policy = url.pathname === '/patterns' ? patternsSecurityPolicy : contentSecurityPolicy
+    response.setHeader('content-security-policy', policy)
+    const { host = '', origin, authorization: token } = request.headers
+    const isSecure = (request.socket as Partial<TLSSocket>).encrypted === true
+    const source = { host, origin, isSecure }
+    const refusal = refusalOf(options.rules, source)
+    if (refusal !== undefined) {
+      sendText(response, 421, refusal)
+      return
+    }
+    const hasUsers = options.hasUsers()
+    if (changes.has(url.pathname)) {
+      const site = request.headers['sec-fetch-site'] as string | undefined
+      const message = changeRefusalOf(options.rules, { ...source, site, token, isReadOnly, hasUsers })
+      if (message !== undefined) {
+        sendJson(response, 403, { code: grpcStatus.permissionDenied, message })
+        return
+      }
+    }
+    const allowed = isReadOnly ? 'never' : hasUsers ? 'allowed' : 'no-users'
+    answer(options, allowed, url, request, response).catch((error: unknown) => sendError(response, error))
+  }
+}
+
+async function answer(
+  { calls, gateway, locks, report, topics }: PageOptions,
+  allowed: NonNullable<ClusterReport['changes']>,
+  { pathname, searchParams }: URL,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const apiPath = pathname.replace(/^\/page(?=\/v3\/)/, '')
+  if (gateway !== undefined && apiPath !== pathname && (readingCalls.has(apiPath) || changes.has(pathname))) {
+    gateway.handle(apiPath, request, response)
+    return
+  }
+  const token = request.headers.authorization
+  const method = changes.has(pathname) ? 'POST' : 'GET'
+  if (request.method !== method && (method === 'POST' || request.method !== 'HEAD')) {
+    response.setHeader('allow', method === 'POST' ? 'POST' : 'GET, HEAD')
+    sendText(response, 405, `only ${method === 'POST' ? 'POST is' : 'GET and HEAD are'} allowed`)
+  } else if (isPageFile(pathname)) await sendFile(pathname, request, response)
+  else if (pathname === '/page/status') {
+    const cluster = { ...(await report()), changes: allowed }
+    const isUser = await new VisitorCalls(calls, request.socket, token).checkUser().then(
+      () => true,
+      () => false,
+    )
+    sendJson(response, 200, isUser ? cluster : withoutAddresses(cluster))
+  } else if (/^\/page\/(?:topics|records|groups\/\w+)$/.test(pathname)) {
+    const source = topics()
+    if (source === undefined) throw new GrpcError(grpcStatus.notFound, noKafkaText)
+    sendJson(response, 200, await askKafka(source, pathname, searchParams, token))
+  } else if (gateway === undefined) {
+    const message = 'This server shows no keys, because it runs with --enable-grpc-gateway=false.'
+    sendJson(response, 404, { code: grpcStatus.notFound, message })
+  } else if (pathname === '/page/keys') {
+    const question = {
+      prefix: bytesOf(searchParams, 'prefix'),
+      from: bytesOf(searchParams, 'from'),
+      limit: Math.min(Math.max(Number(searchParams.get('limit')) || 100, 1), limitMax),
+    }
+    sendJson(response, 200, await readLevel(new VisitorCalls(calls, request.socket, token), question))
+  } else if (pathname === '/page/locks') {
+    const visitor = new VisitorCalls(calls, request.socket, token)
+    sendJson(response, 200, await locks.read(visitor, bytesOf(searchParams, 'prefix')))
+  } else sendText(response, 404, 'not found')
+}
+
+/** Whether the members work is for everybody, as at /health and /metrics. */
+function withoutAddresses(cluster: ClusterReport): ClusterReport {
+  const members = cluster.members.map((member) => ({ ...member, peerUrls: [], clientUrls: [] }))
+  return { ...cluster, members }
+}
+
+async function askKafka(
+  { connect, decompress }: TopicSource,
+  path: string,
+  query: URLSearchParams,
+  token: string | undefined,
+): Promise<unknown> {
+  const client = connect(token)
+  try {
+    if (path === '/page/topics') return await readTopics(client)
+    const group = query.get('group') ?? ''
+    const topic = query.get('topic') ?? ''
+    if (path === '/page/groups/move') {
+      await moveGroup(client, { group, topic, to: query.get('to') ?? '' })
+      return {}
+    }
+    if (path === '/page/groups/delete') {
+      await deleteGroup(client, group)
+      return {}
+    }
+    const numberOf = (name: string): number => Math.max(Math.floor(Number(query.get(name))) || 0, 0)
+    const question = {
+      topic,
+      partition: numberOf('partition'),
+      from: query.has('from') ? numberOf('from') : undefined,
+      limit: Math.min(numberOf('limit') || recordsDefault, limitMax),
+    }
+    return await readRecordsOf(client, question, decompress)
+  } finally {
+    client.close()
+  }
+}
+
+function bytesOf(query: URLSearchParams, name: string): Uint8Array {
+  return Buffer.from(query.get(name) ?? '', 'base64url')
+}
+
+/** Errors have the fields and the words of the JSON API, also those of the Kafka client. */
+function sendError(response: ServerResponse, error: unknown): void {
+  const known = error instanceof GrpcError ? error : { status: grpcStatus.internal, message: String(error) }
+  let { status, message } = known
+  if (isQuorateError(error)) message = error.message
+  if (isQuorateError(error, 'auth-failed')) {
+    status = grpcStatus.unauthenticated
+    message = 'invalid auth token'
+  } else if (isQuorateError(error, 'permission-denied')) {
+    status = grpcStatus.permissionDenied
+    message = 'permission denied'
+  }
+  if (response.headersSent) response.destroy()
+  else sendJson(response, 400, { code: status, message })
+}
+
+function sendText(response: ServerResponse, status: number, text: string): void {
+  response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' })
+  response.end(`${text}\n`)
+}
+
+function sendJson(response: ServerResponse, status: number, body: unknown): void {
+  const text = JSON.stringify(body)
+  response.writeHead(status, {
+    'cache-control': 'no-store',
+    'content-type': 'application/json',
+    'content-length': Buffer.byteLength(text),
+  })
+  response.end(text)
+}

@@ -1,0 +1,129 @@
+/**
+ * When a node is short of memory or disk space, and for whom. Each protocol meets the limit of the resource that it consumes
+ * before the others do, so it fails for its own users: Redis data fills the memory, and topics fill the disk. What is left
+ * then belongs to etcd clients, heartbeats and deletes, which never ask.
+ */
+import type { Shortage, Writer } from '../../base/io/index.ts'
+
+export type Shortages = Readonly<Record<Writer, Shortage | undefined>>
+
+/** Shares of the memory budget. */
+export const memoryLevels = {
+  /** V8 collects garbage before this level, so that the next ones count live data. */
+  collected: 0.7,
+  redisRefused: 0.75,
+  producersThrottled: 0.85,
+  producersRefused: 0.95,
+} as const
+
+/** Free disk space, as multiples of the reserve. */
+export const diskLevels = { producersThrottled: 1.25, producersRefused: 1, redisRefused: 0.5 } as const
+
+const mebibyte = 1024 * 1024
+export const diskReserveBytesMax: number = 1024 * mebibyte
+/** From this memory budget on, buffers have their usual limits. Together these are 2.25 GiB. */
+const largeMemoryBytes = 3072 * mebibyte
+const bufferBytesMin = 16 * mebibyte
+/** Buffers shrink by this factor while memory is short. Then they fit beside the data. */
+const bufferShrinkage = 5
+
+const throttled = (resource: Shortage['resource']): Shortage => ({ resource, isRefused: false })
+const refused = (resource: Shortage['resource']): Shortage => ({ resource, isRefused: true })
+
+/** `share` is the part of the memory budget that is in use. */
+export function memoryShortages(share: number): Shortages {
+  const slowed = share >= memoryLevels.producersThrottled ? throttled('memory') : undefined
+  return {
+    redis: share >= memoryLevels.redisRefused ? refused('memory') : undefined,
+    kafka: share >= memoryLevels.producersRefused ? refused('memory') : slowed,
+  }
+}
+
+export interface DiskSpace {
+  /** What the node may still write. */
+  readonly freeBytes: number
+  /** The part of that which producers may not use. */
+  readonly reserveBytes: number
+}
+
+export function diskShortages({ freeBytes, reserveBytes }: DiskSpace): Shortages {
+  const share = freeBytes / reserveBytes
+  const slowed = share < diskLevels.producersThrottled ? throttled('disk') : undefined
+  return {
+    redis: share < diskLevels.redisRefused ? refused('disk') : undefined,
+    kafka: share < diskLevels.producersRefused ? refused('disk') : slowed,
+  }
+}
+
+/**
+ * The log grows by whole segments, and only a new snapshot lets it shrink. So the reserve has room for both, but it never takes
+ * more than half of the capacity, which is what the node has plus what it may still write.
+ */
+export function diskReserveBytes(sizes: {
+  readonly capacityBytes: number
+  readonly segmentBytes: number
+  readonly snapshotBytes: number
+}): number {
+  const { capacityBytes, segmentBytes, snapshotBytes } = sizes
+  const forLog = Math.min(Math.max(capacityBytes / 8, 4 * segmentBytes), diskReserveBytesMax)
+  return Math.max(1, Math.floor(Math.min(forLog + snapshotBytes, capacityBytes / 2)))
+}
+
+/** Another member that answers, with the shortages that it has announced. */
+export interface Peer {
+  readonly isVoter: boolean
+  readonly shortages: Shortages
+}
+
+/**
+ * What this member refuses for the sake of others, who store all that it accepts. A member without memory would crash, so one is
+ * enough. A member with a full disk only falls behind, so that counts when the majority needs it.
+ */
+export function peerShortages(peers: readonly Peer[], voterCount: number): Shortages {
+  const forDisk = (writer: Writer): Shortage | undefined => {
+    const voters = peers.filter(({ isVoter }) => isVoter)
+    const withSpace = voters.filter(({ shortages }) => !isRefusal(shortages[writer], 'disk')).length
+    return withSpace < voters.length && 2 * (withSpace + 1) <= voterCount ? refused('disk') : undefined
+  }
+  const lacksMemory = peers.some(({ shortages }) => isRefusal(shortages.redis, 'memory'))
+  return { redis: lacksMemory ? refused('memory') : forDisk('redis'), kafka: forDisk('kafka') }
+}
+
+function isRefusal(shortage: Shortage | undefined, resource: Shortage['resource']): boolean {
+  return shortage?.isRefused === true && shortage.resource === resource
+}
+
+/** A refusal goes before throttling. Among equals, the first counts. */
+export function strictest(...all: readonly Shortages[]): Shortages {
+  const of = (writer: Writer): Shortage | undefined => {
+    const found = all.map((shortages) => shortages[writer])
+    return found.find((shortage) => shortage?.isRefused) ?? found.find((shortage) => shortage !== undefined)
+  }
+  return { redis: of('redis'), kafka: of('kafka') }
+}
+
+/** The refusals as the value of a gossip entry, such as `redis:memory,kafka:disk`. */
+export function encodeRefusals(shortages: Shortages): string {
+  return Object.entries(shortages)
+    .flatMap(([writer, shortage]) => (shortage?.isRefused ? [`${writer}:${shortage.resource}`] : []))
+    .join()
+}
+
+/** Ignores what it does not know, because a later version may announce more. */
+export function decodeRefusals(text: string): Shortages {
+  const parts = text.split(',')
+  const of = (writer: Writer): Shortage | undefined => {
+    const resource = (['memory', 'disk'] as const).find((name) => parts.includes(`${writer}:${name}`))
+    return resource && refused(resource)
+  }
+  return { redis: of('redis'), kafka: of('kafka') }
+}
+
+export function bufferBytesMax(
+  usualBytes: number,
+  memory: { readonly bytesMax: number; readonly share: number },
+): number {
+  const scaled = usualBytes * Math.min(1, memory.bytesMax / largeMemoryBytes)
+  const bytes = memory.share >= memoryLevels.redisRefused ? scaled / bufferShrinkage : scaled
+  return Math.floor(Math.max(bytes, Math.min(usualBytes, bufferBytesMin)))
+}

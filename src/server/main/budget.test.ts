@@ -1,0 +1,203 @@
+import assert from 'node:assert/strict'
+import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test from 'node:test'
+import { ManualTime } from '../../../test/support/etcd-api.ts'
+import type { KnownMember } from '../../cluster/liveness/index.ts'
+import { fittingSegmentBytes, MeasuredBudget } from './budget.ts'
+import { budgetConfigOf } from './budget-config.ts'
+import { diskReserveBytes } from './budget-rules.ts'
+import { createDiskGauge } from './disk-gauge.ts'
+import { parseFlags } from './flags.ts'
+
+const mebibyte = 1024 * 1024
+const gibibyte = 1024 * mebibyte
+
+/** Member 1 of three, with gauges that the test sets. Its disk reserve is 1 GiB. */
+class Member {
+  readonly time = new ManualTime()
+  readonly log: string[] = []
+  readonly told: string[] = []
+  readonly budget: MeasuredBudget
+  shortenings = 0
+  memoryShare = 0
+  garbageShare = 0
+  freeGibibytes = 100
+  peers: Pick<KnownMember, 'id' | 'status' | 'entries'>[] = []
+
+  constructor(bytesMax = 8 * gibibyte) {
+    this.budget = new MeasuredBudget({
+      time: this.time,
+      logger: { log: (_, event, fields) => this.log.push(`${event}: ${fields?.effect}`) },
+      disk: async () => ({ freeBytes: this.freeGibibytes * gibibyte, reserveBytes: gibibyte }),
+      memory: {
+        bytesMax,
+        measure: () => ({ usedBytes: 0, share: this.memoryShare + this.garbageShare }),
+        collect: async () => {
+          this.garbageShare = 0
+        },
+        stop: () => undefined,
+      },
+    })
+    void this.budget.start({
+      self: 1n,
+      shortenLog: () => this.shortenings++,
+      voters: () => [1n, 2n, 3n],
+      gossip: {
+        tell: (_, value) => this.told.push(value),
+        report: () => ({ coordinator: 1n, members: this.peers as KnownMember[] }),
+      },
+    })
+  }
+
+  /** What Redis writes and producers meet a second after the change. */
+  async after(change: Partial<Member>): Promise<string> {
+    Object.assign(this, change)
+    await this.time.advance(1_000)
+    const shortages = [this.budget.shortage('redis'), this.budget.shortage('kafka')]
+    return shortages
+      .map((s) => (s === undefined ? 'ok' : `${s.isRefused ? 'refused' : 'throttled'} ${s.resource}`))
+      .join(', ')
+  }
+}
+
+function peer(id: bigint, refuses: string, status: KnownMember['status'] = 'alive'): Member['peers'][number] {
+  return { id, status, entries: new Map([['refuses', refuses]]) }
+}
+
+test('as the memory fills, Redis writes are refused before producers notice anything', async () => {
+  const member = new Member()
+  assert.equal(await member.after({ memoryShare: 0.74 }), 'ok, ok')
+  assert.equal(await member.after({ memoryShare: 0.8 }), 'refused memory, ok')
+  assert.equal(await member.after({ memoryShare: 0.9 }), 'refused memory, throttled memory')
+  assert.equal(await member.after({ memoryShare: 1.5 }), 'refused memory, refused memory')
+  assert.equal(await member.after({ memoryShare: 0.1 }), 'ok, ok')
+  assert.deepEqual(member.told, ['redis:memory', 'redis:memory,kafka:memory', ''])
+})
+
+test('as the disk fills, producers are refused before Redis clients notice anything', async () => {
+  const member = new Member()
+  assert.equal(await member.after({ freeGibibytes: 1.3 }), 'ok, ok')
+  assert.equal(await member.after({ freeGibibytes: 1.2 }), 'ok, throttled disk')
+  assert.equal(await member.after({ freeGibibytes: 0.9 }), 'ok, refused disk')
+  assert.equal(await member.after({ freeGibibytes: 0.4, memoryShare: 0.9 }), 'refused memory, refused disk')
+  assert.equal(await member.after({ memoryShare: 0 }), 'refused disk, refused disk')
+})
+
+test('memory that deletes have freed counts again although nothing is allocated', async () => {
+  const member = new Member()
+  assert.equal(await member.after({ memoryShare: 0.8 }), 'refused memory, ok')
+  await member.after({ memoryShare: 0.1, garbageShare: 0.7 })
+  assert.equal(await member.after({}), 'ok, ok')
+})
+
+test('one member without memory stops Redis writes on the others, while it answers', async () => {
+  const member = new Member()
+  assert.equal(
+    await member.after({ peers: [peer(2n, ''), peer(9n, 'redis:memory,kafka:memory')] }),
+    'refused memory, ok',
+  )
+  assert.deepEqual(member.told, [], 'a member announces only its own shortage')
+  assert.equal(await member.after({ peers: [peer(2n, ''), peer(9n, 'redis:memory', 'failed')] }), 'ok, ok')
+})
+
+test('the disk of another member stops producers only if the majority needs that member', async () => {
+  const member = new Member()
+  const short = peer(3n, 'kafka:disk,later:thing')
+  assert.equal(await member.after({ peers: [peer(2n, ''), short] }), 'ok, ok')
+  assert.equal(await member.after({ peers: [peer(2n, '', 'failed'), short] }), 'ok, refused disk')
+  assert.equal(await member.after({ peers: [peer(2n, 'kafka:disk'), short] }), 'ok, refused disk')
+  assert.equal(await member.after({ peers: [peer(2n, '', 'failed'), peer(3n, '', 'failed')] }), 'ok, ok')
+})
+
+test('a shortage that comes and goes has one line in the log, and one when it is over', async () => {
+  const member = new Member()
+  for (const memoryShare of [0.8, 0.7, 0.8, 0.7]) await member.after({ memoryShare })
+  await member.time.advance(10_000)
+  assert.deepEqual(member.log, [
+    'memory-short: redis writes are refused',
+    'shortage-over: redis writes are refused',
+  ])
+})
+
+test('buffers shrink with a small budget and while memory is short, but not below 16 MiB', async () => {
+  const limits = async (bytesMax: number, memoryShare: number): Promise<number[]> => {
+    const member = new Member(bytesMax)
+    await member.after({ memoryShare })
+    return [480, 1].map((usual) => member.budget.bufferBytesMax(usual * mebibyte) / mebibyte)
+  }
+  assert.deepEqual(await limits(8 * gibibyte, 0.5), [480, 1])
+  assert.deepEqual(await limits(8 * gibibyte, 0.8), [96, 1])
+  assert.deepEqual(await limits(1.5 * gibibyte, 0.5), [240, 1])
+  assert.deepEqual(await limits(128 * mebibyte, 0.8), [16, 1])
+})
+
+test('the disk reserve holds four segments and a snapshot, and at most half of the capacity', () => {
+  const reserve = (capacity: number, snapshot: number): number =>
+    diskReserveBytes({
+      capacityBytes: capacity * mebibyte,
+      segmentBytes: 64 * mebibyte,
+      snapshotBytes: snapshot * mebibyte,
+    }) / mebibyte
+  assert.deepEqual(
+    [reserve(200, 0), reserve(1_000, 0), reserve(4_000, 0), reserve(1e6, 0)],
+    [100, 256, 500, 1_024],
+  )
+  assert.deepEqual([reserve(1e6, 3_000), reserve(4_000, 3_000)], [4_024, 2_000])
+})
+
+test('the free space is that of the file system, or the rest of the disk budget', async (t) => {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'quorate-test-'))
+  t.after(() => rmSync(dataDirectory, { recursive: true }))
+  for (const [name, size] of [
+    ['snapshots', 10],
+    ['wal', 90],
+  ] as const) {
+    mkdirSync(join(dataDirectory, name))
+    writeFileSync(join(dataDirectory, name, 'file'), '')
+    truncateSync(join(dataDirectory, name, 'file'), size * mebibyte)
+  }
+  const measure = async (volume: number, budget: number): Promise<number[]> => {
+    const config = { dataDirectory, diskBudgetBytes: budget * mebibyte, segmentBytesMax: mebibyte }
+    const disk = { freeBytes: async () => volume * mebibyte }
+    const space = await createDiskGauge(config, { disk, time: new ManualTime() })()
+    return Object.values(space ?? {}).map((bytes) => bytes / mebibyte)
+  }
+  assert.deepEqual(await measure(700, Number.POSITIVE_INFINITY), [700, 110])
+  assert.deepEqual(await measure(1e6, 160), [60, 30])
+  assert.deepEqual(await measure(1e6, 80), [0, 20])
+})
+
+test('a budget is a size with a unit, and that of memory can be a part of the machine', () => {
+  const read = (...args: string[]): number[] =>
+    Object.values(budgetConfigOf(parseFlags(args, {}), 8 * gibibyte))
+  assert.deepEqual(read(), [6 * gibibyte, Number.POSITIVE_INFINITY])
+  assert.deepEqual(read('--memory-budget=12.5%', '--disk-budget=0'), [gibibyte, Number.POSITIVE_INFINITY])
+  assert.deepEqual(read('--memory-budget=512Mi', '--disk-budget=1.5 gb'), [512 * mebibyte, 1.5e9])
+  assert.deepEqual(read('--memory-budget=200000000', '--disk-budget=2GiB'), [2e8, 2 * gibibyte])
+  for (const wrong of ['memory-budget=512', 'memory-budget=120%', 'memory-budget=', 'disk-budget=50%']) {
+    assert.throws(() => read(`--${wrong}`), { code: 'flag-invalid', message: /at least 128MiB/ })
+  }
+})
+
+test('while producers are refused for the disk, the log is shortened now and then', async () => {
+  const member = new Member()
+  await member.after({ freeGibibytes: 1.1 })
+  assert.equal(member.shortenings, 0)
+  await member.after({ freeGibibytes: 0.9 })
+  assert.equal(member.shortenings, 1)
+  await member.time.advance(2_000)
+  assert.equal(member.shortenings, 2)
+})
+
+test('only a very small disk gets smaller log segments', () => {
+  const fitting = (capacityBytes: number, segmentBytes = 64 * mebibyte): number => {
+    const reserveBytes = diskReserveBytes({ capacityBytes, segmentBytes, snapshotBytes: 0 })
+    return fittingSegmentBytes(segmentBytes, { freeBytes: capacityBytes, reserveBytes }) / mebibyte
+  }
+  assert.deepEqual(
+    [fitting(200 * mebibyte), fitting(gibibyte), fitting(100 * gibibyte, gibibyte)],
+    [25, 64, 1_024],
+  )
+})

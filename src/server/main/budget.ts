@@ -1,0 +1,209 @@
+import type { Logger, NodeBudget, Shortage, Time, Timer, Writer } from '../../base/io/index.ts'
+import type { NodeId } from '../../base/util/index.ts'
+import type { GossipMember } from '../../cluster/liveness/index.ts'
+import {
+  bufferBytesMax,
+  type DiskSpace,
+  decodeRefusals,
+  diskLevels,
+  diskReserveBytesMax,
+  diskShortages,
+  encodeRefusals,
+  memoryShortages,
+  peerShortages,
+  type Shortages,
+  strictest,
+} from './budget-rules.ts'
+import type { DiskGauge } from './disk-gauge.ts'
+import type { MemoryGauge, MemoryUse } from './memory-gauge.ts'
+
+export interface MeasuredBudgetOptions {
+  readonly memory: MemoryGauge
+  readonly disk: DiskGauge
+  readonly time: Time
+  readonly logger: Logger
+}
+
+/** The other members store what this one accepts. */
+export interface BudgetCluster {
+  readonly gossip: Pick<GossipMember, 'tell' | 'report'>
+  readonly self: NodeId
+  voters(): readonly NodeId[]
+  /** Frees what it can of the write-ahead log. */
+  shortenLog(): void
+}
+
+export interface BudgetStatus {
+  readonly memory: { readonly usedBytes: number; readonly bytesMax: number; readonly share: number }
+  /** Undefined if the disk does not tell. */
+  readonly disk: DiskSpace | undefined
+  readonly shortages: Shortages
+}
+
+/** A question about the budget measures the memory again after this time. */
+const memoryReuseMs = 5
+/** Nothing fills a disk faster than this, so the next check comes before the next level. */
+const diskBytesPerMsMax = 2 * 1024 * 1024
+const checkMs = { min: 25, max: 500 }
+/** While memory is short, garbage is collected at this interval, or at a multiple of the time that it took. */
+const collection = { pauseMsMin: 1_000, pauseFactor: 10, pauseMsMax: 20_000 }
+/** A shortage at its level comes and goes with each write. The log takes it for over when it stays away this long. */
+const calmMs = 10_000
+/** While producers are refused for the disk, the log is shortened at this interval. */
+const shortenMs = 2_000
+const mebibyte = 1024 * 1024
+const gossipKey = 'refuses'
+const noShortages: Shortages = { redis: undefined, kafka: undefined }
+
+/** The budget of a running node: it applies `budget-rules` to measurements, and to what the other members announce. */
+export class MeasuredBudget implements NodeBudget {
+  readonly memoryBytesMax: number
+  readonly #options: MeasuredBudgetOptions
+  #cluster: BudgetCluster | undefined
+  #memory: MemoryUse = { usedBytes: 0, share: 0 }
+  #memoryMs = Number.NEGATIVE_INFINITY
+  #disk: DiskSpace | undefined
+  #ofDisk = noShortages
+  #ofPeers = noShortages
+  #shortages = noShortages
+  #announced = ''
+  /** When each shortage that the log has reported was last seen. */
+  readonly #logged = new Map<string, number>()
+  #nextCollectionMs = 0
+  #nextShorteningMs = 0
+  #timer: Timer | undefined
+  #isStopped = false
+
+  constructor(options: MeasuredBudgetOptions) {
+    this.#options = options
+    this.memoryBytesMax = options.memory.bytesMax
+  }
+
+  /** Resolves after the first measurement, so that no write is accepted without one. */
+  async start(cluster: BudgetCluster): Promise<void> {
+    this.#cluster = cluster
+    await this.#check()
+  }
+
+  shortage(writer: Writer): Shortage | undefined {
+    this.#measureMemory()
+    return this.#shortages[writer]
+  }
+
+  bufferBytesMax(usualBytes: number): number {
+    this.#measureMemory()
+    return bufferBytesMax(usualBytes, { bytesMax: this.memoryBytesMax, share: this.#memory.share })
+  }
+
+  status(): BudgetStatus {
+    this.#measureMemory()
+    const memory = { ...this.#memory, bytesMax: this.memoryBytesMax }
+    return { memory, disk: this.#disk, shortages: this.#shortages }
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+    this.#options.memory.stop()
+  }
+
+  #measureMemory(): void {
+    const nowMs = this.#options.time.monotonicMs()
+    if (nowMs - this.#memoryMs < memoryReuseMs || this.#isStopped) return
+    this.#memoryMs = nowMs
+    this.#memory = this.#options.memory.measure()
+    const ofMemory = memoryShortages(this.#memory.share)
+    this.#shortages = strictest(ofMemory, this.#ofDisk, this.#ofPeers)
+    if (ofMemory.redis !== undefined && nowMs >= this.#nextCollectionMs) void this.#collect(nowMs)
+  }
+
+  async #collect(startMs: number): Promise<void> {
+    this.#nextCollectionMs = Number.POSITIVE_INFINITY
+    await this.#options.memory.collect()
+    const endMs = this.#options.time.monotonicMs()
+    const { pauseMsMin, pauseFactor, pauseMsMax } = collection
+    this.#nextCollectionMs =
+      endMs + Math.min(Math.max(pauseMsMin, pauseFactor * (endMs - startMs)), pauseMsMax)
+  }
+
+  async #check(): Promise<void> {
+    const disk = await this.#options.disk()
+    if (this.#isStopped) return
+    this.#disk = disk
+    this.#ofDisk = disk === undefined ? noShortages : diskShortages(disk)
+    this.#shortenLog()
+    this.#ofPeers = this.#readPeers()
+    this.#memoryMs = Number.NEGATIVE_INFINITY
+    this.#measureMemory()
+    const own = strictest(memoryShortages(this.#memory.share), this.#ofDisk)
+    this.#announce(encodeRefusals(own))
+    this.#log(own)
+    this.#timer = this.#options.time.startTimer(delayMsFor(disk), () => void this.#check())
+  }
+
+  /** Only writes lead to snapshots, so without this the log alone could keep producers refused for ever. */
+  #shortenLog(): void {
+    const nowMs = this.#options.time.monotonicMs()
+    if (this.#ofDisk.kafka?.isRefused !== true || nowMs < this.#nextShorteningMs) return
+    this.#nextShorteningMs = nowMs + shortenMs
+    this.#cluster?.shortenLog()
+  }
+
+  #readPeers(): Shortages {
+    if (this.#cluster === undefined) return noShortages
+    const { gossip, self } = this.#cluster
+    const voters = this.#cluster.voters()
+    const peers = gossip
+      .report()
+      .members.filter(({ id, status }) => id !== self && (status === 'alive' || status === 'suspected'))
+      .map(({ id, entries }) => ({
+        isVoter: voters.includes(id),
+        shortages: decodeRefusals(entries.get(gossipKey) ?? ''),
+      }))
+    return peerShortages(peers, voters.length)
+  }
+
+  #announce(refusals: string): void {
+    if (refusals !== this.#announced) this.#cluster?.gossip.tell(gossipKey, refusals)
+    this.#announced = refusals
+  }
+
+  #log(own: Shortages): void {
+    const { logger, time } = this.#options
+    const nowMs = time.monotonicMs()
+    for (const writer of ['redis', 'kafka'] as const) {
+      const shortage = this.#shortages[writer]
+      if (shortage === undefined) continue
+      const effect = `${writer} writes are ${shortage.isRefused ? 'refused' : 'throttled'}`
+      if (!this.#logged.has(effect)) {
+        const member = own[writer]?.isRefused === shortage.isRefused ? 'this' : 'another'
+        const sizes =
+          shortage.resource === 'disk' ? this.#disk : { ...this.#memory, bytesMax: this.memoryBytesMax }
+        logger.log('warn', `${shortage.resource}-short`, { effect, member, ...(member === 'this' && sizes) })
+      }
+      this.#logged.set(effect, nowMs)
+    }
+    for (const [effect, seenMs] of this.#logged) {
+      if (nowMs - seenMs < calmMs) continue
+      this.#logged.delete(effect)
+      logger.log('info', 'shortage-over', { effect })
+    }
+  }
+}
+
+/**
+ * The size of log segments on this disk. The log always has up to two, and on a very small disk they alone would leave less than
+ * the reserve. Four fit into the reserve of any other disk.
+ */
+export function fittingSegmentBytes(wantedBytes: number, disk: DiskSpace | undefined): number {
+  if (disk === undefined || disk.reserveBytes >= diskReserveBytesMax) return wantedBytes
+  return Math.min(wantedBytes, Math.max(Math.floor(disk.reserveBytes / 4 / mebibyte), 1) * mebibyte)
+}
+
+function delayMsFor(disk: DiskSpace | undefined): number {
+  if (disk === undefined) return checkMs.max
+  const { freeBytes, reserveBytes } = disk
+  // Once producers are refused, only the slower writers are left.
+  if (freeBytes < diskLevels.producersRefused * reserveBytes) return 4 * checkMs.min
+  return Math.min(Math.max((freeBytes - reserveBytes) / diskBytesPerMsMax, checkMs.min), checkMs.max)
+}

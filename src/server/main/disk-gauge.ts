@@ -1,0 +1,75 @@
+import { readdir, stat } from 'node:fs/promises'
+import type { Disk, Time } from '../../base/io/index.ts'
+import { type DiskSpace, diskReserveBytes, diskReserveBytesMax } from './budget-rules.ts'
+import type { ServerConfig } from './config.ts'
+
+/** Resolves with undefined if the disk does not tell. Its writes then report what is wrong. */
+export type DiskGauge = () => Promise<DiskSpace | undefined>
+
+/** The size of a directory is reused this long while the disk has ample space. */
+const ampleReuseMs = 10_000
+/** In any case it is reused this many times as long as it took to measure. */
+const reuseFactor = 10
+
+/** Measures what the node may still write: the free space of the file system, or the rest of `--disk-budget` if that is less. */
+export function createDiskGauge(
+  config: Pick<ServerConfig, 'dataDirectory' | 'diskBudgetBytes' | 'segmentBytesMax'>,
+  { disk, time }: { readonly disk: Pick<Disk, 'freeBytes'>; readonly time: Pick<Time, 'monotonicMs'> },
+): DiskGauge {
+  const { dataDirectory, diskBudgetBytes, segmentBytesMax: segmentBytes } = config
+  const snapshots = new DirectorySize(`${dataDirectory}/snapshots`, time)
+  const everything = new DirectorySize(dataDirectory, time)
+  return async () => {
+    const volumeBytes = await disk.freeBytes(dataDirectory).catch(() => undefined)
+    if (volumeBytes === undefined) return undefined
+    const { largestBytes: snapshotBytes } = await snapshots.read(ampleReuseMs)
+    // Far from any limit, the reserve hardly matters. That saves a walk over the files of all partitions.
+    const isAmple =
+      diskBudgetBytes === Number.POSITIVE_INFINITY && volumeBytes > 2 * (diskReserveBytesMax + snapshotBytes)
+    const usedBytes = isAmple ? 0 : (await everything.read(0)).totalBytes
+    const freeBytes = Math.max(0, Math.min(volumeBytes, diskBudgetBytes - usedBytes))
+    const capacityBytes = Math.min(volumeBytes + usedBytes, diskBudgetBytes)
+    return { freeBytes, reserveBytes: diskReserveBytes({ capacityBytes, segmentBytes, snapshotBytes }) }
+  }
+}
+
+interface Sizes {
+  totalBytes: number
+  largestBytes: number
+}
+
+class DirectorySize {
+  readonly #path: string
+  readonly #time: Pick<Time, 'monotonicMs'>
+  #last: { readonly sizes: Sizes; readonly endMs: number; readonly tookMs: number } | undefined
+
+  constructor(path: string, time: Pick<Time, 'monotonicMs'>) {
+    this.#path = path
+    this.#time = time
+  }
+
+  async read(reuseMs: number): Promise<Sizes> {
+    const startMs = this.#time.monotonicMs()
+    const last = this.#last
+    if (last !== undefined && startMs - last.endMs < Math.max(reuseMs, reuseFactor * last.tookMs))
+      return last.sizes
+    const sizes = { totalBytes: 0, largestBytes: 0 }
+    await addFiles(this.#path, sizes)
+    const endMs = this.#time.monotonicMs()
+    this.#last = { sizes, endMs, tookMs: endMs - startMs }
+    return sizes
+  }
+}
+
+/** Files come and go meanwhile, and a node in memory has no directory. So what cannot be read counts as empty. */
+async function addFiles(directory: string, sizes: Sizes): Promise<void> {
+  for (const item of await readdir(directory, { withFileTypes: true }).catch(() => [])) {
+    const path = `${directory}/${item.name}`
+    if (item.isDirectory()) await addFiles(path, sizes)
+    else {
+      const bytes = (await stat(path).catch(() => undefined))?.size ?? 0
+      sizes.totalBytes += bytes
+      sizes.largestBytes = Math.max(sizes.largestBytes, bytes)
+    }
+  }
+}

@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { freePorts } from '../../../test/support/ports.ts'
+import { silentLogger } from '../../base/io/index.ts'
+import { createMemoryDisk } from '../../base/platform/index.ts'
+import { SeededRandom } from '../../base/util/index.ts'
+import { createMemoryBackend } from '../../replication/tables/index.ts'
+import { configFromFlags, createEnvironment, parseFlags, startServer } from './index.ts'
+
+test('the API as JSON is only on the URLs for clients and for HTTP, and the one for browsers takes no changes', async () => {
+  const ports = await freePorts(5)
+  const [client, http, metrics, peer, web] = ports.map((port) => `http://127.0.0.1:${port}`)
+  const flags = [
+    ...['--data-dir', 'memory', '--listen-client-urls', `${client}`, '--listen-client-http-urls', `${http}`],
+    ...['--listen-metrics-urls', `${metrics}`, '--listen-peer-urls', `${peer}`, '--listen-kafka-urls', ''],
+    ...['--listen-web-urls', `${web}`],
+  ]
+  const config = configFromFlags(parseFlags(flags, {}))
+  const server = await startServer(
+    config,
+    { failed: (error) => assert.fail(String(error)) },
+    {
+      ...createEnvironment(config),
+      logger: silentLogger,
+      disk: createMemoryDisk(),
+      lock: async () => ({ release: () => Promise.resolve() }),
+      openBackend: async () => {
+        const schedule = (finish: () => void): Promise<void> => Promise.resolve().then(finish)
+        return createMemoryBackend({ schedule, random: new SeededRandom(0) })
+      },
+    },
+  )
+  try {
+    const statuses: unknown[] = []
+    for (const url of [client, http, metrics, web]) {
+      const answer = await fetch(`${url}/v3/maintenance/status`, { method: 'POST' })
+      statuses.push([
+        answer.status,
+        (await fetch(`${url}/status`)).status,
+        (await fetch(`${url}/page/status`)).status,
+      ])
+    }
+    assert.deepEqual(statuses, [
+      [200, 404, 200],
+      [200, 404, 200],
+      [405, 200, 404],
+      [404, 404, 200],
+    ])
+    const post = (url: string, body: unknown, headers = {}): Promise<Response> =>
+      fetch(url, { method: 'POST', body: JSON.stringify(body), headers })
+    const root = { name: 'root', password: 'secret' }
+    await post(`${client}/v3/auth/user/add`, root)
+    await post(`${client}/v3/auth/user/grant`, { user: 'root', role: 'root' })
+    await post(`${client}/v3/auth/enable`, {})
+    const { token } = (await (await post(`${web}/page/v3/auth/authenticate`, root)).json()) as {
+      token: string
+    }
+    const put = { success: [{ request_put: { key: 'YQ==' } }] }
+    const changes = [client, http, web].map(async (url) => {
+      const answer = await post(`${url}/page/v3/kv/txn`, put, { authorization: token, origin: url })
+      return answer.status
+    })
+    assert.deepEqual(await Promise.all(changes), [200, 200, 403])
+  } finally {
+    await server.stop()
+  }
+})

@@ -1,0 +1,131 @@
+import type { Time, Timer } from '../../base/io/index.ts'
+import { emptyBytes, type NodeId } from '../../base/util/index.ts'
+import { type Applied, type ConsistentCore, plainRange } from '../../etcd/mvcc/index.ts'
+import { type Alarm, alarmsOfProblems, ClusterAlarms, toGrpcError } from '../../etcd/server/index.ts'
+import { HealthState } from '../../net/grpc/index.ts'
+import type { Group } from '../../replication/groups/index.ts'
+import { type Condition, conditionOf } from './condition.ts'
+import type { ProbedMember } from './probes.ts'
+import type { StoreQuota } from './store-quota.ts'
+
+const readTimeoutMs = 2_000
+/** How often to poll for changes without an event: the alarms of other members, and whether the state is readable. */
+const refreshMs = 500
+/** A member retries a full disk at least every second. The rest is time for the other members to learn the result. */
+const settleMs = 2_000
+
+/** Reads a single key, which normally does not exist. Its only purpose is to find out whether reads work. */
+const probeRange = { ...plainRange({ key: Uint8Array.of(0), rangeEnd: emptyBytes }), keysOnly: true }
+
+export interface MemberHealthOptions {
+  readonly group: Group<Applied>
+  readonly core: Pick<ConsistentCore, 'range'>
+  readonly time: Time
+  readonly quota: StoreQuota
+  /** Records how long the leader took to answer. */
+  roundTrip(leader: NodeId, seconds: number): void
+}
+
+/** The health of this member for HTTP probes, alarms and gRPC health checks. Queries do not change it. */
+export class MemberHealth implements ProbedMember {
+  /**
+   * State of grpc.health.v1 for the service "". A supervisor may restart a process that is not serving. So a lost quorum does
+   * not count as "not serving": a restart would only delay recovery. A learner is "not serving"; in etcd a learner rejects this
+   * check.
+   */
+  readonly grpc: HealthState = new HealthState()
+  readonly alarms: ClusterAlarms
+  isRedisLoading: () => boolean = () => false
+  readonly #options: MemberHealthOptions
+  #isServing = false
+  #timer: Timer | undefined
+  #pendingRead: Promise<string | undefined> | undefined
+
+  constructor(options: MemberHealthOptions) {
+    this.#options = options
+    const { group, time } = options
+    this.alarms = new ClusterAlarms({ group, time, own: () => this.#ownAlarms() })
+    this.grpc.set('', 'not-serving')
+    this.#refresh()
+  }
+
+  /** Called when clients can connect. */
+  serve(): void {
+    this.#isServing = true
+    this.#updateGrpc()
+  }
+
+  /** Called before the listeners close, so that clients that watch the health can switch to another member. */
+  stop(): void {
+    this.#isServing = false
+    this.#timer?.cancel()
+    this.grpc.close()
+  }
+
+  condition(): Condition {
+    const { group } = this.#options
+    return conditionOf(group.status(), group.members(), this.alarms.list(), group.nodeId)
+  }
+
+  checkSerializableRead(): string | undefined {
+    if (!this.#isServing) return 'the server is starting or stopping'
+    try {
+      this.#options.core.range(probeRange).next()
+      return undefined
+    } catch (error) {
+      return toGrpcError(error, 'read').message
+    }
+  }
+
+  /** Concurrent calls share one read. */
+  checkLinearizableRead(): Promise<string | undefined> {
+    this.#pendingRead ??= this.#readLinearizable().finally(() => {
+      this.#pendingRead = undefined
+    })
+    return this.#pendingRead
+  }
+
+  /** Resolves when no alarm is left, or after a time in which every alarm without a cause has ended. */
+  async settleAlarms(): Promise<void> {
+    const { group, quota } = this.#options
+    const hasNoAlarm = (): boolean => {
+      quota.measure()
+      return this.alarms.list().length === 0
+    }
+    await group.waitApplied(hasNoAlarm, { timeoutMs: settleMs }).catch(() => undefined)
+  }
+
+  async #readLinearizable(): Promise<string | undefined> {
+    const failure = this.checkSerializableRead()
+    if (failure !== undefined) return failure
+    return this.#options.group.readBarrier({ timeoutMs: readTimeoutMs }).then(
+      () => undefined,
+      (error: unknown) => toGrpcError(error, 'read').message,
+    )
+  }
+
+  #ownAlarms(): readonly Alarm['kind'][] {
+    const { group, quota } = this.#options
+    const alarms = alarmsOfProblems(group.status().problems)
+    return quota.isExceeded && !alarms.includes('noSpace') ? ['noSpace', ...alarms] : alarms
+  }
+
+  #refresh(): void {
+    this.#options.quota.measure()
+    this.#updateGrpc()
+    void this.#exchangeAlarms()
+    this.#timer = this.#options.time.startTimer(refreshMs, () => this.#refresh())
+  }
+
+  async #exchangeAlarms(): Promise<void> {
+    const { group, time, roundTrip } = this.#options
+    const { leader } = group
+    const startedMs = time.monotonicMs()
+    if (await this.alarms.exchange(refreshMs)) roundTrip(leader, (time.monotonicMs() - startedMs) / 1_000)
+  }
+
+  #updateGrpc(): void {
+    const isServing = this.checkSerializableRead() === undefined && !this.#options.group.isLearner
+    this.grpc.set('', isServing ? 'serving' : 'not-serving')
+  }
+}

@@ -1,0 +1,112 @@
+import { statfs } from 'node:fs/promises'
+import type { Time } from '../../base/io/index.ts'
+import { formatId, isQuorateError, type NodeId } from '../../base/util/index.ts'
+import { type Group, type Member, questionKinds } from '../../replication/groups/index.ts'
+import type { ClusterReport, MemberReport, ReportedMember } from '../console/index.ts'
+import type { ServerMonitor } from './monitor.ts'
+
+export interface MemberReportsOptions {
+  readonly group: Pick<Group<unknown>, 'nodeId' | 'clusterId' | 'members' | 'askReplica'>
+  readonly monitor: Pick<ServerMonitor, 'status' | 'keyCount'>
+  readonly time: Pick<Time, 'monotonicMs'>
+  readonly dataDirectory: string
+}
+
+const version = 1
+const reportQuestion = Uint8Array.of(version, questionKinds.report)
+/** A member without an answer by then is shown as unreachable. */
+const answerMsMax = 900
+/** All open pages share an answer of this age. */
+const shareMs = 500
+
+/**
+ * What all members say about themselves, for the page. Members are asked only when somebody looks. Example of the question in
+ * docs/formats/report-question.md.
+ *
+ *   question  u8 version = 1 | u8 kind = 4
+ *   answer    a MemberReport as JSON
+ */
+export class MemberReports {
+  readonly #options: MemberReportsOptions
+  #latest: { readonly startedMs: number; readonly report: Promise<ClusterReport> } | undefined
+
+  constructor(options: MemberReportsOptions) {
+    this.#options = options
+  }
+
+  /** Answers the question of another member. */
+  async answer(): Promise<Uint8Array> {
+    return new TextEncoder().encode(JSON.stringify(await this.#own()))
+  }
+
+  read(): Promise<ClusterReport> {
+    const nowMs = this.#options.time.monotonicMs()
+    if (this.#latest === undefined || nowMs - this.#latest.startedMs > shareMs) {
+      this.#latest = { startedMs: nowMs, report: this.#readAll() }
+    }
+    return this.#latest.report
+  }
+
+  async #readAll(): Promise<ClusterReport> {
+    const { group } = this.#options
+    return {
+      clusterId: formatId(group.clusterId),
+      memberId: formatId(group.nodeId),
+      members: await Promise.all(group.members().map((member) => this.#describe(member))),
+    }
+  }
+
+  async #describe({ id, name, peerUrls, clientUrls, isLearner }: Member): Promise<ReportedMember> {
+    const known = { id: formatId(id), name, peerUrls, clientUrls, isLearner }
+    try {
+      return { ...known, report: id === this.#options.group.nodeId ? await this.#own() : await this.#ask(id) }
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      const isSilent = isQuorateError(
+        error,
+        'no-leader',
+        'timeout',
+        'overloaded',
+        'leader-changed',
+        'stopped',
+      )
+      return { ...known, silence: isSilent ? 'unreachable' : 'old' }
+    }
+  }
+
+  async #ask(id: NodeId): Promise<MemberReport> {
+    const answer = await this.#options.group.askReplica(id, reportQuestion, { timeoutMs: answerMsMax })
+    return JSON.parse(new TextDecoder().decode(answer))
+  }
+
+  async #own(): Promise<MemberReport> {
+    const { monitor, dataDirectory, group } = this.#options
+    const { group: raft, core, store, log, alarms, loopLagMs, memory, uptimeSeconds } = monitor.status()
+    const keys = monitor.keyCount()
+    // A member in memory has no such directory.
+    const volume = await statfs(dataDirectory).catch(() => undefined)
+    return {
+      role: raft.role,
+      term: raft.term,
+      leader: formatId(raft.leader),
+      lastIndex: raft.lastIndex,
+      durableIndex: raft.durableIndex,
+      commitIndex: raft.commitIndex,
+      appliedIndex: raft.appliedIndex,
+      revision: core.revision,
+      ...(keys !== undefined && { keys }),
+      leases: core.leases,
+      watchers: core.watchers,
+      store,
+      ...(volume && {
+        disk: { free: volume.bavail * volume.bsize, total: volume.blocks * volume.bsize },
+      }),
+      logWrites: { count: log.durableWrites, sumMs: log.writeTimes.sumMs },
+      loopLagMs: loopLagMs.max,
+      memoryBytes: memory.residentBytes,
+      uptimeSeconds,
+      problems: raft.problems,
+      alarms: alarms.filter(({ memberId }) => memberId === group.nodeId).map(({ kind }) => kind),
+    }
+  }
+}

@@ -1,0 +1,33 @@
+import type { Address, Network } from '../../base/io/index.ts'
+import type { TopicBroker } from '../../kafka/broker/index.ts'
+import { isWildcard } from './advertised-urls.ts'
+import type { ServerConfig } from './config.ts'
+
+/** How a Kafka client in this process reaches the server that listens at `listening`. */
+export function ownBroker(
+  config: Pick<ServerConfig, 'advertisedKafka'>,
+  network: Network,
+  broker: TopicBroker,
+  listening: Address,
+): { readonly network: Network; readonly brokers: readonly Address[] } {
+  const loopback = listening.host === '::' ? '::1' : '127.0.0.1'
+  const own = {
+    ...(isWildcard(listening) ? { ...listening, host: loopback } : listening),
+    // The certificate is for clients on other machines, too.
+    certificateHost: config.advertisedKafka?.host ?? listening.host,
+  }
+  return { network: withShortCut(network, broker, own), brokers: [own] }
+}
+
+/** The address for clients on other machines may not work on this one, for example in a container. */
+function withShortCut(network: Network, broker: TopicBroker, own: Address): Network {
+  return {
+    listen: (address, onConnection) => network.listen(address, onConnection),
+    connect(address, timeoutMs) {
+      const isOwn = [own, broker.address].some(
+        (each) => each?.host === address.host && each.port === address.port,
+      )
+      return network.connect(isOwn ? own : address, timeoutMs)
+    },
+  }
+}

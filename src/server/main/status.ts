@@ -1,0 +1,41 @@
+import type { Alarm, MembersView } from '../../etcd/server/index.ts'
+import type { GroupStatus } from '../../replication/groups/index.ts'
+import type { LogGauges } from '../../replication/wal/index.ts'
+import type { BudgetStatus } from './budget.ts'
+import type { LoopLag } from './loop-lag.ts'
+import type { TopicCounts } from './topic-measures.ts'
+
+/** The content of `/status`. `/metrics` is derived from it, too. */
+export interface ServerStatus {
+  readonly name: string
+  readonly clusterId: bigint
+  readonly memberId: bigint
+  readonly version: string
+  readonly group: GroupStatus
+  /** The alarms of all members that this member knows of. */
+  readonly alarms: readonly Alarm[]
+  /** Commands that this member proposed since its start and that were not confirmed. */
+  readonly failedProposals: number
+  readonly log: LogGauges
+  /** In bytes. `quota` 0: no quota. */
+  readonly store: { readonly total: number; readonly used: number; readonly quota: number }
+  readonly core: {
+    readonly revision: number
+    readonly compactRevision: number
+    readonly leases: number
+    readonly sessions: number
+    readonly watchers: number
+    readonly watchStreams: number
+    readonly rangeCacheBytes: number
+  }
+  readonly topics: TopicCounts
+  /** Undefined if this member serves no Redis clients. */
+  readonly redis?: { readonly connections: number; readonly keys: number }
+  /** Event loop lag in milliseconds over the last 30 to 60 seconds. */
+  readonly loopLagMs: LoopLag
+  readonly memory: { readonly residentBytes: number; readonly heapUsedBytes: number }
+  readonly budget: BudgetStatus
+  readonly uptimeSeconds: number
+  /** How this member sees all others. */
+  readonly members: MembersView
+}

@@ -1,0 +1,71 @@
+import { QuorateError } from '../../base/util/index.ts'
+
+export interface MeasuredStore {
+  readonly revision: number
+  readonly compactRevision: number
+  /** Bytes in use on disk, plus changes that are not written yet. Free pages do not count. */
+  usedBytes(): number
+}
+
+/**
+ * Limits the size of the store (`--quota-backend-bytes`). A write that would exceed the quota fails. After that, every write that
+ * adds data fails until there is space for the first one again. A compaction frees space, and no alarm has to be disarmed. Only
+ * used pages count, because the store fills its free pages before it grows.
+ *
+ * One exception avoids a deadlock. Data that the newest change replaced can be removed only by a compaction at a later revision.
+ * So when everything up to the newest revision is compacted, one write is accepted although the store is full.
+ */
+export class StoreQuota {
+  /** In bytes; 0: no quota. */
+  readonly bytes: number
+  readonly #store: MeasuredStore
+  /** The size at the last measurement, plus all reservations since. */
+  #usedBytes = 0
+  /** Size of the largest rejected write; 0 when there is space for it again. */
+  #rejectedBytes = 0
+  /** The revision at which the last exception was granted. */
+  #exceptionRevision = 0
+
+  constructor(bytes: number, store: MeasuredStore) {
+    this.bytes = bytes
+    this.#store = store
+    this.measure()
+  }
+
+  get isExceeded(): boolean {
+    return this.#rejectedBytes > 0
+  }
+
+  /** Reserves space for a write that adds up to `bytes`. Error: `disk-full`. */
+  reserve(bytes: number): void {
+    if (this.bytes === 0 || bytes === 0) return
+    // Measuring costs more than a write, so do it only when the estimate exceeds the quota.
+    if (!this.#hasSpace(bytes)) {
+      this.#rejectedBytes = Math.max(this.#rejectedBytes, bytes)
+      this.measure()
+    }
+    if (this.isExceeded && !this.#grantException()) {
+      const text = `the store has ${this.#usedBytes} bytes of ${this.bytes}; compact it, or raise --quota-backend-bytes`
+      throw new QuorateError('disk-full', text)
+    }
+    this.#usedBytes += bytes
+  }
+
+  /** Measures the store and accepts writes again if there is space. */
+  measure(): void {
+    if (this.bytes === 0) return
+    this.#usedBytes = this.#store.usedBytes()
+    if (this.#hasSpace(this.#rejectedBytes)) this.#rejectedBytes = 0
+  }
+
+  #grantException(): boolean {
+    const { revision, compactRevision } = this.#store
+    if (compactRevision < revision || this.#exceptionRevision === revision) return false
+    this.#exceptionRevision = revision
+    return true
+  }
+
+  #hasSpace(bytes: number): boolean {
+    return this.#usedBytes + bytes < this.bytes
+  }
+}

@@ -1,0 +1,152 @@
+import type { Time } from '../../base/io/index.ts'
+import {
+  type EventGroup,
+  partitionName,
+  type Topic,
+  type TopicBroker,
+  type TrafficCounts,
+} from '../../kafka/broker/index.ts'
+import type { KafkaCounts, MeasuredShares, ShareWork } from '../../kafka/server/index.ts'
+import type { WebhookCounts } from '../../kafka/webhooks/index.ts'
+
+export interface PartitionOffsets {
+  readonly topic: string
+  readonly partition: number
+  readonly start: number
+  readonly end: number
+}
+
+/** What a group has still to do in a partition: a consumer group with records to read, or a share group. */
+export interface ConsumerLag {
+  readonly group: string
+  readonly topic: string
+  readonly partition: number
+  readonly committed: number
+  readonly records: number
+  /** Records that consumers of a share group work on. Undefined for a consumer group. */
+  readonly held?: number
+}
+
+/** The input of the metrics for topics. */
+export interface MeasuredTopics {
+  readonly traffic: ReadonlyMap<string, TrafficCounts>
+  readonly counts: TopicCounts
+  /** Partitions that this member leads. */
+  readonly offsets: readonly PartitionOffsets[]
+  /** The share groups in partitions that this member leads, and all consumer groups if it is their coordinator. */
+  readonly lags: readonly ConsumerLag[]
+  readonly shareWork: readonly ShareWork[]
+  /** Undefined if this member serves no Kafka clients. */
+  readonly kafka: Readonly<KafkaCounts> | undefined
+}
+
+/** The part of `/status` about topics. */
+export interface TopicCounts {
+  readonly topics: number
+  readonly partitions: number
+  readonly consumerGroups: number
+  readonly kafkaConnections: number
+  /** Batches that producers repeated and that were not stored again. */
+  readonly duplicateBatches: number
+  /** Files of this node in which damage was found since its start. */
+  readonly damagedSegments: number
+}
+
+/** The consumer groups are in this event group. */
+const firstGroupNumber = 1
+/** Partitions or offsets after which other work of the event loop runs. */
+const sliceSize = 500
+
+/** Reads the state of the topics for the metrics. */
+export class TopicMeasures {
+  readonly #broker: TopicBroker
+  readonly #time: Time
+  kafka: Readonly<KafkaCounts> | undefined
+  measureShares: () => Promise<MeasuredShares> = async () => ({ lags: [], work: [] })
+  webhooks: ReadonlyMap<string, Readonly<WebhookCounts>> = new Map()
+
+  constructor(broker: TopicBroker, time: Time) {
+    this.#broker = broker
+    this.#time = time
+  }
+
+  counts(): TopicCounts {
+    const topics = this.#broker.topics()
+    let partitions = 0
+    for (const topic of topics) partitions += topic.partitions.length
+    let consumerGroups = 0
+    let duplicateBatches = 0
+    let damagedSegments = 0
+    for (const { log, files } of this.#broker.eventGroups) {
+      damagedSegments += files.damagedSegments
+      for (const _ of log.groupsWithOffsets()) consumerGroups++
+      duplicateBatches += log.duplicateBatches
+    }
+    const kafkaConnections = this.kafka?.connections ?? 0
+    const counted = { consumerGroups, kafkaConnections, duplicateBatches, damagedSegments }
+    return { topics: topics.length, partitions, ...counted }
+  }
+
+  /** Reads everything in slices, so that many partitions do not block the event loop. */
+  async read(): Promise<MeasuredTopics> {
+    const topics = this.#broker.topics()
+    const { traffic } = this.#broker
+    traffic.keep(topics)
+    const offsets = await this.#readOffsets(topics)
+    const shares = await this.measureShares()
+    const lags = [...(await this.#readLags(topics)), ...shares.lags]
+    const { kafka } = this
+    return { traffic: traffic.topics, counts: this.counts(), offsets, lags, shareWork: shares.work, kafka }
+  }
+
+  async #readOffsets(topics: readonly Topic[]): Promise<readonly PartitionOffsets[]> {
+    const offsets: PartitionOffsets[] = []
+    const eventGroups = this.#eventGroups()
+    let left = sliceSize
+    for (const topic of topics) {
+      for (const [partition, number] of topic.partitions.entries()) {
+        const eventGroup = eventGroups.get(number)
+        if (eventGroup?.isReady === true) {
+          const { startOffset: start, endOffset: end } = eventGroup.partition(partitionName(topic, partition))
+          offsets.push({ topic: topic.name, partition, start, end })
+        }
+        left = await this.#endSlice(left)
+      }
+    }
+    return offsets
+  }
+
+  /** The ends of partitions that other members lead may be slightly behind. */
+  async #readLags(topics: readonly Topic[]): Promise<readonly ConsumerLag[]> {
+    const eventGroups = this.#eventGroups()
+    const coordinator = eventGroups.get(firstGroupNumber)
+    if (coordinator?.isReady !== true) return []
+    const byId = new Map(topics.map((topic) => [topic.id, topic]))
+    const lags: ConsumerLag[] = []
+    let left = sliceSize
+    for (const group of [...coordinator.log.groupsWithOffsets()]) {
+      for (const { partition: name, offset: committed } of [...coordinator.log.committedOffsets(group)]) {
+        const [id = '', number] = name.split('-')
+        const topic = byId.get(id)
+        const partition = Number(number)
+        const eventGroup = eventGroups.get(topic?.partitions[partition] ?? 0)
+        if (topic !== undefined && eventGroup !== undefined) {
+          const records = Math.max(0, eventGroup.partition(name).endOffset - committed)
+          lags.push({ group, topic: topic.name, partition, committed, records })
+        }
+        left = await this.#endSlice(left)
+      }
+    }
+    return lags
+  }
+
+  async #endSlice(left: number): Promise<number> {
+    if (left > 1) return left - 1
+    await this.#time.yieldTurn()
+    return sliceSize
+  }
+
+  #eventGroups(): ReadonlyMap<number, EventGroup> {
+    return new Map([...this.#broker.eventGroups].map((group) => [group.number, group]))
+  }
+}

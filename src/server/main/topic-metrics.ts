@@ -1,0 +1,197 @@
+import type { TrafficCounts } from '../../kafka/broker/index.ts'
+import { errorCodes } from '../../kafka/codec/index.ts'
+import type { ShareWork } from '../../kafka/server/index.ts'
+import type { Family, Labels, Sample } from './metric-text.ts'
+import type { ConsumerLag, MeasuredTopics, PartitionOffsets } from './topic-measures.ts'
+
+/**
+ * With more samples than this, a family has only its sums. Rendering a thousand takes about a millisecond, in which nothing else
+ * runs.
+ */
+const samplesMax = 1_000
+/** As Kafka writes them. */
+const ackTypes = [
+  ['accept', 'Accept'],
+  ['release', 'Release'],
+  ['reject', 'Reject'],
+  ['renew', 'Renew'],
+] as const
+
+/**
+ * The metrics for topics, with the names under which dashboards look for them: those of Kafka's JMX exporter (`kafka_server_...`,
+ * `kafka_network_...`) and of kafka_exporter (`kafka_topic_...`, `kafka_consumergroup_...`).
+ */
+export function topicFamilies(measured: MeasuredTopics): readonly Family[] {
+  const { counts, offsets, lags } = measured
+  const partitionOf = ({ topic, partition }: PartitionOffsets | ConsumerLag) => ({
+    topic,
+    partition: String(partition),
+  })
+  const ofPartitions = (value: (each: PartitionOffsets) => number): Sample[] =>
+    bounded(offsets).map((each) => ({ labels: partitionOf(each), value: value(each) }))
+  const ofGroups = (value: (lag: ConsumerLag) => number): Sample[] =>
+    bounded(lags).map((lag) => ({
+      labels: { consumergroup: lag.group, ...partitionOf(lag) },
+      value: value(lag),
+    }))
+  const one = (value: number): Sample[] => [{ labels: {}, value }]
+  return [
+    ...trafficFamilies(measured),
+    ...requestFamilies(measured),
+    gauge('kafka_server_replicamanager_partitioncount', 'Partitions of all topics.', one(counts.partitions)),
+    gauge(
+      'kafka_server_replicamanager_leadercount',
+      'Partitions that this member leads.',
+      one(offsets.length),
+    ),
+    gauge(
+      'kafka_topic_partition_current_offset',
+      'End of each partition that this member leads.',
+      ofPartitions(({ end }) => end),
+    ),
+    gauge(
+      'kafka_topic_partition_oldest_offset',
+      'Start of each partition that this member leads.',
+      ofPartitions(({ start }) => start),
+    ),
+    gauge(
+      'kafka_consumergroup_current_offset',
+      'Committed offsets of consumer groups, on their coordinator. For share groups, everything before is done.',
+      ofGroups(({ committed }) => committed),
+    ),
+    gauge(
+      'kafka_consumergroup_lag',
+      'Records after the committed offset, on the coordinator. For share groups, records that are not done.',
+      ofGroups(({ records }) => records),
+    ),
+    gauge(
+      'kafka_consumergroup_lag_sum',
+      'The lag of a group in a topic.',
+      bounded(lagSums(lags, ({ records }) => records)),
+    ),
+    ...shareFamilies(measured),
+    counter(
+      'quorate_topic_duplicate_batches_total',
+      'Batches that producers repeated and that were not stored again.',
+      one(counts.duplicateBatches),
+    ),
+    counter(
+      'quorate_topic_damaged_segments_total',
+      'Files of partitions in which damage was found.',
+      one(counts.damagedSegments),
+    ),
+  ]
+}
+
+/** As in Kafka, the sample without a topic has the total. */
+function trafficFamilies({ traffic }: MeasuredTopics): readonly Family[] {
+  const topics = bounded([...traffic])
+  const samples = (field: keyof TrafficCounts): Sample[] => {
+    let total = 0
+    for (const each of traffic.values()) total += each[field]
+    const each = topics.map(([topic, counted]) => ({ labels: { topic }, value: counted[field] }))
+    return [{ labels: {}, value: total }, ...each]
+  }
+  const name = (metric: string): string => `kafka_server_brokertopicmetrics_${metric}_total`
+  return [
+    counter(name('messagesin'), 'Records from producers.', samples('recordsIn')),
+    counter(name('bytesin'), 'Bytes of record batches from producers.', samples('bytesIn')),
+    counter(name('bytesout'), 'Bytes of record batches to consumers.', samples('bytesOut')),
+    counter(
+      'quorate_topic_dropped_records_total',
+      'Records that a topic deleted before the slowest consumer group had committed them.',
+      samples('recordsDropped'),
+    ),
+  ]
+}
+
+const errorNames = new Map<number, string>(
+  Object.entries(errorCodes).map(([name, code]) => [code, name.replace(/[A-Z]/g, '_$&').toUpperCase()]),
+)
+
+function requestFamilies({ kafka }: MeasuredTopics): readonly Family[] {
+  if (kafka === undefined) return []
+  const requests = [...kafka.requests].map(([request, value]) => ({ labels: { request }, value }))
+  const errors = [...kafka.errors].map(([code, value]) => ({
+    labels: { error: errorNames.get(code) ?? String(code) },
+    value,
+  }))
+  const connections = [{ labels: {}, value: kafka.connections }]
+  return [
+    gauge(
+      'kafka_server_socketservermetrics_connection_count',
+      'Open connections of Kafka clients.',
+      connections,
+    ),
+    counter('kafka_network_requestmetrics_requests_total', 'Requests of Kafka clients.', requests),
+    counter('kafka_network_requestmetrics_errors_total', 'Errors in answers to Kafka clients.', errors),
+  ]
+}
+
+/** Kafka's names where it has the same number. */
+function shareFamilies({ lags, shareWork }: MeasuredTopics): readonly Family[] {
+  const held = lags.filter((lag) => lag.held !== undefined)
+  // Each group has one sample for each type of acknowledgement.
+  const isDetailed = shareWork.length * ackTypes.length <= samplesMax
+  const samples = (value: (work: ShareWork) => number, more: Labels = {}): Sample[] => {
+    if (isDetailed)
+      return shareWork.map((work) => {
+        return { labels: { consumergroup: work.group, topic: work.topic, ...more }, value: value(work) }
+      })
+    return [{ labels: more, value: shareWork.reduce((sum, work) => sum + value(work), 0) }]
+  }
+  const acknowledged = ackTypes.flatMap(([type, ackType]) =>
+    samples(({ counts }) => counts.acknowledged[type], { ackType }),
+  )
+  return [
+    gauge(
+      'quorate_share_group_held_records',
+      'Records that consumers of a share group work on.',
+      bounded(lagSums(held, (lag) => lag.held ?? 0)),
+    ),
+    counter(
+      'quorate_share_group_deliveries_total',
+      'Records that consumers of a share group got. Each delivery of a record counts.',
+      samples(({ counts }) => counts.delivered),
+    ),
+    counter(
+      'kafka_server_sharegroupmetrics_recordacknowledgements_total',
+      'Answers of consumers of a share group for their records.',
+      acknowledged,
+    ),
+    counter(
+      'kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total',
+      'Records whose consumer did not answer in time.',
+      samples(({ counts }) => counts.expired),
+    ),
+    counter(
+      'kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total',
+      'Records that were copied to the topic for dead letters of a share group.',
+      samples(({ counts }) => counts.deadLetters),
+    ),
+  ]
+}
+
+function lagSums(lags: readonly ConsumerLag[], numberOf: (lag: ConsumerLag) => number): readonly Sample[] {
+  const sums = new Map<string, { labels: { consumergroup: string; topic: string }; value: number }>()
+  for (const lag of lags) {
+    const { group, topic } = lag
+    const key = JSON.stringify([group, topic])
+    const sum = sums.get(key) ?? { labels: { consumergroup: group, topic }, value: 0 }
+    sum.value += numberOf(lag)
+    sums.set(key, sum)
+  }
+  return [...sums.values()]
+}
+
+function bounded<Item>(items: readonly Item[]): readonly Item[] {
+  return items.length > samplesMax ? [] : items
+}
+
+function gauge(name: string, help: string, samples: readonly Sample[]): Family {
+  return { name, help, type: 'gauge', samples }
+}
+
+function counter(name: string, help: string, samples: readonly Sample[]): Family {
+  return { name, help, type: 'counter', samples }
+}

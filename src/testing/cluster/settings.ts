@@ -1,0 +1,86 @@
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { type Logger, silentLogger } from '../../base/io/index.ts'
+import { describe, invalid, optional, readFields, settingsOf } from '../../sdk/embedded/index.ts'
+import type { ServerConfig } from '../../server/main/index.ts'
+import { ClusterState } from './state.ts'
+
+const nodesMax = 9
+/** Election timeouts are 100 to 200 ms. That is safe, because nodes in one process stand still together (clock.ts). */
+const timing = { 'heartbeat-interval': '10', 'election-timeout': '100' } as const
+/** What the cluster decides itself. */
+const ownFlags =
+  /^(name|data-dir|force-new-cluster|peer-dial|initial-.*|listen-.*|advertise-.*|.*-tls|.*(cert|key|ca)-file)$/
+
+/** The checked options of `startTestCluster`. */
+export interface Settings {
+  readonly members: readonly { readonly name: string; readonly config: ServerConfig }[]
+  readonly isInMemory: boolean
+  readonly logger: Logger
+  readonly from: ClusterState | undefined
+}
+
+/** Errors: `invalid-argument`, `flag-invalid`, `flag-unknown`. */
+export function readSettings(options: unknown): Settings {
+  const caller = 'startTestCluster'
+  const { nodes, from, directory, logger, flags } = readFields(caller, options, {
+    nodes: optional(nodeCount),
+    from: optional(savedState),
+    directory: optional(directoryPath),
+    logger: (given) => given,
+    flags: (given) => given,
+  })
+  if (from !== undefined && directory !== undefined) {
+    throw invalid(`${caller}: a saved state can only be used in memory, so omit directory`)
+  }
+  if (from !== undefined && nodes !== undefined && nodes !== from.nodes) {
+    throw invalid(`${caller}: the saved state has ${from.nodes} nodes, so nodes cannot be ${nodes}`)
+  }
+  refuseOwnFlags(caller, flags)
+  const names = Array.from({ length: from?.nodes ?? nodes ?? 1 }, (_, i) => `n${i + 1}`)
+  const urlOf = (name: string): string => `http://${name}:2380`
+  const members = names.map((name) => {
+    const own = {
+      name,
+      'initial-cluster': names.map((each) => `${each}=${urlOf(each)}`).join(),
+      'listen-peer-urls': urlOf(name),
+    }
+    const given = {
+      listenRedis: 0,
+      ...(directory !== undefined && { directory: join(directory, name) }),
+      ...(logger !== undefined && { logger }),
+      flags: typeof flags === 'object' || flags === undefined ? { ...timing, ...flags, ...own } : flags,
+    }
+    return { name, ...settingsOf(given, caller) }
+  })
+  return {
+    members,
+    isInMemory: directory === undefined,
+    logger: members[0]?.logger ?? silentLogger,
+    from,
+  }
+}
+
+function refuseOwnFlags(caller: string, flags: unknown): void {
+  for (const flag of Object.keys(flags ?? {})) {
+    if (ownFlags.test(flag)) throw invalid(`${caller}: the cluster sets the flag ${flag} itself`)
+  }
+}
+
+function nodeCount(given: unknown, name: string): number {
+  if (typeof given === 'number' && Number.isInteger(given) && given >= 1 && given <= nodesMax) return given
+  throw invalid(`${name} must be a whole number from 1 to ${nodesMax}, not ${describe(given)}`)
+}
+
+function directoryPath(given: unknown, name: string): string {
+  if (given instanceof URL && given.protocol === 'file:') return fileURLToPath(given)
+  if (typeof given === 'string' && given !== '') return given
+  throw invalid(
+    `${name} must be a path or a file: URL, not ${describe(given)}; omit it for a cluster in memory`,
+  )
+}
+
+function savedState(given: unknown, name: string): ClusterState {
+  if (given instanceof ClusterState) return given
+  throw invalid(`${name} must be the result of save(), not ${describe(given)}`)
+}

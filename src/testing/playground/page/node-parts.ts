@@ -1,0 +1,58 @@
+/**
+ * The functions of Node that the server code needs in a browser, too. tools/build.mjs puts them in the place of Node's own.
+ */
+import type { Latin1Bytes } from '../../../base/util/index.ts'
+
+declare global {
+  interface ErrorConstructor {
+    /** Only V8 has it. Others ignore it. */
+    stackTraceLimit: number
+  }
+  var Buffer: { compare: typeof compare; from: typeof from }
+  var process: { nextTick(callback: () => void): void }
+}
+
+const compare = (left: Uint8Array, right: Uint8Array): number => {
+  const length = Math.min(left.length, right.length)
+  for (let i = 0; i < length; i++) {
+    const difference = (left[i] as number) - (right[i] as number)
+    if (difference !== 0) return difference
+  }
+  return left.length - right.length
+}
+
+const from = (buffer: ArrayBufferLike, first: number, size: number): Latin1Bytes => {
+  const bytes = new Uint8Array(buffer, first, size)
+  return {
+    toString: () => Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''),
+    write: (text) => bytes.set(Array.from(text, (character) => character.charCodeAt(0))),
+  }
+}
+
+/** No event of the simulation leads to a longer chain of promise jobs. */
+const jobsMax = 100
+/** After so many ticks, the browser can draw and take clicks. */
+const ticksInTurnMax = 500
+let ticks = 0
+
+/**
+ * Node calls back when no promise job is left. A browser cannot tell, and a task of its own for each tick would wait for the
+ * screen. So this waits for more jobs than there can be.
+ */
+const nextTick = (callback: () => void): void => {
+  if (++ticks % ticksInTurnMax === 0) {
+    setTimeout(callback)
+    return
+  }
+  let left = jobsMax
+  const wait = (): void => {
+    if (--left === 0) callback()
+    else queueMicrotask(wait)
+  }
+  wait()
+}
+
+const ownBuffer: typeof Buffer = { compare, from }
+const ownProcess: typeof process = { nextTick }
+
+export { ownBuffer as Buffer, ownProcess as process }

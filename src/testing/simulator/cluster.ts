@@ -1,0 +1,600 @@
+import type { LogFields, LogLevel, Maybe } from '../../base/io/index.ts'
+import { assert, isQuorateError, present, type SeededRandom } from '../../base/util/index.ts'
+import type { RaftView } from '../../replication/raft/index.ts'
+import { ClusterChecker } from './check-cluster.ts'
+import {
+  type ClusterNode,
+  newMembership,
+  peerPort,
+  runsOtherCluster,
+  type ServerLife,
+} from './cluster-node.ts'
+import type { DiskCopy, StrayKind } from './disk.ts'
+import type { Violation } from './history.ts'
+import type { Journal } from './journal.ts'
+import { SimulatedMachine } from './machine.ts'
+import { maybeChanceOf } from './maybe-chances.ts'
+import { MoreGroups } from './more-groups.ts'
+import { SimulatedNetwork } from './network.ts'
+import type { SimulationOptions } from './options.ts'
+import type { Scheduler } from './scheduler.ts'
+import type { ServerMember, StartServer } from './server-interface.ts'
+import { SharedServers } from './shared-servers.ts'
+import { damageEvents, TopicServers, topicFiles } from './topic-servers.ts'
+
+/** Extra machines for members that join later. */
+const spareMachines = 2
+/** Error codes of a server that found its files damaged. */
+const damageCodes = ['data-damaged', 'data-wrong-cluster', 'format-unsupported'] as const
+/** Interval at which every running server is asked for its status, whether its raft state changed or not. */
+const observeEveryMs = 100
+/** The same interval for servers without a `raft` view, which cannot show when they change. */
+const observeBlindEveryMs = 10
+/** A server that has not stopped in order after this time is killed. */
+const stopTimeoutMs = 3_000
+
+/** The machines, the servers on them, and everything that the nemesis and the operator can do to them. */
+export class SimulatedCluster {
+  readonly nodes: readonly ClusterNode[]
+  readonly network: SimulatedNetwork
+  readonly checker: ClusterChecker
+  readonly violations: Violation[] = []
+  readonly groups: MoreGroups
+  /** Undefined if this run has no topic. */
+  readonly topics: TopicServers | undefined
+  /** Undefined if this run has no clients of Redis. */
+  readonly shared: SharedServers | undefined
+  /** How often each mark was reached: log events of the servers, and rare states that the clients met. */
+  readonly marks: Map<string, number> = new Map()
+  /** When a server last became the leader. */
+  lastElectedAt = 0
+  /** Called after an event for each node whose raft state it changed. */
+  readonly onMoved: Set<(node: ClusterNode, raft: RaftView) => void> = new Set()
+  readonly scheduler: Scheduler
+  readonly options: SimulationOptions
+  readonly #journal: Journal | undefined
+  readonly #random: SeededRandom
+  readonly #startServer: StartServer
+  #isHealed = false
+  /** The leader at the time when the current joint configuration was seen. */
+  #jointLeader: string | undefined
+  #isUpgrading = false
+
+  constructor(setup: {
+    scheduler: Scheduler
+    random: SeededRandom
+    options: SimulationOptions
+    startServer: StartServer
+    /** Records the events of the run for its story. */
+    journal?: Journal | undefined
+  }) {
+    const { scheduler, random, options } = setup
+    this.scheduler = scheduler
+    this.#random = random.fork()
+    this.options = options
+    this.checker = new ClusterChecker(options.tuning.inflightMax)
+    this.groups = new MoreGroups(options.partitions ? 0 : (options.groups ?? 0), () => scheduler.now)
+    this.topics = options.partitions ? new TopicServers(options.partitions) : undefined
+    this.shared = options.redisClients ? new SharedServers(scheduler, options.redisCopies) : undefined
+    this.#startServer = setup.startServer
+    this.#journal = setup.journal
+    this.network = new SimulatedNetwork({ scheduler, random: random.fork() })
+    this.network.setDelay({ least: options.networkDelayMs / 5, typical: options.networkDelayMs })
+    const names = Array.from({ length: options.nodes }, (_, i) => `n${i + 1}`)
+    const members = names.map((name) => ({ name, host: name, port: peerPort }))
+    const spares = options.members ? spareMachines : 0
+    // Half of the runs that change the catalog begin with builds that do not know it. 3 is this build.
+    const needsCatalog = this.topics !== undefined || (this.shared?.kept ?? 'all') !== 'all'
+    const version = !needsCatalog && (options.groups ?? 0) % 2 === 0 ? 1 : 3
+    this.nodes = Array.from({ length: options.nodes + spares }, (_, i) => {
+      const name = `n${i + 1}`
+      const machine = new SimulatedMachine({
+        name,
+        scheduler,
+        network: this.network,
+        random: random.fork(),
+        maybe: this.#maybe(random.fork()),
+      })
+      this.shared?.correct(machine.clock)
+      const membership =
+        i < options.nodes ? newMembership({ memberId: 0n, members, isJoining: false }) : undefined
+      const whole = { isDamaged: false, isLost: false, isLeftOut: false }
+      return { name, machine, life: undefined, ...whole, version, lives: 0, membership }
+    })
+    this.#observeAll()
+    scheduler.afterEach(() => this.#checkMoved())
+  }
+
+  startAll(): void {
+    for (const node of this.nodes) this.restart(node)
+  }
+
+  start(node: ClusterNode): void {
+    assert(node.life === undefined, `${node.name} is not running`)
+    const membership = present(node.membership, `${node.name} is a member`)
+    const world = node.machine.boot()
+    const life: ServerLife = {
+      node,
+      number: ++node.lives,
+      server: undefined,
+      raft: undefined,
+      isOver: false,
+      onOver: new Set(),
+    }
+    node.life = life
+    this.#record(false, `${node.name} starts (life ${life.number})`)
+    const setup = {
+      name: node.name,
+      self: { name: node.name, host: node.name, port: membership.port },
+      members: membership.members,
+      isJoining: membership.isJoining,
+      isForced: membership.isForced,
+      dataDirectory: '/data',
+      data: membership.data,
+      version: node.version,
+      world,
+      tuning: this.options.tuning,
+      logger: {
+        log: (level: LogLevel, event: string, fields?: LogFields) => {
+          this.mark(event)
+          this.#markDetails(event, fields)
+          if (damageEvents.includes(event) && !node.isDamaged) this.#foundDamage(node, fields)
+          this.#journal?.logged(this.scheduler.now, node.name, level, event, fields)
+        },
+      },
+      seed: this.#random.nextU32(),
+      // Another cluster has groups of its own.
+      groups: runsOtherCluster(node) ? new MoreGroups(0, () => 0) : this.groups,
+      topics: runsOtherCluster(node) ? undefined : this.topics,
+      shared: runsOtherCluster(node) ? undefined : this.shared,
+    }
+    this.#startServer(setup).then(
+      (server) => {
+        if (life.isOver) return
+        life.server = server
+        life.raft = server.raft
+        server.stopped.then(
+          (reason) => this.#stoppedItself(life, reason),
+          (reason) => this.#stoppedItself(life, reason),
+        )
+      },
+      (reason) => this.#stoppedItself(life, reason),
+    )
+  }
+
+  /** Members that must serve once the cluster is healed. */
+  get healableNodes(): readonly ClusterNode[] {
+    return this.nodes.filter((node) => !node.isLost && !node.isLeftOut && node.membership !== undefined)
+  }
+
+  /** Starts a newly added member on this machine, with an empty disk. A server that ran here before is removed. */
+  join(node: ClusterNode, memberId: bigint, members: readonly ServerMember[]): void {
+    this.retire(node)
+    node.machine.wipe()
+    node.isDamaged = false
+    node.isLost = false
+    // A new member must understand the cluster version, which may be that of the newest build.
+    node.version = Math.max(...this.nodes.map(({ version }) => version))
+    node.membership = newMembership({ memberId, members, isJoining: true })
+    this.start(node)
+  }
+
+  /** Ends the server. Its machine belongs to no member afterwards. */
+  retire(node: ClusterNode): void {
+    this.kill(node)
+    node.membership = undefined
+  }
+
+  /**
+   * Loses a majority for good. `survivor` has all committed entries; it restarts and forces a new cluster. The `others` are a
+   * minority with intact disks. The caller restarts them later, and the survivor must reject them.
+   */
+  loseMajority(survivor: ClusterNode, others: readonly ClusterNode[]): void {
+    for (const node of this.nodes) {
+      if (node.membership === undefined || node === survivor) continue
+      this.crash(node)
+      if (others.includes(node)) node.membership.isRemoved = true
+      else this.retire(node)
+    }
+    this.crash(survivor)
+    present(survivor.membership, 'it is a member').isForced = true
+    this.groups.forced()
+    this.#record(true, `a majority is lost, ${survivor.name} continues alone`)
+    this.start(survivor)
+  }
+
+  /** Loses the member's disk with all data. The member does not restart by itself: the operator decides about it. */
+  wipe(node: ClusterNode): void {
+    const membership = present(node.membership, `${node.name} is a member`)
+    this.crash(node)
+    node.machine.wipe()
+    membership.data = {}
+    membership.wipe = 'wiped'
+    // A start that forces a new cluster needs existing data and would fail.
+    membership.isForced = false
+    this.mark('disk-wiped')
+    this.#record(true, `wipe ${node.name}`)
+  }
+
+  /**
+   * Whether the files of this node may be damaged. Everything acknowledged must then still be on a majority of intact disks.
+   * All others must run, because an absent one may have the only other copy of the entries in a damaged tail
+   * (docs/decisions/0026). What Redis clients have just written is only in the files of one member.
+   */
+  mayDamage(node: ClusterNode): boolean {
+    const members = this.nodes.filter(({ membership }) => membership !== undefined)
+    const others = members.filter((other) => other !== node)
+    const areWhole = others.every(({ isDamaged, membership }) => !isDamaged && membership?.wipe === 'none')
+    const arePresent = others.every(({ life, machine }) => life?.server !== undefined && !machine.isPaused)
+    const areFilesSpared = members.length < 3 || this.shared !== undefined
+    return !areFilesSpared && node.membership?.wipe === 'none' && areWhole && arePresent
+  }
+
+  /** Whether the servers run groups beside group 0. Only those know which nodes have everything that is acknowledged in them. */
+  get hasOtherGroups(): boolean {
+    return this.groups.count > 0 || this.topics !== undefined || this.shared !== undefined
+  }
+
+  get hasDamage(): boolean {
+    return this.nodes.some(({ isDamaged, membership }) => isDamaged && membership !== undefined)
+  }
+
+  /** One of the next writes of this node is acknowledged but lost or misplaced. A power cut reveals it. */
+  stray(node: ClusterNode, kind: StrayKind, random: SeededRandom): void {
+    if (!this.mayDamage(node)) return
+    node.isDamaged = true
+    node.machine.disk.strayNext(kind, random.between(1, 20), () => this.mark(`write-${kind}`))
+  }
+
+  /** Flips a bit in some files of this node, if they may be damaged, and restarts it. Only a start reads all files. */
+  rot(node: ClusterNode, random: SeededRandom): void {
+    if (!this.mayDamage(node)) return
+    const { disk } = node.machine
+    node.isDamaged = true
+    this.#record(true, `rot ${node.name}`)
+    // A damaged log ends the server, and then no files of topics are repaired.
+    const isLogSpared = this.topics !== undefined && random.chance(0.7)
+    for (const path of disk.paths('cached').filter((each) => !isLogSpared || topicFiles.test(each))) {
+      const size = disk.cachedBytes(path)?.length ?? 0
+      if (size === 0 || random.chance(0.5)) continue
+      const first = random.between(0, size)
+      disk.rot(path, { first, end: first + 1 })
+      this.mark('bits-rotted')
+    }
+    this.kill(node)
+    this.#startLater(node)
+  }
+
+  /** Cuts the power of the machine. */
+  crash(node: ClusterNode): void {
+    this.#end(node)
+    node.machine.crash()
+  }
+
+  kill(node: ClusterNode): void {
+    this.#end(node)
+    node.machine.kill()
+  }
+
+  /** Stops the server in order, as before a planned restart. Resolves when the program has ended for any reason. */
+  stop(node: ClusterNode): Promise<void> {
+    const { life } = node
+    const server = life?.server
+    if (life === undefined || server === undefined) {
+      this.kill(node)
+      return Promise.resolve()
+    }
+    life.server = undefined
+    this.#disconnectClients(life)
+    return new Promise((resolve) => {
+      const end = (isOrderly: boolean): void => {
+        if (node.life === life) {
+          if (isOrderly) this.mark('stopped-in-order')
+          this.kill(node)
+          // After the heal, the nemesis no longer restarts the nodes that it stopped.
+          if (this.#isHealed) this.restart(node)
+        }
+        resolve()
+      }
+      life.onOver.add(() => end(false))
+      this.scheduler.after(stopTimeoutMs, () => end(false))
+      node.machine.process.deliver(() => {
+        server.stop().then(
+          () => end(true),
+          (reason: unknown) => {
+            if (node.life === life) this.#endedBadly(life, reason)
+            end(false)
+          },
+        )
+      })
+    })
+  }
+
+  get isUpgrading(): boolean {
+    return this.#isUpgrading
+  }
+
+  /** Restarts one member after the other, in order or not, as a build that understands one more command version. */
+  async upgrade(isOver: () => boolean): Promise<void> {
+    this.#isUpgrading = true
+    const version = 1 + Math.max(...this.nodes.map((node) => node.version))
+    for (const node of this.nodes) {
+      if (node.membership === undefined || isOver()) continue
+      if (this.#random.chance(0.7)) await this.stop(node)
+      else this.kill(node)
+      node.version = version
+      this.mark('upgraded')
+      this.restart(node)
+      await this.scheduler.wait(1_000 * this.#random.unit())
+    }
+    this.#isUpgrading = false
+  }
+
+  /**
+   * Restarts a node with an old copy of its disk as soon as that is harmless (docs/decisions/0040): all others must durably
+   * have every entry that this node may have helped to commit, and be in its term or a later one under a leader. After some
+   * time, the node restarts with its current disk instead. Does nothing if the node was restarted meanwhile.
+   */
+  startFromCopy(node: ClusterNode, copy: DiskCopy): void {
+    this.kill(node)
+    const membership = present(node.membership, 'it is a member')
+    const mayStart = this.#untilHarmless(node)
+    const attempt = (left: number): void => {
+      if (node.life !== undefined || node.membership !== membership) return
+      const isHarmless = mayStart()
+      if (isHarmless) {
+        node.machine.disk.restore(copy)
+        // The copy does not contain the state store. The node rebuilds it from snapshot and log.
+        membership.data = {}
+        this.mark('old-copy-started')
+      }
+      if (isHarmless || left === 0) this.restart(node)
+      else this.scheduler.after(100, () => attempt(left - 1))
+    }
+    this.scheduler.after(100, () => attempt(50))
+  }
+
+  /** Returns a function that tells whether an old copy is harmless now. Call it repeatedly while `node` is down. */
+  #untilHarmless(node: ClusterNode): () => boolean {
+    let seen: { readonly leader: string; readonly term: number; readonly index: number } | undefined
+    return () => {
+      const others = this.nodes.filter((other) => other !== node && other.membership !== undefined)
+      const areUp = others.every(({ life, machine }) => life?.server !== undefined && !machine.isPaused)
+      const leader = others.find(({ life }) => life?.server?.status().isLeader === true)
+      const status = leader?.life?.server?.status()
+      if (!areUp || leader === undefined || status?.lastIndex === undefined || others.length < 2) return false
+      if (seen?.leader !== leader.name || seen.term !== status.term) {
+        // Messages that the node sent before it ended may still be in the network. Entries count only after they arrived.
+        const isSilent = this.network.isSilent(node.name)
+        seen = isSilent ? { leader: leader.name, term: status.term, index: status.lastIndex } : undefined
+        return false
+      }
+      const { term, index } = seen
+      return others.every(({ life }) => {
+        const other = life?.server?.status()
+        return other?.term === term && other.appliedIndex >= index
+      })
+    }
+  }
+
+  /** Ends all faults of machines, network and clocks, and starts the stopped servers. May leave out a minority. */
+  heal(): void {
+    this.#isHealed = true
+    this.#record(true, 'heal')
+    this.network.heal()
+    this.network.setFaults({})
+    for (const node of this.nodes) {
+      node.machine.resume()
+      node.machine.clock.setRate(1)
+      this.shared?.correct(node.machine.clock)
+      node.machine.disk.clearFaults()
+    }
+    const { healsMajority, members } = this.options
+    if (healsMajority && !members && this.nodes.length >= 3) this.#leaveMinorityOut()
+    this.startAll()
+  }
+
+  /** Leaves out as many nodes as a majority can do without. Damaged nodes come first. */
+  #leaveMinorityOut(): void {
+    const count = this.#random.between(1, Math.floor((this.nodes.length - 1) / 2) + 1)
+    const rank = new Map(this.nodes.map((node) => [node, node.isDamaged ? 1 : this.#random.unit()]))
+    const byRank = [...this.nodes].sort((left, right) => (rank.get(right) ?? 0) - (rank.get(left) ?? 0))
+    for (const node of byRank.slice(0, count)) {
+      const how = this.#random.pick(['dead', 'paused', 'cut off', 'hung'] as const)
+      this.mark(`left out: ${how}`)
+      node.isLeftOut = true
+      if (node.life !== undefined) this.#disconnectClients(node.life)
+      if (how === 'dead') this.kill(node)
+      else if (how === 'paused') node.machine.pause()
+      else if (how === 'hung') node.machine.disk.hang()
+      else {
+        const others = this.nodes.filter((other) => other !== node).map(({ name }) => name)
+        this.network.partition([node.name], others, 'both')
+      }
+    }
+  }
+
+  /** Servers that clients use. A server that bootstrapped another cluster is not among them. */
+  get serving(): readonly ServerLife[] {
+    return this.nodes.flatMap((node) =>
+      node.life?.server === undefined || node.isLeftOut || runsOtherCluster(node) ? [] : [node.life],
+    )
+  }
+
+  get leader(): ClusterNode | undefined {
+    return this.serving.find(({ server }) => server?.status().isLeader === true)?.node
+  }
+
+  #end(node: ClusterNode): void {
+    const { life } = node
+    node.life = undefined
+    if (life === undefined) return
+    this.#record(false, `${node.name} ends (life ${life.number})`)
+    life.isOver = true
+    this.#disconnectClients(life)
+  }
+
+  #disconnectClients({ onOver }: ServerLife): void {
+    const callbacks = [...onOver]
+    onOver.clear()
+    for (const callback of callbacks) callback()
+  }
+
+  /** Handles a server that stopped by itself. It may do so for a failed or full disk; only faults of the run cause these. */
+  #stoppedItself(life: ServerLife, reason: unknown): void {
+    if (life.isOver) return
+    const { node } = life
+    this.#record(false, `${node.name} stops by itself: ${reason instanceof Error ? reason.message : reason}`)
+    if (this.#leavesForGood(node, reason)) return
+    if (node.isDamaged && isQuorateError(reason, ...damageCodes)) {
+      node.isLost = true
+      this.mark('damage-noticed')
+      this.kill(node)
+      return
+    }
+    const hasNotJoined = node.membership?.isJoining === true && isQuorateError(reason, 'no-leader')
+    const isExcused = isQuorateError(reason, 'disk-failed', 'disk-full') || hasNotJoined
+    if (!isExcused) {
+      this.violations.push({
+        promise: 'a server stops only for a reason',
+        facts: `${node.name}: ${explain(reason)}`,
+      })
+      this.#journal?.broken(this.scheduler.now)
+    }
+    this.kill(node)
+    this.#startLater(node)
+  }
+
+  /** Reports an orderly stop that failed. Only a disk may cause that, whatever the server was doing. */
+  #endedBadly({ node }: ServerLife, reason: unknown): void {
+    const isExcused =
+      isQuorateError(reason, 'disk-failed', 'disk-full') ||
+      (node.isDamaged && isQuorateError(reason, ...damageCodes))
+    if (isExcused) return
+    const facts = `${node.name}: ${explain(reason)}`
+    this.violations.push({ promise: 'a server that is stopped ends in order', facts })
+    this.#journal?.broken(this.scheduler.now)
+  }
+
+  /** Whether the node ended because the others rejected it: it lost its data, or it was removed. */
+  #leavesForGood(node: ClusterNode, reason: unknown): boolean {
+    const membership = present(node.membership, 'a life belongs to a member')
+    if (membership.wipe !== 'none' && isQuorateError(reason, 'data-wiped')) {
+      membership.wipe = 'refused'
+      this.mark('wiped-refused')
+      this.kill(node)
+      return true
+    }
+    // A member that was removed before it could join gets `handshake-refused`.
+    const isRejected = isQuorateError(reason, 'member-not-found', 'handshake-refused')
+    if (!membership.isRemoved || !isRejected) return false
+    this.mark('removed-ended')
+    this.retire(node)
+    return true
+  }
+
+  /** Starts a stopped node, if it may run. The operator restarts a wiped member with `start`. */
+  restart(node: ClusterNode): void {
+    const mayRun =
+      node.membership !== undefined && node.membership.wipe === 'none' && !node.isLost && !node.isLeftOut
+    if (node.life === undefined && mayRun) this.start(node)
+  }
+
+  #startLater(node: ClusterNode): void {
+    this.scheduler.after(500, () => this.restart(node))
+  }
+
+  #record(isFault: boolean, text: string): void {
+    if (isFault) this.#journal?.fault(this.scheduler.now, text)
+    else this.#journal?.server(this.scheduler.now, text)
+  }
+
+  /** The `Maybe` of one machine. It always answers no once the cluster is healed. */
+  #maybe(random: SeededRandom): Maybe {
+    const places = new Set(this.options.maybe)
+    // Opening the data of Redis clients reads once, before anybody else can.
+    if (this.shared !== undefined) places.delete('reads-full')
+    return (place) => {
+      if (this.#isHealed || !places.has(place) || !random.chance(maybeChanceOf(place))) return false
+      this.mark(`maybe ${place}`)
+      return true
+    }
+  }
+
+  #markDetails(event: string, fields: LogFields | undefined): void {
+    if (event === 'role') this.mark(`${fields?.role}: ${fields?.cause}`)
+    if (event === 'role' && fields?.role === 'leader') this.lastElectedAt = this.scheduler.now
+    if (event === 'node-failed') this.mark(`${event}: ${fields?.code}`)
+    if (event !== 'members-changed') return
+    if (Number(fields?.clusterVersion) > 1) this.mark('cluster version raised')
+    const leader = this.leader?.name
+    if (fields?.outgoing !== '') {
+      this.mark('joint configuration')
+      this.#jointLeader = leader
+    } else {
+      const isLeft = this.#jointLeader !== undefined && leader !== undefined
+      if (isLeft && leader !== this.#jointLeader) this.mark('joint configuration left by another leader')
+      if (isLeft) this.#jointLeader = undefined
+    }
+  }
+
+  /** A crash may not damage files. */
+  #foundDamage({ name }: ClusterNode, fields: LogFields | undefined): void {
+    this.violations.push({ promise: 'whole disks keep files whole', facts: `${name}: ${fields?.cause}` })
+    this.#journal?.broken(this.scheduler.now)
+  }
+
+  /** Counts a rare state that this run has reached. */
+  mark(event: string): void {
+    this.marks.set(event, (this.marks.get(event) ?? 0) + 1)
+  }
+
+  /**
+   * Checks the invariants of consensus after each event, and that equal indexes have equal states. Only a program that received
+   * something can have changed.
+   */
+  #checkMoved(): void {
+    for (const node of this.nodes) {
+      if (!node.machine.takeActivity()) continue
+      const { life } = node
+      const raft = life?.raft
+      if (life === undefined || raft === undefined || runsOtherCluster(node)) continue
+      if (!this.checker.hasMoved(raft, life.number)) continue
+      if (node.membership?.isForced === true) this.#noteForced(raft)
+      const all = this.nodes.flatMap((one) => (runsOtherCluster(one) ? [] : (one.life?.raft ?? [])))
+      this.checker.checkRaft(raft, life.number, all)
+      this.#observe(life)
+      for (const tell of this.onMoved) tell(node, raft)
+    }
+  }
+
+  /** Tells the checker about a forced configuration: this member decides alone, and no majority agreed to that. */
+  #noteForced({ id, configurations }: RaftView): void {
+    for (const { index, configuration } of configurations) {
+      const { voters, outgoing } = configuration
+      if (outgoing.length === 0 && voters.length === 1 && voters[0] === id) this.checker.forced(index)
+    }
+  }
+
+  #observe({ node, number, server }: ServerLife): void {
+    // A paused server cannot answer, and the status of another cluster says nothing about this one.
+    if (server === undefined || node.machine.isPaused || runsOtherCluster(node)) return
+    this.checker.observe(node.name, number, server.status())
+    if (this.checker.violations.length > 0) this.#journal?.broken(this.scheduler.now)
+  }
+
+  #observeAll(): void {
+    let isBlind = false
+    for (const { life } of this.nodes) {
+      if (life === undefined) continue
+      this.#observe(life)
+      isBlind ||= life.server !== undefined && life.raft === undefined
+    }
+    this.scheduler.after(isBlind ? observeBlindEveryMs : observeEveryMs, () => this.#observeAll())
+  }
+}
+
+function explain(reason: unknown): string {
+  if (reason instanceof Error) return reason.stack ?? reason.message
+  return String(reason)
+}

@@ -1,0 +1,174 @@
+import { sleep } from '../../base/io/index.ts'
+import { isQuorateError, present } from '../../base/util/index.ts'
+import type { Applied, ConsistentCore } from '../../etcd/mvcc/index.ts'
+import { TopicBroker } from '../../kafka/broker/index.ts'
+import { lastOffsetOf } from '../../kafka/codec/index.ts'
+import { createKafkaServer } from '../../kafka/server/index.ts'
+import type { EventLog, EventResult, PartitionName } from '../../kafka/state/index.ts'
+import type { GroupDefinition, QuorateNode } from '../../replication/groups/index.ts'
+import type { SeenRecord, StoredRecord } from './check-topics.ts'
+import type { ServerSetup } from './server-interface.ts'
+import { kafkaPort, topicName } from './topic-client.ts'
+import { seenRecords } from './topic-consumer.ts'
+
+/** Small enough that a run has many segments. */
+const segmentBytes = 2_000
+const createTimeoutMs = 2_000
+const retryAfterMs = 500
+/** Time for requests to end before a server stops. */
+const stopGraceMs = 200
+const readBytes = 1_048_576
+
+/** Partition files, and snapshots of other groups than group 0. */
+export const topicFiles: RegExp = /\/topics\/|\/snapshots\/(?!00000000)/
+/** Log events of a server that found them damaged. */
+export const damageEvents: readonly string[] = ['segment-damaged', 'state-damaged']
+
+/** The topics of one running server. */
+export interface RunningTopics {
+  readonly transact: TopicBroker['outbox']['transact']
+  stop(): Promise<void>
+}
+
+/** Serves one topic to Kafka clients on every server of a run, and notes each record that a server stores. */
+export class TopicServers {
+  readonly partitions: number
+  /** Without repetitions, as `TopicHistory` has them. */
+  readonly stored: StoredRecord[] = []
+  /** Whether the servers of this run serve topics at all. */
+  areUsed = false
+  /** Whether a server knows the topic. */
+  isCreated = false
+  readonly #known = new Map<string, string>()
+  /** The last one of each server. */
+  readonly #brokers = new Map<string, TopicBroker>()
+
+  constructor(partitions: number) {
+    this.partitions = partitions
+  }
+
+  start(node: QuorateNode<Applied>, { catalog }: ConsistentCore, setup: ServerSetup): RunningTopics {
+    this.areUsed = true
+    const { world, logger, dataDirectory, seed, name } = setup
+    const broker = new TopicBroker({
+      ...world,
+      node: this.#observed(node, name),
+      catalog,
+      logger,
+      dataDirectory,
+      // With little memory, consumers read the files. With a little more, the memory of batches is used again and again.
+      recentBytesMax: seed % 2 === 0 ? 8_000 : 30_000,
+      // Each group costs as much as group 0.
+      eventGroupsMax: Math.min(2, this.partitions),
+    })
+    this.#brokers.set(name, broker)
+    const kafka = createKafkaServer({ ...world, broker, logger, limits: { stopGraceMs } })
+    const address = { host: setup.self.host, port: kafkaPort }
+    let isStopped = false
+    const serve = async (): Promise<void> => {
+      await kafka.listen(address)
+      broker.register(address)
+      while (!isStopped && broker.topic(topicName) === undefined) {
+        await this.#create(broker)
+        await sleep(world.time, retryAfterMs)
+      }
+      this.isCreated ||= !isStopped
+    }
+    serve().catch((error: unknown) => node.fail(error))
+    return {
+      transact: (transaction, records, { timeoutMs }) =>
+        broker.outbox.transact(transaction, records, { timeoutMs }),
+      stop: async () => {
+        isStopped = true
+        await kafka.stop()
+        await broker.stop()
+      },
+    }
+  }
+
+  /** Every server tries it, and one succeeds. */
+  async #create(broker: TopicBroker): Promise<void> {
+    const configuration = { 'segment.bytes': `${segmentBytes}` }
+    const topic = { name: topicName, partitions: this.partitions, configuration }
+    await broker.createTopic(topic, createTimeoutMs).catch((error: unknown) => {
+      if (!isQuorateError(error)) throw error
+    })
+  }
+
+  /** The same node, with groups whose records are noted. */
+  #observed(node: QuorateNode<Applied>, server: string): QuorateNode<Applied> {
+    const startGroup = (definition: GroupDefinition<EventResult>): ReturnType<typeof node.startGroup> =>
+      node.startGroup({
+        ...definition,
+        createMachine: () => {
+          const log = definition.createMachine()
+          this.#observe(log as unknown as EventLog, server)
+          return log
+        },
+      })
+    return new Proxy(node, {
+      get: (target, key) => {
+        if (key === 'startGroup') return startGroup
+        const value: unknown = Reflect.get(target, key, target)
+        return typeof value === 'function' ? value.bind(target) : value
+      },
+    })
+  }
+
+  #observe(log: EventLog, server: string): void {
+    const apply = log.apply.bind(log)
+    log.apply = (command) => {
+      const ends = new Map([...log.partitions()].map((name) => [name, endOf(log, name)]))
+      const result = apply(command)
+      for (const name of log.partitions()) {
+        for (let offset = ends.get(name) ?? 0; offset < endOf(log, name); ) {
+          const batches = present(log.readRecent(name, offset, readBytes), 'a new batch is in memory')
+          for (const record of batches.flatMap(seenRecords)) {
+            this.see(server, partitionOf(name), record)
+            offset = record.offset + 1
+          }
+        }
+      }
+      return result
+    }
+  }
+
+  /** Reads everything from the files of a server, which repairs what is damaged there. Returns false if it cannot do that now. */
+  async readFiles(server: string): Promise<boolean> {
+    try {
+      for (const { log, files } of this.#brokers.get(server)?.eventGroups ?? []) {
+        for (const name of log.partitions()) {
+          const segments = log.partition(name)?.segments ?? []
+          for (let offset = segments[0]?.baseOffset ?? 0; offset < files.endOffset(name); ) {
+            const last = (await files.read(name, segments, offset, readBytes)).at(-1)
+            offset = lastOffsetOf(present(last, 'a read returns at least one batch')) + 1
+          }
+        }
+      }
+      return true
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      return false
+    }
+  }
+
+  /** What the first server had at an offset. */
+  valueAt(partition: number, offset: number): string | undefined {
+    return this.#known.get(`${partition} ${offset}`)
+  }
+
+  see(server: string, partition: number, { offset, value }: SeenRecord): void {
+    const place = `${partition} ${offset}`
+    if (this.#known.get(place) === value) return
+    if (!this.#known.has(place)) this.#known.set(place, value)
+    this.stored.push({ server, partition, offset, value })
+  }
+}
+
+function endOf(log: EventLog, name: PartitionName): number {
+  return log.partition(name)?.endOffset ?? 0
+}
+
+export function partitionOf(name: PartitionName): number {
+  return Number(name.slice(name.indexOf('-') + 1))
+}

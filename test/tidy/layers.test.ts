@@ -1,0 +1,120 @@
+// Checks the imports of src against the layers and modules that its READMEs list.
+import assert from 'node:assert/strict'
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import test from 'node:test'
+import { exceptions, kinds, layers, moduleOf, modules, sourceFiles } from './layers.ts'
+import { specifiersOf } from './source.ts'
+
+type Graph = ReadonlyMap<string, readonly string[]>
+
+/** Files that something outside the import graph starts. */
+const entryPoint = /^src\/(index|testing|.*\/(main|node-parts|[a-z-]*worker))\.ts$/
+
+const imports: Graph = new Map(
+  sourceFiles.map((path) => [
+    path,
+    specifiersOf(readFileSync(path, 'utf8'))
+      .filter((specifier) => specifier.startsWith('.'))
+      .map((specifier) => join(dirname(path), specifier)),
+  ]),
+)
+
+test('every file is in a module of its layer, and every module has files', () => {
+  assert.ok(modules.length >= 50, `only ${modules.length} modules`)
+  assert.deepEqual(
+    sourceFiles.filter((path) => moduleOf(path) === undefined),
+    ['src/index.ts', 'src/testing.ts'],
+  )
+  assert.deepEqual(
+    modules.filter(({ folder }) => !existsSync(folder)),
+    [],
+  )
+})
+
+test('etcd, Kafka and Redis may not import each other, and no layer may import testing', () => {
+  const protocolOf = (layer: string): string | undefined => /^(etcd|kafka|redis)/.exec(layer)?.[0]
+  const above: string[] = []
+  for (const [layer, allowed] of layers) {
+    for (const other of allowed) {
+      assert.ok(above.includes(other), `${layer} may import ${other}, which is not above it in the table`)
+      const isForeign = protocolOf(layer) && protocolOf(other) && protocolOf(layer) !== protocolOf(other)
+      assert.ok(!isForeign, `${layer} may import ${other}`)
+    }
+    above.push(layer)
+  }
+  assert.equal(above.at(-1), 'testing')
+})
+
+test('a file imports only the layers and kinds that it may, and other modules only through their index.ts', () => {
+  const excepted = exceptions.filter(({ rule }) => rule === 'imports').map(({ file }) => file)
+  const errors = [...imports].flatMap(([path, targets]) => {
+    const problems = targets.flatMap((target) => problemOf(path, target) ?? [])
+    if (excepted.includes(path)) return problems.length > 0 ? [] : [`${path} needs no exception`]
+    return problems.map((problem) => `${path}: ${problem}`)
+  })
+  assert.deepEqual(errors, [])
+})
+
+test('no modules import each other in a cycle', () => {
+  const graph = new Map(modules.map(({ folder }) => [folder, [] as string[]]))
+  for (const [path, targets] of imports) {
+    const from = moduleOf(path)
+    for (const to of targets.map(moduleOf))
+      if (from && to && to !== from) graph.get(from.folder)?.push(to.folder)
+  }
+  assert.deepEqual(cyclesOf(graph), [])
+})
+
+test('no files import each other in a cycle', { todo: true }, () => {
+  assert.deepEqual(
+    cyclesOf(
+      new Map([
+        ['a', ['b']],
+        ['b', ['c', 'a']],
+      ]),
+    ),
+    ['a > b > a'],
+  )
+  assert.deepEqual(cyclesOf(imports), [])
+})
+
+test('no file is dead', () => {
+  const imported = new Set([...imports.values()].flat())
+  assert.deepEqual(
+    sourceFiles.filter((path) => !imported.has(path) && !entryPoint.test(path)),
+    [],
+  )
+})
+
+function problemOf(path: string, target: string): string | undefined {
+  if (!imports.has(target)) return `${target} is no source file`
+  const from = moduleOf(path)
+  const to = moduleOf(target)
+  if (from === to) return undefined
+  if (to === undefined) return `imports the entry point ${target}`
+  if (target !== `${to.folder}/index.ts`) return `imports ${target} instead of ${to.folder}/index.ts`
+  if (from === undefined) return undefined
+  if (from.layer !== to.layer && !layers.get(from.layer)?.includes(to.layer))
+    return `${from.layer} must not import ${to.folder}`
+  if (kinds.indexOf(to.kind) > kinds.indexOf(from.kind)) return `${to.folder} is ${to.kind}, not ${from.kind}`
+  return undefined
+}
+
+/** One cycle for each edge that leads back to a node on the path of a depth-first search. */
+function cyclesOf(graph: Graph): string[] {
+  const cycles = new Set<string>()
+  const done = new Set<string>()
+  const path: string[] = []
+  const visit = (node: string): void => {
+    if (path.includes(node)) cycles.add([...path.slice(path.indexOf(node)), node].join(' > '))
+    else if (!done.has(node)) {
+      path.push(node)
+      for (const next of graph.get(node) ?? []) visit(next)
+      path.pop()
+      done.add(node)
+    }
+  }
+  for (const node of graph.keys()) visit(node)
+  return [...cycles]
+}
