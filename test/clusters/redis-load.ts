@@ -2,16 +2,16 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isQuorateError, present, type SeededRandom } from '../../src/base/util/index.ts'
 import type { Violation } from '../../src/testing/simulator/index.ts'
+import { SharedClient, type SharedRecords } from '../../src/testing/simulator/redis-client.ts'
 import { RedisConnection } from '../../src/testing/simulator/redis-connection.ts'
-import { SharedClient, type SharedRecords } from '../../src/testing/simulator/shared-client.ts'
 import {
   type Contents,
   convergence,
   dataOf,
   differenceOf,
   readContents,
-} from '../../src/testing/simulator/shared-contents.ts'
-import type { SharedCall, SharedHistory } from '../../src/testing/simulator/shared-history.ts'
+} from '../../src/testing/simulator/redis-contents.ts'
+import type { SharedCall, SharedHistory } from '../../src/testing/simulator/redis-history.ts'
 import { networkTo, realNetwork, realTime } from '../support/real-world.ts'
 import type { RedisPlace } from '../support/redis-client.ts'
 

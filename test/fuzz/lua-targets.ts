@@ -82,7 +82,7 @@ function run(source: string, usesCoroutines: boolean): Outcome {
     steps += more
     if (!(steps <= stepsMax)) throw new LimitError('ended')
   }
-  const machine = startMachine({ textSizeMax: 64 * 1024, check })
+  const machine = startMachine({ stringSizeMax: 64 * 1024, check })
   machine.usesCoroutines = usesCoroutines
   let problem: string | undefined
   const describe = (values: readonly unknown[]): unknown[] =>

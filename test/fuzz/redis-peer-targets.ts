@@ -4,17 +4,17 @@ import { ByteReader, ByteWriter, concatBytes } from '../../src/base/util/index.t
 import { HybridClock } from '../../src/redis/clocks/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { execute, Keyspace } from '../../src/redis/commands/index.ts'
-import { readUpdate, SharedData, type Update, writeUpdate } from '../../src/redis/crdt/index.ts'
-import * as exchange from '../../src/redis-leaderless/anti-entropy/messages.ts'
+import { CrdtMap, readUpdate, type Update, writeUpdate } from '../../src/redis/crdt/index.ts'
+import * as antiEntropy from '../../src/redis-leaderless/anti-entropy/messages.ts'
 import * as backup from '../../src/redis-leaderless/backup/messages.ts'
 import * as copies from '../../src/redis-leaderless/cas/copy-codec.ts'
-import * as agreement from '../../src/redis-leaderless/cas/question.ts'
+import * as paxos from '../../src/redis-leaderless/cas/question.ts'
 import { SlotAcceptors, type SlotRequest } from '../../src/redis-leaderless/paxos/index.ts'
 import * as placing from '../../src/redis-leaderless/rebalance/messages.ts'
 import { decodePlacement, encodePlacement, type Placement } from '../../src/redis-leaderless/ring/index.ts'
-import * as routing from '../../src/redis-leaderless/routing/errand.ts'
+import * as routing from '../../src/redis-leaderless/routing/forwarded-batch.ts'
+import * as stored from '../../src/redis-leaderless/store/crdt-machine.ts'
 import { partVersion } from '../../src/redis-leaderless/store/log-entry.ts'
-import * as stored from '../../src/redis-leaderless/store/shared-machine.ts'
 import { Writer } from '../../src/redis-leaderless/store/writer.ts'
 import { decodeCoreMembers, encodeCoreMembers } from '../../src/server/main/core-members.ts'
 import { decodeDataMembers, encodeDataMembers } from '../../src/server/main/data-members.ts'
@@ -27,7 +27,7 @@ const writes = [
   ...['ZADD z 1.5 m', 'ZINCRBY z 2 m', 'RPUSH l a b', 'XADD x 1-0 f v', 'XGROUP CREATE x g 0'],
   'XREADGROUP GROUP g c STREAMS x >',
 ]
-const head: exchange.Head = { from: 2n, run: 7, epoch: 3, settled: 4, clock: 6, horizon: 5 }
+const head: antiEntropy.Head = { from: 2n, run: 7, epoch: 3, settled: 4, clock: 6, watermark: 5 }
 const peerUrls = ['http://10.0.0.1:2380']
 const ballot = { counter: 3, proposer: 7 }
 const members = [{ id: 255n, zone: 'a' }]
@@ -93,13 +93,13 @@ function codec<Value>(
 /** Updates of all parts, as commands make them. */
 function sampleUpdates(): Update[] {
   const updates: Update[] = []
-  let stamp = 0
-  const keyspace = new Keyspace(new SharedData(), {
+  let timestamp = 0
+  const keyspace = new Keyspace(new CrdtMap(), {
     nowMs: 1_000,
-    textSizeMax: 1_000,
+    stringSizeMax: 1_000,
     isOnlyWriter: true,
     random: () => 0,
-    nextWrite: () => ({ actor: 1 + (stamp % 2), stamp: ++stamp }),
+    nextWrite: () => ({ actor: 1 + (timestamp % 2), timestamp: ++timestamp }),
     // Later commands change the places.
     keep: (update) => updates.push(readUpdate(new ByteReader(encodeUpdate(update)))),
   })
@@ -114,7 +114,7 @@ function encodeUpdate(update: Update): Uint8Array {
 }
 
 function exchangeTargets(updates: readonly Update[]): FuzzTarget[] {
-  const questions: exchange.Question[] = [
+  const questions: antiEntropy.Question[] = [
     { kind: 'changes', receiver: 8, number: 2, published: [{ channel: 'c', text: 't' }], updates },
     { kind: 'digests', firstSlot: 256, count: 256, size: 1 },
     { kind: 'places', slots: [1, 16_383] },
@@ -124,20 +124,20 @@ function exchangeTargets(updates: readonly Update[]): FuzzTarget[] {
     codec(
       'redis.exchange-question',
       questions.map((question) => ({ head, question })),
-      exchange.readQuestion,
-      (value) => new exchange.QuestionWriter(value.head, value.question).bytes(),
+      antiEntropy.readQuestion,
+      (value) => new antiEntropy.QuestionWriter(value.head, value.question).bytes(),
     ),
     codec(
       'redis.exchange-answer',
       [{ head, refusal: 'none', numbers: [1, 2 ** 52], updates }],
-      exchange.readAnswer,
-      (answer) => exchange.writeAnswer(answer.head, answer),
+      antiEntropy.readAnswer,
+      (answer) => antiEntropy.writeAnswer(answer.head, answer),
     ),
   ]
 }
 
 function agreementTargets(requests: readonly SlotRequest[], updates: readonly Update[]): FuzzTarget[] {
-  const asked: agreement.Question['request'][] = [
+  const asked: paxos.Question['request'][] = [
     ...requests,
     { kind: 'read', slot: 1 },
     { kind: 'copy', slot: 1, from: 2n },
@@ -157,18 +157,18 @@ function agreementTargets(requests: readonly SlotRequest[], updates: readonly Up
     codec(
       'redis.paxos-question',
       asked.map((request) => ({ request, keys: ['a'], wallMs: 5, epoch: 9 })),
-      agreement.decodeQuestion,
-      agreement.encodeQuestion,
+      paxos.decodeQuestion,
+      paxos.encodeQuestion,
     ),
     codec(
       'redis.paxos-answer',
       replies.map((reply) => ({ reply, wallMs: 5, found: updates.slice(0, 1) })),
-      agreement.decodeAnswer,
-      agreement.encodeAnswer,
+      paxos.decodeAnswer,
+      paxos.encodeAnswer,
     ),
     codec(
       'redis.paxos-copy',
-      [{ state: 'ready', horizon: 5, nextSlot: 301, requests, updates }],
+      [{ state: 'ready', watermark: 5, nextSlot: 301, requests, updates }],
       copies.decodeAcceptedSlots,
       copies.encodeAcceptedSlots,
     ),
@@ -187,13 +187,13 @@ function routingTargets(): FuzzTarget[] {
       [
         {
           condition: { slot: 15_495 },
-          errand: { kind: 'run', isTransaction: true, user: 'ann', watched, requests: [['GET', 'a']] },
+          forwarded: { kind: 'run', isTransaction: true, user: 'ann', watched, requests: [['GET', 'a']] },
         },
-        { condition: { epoch: 3 }, errand: { kind: 'digests', keys: ['a'] } },
-        { condition: 'none', errand: { kind: 'counts' } },
+        { condition: { epoch: 3 }, forwarded: { kind: 'digests', keys: ['a'] } },
+        { condition: 'none', forwarded: { kind: 'counts' } },
       ],
-      routing.readErrand,
-      ({ condition, errand }) => routing.writeErrand(condition, errand),
+      routing.readForwardedBatch,
+      ({ condition, forwarded }) => routing.writeForwardedBatch(condition, forwarded),
     ),
     codec('redis.forwarded-reply', replies, routing.readAnswer, routing.writeAnswer),
   ]
@@ -237,7 +237,7 @@ function storedTargets(updates: readonly Update[], requests: readonly SlotReques
     write(writer)
     return writer.copy()
   })
-  const apply = (command: Uint8Array): stored.SharedMachine => {
+  const apply = (command: Uint8Array): stored.CrdtMachine => {
     const machine = newMachine()
     machine.apply({ index: 1, term: 1, timeMs: 0, command })
     return machine
@@ -260,9 +260,9 @@ function storedTargets(updates: readonly Update[], requests: readonly SlotReques
   ]
 }
 
-function newMachine(): stored.SharedMachine {
-  return new stored.SharedMachine({
-    data: new SharedData(),
+function newMachine(): stored.CrdtMachine {
+  return new stored.CrdtMachine({
+    data: new CrdtMap(),
     clock: new HybridClock(0, 60_000),
     run: 1,
     acceptors: new SlotAcceptors(),

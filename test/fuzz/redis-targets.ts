@@ -13,7 +13,7 @@ import type { FuzzTarget } from './target.ts'
 
 type Requests = readonly (readonly string[])[]
 
-const limits = { textSizeMax: 1 << 20, wordCountMax: 1 << 20 }
+const limits = { stringSizeMax: 1 << 20, wordCountMax: 1 << 20 }
 
 /** Sessions with state in the connection. Requests for data are drawn. */
 const sessions: readonly string[] = [
@@ -27,14 +27,14 @@ const sessions: readonly string[] = [
 ]
 
 const encode = (requests: Requests): Uint8Array =>
-  bytesFromLatin1(requests.map((words) => writeReply(words, 2)).join(''))
+  bytesFromLatin1(requests.map((args) => writeReply(args, 2)).join(''))
 
 /** Inline commands have no lengths, so a changed byte changes an argument and not the framing. */
 function encodeInline(requests: Requests): Uint8Array {
   const hex = (character: string): string => `\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`
-  const quote = (word: string): string =>
-    /^[!#-&(-~]+$/.test(word) ? word : `"${word.replaceAll(/[^ !#-[\]-~]/g, hex)}"`
-  return bytesFromLatin1(requests.map((words) => `${words.map(quote).join(' ')}\r\n`).join(''))
+  const quote = (arg: string): string =>
+    /^[!#-&(-~]+$/.test(arg) ? arg : `"${arg.replaceAll(/[^ !#-[\]-~]/g, hex)}"`
+  return bytesFromLatin1(requests.map((args) => `${args.map(quote).join(' ')}\r\n`).join(''))
 }
 
 /** What clients send in whole sessions. */
@@ -80,7 +80,7 @@ function readRequests(input: Uint8Array, chunkBytes: number): Decoded {
   for (let at = 0; at < input.length; at += chunkBytes) {
     reader.push(input.subarray(at, at + chunkBytes))
     if (at % 2 === 1) reader.readAhead(3)
-    for (let words = reader.next(); words !== undefined; words = reader.next()) requests.push(words)
+    for (let args = reader.next(); args !== undefined; args = reader.next()) requests.push(args)
   }
   return { requests, problem: reader.problem }
 }
@@ -110,11 +110,11 @@ class FuzzedNode {
   async converse(input: Uint8Array): Promise<Conversation> {
     this.#opened ??= this.#open()
     const port = Number(new URL((await this.#opened).redisUrl ?? '').port)
-    const replies = await exchange(port, input)
-    const flushed = await exchange(port, encode([['FLUSHALL']]))
+    const replies = await antiEntropy(port, input)
+    const flushed = await antiEntropy(port, encode([['FLUSHALL']]))
     const failure = this.#failure ?? (flushed === '+OK\r\n' ? undefined : `the next client gets "${flushed}"`)
     if (failure !== undefined) await this.end()
-    const errors = (replies.match(/(?<=^-[A-Z]+ )[a-zA-Z]+/gm) ?? []).sort().map((word) => [word, word])
+    const errors = (replies.match(/(?<=^-[A-Z]+ )[a-zA-Z]+/gm) ?? []).sort().map((arg) => [arg, arg])
     return { problem: failure ?? malformedIn(replies), errors: Object.fromEntries(errors) }
   }
 
@@ -141,7 +141,7 @@ class FuzzedNode {
   }
 }
 
-async function exchange(port: number, input: Uint8Array): Promise<string> {
+async function antiEntropy(port: number, input: Uint8Array): Promise<string> {
   const socket = connect(port, '127.0.0.1')
   let text = ''
   socket.setEncoding('latin1').on('data', (chunk) => {

@@ -55,8 +55,8 @@ function readsOf(count: number): [read: string, reply: Reply][] {
 }
 
 /** Everything that the rounds have written, as text. */
-export function describeRounds(place: RedisPlace): Promise<string> {
-  return withRedis(place, async (redis) => {
+export function describeRounds(register: RedisPlace): Promise<string> {
+  return withRedis(register, async (redis) => {
     const count = Number(await redis.must('GET rounds'))
     return JSON.stringify([count, await Promise.all(readsOf(count).map(([read]) => redis.must(read)))])
   })
@@ -72,8 +72,8 @@ export async function writeRound(redis: RedisClient, round: number): Promise<str
 }
 
 /** Returns every contradiction between the rounds and the data of a node, which must also take one more round. */
-export function checkRounds(place: RedisPlace, { sent, acknowledged }: RedisRounds): Promise<string[]> {
-  return withRedis(place, async (redis) => {
+export function checkRounds(register: RedisPlace, { sent, acknowledged }: RedisRounds): Promise<string[]> {
+  return withRedis(register, async (redis) => {
     const count = Number(await redis.must('GET rounds'))
     const problems: string[] = []
     if (count < acknowledged) problems.push(`lost: Redis has ${count} of ${acknowledged} acknowledged rounds`)

@@ -5,18 +5,18 @@
 import { SeededRandom, stepsOf } from '../../src/base/util/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { execute, Keyspace } from '../../src/redis/commands/index.ts'
-import { SharedData } from '../../src/redis/crdt/index.ts'
+import { CrdtMap } from '../../src/redis/crdt/index.ts'
 import { RedisServer } from '../../src/redis/server/index.ts'
 import { redisPort, SharedServers, type StartServer } from '../../src/testing/simulator/index.ts'
 import { startFakeServer } from './fake-server.ts'
 
-type Words = readonly string[]
+type Arguments = readonly string[]
 /** Runs a request on server `host`. `run` does it without a fault. */
-type Defect = (words: Words, run: (words: Words) => Reply, host: string) => Reply
+type Defect = (args: Arguments, run: (args: Arguments) => Reply, host: string) => Reply
 
 const ok: Reply = { status: 'OK' }
 
-const isOn = ([name, key = '']: Words, wanted: string, prefix: string): boolean =>
+const isOn = ([name, key = '']: Arguments, wanted: string, prefix: string): boolean =>
   name === wanted && key.startsWith(prefix)
 
 /** The faults that the servers can have on purpose. */
@@ -35,33 +35,33 @@ export type RedisDefect =
   | 'differs'
 
 const defects: Record<RedisDefect, Defect> = {
-  none: (words, run) => run(words),
-  losesTexts: (words, run) => (isOn(words, 'SET', 'text:') ? ok : run(words)),
-  keepsRemovedTexts: (words, run) => (isOn(words, 'DEL', 'text:') ? 1 : run(words)),
-  repeatsIncrements: (words, run) => {
-    if (isOn(words, 'INCRBY', 'count:')) run(words)
-    return run(words)
+  none: (args, run) => run(args),
+  losesTexts: (args, run) => (isOn(args, 'SET', 'text:') ? ok : run(args)),
+  keepsRemovedTexts: (args, run) => (isOn(args, 'DEL', 'text:') ? 1 : run(args)),
+  repeatsIncrements: (args, run) => {
+    if (isOn(args, 'INCRBY', 'count:')) run(args)
+    return run(args)
   },
-  losesIncrements: (words, run) => (isOn(words, 'INCRBY', 'count:') ? 1_000_000_000 : run(words)),
-  losesItems: (words, run) => (isOn(words, 'SADD', 'set') && words[2]?.endsWith('1') ? 1 : run(words)),
-  keepsRemovedItems: (words, run) => (isOn(words, 'SREM', 'set') ? 1 : run(words)),
-  endsNoKeys: (words, run) => run(isOn(words, 'SET', 'session:') ? words.slice(0, 3) : words),
-  endsKeysEarly: (words, run) => run(isOn(words, 'SET', 'session:') ? [...words.slice(0, 4), '1'] : words),
-  sharesLocks: (words, run) => {
-    if (!isOn(words, 'SET', 'lock:')) return run(words)
-    run(words.slice(0, 3))
+  losesIncrements: (args, run) => (isOn(args, 'INCRBY', 'count:') ? 1_000_000_000 : run(args)),
+  losesItems: (args, run) => (isOn(args, 'SADD', 'set') && args[2]?.endsWith('1') ? 1 : run(args)),
+  keepsRemovedItems: (args, run) => (isOn(args, 'SREM', 'set') ? 1 : run(args)),
+  endsNoKeys: (args, run) => run(isOn(args, 'SET', 'session:') ? args.slice(0, 3) : args),
+  endsKeysEarly: (args, run) => run(isOn(args, 'SET', 'session:') ? [...args.slice(0, 4), '1'] : args),
+  sharesLocks: (args, run) => {
+    if (!isOn(args, 'SET', 'lock:')) return run(args)
+    run(args.slice(0, 3))
     return null
   },
-  repeatsNumbers: (words, run) => (isOn(words, 'INCR', 'number') ? 1 : run(words)),
-  differs: (words, run, host) => (isOn(words, 'GET', 'count:') && host === 'n1' ? '7' : run(words)),
+  repeatsNumbers: (args, run) => (isOn(args, 'INCR', 'number') ? 1 : run(args)),
+  differs: (args, run, host) => (isOn(args, 'GET', 'count:') && host === 'n1' ? '7' : run(args)),
 }
 
 /** For one run. */
 export function startFakeRedis(defect: RedisDefect): StartServer {
   const start = startFakeServer('none')
-  const data = new SharedData()
+  const data = new CrdtMap()
   const random = new SeededRandom(1)
-  let stamp = 0
+  let timestamp = 0
   return async (setup) => {
     const server = await start(setup)
     const { shared, self, world } = setup
@@ -71,15 +71,15 @@ export function startFakeRedis(defect: RedisDefect): StartServer {
       get nowMs() {
         return world.time.wallMs()
       },
-      textSizeMax: 1_000,
+      stringSizeMax: 1_000,
       isOnlyWriter: true,
       random: () => random.unit(),
-      nextWrite: () => ({ actor: 1, stamp: ++stamp }),
+      nextWrite: () => ({ actor: 1, timestamp: ++timestamp }),
       keep: () => undefined,
     })
-    const run = (words: Words): Reply => execute(keyspace, words)
+    const run = (args: Arguments): Reply => execute(keyspace, args)
     const store = {
-      execute: (words: Words) => defects[defect](words, run, self.host),
+      execute: (args: Arguments) => defects[defect](args, run, self.host),
       isDurable: true,
       isDiskBehind: false,
       whenDurable: () => undefined,

@@ -23,16 +23,16 @@ export class RedisClient {
   }
 
   /** Resolves with the reply, which can be an error. Error `connection-lost`. */
-  call(words: readonly string[], deadlineMs: number = replyMsMax): Promise<Reply> {
-    return this.#connection.call(words, deadlineMs)
+  call(args: readonly string[], deadlineMs: number = replyMsMax): Promise<Reply> {
+    return this.#connection.call(args, deadlineMs)
   }
 
   /** Like `call`, and throws if the reply is an error. A string is split at its spaces. */
   async must(command: string | readonly string[]): Promise<Reply> {
-    const words = typeof command === 'string' ? command.split(' ') : command
-    const reply = await this.call(words)
+    const args = typeof command === 'string' ? command.split(' ') : command
+    const reply = await this.call(args)
     const error = errorOf(reply)
-    if (error !== undefined) throw new Error(`${words.join(' ').slice(0, 100)}: ${error}`)
+    if (error !== undefined) throw new Error(`${args.join(' ').slice(0, 100)}: ${error}`)
     return reply
   }
 
@@ -47,10 +47,10 @@ export function errorOf(reply: Reply): string | undefined {
 
 /** Connects, runs `use`, and disconnects. */
 export async function withRedis<Result>(
-  place: RedisPlace,
+  register: RedisPlace,
   use: (redis: RedisClient) => Promise<Result>,
 ): Promise<Result> {
-  const redis = await RedisClient.connect(place)
+  const redis = await RedisClient.connect(register)
   try {
     return await use(redis)
   } finally {

@@ -7,10 +7,10 @@ import { createMemoryDisk } from '../../src/base/platform/index.ts'
 import { finish } from '../../src/base/util/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { type RedisAccess, RedisServer, type ServedStore } from '../../src/redis/server/index.ts'
-import { network, openStore, startMember, time } from './shared-store.ts'
+import { network, openStore, startMember, time } from './local-store.ts'
 
 type Execute = NonNullable<ServedStore['start']>
-type Answers = readonly Reply[] | Promise<readonly Reply[]>
+type Replies = readonly Reply[] | Promise<readonly Reply[]>
 
 interface ServeOptions {
   /** Puts something between the server and its store. */
@@ -22,7 +22,7 @@ interface ServeOptions {
   /** That of the server. */
   readonly time?: Time
   /** Decides about each request, which `run` tries. */
-  readonly decide?: (run: () => Answers) => Promise<readonly Reply[]>
+  readonly decide?: (run: () => Replies) => Promise<readonly Reply[]>
 }
 
 /** Starts a server with empty data in memory. Returns a function that connects a client. */
@@ -32,16 +32,16 @@ export async function serveRedis(
 ): Promise<() => Promise<LineClient>> {
   const node = await startMember(createMemoryDisk())
   const opened = await open(node)
-  let isInTrial = false
-  const tryOut = (run: () => Answers): Answers => {
-    isInTrial = true
+  let isSpeculating = false
+  const tryOut = (run: () => Replies): Replies => {
+    isSpeculating = true
     const answers = run()
-    isInTrial = false
+    isSpeculating = false
     return answers
   }
   const store: ServedStore = {
-    get isInTrial() {
-      return isInTrial
+    get isSpeculating() {
+      return isSpeculating
     },
     ...(decide && { withCopies: (_, run) => decide(() => tryOut(() => finish(run()))) }),
     get isDurable() {
@@ -59,8 +59,8 @@ export async function serveRedis(
     },
     followStalls: (stalled) => opened.followStalls(stalled),
     hold: () => opened.hold(),
-    execute: (words) => opened.execute(words),
-    start: change((words) => opened.start(words)),
+    execute: (args) => opened.execute(args),
+    start: change((args) => opened.start(args)),
   }
   const server = new RedisServer({ network, time, store, ...options })
   const { address } = await server.listen({ host: '127.0.0.1', port: 0 })

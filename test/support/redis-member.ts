@@ -1,16 +1,16 @@
 import { SeededRandom } from '../../src/base/util/index.ts'
 import { type Reply, writeReply } from '../../src/redis/codec/index.ts'
 import { execute, Keyspace } from '../../src/redis/commands/index.ts'
-import { SharedData, type Update } from '../../src/redis/crdt/index.ts'
+import { CrdtMap, type Update } from '../../src/redis/crdt/index.ts'
 
 /** The data of one member in memory. The test moves its clock and carries its updates to others. */
 export class Member {
   nowMs: number = 1_000_000
   isOnlyWriter: boolean = true
   readonly kept: Update[] = []
-  readonly data: SharedData = new SharedData()
+  readonly data: CrdtMap = new CrdtMap()
   readonly keyspace: Keyspace
-  #stamp = 0
+  #timestamp = 0
 
   constructor(actor = 1) {
     const random = new SeededRandom(actor)
@@ -22,20 +22,20 @@ export class Member {
       get isOnlyWriter() {
         return isOnlyWriter()
       },
-      textSizeMax: 512 * 1024 * 1024,
+      stringSizeMax: 512 * 1024 * 1024,
       random: () => random.unit(),
-      nextWrite: () => ({ actor, stamp: ++this.#stamp }),
+      nextWrite: () => ({ actor, timestamp: ++this.#timestamp }),
       keep: (update) => this.kept.push(update),
     })
   }
 
-  reply(...words: readonly string[]): Reply {
-    return execute(this.keyspace, words)
+  reply(...args: readonly string[]): Reply {
+    return execute(this.keyspace, args)
   }
 
   /** The reply in one line. */
-  run(...words: readonly string[]): string {
-    return writeReply(this.reply(...words), 2)
+  run(...args: readonly string[]): string {
+    return writeReply(this.reply(...args), 2)
       .trimEnd()
       .replaceAll('\r\n', ' ')
   }

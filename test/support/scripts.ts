@@ -2,7 +2,7 @@
 
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { execute, findCommand, Keyspace } from '../../src/redis/commands/index.ts'
-import { SharedData } from '../../src/redis/crdt/index.ts'
+import { CrdtMap } from '../../src/redis/crdt/index.ts'
 import { Machine } from '../../src/redis/lua/index.ts'
 import { installGlobals } from '../../src/redis/scripting/environment.ts'
 import { type Caller, Scripts, type ScriptsOptions } from '../../src/redis/scripting/index.ts'
@@ -13,8 +13,8 @@ import { ScriptRun } from '../../src/redis/scripting/script-run.ts'
 export interface ScriptRig {
   readonly scripts: Scripts
   readonly caller: Caller
-  /** `words` begin with the number of keys. */
-  run(source: string, ...words: string[]): Reply
+  /** `args` begin with the number of keys. */
+  run(source: string, ...args: string[]): Reply
 }
 
 /** By default the clock stands still, as in the simulator, and the client may do everything. */
@@ -22,13 +22,13 @@ export function startScripts(
   options: Partial<ScriptsOptions> = {},
   changes: Partial<Caller> = {},
 ): ScriptRig {
-  let stamp = 0
-  const keyspace = new Keyspace(new SharedData(), {
+  let timestamp = 0
+  const keyspace = new Keyspace(new CrdtMap(), {
     nowMs: 1,
-    textSizeMax: 2 * 1024 * 1024,
+    stringSizeMax: 2 * 1024 * 1024,
     isOnlyWriter: true,
     random: () => 0.5,
-    nextWrite: () => ({ actor: 1, stamp: ++stamp }),
+    nextWrite: () => ({ actor: 1, timestamp: ++timestamp }),
     keep: () => undefined,
   })
   const scripts = new Scripts({
@@ -41,14 +41,14 @@ export function startScripts(
   const caller: Caller = {
     user: undefined,
     isAlone: true,
-    call: (words) => execute(keyspace, words),
+    call: (args) => execute(keyspace, args),
     mayCall: ([name = '']) => findCommand(name) && true,
     shortageFor: () => undefined,
     atOnce: (run) => keyspace.journal.transact(run),
     ...changes,
   }
-  const run = (source: string, count = '0', ...words: string[]): Reply =>
-    scripts.evaluate([source, count, ...words], false, caller)
+  const run = (source: string, count = '0', ...args: string[]): Reply =>
+    scripts.evaluate([source, count, ...args], false, caller)
   return { scripts, caller, run }
 }
 

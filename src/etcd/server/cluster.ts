@@ -40,7 +40,7 @@ export function clusterService(node: EtcdNode): [string, GrpcMethod][] {
       '/etcdserverpb.Cluster/MemberRemove',
       unary(node, writeRules, async (bytes, call) => {
         const { id } = decodeMemberIdRequest(bytes)
-        await node.handOver?.(id)
+        await node.drain?.(id)
         if ((await node.dataMembers?.remove(id)) === true) return answer(group.members())
         return answer(await group.removeMember(id, longWaitOptions(node, call)))
       }),

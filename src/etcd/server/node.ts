@@ -46,7 +46,7 @@ export interface EtcdNode {
   /** How this member sees all others. Default: it does not watch them. */
   readonly viewMembers?: () => MembersView
   /** Resolves when a member may be removed, because others have its data of Redis clients. Error: `cluster-unhealthy`. */
-  readonly handOver?: (id: NodeId) => Promise<void>
+  readonly drain?: (id: NodeId) => Promise<void>
   /** The members without a vote and without the log. Default: the cluster has none. */
   readonly dataMembers?: {
     /** Lets a node with this peer URL join. Errors: `address-invalid`, and those of a proposal. */

@@ -1,33 +1,33 @@
 import type { NodeId } from '../../base/util/index.ts'
-import type { Actor, Stamp } from '../../redis/clocks/index.ts'
-import type { SharedData, Update } from '../../redis/crdt/index.ts'
+import type { Actor, Timestamp } from '../../redis/clocks/index.ts'
+import type { CrdtMap, Update } from '../../redis/crdt/index.ts'
 import type { MemberIds, Placement } from '../ring/index.ts'
 
 /** The data of this member, in memory and on its disk. */
-export interface OwnCopy {
-  readonly data: SharedData
+export interface LocalReplica {
+  readonly data: CrdtMap
   /** The last one that this member has heard of. It is durable before anything that follows from it. */
   readonly placement: Placement
   /** A random number of this process. */
   readonly run: number
   /** A stamp after those of all own writes so far, and before those of all later ones. */
-  mark(): Stamp
+  mark(): Timestamp
   /** The stamp of the last own write. */
-  readonly lastWrite: Stamp
+  readonly lastWrite: Timestamp
   /** After a crash, too, all own writes get later stamps than this. */
-  readonly durableMark: Stamp
+  readonly durableMark: Timestamp
   /** Changes wait in memory until there is space. */
   readonly isDiskFull: boolean
   /** Makes a later `durableMark`. */
   keepMark(): void
   /** Learns a stamp of another member. Returns false if it is too far ahead of the clock of this machine. */
-  accept(stamp: Stamp): boolean
+  accept(timestamp: Timestamp): boolean
   /** A transaction is open over several turns. Nothing may be merged until `released` resolves. */
   readonly isHeld: boolean
   released(): Promise<void>
   merge(updates: readonly Update[]): void
   /** Forgets tombstones from before the horizon. Many take several turns. */
-  forgetBefore(horizon: Stamp): void
+  collectTombstonesBefore(watermark: Timestamp): void
   /** Forgets everything in a slot, because others keep it. */
   drop(slot: number): void
   /** Resolves when everything that was changed or merged so far is durable. */

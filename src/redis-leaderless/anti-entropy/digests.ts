@@ -1,5 +1,5 @@
 import type { Time } from '../../base/io/index.ts'
-import { digestOfPlace, type SharedData } from '../../redis/crdt/index.ts'
+import { type CrdtMap, digestOfRegister } from '../../redis/crdt/index.ts'
 
 /** Consecutive ranges of as many slots each. */
 export interface SlotRanges {
@@ -14,7 +14,7 @@ const turnMsMax = 5
 /** Slots between two looks at the clock. */
 const slotsPerLook = 16
 /** Places between two looks at the clock. */
-export const placesPerLook = 256
+export const registersPerScan = 256
 
 /** A long task that lets other work have its turn. */
 export class LongTask {
@@ -39,7 +39,7 @@ export class LongTask {
  * false are left out. The digests of a slot are made when somebody asks for them first.
  */
 export async function digestsOf(
-  data: SharedData,
+  data: CrdtMap,
   { firstSlot, count, size }: SlotRanges,
   time: TurnTime,
   counts: (slot: number) => boolean,
@@ -64,8 +64,8 @@ export async function digestsOf(
 }
 
 /** The digests of the first `countMax` places in these slots. */
-export async function digestsOfPlaces(
-  data: SharedData,
+export async function digestsOfRegisters(
+  data: CrdtMap,
   slots: readonly number[],
   countMax: number,
   time: TurnTime,
@@ -74,8 +74,8 @@ export async function digestsOfPlaces(
   const digests: number[] = []
   for (const slot of slots) {
     for (const update of data.updatesOf(slot)) {
-      if (digests.push(digestOfPlace(update)) === countMax) return digests
-      if (digests.length % placesPerLook === 0) await task.share()
+      if (digests.push(digestOfRegister(update)) === countMax) return digests
+      if (digests.length % registersPerScan === 0) await task.share()
     }
   }
   return digests

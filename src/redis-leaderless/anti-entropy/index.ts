@@ -23,9 +23,10 @@
  * 6. Who has data of a slot that it does not keep drops it when all keepers have it. Until then the horizon waits, because nobody
  *    tells this member what was removed there.
  *
- * Files in reading order: `contract`, `copy-count`, `horizon`, `digests`, `messages`, `waiting-places`, `link`, `problems`,
- * `exchange`.
+ * Files in reading order: `contract`, `copy-count`, `watermark`, `digests`, `messages`, `waiting-places`, `link`, `problems`,
+ * `antiEntropy`.
  */
-export { actorOf, type Members, type OwnCopy } from './contract.ts'
-export { type CopyCount, countOf } from './copy-count.ts'
-export { Exchange, type ExchangeOptions } from './exchange.ts'
+
+export { AntiEntropy, type AntiEntropyOptions } from './anti-entropy.ts'
+export { actorOf, type LocalReplica, type Members } from './contract.ts'
+export { countOf, type Quorum } from './quorum.ts'

@@ -1,9 +1,15 @@
 import { sleep, type Time, type Timer } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId } from '../../base/util/index.ts'
-import type { Stamp } from '../../redis/clocks/index.ts'
-import { digestOfPlace, type PlaceName, slotCount, slotOf, type Update } from '../../redis/crdt/index.ts'
-import type { Members, OwnCopy } from './contract.ts'
-import { digestsOf, LongTask, placesPerLook, type SlotRanges } from './digests.ts'
+import type { Timestamp } from '../../redis/clocks/index.ts'
+import {
+  digestOfRegister,
+  type RegisterName,
+  slotCount,
+  slotOf,
+  type Update,
+} from '../../redis/crdt/index.ts'
+import type { LocalReplica, Members } from './contract.ts'
+import { digestsOf, LongTask, registersPerScan, type SlotRanges } from './digests.ts'
 import {
   type Answer,
   type Head,
@@ -12,11 +18,11 @@ import {
   QuestionWriter,
   readAnswer,
 } from './messages.ts'
-import { WaitingPlaces } from './waiting-places.ts'
+import { PendingRegisters } from './pending-registers.ts'
 
 export interface LinkOptions {
   readonly member: NodeId
-  readonly own: OwnCopy
+  readonly own: LocalReplica
   readonly members: Pick<Members, 'ask'>
   readonly time: Time
   /** A number in [0, 1). */
@@ -57,7 +63,7 @@ export class Link {
   /** When the other member last had everything, on the monotonic clock. */
   upToDateMs: number
   readonly #options: LinkOptions
-  readonly #waiting = new WaitingPlaces()
+  readonly #waiting = new PendingRegisters()
   #published: Published[] = []
   #publishedBytes = 0
   /** The process that the other member is now. */
@@ -65,7 +71,7 @@ export class Link {
   #lastNumber = 0
   #epoch = 0
   /** All own writes up to here are durable on the other member. */
-  #copied: Stamp = 0
+  #copied: Timestamp = 0
   /** What is left to compare: the first slots of ranges. Undefined before a comparison. */
   #ranges: number[] | undefined
   /** Grows when a comparison must begin anew. */
@@ -89,12 +95,12 @@ export class Link {
    * All own writes up to here are durable on the other member, and so is what this one has of removed members. 0 if that is
    * unknown.
    */
-  copiedIn(epoch: number): Stamp {
+  copiedIn(epoch: number): Timestamp {
     return this.#epoch === epoch ? this.#copied : 0
   }
 
-  changed(place: PlaceName): void {
-    if (!this.#waiting.add(place)) this.#compareAgain()
+  changed(register: RegisterName): void {
+    if (!this.#waiting.add(register)) this.#compareAgain()
     this.#pause?.end()
   }
 
@@ -185,11 +191,11 @@ export class Link {
     const isWhole = this.#isWhole
     const mark = own.mark()
     this.#isAsked = false
-    const places = this.#waiting.take()
+    const registers = this.#waiting.take()
     const published = this.#published
     this.#published = []
     this.#publishedBytes = 0
-    const theirEpoch = await this.#send(places, published)
+    const theirEpoch = await this.#send(registers, published)
     if (theirEpoch === undefined) return false
     if (isWhole && theirEpoch === epoch && head().epoch === epoch) {
       this.#copied = mark
@@ -203,7 +209,10 @@ export class Link {
    * Sends places as they are now, and messages at most once. Returns the epoch of the other member when it has all of them. What
    * it has not taken waits again.
    */
-  async #send(places: readonly PlaceName[], published: readonly Published[]): Promise<number | undefined> {
+  async #send(
+    registers: readonly RegisterName[],
+    published: readonly Published[],
+  ): Promise<number | undefined> {
     const { own, head, keeps } = this.#options
     let [next, messages] = [0, published]
     for (let refusals = 0; refusals < refusalsMax; refusals++) {
@@ -215,10 +224,10 @@ export class Link {
         updates: [],
       })
       let end = next
-      const endMax = Math.min(places.length, next + batchCountMax)
+      const endMax = Math.min(registers.length, next + batchCountMax)
       for (; end < endMax && question.size < batchBytesMax; end++) {
-        const place = places[end] as PlaceName
-        const update = keeps(slotOf(place.key)) ? updateOf(own, place) : undefined
+        const register = registers[end] as RegisterName
+        const update = keeps(slotOf(register.key)) ? updateOf(own, register) : undefined
         if (update !== undefined) question.add(update)
       }
       await own.durable()
@@ -227,10 +236,10 @@ export class Link {
         next = end
         messages = []
         refusals = 0
-        if (next === places.length) return answer.head.epoch
+        if (next === registers.length) return answer.head.epoch
       } else if (answer?.refusal !== 'horizon' && answer?.refusal !== 'run') break
     }
-    for (const place of places.slice(next)) this.changed(place)
+    for (const register of registers.slice(next)) this.changed(register)
     return undefined
   }
 
@@ -267,15 +276,15 @@ export class Link {
     const slots = await this.#differing({ firstSlot, count: rangeSlots, size: 1 })
     if (slots === undefined) return false
     const filled = slots.filter(({ isEmpty }) => !isEmpty).map(({ slot }) => slot)
-    const places = filled.length === 0 ? [] : await this.#numbers({ kind: 'places', slots: filled })
-    if (places === undefined) return false
-    const known = new Set(places)
+    const registers = filled.length === 0 ? [] : await this.#numbers({ kind: 'places', slots: filled })
+    if (registers === undefined) return false
+    const known = new Set(registers)
     const task = new LongTask(time)
-    let [lacking, count]: [PlaceName[], number] = [[], 0]
+    let [lacking, count]: [RegisterName[], number] = [[], 0]
     for (const { slot } of slots) {
       for (const update of own.data.updatesOf(slot)) {
-        if (++count % placesPerLook === 0) await task.share()
-        if (known.has(digestOfPlace(update)) || lacking.push(update) < lackingCountMax) continue
+        if (++count % registersPerScan === 0) await task.share()
+        if (known.has(digestOfRegister(update)) || lacking.push(update) < lackingCountMax) continue
         if ((await this.#send(lacking, [])) === undefined) return false
         lacking = []
       }
@@ -335,7 +344,9 @@ export async function askMember(
 }
 
 /** Undefined if the place was forgotten: then the other member has the removal. */
-function updateOf({ data }: OwnCopy, { key, part, field }: PlaceName): Update | undefined {
-  const place = data.key(key)?.place(part, field)
-  return place === undefined || place.seen.length === 0 ? undefined : ({ key, part, field, place } as Update)
+function updateOf({ data }: LocalReplica, { key, part, field }: RegisterName): Update | undefined {
+  const register = data.key(key)?.register(part, field)
+  return register === undefined || register.seen.length === 0
+    ? undefined
+    : ({ key, part, field, register } as Update)
 }

@@ -10,10 +10,10 @@ import {
   writeAnswer,
 } from './messages.ts'
 
-const head: Head = { from: 2n, run: 7, epoch: 3, settled: 4, clock: 6, horizon: 5 }
+const head: Head = { from: 2n, run: 7, epoch: 3, settled: 4, clock: 6, watermark: 5 }
 const headHex =
   '0200000000000000 0700000000000000 0300000000000000 0400000000000000 0600000000000000 0500000000000000'
-const place = { seen: [{ actor: 1, through: 9 }], values: [] }
+const register = { seen: [{ actor: 1, through: 9 }], values: [] }
 
 /** The examples of docs/formats/shared-data.md. */
 const questions: readonly (readonly [Question, string])[] = [
@@ -26,7 +26,7 @@ const questions: readonly (readonly [Question, string])[] = [
       receiver: 8,
       number: 1,
       published: [{ channel: 'c', text: 'hi' }],
-      updates: [{ key: 'k', part: 'text', field: '', place }],
+      updates: [{ key: 'k', part: 'text', field: '', register }],
     },
     `01 05 01 ${headHex} 0800000000000000 01 01 0163 026869 01 016b 00 01 01 09 00 00`,
   ],

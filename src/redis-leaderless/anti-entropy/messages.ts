@@ -6,10 +6,10 @@ import {
   type NodeId,
   QuorateError,
 } from '../../base/util/index.ts'
-import type { Stamp } from '../../redis/clocks/index.ts'
+import type { Timestamp } from '../../redis/clocks/index.ts'
 import { readUpdate, type Update, writeUpdate } from '../../redis/crdt/index.ts'
 import type { SlotRanges } from './digests.ts'
-import type { Progress } from './horizon.ts'
+import type { Progress } from './watermark.ts'
 
 /** Every question and every answer begins with this. */
 export interface Head extends Progress {
@@ -17,8 +17,8 @@ export interface Head extends Progress {
   /** Of the process. */
   readonly run: number
   /** The clock of the sender. */
-  readonly clock: Stamp
-  readonly horizon: Stamp
+  readonly clock: Timestamp
+  readonly watermark: Timestamp
 }
 
 /** A message that a client has published. */
@@ -185,9 +185,9 @@ export function readAnswer(bytes: Uint8Array): Answer {
   return { head, refusal, numbers, updates }
 }
 
-function writeHead(writer: ByteWriter, { from, run, epoch, settled, clock, horizon }: Head): void {
+function writeHead(writer: ByteWriter, { from, run, epoch, settled, clock, watermark }: Head): void {
   writer.u64(from)
-  for (const number of [run, epoch, settled, clock, horizon]) writer.u53(number)
+  for (const number of [run, epoch, settled, clock, watermark]) writer.u53(number)
 }
 
 function readHead(reader: ByteReader): Head {
@@ -197,6 +197,6 @@ function readHead(reader: ByteReader): Head {
     epoch: reader.u53(),
     settled: reader.u53(),
     clock: reader.u53(),
-    horizon: reader.u53(),
+    watermark: reader.u53(),
   }
 }

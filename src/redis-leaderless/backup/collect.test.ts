@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import type { SimulatedMember } from '../../../test/support/leaderless-cluster.ts'
 import { Member } from '../../../test/support/redis-member.ts'
-import type { SimulatedMember } from '../../../test/support/shared-cluster.ts'
-import { type SpreadCluster, startSpread } from '../../../test/support/spread-cluster.ts'
+import { type ShardedCluster, startSharded } from '../../../test/support/sharded-cluster.ts'
 import { ByteReader, formatId, present, SeededRandom } from '../../base/util/index.ts'
 import { readUpdate } from '../../redis/crdt/index.ts'
 import { createSimulatedTime } from '../../testing/simulator/index.ts'
@@ -28,14 +28,14 @@ async function collect({
   return { restored, summary: JSON.parse(text) }
 }
 
-async function fill({ cluster, clientAt, scheduler }: SpreadCluster): Promise<void> {
+async function fill({ cluster, clientAt, scheduler }: ShardedCluster): Promise<void> {
   const run = await clientAt(cluster.members[0])
   for (const key of keys) await run(`INCRBY ${key} 5`)
   await scheduler.run(1_000)
 }
 
 test('a backup waits for writes that only another member has', async () => {
-  const { cluster, clientAt, scheduler } = await startSpread(2, { kept: 'all' })
+  const { cluster, clientAt, scheduler } = await startSharded(2, { kept: 'all' })
   const [one, two] = cluster.members as Members
   cluster.cut([one], [two])
   for (const member of [one, two]) await (await clientAt(member))('INCR visits')
@@ -48,7 +48,7 @@ test('a backup waits for writes that only another member has', async () => {
 })
 
 test('a backup takes each slot from one keeper, names who is down, and fails if a slot has no keeper', async () => {
-  const spread = await startSpread(3, { kept: 2 })
+  const spread = await startSharded(3, { kept: 2 })
   const { cluster, scheduler } = spread
   const [one, two, three] = cluster.members as Members
   await fill(spread)
@@ -64,7 +64,7 @@ test('a backup takes each slot from one keeper, names who is down, and fails if 
 })
 
 test('a new member answers LOADING and is no source until it has the data', async () => {
-  const spread = await startSpread(2, { kept: 'all' })
+  const spread = await startSharded(2, { kept: 'all' })
   const { cluster, scheduler, clientAt } = spread
   await fill(spread)
   await scheduler.complete(cluster.add())

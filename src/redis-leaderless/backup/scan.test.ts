@@ -12,8 +12,8 @@ class Scanned {
   readonly restored = new Member(2)
   readonly store = { data: this.source.data, followers: new Set<(update: Update) => void>(), isHeld: false }
 
-  run(...words: readonly string[]): void {
-    this.source.run(...words)
+  run(...args: readonly string[]): void {
+    this.source.run(...args)
     for (const update of this.source.kept.splice(0)) for (const follow of this.store.followers) follow(update)
   }
 
@@ -49,14 +49,14 @@ test('a scan shows the data of one moment, although clients move it between slot
       scanned.run('RENAME', random.pick(names), random.pick(names))
       scanned.run('INCR', 'count')
     }
-    source.data.forgetBefore(Number.MAX_SAFE_INTEGER)
+    source.data.collectTombstonesBefore(Number.MAX_SAFE_INTEGER)
   }
   const reads = [
     ...lists.map((list) => ['LRANGE', list, '0', '-1']),
     ...names.map((name) => ['PTTL', name]),
     ['MGET', 'count', ...names],
   ]
-  for (const words of reads) assert.equal(restored.run(...words), source.run(...words))
+  for (const args of reads) assert.equal(restored.run(...args), source.run(...args))
   assert.equal(scanned.store.followers.size, 0)
 })
 

@@ -1,8 +1,8 @@
 import { ByteWriter, emptyBytes, QuorateError } from '../../base/util/index.ts'
 import { slotOf, type Update, writeUpdate } from '../../redis/crdt/index.ts'
-import type { SharedStore } from '../store/index.ts'
+import type { LocalStore } from '../store/index.ts'
 
-export type ScannedStore = Pick<SharedStore, 'data' | 'followers' | 'isHeld'>
+export type ScannedStore = Pick<LocalStore, 'data' | 'followers' | 'isHeld'>
 
 export interface Piece {
   /** Whole updates. Can be empty. */

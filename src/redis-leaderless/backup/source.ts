@@ -1,14 +1,14 @@
 import type { Time, Timer } from '../../base/io/index.ts'
 import { emptyBytes, type NodeId, QuorateError } from '../../base/util/index.ts'
-import type { Exchange } from '../anti-entropy/index.ts'
-import type { SharedStore } from '../store/index.ts'
+import type { AntiEntropy } from '../anti-entropy/index.ts'
+import type { LocalStore } from '../store/index.ts'
 import { readQuestion, slotsWhere, writePiece, writeSlots } from './messages.ts'
 import { Scan, type ScannedStore } from './scan.ts'
 
 export interface BackupSourceOptions {
   readonly self: NodeId
-  readonly store: ScannedStore & Pick<SharedStore, 'placement'>
-  readonly exchange: Pick<Exchange, 'keepers' | 'deliverTo'>
+  readonly store: ScannedStore & Pick<LocalStore, 'placement'>
+  readonly antiEntropy: Pick<AntiEntropy, 'replicas' | 'deliverTo'>
   /** This member is new, and lacks data of the slots that it serves. */
   readonly isLoading: () => boolean
   readonly time: Time
@@ -44,7 +44,9 @@ export class BackupSource {
       case 'slots':
         return writeSlots(slotsWhere(this.#served()))
       case 'deliver':
-        return Uint8Array.of(Number(await this.#options.exchange.deliverTo(question.members, deliveryMsMax)))
+        return Uint8Array.of(
+          Number(await this.#options.antiEntropy.deliverTo(question.members, deliveryMsMax)),
+        )
       case 'open':
         this.#open(question.scan, question.slots)
         return emptyBytes
@@ -62,9 +64,9 @@ export class BackupSource {
   }
 
   #served(): (slot: number) => boolean {
-    const { self, exchange, isLoading } = this.#options
-    const { keepers } = exchange
-    return isLoading() ? () => false : (slot) => keepers.serves(self, slot)
+    const { self, antiEntropy, isLoading } = this.#options
+    const { replicas } = antiEntropy
+    return isLoading() ? () => false : (slot) => replicas.serves(self, slot)
   }
 
   #open(id: number, slots: readonly number[]): void {

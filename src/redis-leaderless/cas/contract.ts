@@ -1,13 +1,13 @@
 import type { NodeId } from '../../base/util/index.ts'
-import type { Actor, Stamp } from '../../redis/clocks/index.ts'
+import type { Actor, Timestamp } from '../../redis/clocks/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import type { Keyspace } from '../../redis/commands/index.ts'
-import type { SharedData } from '../../redis/crdt/index.ts'
+import type { CrdtMap } from '../../redis/crdt/index.ts'
 import type { Reply as ProposerReply, SlotAcceptors, SlotRequest, Updates } from '../paxos/index.ts'
-import type { Keepers } from '../ring/index.ts'
+import type { Replicas } from '../ring/index.ts'
 
 /** Commands that run together. All their keys are in one slot. */
-export interface AgreedRequest {
+export interface CasRequest {
   readonly keys: readonly string[]
   /** It changes nothing. */
   readonly isRead: boolean
@@ -23,11 +23,11 @@ export interface AgreedRequest {
 }
 
 /** The data of this member. */
-export interface OwnCopy {
-  readonly data: SharedData
+export interface LocalReplica {
+  readonly data: CrdtMap
   readonly acceptors: SlotAcceptors
   /** The longest text, in bytes. */
-  readonly textSizeMax: number
+  readonly stringSizeMax: number
   /** Answers a request with `acceptors`, and merges what it commits. The reply may leave when it is durable. */
   answerProposer(request: SlotRequest): ProposerReply<Updates>
   /** Resolves when everything that was changed so far is durable. */
@@ -48,9 +48,9 @@ export interface OwnCopy {
 export interface WriterIdentity {
   readonly actor: Actor
   /** All writes that were on the disk when this process began are earlier, or the last of them. */
-  readonly startedAt: Stamp
+  readonly startedAt: Timestamp
   /** The last write of an actor that this member knows, or 0. */
-  latestOf(actor: Actor): Stamp
+  latestOf(actor: Actor): Timestamp
   /** The disk has all writes of the actor. */
   confirm(): void
   /** It has not. The actor is never used again, and what others have accepted must be copied anew. */
@@ -64,7 +64,7 @@ export interface Cluster {
   /** Changes with every member that comes or goes and with every placement. It is the same for all that know the same. */
   readonly epoch: number
   /** They decide about a slot. */
-  readonly keepers: Keepers
+  readonly replicas: Replicas
 }
 
 export interface Members {

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, QuorateError } from '../../base/util/index.ts'
-import type { Stamp } from '../../redis/clocks/index.ts'
+import type { Timestamp } from '../../redis/clocks/index.ts'
 import {
   readRequest,
   readUpdates,
@@ -19,7 +19,7 @@ export const copyStates = ['ready', 'never', 'later'] as const
 export interface AcceptedSlots {
   readonly state: (typeof copyStates)[number]
   /** No removal from before is in its data. */
-  readonly horizon: Stamp
+  readonly watermark: Timestamp
   /** The first slot of the next answer, or the number of all slots. */
   readonly nextSlot: number
   readonly requests: readonly SlotRequest[]
@@ -31,7 +31,7 @@ export interface AcceptedSlots {
 export function encodeAcceptedSlots(slots: AcceptedSlots): Uint8Array {
   const writer = new ByteWriter()
   writer.u8(copyStates.indexOf(slots.state))
-  writer.u53(slots.horizon)
+  writer.u53(slots.watermark)
   writer.varint(slots.nextSlot)
   writer.varint(slots.requests.length)
   for (const request of slots.requests) writeRequest(writer, request)
@@ -44,10 +44,10 @@ export function decodeAcceptedSlots(bytes: Uint8Array): AcceptedSlots {
   const reader = new ByteReader(bytes)
   const state = copyStates[reader.u8()]
   if (state === undefined) throw new QuorateError('format-unsupported', 'a copy has an unknown state')
-  const [horizon, nextSlot] = [reader.u53(), reader.varint()]
+  const [watermark, nextSlot] = [reader.u53(), reader.varint()]
   const requests: SlotRequest[] = []
   for (let left = reader.varint(); left > 0; left--) requests.push(readRequest(reader))
-  const slots = { state, horizon, nextSlot, requests, updates: readUpdates(reader) }
+  const slots = { state, watermark, nextSlot, requests, updates: readUpdates(reader) }
   reader.finish('a copy of slots')
   return slots
 }

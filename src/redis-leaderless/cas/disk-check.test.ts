@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { clusterOf, newDisk } from '../../../test/support/agreeing-members.ts'
-import { SharedCluster, type SimulatedMember } from '../../../test/support/shared-cluster.ts'
+import { LeaderlessCluster, type SimulatedMember } from '../../../test/support/leaderless-cluster.ts'
+import { clusterOf, newDisk } from '../../../test/support/paxos-members.ts'
 import { isLeftOut, isThorough } from '../../../test/support/slow.ts'
 import { type NodeId, present, QuorateError, SeededRandom } from '../../base/util/index.ts'
 import {
@@ -19,7 +19,7 @@ function run({ running }: SimulatedMember, line: string): unknown {
 test('a member that starts from an old copy of its disk loses no write of the others, and none of its own', async () => {
   for (const isCutOff of isThorough ? [false, true] : [true]) {
     const scheduler = new Scheduler()
-    const cluster = new SharedCluster(scheduler, new SeededRandom(1), 3)
+    const cluster = new LeaderlessCluster(scheduler, new SeededRandom(1), 3)
     for (const member of cluster.members) await scheduler.complete(cluster.start(member))
     const [one, ...others] = cluster.members as [SimulatedMember, SimulatedMember]
     await scheduler.run(3_000)
@@ -58,7 +58,7 @@ test('a member that starts from an old copy of its disk loses no write of the ot
 test('a member that has only failed writes as before when the others have confirmed it', async (t) => {
   if (isLeftOut(t)) return
   const scheduler = new Scheduler()
-  const cluster = new SharedCluster(scheduler, new SeededRandom(1), 3)
+  const cluster = new LeaderlessCluster(scheduler, new SeededRandom(1), 3)
   for (const member of cluster.members) await scheduler.complete(cluster.start(member))
   const one = present(cluster.members[0], 'a member')
   await scheduler.run(3_000)
@@ -70,7 +70,7 @@ test('a member that has only failed writes as before when the others have confir
     await scheduler.run(1_000)
   }
   run(one, 'INCR count')
-  assert.equal(one.running?.store.data.key('count')?.place('text', '').seen.length, 1)
+  assert.equal(one.running?.store.data.key('count')?.register('text', '').seen.length, 1)
 })
 
 test('while members cannot confirm the disk, or are removed, they are asked with pauses', async () => {

@@ -1,11 +1,11 @@
 import { sleep, type Time } from '../../base/io/index.ts'
 import { ByteReader, ByteWriter, isQuorateError, type NodeId } from '../../base/util/index.ts'
-import type { Stamp } from '../../redis/clocks/index.ts'
-import type { Members, OwnCopy } from './contract.ts'
+import type { Timestamp } from '../../redis/clocks/index.ts'
+import type { LocalReplica, Members } from './contract.ts'
 import { encodeQuestion } from './question.ts'
 
 export interface DiskCheckOptions {
-  readonly copy: Pick<OwnCopy, 'identity'>
+  readonly copy: Pick<LocalReplica, 'identity'>
   readonly members: Members
   readonly time: Time
   /** The disk is an old copy. */
@@ -44,7 +44,7 @@ export class DiskCheck {
         return
       }
       const latest = await Promise.all(others.map((id) => this.#ask(id)))
-      if (latest.some((stamp) => stamp > identity.startedAt)) {
+      if (latest.some((timestamp) => timestamp > identity.startedAt)) {
         identity.replace()
         this.hasAnswer = true
         found()
@@ -64,9 +64,9 @@ export class DiskCheck {
     const question = encodeQuestion({ request, keys: [], epoch: 0, wallMs: time.wallMs() })
     try {
       const answer = await members.ask(member, question, { timeoutMs: answerMsMax })
-      const stamp = decodeKnown(answer)
+      const timestamp = decodeKnown(answer)
       this.#answered.add(member)
-      return stamp
+      return timestamp
     } catch (error) {
       if (!isQuorateError(error)) throw error
       return 0
@@ -75,12 +75,12 @@ export class DiskCheck {
 }
 
 /** Shape: `u53 stamp`. */
-export function encodeKnown(stamp: Stamp): Uint8Array {
+export function encodeKnown(timestamp: Timestamp): Uint8Array {
   const writer = new ByteWriter(8)
-  writer.u53(stamp)
+  writer.u53(timestamp)
   return writer.copy()
 }
 
-function decodeKnown(bytes: Uint8Array): Stamp {
+function decodeKnown(bytes: Uint8Array): Timestamp {
   return new ByteReader(bytes).u53()
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { AgreeingCluster } from '../../../test/support/agreeing-members.ts'
+import { AgreeingCluster } from '../../../test/support/paxos-members.ts'
 import { isThorough } from '../../../test/support/slow.ts'
 import { SeededRandom } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
@@ -11,7 +11,7 @@ import {
   type SequentialModel,
   type TimedCall,
 } from '../../testing/simulator/index.ts'
-import type { AgreedRequest } from './index.ts'
+import type { CasRequest } from './index.ts'
 
 /** Both are in one slot. */
 const [lock, counter] = ['{a}lock', '{a}counter']
@@ -40,7 +40,7 @@ function runModel(state: string | null, input: Input): [string | null, Reply] {
   return state === input.name ? [null, 1] : [state, 0]
 }
 
-function requestOf(input: Input, key: string): AgreedRequest {
+function requestOf(input: Input, key: string): CasRequest {
   const run = (keyspace: Keyspace): Reply => {
     if (input.kind === 'read') return execute(keyspace, ['GET', key])
     if (input.kind === 'count') return Number(execute(keyspace, ['INCR', key]))
@@ -75,8 +75,8 @@ async function runClient(
       name: isRelease ? lastTaken(histories[lock]?.calls ?? [], name) : `${name}.${number}`,
     }
     const calledAt = scheduler.now
-    const { agreement } = random.pick(cluster.members)
-    const reply = await Promise.race([agreement.run(requestOf(input, key)), scheduler.wait(8_000)])
+    const { paxos } = random.pick(cluster.members)
+    const reply = await Promise.race([paxos.run(requestOf(input, key)), scheduler.wait(8_000)])
     const history = histories[key] as History
     const problem = typeof reply === 'object' && reply !== null && 'error' in reply ? reply.error : undefined
     if (problem?.startsWith('NOQUORUM') || problem?.startsWith('CONTENTION')) history.refusedCount++

@@ -21,10 +21,10 @@
  * that create such a key are always decided by a majority, so locks are safe; a release there does nothing, and the lock ends by
  * itself.
  *
- * Files in reading order: `contract`, `trial`, `trial-turns`, `question`, `copy-codec`, `completion`, `disk-check`, `agreement`,
+ * Files in reading order: `contract`, `trial`, `trial-turns`, `question`, `copy-codec`, `bootstrap`, `disk-check`, `paxos`,
  * `agreed-requests`.
  */
 
-export { AgreedRequests, type AgreedRequestsOptions } from './agreed-requests.ts'
-export { Agreement, type AgreementOptions } from './agreement.ts'
-export type { AgreedRequest, Cluster, Members, OwnCopy, WriterIdentity } from './contract.ts'
+export { CasRequests, type CasRequestsOptions } from './cas-requests.ts'
+export type { CasRequest, Cluster, LocalReplica, Members, WriterIdentity } from './contract.ts'
+export { PaxosNode, type PaxosNodeOptions } from './paxos-node.ts'

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { AgreeingCluster, clockErrorMsMax } from '../../../test/support/agreeing-members.ts'
+import { AgreeingCluster, clockErrorMsMax } from '../../../test/support/paxos-members.ts'
 import { isThorough } from '../../../test/support/slow.ts'
 import { SeededRandom } from '../../base/util/index.ts'
 import { execute } from '../../redis/commands/index.ts'
 import { Scheduler } from '../../testing/simulator/index.ts'
-import type { Agreement } from './index.ts'
+import type { PaxosNode } from './index.ts'
 
 const durationMs = 1_000
 
-function take(agreement: Agreement, name: string): Promise<unknown> {
-  return agreement.run({
+function take(paxos: PaxosNode, name: string): Promise<unknown> {
+  return paxos.run({
     keys: ['lock'],
     isRead: false,
     size: 100,
@@ -19,8 +19,8 @@ function take(agreement: Agreement, name: string): Promise<unknown> {
 }
 
 /** What some libraries do with a script. */
-function takeAfterLook(agreement: Agreement, name: string): Promise<unknown> {
-  return agreement.run({
+function takeAfterLook(paxos: PaxosNode, name: string): Promise<unknown> {
+  return paxos.run({
     keys: ['lock'],
     isRead: false,
     waitsForEnd: true,
@@ -33,8 +33,8 @@ function takeAfterLook(agreement: Agreement, name: string): Promise<unknown> {
 }
 
 /** Another script: only the owner gets more time. */
-function extend(agreement: Agreement, name: string): Promise<unknown> {
-  return agreement.run({
+function extend(paxos: PaxosNode, name: string): Promise<unknown> {
+  return paxos.run({
     keys: ['lock'],
     isRead: false,
     waitsForEnd: true,
@@ -65,7 +65,7 @@ test('a lock that ends by itself has one owner at a time, also while clocks are 
         const sentMs = scheduler.now
         const isOwner = owner.name === name && owner.untilMs > sentMs
         const request = (isOwner ? extend : random.pick([take, takeAfterLook]))(
-          random.pick(cluster.members).agreement,
+          random.pick(cluster.members).paxos,
           name,
         )
         const reply = await Promise.race([request, scheduler.wait(6_000)])
@@ -102,7 +102,7 @@ test('two members that want the same key in the same moment both get an answer s
     const scheduler = new Scheduler()
     const { members } = new AgreeingCluster(scheduler, random, 5)
     const replies = await scheduler.complete(
-      Promise.all(members.slice(0, 2).map(({ agreement }, number) => take(agreement, `client ${number}`))),
+      Promise.all(members.slice(0, 2).map(({ paxos }, number) => take(paxos, `client ${number}`))),
     )
     assert.deepEqual(
       replies.filter((reply) => reply !== null),
@@ -122,9 +122,9 @@ test('without a majority nothing changes, and the client hears so in time', asyn
   const [one, other, third] = cluster.members
   assert(one !== undefined && other !== undefined && third !== undefined)
   other.isCutOff = third.isCutOff = true
-  const reply = await scheduler.complete(take(one.agreement, 'ada'))
+  const reply = await scheduler.complete(take(one.paxos, 'ada'))
   assert.match(JSON.stringify(reply), /NOQUORUM/)
   assert(scheduler.now < 6_500, `${scheduler.now} ms`)
   cluster.heal()
-  assert.deepEqual(await scheduler.complete(take(third.agreement, 'bob')), { status: 'OK' })
+  assert.deepEqual(await scheduler.complete(take(third.paxos, 'bob')), { status: 'OK' })
 })

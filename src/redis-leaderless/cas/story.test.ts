@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { SharedCluster, type SimulatedMember } from '../../../test/support/shared-cluster.ts'
+import { LeaderlessCluster, type SimulatedMember } from '../../../test/support/leaderless-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
@@ -13,12 +13,12 @@ async function run(
   { running }: SimulatedMember,
   line: string,
 ): Promise<Reply | undefined> {
-  const words = line.split(' ')
-  const reply = running?.agreement.run({
+  const args = line.split(' ')
+  const reply = running?.paxos.run({
     keys: ['counter'],
-    isRead: words[0] === 'GET',
+    isRead: args[0] === 'GET',
     size: 100,
-    run: (keyspace) => execute(keyspace, words),
+    run: (keyspace) => execute(keyspace, args),
   })
   return (await Promise.race([reply, scheduler.wait(8_000)])) ?? undefined
 }
@@ -30,7 +30,7 @@ test('a counter never gives a number twice, on the disks of members that fail an
   for (let seed = 1; seed <= runs; seed++) {
     const random = new SeededRandom(seed)
     const scheduler = new Scheduler()
-    const cluster = new SharedCluster(scheduler, random.fork(), 3)
+    const cluster = new LeaderlessCluster(scheduler, random.fork(), 3)
     for (const member of cluster.members) await scheduler.complete(cluster.start(member))
     const numbers: number[] = []
     const endMs = scheduler.now + 10_000

@@ -12,7 +12,8 @@
  *
  * Files in reading order: `messages`, `agreed-placement`, `placer`, `hand-over`.
  */
-export { type AgreedPlacement, placementInCatalog, placementName } from './agreed-placement.ts'
-export { askToLeave, HandOver } from './hand-over.ts'
+
+export { askToLeave, Drain } from './drain.ts'
 export { askStatus, readQuestion, writeLeft, writeStatus } from './messages.ts'
 export { Placer } from './placer.ts'
+export { placementInCatalog, placementName, type StoredPlacement } from './stored-placement.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { keyCountAt, lineOf, startSharded } from '../../../test/support/sharded-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { keyCountAt, lineOf, startSpread } from '../../../test/support/spread-cluster.ts'
 import { present } from '../../base/util/index.ts'
 import { slotOf } from '../../redis/crdt/index.ts'
 import { questionKinds } from '../../replication/groups/index.ts'
@@ -12,7 +12,7 @@ const sumOf = (numbers: readonly number[]): number => numbers.reduce((sum, numbe
 
 test('a member that joins gets its part, a little from each of the others, and goes on after a crash', async (t) => {
   if (isLeftOut(t)) return
-  const { scheduler, cluster, clientAt } = await startSpread(9)
+  const { scheduler, cluster, clientAt } = await startSharded(9)
   const [keys, text] = [keysOf(5_000), 'x'.repeat(500)]
   const client = await clientAt(cluster.members[0])
   assert.equal(await client(['MSET', ...keys.flatMap((key) => [key, text])]), '+OK')
@@ -46,7 +46,7 @@ test('a member that joins gets its part, a little from each of the others, and g
 })
 
 test('the copies of a key are in different zones, and all members get everything again if they ask for it', async () => {
-  const { cluster, clientAt, placeOf } = await startSpread(6, { kept: 'all' })
+  const { cluster, clientAt, placeOf } = await startSharded(6, { kept: 'all' })
   const keys = keysOf(30)
   await (await clientAt(cluster.members[0]))(['MSET', ...keys.flatMap((key) => [key, key])])
   const restartWith = async (kept: 'all' | number): Promise<void> => {
@@ -61,7 +61,7 @@ test('the copies of a key are in different zones, and all members get everything
   for (const key of keys)
     assert.deepEqual(
       placeOf(key)
-        .keepers.map(({ id }) => id % 2n)
+        .replicas.map(({ id }) => id % 2n)
         .sort(),
       [0n, 1n],
     )
@@ -70,7 +70,7 @@ test('the copies of a key are in different zones, and all members get everything
 })
 
 test('a member that starts with an old catalog still knows what it has given away', async () => {
-  const { scheduler, cluster } = await startSpread(4)
+  const { scheduler, cluster } = await startSharded(4)
   const member = present(cluster.members[3], 'the last member')
   cluster.crash(member)
   member.known = 1
@@ -79,7 +79,7 @@ test('a member that starts with an old catalog still knows what it has given awa
 })
 
 test('new keepers know a decision that only the old ones had accepted', async () => {
-  const { scheduler, cluster, clientAt, placeOf } = await startSpread(3, { kept: 2 })
+  const { scheduler, cluster, clientAt, placeOf } = await startSharded(3, { kept: 2 })
   const locks = keysOf(20)
   const client = await clientAt(cluster.members[0])
   for (const key of locks) assert.equal(await client(`SET ${key} me NX`), '+OK')
@@ -87,24 +87,27 @@ test('new keepers know a decision that only the old ones had accepted', async ()
   await scheduler.run(10_000)
   // The owner of a lock has changed: all keepers have accepted that, and no commit has arrived or will be made up for.
   for (const key of locks) {
-    const { keepers } = placeOf(key)
-    const { data } = present(keepers[0]?.running, 'it runs').store
-    const stamp = Number(data.key(key)?.place('text', '').values[0]?.stamp) + 1
-    const place = { seen: [{ actor: 0, through: stamp }], values: [{ actor: 0, stamp, value: 'you' }] }
-    const value = [{ key, part: 'text', field: '', place }] as const
+    const { replicas } = placeOf(key)
+    const { data } = present(replicas[0]?.running, 'it runs').store
+    const timestamp = Number(data.key(key)?.register('text', '').values[0]?.timestamp) + 1
+    const register = {
+      seen: [{ actor: 0, through: timestamp }],
+      values: [{ actor: 0, timestamp, value: 'you' }],
+    }
+    const value = [{ key, part: 'text', field: '', register }] as const
     const proposal = { ballot: { counter: 1_000, proposer: 1 }, earlier: [], value }
-    for (const { running } of keepers)
+    for (const { running } of replicas)
       running?.store.answerProposer({ kind: 'accept', slot: slotOf(key), proposal })
   }
   for (let count = 0; count < 5; count++) await scheduler.complete(cluster.add())
   await cluster.until(() => cluster.isPlaced, 'the move is over')
-  assert(locks.some((key) => placeOf(key).keepers.every(({ hasJoined }) => hasJoined)))
+  assert(locks.some((key) => placeOf(key).replicas.every(({ hasJoined }) => hasJoined)))
   for (const key of locks) assert.equal(await client(`SET ${key} third NX GET`), 'you', key)
 })
 
 for (const kept of ['all', 2] as const) {
   test(`no answered write and no number is lost when running members are replaced at once (${kept} copies)`, async () => {
-    const { scheduler, cluster } = await startSpread(3, { kept })
+    const { scheduler, cluster } = await startSharded(3, { kept })
     let [count, number] = [0, 0]
     for (const old of [...cluster.members]) {
       await scheduler.complete(cluster.add())
@@ -124,8 +127,8 @@ for (const kept of ['all', 2] as const) {
         number = reply
       }
       await scheduler.complete(next())
-      const handOver = (): Promise<void> => cluster.handOver(old).catch(handOver)
-      await scheduler.complete(handOver())
+      const drain = (): Promise<void> => cluster.drain(old).catch(drain)
+      await scheduler.complete(drain())
       await scheduler.run(50)
       cluster.remove(old)
       await scheduler.complete(writing)
@@ -141,30 +144,30 @@ for (const kept of ['all', 2] as const) {
 }
 
 test('a member is not removed while the others cannot take its data, unless it is down', async () => {
-  const { scheduler, cluster, clientAt } = await startSpread(4, { kept: 'all' })
+  const { scheduler, cluster, clientAt } = await startSharded(4, { kept: 'all' })
   const [, , , leaving] = cluster.members
   const client = await clientAt(leaving)
   assert(leaving !== undefined)
   cluster.cut([leaving], cluster.members.slice(1))
   assert.equal(await client('SET a 1'), '+OK')
-  await assert.rejects(scheduler.complete(cluster.handOver(leaving)), { code: 'cluster-unhealthy' })
+  await assert.rejects(scheduler.complete(cluster.drain(leaving)), { code: 'cluster-unhealthy' })
   cluster.cut([leaving], cluster.members)
   assert.equal(await client('SET a 2'), '+OK')
   cluster.crash(leaving)
-  await scheduler.complete(cluster.handOver(leaving))
+  await scheduler.complete(cluster.drain(leaving))
 })
 
 test('the others remember a removal while a member still has an old copy in a slot that it does not keep', async (t) => {
   if (isLeftOut(t)) return
-  const { scheduler, cluster, clientAt, placeOf } = await startSpread(4)
-  const { keepers, others } = placeOf('a')
-  const { store, exchange } = present(others[0]?.running, 'one member does not keep it')
-  const near = await clientAt(keepers[0])
+  const { scheduler, cluster, clientAt, placeOf } = await startSharded(4)
+  const { replicas, others } = placeOf('a')
+  const { store, antiEntropy } = present(others[0]?.running, 'one member does not keep it')
+  const near = await clientAt(replicas[0])
   store.execute(['SET', 'a', 'old'])
   // It cannot drop the slot while it takes writes there without a pause.
   let isWriting = true
   const write = (): void => {
-    exchange.changed({ key: '{a}other', part: 'text', field: '' })
+    antiEntropy.changed({ key: '{a}other', part: 'text', field: '' })
     if (isWriting) scheduler.after(2, write)
   }
   write()

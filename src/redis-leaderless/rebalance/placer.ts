@@ -1,28 +1,28 @@
 import type { Logger, Time, Timer } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
-import type { Exchange, Members } from '../anti-entropy/index.ts'
-import type { Agreement } from '../cas/index.ts'
+import type { AntiEntropy, Members } from '../anti-entropy/index.ts'
+import type { PaxosNode } from '../cas/index.ts'
 import {
-  type KeeperCount,
-  keeperCountOf,
   type MemberNews,
   nextPlacement,
   type Placement,
+  type ReplicationFactor,
+  replicationFactorOf,
 } from '../ring/index.ts'
-import type { SharedStore } from '../store/index.ts'
-import type { AgreedPlacement } from './agreed-placement.ts'
-import type { HandOver } from './hand-over.ts'
+import type { LocalStore } from '../store/index.ts'
+import type { Drain } from './drain.ts'
 import { askStatus, type Status } from './messages.ts'
+import type { StoredPlacement } from './stored-placement.ts'
 
 export interface PlacerOptions {
-  readonly agreed: AgreedPlacement
-  readonly store: Pick<SharedStore, 'placement' | 'keepPlacement' | 'durable'>
-  readonly handOver: Pick<HandOver, 'isLeaving'>
-  readonly exchange: Exchange
-  readonly agreement: Agreement
+  readonly agreed: StoredPlacement
+  readonly store: Pick<LocalStore, 'placement' | 'keepPlacement' | 'durable'>
+  readonly drain: Pick<Drain, 'isLeaving'>
+  readonly antiEntropy: AntiEntropy
+  readonly paxos: PaxosNode
   readonly members: Members
   /** What the operator of this member asks for. */
-  readonly wanted: KeeperCount
+  readonly wanted: ReplicationFactor
   readonly zone: string
   readonly time: Time
   readonly logger: Logger
@@ -58,27 +58,27 @@ export class Placer {
 
   /** Resolves when the member could not take it back after a crash. */
   async status(): Promise<Status> {
-    const { store, exchange, agreement, handOver, wanted, zone } = this.#options
+    const { store, antiEntropy, paxos, drain, wanted, zone } = this.#options
     const status = {
-      ...{ wanted, zone, epoch: exchange.epoch },
-      isSettled: exchange.hasGivenAll && agreement.hasTakenOver,
-      isStaying: agreement.isVoting && !handOver.isLeaving,
+      ...{ wanted, zone, epoch: antiEntropy.epoch },
+      isSettled: antiEntropy.hasGivenAll && paxos.hasTakenOver,
+      isStaying: paxos.isVoting && !drain.isLeaving,
     }
-    if (status.isSettled && exchange.keepers.isMoving) await store.durable()
+    if (status.isSettled && antiEntropy.replicas.isMoving) await store.durable()
     return status
   }
 
   /** For operators, with the next step. */
   get problems(): readonly string[] {
     const { store, wanted } = this.#options
-    const count = keeperCountOf(store.placement.next ?? store.placement.now)
+    const count = replicationFactorOf(store.placement.next ?? store.placement.now)
     if (count === wanted) return []
     const what = `${count} members keep each key of Redis clients, and this one has --redis-copies ${wanted}`
     return [`${what}: the number changes when all members run with the same`]
   }
 
   #follow(): void {
-    const { agreed, store, exchange, agreement, logger } = this.#options
+    const { agreed, store, antiEntropy, paxos, logger } = this.#options
     try {
       const { placement } = agreed.read()
       if (placement.version <= store.placement.version) return
@@ -92,8 +92,8 @@ export class Placer {
       if (!isQuorateError(error)) throw error
       logger.log('error', 'redis-placement-unreadable', { cause: error.message })
     }
-    exchange.follow()
-    agreement.followCluster()
+    antiEntropy.follow()
+    paxos.followCluster()
   }
 
   #schedule(): void {
@@ -103,22 +103,22 @@ export class Placer {
   }
 
   async #step(): Promise<void> {
-    const { agreed, store, exchange, agreement, members, wanted, time, logger } = this.#options
+    const { agreed, store, antiEntropy, paxos, members, wanted, time, logger } = this.#options
     // Members can come and go while data moves.
-    agreement.followCluster()
-    const { epoch, keepers } = exchange
+    paxos.followCluster()
+    const { epoch, replicas } = antiEntropy
     const isQuiet = this.#quiet?.epoch === epoch && time.monotonicMs() < this.#quiet.untilMs
-    if (!agreed.isLeader || isQuiet || (wanted === 'all' && !keepers.isSpread)) return
+    if (!agreed.isLeader || isQuiet || (wanted === 'all' && !replicas.isSharded)) return
     try {
       const { replace } = agreed.read()
       // After a new cluster was forced, the catalog can have an earlier version than this member.
       const { placement } = store
       const { ids } = members.list()
       const news = await this.#askAll(epoch)
-      if (exchange.epoch !== epoch) return
+      if (antiEntropy.epoch !== epoch) return
       const next = nextPlacement(placement, ids, news)
       if (next !== placement) await replace(next)
-      else if (!keepers.isMoving && news.length === ids.length) {
+      else if (!replicas.isMoving && news.length === ids.length) {
         this.#quiet = { epoch, untilMs: time.monotonicMs() + quietMs }
       }
     } catch (error) {
@@ -140,5 +140,9 @@ export class Placer {
 }
 
 function describe({ version, now, next = now }: Placement): Readonly<Record<string, string | number>> {
-  return { version, copies: keeperCountOf(next), ...(next !== 'all' && { members: next.members.length }) }
+  return {
+    version,
+    copies: replicationFactorOf(next),
+    ...(next !== 'all' && { members: next.members.length }),
+  }
 }

@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Client, SimulatedMember } from '../../../test/support/shared-cluster.ts'
+import type { Client, SimulatedMember } from '../../../test/support/leaderless-cluster.ts'
+import {
+  keyCountAt,
+  lineOf,
+  type ShardedCluster,
+  startSharded,
+} from '../../../test/support/sharded-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { keyCountAt, lineOf, type SpreadCluster, startSpread } from '../../../test/support/spread-cluster.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
 
 const keyCount = 12
@@ -11,7 +16,7 @@ const seedCount = Number(process.env.SEEDS ?? 4)
 
 /** Clients of all members. They note what must hold in the end, and what may. */
 class Clients {
-  readonly #spread: SpreadCluster
+  readonly #spread: ShardedCluster
   readonly #random: SeededRandom
   /** Members of sets, with their keys. */
   readonly #added = new Map<string, string>()
@@ -23,7 +28,7 @@ class Clients {
   readonly #open = new Set<Promise<void>>()
   #lastId = 0
 
-  constructor(spread: SpreadCluster, random: SeededRandom) {
+  constructor(spread: ShardedCluster, random: SeededRandom) {
     this.#spread = spread
     this.#random = random
   }
@@ -64,7 +69,7 @@ class Clients {
     this.#numbers.set(key, numbers)
     const before = Math.max(0, ...numbers)
     const requests = [['MULTI'], ['SET', `number:${key}`, '0', 'NX'], ['INCR', `number:${key}`], ['EXEC']]
-    const reply = (await Promise.all(requests.map((words) => client.call(...words)))).at(-1)
+    const reply = (await Promise.all(requests.map((args) => client.call(...args)))).at(-1)
     if (!Array.isArray(reply)) return
     const number = Number(reply[1])
     assert(number > before && !numbers.includes(number), `number:${key} gives ${number} after ${numbers}`)
@@ -95,7 +100,7 @@ class Clients {
 
 /** Members are split, crash, get other clocks, join and leave while clients write. Then everything heals. */
 async function tell(
-  spread: SpreadCluster,
+  spread: ShardedCluster,
   random: SeededRandom,
   stepCount: number,
   changeChance: number,
@@ -133,10 +138,10 @@ async function tell(
 }
 
 /** Removes a member that runs and can be reached, if it says that it may go. */
-async function leave({ scheduler, cluster }: SpreadCluster, member: SimulatedMember): Promise<void> {
+async function leave({ scheduler, cluster }: ShardedCluster, member: SimulatedMember): Promise<void> {
   if (member.running === undefined || cluster.running.length < 2) return
   cluster.heal()
-  const handedOver = cluster.handOver(member).then(
+  const handedOver = cluster.drain(member).then(
     () => true,
     () => false,
   )
@@ -147,14 +152,14 @@ test('data moves between members that are split, crash, join and leave, and noth
   if (isLeftOut(t)) return
   for (let seed = 1; seed <= seedCount; seed++) {
     const random = new SeededRandom(seed)
-    const spread = await startSpread(random.between(3, 7), { kept: random.pick([2, 3, 3, 'all']) }, seed)
+    const spread = await startSharded(random.between(3, 7), { kept: random.pick([2, 3, 3, 'all']) }, seed)
     await tell(spread, random, 400, 0.025).catch((error: unknown) => assert.fail(`seed ${seed}: ${error}`))
   }
 })
 
 test('fifty members share the data, and all of them take writes on both sides of a split', async (t) => {
   if (isLeftOut(t)) return
-  const spread = await startSpread(50)
+  const spread = await startSharded(50)
   const { scheduler, cluster } = spread
   await tell(spread, new SeededRandom(1), 250, 0.01)
   cluster.cut(cluster.members.slice(0, 20), cluster.members.slice(20))

@@ -16,19 +16,20 @@
  * 4. While copies move, a decision needs a majority of the old keepers and one of the new. So any two decisions about a slot
  *    share a member, however many members come or go at once.
  *
- * Files in reading order: `ring` says where copies belong, `placement` how they get there, and `keepers` what follows for a slot.
- * `placement-codec` has the format.
+ * Files in reading order: `ring` says where copies belong, `placement` how they get there, and `replicas` what follows for a
+ * slot. `placement-codec` has the format.
  *
  * Sources: DeCandia et al., Dynamo: Amazon's Highly Available Key-value Store (SOSP 2007), section 4.2; joint consensus is from
  * Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm (2014), section 6.
  */
-export { isSpread, Keepers, type MemberIds, type SlotKeepers } from './keepers.ts'
+
 export {
   everywhere,
-  type KeeperCount,
-  keeperCountOf,
   type MemberNews,
   nextPlacement,
   type Placement,
+  type ReplicationFactor,
+  replicationFactorOf,
 } from './placement.ts'
 export { decodePlacement, encodePlacement } from './placement-codec.ts'
+export { isSharded, type MemberIds, Replicas, type SlotReplicas } from './replicas.ts'

@@ -5,10 +5,10 @@ import {
   decodePlacement,
   encodePlacement,
   everywhere,
-  Keepers,
   type MemberNews,
   nextPlacement,
   type Placement,
+  Replicas,
 } from './index.ts'
 
 const layoutOf = (count: number, ...ids: readonly bigint[]): Placement['now'] => ({
@@ -66,11 +66,11 @@ test('a member that starts in another zone gets another part', () => {
 test('while data moves, the old keepers serve, and both the old and the new ones decide', () => {
   const ids = [...four, 5n, 6n]
   const members = { ids, removed: [] }
-  const keepers = new Keepers(
+  const replicas = new Replicas(
     { version: 1, now: layoutOf(3, 1n, 2n, 3n), next: layoutOf(3, 4n, 5n, 6n) },
     members,
   )
-  const { serving, all, sets } = keepers.of(7)
+  const { serving, all, sets } = replicas.of(7)
   assert.deepEqual(serving.toSorted(), [1n, 2n, 3n])
   assert.deepEqual(all.toSorted(), ids)
   assert.deepEqual(
@@ -80,13 +80,13 @@ test('while data moves, the old keepers serve, and both the old and the new ones
       [4n, 5n, 6n],
     ],
   )
-  assert(keepers.keeps(4n, 7) && !keepers.serves(4n, 7))
+  assert(replicas.keeps(4n, 7) && !replicas.serves(4n, 7))
 })
 
 test('a keeper counts until it is known to be removed, and a slot without keepers belongs to all', () => {
   const placement: Placement = { version: 1, now: layoutOf(2, 1n, 2n) }
   const servingOf = (removed: readonly bigint[]): readonly bigint[] =>
-    new Keepers(placement, { ids: [3n, 4n], removed }).of(0).serving.toSorted()
+    new Replicas(placement, { ids: [3n, 4n], removed }).of(0).serving.toSorted()
   assert.deepEqual(servingOf([]), [1n, 2n])
   assert.deepEqual(servingOf([1n]), [2n])
   assert.deepEqual(servingOf([1n, 2n]), [3n, 4n])

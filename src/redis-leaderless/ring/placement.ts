@@ -1,7 +1,7 @@
 import { compareIds, type NodeId } from '../../base/util/index.ts'
 
 /** How many members keep each slot. */
-export type KeeperCount = number | 'all'
+export type ReplicationFactor = number | 'all'
 
 export interface PlacedMember {
   readonly id: NodeId
@@ -25,7 +25,7 @@ export interface Placement {
 /** What a member has said about itself. */
 export interface MemberNews extends PlacedMember {
   /** Its operator asks for this. */
-  readonly wanted: KeeperCount
+  readonly wanted: ReplicationFactor
   /** It knows this version, each keeper has its data, and it knows what the others had accepted in its slots. */
   readonly isSettled: boolean
 }
@@ -54,7 +54,7 @@ export function nextPlacement(
   return next !== undefined && isOver ? { version, now: next } : placement
 }
 
-export function keeperCountOf(layout: Layout): KeeperCount {
+export function replicationFactorOf(layout: Layout): ReplicationFactor {
   return layout === 'all' ? layout : layout.count
 }
 
@@ -62,7 +62,7 @@ export function keeperCountOf(layout: Layout): KeeperCount {
 function goalOf(last: Layout, present: readonly NodeId[], news: readonly MemberNews[]): Layout {
   const answers = present.map((id) => news.find((one) => one.id === id))
   const [wanted, ...others] = new Set(answers.map((answer) => answer?.wanted))
-  const count = (others.length === 0 ? wanted : undefined) ?? keeperCountOf(last)
+  const count = (others.length === 0 ? wanted : undefined) ?? replicationFactorOf(last)
   if (count === 'all') return count
   const placed = last === 'all' ? [] : last.members
   // A new member gets its part when it has answered once.

@@ -12,7 +12,7 @@ interface Point {
 }
 
 /** How many copies of a slot are in zones of their own, and how many have to share one. */
-interface CopyCounts {
+interface Quorums {
   readonly apart: number
   readonly shared: number
 }
@@ -42,7 +42,7 @@ export function ringOf(
 function choose(
   points: readonly Point[],
   position: number,
-  { apart, shared }: CopyCounts,
+  { apart, shared }: Quorums,
 ): readonly RingMember[] {
   const chosen: RingMember[] = []
   /** Members in a zone that has a copy already. */

@@ -2,7 +2,7 @@ import type { NodeId } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { slotCount, slotOf } from '../../redis/crdt/index.ts'
 import { type Forwarder, problems } from './forwarder.ts'
-import type { Words } from './plan.ts'
+import type { Arguments } from './plan.ts'
 
 /** What one member has replied, and for which slots that counts. */
 interface Share {
@@ -17,20 +17,20 @@ const partlyFlushed: Reply = {
 /** Runs `SCAN`, `KEYS`, `DBSIZE`, `RANDOMKEY` or a flush at all members. For each slot, the reply of one keeper counts. */
 export async function runOnAllKeys(
   forwarder: Forwarder,
-  words: Words,
+  args: Arguments,
   user: string | undefined,
   random: () => number,
 ): Promise<Reply> {
-  const name = (words[0] ?? '').toUpperCase()
-  const { keepers, replies } = await forwarder.toAll(
+  const name = (args[0] ?? '').toUpperCase()
+  const { replicas, replies } = await forwarder.toAll(
     name === 'DBSIZE'
       ? { kind: 'counts' }
-      : { kind: 'run', requests: [words], isTransaction: false, user, watched: [] },
+      : { kind: 'run', requests: [args], isTransaction: false, user, watched: [] },
   )
   const error = [...replies.values()].find(isError)
   if (error !== undefined) return error
   const sourceOf = (slot: number): NodeId | undefined => {
-    const { serving } = keepers.of(slot)
+    const { serving } = replicas.of(slot)
     return serving.includes(forwarder.self) ? forwarder.self : serving.find((id) => replies.has(id))
   }
   const shares = [...replies].map(
@@ -42,7 +42,7 @@ export async function runOnAllKeys(
   }
   if (name === 'SCAN') {
     const end = Math.min(...shares.map(({ reply }) => Number(listOf(reply)[0]) || slotCount))
-    if (!isWhole(Number(words[1]), end)) return problems.keeper
+    if (!isWhole(Number(args[1]), end)) return problems.replica
     const found = shares.flatMap((share) => keysIn({ ...share, reply: listOf(share.reply)[1] ?? [] }))
     return [end === slotCount ? '0' : `${end}`, found.filter((key) => slotOf(key) < end)]
   }
@@ -50,7 +50,7 @@ export async function runOnAllKeys(
     const found = shares.filter(({ reply }) => reply !== null)
     if (found.length > 0) return found[Math.floor(random() * found.length)]?.reply ?? null
   }
-  if (!isWhole(0, slotCount)) return name.startsWith('FLUSH') ? partlyFlushed : problems.keeper
+  if (!isWhole(0, slotCount)) return name.startsWith('FLUSH') ? partlyFlushed : problems.replica
   if (name === 'KEYS') return shares.flatMap(keysIn)
   if (name === 'DBSIZE') return shares.reduce((sum, share) => sum + countIn(share), 0)
   return name === 'RANDOMKEY' ? null : { status: 'OK' }

@@ -2,12 +2,12 @@ import { sleep, type Time } from '../../base/io/index.ts'
 import { type NodeId, StringMap, StringSet } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { parseIndex } from '../../redis/commands/index.ts'
-import { type Answers, type RoutedClient, type Routing, waitMsOf } from '../../redis/server/index.ts'
+import { type Replies, type RoutedClient, type Routing, waitMsOf } from '../../redis/server/index.ts'
 import { isError, listOf, runOnAllKeys } from './all-keys.ts'
 import { askAllSubscribers, isAboutSubscribers } from './all-subscribers.ts'
-import type { Errand, WatchedKey } from './errand.ts'
+import type { ForwardedBatch, WatchedKey } from './forwarded-batch.ts'
 import { type Forwarder, problems } from './forwarder.ts'
-import { mayWrite, type Plan, planKeys, planRequest, planTransaction, type Words } from './plan.ts'
+import { type Arguments, mayWrite, type Plan, planKeys, planRequest, planTransaction } from './plan.ts'
 
 export interface ClientRoutingOptions {
   readonly forwarder: Forwarder
@@ -46,18 +46,18 @@ export class ClientRouting implements Routing {
     this.#options = options
   }
 
-  #isSpread(): boolean {
-    return this.#options.forwarder.isSpread
+  #isSharded(): boolean {
+    return this.#options.forwarder.isSharded
   }
 
-  run(words: Words): Answers | undefined {
-    if (isAboutSubscribers(words)) {
-      return askAllSubscribers(this.#options.forwarder, words, this.#options.client.user).then((reply) => [
+  run(args: Arguments): Replies | undefined {
+    if (isAboutSubscribers(args)) {
+      return askAllSubscribers(this.#options.forwarder, args, this.#options.client.user).then((reply) => [
         reply,
       ])
     }
-    if (!this.#isSpread()) return undefined
-    const reply = this.#replyTo(words)
+    if (!this.#isSharded()) return undefined
+    const reply = this.#replyTo(args)
     return reply instanceof Promise
       ? reply.then((ready) => [ready])
       : reply === undefined
@@ -65,11 +65,11 @@ export class ClientRouting implements Routing {
         : [reply]
   }
 
-  execute(requests: readonly Words[], isWatchedHere: boolean): Answers | undefined {
+  execute(requests: readonly Arguments[], isWatchedHere: boolean): Replies | undefined {
     const watched = [...this.#watched].map(([key, digest]) => ({ key, digest }))
     // When the placement has changed since WATCH, nobody can tell whether the keys have.
-    if (this.#isBlind || (this.#isSpread() ? isWatchedHere : watched.length > 0)) return [changed]
-    if (!this.#isSpread()) return undefined
+    if (this.#isBlind || (this.#isSharded() ? isWatchedHere : watched.length > 0)) return [changed]
+    if (!this.#isSharded()) return undefined
     const plan = planTransaction(
       requests,
       watched.map(({ key }) => key),
@@ -86,43 +86,43 @@ export class ClientRouting implements Routing {
   }
 
   /** Undefined: the session runs the request itself. */
-  #replyTo(words: Words): Reply | Promise<Reply> | undefined {
+  #replyTo(args: Arguments): Reply | Promise<Reply> | undefined {
     const { forwarder, client, random } = this.#options
-    const [name = ''] = words
-    if (/^watch$/i.test(name) && words.length > 1) return this.#watch(words.slice(1))
-    if (/^wait$/i.test(name) && this.#writers.size > 0) return this.#waitForCopies(words)
-    const plan = planRequest(words)
+    const [name = ''] = args
+    if (/^watch$/i.test(name) && args.length > 1) return this.#watch(args.slice(1))
+    if (/^wait$/i.test(name) && this.#writers.size > 0) return this.#waitForCopies(args)
+    const plan = planRequest(args)
     switch (plan.kind) {
       case 'here':
         return undefined
       case 'refused':
         return plan.reply
       case 'allKeys':
-        return runOnAllKeys(forwarder, words, client.user, random)
+        return runOnAllKeys(forwarder, args, client.user, random)
       case 'parts':
-        return this.#runParts(plan, mayWrite(words))
+        return this.#runParts(plan, mayWrite(args))
     }
-    const waitMs = waitMsOf(words)
+    const waitMs = waitMsOf(args)
     // Also if this member serves the slot: it may not any more when the key comes.
-    if (waitMs !== undefined) return this.#waitForKey(plan.slot, words, waitMs)
-    return this.#isServed(plan.slot) ? undefined : this.#send(plan.slot, [words])
+    if (waitMs !== undefined) return this.#waitForKey(plan.slot, args, waitMs)
+    return this.#isServed(plan.slot) ? undefined : this.#send(plan.slot, [args])
   }
 
   #isServed(slot: number): boolean {
-    const { keepers, self } = this.#options.forwarder
-    return keepers.serves(self, slot)
+    const { replicas, self } = this.#options.forwarder
+    return replicas.serves(self, slot)
   }
 
   /** With `transaction`, the requests run as one, and the reply is a list. */
   async #send(
     slot: number,
-    requests: readonly Words[],
+    requests: readonly Arguments[],
     transaction?: { readonly watched: readonly WatchedKey[] },
   ): Promise<Reply> {
     const { forwarder, client } = this.#options
-    const { reply, member } = await forwarder.toKeeper(slot, {
+    const { reply, member } = await forwarder.toReplica(slot, {
       kind: 'run',
-      requests: requests.map((words) => client.withSource(words)),
+      requests: requests.map((args) => client.withSource(args)),
       isTransaction: transaction !== undefined,
       user: client.user,
       watched: transaction?.watched ?? [],
@@ -138,7 +138,7 @@ export class ClientRouting implements Routing {
       // Parts that run here need no time, and there can be thousands.
       if (first > 0) await time.yieldTurn()
       const some = parts.slice(first, first + partsAtOnce)
-      replies.push(...(await Promise.all(some.map(({ slot, words }) => this.#send(slot, [words])))))
+      replies.push(...(await Promise.all(some.map(({ slot, args }) => this.#send(slot, [args])))))
       const error = replies.slice(first).find(isError)
       if (error !== undefined)
         return isWrite && !replies.every((reply) => isError(reply) && reply.error === error.error)
@@ -154,8 +154,8 @@ export class ClientRouting implements Routing {
     const plan = planKeys(earlier === undefined ? keys : [earlier, ...keys])
     const { reply } =
       plan.kind === 'slot'
-        ? await this.#options.forwarder.toKeeper(plan.slot, { kind: 'digests', keys: fresh })
-        : { reply: plan.kind === 'refused' ? plan.reply : problems.keeper }
+        ? await this.#options.forwarder.toReplica(plan.slot, { kind: 'digests', keys: fresh })
+        : { reply: plan.kind === 'refused' ? plan.reply : problems.replica }
     // Many clients send the transaction without looking at this reply.
     this.#isBlind ||= isError(reply)
     if (isError(reply)) return reply
@@ -167,11 +167,11 @@ export class ClientRouting implements Routing {
   }
 
   /** In a transaction, the command takes what is there and does not wait. `waitMs` 0 is for ever. */
-  async #waitForKey(slot: number, words: Words, waitMs: number): Promise<Reply> {
+  async #waitForKey(slot: number, args: Arguments, waitMs: number): Promise<Reply> {
     const { client, time } = this.#options
     const endMs = time.monotonicMs() + (waitMs || Number.POSITIVE_INFINITY)
     for (let lookMs = lookMsMin; ; lookMs = Math.min(2 * lookMs, lookMsMax)) {
-      const all = await this.#send(slot, [words], { watched: [] })
+      const all = await this.#send(slot, [args], { watched: [] })
       const reply = isError(all) ? all : (listOf(all)[0] ?? null)
       const isNothing = reply === null || (typeof reply === 'object' && 'noList' in reply)
       const leftMs = endMs - time.monotonicMs()
@@ -182,20 +182,20 @@ export class ClientRouting implements Routing {
   }
 
   /** Each member that has written knows how many others have its writes. The fewest count. */
-  async #waitForCopies(words: Words): Promise<Reply> {
+  async #waitForCopies(args: Arguments): Promise<Reply> {
     const { forwarder, client } = this.#options
-    const errand: Errand = {
+    const forwarded: ForwardedBatch = {
       kind: 'run',
-      requests: [words],
+      requests: [args],
       isTransaction: false,
       user: client.user,
       watched: [],
     }
-    const waitMs = Math.min(Math.max(parseIndex(words[2] ?? '') ?? 0, 0) || waitMsMax, waitMsMax)
+    const waitMs = Math.min(Math.max(parseIndex(args[2] ?? '') ?? 0, 0) || waitMsMax, waitMsMax)
     for (const member of this.#writers) if (!forwarder.isMember(member)) this.#writers.delete(member)
     const replies = await Promise.all(
       [forwarder.self, ...this.#writers].map(
-        async (member) => (await forwarder.toMember(member, errand, waitMs)) ?? 0,
+        async (member) => (await forwarder.toMember(member, forwarded, waitMs)) ?? 0,
       ),
     )
     return replies.find(isError) ?? Math.min(...replies.map(Number))

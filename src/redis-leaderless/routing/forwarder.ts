@@ -3,16 +3,23 @@ import { isQuorateError, type NodeId, QuorateError } from '../../base/util/index
 import type { Reply } from '../../redis/codec/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
 import type { ForwardedRequests } from '../../redis/server/index.ts'
-import type { Exchange } from '../anti-entropy/index.ts'
-import type { Keepers } from '../ring/index.ts'
-import type { SharedStore } from '../store/index.ts'
-import { type Condition, type Errand, readAnswer, readErrand, writeAnswer, writeErrand } from './errand.ts'
-import { keysOf, mayWrite, needsNoKeeper } from './plan.ts'
+import type { AntiEntropy } from '../anti-entropy/index.ts'
+import type { Replicas } from '../ring/index.ts'
+import type { LocalStore } from '../store/index.ts'
+import {
+  type Condition,
+  type ForwardedBatch,
+  readAnswer,
+  readForwardedBatch,
+  writeAnswer,
+  writeForwardedBatch,
+} from './forwarded-batch.ts'
+import { keysOf, mayWrite, needsNoReplica } from './plan.ts'
 import { Presence, type PresenceOptions } from './presence.ts'
 
 export interface ForwarderOptions extends PresenceOptions {
-  readonly store: Pick<SharedStore, 'data' | 'durable' | 'isDiskBehind' | 'isDiskFull'>
-  readonly exchange: Pick<Exchange, 'keepers' | 'epoch' | 'isSpread' | 'hasGiven'>
+  readonly store: Pick<LocalStore, 'data' | 'durable' | 'isDiskBehind' | 'isDiskFull'>
+  readonly antiEntropy: Pick<AntiEntropy, 'replicas' | 'epoch' | 'isSharded' | 'hasGiven'>
   readonly logger: Logger
   /** Runs requests on the data of this member. */
   readonly run: (requests: ForwardedRequests) => Promise<Reply>
@@ -38,7 +45,7 @@ const retryMs = 100
 const messageBytesMax = 32 * 1024 * 1024
 
 export const problems = {
-  keeper: { error: 'NOREPLICAS No member that keeps these keys answers. Nothing was changed.' },
+  replica: { error: 'NOREPLICAS No member that keeps these keys answers. Nothing was changed.' },
   unknown: {
     error: 'OUTCOMEUNKNOWN The request was done or not: the member that keeps its keys has not answered.',
   },
@@ -68,13 +75,13 @@ export class Forwarder {
     return this.#options.members.self
   }
 
-  get keepers(): Keepers {
-    return this.#options.exchange.keepers
+  get replicas(): Replicas {
+    return this.#options.antiEntropy.replicas
   }
 
   /** Other members may have keys that this one has not. */
-  get isSpread(): boolean {
-    return this.#options.exchange.isSpread
+  get isSharded(): boolean {
+    return this.#options.antiEntropy.isSharded
   }
 
   isMember(member: NodeId): boolean {
@@ -82,58 +89,61 @@ export class Forwarder {
   }
 
   /** Runs an errand at a member that serves the slot. If none answers, this one runs it, provided that it needs no data. */
-  async toKeeper(slot: number, errand: Errand): Promise<Delivered> {
+  async toReplica(slot: number, forwarded: ForwardedBatch): Promise<Delivered> {
     const { store, time } = this.#options
     const endMs = time.monotonicMs() + placementMsMax
-    const isWrite = errand.kind === 'run' && errand.requests.some(mayWrite)
+    const isWrite = forwarded.kind === 'run' && forwarded.requests.some(mayWrite)
     for (let isUnmet = true; isUnmet; ) {
-      if (this.keepers.serves(this.self, slot)) return this.#runHere(errand)
+      if (this.replicas.serves(this.self, slot)) return this.#runHere(forwarded)
       isUnmet = false
-      for (const member of this.keepers.of(slot).serving) {
-        const result = await this.#send(member, { slot }, errand)
+      for (const member of this.replicas.of(slot).serving) {
+        const result = await this.#send(member, { slot }, forwarded)
         if (typeof result !== 'string') return result
         if (result === 'lost' && isWrite) return { reply: problems.unknown, member: this.self }
         isUnmet ||= result === 'unmet' && time.monotonicMs() < endMs
       }
       if (isUnmet) await sleep(time, retryMs)
     }
-    const hasText = (key: string): boolean => (store.data.key(key)?.place('text', '').values.length ?? 0) > 0
+    const hasText = (key: string): boolean =>
+      (store.data.key(key)?.register('text', '').values.length ?? 0) > 0
     const isBlind =
-      errand.kind === 'run' &&
-      errand.watched.length === 0 &&
-      errand.requests.every((words) => needsNoKeeper(words, hasText))
-    return isBlind ? this.#runHere(errand) : { reply: problems.keeper, member: this.self }
+      forwarded.kind === 'run' &&
+      forwarded.watched.length === 0 &&
+      forwarded.requests.every((args) => needsNoReplica(args, hasText))
+    return isBlind ? this.#runHere(forwarded) : { reply: problems.replica, member: this.self }
   }
 
-  /** Runs an errand at each member that answers. `keepers` are those that all of them knew then. */
+  /** Runs an errand at each member that answers. `replicas` are those that all of them knew then. */
   async toAll(
-    errand: Errand,
-  ): Promise<{ readonly keepers: Keepers; readonly replies: ReadonlyMap<NodeId, Reply> }> {
-    const { exchange, members, time } = this.#options
+    forwarded: ForwardedBatch,
+  ): Promise<{ readonly replicas: Replicas; readonly replies: ReadonlyMap<NodeId, Reply> }> {
+    const { antiEntropy, members, time } = this.#options
     const endMs = time.monotonicMs() + placementMsMax
     while (true) {
-      const { epoch, keepers } = exchange
+      const { epoch, replicas } = antiEntropy
       const results = await Promise.all(
         members
           .list()
-          .ids.map((id) => (id === this.self ? this.#runHere(errand) : this.#send(id, { epoch }, errand))),
+          .ids.map((id) =>
+            id === this.self ? this.#runHere(forwarded) : this.#send(id, { epoch }, forwarded),
+          ),
       )
       if (!results.includes('unmet') || time.monotonicMs() >= endMs) {
         const delivered = results.filter((result) => typeof result !== 'string')
-        return { keepers, replies: new Map(delivered.map(({ member, reply }) => [member, reply])) }
+        return { replicas, replies: new Map(delivered.map(({ member, reply }) => [member, reply])) }
       }
       await sleep(time, retryMs)
     }
   }
 
   /** Tries for `waitMs`, and the errand itself may take as long. Undefined if the member does not answer. */
-  async toMember(member: NodeId, errand: Errand, waitMs: number): Promise<Reply | undefined> {
+  async toMember(member: NodeId, forwarded: ForwardedBatch, waitMs: number): Promise<Reply | undefined> {
     const { time } = this.#options
     const endMs = time.monotonicMs() + waitMs
     while (true) {
       const result = await (member === this.self
-        ? this.#runHere(errand)
-        : this.#send(member, 'none', errand, waitMs))
+        ? this.#runHere(forwarded)
+        : this.#send(member, 'none', forwarded, waitMs))
       if (typeof result !== 'string') return result.reply
       if (time.monotonicMs() >= endMs || !this.isMember(member)) return undefined
       await sleep(time, retryMs)
@@ -142,19 +152,19 @@ export class Forwarder {
 
   /** Runs the errand of another member. Errors: `disk-full`, `frame-malformed`, `format-unsupported`. */
   async answer(bytes: Uint8Array): Promise<Uint8Array> {
-    const { store, exchange } = this.#options
-    const { condition, errand } = readErrand(bytes)
+    const { store, antiEntropy } = this.#options
+    const { condition, forwarded } = readForwardedBatch(bytes)
     // Its answer would wait for the disk, and another keeper can give one.
     if (store.isDiskFull) throw new QuorateError('disk-full', 'the disk of this member is full')
     if (store.isDiskBehind) await store.durable()
     if (condition !== 'none') {
       const isMet =
         'slot' in condition
-          ? this.keepers.serves(this.self, condition.slot)
-          : exchange.epoch === condition.epoch
+          ? this.replicas.serves(this.self, condition.slot)
+          : antiEntropy.epoch === condition.epoch
       if (!isMet) return writeAnswer(undefined)
     }
-    const answer = await this.#runHere(errand)
+    const answer = await this.#runHere(forwarded)
       .then(({ reply }) => writeAnswer(reply))
       .catch((error: unknown) => {
         // A request that fails ends the connection of a client, and must not end this member.
@@ -166,18 +176,18 @@ export class Forwarder {
     return answer.length > messageBytesMax ? writeAnswer(problems.reply) : answer
   }
 
-  async #runHere(errand: Errand): Promise<Delivered> {
-    return { reply: await this.#replyTo(errand), member: this.self }
+  async #runHere(forwarded: ForwardedBatch): Promise<Delivered> {
+    return { reply: await this.#replyTo(forwarded), member: this.self }
   }
 
-  #replyTo(errand: Errand): Reply | Promise<Reply> {
+  #replyTo(forwarded: ForwardedBatch): Reply | Promise<Reply> {
     const { store, time, run } = this.#options
     const { data } = store
-    if (errand.kind === 'digests') return errand.keys.map((key) => data.digestOfKey(key))
-    if (errand.kind === 'run') {
+    if (forwarded.kind === 'digests') return forwarded.keys.map((key) => data.digestOfKey(key))
+    if (forwarded.kind === 'run') {
       const isWatchBroken = (): boolean =>
-        errand.watched.some(({ key, digest }) => data.digestOfKey(key) !== digest)
-      return run({ ...errand, isWatchBroken })
+        forwarded.watched.some(({ key, digest }) => data.digestOfKey(key) !== digest)
+      return run({ ...forwarded, isWatchBroken })
     }
     const nowMs = time.wallMs()
     return Array.from({ length: slotCount }, (_, slot) => data.liveCountOf(slot, nowMs))
@@ -186,16 +196,16 @@ export class Forwarder {
   async #send(
     member: NodeId,
     condition: Condition,
-    errand: Errand,
+    forwarded: ForwardedBatch,
     extraMs = 0,
   ): Promise<Delivered | Failure> {
-    const { store, exchange, members } = this.#options
-    const question = writeErrand(condition, errand)
+    const { store, antiEntropy, members } = this.#options
+    const question = writeForwardedBatch(condition, forwarded)
     if (question.length > messageBytesMax) return { reply: problems.request, member: this.self }
     if (!(await this.#presence.isThere(member))) return 'unsent'
     // A client must find what it has written here while no keeper answered.
-    const keys = errand.kind === 'run' ? errand.requests.flatMap(keysOf) : []
-    if (keys.some((key) => store.data.key(key) !== undefined)) await exchange.hasGiven(member, givenMsMax)
+    const keys = forwarded.kind === 'run' ? forwarded.requests.flatMap(keysOf) : []
+    if (keys.some((key) => store.data.key(key) !== undefined)) await antiEntropy.hasGiven(member, givenMsMax)
     try {
       const asked = members.ask(member, question, { timeoutMs: answerMsMax + extraMs, isSentOnce: true })
       const answer = await this.#presence.whileThere(member, asked)

@@ -15,7 +15,7 @@
  * 3. While no keeper answers, a member takes the writes that do not depend on what is there, and gives them to the keepers later.
  *    It never says that a key is missing because it does not have it.
  *
- * Files in reading order: `plan`, `errand`, `presence`, `forwarder`, `all-keys`, `all-subscribers`, `client-routing`.
+ * Files in reading order: `plan`, `forwarded`, `presence`, `forwarder`, `all-keys`, `all-subscribers`, `client-routing`.
  */
 export { ClientRouting } from './client-routing.ts'
 export { Forwarder } from './forwarder.ts'

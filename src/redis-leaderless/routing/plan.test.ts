@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { slotOf } from '../../redis/crdt/index.ts'
-import { needsNoKeeper, type Plan, planRequest, planTransaction } from './plan.ts'
+import { needsNoReplica, type Plan, planRequest, planTransaction } from './plan.ts'
 
 const wordsOf = (line: string): readonly string[] => line.split(' ')
 
 function describe(plan: Plan): string {
   if (plan.kind === 'slot') return `at ${['a', 'b'].find((key) => slotOf(key) === plan.slot)}`
-  if (plan.kind === 'parts') return plan.parts.map(({ words }) => words.join(' ')).join(', ')
+  if (plan.kind === 'parts') return plan.parts.map(({ args }) => args.join(' ')).join(', ')
   return plan.kind === 'refused' ? (String(Object(plan.reply).error).split(' ')[0] ?? '') : plan.kind
 }
 
@@ -63,7 +63,7 @@ test('a transaction runs at one member, or not at all', () => {
 })
 
 test('without a keeper, only what does not depend on the data can run', () => {
-  const runs = (line: string): boolean => needsNoKeeper(wordsOf(line), (key) => key === 'written')
+  const runs = (line: string): boolean => needsNoReplica(wordsOf(line), (key) => key === 'written')
   for (const line of [
     'SET a nx EX 1',
     'incr a',

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { MemoryAccess } from '../../../test/support/kafka/memory-access.ts'
-import { time } from '../../../test/support/shared-store.ts'
-import { keyCountAt, lineOf, startSpread } from '../../../test/support/spread-cluster.ts'
+import { time } from '../../../test/support/local-store.ts'
+import { keyCountAt, lineOf, startSharded } from '../../../test/support/sharded-cluster.ts'
 import { present, utf8Encode } from '../../base/util/index.ts'
 
 const keys = Array.from({ length: 60 }, (_, index) => `key:${index}`)
 
 test('any member answers for all keys, and three members have each', async () => {
-  const { cluster, clientAt } = await startSpread(5)
+  const { cluster, clientAt } = await startSharded(5)
   const [one, other] = [await clientAt(cluster.members[0]), await clientAt(cluster.members[4])]
   assert.equal(await one(['MSET', ...keys.flatMap((key) => [key, key])]), '+OK')
   await cluster.until(() => cluster.isEqual, 'the keepers have the same')
@@ -35,9 +35,9 @@ test('any member answers for all keys, and three members have each', async () =>
 })
 
 test('scripts, transactions and waiting commands run at a keeper of their keys', async () => {
-  const { scheduler, cluster, clientAt, placeOf } = await startSpread(5)
-  const { keepers, others } = placeOf('a')
-  const [far, near] = [await clientAt(others[0]), await clientAt(keepers[0])]
+  const { scheduler, cluster, clientAt, placeOf } = await startSharded(5)
+  const { replicas, others } = placeOf('a')
+  const [far, near] = [await clientAt(others[0]), await clientAt(replicas[0])]
   const sha = await far(['SCRIPT', 'LOAD', "return redis.call('incrby', KEYS[1], ARGV[1])"])
   assert.equal(await far(`EVALSHA ${sha} 1 a 5`), ':5')
   assert.match(await far(['EVAL', "return redis.call('get', 'b')", '1', 'a']), /only use keys in the slot/)
@@ -67,9 +67,9 @@ test('scripts, transactions and waiting commands run at a keeper of their keys',
 })
 
 test('the next keeper answers while one is away, and a write without an answer is not repeated', async () => {
-  const { scheduler, cluster, clientAt, placeOf } = await startSpread(5)
-  const { keepers, others } = placeOf('a')
-  const [first, asking] = [present(keepers[0], 'a keeper'), present(others[0], 'another one')]
+  const { scheduler, cluster, clientAt, placeOf } = await startSharded(5)
+  const { replicas, others } = placeOf('a')
+  const [first, asking] = [present(replicas[0], 'a keeper'), present(others[0], 'another one')]
   const far = await clientAt(asking)
   assert.equal(await far('INCR a'), ':1')
   cluster.cutOneWay(first, asking)
@@ -83,14 +83,14 @@ test('the next keeper answers while one is away, and a write without an answer i
 })
 
 test('a keeper with a full disk leaves its requests to the next one', async () => {
-  const { clientAt, placeOf } = await startSpread(4)
-  const { keepers, others } = placeOf('a')
-  present(keepers[0]?.running, 'it runs').store.isDiskFull = true
+  const { clientAt, placeOf } = await startSharded(4)
+  const { replicas, others } = placeOf('a')
+  present(replicas[0]?.running, 'it runs').store.isDiskFull = true
   assert.equal(await (await clientAt(others[0]))('INCR a'), ':1')
 })
 
 test('a member without a keeper takes writes, says nothing false, and gives the writes to the keepers later', async () => {
-  const { scheduler, cluster, clientAt, placeOf } = await startSpread(5)
+  const { scheduler, cluster, clientAt, placeOf } = await startSharded(5)
   const alone = present(placeOf('a').others[0], 'a member does not keep it')
   const far = await clientAt(alone)
   await far('SET {a}old there')
@@ -120,15 +120,15 @@ test('a member without a keeper takes writes, says nothing false, and gives the 
 })
 
 test('quorums and majorities count the keepers of a key, whoever else is away', async () => {
-  const { cluster, clientAt, placeOf } = await startSpread(7, { reads: 'quorum', writes: 'quorum' })
-  const { keepers, others } = placeOf('a')
-  for (const member of [...others.slice(1), ...keepers.slice(0, 1)]) cluster.crash(member)
-  const [far, near] = [await clientAt(others[0]), await clientAt(keepers[2])]
+  const { cluster, clientAt, placeOf } = await startSharded(7, { reads: 'quorum', writes: 'quorum' })
+  const { replicas, others } = placeOf('a')
+  for (const member of [...others.slice(1), ...replicas.slice(0, 1)]) cluster.crash(member)
+  const [far, near] = [await clientAt(others[0]), await clientAt(replicas[2])]
   assert.equal(await far('SET a 1'), '+OK')
   assert.equal(await near('GET a'), '1')
   assert.equal(await far('SET {a}lock me NX'), '+OK')
   assert.equal(await near('SET {a}lock you NX'), '$-1')
-  cluster.crash(present(keepers[1], 'a second keeper'))
+  cluster.crash(present(replicas[1], 'a second keeper'))
   assert.match(await near('SET a 2'), /^-NOREPLICAS/)
   assert.match(await near('DEL {a}lock'), /^-NOQUORUM/)
 })
@@ -141,7 +141,7 @@ test('a keeper checks what a script does with the permissions of the client of t
   await access.addUser('ann', 'pencil', ['app'])
   await access.addUser('root', 'secret', ['root'])
   access.request({ kind: 'enable' })
-  const { cluster, clientAt, placeOf } = await startSpread(4)
+  const { cluster, clientAt, placeOf } = await startSharded(4)
   cluster.access = { control: access.users, authenticator: { verifyPassword: async () => true } }
   for (const member of cluster.members) cluster.crash(member)
   await cluster.startAll()
@@ -153,7 +153,7 @@ test('a keeper checks what a script does with the permissions of the client of t
 })
 
 test('the subscribers of all members are counted', async () => {
-  const { cluster, clientAt } = await startSpread(3, { kept: 'all' })
+  const { cluster, clientAt } = await startSharded(3, { kept: 'all' })
   for (const member of cluster.members.slice(1)) await (await clientAt(member))('SUBSCRIBE news')
   const client = await clientAt(cluster.members[0])
   assert.equal(await client('PUBSUB NUMSUB other news'), '*4 other :0 news :2')

@@ -6,4 +6,4 @@
  */
 export type { LocalReply } from './local-client.ts'
 export { openRedisData, type RedisCopies, type RedisData } from './redis-data.ts'
-export { handOver, type RedisEnvironment, redisBackup, serveRedis } from './redis-member.ts'
+export { drain, type RedisEnvironment, redisBackup, serveRedis } from './redis-member.ts'

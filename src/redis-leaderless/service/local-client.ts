@@ -62,7 +62,7 @@ export class LocalClient implements Network {
    * The answer to a request that has exactly one. `signal` ends its connection, or keeps it from being sent. Errors: `stopped`,
    * `overloaded`, `connection-lost`, and those of `openData`.
    */
-  async run(words: readonly string[], signal: AbortSignal): Promise<LocalReply> {
+  async run(args: readonly string[], signal: AbortSignal): Promise<LocalReply> {
     this.#assertListens()
     await this.#openData()
     await this.#takeTurn()
@@ -73,7 +73,7 @@ export class LocalClient implements Network {
       this.#assertListens()
       if (signal.aborted) throw lost()
       this.#accept?.(connection)
-      return await connection.ask(words)
+      return await connection.ask(args)
     } catch (error) {
       this.#assertListens()
       throw error
@@ -116,8 +116,8 @@ class LocalConnection implements Connection {
   #received = ''
   #isClosed = false
 
-  async ask(words: readonly string[]): Promise<LocalReply> {
-    const request = `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`
+  async ask(args: readonly string[]): Promise<LocalReply> {
+    const request = `*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`
     if (!this.#isClosed) present(this.#handlers, 'the server reads').onData(bytesFromLatin1(request))
     const reply = await this.#answer.promise
     if (reply === undefined) throw lost()

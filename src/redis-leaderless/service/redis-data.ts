@@ -1,42 +1,42 @@
 import type { Logger, Time } from '../../base/io/index.ts'
 import type { RedisServer } from '../../redis/server/index.ts'
 import { type QuestionKind, questionKinds } from '../../replication/groups/index.ts'
-import { Exchange, type Members } from '../anti-entropy/index.ts'
+import { AntiEntropy, type Members } from '../anti-entropy/index.ts'
 import { BackupSource } from '../backup/index.ts'
-import { AgreedRequests, Agreement } from '../cas/index.ts'
+import { CasRequests, PaxosNode } from '../cas/index.ts'
 import {
-  type AgreedPlacement,
-  HandOver,
+  Drain,
   Placer,
   readQuestion,
+  type StoredPlacement,
   writeLeft,
   writeStatus,
 } from '../rebalance/index.ts'
-import type { KeeperCount } from '../ring/index.ts'
+import type { ReplicationFactor } from '../ring/index.ts'
 import { ClientRouting, Forwarder } from '../routing/index.ts'
 import {
   areReadsCurrent,
-  CopiedStore,
-  type CopyCounts,
-  SharedStore,
-  type SharedStoreOptions,
+  LocalStore,
+  type LocalStoreOptions,
+  type Quorums,
+  ReplicatedStore,
 } from '../store/index.ts'
 
 /** How far the clocks of two members may differ. A lock is free for others so long after its end. */
 const clockErrorMsMax = 500
 /** A client gets an error when no majority has decided by then. */
-const agreementMsMax = 5_000
+const paxosMsMax = 5_000
 
-export interface RedisCopies extends CopyCounts {
+export interface RedisCopies extends Quorums {
   /** How many members should keep each key. */
-  readonly kept: KeeperCount
+  readonly kept: ReplicationFactor
 }
 
-export interface RedisDataOptions extends Pick<SharedStoreOptions, 'node' | 'hasJoined' | 'failed'> {
+export interface RedisDataOptions extends Pick<LocalStoreOptions, 'node' | 'hasJoined' | 'failed'> {
   readonly copies: RedisCopies
   readonly zone: string
   readonly members: Members
-  readonly placement: AgreedPlacement
+  readonly placement: StoredPlacement
   /** Whether this member is on a side of a split cluster that must not serve clients. */
   readonly isCutOff?: (() => boolean) | undefined
   /** Some members run a build without Redis data, so a new member cannot wait for theirs. Default: none. */
@@ -51,9 +51,9 @@ export interface RedisDataOptions extends Pick<SharedStoreOptions, 'node' | 'has
 
 /** The data of Redis clients on this member, and its work with the other members. */
 export interface RedisData {
-  readonly store: SharedStore
-  readonly exchange: Exchange
-  readonly agreement: Agreement
+  readonly store: LocalStore
+  readonly antiEntropy: AntiEntropy
+  readonly paxos: PaxosNode
   /** This member is new and has not copied the data yet. Its clients get `LOADING`. */
   isLoading(): boolean
   /** For operators, with the next steps. */
@@ -67,79 +67,79 @@ export const redisQuestionKinds: readonly QuestionKind[] = [
   questionKinds.sharedData,
   questionKinds.paxos,
   questionKinds.placement,
-  questionKinds.errand,
+  questionKinds.forwardedBatch,
   questionKinds.redisBackup,
 ]
 
-/** Errors: those of `SharedStore.open`. */
+/** Errors: those of `LocalStore.open`. */
 export async function openRedisData(options: RedisDataOptions): Promise<RedisData> {
   const { copies, members, server, isCutOff } = options
   const memberCount = (): number => members.list().ids.length
-  const store = await SharedStore.open({ ...options, hasOthers: memberCount() > 1 })
-  const exchange = new Exchange({
+  const store = await LocalStore.open({ ...options, hasOthers: memberCount() > 1 })
+  const antiEntropy = new AntiEntropy({
     ...options,
     own: store,
     published: ({ channel, text }) => server.deliver(channel, text),
   })
-  store.share(exchange)
+  store.share(antiEntropy)
   warnOfOldReads(options)
-  const agreement = new Agreement({
+  const paxos = new PaxosNode({
     ...options,
     copy: store,
     members: {
       ...members,
-      cluster: () => ({ ids: members.list().ids, epoch: exchange.epoch, keepers: exchange.keepers }),
-      hasData: (member) => exchange.hasData(member),
+      cluster: () => ({ ids: members.list().ids, epoch: antiEntropy.epoch, replicas: antiEntropy.replicas }),
+      hasData: (member) => antiEntropy.hasData(member),
     },
     clockErrorMsMax,
-    timeoutMs: agreementMsMax,
+    timeoutMs: paxosMsMax,
   })
-  const isLoading = (): boolean => !agreement.hasData && options.hasOldMembers?.() !== true
-  const backups = new BackupSource({ ...options, self: members.self, store, exchange, isLoading })
-  const parts = { ...options, store, exchange, agreement }
-  const handOver = new HandOver(parts)
-  const placer = new Placer({ ...parts, handOver, agreed: options.placement, wanted: copies.kept })
+  const isLoading = (): boolean => !paxos.hasData && options.hasOldMembers?.() !== true
+  const backups = new BackupSource({ ...options, self: members.self, store, antiEntropy, isLoading })
+  const parts = { ...options, store, antiEntropy, paxos }
+  const drain = new Drain(parts)
+  const placer = new Placer({ ...parts, drain, agreed: options.placement, wanted: copies.kept })
   const forwarder = new Forwarder({ ...parts, run: (requests) => server.runForwarded(requests) })
   const takesKeys = (script: string): boolean => server.scripts.takesKeys(script)
-  const agreed = new AgreedRequests({
-    agreement,
+  const agreed = new CasRequests({
+    paxos,
     data: store.data,
     acceptors: store.acceptors,
     memberCount,
     takesKeys,
   })
   server.open(
-    new CopiedStore({
+    new ReplicatedStore({
       store,
-      exchange,
+      antiEntropy,
       copies,
       agreed,
       isCutOff,
       isLoading,
-      isLeaving: () => handOver.isLeaving,
+      isLeaving: () => drain.isLeaving,
     }),
     (client) => new ClientRouting({ ...options, forwarder, client }),
   )
   const answerPlacement = async (bytes: Uint8Array): Promise<Uint8Array> => {
     const question = readQuestion(bytes)
     if (question === 'status') return writeStatus(await placer.status())
-    return writeLeft(question === 'leave' && (await handOver.run()))
+    return writeLeft(question === 'leave' && (await drain.run()))
   }
   return {
     store,
-    exchange,
-    agreement,
+    antiEntropy,
+    paxos,
     isLoading,
-    problems: () => [...exchange.problems, ...agreement.problems, ...placer.problems],
+    problems: () => [...antiEntropy.problems, ...paxos.problems, ...placer.problems],
     answer: (question) => {
       const [, kind] = question
       if (kind === questionKinds.placement) return answerPlacement(question)
-      if (kind === questionKinds.errand) return forwarder.answer(question)
+      if (kind === questionKinds.forwardedBatch) return forwarder.answer(question)
       if (kind === questionKinds.redisBackup) return backups.answer(question)
-      return kind === questionKinds.paxos ? agreement.answer(question) : exchange.answer(question)
+      return kind === questionKinds.paxos ? paxos.answer(question) : antiEntropy.answer(question)
     },
     stop: () => {
-      for (const part of [backups, placer, forwarder, exchange, agreement]) part.stop()
+      for (const part of [backups, placer, forwarder, antiEntropy, paxos]) part.stop()
     },
   }
 }

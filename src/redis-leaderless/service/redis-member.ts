@@ -82,7 +82,7 @@ interface RedisParts {
 
 /**
  * Listens for Redis clients, opens their data, and exchanges it with the other members. If an optional address is in use, the
- * member only keeps the data. Errors: `address-in-use`, `address-invalid`, and those of `SharedStore.open`.
+ * member only keeps the data. Errors: `address-in-use`, `address-invalid`, and those of `LocalStore.open`.
  *
  * A member without an address opens the data when another one asks for it. The others count on its copy: without it, they could
  * forget no removal, and no majority would decide.
@@ -150,7 +150,7 @@ export async function serveRedis(
 }
 
 /** Resolves when a member may be removed, because the others have its data, or it is down. Error: `cluster-unhealthy`. */
-export function handOver(group: Group<unknown>, questions: MemberQuestions, member: NodeId): Promise<void> {
+export function drain(group: Group<unknown>, questions: MemberQuestions, member: NodeId): Promise<void> {
   return askToLeave({ ask: askAnyMember(group, questions) }, member)
 }
 

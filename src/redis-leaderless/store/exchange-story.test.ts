@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SharedCluster, type SimulatedMember } from '../../../test/support/shared-cluster.ts'
+import { LeaderlessCluster, type SimulatedMember } from '../../../test/support/leaderless-cluster.ts'
 import { isThorough } from '../../../test/support/slow.ts'
 import { SeededRandom } from '../../base/util/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
@@ -30,7 +30,7 @@ class Clients {
     const store = member.running?.store
     if (store === undefined) return
     const id = `${++this.#lastId}`
-    const run = (...words: string[]): unknown => store.execute(words)
+    const run = (...args: string[]): unknown => store.execute(args)
     let answered: () => void
     switch (this.#random.between(0, 5)) {
       case 0: {
@@ -73,7 +73,7 @@ class Clients {
   }
 
   check(member: SimulatedMember, shown: string): void {
-    const run = (...words: string[]): unknown => member.running?.store.execute(words)
+    const run = (...args: string[]): unknown => member.running?.store.execute(args)
     const counter = Number(run('GET', 'counter') ?? 0)
     const { least, most } = this.counted
     assert(counter >= least && counter <= most, `${shown}: ${least} <= ${counter} <= ${most}`)
@@ -93,7 +93,7 @@ test('members that are cut off, crash and are replaced while clients write have 
   for (let seed = 1; seed <= (isThorough ? 60 : 1); seed++) {
     const random = new SeededRandom(seed)
     const scheduler = new Scheduler()
-    const cluster = new SharedCluster(scheduler, random.fork(), 3)
+    const cluster = new LeaderlessCluster(scheduler, random.fork(), 3)
     const clients = new Clients(random.fork())
     for (const member of cluster.members) await scheduler.complete(cluster.start(member))
     for (let step = 0; step < (isThorough ? 300 : 150); step++) {
@@ -119,7 +119,7 @@ test('members that are cut off, crash and are replaced while clients write have 
 })
 
 /** Whether no member remembers a removed key. */
-function isForgotten({ running }: SharedCluster): boolean {
+function isForgotten({ running }: LeaderlessCluster): boolean {
   for (const {
     running: { store },
   } of running) {
@@ -132,7 +132,7 @@ function isForgotten({ running }: SharedCluster): boolean {
 }
 
 async function disturb(
-  cluster: SharedCluster,
+  cluster: LeaderlessCluster,
   member: SimulatedMember,
   { random, scheduler }: { readonly random: SeededRandom; readonly scheduler: Scheduler },
 ): Promise<void> {
@@ -147,7 +147,7 @@ async function disturb(
   } else if (action === 8) member.clock.jumpWall(random.between(-20_000, 20_000))
   else if (member.running !== undefined) {
     // What only this member has would be lost with its disk.
-    const count = await scheduler.complete(member.running.exchange.copies(3, 3_000))
+    const count = await scheduler.complete(member.running.antiEntropy.copies(3, 3_000))
     if (count < 3) return
     cluster.remove(member)
     await scheduler.complete(cluster.add())

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SharedCluster, type SimulatedMember } from '../../../test/support/shared-cluster.ts'
+import { LeaderlessCluster, type SimulatedMember } from '../../../test/support/leaderless-cluster.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
 import { wallTimeOf } from '../../redis/clocks/index.ts'
 import { Scheduler } from '../../testing/simulator/index.ts'
@@ -8,9 +8,9 @@ import { Scheduler } from '../../testing/simulator/index.ts'
 type Three = readonly [SimulatedMember, SimulatedMember, SimulatedMember]
 
 /** Three members that have compared their data. */
-async function start(): Promise<{ scheduler: Scheduler; cluster: SharedCluster; members: Three }> {
+async function start(): Promise<{ scheduler: Scheduler; cluster: LeaderlessCluster; members: Three }> {
   const scheduler = new Scheduler()
-  const cluster = new SharedCluster(scheduler, new SeededRandom(1), 3)
+  const cluster = new LeaderlessCluster(scheduler, new SeededRandom(1), 3)
   for (const member of cluster.members) await scheduler.complete(cluster.start(member))
   await scheduler.run(3_000)
   return { scheduler, cluster, members: cluster.members as unknown as Three }
@@ -51,14 +51,14 @@ test('what was removed while a member was away does not come back, and is forgot
   await scheduler.run(400_000)
   assert.notEqual(one.running?.store.data.key('session'), undefined)
   assert.match(
-    present(one.running, 'it runs').exchange.problems.join(),
+    present(one.running, 'it runs').antiEntropy.problems.join(),
     /3 has not taken changes for minutes/,
   )
   await scheduler.complete(cluster.start(three))
   await scheduler.run(30_000)
   assert.deepEqual(all(members, 'GET session'), [null, null, null])
   for (const { running } of members) assert.equal(running?.store.data.key('session'), undefined)
-  assert.deepEqual(one.running?.exchange.problems, [])
+  assert.deepEqual(one.running?.antiEntropy.problems, [])
 })
 
 test('a member that has started again waits for copies of what it has from before', async () => {
@@ -70,7 +70,7 @@ test('a member that has started again waits for copies of what it has from befor
   cluster.crash(one)
   await scheduler.complete(cluster.start(one))
   const copies = (): Promise<number> =>
-    scheduler.complete(present(one.running, 'it runs').exchange.copies(3, 10_000))
+    scheduler.complete(present(one.running, 'it runs').antiEntropy.copies(3, 10_000))
   assert.equal(await copies(), 1)
   cluster.heal()
   assert.equal(await copies(), 3)
@@ -86,8 +86,8 @@ test('a write has copies only on members that have all data, also that of a remo
   cluster.remove(two)
   await cluster.add()
   run(one, 'SET leaving 1')
-  const { exchange } = present(one.running, 'it runs')
-  assert.equal(await scheduler.complete(exchange.copies(3, 60_000)), 3)
+  const { antiEntropy } = present(one.running, 'it runs')
+  assert.equal(await scheduler.complete(antiEntropy.copies(3, 60_000)), 3)
   assert.deepEqual(all(cluster.members, 'GET a'), ['1', '1', '1'])
 })
 
@@ -106,7 +106,7 @@ test('a member with a full disk takes the changes of others when there is space 
 
 test('ended keys are removed, also if all requests are in transactions', async () => {
   const scheduler = new Scheduler()
-  const cluster = new SharedCluster(scheduler, new SeededRandom(1), 1)
+  const cluster = new LeaderlessCluster(scheduler, new SeededRandom(1), 1)
   const [one] = cluster.members as [SimulatedMember]
   await scheduler.complete(cluster.start(one))
   const { store } = present(one.running, 'it runs')
@@ -133,8 +133,8 @@ test('an old message to a member that has started again does not bring back what
   cluster.asked = () => undefined
   cluster.cut([three], [one, two])
   await scheduler.complete(cluster.start(three))
-  const { exchange } = present(three.running, 'it runs')
-  await scheduler.complete(Promise.all(old.map((question) => exchange.answer(question))))
+  const { antiEntropy } = present(three.running, 'it runs')
+  await scheduler.complete(Promise.all(old.map((question) => antiEntropy.answer(question))))
   cluster.heal()
   await scheduler.run(5_000)
   assert.deepEqual(all(members, 'GET session'), [null, null, null])
@@ -196,13 +196,13 @@ test('a clock that is far ahead moves no other clock, and its member still gets 
   assert.deepEqual(all(members, 'GET b'), ['x', 'x', 'x'])
   for (const { running, clock } of [two, three]) {
     assert(wallTimeOf(present(running, 'it runs').store.mark()) < clock.wallMs + 2_000)
-    assert.match(String(running?.exchange.problems), /clock of member 0*1 is far ahead/)
+    assert.match(String(running?.antiEntropy.problems), /clock of member 0*1 is far ahead/)
   }
-  assert.match(String(one.running?.exchange.problems), /the clock here is far ahead/)
+  assert.match(String(one.running?.antiEntropy.problems), /the clock here is far ahead/)
   one.clock.jumpWall(-90_000)
   await scheduler.run(100_000)
   assert.deepEqual(all(members, 'GET a'), ['early', 'early', 'early'])
-  assert.deepEqual(two.running?.exchange.problems, [])
+  assert.deepEqual(two.running?.antiEntropy.problems, [])
 })
 
 test('a published message reaches the other members once, after the changes before it', async () => {
@@ -212,7 +212,7 @@ test('a published message reaches the other members once, after the changes befo
   cluster.heard = (member) => seen.push(run(member, 'GET order'))
   for (let order = 1; order <= 50; order++) {
     run(one, `SET order ${order}`)
-    one.running?.exchange.publish({ channel: 'orders', text: `${order}` })
+    one.running?.antiEntropy.publish({ channel: 'orders', text: `${order}` })
     await scheduler.run(20)
   }
   // Questions arrive twice, up to 20 seconds later.
@@ -226,13 +226,13 @@ test('a read that asks a majority never shows less than an earlier one', async (
   const { scheduler, cluster, members } = await start()
   const [one, two, three] = members
   const read = async (member: SimulatedMember): Promise<unknown> => {
-    const { exchange } = present(member.running, 'it runs')
-    const isMerged = await scheduler.complete(exchange.gather(['a'], 2, 3_000))
+    const { antiEntropy } = present(member.running, 'it runs')
+    const isMerged = await scheduler.complete(antiEntropy.gather(['a'], 2, 3_000))
     return isMerged ? run(member, 'GET a') : 'too few members'
   }
   cluster.cut([one], [two, three])
   run(one, 'SET a new')
-  assert.equal(await scheduler.complete(present(one.running, 'it runs').exchange.copies(2, 1_000)), 1)
+  assert.equal(await scheduler.complete(present(one.running, 'it runs').antiEntropy.copies(2, 1_000)), 1)
   assert.equal(await read(one), 'too few members')
   assert.equal(await read(two), null)
   cluster.heal()

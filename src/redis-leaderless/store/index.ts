@@ -16,6 +16,7 @@
  *
  * Files in reading order: `writer`, `log-entry`, `shared-machine`, `sweeper`, `unsaved-keys`, `shared-store`, `copied-store`.
  */
-export { areReadsCurrent, CopiedStore, type CopyCounts } from './copied-store.ts'
-export { snapshotHead } from './shared-machine.ts'
-export { SharedStore, type SharedStoreOptions } from './shared-store.ts'
+
+export { snapshotHead } from './crdt-machine.ts'
+export { LocalStore, type LocalStoreOptions } from './local-store.ts'
+export { areReadsCurrent, type Quorums, ReplicatedStore } from './replicated-store.ts'

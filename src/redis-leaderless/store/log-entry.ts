@@ -43,8 +43,9 @@ export class LogEntry {
   }
 
   #addUpdate(update: Update): void {
-    const { key, field, place } = update
-    const size = place instanceof LoneValue && typeof place.value === 'string' ? place.value.length : 0
+    const { key, field, register } = update
+    const size =
+      register instanceof LoneValue && typeof register.value === 'string' ? register.value.length : 0
     if (size < deferredBytesMin || this.size < partBytes) {
       writeUpdate(this.#writer, update)
       return

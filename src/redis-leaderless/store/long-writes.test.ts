@@ -1,21 +1,21 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { SharedCluster } from '../../../test/support/shared-cluster.ts'
+import { LeaderlessCluster } from '../../../test/support/leaderless-cluster.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
 import { Scheduler } from '../../testing/simulator/index.ts'
-import type { SharedStore } from './shared-store.ts'
+import type { LocalStore } from './local-store.ts'
 
-async function startTwo(): Promise<{ scheduler: Scheduler; one: SharedStore; two: SharedStore }> {
+async function startTwo(): Promise<{ scheduler: Scheduler; one: LocalStore; two: LocalStore }> {
   const scheduler = new Scheduler()
-  const cluster = new SharedCluster(scheduler, new SeededRandom(1), 2)
+  const cluster = new LeaderlessCluster(scheduler, new SeededRandom(1), 2)
   for (const member of cluster.members) await scheduler.complete(cluster.start(member))
   await scheduler.run(3_000)
-  const storeAt = (at: number): SharedStore => present(cluster.members[at]?.running, 'it runs').store
+  const storeAt = (at: number): LocalStore => present(cluster.members[at]?.running, 'it runs').store
   return { scheduler, one: storeAt(0), two: storeAt(1) }
 }
 
 /** The size of each batch that the store merges from now on. */
-function batchesOf(store: SharedStore): readonly number[] {
+function batchesOf(store: LocalStore): readonly number[] {
   const [sizes, merge] = [[] as number[], store.merge.bind(store)]
   store.merge = (updates) => {
     if (updates.length > 0) sizes.push(updates.length)

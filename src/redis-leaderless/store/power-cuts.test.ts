@@ -12,13 +12,13 @@ import {
   SimulatedMachine,
   SimulatedNetwork,
 } from '../../testing/simulator/index.ts'
-import { SharedStore } from './index.ts'
+import { LocalStore } from './index.ts'
 
 const peerUrls = ['http://n1:2380']
 /** Small, so that there are many snapshots. */
 const limits = { ...defaultGroupLimits, snapshotCount: 30, snapshotLogBytesMin: 10_000 }
 
-async function open(world: MachineWorld, random: SeededRandom): Promise<SharedStore> {
+async function open(world: MachineWorld, random: SeededRandom): Promise<LocalStore> {
   const failed = (error: unknown): never => assert.fail(String(error))
   const node = await openNode({
     ...world,
@@ -39,7 +39,7 @@ async function open(world: MachineWorld, random: SeededRandom): Promise<SharedSt
     createMachine: (backend) => createConsistentCore({ store: createStore(backend) }),
     failed,
   })
-  return SharedStore.open({
+  return LocalStore.open({
     node,
     time: world.time,
     logger: silentLogger,

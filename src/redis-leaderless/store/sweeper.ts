@@ -1,7 +1,7 @@
 import type { Time } from '../../base/io/index.ts'
-import type { Stamp } from '../../redis/clocks/index.ts'
+import type { Timestamp } from '../../redis/clocks/index.ts'
 import type { Keyspace } from '../../redis/commands/index.ts'
-import type { SharedData } from '../../redis/crdt/index.ts'
+import type { CrdtMap } from '../../redis/crdt/index.ts'
 
 /** How often expired keys are removed: soon again while there are more, so that none of them waits long. */
 const sweepMs = 1_000
@@ -15,14 +15,14 @@ const forgottenCountMax = 2_000
 /** Frees the memory of expired keys and of tombstones, a little at a time. */
 export class Sweeper {
   readonly #keyspace: Keyspace
-  readonly #data: SharedData
+  readonly #data: CrdtMap
   readonly #time: Time
   /** When the last sweep was, and how long the next one waits. */
   #sweptMs = 0
   #sweepMs = sweepMs
   #isForgetting = false
 
-  constructor(keyspace: Keyspace, data: SharedData, time: Time) {
+  constructor(keyspace: Keyspace, data: CrdtMap, time: Time) {
     this.#keyspace = keyspace
     this.#data = data
     this.#time = time
@@ -33,25 +33,26 @@ export class Sweeper {
     return Math.abs(this.#keyspace.nowMs - this.#sweptMs) >= this.#sweepMs
   }
 
-  /** Removes some keys that expired before `horizonMs`. */
-  sweep(horizonMs: number): void {
+  /** Removes some keys that expired before `watermarkMs`. */
+  sweep(watermarkMs: number): void {
     this.#sweptMs = this.#keyspace.nowMs
     const beganMs = this.#time.monotonicMs()
-    const isAll = this.#keyspace.sweep(horizonMs, sweptCountMax)
+    const isAll = this.#keyspace.sweep(watermarkMs, sweptCountMax)
     // It looks at whole slots, and all keys can be in one.
     const restMs = sweepRests * (this.#time.monotonicMs() - beganMs)
     this.#sweepMs = Math.max(isAll ? sweepMs : sweepSoonMs, restMs)
   }
 
-  /** As `SharedData.forgetBefore`. Many tombstones take several turns. */
-  forgetBefore(horizon: Stamp): void {
-    if (!this.#data.forgetBefore(horizon, forgottenCountMax) && !this.#isForgetting) void this.#forgetRest()
+  /** As `CrdtMap.collectTombstonesBefore`. Many tombstones take several turns. */
+  collectTombstonesBefore(watermark: Timestamp): void {
+    if (!this.#data.collectTombstonesBefore(watermark, forgottenCountMax) && !this.#isForgetting)
+      void this.#forgetRest()
   }
 
   async #forgetRest(): Promise<void> {
     this.#isForgetting = true
     do await this.#time.yieldTurn()
-    while (!this.#data.forgetBefore(this.#data.horizon, forgottenCountMax))
+    while (!this.#data.collectTombstonesBefore(this.#data.watermark, forgottenCountMax))
     this.#isForgetting = false
   }
 }

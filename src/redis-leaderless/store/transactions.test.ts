@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
-import { openStore, startMember, time } from '../../../test/support/shared-store.ts'
+import { openStore, startMember, time } from '../../../test/support/local-store.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { type Disk, silentLogger, unlimitedBudget } from '../../base/io/index.ts'
 import { createMemoryDisk } from '../../base/platform/index.ts'
 import { QuorateError, SeededRandom } from '../../base/util/index.ts'
 import { HybridClock, LoneValue } from '../../redis/clocks/index.ts'
 import { TooLargeError } from '../../redis/commands/index.ts'
-import { SharedData, slotOf } from '../../redis/crdt/index.ts'
+import { CrdtMap, slotOf } from '../../redis/crdt/index.ts'
 import { SlotAcceptors } from '../paxos/index.ts'
 import { everywhere } from '../ring/index.ts'
-import { SharedStore } from './index.ts'
+import { CrdtMachine, writeEntryHead } from './crdt-machine.ts'
+import { LocalStore } from './index.ts'
 import { LogEntry } from './log-entry.ts'
-import { SharedMachine, writeEntryHead } from './shared-machine.ts'
 import { Writer } from './writer.ts'
 
 const mebibyte = 1024 * 1024
@@ -22,7 +22,7 @@ async function open(
   t: TestContext,
   disk: Disk = createMemoryDisk(),
   admit: (entry: Uint8Array) => void = () => undefined,
-): Promise<{ store: SharedStore; stop(): Promise<void> }> {
+): Promise<{ store: LocalStore; stop(): Promise<void> }> {
   const node = await startMember(disk)
   t.after(() => node.stop())
   const store = await openStore({
@@ -39,10 +39,10 @@ async function open(
   return { store, stop: () => node.stop() }
 }
 
-function machineOn(data: SharedData): SharedMachine {
+function machineOn(data: CrdtMap): CrdtMachine {
   const [clock, acceptors, writer] = [new HybridClock(0, 0), new SlotAcceptors(true), new Writer(1, () => 2)]
   const placed = { placement: everywhere }
-  return new SharedMachine({ data, clock, run: 1, acceptors, writer, placed, followLog: () => () => true })
+  return new CrdtMachine({ data, clock, run: 1, acceptors, writer, placed, followLog: () => () => true })
 }
 
 test('a transaction that throws leaves data, indexes and digests as they were, and nobody hears of it', async (t) => {
@@ -121,7 +121,7 @@ test('a node with little memory allows smaller transactions', async (t) => {
   const node = await startMember(createMemoryDisk())
   t.after(() => node.stop())
   const budget = { ...unlimitedBudget, bufferBytesMax: () => 20 * mebibyte }
-  const store = await SharedStore.open({
+  const store = await LocalStore.open({
     node,
     time,
     budget,
@@ -183,13 +183,13 @@ test('parts count once all are there, also with retries, and no snapshot replace
   entry.add((writer) => writeEntryHead(writer, 7, 0))
   const texts = [...'abcdefghijkl'].map((letter, at) => letter.repeat(at % 3 === 0 ? 1 : 2 * mebibyte))
   for (const [at, text] of texts.entries())
-    entry.add({ key: `${at}`, part: 'text', field: '', place: new LoneValue(1, 1, text) })
+    entry.add({ key: `${at}`, part: 'text', field: '', register: new LoneValue(1, 1, text) })
   const parts = [...entry.commands(7)]
-  const data = new SharedData()
+  const data = new CrdtMap()
   const machine = machineOn(data)
   let index = 0
   const apply = (command: Uint8Array): void =>
-    machine.apply({ index: ++index, term: 1, command } as Parameters<SharedMachine['apply']>[0])
+    machine.apply({ index: ++index, term: 1, command } as Parameters<CrdtMachine['apply']>[0])
   // The end of an entry that a snapshot has.
   for (const part of parts.slice(2)) apply(part)
   for (const part of parts.slice(0, -1)) for (const again of [part, part]) apply(again)
@@ -201,10 +201,10 @@ test('parts count once all are there, also with retries, and no snapshot replace
 })
 
 test('large values that several members wrote at once are in separate chunks of a snapshot', () => {
-  const values = [2, 3, 4].map((actor) => ({ actor, stamp: actor, value: `${actor}`.repeat(mebibyte) }))
+  const values = [2, 3, 4].map((actor) => ({ actor, timestamp: actor, value: `${actor}`.repeat(mebibyte) }))
   const seen = [1, 2, 3, 4].map((actor) => ({ actor, through: actor }))
-  const [data, restored] = [new SharedData(), new SharedData()]
-  data.merge({ key: 'a', part: 'text', field: '', place: { seen, values } })
+  const [data, restored] = [new CrdtMap(), new CrdtMap()]
+  data.merge({ key: 'a', part: 'text', field: '', register: { seen, values } })
   const [source, sink] = [machineOn(data).openSnapshot(), machineOn(restored).beginRestore()]
   for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) {
     assert(chunk.length < 2 * mebibyte)

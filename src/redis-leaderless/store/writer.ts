@@ -1,20 +1,20 @@
-import type { Actor, Stamp } from '../../redis/clocks/index.ts'
+import type { Actor, Timestamp } from '../../redis/clocks/index.ts'
 import type { WriterIdentity } from '../cas/index.ts'
 
 /** Who writes on this member, and the last write of everybody that it knows. */
 export class Writer implements WriterIdentity {
   /** The durable one. */
   actor: Actor
-  startedAt: Stamp = 0
+  startedAt: Timestamp = 0
   /**
    * The next write is in a slot that this member does not serve. It may have dropped its own increments there, and new ones of
    * the same actor would replace them.
    */
-  isGuest = false
+  isHinted = false
   #own: Actor
-  #guest: Actor | undefined
+  #hintActor: Actor | undefined
   readonly #unused: () => Actor
-  readonly #latest = new Map<Actor, Stamp>()
+  readonly #latest = new Map<Actor, Timestamp>()
 
   /** `unused` returns an actor that nobody has ever been. */
   constructor(actor: Actor, unused: () => Actor) {
@@ -25,23 +25,23 @@ export class Writer implements WriterIdentity {
 
   /** The actor of the next write. */
   get current(): Actor {
-    if (!this.isGuest) return this.#own
-    this.#guest ??= this.#unused()
-    return this.#guest
+    if (!this.isHinted) return this.#own
+    this.#hintActor ??= this.#unused()
+    return this.#hintActor
   }
 
   /** Writes of the guest are gone from here, so the next one is another. */
-  dropGuest(): void {
-    this.#guest = undefined
+  dropHintActor(): void {
+    this.#hintActor = undefined
   }
 
-  learn(seen: readonly { readonly actor: Actor; readonly through: Stamp }[]): void {
+  learn(seen: readonly { readonly actor: Actor; readonly through: Timestamp }[]): void {
     for (const { actor, through } of seen) {
       if (through > this.latestOf(actor)) this.#latest.set(actor, through)
     }
   }
 
-  latestOf(actor: Actor): Stamp {
+  latestOf(actor: Actor): Timestamp {
     return this.#latest.get(actor) ?? 0
   }
 

@@ -7,8 +7,8 @@ type Cart = DottedValues<string>
 
 const [ada, bob, eve] = [1, 2, 3]
 const textOf = (place: Cart): string => place.values.map(({ value }) => value).join(' | ')
-const write = (place: Cart, context: Cart, actor: number, stamp: number, value: string): Cart =>
-  writeValue(place, context.seen, { actor, stamp, value })
+const write = (place: Cart, context: Cart, actor: number, timestamp: number, value: string): Cart =>
+  writeValue(place, context.seen, { actor, timestamp, value })
 
 test('writes on both sides of a cut are both there after it, and the next write replaces them', () => {
   const before = write(nothing, nothing, ada, 1, 'milk')
@@ -45,10 +45,10 @@ test('a writer that has read elsewhere replaces what it has read there', () => {
 
 test('a thousand clients that take turns at all members leave no siblings', () => {
   let places: Cart[] = [nothing, nothing, nothing]
-  for (let stamp = 1; stamp <= 1_000; stamp++) {
-    const at = stamp % 3
+  for (let timestamp = 1; timestamp <= 1_000; timestamp++) {
+    const at = timestamp % 3
     const place = places[at] as Cart
-    const written = write(place, place, at, stamp, `${stamp}`)
+    const written = write(place, place, at, timestamp, `${timestamp}`)
     places = places.map((other) => mergeValues(other, written))
   }
   assert.equal(textOf(places[0] as Cart), '1000')
@@ -75,7 +75,7 @@ test('random writes, removals and merges: each member has what plain sets of all
       place: nothing as Cart,
       ledger: { known: new Set(), replaced: new Set() } as Ledger,
     }))
-    for (let stamp = 1; stamp <= 40; stamp++) {
+    for (let timestamp = 1; timestamp <= 40; timestamp++) {
       const one = random.pick(members)
       const reader = random.pick(members)
       const { known, replaced } = reader.ledger
@@ -87,13 +87,13 @@ test('random writes, removals and merges: each member has what plain sets of all
         one.place = removeSeen(one.place, reader.place.seen)
         one.ledger = join(one.ledger, read)
       } else {
-        one.place = write(one.place, reader.place, one.actor, stamp, `${stamp}`)
-        one.ledger = join(join(one.ledger, read), { known: new Set([`${stamp}`]), replaced: new Set() })
+        one.place = write(one.place, reader.place, one.actor, timestamp, `${timestamp}`)
+        one.ledger = join(join(one.ledger, read), { known: new Set([`${timestamp}`]), replaced: new Set() })
       }
       assert.deepEqual(
         one.place.values.map(({ value }) => value).sort(),
         left(one.ledger),
-        `run ${run}, stamp ${stamp}`,
+        `run ${run}, stamp ${timestamp}`,
       )
     }
     const all = members.map(({ place }) => place)

@@ -1,5 +1,5 @@
 import { assert } from '../../base/util/index.ts'
-import type { Stamp } from './hybrid-clock.ts'
+import type { Timestamp } from './hybrid-clock.ts'
 
 /** A number below 2^31 that stands for one data directory. */
 export type Actor = number
@@ -7,13 +7,13 @@ export type Actor = number
 /** Everything that `actor` has written up to `through`. */
 export interface Seen {
   readonly actor: Actor
-  readonly through: Stamp
+  readonly through: Timestamp
 }
 
 /** A value with the write that made it. */
 export interface DottedValue<T> {
   readonly actor: Actor
-  readonly stamp: Stamp
+  readonly timestamp: Timestamp
   readonly value: T
 }
 
@@ -37,17 +37,17 @@ export const nothing: DottedValues<never> = { seen: [], values: [] }
  */
 export class LoneValue<T> implements DottedValues<T>, DottedValue<T> {
   readonly actor: Actor
-  readonly stamp: Stamp
+  readonly timestamp: Timestamp
   readonly value: T
 
-  constructor(actor: Actor, stamp: Stamp, value: T) {
+  constructor(actor: Actor, timestamp: Timestamp, value: T) {
     this.actor = actor
-    this.stamp = stamp
+    this.timestamp = timestamp
     this.value = value
   }
 
   get seen(): readonly Seen[] {
-    return [{ actor: this.actor, through: this.stamp }]
+    return [{ actor: this.actor, through: this.timestamp }]
   }
 
   get values(): readonly DottedValue<T>[] {
@@ -58,8 +58,13 @@ export class LoneValue<T> implements DottedValues<T>, DottedValue<T> {
 /** `seen` covers all values and is in the order of the actors. */
 export function placeOf<T>(seen: readonly Seen[], values: readonly DottedValue<T>[]): DottedValues<T> {
   const [value] = values
-  if (value !== undefined && values.length === 1 && seen.length === 1 && value.stamp === seen[0]?.through) {
-    return value instanceof LoneValue ? value : new LoneValue(value.actor, value.stamp, value.value)
+  if (
+    value !== undefined &&
+    values.length === 1 &&
+    seen.length === 1 &&
+    value.timestamp === seen[0]?.through
+  ) {
+    return value instanceof LoneValue ? value : new LoneValue(value.actor, value.timestamp, value.value)
   }
   return { seen, values: values.length < 2 ? values : [...values].sort(compareWrites) }
 }
@@ -81,8 +86,8 @@ export function replaceValues<T>(place: DottedValues<T>, write: DottedValue<T>):
   // Most places have one writer.
   const isLone =
     place === nothing ||
-    (place instanceof LoneValue && place.actor === write.actor && place.stamp < write.stamp)
-  if (isLone) return new LoneValue(write.actor, write.stamp, write.value)
+    (place instanceof LoneValue && place.actor === write.actor && place.timestamp < write.timestamp)
+  if (isLone) return new LoneValue(write.actor, write.timestamp, write.value)
   return writeValue(place, place.seen, write)
 }
 
@@ -94,7 +99,10 @@ export function addValue<T>(
 ): DottedValues<T> {
   assert(!isSeen(place.seen, write), 'a stamp names one write')
   const others = place.values.filter((value) => value !== replaced)
-  return placeOf(mergeSeen(place.seen, [{ actor: write.actor, through: write.stamp }]), [...others, write])
+  return placeOf(mergeSeen(place.seen, [{ actor: write.actor, through: write.timestamp }]), [
+    ...others,
+    write,
+  ])
 }
 
 /** Removes the values in `context`, and keeps those that were written without knowledge of them. */
@@ -107,7 +115,7 @@ export function removeSeen<T>(place: DottedValues<T>, context: readonly Seen[]):
 export function mergeValues<T>(left: DottedValues<T>, right: DottedValues<T>): DottedValues<T> {
   if (left === nothing) return right
   if (left instanceof LoneValue && right instanceof LoneValue && left.actor === right.actor) {
-    return left.stamp < right.stamp ? right : left
+    return left.timestamp < right.timestamp ? right : left
   }
   const isInRight = (value: DottedValue<T>): boolean =>
     right.values.some((other) => isSameWrite(value, other))
@@ -116,13 +124,13 @@ export function mergeValues<T>(left: DottedValues<T>, right: DottedValues<T>): D
   return placeOf(mergeSeen(left.seen, right.seen), [...fromLeft, ...fromRight])
 }
 
-export function isSeen(seen: readonly Seen[], { actor, stamp }: DottedValue<unknown>): boolean {
-  return seen.some((one) => one.actor === actor && stamp <= one.through)
+export function isSeen(seen: readonly Seen[], { actor, timestamp }: DottedValue<unknown>): boolean {
+  return seen.some((one) => one.actor === actor && timestamp <= one.through)
 }
 
 /** For each actor the higher stamp of the two. */
 export function mergeSeen(left: readonly Seen[], right: readonly Seen[]): readonly Seen[] {
-  if (right.every(({ actor, through }) => isSeen(left, { actor, stamp: through, value: undefined })))
+  if (right.every(({ actor, through }) => isSeen(left, { actor, timestamp: through, value: undefined })))
     return left
   if (left.length === 1 && right.length === 1 && left[0]?.actor === right[0]?.actor) return right
   const merged = new Map(left.map((one) => [one.actor, one]))
@@ -134,9 +142,9 @@ export function mergeSeen(left: readonly Seen[], right: readonly Seen[]): readon
 }
 
 function isSameWrite(one: DottedValue<unknown>, other: DottedValue<unknown>): boolean {
-  return one.actor === other.actor && one.stamp === other.stamp
+  return one.actor === other.actor && one.timestamp === other.timestamp
 }
 
 function compareWrites(one: DottedValue<unknown>, other: DottedValue<unknown>): number {
-  return one.stamp - other.stamp || one.actor - other.actor
+  return one.timestamp - other.timestamp || one.actor - other.actor
 }

@@ -1,25 +1,25 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SeededRandom } from '../../base/util/index.ts'
-import { HybridClock, type Stamp, stampAt, wallTimeOf } from './hybrid-clock.ts'
+import { HybridClock, type Timestamp, timestampAt, wallTimeOf } from './hybrid-clock.ts'
 
 const start = Date.UTC(2026, 11, 24)
 const forever = Number.MAX_SAFE_INTEGER
 
-function next(clock: HybridClock, wallMs: number): Stamp {
-  const stamp = clock.next(wallMs)
-  assert(stamp !== undefined)
-  return stamp
+function next(clock: HybridClock, wallMs: number): Timestamp {
+  const timestamp = clock.next(wallMs)
+  assert(timestamp !== undefined)
+  return timestamp
 }
 
 test('a stamp tells the time, and thousands fit into a millisecond', () => {
   const clock = new HybridClock(0, 500)
   clock.reserve(forever)
-  const stamps = Array.from({ length: 5_000 }, () => next(clock, start))
-  assert.equal(wallTimeOf(stamps[0] as Stamp), start)
-  assert.equal(new Set(stamps).size, 5_000)
-  assert.equal(wallTimeOf(stamps.at(-1) as Stamp), start + 2)
-  assert(Number.isSafeInteger(stampAt(Date.UTC(2109, 0))))
+  const timestamps = Array.from({ length: 5_000 }, () => next(clock, start))
+  assert.equal(wallTimeOf(timestamps[0] as Timestamp), start)
+  assert.equal(new Set(timestamps).size, 5_000)
+  assert.equal(wallTimeOf(timestamps.at(-1) as Timestamp), start + 2)
+  assert(Number.isSafeInteger(timestampAt(Date.UTC(2109, 0))))
 })
 
 test('while all wall clocks stand still, a write is later than everything that its member has heard of', () => {
@@ -31,11 +31,11 @@ test('while all wall clocks stand still, a write is later than everything that i
   })
   for (let step = 0; step < 1_000; step++) {
     const [from, to] = [random.pick(members), random.pick(members)]
-    const stamp = next(from.clock, 0)
-    assert(stamp > from.heard, `step ${step}: ${stamp} after ${from.heard}`)
-    from.heard = stamp
-    assert(to.clock.accept(stamp, 0))
-    to.heard = Math.max(to.heard, stamp)
+    const timestamp = next(from.clock, 0)
+    assert(timestamp > from.heard, `step ${step}: ${timestamp} after ${from.heard}`)
+    from.heard = timestamp
+    assert(to.clock.accept(timestamp, 0))
+    to.heard = Math.max(to.heard, timestamp)
   }
 })
 
@@ -52,11 +52,17 @@ test('a wall clock that is set back by an hour does not stop the stamps from gro
 test('a stamp of another actor moves the clock, unless it is too far ahead', () => {
   const clock = new HybridClock(0, 500)
   clock.reserve(forever)
-  assert(clock.accept(stampAt(start + 400), start))
-  assert(next(clock, start) > stampAt(start + 400))
+  assert(clock.accept(timestampAt(start + 400), start))
+  assert(next(clock, start) > timestampAt(start + 400))
   const last = clock.last
-  for (const stamp of [stampAt(start + 501), stampAt(Date.UTC(3000, 0)), 2 ** 63, Number.NaN, -1]) {
-    assert.equal(clock.accept(stamp, start), false)
+  for (const timestamp of [
+    timestampAt(start + 501),
+    timestampAt(Date.UTC(3000, 0)),
+    2 ** 63,
+    Number.NaN,
+    -1,
+  ]) {
+    assert.equal(clock.accept(timestamp, start), false)
   }
   assert.equal(clock.last, last)
 })
@@ -78,11 +84,11 @@ test('stamps only grow over restarts, jumps of the wall clock and messages', () 
     for (let step = 0; step < 300; step++) {
       wallMs += random.chance(0.02) ? random.between(-3_600_000, 3_600_000) : random.between(0, 50)
       if (random.chance(0.05)) clock = new HybridClock(durableEnd, 500)
-      if (random.chance(0.2)) clock.accept(stampAt(wallMs + random.between(-1_000, 1_000)), wallMs)
-      const stamp = clock.next(wallMs)
-      if (stamp !== undefined) {
-        assert(stamp > highest, `run ${run}, step ${step}`)
-        highest = stamp
+      if (random.chance(0.2)) clock.accept(timestampAt(wallMs + random.between(-1_000, 1_000)), wallMs)
+      const timestamp = clock.next(wallMs)
+      if (timestamp !== undefined) {
+        assert(timestamp > highest, `run ${run}, step ${step}`)
+        highest = timestamp
       }
       const end = clock.reservationFor(wallMs, 1_000)
       if (end === undefined) assert(clock.next(wallMs) !== undefined, 'half of the reservation is left')
@@ -96,7 +102,7 @@ test('stamps only grow over restarts, jumps of the wall clock and messages', () 
 test('a clock issues no stamp that is not reserved', () => {
   const clock = new HybridClock(0, 500)
   assert.equal(clock.next(start), undefined)
-  clock.reserve(stampAt(start + 1_000))
-  assert.equal(clock.next(start + 999), stampAt(start + 999))
+  clock.reserve(timestampAt(start + 1_000))
+  assert.equal(clock.next(start + 999), timestampAt(start + 999))
   assert.equal(clock.next(start + 1_000), undefined)
 })

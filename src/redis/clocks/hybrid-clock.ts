@@ -4,18 +4,18 @@ import { assert } from '../../base/util/index.ts'
  * A point in time that orders writes: milliseconds since 1970, times 2,048, plus a count of the stamps within the millisecond.
  * It is a safe integer until the year 2109.
  */
-export type Stamp = number
+export type Timestamp = number
 
-const stampsPerMs = 2_048
+const timestampsPerMs = 2_048
 
 /** The first stamp of a millisecond. */
-export function stampAt(wallMs: number): Stamp {
-  return Math.floor(wallMs) * stampsPerMs
+export function timestampAt(wallMs: number): Timestamp {
+  return Math.floor(wallMs) * timestampsPerMs
 }
 
 /** Milliseconds since 1970. */
-export function wallTimeOf(stamp: Stamp): number {
-  return Math.floor(stamp / stampsPerMs)
+export function wallTimeOf(timestamp: Timestamp): number {
+  return Math.floor(timestamp / timestampsPerMs)
 }
 
 /**
@@ -27,11 +27,11 @@ export function wallTimeOf(stamp: Stamp): number {
  */
 export class HybridClock {
   readonly #aheadMsMax: number
-  #last: Stamp
-  #reservedEnd: Stamp
+  #last: Timestamp
+  #reservedEnd: Timestamp
 
   /** `reservedEnd` is the durable one of the last run, or 0. Stamps of other actors may be `aheadMsMax` ahead of this machine. */
-  constructor(reservedEnd: Stamp, aheadMsMax: number) {
+  constructor(reservedEnd: Timestamp, aheadMsMax: number) {
     assert(aheadMsMax >= 0, 'a clock accepts stamps from the present')
     this.#last = reservedEnd
     this.#reservedEnd = reservedEnd
@@ -39,30 +39,30 @@ export class HybridClock {
   }
 
   /** The latest stamp that this clock has issued or accepted. */
-  get last(): Stamp {
+  get last(): Timestamp {
     return this.#last
   }
 
   /** A new stamp, or undefined if the reserved ones are used up: `reserve` must come first. */
-  next(wallMs: number): Stamp | undefined {
-    const stamp = Math.max(this.#last + 1, stampAt(wallMs))
-    if (stamp >= this.#reservedEnd) return undefined
-    this.#last = stamp
-    return stamp
+  next(wallMs: number): Timestamp | undefined {
+    const timestamp = Math.max(this.#last + 1, timestampAt(wallMs))
+    if (timestamp >= this.#reservedEnd) return undefined
+    this.#last = timestamp
+    return timestamp
   }
 
   /**
    * The end of a reservation that lasts for `durationMs`, or undefined if at least half of that is left. The owner makes it
    * durable, and then calls `reserve`.
    */
-  reservationFor(wallMs: number, durationMs: number): Stamp | undefined {
-    const present = Math.max(this.#last, stampAt(wallMs))
-    if (this.#reservedEnd - present >= stampAt(durationMs / 2)) return undefined
-    return present + stampAt(durationMs)
+  reservationFor(wallMs: number, durationMs: number): Timestamp | undefined {
+    const present = Math.max(this.#last, timestampAt(wallMs))
+    if (this.#reservedEnd - present >= timestampAt(durationMs / 2)) return undefined
+    return present + timestampAt(durationMs)
   }
 
   /** Call it when `end` is durable. */
-  reserve(end: Stamp): void {
+  reserve(end: Timestamp): void {
     this.#reservedEnd = Math.max(this.#reservedEnd, end)
   }
 
@@ -70,10 +70,10 @@ export class HybridClock {
    * Learns a stamp of another actor, so that later ones of this clock are higher. Returns false, and learns nothing, if it is too
    * far ahead of this machine.
    */
-  accept(stamp: Stamp, wallMs: number): boolean {
-    if (!Number.isSafeInteger(stamp) || stamp < 0) return false
-    if (stamp > this.#last && wallTimeOf(stamp) > wallMs + this.#aheadMsMax) return false
-    this.#last = Math.max(this.#last, stamp)
+  accept(timestamp: Timestamp, wallMs: number): boolean {
+    if (!Number.isSafeInteger(timestamp) || timestamp < 0) return false
+    if (timestamp > this.#last && wallTimeOf(timestamp) > wallMs + this.#aheadMsMax) return false
+    this.#last = Math.max(this.#last, timestamp)
     return true
   }
 }

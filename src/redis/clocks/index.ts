@@ -40,5 +40,5 @@ export {
   type Seen,
   writeValue,
 } from './dotted-values.ts'
-export { HybridClock, type Stamp, stampAt, wallTimeOf } from './hybrid-clock.ts'
-export { boundsOf, hasEnded, type TimeBounds } from './time-bounds.ts'
+export { HybridClock, type Timestamp, timestampAt, wallTimeOf } from './hybrid-clock.ts'
+export { boundsOf, hasExpired, type TimeBounds } from './time-bounds.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { SeededRandom } from '../../base/util/index.ts'
-import { boundsOf, hasEnded } from './index.ts'
+import { boundsOf, hasExpired } from './index.ts'
 
 test('a lock has no second owner, although the clocks of its members differ and one of them is moved', () => {
   const errorMsMax = 500
@@ -15,9 +15,9 @@ test('a lock has no second owner, although the clocks of its members differ and 
     const clock = (realMs: number): number => start + realMs + random.pick(offsets)
     const endsAt = boundsOf([clock(0)], errorMsMax).latestMs + durationMs
     let realMs = durationMs - 2_000
-    while (!hasEnded(endsAt, boundsOf([clock(realMs)], errorMsMax), 'others')) realMs += 10
+    while (!hasExpired(endsAt, boundsOf([clock(realMs)], errorMsMax), 'others')) realMs += 10
     assert(realMs >= durationMs, `seed ${seed}: taken after ${realMs} ms, while its owner still has it`)
-    assert(hasEnded(endsAt, boundsOf([clock(realMs)], errorMsMax), 'owner'), `seed ${seed}`)
+    assert(hasExpired(endsAt, boundsOf([clock(realMs)], errorMsMax), 'owner'), `seed ${seed}`)
     earliest = Math.min(earliest, realMs)
     latest = Math.max(latest, realMs)
   }

@@ -16,7 +16,7 @@ export function boundsOf(clocks: readonly number[], errorMsMax: number): TimeBou
  * What belongs to an owner until `endsAt`, such as a lock, has ended for the owner when any clock may have passed that time.
  * Others must wait until every clock has, or there would be two owners. In between it belongs to nobody.
  */
-export function hasEnded(
+export function hasExpired(
   endsAt: number,
   { earliestMs, latestMs }: TimeBounds,
   viewer: 'owner' | 'others',

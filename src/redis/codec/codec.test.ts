@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { bytesFromLatin1, SeededRandom } from '../../base/util/index.ts'
 import { type Reply, RequestReader, writeReply } from './index.ts'
 
-const limits = { textSizeMax: 1_000_000, wordCountMax: 1_000 }
+const limits = { stringSizeMax: 1_000_000, wordCountMax: 1_000 }
 
 /** All requests in `text`, which arrives in pieces of the given sizes, and the problem at the end. */
 function read(
@@ -21,15 +21,15 @@ function read(
   return reader.problem === undefined ? { requests } : { requests, problem: reader.problem }
 }
 
-function sent(...words: readonly string[]): string {
-  return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`
+function sent(...args: readonly string[]): string {
+  return `*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`
 }
 
 test('requests are the same, however their bytes are cut', () => {
   const every = Array.from({ length: 256 }, (_, byte) => String.fromCharCode(byte)).join('')
-  const words = [['SET', 'k\r\n', every], ['GET', ''], ['ECHO', 'x'.repeat(70_000)], ['PING']]
-  const text = `${words.map((one) => sent(...one)).join('')}*0\r\n\r\nget  "a b"\r\n`
-  const expected = { requests: [...words, ['get', 'a b']] }
+  const args = [['SET', 'k\r\n', every], ['GET', ''], ['ECHO', 'x'.repeat(70_000)], ['PING']]
+  const text = `${args.map((one) => sent(...one)).join('')}*0\r\n\r\nget  "a b"\r\n`
+  const expected = { requests: [...args, ['get', 'a b']] }
   assert.deepEqual(read(text), expected)
   const random = new SeededRandom(1)
   for (let run = 0; run < 30; run++) {
@@ -44,7 +44,7 @@ test('requests are the same, however their bytes are cut', () => {
 test('requests that were read ahead count as held, and come before a problem that follows them', () => {
   const reader = new RequestReader(limits)
   const requests = [['GET', 'a'], ['GEt', 'b'], ['GE'], ['GET', 'c']]
-  const text = `${requests.map((words) => sent(...words)).join('')}*x\r\n`
+  const text = `${requests.map((args) => sent(...args)).join('')}*x\r\n`
   reader.push(bytesFromLatin1(text))
   assert.deepEqual(reader.readAhead(3), requests.slice(0, 3))
   assert.equal(reader.heldBytes, text.length)
@@ -56,10 +56,10 @@ test('requests that were read ahead count as held, and come before a problem tha
 })
 
 test('words of all lengths keep their bytes', () => {
-  const words = Array.from({ length: 80 }, (_, length) =>
+  const args = Array.from({ length: 80 }, (_, length) =>
     Array.from({ length }, (_, at) => String.fromCharCode((251 * length + 7 * at) % 256)).join(''),
   )
-  assert.deepEqual(read(sent(...words)), { requests: [words] })
+  assert.deepEqual(read(sent(...args)), { requests: [args] })
 })
 
 test('a typed command has words, quotes and escapes', () => {
@@ -69,7 +69,7 @@ test('a typed command has words, quotes and escapes', () => {
     [String.raw`echo "\x41\n\"" '\'\n'`, ['echo', 'A\n"', String.raw`'\n`]],
     ['ab"c d"', ['abc d']],
   ]
-  for (const [line, words] of lines) assert.deepEqual(read(`${line}\n`), { requests: [words] }, line)
+  for (const [line, args] of lines) assert.deepEqual(read(`${line}\n`), { requests: [args] }, line)
 })
 
 test('a malformed request ends with the text of Redis, and nothing after it is read', () => {

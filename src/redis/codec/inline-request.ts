@@ -5,26 +5,26 @@ const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b
  * and `\x00`, single ones only `\'`. Returns undefined if quotes are not balanced.
  */
 export function splitInline(line: string): readonly string[] | undefined {
-  const words: string[] = []
+  const args: string[] = []
   let at = 0
   while (true) {
     while (at < line.length && isSpace(line[at])) at++
-    if (at === line.length) return words
-    let word = ''
+    if (at === line.length) return args
+    let arg = ''
     while (at < line.length && !isSpace(line[at])) {
       const quote = line[at]
       if (quote !== '"' && quote !== "'") {
-        word += quote
+        arg += quote
         at++
         continue
       }
       const quoted = readQuoted(line, at + 1, quote)
       if (quoted === undefined) return undefined
-      word += quoted.text
+      arg += quoted.text
       at = quoted.end
       if (at < line.length && !isSpace(line[at])) return undefined
     }
-    words.push(word)
+    args.push(arg)
   }
 }
 

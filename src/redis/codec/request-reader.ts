@@ -3,12 +3,12 @@ import { splitInline } from './inline-request.ts'
 
 export interface RequestLimits {
   /** The longest single text, in bytes. */
-  readonly textSizeMax: number
+  readonly stringSizeMax: number
   /** How many words a request can have, with its name. */
   readonly wordCountMax: number
 }
 
-type Words = readonly string[]
+type Arguments = readonly string[]
 
 /** The longest line: a command that was typed, or the length of a text. */
 const lineSizeMax = 64 * 1024
@@ -17,7 +17,7 @@ const [star, dollar, minus, zero, carriageReturn, lineFeed] = [0x2a, 0x24, 0x2d,
 /** So many are exact in a number. */
 const digitCountMax = 15
 const noBytes = new Uint8Array()
-const noRequests: readonly Words[] = []
+const noRequests: readonly Arguments[] = []
 const nameSizeMax = 32
 
 /**
@@ -28,7 +28,7 @@ export class RequestReader {
   limits: RequestLimits
   #problem: string | undefined
   /** Requests that were read ahead: those from `#aheadPosition` on. */
-  #ahead: readonly Words[] = []
+  #ahead: readonly Arguments[] = []
   #aheadPosition = 0
   #aheadBytes = 0
   /** The first word of the last request. Most repeat it, and a text that is used again need not be hashed again. */
@@ -40,7 +40,7 @@ export class RequestReader {
   #position = 0
   #end = 0
   /** The request that is being read: its words so far, and how many are missing. */
-  #words: string[] = []
+  #args: string[] = []
   #missing = 0
   /** The length of the next word, or -1 if its line has not come. */
   #wordSize = -1
@@ -58,7 +58,7 @@ export class RequestReader {
 
   /** Of the request that is not complete. */
   get wordCount(): number {
-    return this.#words.length
+    return this.#args.length
   }
 
   /** The next request is malformed: the text of the error with which Redis ends such a connection. */
@@ -90,37 +90,37 @@ export class RequestReader {
   }
 
   /** The words of the next request, or undefined if it is not complete. An empty request is left out, as Redis does. */
-  next(): Words | undefined {
+  next(): Arguments | undefined {
     if (this.#aheadPosition === this.#ahead.length) return this.#read()
-    const words = this.#ahead[this.#aheadPosition++]
+    const args = this.#ahead[this.#aheadPosition++]
     if (this.#aheadPosition === this.#ahead.length) this.#keepAhead(noRequests, 0)
-    return words
+    return args
   }
 
   /** What `next` will return, if it was read ahead. */
-  peek(): Words | undefined {
+  peek(): Arguments | undefined {
     return this.#ahead[this.#aheadPosition]
   }
 
   /** Up to `countMax` of the requests that `next` will return. None while it has not returned those of the last call. */
-  readAhead(countMax: number): readonly Words[] {
+  readAhead(countMax: number): readonly Arguments[] {
     if (this.#ahead.length > 0 || this.#position === this.#end) return noRequests
     const before = this.heldBytes
-    const requests: Words[] = []
-    for (let words = this.#read(); words !== undefined; words = this.#read()) {
-      if (requests.push(words) === countMax) break
+    const requests: Arguments[] = []
+    for (let args = this.#read(); args !== undefined; args = this.#read()) {
+      if (requests.push(args) === countMax) break
     }
     if (requests.length > 0) this.#keepAhead(requests, before - this.heldBytes)
     return requests
   }
 
-  #keepAhead(requests: readonly Words[], size: number): void {
+  #keepAhead(requests: readonly Arguments[], size: number): void {
     this.#ahead = requests
     this.#aheadPosition = 0
     this.#aheadBytes = size
   }
 
-  #read(): Words | undefined {
+  #read(): Arguments | undefined {
     while (this.#problem === undefined) {
       if (this.#missing === 0) {
         if (this.#position === this.#end) return undefined
@@ -128,9 +128,9 @@ export class RequestReader {
           const first = this.#position
           const end = this.#skipLine('too big inline request')
           if (end < 0) return undefined
-          const words = splitInline(latin1FromRange(this.#bytes, first, end))
-          if (words === undefined) this.#problem = 'unbalanced quotes in request'
-          else if (words.length > 0) return words
+          const args = splitInline(latin1FromRange(this.#bytes, first, end))
+          if (args === undefined) this.#problem = 'unbalanced quotes in request'
+          else if (args.length > 0) return args
           continue
         }
         const first = this.#position + 1
@@ -142,22 +142,22 @@ export class RequestReader {
         else this.#missing = Math.max(0, count)
         continue
       }
-      const word = this.#word()
-      if (word === undefined) return undefined
-      this.#words.push(word)
-      this.#wordBytes += word.length
+      const arg = this.#arg()
+      if (arg === undefined) return undefined
+      this.#args.push(arg)
+      this.#wordBytes += arg.length
       if (--this.#missing > 0) continue
-      const words = this.#words
-      this.#words = []
+      const args = this.#args
+      this.#args = []
       this.#wordBytes = 0
       // An idle client must not keep the memory of its last large request.
       if (this.#isOwn && this.#position === this.#end) this.push(noBytes)
-      return words
+      return args
     }
     return undefined
   }
 
-  #word(): string | undefined {
+  #arg(): string | undefined {
     if (this.#wordSize < 0) {
       if (this.#position === this.#end) return undefined
       const type = this.#bytes[this.#position] as number
@@ -169,7 +169,7 @@ export class RequestReader {
       const end = this.#skipLine('too big bulk count string')
       if (end < 0) return undefined
       const size = numberIn(this.#bytes, first, end)
-      if (size === undefined || size < 0 || size > this.limits.textSizeMax) {
+      if (size === undefined || size < 0 || size > this.limits.stringSizeMax) {
         this.#problem = 'invalid bulk length'
         return undefined
       }
@@ -177,11 +177,11 @@ export class RequestReader {
     }
     const end = this.#position + this.#wordSize
     if (this.#end < end + 2) return undefined
-    const isName = this.#words.length === 0 && this.#wordSize <= nameSizeMax
-    const word = isName ? this.#name(end) : latin1FromRange(this.#bytes, this.#position, end)
+    const isName = this.#args.length === 0 && this.#wordSize <= nameSizeMax
+    const arg = isName ? this.#name(end) : latin1FromRange(this.#bytes, this.#position, end)
     this.#position = end + 2
     this.#wordSize = -1
-    return word
+    return arg
   }
 
   #name(end: number): string {

@@ -22,8 +22,8 @@ export const bitCommands: Readonly<Record<string, Command>> = {
   GETBIT: {
     ...read,
     arity: 3,
-    run: (keyspace, [key = '', word = '']) => {
-      const offset = readOffset(keyspace, word)
+    run: (keyspace, [key = '', arg = '']) => {
+      const offset = readOffset(keyspace, arg)
       return offset === undefined ? wrongOffset : bitAt(keyspace.text(key) ?? '', offset)
     },
   },
@@ -31,10 +31,10 @@ export const bitCommands: Readonly<Record<string, Command>> = {
   BITCOUNT: {
     ...read,
     arity: -2,
-    run: (keyspace, [key = '', ...words]) => {
+    run: (keyspace, [key = '', ...args]) => {
       const text = keyspace.text(key)
       if (text === undefined) return 0
-      const range = words.length === 1 ? errors.syntax : readRange(words, text)
+      const range = args.length === 1 ? errors.syntax : readRange(args, text)
       if ('error' in range) return range
       return countBits(text, range)
     },
@@ -51,8 +51,8 @@ function countBits(text: string, { first, end }: Range): number {
   return count
 }
 
-function setBit(keyspace: Keyspace, [key = '', word = '', bit = '']: readonly string[]): Reply {
-  const offset = readOffset(keyspace, word)
+function setBit(keyspace: Keyspace, [key = '', arg = '', bit = '']: readonly string[]): Reply {
+  const offset = readOffset(keyspace, arg)
   if (offset === undefined) return wrongOffset
   if (!/^[01]$/.test(bit)) return { error: 'ERR bit is not an integer or out of range' }
   const at = Math.floor(offset / 8)
@@ -62,17 +62,17 @@ function setBit(keyspace: Keyspace, [key = '', word = '', bit = '']: readonly st
   const text = before.padEnd(at + 1, '\0')
   const mask = 0x80 >> (offset % 8)
   const byte = bit === '1' ? text.charCodeAt(at) | mask : text.charCodeAt(at) & ~mask
-  keyspace.setText(key, text.slice(0, at) + String.fromCharCode(byte) + text.slice(at + 1), 'keep')
+  keyspace.setString(key, text.slice(0, at) + String.fromCharCode(byte) + text.slice(at + 1), 'keep')
   return bitAt(text, offset)
 }
 
-function findBit(keyspace: Keyspace, [key = '', word = '', ...words]: readonly string[]): Reply {
-  const bit = parseIndex(word)
+function findBit(keyspace: Keyspace, [key = '', arg = '', ...args]: readonly string[]): Reply {
+  const bit = parseIndex(arg)
   if (bit === undefined) return errors.notInteger
   if (bit !== 0 && bit !== 1) return { error: 'ERR The bit argument must be 1 or 0.' }
   const text = keyspace.text(key)
   if (text === undefined) return -bit
-  const range = readRange(words, text)
+  const range = readRange(args, text)
   if ('error' in range) return range
   const without = bit === 1 ? 0 : 0xff
   for (let offset = range.first; offset < range.end; offset++) {
@@ -80,7 +80,7 @@ function findBit(keyspace: Keyspace, [key = '', word = '', ...words]: readonly s
     else if (bitAt(text, offset) === bit) return offset
   }
   // Without an end, the text is followed by zeros.
-  return bit === 0 && words.length < 2 && range.first < range.end ? range.end : -1
+  return bit === 0 && args.length < 2 && range.first < range.end ? range.end : -1
 }
 
 function* combine(keyspace: Keyspace, [name = '', to = '', ...keys]: readonly string[]): Steps<Reply> {
@@ -107,7 +107,7 @@ function* combine(keyspace: Keyspace, [name = '', to = '', ...keys]: readonly st
     yield
   }
   if (size === 0) yield* keyspace.remove(to)
-  else keyspace.setText(to, latin1FromBytes(bytes))
+  else keyspace.setString(to, latin1FromBytes(bytes))
   yield* keyspace.removeReplaced()
   return size
 }
@@ -127,12 +127,12 @@ function bitAt(text: string, offset: number): number {
   return at < text.length ? (text.charCodeAt(at) >> (7 - (offset % 8))) & 1 : 0
 }
 
-function readOffset(keyspace: Keyspace, word: string): number | undefined {
-  const offset = parseIndex(word)
-  return offset === undefined || offset < 0 || offset >= keyspace.textSizeMax * 8 ? undefined : offset
+function readOffset(keyspace: Keyspace, arg: string): number | undefined {
+  const offset = parseIndex(arg)
+  return offset === undefined || offset < 0 || offset >= keyspace.stringSizeMax * 8 ? undefined : offset
 }
 
-/** The bits [first, end) of the text. `words`: the first and last byte, or bits with the word BIT. */
+/** The bits [first, end) of the text. `args`: the first and last byte, or bits with the word BIT. */
 function readRange(
   [first, last, unit = 'BYTE', ...rest]: readonly string[],
   text: string,

@@ -7,8 +7,8 @@ import type { Keyspace } from './keyspace.ts'
 const read = { keys: [1, 1, 1], type: 'text' } as const
 
 export const bitFieldCommands: Readonly<Record<string, Command>> = {
-  BITFIELD: { ...read, isWrite: true, arity: -2, run: (keyspace, words) => run(keyspace, words, true) },
-  BITFIELD_RO: { ...read, arity: -2, run: (keyspace, words) => run(keyspace, words, false) },
+  BITFIELD: { ...read, isWrite: true, arity: -2, run: (keyspace, args) => run(keyspace, args, true) },
+  BITFIELD_RO: { ...read, arity: -2, run: (keyspace, args) => run(keyspace, args, false) },
 }
 
 /** A whole number within a text. */
@@ -34,8 +34,8 @@ const wrongType: Refusal = {
 }
 const wrongOffset: Refusal = { error: 'ERR bit offset is not an integer or out of range' }
 
-function* run(keyspace: Keyspace, [key = '', ...words]: readonly string[], mayWrite: boolean): Steps<Reply> {
-  const actions = yield* readActions(keyspace, words)
+function* run(keyspace: Keyspace, [key = '', ...args]: readonly string[], mayWrite: boolean): Steps<Reply> {
+  const actions = yield* readActions(keyspace, args)
   if ('error' in actions) return actions
   const writes = actions.filter(({ name }) => name !== 'GET')
   if (writes.length > 0 && !mayWrite) return { error: 'ERR BITFIELD_RO only supports the GET subcommand' }
@@ -59,16 +59,17 @@ function* run(keyspace: Keyspace, [key = '', ...words]: readonly string[], mayWr
   })
   // As in Redis, the text also grows if no number fits.
   const after = writes.length > 0 ? latin1FromBytes(bits) : undefined
-  if (after !== undefined && (after !== before || !keyspace.takesLists)) keyspace.setText(key, after, 'keep')
+  if (after !== undefined && (after !== before || !keyspace.takesLists))
+    keyspace.setString(key, after, 'keep')
   return replies
 }
 
-function* readActions(keyspace: Keyspace, words: readonly string[]): Steps<readonly Action[] | Refusal> {
+function* readActions(keyspace: Keyspace, args: readonly string[]): Steps<readonly Action[] | Refusal> {
   const actions: Action[] = []
   let overflow: Overflow = 'WRAP'
-  for (let i = 0; i < words.length; ) {
-    const name = (words[i] as string).toUpperCase()
-    const [first, second, third] = words.slice(i + 1, i + 4)
+  for (let i = 0; i < args.length; ) {
+    const name = (args[i] as string).toUpperCase()
+    const [first, second, third] = args.slice(i + 1, i + 4)
     if (name === 'OVERFLOW' && first !== undefined) {
       const chosen = first.toUpperCase()
       if (chosen !== 'WRAP' && chosen !== 'SAT' && chosen !== 'FAIL') {
@@ -81,7 +82,7 @@ function* readActions(keyspace: Keyspace, words: readonly string[]): Steps<reado
     const hasAmount = name === 'SET' || name === 'INCRBY'
     if ((name !== 'GET' && !hasAmount) || first === undefined || second === undefined) return errors.syntax
     if (hasAmount && third === undefined) return errors.syntax
-    const field = readFieldName(first, second, keyspace.textSizeMax)
+    const field = readFieldName(first, second, keyspace.stringSizeMax)
     if ('error' in field) return field
     const amount = hasAmount ? parseInteger(third as string) : 0n
     if (amount === undefined) return errors.notInteger
@@ -93,14 +94,14 @@ function* readActions(keyspace: Keyspace, words: readonly string[]): Steps<reado
 }
 
 /** `u8` or `i16`, and an offset in bits, or in fields of this size after `#`. */
-function readFieldName(type: string, place: string, textSizeMax: number): Field | Refusal {
+function readFieldName(type: string, place: string, stringSizeMax: number): Field | Refusal {
   const [, sign, digits] = /^([iu])([1-9][0-9]?)$/.exec(type) ?? []
   const size = Number(digits)
   const isSigned = sign === 'i'
   if (sign === undefined || size > (isSigned ? 64 : 63)) return wrongType
   const number = parseInteger(place.replace(/^#/, ''))
   const offset = Number(number ?? -1) * (place.startsWith('#') ? size : 1)
-  if (offset < 0 || offset + size > textSizeMax * 8) return wrongOffset
+  if (offset < 0 || offset + size > stringSizeMax * 8) return wrongOffset
   return { isSigned, size, offset }
 }
 

@@ -14,8 +14,8 @@ export interface Command {
   /** The type that all existing keys of the request must have. Any type if it is missing. */
   readonly type?: TypeName
   readonly isWrite?: boolean
-  /** `words` has the arguments after the name. Work that grows with them or with the data is done in steps. */
-  readonly run: (keyspace: Keyspace, words: readonly string[]) => Reply | Steps<Reply>
+  /** `args` has the arguments after the name. Work that grows with them or with the data is done in steps. */
+  readonly run: (keyspace: Keyspace, args: readonly string[]) => Reply | Steps<Reply>
 }
 
 export type Refusal = { readonly error: string }
@@ -34,7 +34,7 @@ export const typeNames: Readonly<Record<TypeName, string>> = {
 export const errors: Readonly<Record<ErrorName, Refusal>> = {
   syntax: { error: 'ERR syntax error' },
   notInteger: { error: 'ERR value is not an integer or out of range' },
-  notFraction: { error: 'ERR value is not a valid float' },
+  notFloat: { error: 'ERR value is not a valid float' },
   wrongType: { error: 'WRONGTYPE Operation against a key holding the wrong kind of value' },
   noKey: { error: 'ERR no such key' },
   overflow: { error: 'ERR increment or decrement would overflow' },
@@ -53,7 +53,7 @@ export const errors: Readonly<Record<ErrorName, Refusal>> = {
 type ErrorName =
   | 'syntax'
   | 'notInteger'
-  | 'notFraction'
+  | 'notFloat'
   | 'wrongType'
   | 'noKey'
   | 'overflow'

@@ -4,6 +4,7 @@ import { bitCommands } from './bit-commands.ts'
 import { bitFieldCommands } from './bit-field-commands.ts'
 import { type Command, errors } from './command.ts'
 import { hashCommands } from './hash-commands.ts'
+import { hyperLogLogCommands } from './hyperloglog-commands.ts'
 import { keyCommands } from './key-commands.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { listCommands } from './list-commands.ts'
@@ -19,14 +20,13 @@ import { streamCommands } from './stream-commands.ts'
 import { streamGroupCommands } from './stream-group-commands.ts'
 import { streamInformation } from './stream-information.ts'
 import { streamReads } from './stream-reads.ts'
-import { textCommands } from './text-commands.ts'
-import { uniqueCountCommands } from './unique-count-commands.ts'
+import { stringCommands } from './string-commands.ts'
 import { versionCommands } from './version-commands.ts'
 
 /** All commands that read or change keys, by their names in capital letters. */
 const commands: ReadonlyMap<string, Command> = new Map(
   Object.entries({
-    ...textCommands,
+    ...stringCommands,
     ...keyCommands,
     ...hashCommands,
     ...setCommands,
@@ -44,7 +44,7 @@ const commands: ReadonlyMap<string, Command> = new Map(
     ...bitFieldCommands,
     ...sortCommands,
     ...objectCommands,
-    ...uniqueCountCommands,
+    ...hyperLogLogCommands,
     ...versionCommands,
   }),
 )
@@ -64,38 +64,38 @@ export function findCommand(name: string): Command | undefined {
 }
 
 /** Runs one request without a pause. Its first word is the name of the command, in any letter case. */
-export function execute(keyspace: Keyspace, words: readonly string[]): Reply {
-  return finish(start(keyspace, words))
+export function execute(keyspace: Keyspace, args: readonly string[]): Reply {
+  return finish(start(keyspace, args))
 }
 
 /** The reply to a request, or the steps that lead to it. No other request may run between the steps. */
-export function start(keyspace: Keyspace, words: readonly string[]): Reply | Steps<Reply> {
-  const name = words[0] ?? ''
+export function start(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> {
+  const name = args[0] ?? ''
   const command = findCommand(name)
-  if (command === undefined) return unknownCommand(name, words.slice(1))
-  if (isWrongCount(words, command.arity)) return wrongCount(name)
-  const first = command.keys?.[0] ?? words.length
+  if (command === undefined) return unknownCommand(name, args.slice(1))
+  if (isWrongCount(args, command.arity)) return wrongCount(name)
+  const first = command.keys?.[0] ?? args.length
   const hasOneKey = command.keys?.[1] === first
-  if (!hasOneKey && first < words.length) return runPrepared(keyspace, command, words)
-  const key = words[first]
+  if (!hasOneKey && first < args.length) return runPrepared(keyspace, command, args)
+  const key = args[first]
   if (key !== undefined) {
-    if (command.isWrite && keyspace.hasLargeRemains(key)) return runPrepared(keyspace, command, words)
-    const refusal = refusalOf(keyspace, command, key, words)
+    if (command.isWrite && keyspace.hasLargeRemains(key)) return runPrepared(keyspace, command, args)
+    const refusal = refusalOf(keyspace, command, key, args)
     if (refusal !== undefined) return refusal
   }
-  const reply = command.run(keyspace, words.slice(1))
+  const reply = command.run(keyspace, args.slice(1))
   return keyspace.hasReplaced && !isSteps(reply) ? afterRemoval(keyspace, reply) : reply
 }
 
 /** For several keys, and for a write to a large key that has expired. */
-function* runPrepared(keyspace: Keyspace, command: Command, words: readonly string[]): Steps<Reply> {
-  for (const key of keysOf(command, words)) {
+function* runPrepared(keyspace: Keyspace, command: Command, args: readonly string[]): Steps<Reply> {
+  for (const key of keysOf(command, args)) {
     if (command.isWrite && keyspace.hasLargeRemains(key)) yield* keyspace.remove(key)
-    const refusal = refusalOf(keyspace, command, key, words)
+    const refusal = refusalOf(keyspace, command, key, args)
     if (refusal !== undefined) return refusal
     yield
   }
-  return yield* afterRemoval(keyspace, yield* stepsOf(command.run(keyspace, words.slice(1))))
+  return yield* afterRemoval(keyspace, yield* stepsOf(command.run(keyspace, args.slice(1))))
 }
 
 function* afterRemoval(keyspace: Keyspace, reply: Reply): Steps<Reply> {
@@ -107,7 +107,7 @@ function refusalOf(
   keyspace: Keyspace,
   { type, isWrite }: Command,
   key: string,
-  words: readonly string[],
+  args: readonly string[],
 ): Reply | undefined {
   if (type === undefined) return undefined
   if ((keyspace.typeOf(key) ?? type) !== type) return errors.wrongType
@@ -115,20 +115,20 @@ function refusalOf(
   if (!keyspace.takesLists && (type === 'list' || type === 'stream')) {
     return type === 'list' ? errors.noLists : errors.noStreams
   }
-  const fits = fitsName(key, keyspace.count(key, type) + words.length)
-  return fits || !mayGrow(words) ? undefined : errors.keyTooLong
+  const fits = fitsName(key, keyspace.count(key, type) + args.length)
+  return fits || !mayGrow(args) ? undefined : errors.keyTooLong
 }
 
 /** What is wrong with the form of a request, before it runs. `arity` is that of a command that is not in this module. */
-export function requestProblem(words: readonly string[], arity?: number): readonly [Reply] | undefined {
-  const [name = '', ...rest] = words
+export function requestProblem(args: readonly string[], arity?: number): readonly [Reply] | undefined {
+  const [name = '', ...rest] = args
   const known = arity ?? findCommand(name)?.arity
   if (known === undefined) return [unknownCommand(name, rest)]
-  return isWrongCount(words, known) ? [wrongCount(name)] : undefined
+  return isWrongCount(args, known) ? [wrongCount(name)] : undefined
 }
 
-function isWrongCount(words: readonly string[], arity: number): boolean {
-  return arity < 0 ? words.length < -arity : words.length !== arity
+function isWrongCount(args: readonly string[], arity: number): boolean {
+  return arity < 0 ? args.length < -arity : args.length !== arity
 }
 
 function wrongCount(name: string): Reply {
@@ -141,28 +141,28 @@ export function isWriteRequest([name = '']: readonly string[]): boolean {
 }
 
 /** Whether the request can add data, and so needs memory and disk space. */
-export function mayGrow(words: readonly string[]): boolean {
-  const name = (words[0] ?? '').toUpperCase()
-  if (name === 'XGROUP') return /^create/i.test(words[1] ?? '')
-  if (name === 'SORT') return words.some((word) => /^store$/i.test(word))
-  return isWriteRequest(words) && !shrinking.has(name)
+export function mayGrow(args: readonly string[]): boolean {
+  const name = (args[0] ?? '').toUpperCase()
+  if (name === 'XGROUP') return /^create/i.test(args[1] ?? '')
+  if (name === 'SORT') return args.some((arg) => /^store$/i.test(arg))
+  return isWriteRequest(args) && !shrinking.has(name)
 }
 
-export function keysOf({ keys }: Command, words: readonly string[]): readonly string[] {
+export function keysOf({ keys }: Command, args: readonly string[]): readonly string[] {
   if (keys === undefined) return []
   const [first, last, step] = keys
-  if (first === last && first < words.length) return [words[first] as string]
-  const end = last < 0 ? words.length + last : last
-  return words.filter((_, at) => at >= first && at <= end && (at - first) % step === 0)
+  if (first === last && first < args.length) return [args[first] as string]
+  const end = last < 0 ? args.length + last : last
+  return args.filter((_, at) => at >= first && at <= end && (at - first) % step === 0)
 }
 
 /** As Redis: it shows how the request began, because a wrong client is the likely cause. */
-function unknownCommand(name: string, words: readonly string[]): Reply {
+function unknownCommand(name: string, args: readonly string[]): Reply {
   let shown = ''
-  for (const word of words) {
+  for (const arg of args) {
     if (shown.length >= 128) break
     // Redis takes a zero byte for the end of the text.
-    shown += `'${word.split('\0', 1)[0]?.slice(0, 128 - shown.length)}' `
+    shown += `'${arg.split('\0', 1)[0]?.slice(0, 128 - shown.length)}' `
   }
   return { error: `ERR unknown command '${name.slice(0, 128)}', with args beginning with: ${shown}` }
 }

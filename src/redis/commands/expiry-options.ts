@@ -10,8 +10,8 @@ const units: Readonly<Record<string, { readonly scale: bigint; readonly isRelati
   PXAT: { scale: 1n, isRelative: false },
 }
 
-export function isTimeOption(word: string): boolean {
-  return Object.hasOwn(units, word)
+export function isTimeOption(arg: string): boolean {
+  return Object.hasOwn(units, arg)
 }
 
 /** Milliseconds since 1970, or the error. `command` is its name in lower case. */

@@ -11,12 +11,12 @@ const read = { keys: [1, 1, 1], type: 'hash' } as const
 const change = { ...read, isWrite: true } as const
 
 export const hashCommands: Readonly<Record<string, Command>> = {
-  HSET: { ...change, arity: -4, run: (keyspace, words) => setFields(keyspace, words, 'hset') },
+  HSET: { ...change, arity: -4, run: (keyspace, args) => setFields(keyspace, args, 'hset') },
   HMSET: {
     ...change,
     arity: -4,
-    *run(keyspace, words) {
-      const reply = yield* setFields(keyspace, words, 'hmset')
+    *run(keyspace, args) {
+      const reply = yield* setFields(keyspace, args, 'hmset')
       return typeof reply === 'number' ? ok : reply
     },
   },
@@ -61,7 +61,7 @@ export const hashCommands: Readonly<Record<string, Command>> = {
       countInSteps(fields, (field) => keyspace.removeField(key, 'hash', field)),
   },
   HINCRBY: { ...change, arity: 4, run: addInteger },
-  HINCRBYFLOAT: { ...change, arity: 4, run: addFraction },
+  HINCRBYFLOAT: { ...change, arity: 4, run: addFloat },
   HRANDFIELD: {
     ...read,
     arity: -2,
@@ -77,14 +77,14 @@ function* readAll(keyspace: Keyspace, [key = '']: readonly string[]): Steps<Repl
 
 function* setFields(
   keyspace: Keyspace,
-  [key = '', ...words]: readonly string[],
+  [key = '', ...args]: readonly string[],
   command: string,
 ): Steps<Reply> {
-  if (words.length % 2 === 1) return { error: `ERR wrong number of arguments for '${command}' command` }
+  if (args.length % 2 === 1) return { error: `ERR wrong number of arguments for '${command}' command` }
   let added = 0
-  for (let i = 0; i < words.length; i += 2) {
+  for (let i = 0; i < args.length; i += 2) {
     if (i > 0) yield
-    if (keyspace.setField(key, words[i] as string, words[i + 1] as string)) added++
+    if (keyspace.setField(key, args[i] as string, args[i + 1] as string)) added++
   }
   return added
 }
@@ -97,9 +97,9 @@ function addInteger(keyspace: Keyspace, [key = '', field = '', amount = '']: rea
   return sum === 'overflow' ? errors.overflow : sum
 }
 
-function addFraction(keyspace: Keyspace, [key = '', field = '', amount = '']: readonly string[]): Reply {
+function addFloat(keyspace: Keyspace, [key = '', field = '', amount = '']: readonly string[]): Reply {
   const number = parseLongDouble(amount)
-  if (number === undefined) return errors.notFraction
+  if (number === undefined) return errors.notFloat
   if (number === 'infinite') return { error: 'ERR value is NaN or Infinity' }
   const before = parseLongDouble(keyspace.field(key, field) ?? '0')
   if (before === undefined) return { error: 'ERR hash value is not a float' }

@@ -29,7 +29,7 @@ export {
 export { Glob } from './glob.ts'
 export { TooLargeError } from './journal.ts'
 export { Keyspace, type KeyspaceOwner } from './keyspace.ts'
-export { parseFraction, parseIndex } from './numbers.ts'
+export { parseFloatArgument, parseIndex } from './numbers.ts'
 export { listOf, replyTooLarge } from './reply-list.ts'
 export { requestKeys } from './request-keys.ts'
 export { readStreamsRequest } from './stream-requests.ts'

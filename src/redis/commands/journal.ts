@@ -1,5 +1,5 @@
 import { LoneValue } from '../clocks/index.ts'
-import { hasValue, type Place, type SharedData, type Update } from '../crdt/index.ts'
+import { type CrdtMap, hasValue, type Register, type Update } from '../crdt/index.ts'
 
 /** A write is larger than it may be. `Journal` has undone nothing yet when it throws this. */
 export class TooLargeError extends Error {}
@@ -15,11 +15,11 @@ const changeBytes = 64
 
 /** Makes the changes of a keyspace, and can undo those of a transaction until it has ended. */
 export class Journal {
-  readonly #data: SharedData
+  readonly #data: CrdtMap
   readonly #keep: (update: Update) => void
   /** The changes of the open transactions, and what each has replaced. */
   #updates: Update[] = []
-  #replaced: Place<unknown>[] = []
+  #replaced: Register<unknown>[] = []
   /** Where the changes of the innermost transaction begin. -1 outside of one. */
   #first = -1
   #bytes = 0
@@ -29,7 +29,7 @@ export class Journal {
   shareOf = (usualBytes: number): number => usualBytes
 
   /** `keep` gets each change that can no longer be undone. */
-  constructor(data: SharedData, keep: (update: Update) => void) {
+  constructor(data: CrdtMap, keep: (update: Update) => void) {
     this.#data = data
     this.#keep = keep
   }
@@ -85,7 +85,7 @@ export class Journal {
     while (this.#updates.length > this.#first) {
       const update = this.#updates.pop() as Update
       this.#bytes -= bytesOf(update)
-      this.#data.restore({ ...update, place: this.#replaced.pop() } as Update)
+      this.#data.restore({ ...update, register: this.#replaced.pop() } as Update)
     }
   }
 
@@ -105,8 +105,8 @@ export function tooMuchWritten(): TooLargeError {
 }
 
 /** 0 for a delete. Of concurrent values, only the last one counts. */
-function bytesOf({ key, field, place }: Update): number {
-  if (!hasValue(place)) return 0
-  const value = place instanceof LoneValue ? place.value : place.values.at(-1)?.value
+function bytesOf({ key, field, register }: Update): number {
+  if (!hasValue(register)) return 0
+  const value = register instanceof LoneValue ? register.value : register.values.at(-1)?.value
   return changeBytes + key.length + field.length + (typeof value === 'string' ? value.length : 0)
 }

@@ -73,13 +73,13 @@ export const keyCommands: Readonly<Record<string, Command>> = {
     arity: 3,
     keys: [1, 2, 1],
     isWrite: true,
-    run: (keyspace, words) => rename(keyspace, words, true),
+    run: (keyspace, args) => rename(keyspace, args, true),
   },
   RENAMENX: {
     arity: 3,
     keys: [1, 2, 1],
     isWrite: true,
-    run: (keyspace, words) => rename(keyspace, words, false),
+    run: (keyspace, args) => rename(keyspace, args, false),
   },
   COPY: { arity: -3, keys: [1, 2, 1], isWrite: true, run: copy },
   KEYS: { arity: 2, run: findKeys },
@@ -217,10 +217,10 @@ function refusalOfCopy(keyspace: Keyspace, from: string, to: string): Reply | un
 function* copyKey(keyspace: Keyspace, from: string, to: string): Steps<void> {
   yield* keyspace.remove(to)
   const type = keyspace.typeOf(from)
-  if (type === 'text') keyspace.setText(to, keyspace.text(from) ?? '')
+  if (type === 'text') keyspace.setString(to, keyspace.text(from) ?? '')
   else if (type === 'list') {
-    yield* eachInSteps(keyspace.elements(from), ({ position, place }) =>
-      keyspace.setElement(to, position, textOf(place) ?? ''),
+    yield* eachInSteps(keyspace.elements(from), ({ position, register }) =>
+      keyspace.setElement(to, position, textOf(register) ?? ''),
     )
   } else if (type !== undefined) {
     yield* eachInSteps(keyspace.fields(from, type), (field) => {

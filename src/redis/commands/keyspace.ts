@@ -3,9 +3,11 @@ import { type DottedValue, placeOf } from '../clocks/index.ts'
 import {
   type Amount,
   addToScore,
-  addToText,
+  addToString,
+  type CrdtKey,
+  type CrdtMap,
   type Elements,
-  emptyPlace,
+  emptyRegister,
   type HashOrder,
   hasValue,
   integerIn,
@@ -15,16 +17,14 @@ import {
   orderElements,
   orderEntries,
   type PartName,
-  type PartPlaces,
-  type Place,
+  type PartRegisters,
+  type Register,
   remove,
   type ScoreOrder,
-  type SharedData,
-  type SharedKey,
   type StreamEntries,
   type StreamGroup,
+  type StringRegister,
   scoreOf,
-  type TextPlace,
   type TypeName,
   textOf,
   type Update,
@@ -42,7 +42,7 @@ export interface KeyspaceOwner {
   /** Milliseconds since 1970. Commands of one transaction see the same time. */
   readonly nowMs: number
   /** The longest text, in bytes. */
-  readonly textSizeMax: number
+  readonly stringSizeMax: number
   /** No other member changes the data. Lists need this, because they cannot merge. */
   readonly isOnlyWriter?: boolean
   /** A number in [0, 1). */
@@ -70,7 +70,7 @@ export function fitsName(key: string, count: number): boolean {
 /** The removal of an expired key, which takes several sweeps. It is void when the key has another expiry. */
 interface Sweeping {
   readonly key: string
-  readonly end: SharedKey['end']
+  readonly end: CrdtKey['end']
   readonly steps: Steps<void>
 }
 
@@ -78,7 +78,7 @@ interface Sweeping {
 export class Keyspace {
   /** All changes go through it. */
   readonly journal: Journal
-  readonly #data: SharedData
+  readonly #data: CrdtMap
   readonly #owner: KeyspaceOwner
   /** As in Redis, they hear of a write that changes something, and of each write of a string or a field. */
   readonly watches: Watches
@@ -87,7 +87,7 @@ export class Keyspace {
   #sweeping: Sweeping | undefined
   #firstMs: number | undefined
 
-  constructor(data: SharedData, owner: KeyspaceOwner) {
+  constructor(data: CrdtMap, owner: KeyspaceOwner) {
     this.#data = data
     this.#owner = owner
     this.watches = new Watches(data)
@@ -98,8 +98,8 @@ export class Keyspace {
     return this.#owner.nowMs
   }
 
-  get textSizeMax(): number {
-    return this.#owner.textSizeMax
+  get stringSizeMax(): number {
+    return this.#owner.stringSizeMax
   }
 
   get takesLists(): boolean {
@@ -140,7 +140,7 @@ export class Keyspace {
 
   /** The text of a key that is taken, also after its end. */
   takenText(key: string): string {
-    return textOf(this.#data.key(key)?.place('text', '') ?? emptyPlace) ?? ''
+    return textOf(this.#data.key(key)?.register('text', '') ?? emptyRegister) ?? ''
   }
 
   /** When the key ends, in milliseconds since 1970: Infinity for never, undefined if there is no such key. */
@@ -154,14 +154,14 @@ export class Keyspace {
   }
 
   /** Replaces whatever is at the key. `endsAt` is Infinity for never, or 'keep'. */
-  setText(key: string, text: string, endsAt: number | 'keep' = Number.POSITIVE_INFINITY): void {
+  setString(key: string, text: string, endsAt: number | 'keep' = Number.POSITIVE_INFINITY): void {
     const known = this.#writable(key)
     if (known?.type !== undefined && known.type !== 'text') {
       if (known.elementCount > smallCountMax) this.#replaced.push(key)
       else this.#removeParts(key, known, (part) => part !== 'expiry')
     }
     this.watches.touch(key)
-    this.#change(key, 'text', '', write(this.#place(key, 'text', ''), this.#owner.nextWrite(), text))
+    this.#change(key, 'text', '', write(this.#register(key, 'text', ''), this.#owner.nextWrite(), text))
     if (endsAt !== 'keep') this.setEnd(key, endsAt)
   }
 
@@ -186,47 +186,47 @@ export class Keyspace {
   }
 
   /** All texts that were written to the key without knowledge of each other, and what they have replaced. */
-  textPlace(key: string): TextPlace {
-    return this.#place(key, 'text', '')
+  stringRegister(key: string): StringRegister {
+    return this.#register(key, 'text', '')
   }
 
   /**
-   * Replaces the texts of a key by `text`, or removes them, except for `kept`: some of those in `textPlace`. The end of the key
-   * stays.
+   * Replaces the texts of a key by `text`, or removes them, except for `kept`: some of those in `stringRegister`. The end of the
+   * key stays.
    */
-  replaceTexts(key: string, kept: readonly DottedValue<string>[], text: string | undefined): void {
+  replaceStrings(key: string, kept: readonly DottedValue<string>[], text: string | undefined): void {
     const known = this.#writable(key)
     // A type that is hidden could show when the last write is gone.
     if (known !== undefined && text === undefined) {
       this.#removeParts(key, known, (part) => part !== 'text' && part !== 'expiry')
     }
-    const before = this.textPlace(key)
+    const before = this.stringRegister(key)
     const after = text === undefined ? this.#removed(before) : write(before, this.#owner.nextWrite(), text)
-    const place = placeOf(after.seen, [...kept, ...after.values])
+    const register = placeOf(after.seen, [...kept, ...after.values])
     const { sums } = after
     this.watches.touch(key)
     this.#change(
       key,
       'text',
       '',
-      sums === undefined ? place : { seen: place.seen, values: place.values, sums },
+      sums === undefined ? register : { seen: register.seen, values: register.values, sums },
     )
   }
 
   field(key: string, field: string): string | undefined {
-    return textOf(this.#place(key, 'hash', field))
+    return textOf(this.#register(key, 'hash', field))
   }
 
   /** Adds to the number in the text of a key or field, and returns the sum or what is wrong. */
   add(key: string, part: 'text' | 'hash', field: string, amount: bigint): bigint | 'no integer' | 'overflow' {
     this.#writable(key)
-    const before = this.#place(key, part, field)
+    const before = this.#register(key, part, field)
     const number = integerIn(before)
     if (number === undefined) return 'no integer'
-    const place = addToText(before, this.#owner.nextWrite(), amount)
-    if (place === undefined) return 'overflow'
+    const register = addToString(before, this.#owner.nextWrite(), amount)
+    if (register === undefined) return 'overflow'
     this.watches.touch(key)
-    this.#change(key, part, field, place)
+    this.#change(key, part, field, register)
     return number + amount
   }
 
@@ -244,7 +244,7 @@ export class Keyspace {
   }
 
   score(key: string, member: string): number | undefined {
-    return scoreOf(this.#place(key, 'sortedSet', member))
+    return scoreOf(this.#register(key, 'sortedSet', member))
   }
 
   /** Sets the score of a member. Returns whether the member is new. */
@@ -256,15 +256,15 @@ export class Keyspace {
   /** Returns the new score, or undefined if it is no number: opposite infinities. */
   addToScore(key: string, member: string, amount: number): number | undefined {
     this.#writable(key)
-    const before = this.#place(key, 'sortedSet', member)
+    const before = this.#register(key, 'sortedSet', member)
     const name = this.#owner.nextWrite()
     const added = addToScore(before, name, amount)
     if (added === undefined) return undefined
     // A sum that merges rounds in another order than Redis does. The only writer needs none.
-    const place = this.takesLists ? write(before, name, (scoreOf(before) ?? 0) + amount) : added
-    if (scoreOf(place) !== scoreOf(before)) this.watches.touch(key)
-    this.#change(key, 'sortedSet', member, place)
-    return scoreOf(place)
+    const register = this.takesLists ? write(before, name, (scoreOf(before) ?? 0) + amount) : added
+    if (scoreOf(register) !== scoreOf(before)) this.watches.touch(key)
+    this.#change(key, 'sortedSet', member, register)
+    return scoreOf(register)
   }
 
   /** The members of a sorted set by their scores. It follows the changes of the set. */
@@ -297,7 +297,7 @@ export class Keyspace {
   }
 
   streamText(key: string, field: string): string | undefined {
-    return textOf(this.#place(key, 'stream', field))
+    return textOf(this.#register(key, 'stream', field))
   }
 
   setStreamText(key: string, field: string, text: string): void {
@@ -307,7 +307,7 @@ export class Keyspace {
 
   /** Whether the set, sorted set or hash has this member or field. */
   has(key: string, part: FieldsName, field: string): boolean {
-    return hasValue(this.#place(key, part, field))
+    return hasValue(this.#register(key, part, field))
   }
 
   /** How many members or fields there are. */
@@ -317,8 +317,8 @@ export class Keyspace {
 
   /** The members or fields, in no particular order. Valid until the next change. */
   *fields(key: string, part: FieldsName): Iterable<string> {
-    for (const [field, place] of this.#live(key)?.places(part) ?? []) {
-      if (hasValue(place)) yield field
+    for (const [field, register] of this.#live(key)?.registers(part) ?? []) {
+      if (hasValue(register)) yield field
     }
   }
 
@@ -331,10 +331,10 @@ export class Keyspace {
   /** Removes a member or field. Returns whether it was there. */
   removeField(key: string, part: FieldsName, field: string): boolean {
     const known = this.#live(key)
-    const place = this.#place(key, part, field)
-    if (known === undefined || !hasValue(place)) return false
+    const register = this.#register(key, part, field)
+    if (known === undefined || !hasValue(register)) return false
     if (part !== 'stream' || isEntryField(field)) this.watches.touch(key)
-    this.#change(key, part, field, this.#removed(place))
+    this.#change(key, part, field, this.#removed(register))
     // A key without members is gone, with its expiry and what was hidden.
     if (known.count(part) === 0) this.#removeParts(key, known, () => true)
     return true
@@ -354,10 +354,10 @@ export class Keyspace {
    * Removes keys that have ended, so that they need no memory, and looks at about `countMax` keys. Returns false if there is more
    * to do.
    *
-   * `horizonMs`: this member has all changes that others have made up to then. One of them may have prolonged a key that ended
+   * `watermarkMs`: this member has all changes that others have made up to then. One of them may have prolonged a key that ended
    * later.
    */
-  sweep(horizonMs: number, countMax: number): boolean {
+  sweep(watermarkMs: number, countMax: number): boolean {
     if (this.#sweeping !== undefined) {
       const { key, end, steps } = this.#sweeping
       let isDone = this.#data.key(key)?.end !== end
@@ -366,7 +366,7 @@ export class Keyspace {
       if (isDone) this.#sweeping = undefined
       return false
     }
-    const { keys, isAll } = this.#data.endedKeys(Math.min(this.nowMs, horizonMs), countMax)
+    const { keys, isAll } = this.#data.expiredKeys(Math.min(this.nowMs, watermarkMs), countMax)
     const last = this.journal.changeCount + sweptElementsPerKey * 2 * countMax
     for (const key of keys) {
       const known = this.#data.key(key)
@@ -381,11 +381,11 @@ export class Keyspace {
 
   /** Infinity for never. */
   setEnd(key: string, endsAt: number): void {
-    const place = this.#place(key, 'expiry', '')
+    const register = this.#register(key, 'expiry', '')
     // Without an end, there is nothing to write down.
-    if (endsAt === Number.POSITIVE_INFINITY && place.values.length === 0) return
+    if (endsAt === Number.POSITIVE_INFINITY && register.values.length === 0) return
     this.watches.touch(key)
-    this.#change(key, 'expiry', '', write(place, this.#owner.nextWrite(), endsAt))
+    this.#change(key, 'expiry', '', write(register, this.#owner.nextWrite(), endsAt))
   }
 
   /** The keys of a slot, in no particular order. */
@@ -399,13 +399,13 @@ export class Keyspace {
 
   #set<P extends FieldsName>(key: string, part: P, field: string, value: string | number | true): boolean {
     this.#writable(key)
-    const place: Place<unknown> = this.#place(key, part, field)
-    const isNew = !hasValue(place)
-    this.#change(key, part, field, write(place, this.#owner.nextWrite(), value) as PartPlaces[P])
+    const register: Register<unknown> = this.#register(key, part, field)
+    const isNew = !hasValue(register)
+    this.#change(key, part, field, write(register, this.#owner.nextWrite(), value) as PartRegisters[P])
     return isNew
   }
 
-  #live(key: string): SharedKey | undefined {
+  #live(key: string): CrdtKey | undefined {
     const known = this.#data.key(key)
     return known === undefined || known.endsAt <= this.nowMs ? undefined : known
   }
@@ -414,7 +414,7 @@ export class Keyspace {
    * The key for a write. What is left of an ended one is removed first, or it would come back with the new life. So is the end of
    * a removed one: another member may have set it meanwhile.
    */
-  #writable(key: string): SharedKey | undefined {
+  #writable(key: string): CrdtKey | undefined {
     const known = this.#data.key(key)
     if (known !== undefined && (known.endsAt <= this.nowMs || known.type === undefined)) {
       this.#removeParts(key, known, () => true)
@@ -422,32 +422,32 @@ export class Keyspace {
     return known
   }
 
-  #place<P extends PartName>(key: string, part: P, field: string): PartPlaces[P] {
-    return this.#live(key)?.place(part, field) ?? emptyPlace
+  #register<P extends PartName>(key: string, part: P, field: string): PartRegisters[P] {
+    return this.#live(key)?.register(part, field) ?? emptyRegister
   }
 
-  #removeParts(key: string, known: SharedKey, isRemoved: (part: PartName) => boolean): void {
+  #removeParts(key: string, known: CrdtKey, isRemoved: (part: PartName) => boolean): void {
     finish(this.#removal(key, known, isRemoved))
   }
 
   /** The expiry goes last, so an expired key stays hidden until it is gone. */
-  *#removal(key: string, known: SharedKey, isRemoved: (part: PartName) => boolean): Steps<void> {
+  *#removal(key: string, known: CrdtKey, isRemoved: (part: PartName) => boolean): Steps<void> {
     for (const part of known.parts.filter(isRemoved)) {
-      const removeAt = ([field, place]: [string, Place<unknown>]): void => {
-        if (hasValue(place)) this.#change(key, part, field, this.#removed(known.place(part, field)))
+      const removeAt = ([field, register]: [string, Register<unknown>]): void => {
+        if (hasValue(register)) this.#change(key, part, field, this.#removed(known.register(part, field)))
       }
-      if (part === 'text' || part === 'expiry') removeAt(['', known.place(part, '')])
+      if (part === 'text' || part === 'expiry') removeAt(['', known.register(part, '')])
       // It can still have many places that were removed before.
-      else if (known.count(part) > 0) yield* eachInSteps(known.places(part), removeAt)
+      else if (known.count(part) > 0) yield* eachInSteps(known.registers(part), removeAt)
     }
   }
 
-  #removed<P extends Place<unknown>>(place: P): P {
-    return remove<unknown, Amount>(place, this.#owner.nextWrite()) as P
+  #removed<P extends Register<unknown>>(register: P): P {
+    return remove<unknown, Amount>(register, this.#owner.nextWrite()) as P
   }
 
-  #change<P extends PartName>(key: string, part: P, field: string, place: PartPlaces[P]): void {
-    this.journal.change({ key, part, field, place })
+  #change<P extends PartName>(key: string, part: P, field: string, register: PartRegisters[P]): void {
+    this.journal.change({ key, part, field, register })
     this.#data.use(key, this.#second())
   }
 }

@@ -15,12 +15,12 @@ const portionSize = 500
 type Side = 'LEFT' | 'RIGHT'
 
 export const listCommands: Readonly<Record<string, Command>> = {
-  LPUSH: { ...change, arity: -3, run: (keyspace, words) => push(keyspace, words, 'LEFT') },
-  RPUSH: { ...change, arity: -3, run: (keyspace, words) => push(keyspace, words, 'RIGHT') },
-  LPUSHX: { ...change, arity: -3, run: (keyspace, words) => pushIfExists(keyspace, words, 'LEFT') },
-  RPUSHX: { ...change, arity: -3, run: (keyspace, words) => pushIfExists(keyspace, words, 'RIGHT') },
-  LPOP: { ...change, arity: -2, run: (keyspace, words) => pop(keyspace, words, 'LEFT') },
-  RPOP: { ...change, arity: -2, run: (keyspace, words) => pop(keyspace, words, 'RIGHT') },
+  LPUSH: { ...change, arity: -3, run: (keyspace, args) => push(keyspace, args, 'LEFT') },
+  RPUSH: { ...change, arity: -3, run: (keyspace, args) => push(keyspace, args, 'RIGHT') },
+  LPUSHX: { ...change, arity: -3, run: (keyspace, args) => pushIfExists(keyspace, args, 'LEFT') },
+  RPUSHX: { ...change, arity: -3, run: (keyspace, args) => pushIfExists(keyspace, args, 'RIGHT') },
+  LPOP: { ...change, arity: -2, run: (keyspace, args) => pop(keyspace, args, 'LEFT') },
+  RPOP: { ...change, arity: -2, run: (keyspace, args) => pop(keyspace, args, 'RIGHT') },
   LMPOP: { arity: -4, isWrite: true, run: popFirst },
   LMOVE: {
     keys: [1, 2, 1],
@@ -44,8 +44,8 @@ export const listCommands: Readonly<Record<string, Command>> = {
   LRANGE: {
     ...read,
     arity: 4,
-    run: (keyspace, [key = '', ...words]) => {
-      const range = readRange(words, keyspace.count(key, 'list'))
+    run: (keyspace, [key = '', ...args]) => {
+      const range = readRange(args, keyspace.count(key, 'list'))
       return range === undefined
         ? errors.notInteger
         : keyspace
@@ -57,9 +57,9 @@ export const listCommands: Readonly<Record<string, Command>> = {
   LTRIM: {
     ...change,
     arity: 4,
-    *run(keyspace, [key = '', ...words]) {
+    *run(keyspace, [key = '', ...args]) {
       const elements = keyspace.elements(key)
-      const range = readRange(words, elements.count)
+      const range = readRange(args, elements.count)
       if (range === undefined) return errors.notInteger
       const removed = [...elements.slice(0, range[0]), ...elements.slice(range[1], elements.count)]
       // As in Redis, also if all elements stay.
@@ -71,9 +71,9 @@ export const listCommands: Readonly<Record<string, Command>> = {
   LINDEX: {
     ...read,
     arity: 3,
-    run: (keyspace, [key = '', word = '']) => {
+    run: (keyspace, [key = '', arg = '']) => {
       if (keyspace.typeOf(key) === undefined) return null
-      const element = elementAt(keyspace, key, word)
+      const element = elementAt(keyspace, key, arg)
       if (element === 'no integer') return errors.notInteger
       return element === undefined ? null : textIn(element)
     },
@@ -81,9 +81,9 @@ export const listCommands: Readonly<Record<string, Command>> = {
   LSET: {
     ...change,
     arity: 4,
-    run: (keyspace, [key = '', word = '', text = '']) => {
+    run: (keyspace, [key = '', arg = '', text = '']) => {
       if (keyspace.typeOf(key) === undefined) return errors.noKey
-      const element = elementAt(keyspace, key, word)
+      const element = elementAt(keyspace, key, arg)
       if (element === 'no integer') return errors.notInteger
       if (element === undefined) return { error: 'ERR index out of range' }
       keyspace.setElement(key, element.position, text)
@@ -121,8 +121,8 @@ function pushOne(keyspace: Keyspace, key: string, text: string, side: Side): voi
   keyspace.setElement(key, positionFor(elements, side === 'LEFT' ? 0 : elements.count) as number, text)
 }
 
-function pushIfExists(keyspace: Keyspace, words: readonly string[], side: Side): Reply | Steps<Reply> {
-  return keyspace.typeOf(words[0] as string) === undefined ? 0 : push(keyspace, words, side)
+function pushIfExists(keyspace: Keyspace, args: readonly string[], side: Side): Reply | Steps<Reply> {
+  return keyspace.typeOf(args[0] as string) === undefined ? 0 : push(keyspace, args, side)
 }
 
 function* pop(keyspace: Keyspace, [key = '', count, ...rest]: readonly string[], side: Side): Steps<Reply> {
@@ -152,8 +152,8 @@ function removeAll(keyspace: Keyspace, key: string, elements: readonly Element[]
 }
 
 /** LMPOP: from the first of several lists that has elements. */
-function* popFirst(keyspace: Keyspace, words: readonly string[]): Steps<Reply> {
-  const request = readPopFirst(words, ['LEFT', 'RIGHT'])
+function* popFirst(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
+  const request = readPopFirst(args, ['LEFT', 'RIGHT'])
   if ('error' in request) return request
   if (!keyspace.takesLists) return errors.noLists
   const key = yield* firstExisting(keyspace, request.keys)
@@ -271,8 +271,8 @@ function* search(
   }
 }
 
-function textIn({ place }: Element): string {
-  return textOf(place) ?? ''
+function textIn({ register }: Element): string {
+  return textOf(register) ?? ''
 }
 
 /** `[first, end)` of a list with `count` elements. Below 0, clients count from the end. */
@@ -284,14 +284,14 @@ function readRange([first = '', last = '']: readonly string[], count: number): [
   return start < end ? [start, end] : [0, 0]
 }
 
-function elementAt(keyspace: Keyspace, key: string, word: string): Element | undefined | 'no integer' {
-  const index = parseIndex(word)
+function elementAt(keyspace: Keyspace, key: string, arg: string): Element | undefined | 'no integer' {
+  const index = parseIndex(arg)
   if (index === undefined) return 'no integer'
   const elements = keyspace.elements(key)
   return elements.at(index < 0 ? index + elements.count : index)
 }
 
-function sideOf(word: string): Side | undefined {
-  const side = word.toUpperCase()
+function sideOf(arg: string): Side | undefined {
+  const side = arg.toUpperCase()
   return side === 'LEFT' || side === 'RIGHT' ? side : undefined
 }

@@ -10,7 +10,7 @@ const names = Array.from({ length: count }, (_, at) => `${at}`)
 const twice = names.flatMap((name) => [name, name])
 
 /** Counts the lookups of keys: all reads and writes of an element begin with one. */
-function measure(member: Member, words: readonly string[]): { total: number; longestStep: number } {
+function measure(member: Member, args: readonly string[]): { total: number; longestStep: number } {
   const { data } = member
   const key = data.key
   let [total, longestStep, before] = [0, 0, 0]
@@ -18,7 +18,7 @@ function measure(member: Member, words: readonly string[]): { total: number; lon
     total++
     return key.call(data, name)
   }
-  const work = start(member.keyspace, words)
+  const work = start(member.keyspace, args)
   for (let isDone = false; !isDone; before = total) {
     isDone = !isSteps(work) || work.next().done === true
     longestStep = Math.max(longestStep, total - before)
@@ -55,12 +55,12 @@ test('a key that is named many times is read once', () => {
   member.run('SADD', 't', ...names)
   member.run('SET', 'bits', 'a'.repeat(1_000))
   const often = (key: string): readonly string[] => names.map(() => key)
-  for (const words of [
+  for (const args of [
     ['SINTER', 's', ...often('t')],
     ['SDIFF', 's', ...names],
     ['ZDIFF', `${count + 1}`, 's', ...names],
   ]) {
-    assert.ok(measure(member, words).total < 30 * count, words[0])
+    assert.ok(measure(member, args).total < 30 * count, args[0])
   }
   assert.ok(countWork(() => member.run('BITOP', 'XOR', 'sum', ...often('bits'))) < 200 * count)
   assert.equal(member.reply('GET', 'sum'), '\0'.repeat(1_000))
@@ -70,14 +70,14 @@ test('a short request cannot make the node copy or write gigabytes', () => {
   const member = new Member()
   const long = 'k'.repeat(300_000)
   member.run('SADD', 's', ...names)
-  for (const words of [
+  for (const args of [
     ['SADD', long, ...names],
     ['RENAME', 's', long],
     ['SUNIONSTORE', long, 's'],
   ]) {
-    assert.equal(member.run(...words), '-ERR The name of the key is too long for so many elements')
+    assert.equal(member.run(...args), '-ERR The name of the key is too long for so many elements')
   }
-  const often = (word: string, times: number): readonly string[] => new Array(times).fill(word)
+  const often = (arg: string, times: number): readonly string[] => new Array(times).fill(arg)
   assert.match(member.run('ZUNION', '9000', ...often('s', 9_000)), /^-ERR The request repeats too much work/)
   member.run('HSET', 'h', 'f', 'v'.repeat(4_000))
   assert.match(member.run('HMGET', 'h', ...often('f', 40_000)), /^-ERR The reply would be too large/)
@@ -103,6 +103,6 @@ test('tombstones can be forgotten in portions', () => {
   const member = new Member()
   member.run('MSET', ...twice)
   member.run('FLUSHALL')
-  const forget = (): boolean => member.data.forgetBefore(Number.MAX_SAFE_INTEGER, 500)
+  const forget = (): boolean => member.data.collectTombstonesBefore(Number.MAX_SAFE_INTEGER, 500)
   assert.deepEqual([forget(), forget(), forget(), member.data.isEmpty], [false, false, true, true])
 })

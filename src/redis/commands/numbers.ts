@@ -8,7 +8,7 @@ export function parseIndex(text: string): number | undefined {
 }
 
 /** A fraction, also as `1e3`, `inf` or `-Infinity`, or undefined. */
-export function parseFraction(text: string): number | undefined {
+export function parseFloatArgument(text: string): number | undefined {
   if (/^[+-]?inf(inity)?$/i.test(text)) {
     return text.startsWith('-') ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY
   }

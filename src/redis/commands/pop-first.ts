@@ -11,18 +11,18 @@ interface PopFirst<End> {
 
 /** The words of LMPOP and ZMPOP: how many keys, the keys, an end, and perhaps COUNT. */
 export function readPopFirst<End extends string>(
-  [keyCount = '', ...words]: readonly string[],
+  [keyCount = '', ...args]: readonly string[],
   ends: readonly End[],
 ): PopFirst<End> | { readonly error: string } {
   const number = parseIndex(keyCount)
   if (number === undefined || number < 1) return { error: 'ERR numkeys should be greater than 0' }
-  const from = ends.find((end) => end === words[number]?.toUpperCase())
-  const [option, amount, ...rest] = words.slice(number + 1)
+  const from = ends.find((end) => end === args[number]?.toUpperCase())
+  const [option, amount, ...rest] = args.slice(number + 1)
   if (from === undefined || rest.length > 0) return errors.syntax
   if (option !== undefined && (option.toUpperCase() !== 'COUNT' || amount === undefined)) return errors.syntax
   const count = amount === undefined ? 1 : parseIndex(amount)
   if (count === undefined || count < 1) return { error: 'ERR count should be greater than 0' }
-  return { keys: words.slice(0, number), from, count }
+  return { keys: args.slice(0, number), from, count }
 }
 
 export function* firstExisting(keyspace: Keyspace, keys: readonly string[]): Steps<string | undefined> {

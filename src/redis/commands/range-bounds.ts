@@ -1,16 +1,16 @@
 import type { Scored } from '../crdt/index.ts'
-import { parseFraction } from './numbers.ts'
+import { parseFloatArgument } from './numbers.ts'
 
 /** An end of a range: whether a member lies before it. */
 export type Bound = (one: Scored) => boolean
 
-export const notFraction: { readonly error: string } = { error: 'ERR min or max is not a float' }
+export const notFloat: { readonly error: string } = { error: 'ERR min or max is not a float' }
 export const notText: { readonly error: string } = { error: 'ERR min or max not valid string range item' }
 
 /** `5` includes the score, `(5` does not. `isEnd`: the bound is the last one of the range. */
 export function scoreBound(text: string, isEnd: boolean): Bound | undefined {
   const excludes = text.startsWith('(')
-  const limit = parseFraction(excludes ? text.slice(1) : text)
+  const limit = parseFloatArgument(excludes ? text.slice(1) : text)
   if (limit === undefined) return undefined
   return excludes === isEnd ? ({ score }) => score < limit : ({ score }) => score <= limit
 }

@@ -13,28 +13,28 @@ const countPositions: ReadonlyMap<string, number> = new Map([
 ])
 
 /** The keys that a request names, also one with a script. Undefined: it names none, can touch any key, or is not known here. */
-export function requestKeys(words: readonly string[]): readonly string[] | undefined {
-  const name = (words[0] ?? '').toUpperCase()
+export function requestKeys(args: readonly string[]): readonly string[] | undefined {
+  const name = (args[0] ?? '').toUpperCase()
   if (name === 'XREAD' || name === 'XREADGROUP') {
-    const request = readStreamsRequest(words)
+    const request = readStreamsRequest(args)
     return 'error' in request ? undefined : request.streams.map(({ key }) => key)
   }
   if (name.startsWith('SORT')) {
-    const options = readSortOptions(words.slice(2), true)
+    const options = readSortOptions(args.slice(2), true)
     if ('error' in options || options.by?.includes('*') || options.shown.some((one) => one.includes('*'))) {
       return undefined
     }
-    return [words[1] ?? '', ...(options.target === undefined ? [] : [options.target])]
+    return [args[1] ?? '', ...(options.target === undefined ? [] : [options.target])]
   }
   const position = countPositions.get(name)
   if (position === undefined) {
     const command = findCommand(name)
     // The destination may have any type, so `keys` of the command leaves it out.
-    if (/^S(UNION|INTER|DIFF)STORE$/.test(name)) return words.slice(1)
-    return command?.keys && keysOf(command, words)
+    if (/^S(UNION|INTER|DIFF)STORE$/.test(name)) return args.slice(1)
+    return command?.keys && keysOf(command, args)
   }
-  const end = position + 1 + Number(words[position])
-  if (!Number.isInteger(end) || end <= position + 1 || end > words.length) return undefined
-  const target = name.endsWith('STORE') ? words.slice(1, 2) : []
-  return [...target, ...words.slice(position + 1, end)]
+  const end = position + 1 + Number(args[position])
+  if (!Number.isInteger(end) || end <= position + 1 || end > args.length) return undefined
+  const target = name.endsWith('STORE') ? args.slice(1, 2) : []
+  return [...target, ...args.slice(position + 1, end)]
 }

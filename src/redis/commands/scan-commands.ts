@@ -18,9 +18,9 @@ export const scanCommands: Readonly<Record<string, Command>> = {
 }
 
 /** The cursor is the next slot. A key never changes its slot, so a complete scan finds each key that was there all the time. */
-function* scanKeys(keyspace: Keyspace, [cursor = '', ...words]: readonly string[]): Steps<Reply> {
+function* scanKeys(keyspace: Keyspace, [cursor = '', ...args]: readonly string[]): Steps<Reply> {
   if (!isCursor(cursor)) return invalidCursor
-  const options = readOptions(words)
+  const options = readOptions(args)
   if ('error' in options) return options
   const { glob, type } = options
   const isWanted = (key: string): boolean =>
@@ -47,10 +47,10 @@ function scanWith(
     keys: [1, 1, 1],
     type: part,
     arity: -3,
-    *run(keyspace, [key = '', cursor = '', ...words]) {
+    *run(keyspace, [key = '', cursor = '', ...args]) {
       if (!isCursor(cursor)) return invalidCursor
       if (keyspace.typeOf(key) === undefined) return ['0', []]
-      const options = readOptions(words)
+      const options = readOptions(args)
       if ('error' in options) return options
       if (options.type !== undefined) return errors.syntax
       const { fields, next } = yield* fieldsFrom(keyspace, key, part, Number(cursor), options.count)

@@ -152,12 +152,12 @@ export function* distinct(keys: readonly string[]): Steps<StringSet> {
   return all
 }
 
-function* intersectionCount(keyspace: Keyspace, [count = '', ...words]: readonly string[]): Steps<Reply> {
+function* intersectionCount(keyspace: Keyspace, [count = '', ...args]: readonly string[]): Steps<Reply> {
   const number = parseIndex(count)
   if (number === undefined || number < 1) return { error: 'ERR numkeys should be greater than 0' }
-  if (number > words.length) return { error: "ERR Number of keys can't be greater than number of args" }
-  const keys = words.slice(0, number)
-  const [option, limit, ...rest] = words.slice(number)
+  if (number > args.length) return { error: "ERR Number of keys can't be greater than number of args" }
+  const keys = args.slice(0, number)
+  const [option, limit, ...rest] = args.slice(number)
   if (option !== undefined && (option.toUpperCase() !== 'LIMIT' || limit === undefined || rest.length > 0))
     return errors.syntax
   const most = limit === undefined ? 0 : parseIndex(limit)

@@ -4,12 +4,12 @@ import { textOf } from '../crdt/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import { tooMuchWritten } from './journal.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
-import { parseFraction, parseIndex } from './numbers.ts'
+import { parseFloatArgument, parseIndex } from './numbers.ts'
 import { ReplyList } from './reply-list.ts'
 
 export const sortCommands: Readonly<Record<string, Command>> = {
-  SORT: { keys: [1, 1, 1], isWrite: true, arity: -2, run: (keyspace, words) => sort(keyspace, words, true) },
-  SORT_RO: { keys: [1, 1, 1], arity: -2, run: (keyspace, words) => sort(keyspace, words, false) },
+  SORT: { keys: [1, 1, 1], isWrite: true, arity: -2, run: (keyspace, args) => sort(keyspace, args, true) },
+  SORT_RO: { keys: [1, 1, 1], arity: -2, run: (keyspace, args) => sort(keyspace, args, false) },
 }
 
 export interface SortOptions {
@@ -37,16 +37,16 @@ interface Item {
   readonly number: number
 }
 
-/** `words`: those after the key. */
-export function readSortOptions(words: readonly string[], mayStore: boolean): SortOptions | Refusal {
+/** `args`: those after the key. */
+export function readSortOptions(args: readonly string[], mayStore: boolean): SortOptions | Refusal {
   let options: SortOptions = {
     ...{ by: undefined, isReverse: false, isText: false },
     ...{ limit: [0, -1], shown: [], target: undefined },
   }
   const shown: string[] = []
-  for (let i = 0; i < words.length; i++) {
-    const option = (words[i] as string).toUpperCase()
-    const [value, second] = words.slice(i + 1, i + 3)
+  for (let i = 0; i < args.length; i++) {
+    const option = (args[i] as string).toUpperCase()
+    const [value, second] = args.slice(i + 1, i + 3)
     if (option === 'ASC' || option === 'DESC') options = { ...options, isReverse: option === 'DESC' }
     else if (option === 'ALPHA') options = { ...options, isText: true }
     else if (option === 'LIMIT' && second !== undefined) {
@@ -66,8 +66,8 @@ export function readSortOptions(words: readonly string[], mayStore: boolean): So
   return { ...options, shown }
 }
 
-function* sort(keyspace: Keyspace, [key = '', ...words]: readonly string[], mayStore: boolean): Steps<Reply> {
-  const options = readSortOptions(words, mayStore)
+function* sort(keyspace: Keyspace, [key = '', ...args]: readonly string[], mayStore: boolean): Steps<Reply> {
+  const options = readSortOptions(args, mayStore)
   if ('error' in options) return options
   const { by, target, shown } = options
   const elements = yield* elementsOf(keyspace, key, options)
@@ -125,7 +125,7 @@ function* elementsOf(
     case undefined:
       return []
     case 'list': {
-      const elements = yield* mapInSteps(keyspace.elements(key), ({ place }) => textOf(place) ?? '')
+      const elements = yield* mapInSteps(keyspace.elements(key), ({ register }) => textOf(register) ?? '')
       return by?.includes('*') === false && isReverse ? elements.reverse() : elements
     }
     case 'set': {
@@ -144,7 +144,7 @@ function* elementsOf(
 
 function itemOf(keyspace: Keyspace, element: string, { by, isText }: SortOptions): Item {
   const text = by === undefined ? element : lookUp(keyspace, by, element)
-  const number = isText || text === undefined ? 0 : text === '' ? 0 : (parseFraction(text) ?? Number.NaN)
+  const number = isText || text === undefined ? 0 : text === '' ? 0 : (parseFloatArgument(text) ?? Number.NaN)
   return { element, text, number }
 }
 

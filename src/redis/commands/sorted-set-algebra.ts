@@ -11,7 +11,7 @@ import type { Reply } from '../codec/index.ts'
 import type { Scored } from '../crdt/index.ts'
 import { type Command, errors } from './command.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
-import { parseFraction, parseIndex } from './numbers.ts'
+import { parseFloatArgument, parseIndex } from './numbers.ts'
 import { distinct, subtract } from './set-commands.ts'
 import { scoredReply } from './sorted-set-commands.ts'
 
@@ -38,35 +38,30 @@ const joins: Readonly<Record<string, Join>> = {
 }
 
 export const sortedSetAlgebra: Readonly<Record<string, Command>> = {
-  ZUNION: { arity: -3, run: (keyspace, words) => show(keyspace, words, 'zunion', union) },
-  ZINTER: { arity: -3, run: (keyspace, words) => show(keyspace, words, 'zinter', intersection) },
-  ZDIFF: { arity: -3, run: (keyspace, words) => show(keyspace, words, 'zdiff', difference) },
+  ZUNION: { arity: -3, run: (keyspace, args) => show(keyspace, args, 'zunion', union) },
+  ZINTER: { arity: -3, run: (keyspace, args) => show(keyspace, args, 'zinter', intersection) },
+  ZDIFF: { arity: -3, run: (keyspace, args) => show(keyspace, args, 'zdiff', difference) },
   ZINTERCARD: { arity: -3, run: intersectionCount },
   ZUNIONSTORE: {
     arity: -4,
     isWrite: true,
-    run: (keyspace, words) => store(keyspace, words, 'zunionstore', union),
+    run: (keyspace, args) => store(keyspace, args, 'zunionstore', union),
   },
   ZINTERSTORE: {
     arity: -4,
     isWrite: true,
-    run: (keyspace, words) => store(keyspace, words, 'zinterstore', intersection),
+    run: (keyspace, args) => store(keyspace, args, 'zinterstore', intersection),
   },
   ZDIFFSTORE: {
     arity: -4,
     isWrite: true,
-    run: (keyspace, words) => store(keyspace, words, 'zdiffstore', difference),
+    run: (keyspace, args) => store(keyspace, args, 'zdiffstore', difference),
   },
 }
 
-function* show(
-  keyspace: Keyspace,
-  words: readonly string[],
-  command: string,
-  combine: Combine,
-): Steps<Reply> {
-  const withScores = words.at(-1)?.toUpperCase() === 'WITHSCORES'
-  const result = yield* calculate(keyspace, withScores ? words.slice(0, -1) : words, command, combine)
+function* show(keyspace: Keyspace, args: readonly string[], command: string, combine: Combine): Steps<Reply> {
+  const withScores = args.at(-1)?.toUpperCase() === 'WITHSCORES'
+  const result = yield* calculate(keyspace, withScores ? args.slice(0, -1) : args, command, combine)
   if ('error' in result) return result
   const unsorted = yield* mapInSteps(result.scores, ([member, score]): Scored => ({ member, score }))
   const members = yield* sortInSteps(
@@ -78,11 +73,11 @@ function* show(
 
 function* store(
   keyspace: Keyspace,
-  [to = '', ...words]: readonly string[],
+  [to = '', ...args]: readonly string[],
   command: string,
   combine: Combine,
 ): Steps<Reply> {
-  const result = yield* calculate(keyspace, words, command, combine)
+  const result = yield* calculate(keyspace, args, command, combine)
   if ('error' in result) return result
   if (!fitsName(to, result.scores.size)) return errors.keyTooLong
   yield* keyspace.remove(to)
@@ -90,21 +85,21 @@ function* store(
   return result.scores.size
 }
 
-/** `words`: how many keys, the keys, and then options. */
+/** `args`: how many keys, the keys, and then options. */
 function* calculate(
   keyspace: Keyspace,
-  [count = '', ...words]: readonly string[],
+  [count = '', ...args]: readonly string[],
   command: string,
   combine: Combine,
 ): Steps<{ readonly scores: Scores } | { readonly error: string }> {
   const number = parseIndex(count)
   if (number === undefined) return errors.notInteger
   if (number < 1) return { error: `ERR at least 1 input key is needed for '${command}' command` }
-  if (number > words.length) return errors.syntax
-  const keys = words.slice(0, number)
+  if (number > args.length) return errors.syntax
+  const keys = args.slice(0, number)
   if (yield* someInSteps(keys, (key) => !/^(set|sortedSet)$/.test(keyspace.typeOf(key) ?? 'set')))
     return errors.wrongType
-  const options = readOptions(words.slice(number), number, command)
+  const options = readOptions(args.slice(number), number, command)
   if ('error' in options) return options
   const seen = new StringSet()
   let [at, repeatedCount] = [0, 0]
@@ -119,10 +114,10 @@ function* calculate(
   return { scores: yield* combine(keyspace, sources, options.join) }
 }
 
-function* intersectionCount(keyspace: Keyspace, words: readonly string[]): Steps<Reply> {
-  const end = 1 + Math.max(0, parseIndex(words[0] as string) ?? 0)
-  const [option, limit, ...rest] = words.slice(end)
-  const result = yield* calculate(keyspace, words.slice(0, end), 'zintercard', intersection)
+function* intersectionCount(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
+  const end = 1 + Math.max(0, parseIndex(args[0] as string) ?? 0)
+  const [option, limit, ...rest] = args.slice(end)
+  const result = yield* calculate(keyspace, args.slice(0, end), 'zintercard', intersection)
   if ('error' in result) return result
   if (option !== undefined && (option.toUpperCase() !== 'LIMIT' || limit === undefined || rest.length > 0))
     return errors.syntax
@@ -132,20 +127,20 @@ function* intersectionCount(keyspace: Keyspace, words: readonly string[]): Steps
 }
 
 function readOptions(
-  words: readonly string[],
+  args: readonly string[],
   keyCount: number,
   command: string,
 ): { readonly weights: readonly number[]; readonly join: Join } | { readonly error: string } {
   let weights: readonly (number | undefined)[] = Array.from({ length: keyCount }, () => 1)
   let join = joins.SUM as Join
-  for (let i = 0; i < words.length; ) {
-    const word = command.startsWith('zdiff') ? undefined : words[i]?.toUpperCase()
-    if (word === 'WEIGHTS' && i + keyCount < words.length) {
-      weights = words.slice(i + 1, i + 1 + keyCount).map(parseFraction)
+  for (let i = 0; i < args.length; ) {
+    const arg = command.startsWith('zdiff') ? undefined : args[i]?.toUpperCase()
+    if (arg === 'WEIGHTS' && i + keyCount < args.length) {
+      weights = args.slice(i + 1, i + 1 + keyCount).map(parseFloatArgument)
       if (weights.includes(undefined)) return { error: 'ERR weight value is not a float' }
       i += 1 + keyCount
-    } else if (word === 'AGGREGATE' && i + 1 < words.length) {
-      const named = joins[words[i + 1]?.toUpperCase() ?? '']
+    } else if (arg === 'AGGREGATE' && i + 1 < args.length) {
+      const named = joins[args[i + 1]?.toUpperCase() ?? '']
       if (named === undefined) return errors.syntax
       join = named
       i += 2

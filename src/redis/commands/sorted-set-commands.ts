@@ -3,7 +3,7 @@ import type { Reply } from '../codec/index.ts'
 import type { Scored } from '../crdt/index.ts'
 import { type Command, errors } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
-import { parseFraction, parseIndex } from './numbers.ts'
+import { parseFloatArgument, parseIndex } from './numbers.ts'
 import { firstExisting, readPopFirst } from './pop-first.ts'
 import { pickRandom } from './random-members.ts'
 import { listOf } from './reply-list.ts'
@@ -18,8 +18,8 @@ export const sortedSetCommands: Readonly<Record<string, Command>> = {
     ...change,
     arity: 4,
     run: (keyspace, [key = '', amount = '', member = '']) => {
-      const number = parseFraction(amount)
-      if (number === undefined) return errors.notFraction
+      const number = parseFloatArgument(amount)
+      if (number === undefined) return errors.notFloat
       const score = keyspace.addToScore(key, member, number)
       return score === undefined ? noNumber : { double: score }
     },
@@ -41,10 +41,10 @@ export const sortedSetCommands: Readonly<Record<string, Command>> = {
     arity: -3,
     run: (keyspace, [key = '', ...members]) => listOf(members, (member) => scoreReply(keyspace, key, member)),
   },
-  ZRANK: { ...read, arity: 3, run: (keyspace, words) => rank(keyspace, words, false) },
-  ZREVRANK: { ...read, arity: 3, run: (keyspace, words) => rank(keyspace, words, true) },
-  ZPOPMIN: { ...change, arity: -2, run: (keyspace, words) => pop(keyspace, words, false) },
-  ZPOPMAX: { ...change, arity: -2, run: (keyspace, words) => pop(keyspace, words, true) },
+  ZRANK: { ...read, arity: 3, run: (keyspace, args) => rank(keyspace, args, false) },
+  ZREVRANK: { ...read, arity: 3, run: (keyspace, args) => rank(keyspace, args, true) },
+  ZPOPMIN: { ...change, arity: -2, run: (keyspace, args) => pop(keyspace, args, false) },
+  ZPOPMAX: { ...change, arity: -2, run: (keyspace, args) => pop(keyspace, args, true) },
   ZMPOP: { arity: -4, isWrite: true, run: popFirst },
   ZRANDMEMBER: {
     ...read,
@@ -93,8 +93,8 @@ function* pop(
 }
 
 /** ZMPOP: from the first of several sorted sets that has members. */
-function* popFirst(keyspace: Keyspace, words: readonly string[]): Steps<Reply> {
-  const request = readPopFirst(words, ['MIN', 'MAX'])
+function* popFirst(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
+  const request = readPopFirst(args, ['MIN', 'MAX'])
   if ('error' in request) return request
   const key = yield* firstExisting(keyspace, request.keys)
   if (key === undefined) return { noList: true }
@@ -111,12 +111,12 @@ function* take(keyspace: Keyspace, key: string, isLast: boolean, count: number):
   return taken
 }
 
-function* addScores(keyspace: Keyspace, [key = '', ...words]: readonly string[]): Steps<Reply> {
+function* addScores(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps<Reply> {
   const options = new Set<string>()
   let first = 0
-  while (/^(nx|xx|gt|lt|ch|incr)$/i.test(words[first] ?? ''))
-    options.add((words[first++] as string).toUpperCase())
-  const pairs = words.slice(first)
+  while (/^(nx|xx|gt|lt|ch|incr)$/i.test(args[first] ?? ''))
+    options.add((args[first++] as string).toUpperCase())
+  const pairs = args.slice(first)
   if (pairs.length === 0 || pairs.length % 2 === 1) return errors.syntax
   if (options.has('NX') && options.has('XX')) {
     return { error: 'ERR XX and NX options at the same time are not compatible' }
@@ -129,9 +129,9 @@ function* addScores(keyspace: Keyspace, [key = '', ...words]: readonly string[])
     return { error: 'ERR INCR option supports a single increment-element pair' }
   const scores = yield* mapInSteps(
     pairs.filter((_, index) => index % 2 === 0),
-    parseFraction,
+    parseFloatArgument,
   )
-  if (scores.includes(undefined)) return errors.notFraction
+  if (scores.includes(undefined)) return errors.notFloat
 
   let [added, updated] = [0, 0]
   for (const [index, number] of scores.entries()) {

@@ -4,7 +4,7 @@ import type { Scored, ScoreOrder } from '../crdt/index.ts'
 import { type Command, errors } from './command.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
-import { memberBound, notFraction, notText, scoreBound } from './range-bounds.ts'
+import { memberBound, notFloat, notText, scoreBound } from './range-bounds.ts'
 import { scoredReply } from './sorted-set-commands.ts'
 
 const read = { keys: [1, 1, 1], type: 'sortedSet' } as const
@@ -26,52 +26,52 @@ export const sortedSetRanges: Readonly<Record<string, Command>> = {
   ZRANGE: {
     ...read,
     arity: -4,
-    run: (keyspace, words) => range(keyspace, words, 'WITHSCORES BYSCORE BYLEX REV LIMIT'),
+    run: (keyspace, args) => range(keyspace, args, 'WITHSCORES BYSCORE BYLEX REV LIMIT'),
   },
   ZREVRANGE: {
     ...read,
     arity: -4,
-    run: (keyspace, words) => range(keyspace, words, 'WITHSCORES', { isReverse: true }),
+    run: (keyspace, args) => range(keyspace, args, 'WITHSCORES', { isReverse: true }),
   },
   ZRANGEBYSCORE: {
     ...read,
     arity: -4,
-    run: (keyspace, words) => range(keyspace, words, 'WITHSCORES LIMIT', { by: 'score' }),
+    run: (keyspace, args) => range(keyspace, args, 'WITHSCORES LIMIT', { by: 'score' }),
   },
   ZREVRANGEBYSCORE: {
     ...read,
     arity: -4,
-    run: (keyspace, words) => range(keyspace, words, 'WITHSCORES LIMIT', { by: 'score', isReverse: true }),
+    run: (keyspace, args) => range(keyspace, args, 'WITHSCORES LIMIT', { by: 'score', isReverse: true }),
   },
   ZRANGEBYLEX: {
     ...read,
     arity: -4,
-    run: (keyspace, words) => range(keyspace, words, 'LIMIT', { by: 'member' }),
+    run: (keyspace, args) => range(keyspace, args, 'LIMIT', { by: 'member' }),
   },
   ZREVRANGEBYLEX: {
     ...read,
     arity: -4,
-    run: (keyspace, words) => range(keyspace, words, 'LIMIT', { by: 'member', isReverse: true }),
+    run: (keyspace, args) => range(keyspace, args, 'LIMIT', { by: 'member', isReverse: true }),
   },
   ZRANGESTORE: { keys: [1, 2, 1], isWrite: true, arity: -5, run: storeRange },
-  ZCOUNT: { ...read, arity: 4, run: (keyspace, words) => count(keyspace, words, 'score') },
-  ZLEXCOUNT: { ...read, arity: 4, run: (keyspace, words) => count(keyspace, words, 'member') },
+  ZCOUNT: { ...read, arity: 4, run: (keyspace, args) => count(keyspace, args, 'score') },
+  ZLEXCOUNT: { ...read, arity: 4, run: (keyspace, args) => count(keyspace, args, 'member') },
   ZREMRANGEBYRANK: {
     ...change,
     arity: 4,
-    run: (keyspace, words) => removeRange(keyspace, words, 'position'),
+    run: (keyspace, args) => removeRange(keyspace, args, 'position'),
   },
-  ZREMRANGEBYSCORE: { ...change, arity: 4, run: (keyspace, words) => removeRange(keyspace, words, 'score') },
-  ZREMRANGEBYLEX: { ...change, arity: 4, run: (keyspace, words) => removeRange(keyspace, words, 'member') },
+  ZREMRANGEBYSCORE: { ...change, arity: 4, run: (keyspace, args) => removeRange(keyspace, args, 'score') },
+  ZREMRANGEBYLEX: { ...change, arity: 4, run: (keyspace, args) => removeRange(keyspace, args, 'member') },
 }
 
 function range(
   keyspace: Keyspace,
-  [key = '', first = '', last = '', ...words]: readonly string[],
+  [key = '', first = '', last = '', ...args]: readonly string[],
   allowed: string,
   given: Partial<RangeOptions> = {},
 ): Reply | Steps<Reply> {
-  const options = readOptions(words, allowed, given)
+  const options = readOptions(args, allowed, given)
   if ('error' in options) return options
   const found = select(keyspace.order(key), first, last, options)
   if (!Array.isArray(found)) return found as Reply
@@ -81,9 +81,9 @@ function range(
 
 function* storeRange(
   keyspace: Keyspace,
-  [to = '', from = '', first = '', last = '', ...words]: readonly string[],
+  [to = '', from = '', first = '', last = '', ...args]: readonly string[],
 ): Steps<Reply> {
-  const options = readOptions(words, 'BYSCORE BYLEX REV LIMIT', {})
+  const options = readOptions(args, 'BYSCORE BYLEX REV LIMIT', {})
   if ('error' in options) return options
   if ((keyspace.typeOf(from) ?? 'sortedSet') !== 'sortedSet') return errors.wrongType
   const found = select(keyspace.order(from), first, last, options)
@@ -95,7 +95,7 @@ function* storeRange(
 }
 
 function readOptions(
-  words: readonly string[],
+  args: readonly string[],
   allowed: string,
   given: Partial<RangeOptions>,
 ): RangeOptions | { readonly error: string } {
@@ -108,16 +108,16 @@ function readOptions(
     ...given,
   }
   let hasLimit = false
-  for (let i = 0; i < words.length; i++) {
-    const word = (words[i] as string).toUpperCase()
-    if (!allowed.split(' ').includes(word)) return errors.syntax
-    if (word === 'WITHSCORES') options.withScores = true
-    else if (word === 'BYSCORE') options.by = 'score'
-    else if (word === 'BYLEX') options.by = 'member'
-    else if (word === 'REV') options.isReverse = true
+  for (let i = 0; i < args.length; i++) {
+    const arg = (args[i] as string).toUpperCase()
+    if (!allowed.split(' ').includes(arg)) return errors.syntax
+    if (arg === 'WITHSCORES') options.withScores = true
+    else if (arg === 'BYSCORE') options.by = 'score'
+    else if (arg === 'BYLEX') options.by = 'member'
+    else if (arg === 'REV') options.isReverse = true
     else {
-      if (i + 2 >= words.length) return errors.syntax
-      const [offset, limit] = [parseIndex(words[++i] as string), parseIndex(words[++i] as string)]
+      if (i + 2 >= args.length) return errors.syntax
+      const [offset, limit] = [parseIndex(args[++i] as string), parseIndex(args[++i] as string)]
       if (offset === undefined || limit === undefined) return errors.notInteger
       Object.assign(options, { offset, limit })
       hasLimit = true
@@ -170,7 +170,7 @@ function positionsOf(
   if (by !== 'position') {
     const boundOf = by === 'score' ? scoreBound : memberBound
     const [isBefore, isWithin] = [boundOf(first, false), boundOf(last, true)]
-    if (isBefore === undefined || isWithin === undefined) return by === 'score' ? notFraction : notText
+    if (isBefore === undefined || isWithin === undefined) return by === 'score' ? notFloat : notText
     return { first: order.countBefore(isBefore), end: order.countBefore(isWithin) }
   }
   const [from, to] = [parseIndex(first), parseIndex(last)]

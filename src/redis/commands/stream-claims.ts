@@ -22,20 +22,20 @@ export const streamClaims: Readonly<Record<string, Command>> = {
   XAUTOCLAIM: { ...change, arity: -6, run: claimNext },
 }
 
-function* acknowledge(keyspace: Keyspace, [key = '', group = '', ...words]: readonly string[]): Steps<Reply> {
+function* acknowledge(keyspace: Keyspace, [key = '', group = '', ...args]: readonly string[]): Steps<Reply> {
   if (findGroup(keyspace, { key, group }) === undefined) return 0
-  const ids = yield* mapInSteps(words, (word) => readId(word))
+  const ids = yield* mapInSteps(args, (arg) => readId(arg))
   if (!ids.every((id) => id !== undefined)) return noId
   return yield* countInSteps(ids, (id) => keyspace.removeField(key, 'stream', deliveryField(group, id)))
 }
 
-function* listPending(keyspace: Keyspace, [key = '', group = '', ...words]: readonly string[]): Steps<Reply> {
+function* listPending(keyspace: Keyspace, [key = '', group = '', ...args]: readonly string[]): Steps<Reply> {
   const found = findGroup(keyspace, { key, group })
-  if (words.length === 0) return found === undefined ? noGroup({ key, group }) : summary(found)
-  const hasIdle = /^idle$/i.test(words[0] ?? '')
-  const idleMs = hasIdle ? parseIndex(words[1] ?? '') : 0
+  if (args.length === 0) return found === undefined ? noGroup({ key, group }) : summary(found)
+  const hasIdle = /^idle$/i.test(args[0] ?? '')
+  const idleMs = hasIdle ? parseIndex(args[1] ?? '') : 0
   if (idleMs === undefined) return errors.notInteger
-  const [first = '', last = '', countMax, consumer, ...rest] = words.slice(hasIdle ? 2 : 0)
+  const [first = '', last = '', countMax, consumer, ...rest] = args.slice(hasIdle ? 2 : 0)
   if (countMax === undefined || rest.length > 0) return errors.syntax
   const count = parseIndex(countMax)
   if (count === undefined) return errors.notInteger
@@ -93,8 +93,8 @@ interface ClaimOptions {
   readonly lastId: string
 }
 
-function* claim(keyspace: Keyspace, words: readonly string[]): Steps<Reply> {
-  const [key = '', group = '', consumer = '', idle = '', ...rest] = words
+function* claim(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
+  const [key = '', group = '', consumer = '', idle = '', ...rest] = args
   const name = { key, group }
   const found = findGroup(keyspace, name)
   if (found === undefined) return noGroup(name)
@@ -103,8 +103,8 @@ function* claim(keyspace: Keyspace, words: readonly string[]): Steps<Reply> {
   const idleMs = parseIndex(idle)
   if (idleMs === undefined) return { error: 'ERR Invalid min-idle-time argument for XCLAIM' }
   const ids: string[] = []
-  yield* someInSteps(rest, (word) => {
-    const id = readId(word)
+  yield* someInSteps(rest, (arg) => {
+    const id = readId(arg)
     if (id !== undefined) ids.push(id)
     return id === undefined
   })
@@ -131,7 +131,7 @@ function* claim(keyspace: Keyspace, words: readonly string[]): Steps<Reply> {
   return claimed
 }
 
-function readClaimOptions({ nowMs }: Keyspace, words: readonly string[]): ClaimOptions | Refusal {
+function readClaimOptions({ nowMs }: Keyspace, args: readonly string[]): ClaimOptions | Refusal {
   let options: ClaimOptions = {
     atMs: nowMs,
     count: undefined,
@@ -139,9 +139,9 @@ function readClaimOptions({ nowMs }: Keyspace, words: readonly string[]): ClaimO
     isOnlyIds: false,
     lastId: firstId,
   }
-  for (let i = 0; i < words.length; i++) {
-    const option = (words[i] as string).toUpperCase()
-    const value = words[i + 1]
+  for (let i = 0; i < args.length; i++) {
+    const option = (args[i] as string).toUpperCase()
+    const value = args[i + 1]
     if (option === 'FORCE') options = { ...options, isForced: true }
     else if (option === 'JUSTID') options = { ...options, isOnlyIds: true }
     else if (/^(IDLE|TIME|RETRYCOUNT|LASTID)$/.test(option) && value !== undefined) {
@@ -152,14 +152,14 @@ function readClaimOptions({ nowMs }: Keyspace, words: readonly string[]): ClaimO
         return option === 'LASTID' ? noId : { error: `ERR Invalid ${option} option argument for XCLAIM` }
       } else if (option === 'RETRYCOUNT') options = { ...options, count: number < 0 ? undefined : number }
       else options = { ...options, atMs: option === 'IDLE' ? nowMs - number : number }
-    } else return { error: `ERR Unrecognized XCLAIM option '${words[i]}'` }
+    } else return { error: `ERR Unrecognized XCLAIM option '${args[i]}'` }
   }
   const isPast = options.atMs >= 0 && options.atMs <= nowMs
   return isPast ? options : { ...options, atMs: nowMs }
 }
 
-function* claimNext(keyspace: Keyspace, words: readonly string[]): Steps<Reply> {
-  const [key = '', group = '', consumer = '', idle = '', start = '', ...options] = words
+function* claimNext(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
+  const [key = '', group = '', consumer = '', idle = '', start = '', ...options] = args
   const idleMs = parseIndex(idle)
   if (idleMs === undefined) return { error: 'ERR Invalid min-idle-time argument for XAUTOCLAIM' }
   const first = readBound(start, false)

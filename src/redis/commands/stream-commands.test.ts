@@ -62,7 +62,7 @@ test('the answer for a stream that is named very often has an end', (t) => {
   if (isLeftOut(t)) return
   const member = new Member()
   for (let i = 0; i < 2_000; i++) member.run('XADD', 's', '*', 'f', 'v')
-  const [names, ids] = ['s', '0'].map((word) => Array.from({ length: 1_000 }, () => word)) as [
+  const [names, ids] = ['s', '0'].map((arg) => Array.from({ length: 1_000 }, () => arg)) as [
     string[],
     string[],
   ]

@@ -30,16 +30,16 @@ export const streamCommands: Readonly<Record<string, Command>> = {
   XTRIM: {
     ...change,
     arity: -4,
-    run: (keyspace, [key = '', ...words]) => {
-      const options = readTrimOptions(words, 'XTRIM')
+    run: (keyspace, [key = '', ...args]) => {
+      const options = readTrimOptions(args, 'XTRIM')
       return 'error' in options ? options : trim(keyspace, key, options)
     },
   },
   XSETID: { ...change, arity: -3, run: setLastId },
 }
 
-function* add(keyspace: Keyspace, [key = '', ...words]: readonly string[]): Steps<Reply> {
-  const options = readTrimOptions(words, 'XADD')
+function* add(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps<Reply> {
+  const options = readTrimOptions(args, 'XADD')
   if ('error' in options) return options
   const [id = '', ...fields] = options.rest
   if (id !== '*' && readId(id.replace(/-\*$/, '')) === undefined) return noId
@@ -52,22 +52,22 @@ function* add(keyspace: Keyspace, [key = '', ...words]: readonly string[]): Step
   const next = idAfter(state.lastId, id, keyspace.nowMs)
   if (typeof next === 'object') return next
   const text = pack([`${state.addedCount + 1}`, ...fields])
-  if (text.length > keyspace.textSizeMax) return { error: 'ERR Elements are too large to be stored' }
+  if (text.length > keyspace.stringSizeMax) return { error: 'ERR Elements are too large to be stored' }
   keyspace.setStreamText(key, next, text)
   yield* trim(keyspace, key, options)
   return showId(next)
 }
 
-/** The id for a new entry. `word`: an id, `*`, or milliseconds with `-*`. */
-function idAfter(last: string, word: string, nowMs: number): string | { readonly error: string } {
+/** The id for a new entry. `arg`: an id, `*`, or milliseconds with `-*`. */
+function idAfter(last: string, arg: string, nowMs: number): string | { readonly error: string } {
   const following = nextId(last)
   if (following === undefined) {
     return { error: 'ERR The stream has exhausted the last possible ID, unable to add more items' }
   }
-  const ms = word === '*' ? `${nowMs}` : word.endsWith('-*') ? readNumber(word.slice(0, -2)) : undefined
-  let id = ms === undefined ? readId(word) : idOf([ms, '0'])
+  const ms = arg === '*' ? `${nowMs}` : arg.endsWith('-*') ? readNumber(arg.slice(0, -2)) : undefined
+  let id = ms === undefined ? readId(arg) : idOf([ms, '0'])
   // The clock can be behind the last entry.
-  if (word === '*' || (ms !== undefined && ms === partsOf(following)[0])) {
+  if (arg === '*' || (ms !== undefined && ms === partsOf(following)[0])) {
     id = id !== undefined && id > following ? id : following
   }
   if (id !== undefined && id > last) return id
@@ -103,9 +103,9 @@ function range(
   return listOf(entriesIn(keyspace, key, { ...found, countMax }), showEntry)
 }
 
-function* remove(keyspace: Keyspace, [key = '', ...words]: readonly string[]): Steps<Reply> {
+function* remove(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps<Reply> {
   if (keyspace.typeOf(key) === undefined) return 0
-  const ids = yield* mapInSteps(words, (word) => readId(word))
+  const ids = yield* mapInSteps(args, (arg) => readId(arg))
   if (!ids.every((id) => id !== undefined)) return noId
   const removed = yield* filterInSteps(new Set(ids), (id) => keyspace.has(key, 'stream', id))
   if (removed.length === 0) return 0

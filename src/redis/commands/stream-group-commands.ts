@@ -32,7 +32,7 @@ export const streamGroupCommands: Readonly<Record<string, Command>> = {
   XGROUP: { keys: [2, 2, 1], type: 'stream', isWrite: true, arity: -2, run: manage },
 }
 
-function* manage(keyspace: Keyspace, [action = '', key, group, ...words]: readonly string[]): Steps<Reply> {
+function* manage(keyspace: Keyspace, [action = '', key, group, ...args]: readonly string[]): Steps<Reply> {
   const name = action.toUpperCase()
   const count = wordCounts[name]
   if (count === undefined) return { error: `ERR unknown subcommand '${action}'. Try XGROUP HELP.` }
@@ -40,12 +40,12 @@ function* manage(keyspace: Keyspace, [action = '', key, group, ...words]: readon
   if (
     key === undefined ||
     group === undefined ||
-    words.length < count ||
-    (!hasOptions && words.length > count)
+    args.length < count ||
+    (!hasOptions && args.length > count)
   ) {
     return { error: `ERR wrong number of arguments for 'xgroup|${action.toLowerCase()}' command` }
   }
-  const options = hasOptions ? readGroupOptions(words.slice(1), name === 'CREATE') : noOptions
+  const options = hasOptions ? readGroupOptions(args.slice(1), name === 'CREATE') : noOptions
   if (options === undefined) {
     return { error: `ERR unknown subcommand or wrong number of arguments for '${action}'. Try XGROUP HELP.` }
   }
@@ -53,15 +53,15 @@ function* manage(keyspace: Keyspace, [action = '', key, group, ...words]: readon
   const exists = keyspace.typeOf(key) !== undefined
   if (!exists && !options.makesStream) return { error: noStream }
   const named = { key, group }
-  const [word = ''] = words
-  const problem = nameProblem(group, word)
+  const [arg = ''] = args
+  const problem = nameProblem(group, arg)
   if (problem !== undefined) return problem
-  if (name === 'CREATE') return create(keyspace, named, word, options)
+  if (name === 'CREATE') return create(keyspace, named, arg, options)
   if (name === 'DESTROY') return Number(yield* removeGroup(keyspace, named))
   if (findGroup(keyspace, named) === undefined) return noGroupFor(named)
-  if (name === 'SETID') return setId(keyspace, named, word, options)
-  if (name === 'CREATECONSUMER') return Number(touchConsumer(keyspace, named, word))
-  return yield* removeConsumer(keyspace, named, word)
+  if (name === 'SETID') return setId(keyspace, named, arg, options)
+  if (name === 'CREATECONSUMER') return Number(touchConsumer(keyspace, named, arg))
+  return yield* removeConsumer(keyspace, named, arg)
 }
 
 interface GroupOptions {
@@ -73,15 +73,15 @@ const noOptions: GroupOptions = { makesStream: false, readCount: undefined }
 
 /** Undefined if there is an unknown one. */
 function readGroupOptions(
-  words: readonly string[],
+  args: readonly string[],
   isNew: boolean,
 ): GroupOptions | { readonly error: string } | undefined {
   let { makesStream, readCount } = noOptions
-  for (let i = 0; i < words.length; i++) {
-    const option = (words[i] as string).toUpperCase()
+  for (let i = 0; i < args.length; i++) {
+    const option = (args[i] as string).toUpperCase()
     if (option === 'MKSTREAM' && isNew) makesStream = true
-    else if (option === 'ENTRIESREAD' && i + 1 < words.length) {
-      const count = parseIndex(words[++i] as string)
+    else if (option === 'ENTRIESREAD' && i + 1 < args.length) {
+      const count = parseIndex(args[++i] as string)
       if (count === undefined) return errors.notInteger
       if (count < -1) return { error: 'ERR value for ENTRIESREAD must be positive or -1' }
       readCount = count < 0 ? undefined : count
@@ -90,9 +90,9 @@ function readGroupOptions(
   return { makesStream, readCount }
 }
 
-function create(keyspace: Keyspace, name: GroupName, word: string, { readCount }: GroupOptions): Reply {
+function create(keyspace: Keyspace, name: GroupName, arg: string, { readCount }: GroupOptions): Reply {
   const state = stateOf(keyspace, name.key)
-  const id = word === '$' ? state.lastId : readId(word)
+  const id = arg === '$' ? state.lastId : readId(arg)
   if (id === undefined) return noId
   // A stream exists as soon as it has a state.
   if (keyspace.typeOf(name.key) === undefined) keepState(keyspace, name.key, state)
@@ -102,8 +102,8 @@ function create(keyspace: Keyspace, name: GroupName, word: string, { readCount }
   return ok
 }
 
-function setId(keyspace: Keyspace, name: GroupName, word: string, { readCount }: GroupOptions): Reply {
-  const id = word === '$' ? stateOf(keyspace, name.key).lastId : readLooseId(word)
+function setId(keyspace: Keyspace, name: GroupName, arg: string, { readCount }: GroupOptions): Reply {
+  const id = arg === '$' ? stateOf(keyspace, name.key).lastId : readLooseId(arg)
   if (id === undefined) return noId
   keepGroup(keyspace, name, { lastId: id, readCount })
   return ok

@@ -19,11 +19,11 @@ import { readStreamsRequest, type StreamsRequest } from './stream-requests.ts'
 
 /** They answer at once. redis-server waits, where a request wants that. */
 export const streamReads: Readonly<Record<string, Command>> = {
-  XREAD: { arity: -4, run: (keyspace, words) => readStreams(keyspace, ['XREAD', ...words]) },
+  XREAD: { arity: -4, run: (keyspace, args) => readStreams(keyspace, ['XREAD', ...args]) },
   XREADGROUP: {
     arity: -7,
     isWrite: true,
-    run: (keyspace, words) => readStreams(keyspace, ['XREADGROUP', ...words]),
+    run: (keyspace, args) => readStreams(keyspace, ['XREADGROUP', ...args]),
   },
 }
 
@@ -44,8 +44,8 @@ const notOfGroups: Refusal = {
     'specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.',
 }
 
-function* readStreams(keyspace: Keyspace, words: readonly string[]): Steps<Reply> {
-  const request = readStreamsRequest(words)
+function* readStreams(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
+  const request = readStreamsRequest(args)
   if ('error' in request) return request
   const { streams, reader, blockMs } = request
   for (const { key, after } of streams) {

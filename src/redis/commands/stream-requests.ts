@@ -27,19 +27,19 @@ export function nameProblem(...names: readonly string[]): Refusal | undefined {
 }
 
 /** Other errors than those about names are those of Redis. */
-export function readStreamsRequest([command = '', ...words]: readonly string[]): StreamsRequest | Refusal {
+export function readStreamsRequest([command = '', ...args]: readonly string[]): StreamsRequest | Refusal {
   const name = command.toUpperCase()
   let options: Options = { countMax: 0, blockMs: undefined, reader: undefined, isAcknowledged: false }
   let at = 0
-  while (!/^streams$/i.test(words[at] ?? '')) {
-    const [option = '', ...values] = words.slice(at, at + 3)
+  while (!/^streams$/i.test(args[at] ?? '')) {
+    const [option = '', ...values] = args.slice(at, at + 3)
     const read = readOption(name, option.toUpperCase(), values)
     if ('error' in read) return read
     const { size, ...changed } = read
     options = { ...options, ...changed }
     at += size
   }
-  const named = words.slice(at + 1)
+  const named = args.slice(at + 1)
   const count = named.length / 2
   if (count === 0) return errors.syntax
   if (!Number.isInteger(count)) {

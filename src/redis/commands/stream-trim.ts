@@ -27,22 +27,22 @@ const limitAlone = 'ERR syntax error, LIMIT cannot be used without specifying a 
 const limitExact = 'ERR syntax error, LIMIT cannot be used without the special ~ option'
 
 /** Reads the options of XADD up to the first other word, or those of XTRIM, which has nothing else. */
-export function readTrimOptions(words: readonly string[], command: 'XADD' | 'XTRIM'): TrimOptions | Refusal {
+export function readTrimOptions(args: readonly string[], command: 'XADD' | 'XTRIM'): TrimOptions | Refusal {
   let [keep, limit]: [TrimOptions['keep'], number | undefined] = [undefined, undefined]
   let [isRough, needsStream] = [false, false]
   let at = 0
-  for (; at < words.length; at++) {
-    const option = (words[at] as string).toUpperCase()
-    const hasValue = at + 1 < words.length
+  for (; at < args.length; at++) {
+    const option = (args[at] as string).toUpperCase()
+    const hasValue = at + 1 < args.length
     if ((option === 'MAXLEN' || option === 'MINID') && hasValue) {
       if (keep !== undefined) return { error: both }
-      isRough = words[at + 1] === '~'
-      if (/^[~=]$/.test(words[at + 1] as string) && at + 2 < words.length) at++
-      const found = option === 'MAXLEN' ? readCount(words[++at], option) : (readId(words[++at] ?? '') ?? noId)
+      isRough = args[at + 1] === '~'
+      if (/^[~=]$/.test(args[at + 1] as string) && at + 2 < args.length) at++
+      const found = option === 'MAXLEN' ? readCount(args[++at], option) : (readId(args[++at] ?? '') ?? noId)
       if (typeof found === 'object') return found
       keep = found
     } else if (option === 'LIMIT' && hasValue) {
-      const found = readCount(words[++at], option)
+      const found = readCount(args[++at], option)
       if (typeof found === 'object') return found
       limit = found
     } else if (option === 'NOMKSTREAM' && command === 'XADD') needsStream = true
@@ -51,11 +51,11 @@ export function readTrimOptions(words: readonly string[], command: 'XADD' | 'XTR
   }
   if (limit && keep === undefined) return { error: limitAlone }
   if (limit !== undefined && !isRough) return { error: limitExact }
-  return { keep, isRough, limit: limit || limitDefault, needsStream, rest: words.slice(at) }
+  return { keep, isRough, limit: limit || limitDefault, needsStream, rest: args.slice(at) }
 }
 
-function readCount(word = '', option: string): number | Refusal {
-  const count = parseIndex(word)
+function readCount(arg = '', option: string): number | Refusal {
+  const count = parseIndex(arg)
   if (count === undefined) return errors.notInteger
   return count < 0 ? { error: `ERR The ${option} argument must be >= 0.` } : count
 }

@@ -64,7 +64,7 @@ test('a forged context removes no later write and adds no actor', () => {
     [0, 1, 2, 3].map((actor) => ({ actor, through: Number.MAX_SAFE_INTEGER })),
   )
   assert.equal(left.run('VSET', 'cart', context, 'forged'), ':1')
-  assert.deepEqual(left.kept.at(-1)?.place.seen, [{ actor: 1, through: 2 }])
+  assert.deepEqual(left.kept.at(-1)?.register.seen, [{ actor: 1, through: 2 }])
   right.run('SET', 'cart', 'later')
   heal(left, right)
   assert.deepEqual(read(left).texts.toSorted(), ['forged', 'later'])
@@ -91,8 +91,8 @@ test('the context of another key, a damaged one and wrong options are refused, a
   for (const options of ['EX', 'EX 0', 'PX -1', 'EX soon', 'NX 1', 'EX 1 PX 1']) {
     assert.match(member.run('VSET', 'cart', context, 'x', ...options.split(' ')), /^-ERR /, options)
   }
-  for (const words of [['VGET'], ['VSET', '', 'x'], ['VDEL', '']]) {
-    assert.match(member.run(...words.toSpliced(1, 0, 'set')), /^-WRONGTYPE /)
+  for (const args of [['VGET'], ['VSET', '', 'x'], ['VDEL', '']]) {
+    assert.match(member.run(...args.toSpliced(1, 0, 'set')), /^-WRONGTYPE /)
   }
   assert.equal(member.kept.length, count)
 })
@@ -101,7 +101,7 @@ test('the versions of a key are limited in number and in bytes, and a write that
   const member = new Member()
   for (let count = 1; count <= 100; count++) assert.equal(member.run('VSET', 'cart', '', 'x'), `:${count}`)
   assert.match(member.run('VSET', 'cart', '', 'x'), /^-CONFLICT /)
-  t.mock.getter(member.keyspace, 'textSizeMax', () => 10)
+  t.mock.getter(member.keyspace, 'stringSizeMax', () => 10)
   assert.equal(member.run('VSET', 'cart', read(member).context, '123456'), ':1')
   assert.match(member.run('VSET', 'cart', '', '12345'), /^-CONFLICT /)
   assert.equal(member.run('VSET', 'cart', '', '1234'), ':2')
@@ -139,7 +139,7 @@ test('a context from before a removal that was forgotten brings nothing back and
   member.run('SET', 'cart', 'first')
   const { context } = read(member)
   member.run('DEL', 'cart')
-  member.data.forgetBefore(2 ** 40)
+  member.data.collectTombstonesBefore(2 ** 40)
   assert.equal(member.run('VDEL', 'cart', context), ':0')
   assert.equal(member.data.isEmpty, true)
   member.run('SET', 'cart', 'second')

@@ -3,9 +3,9 @@
 // A context comes from a client, so nothing of it is stored. It only selects among the texts that this member has. So a forged
 // one can do no more than SET or DEL: it removes no later write, moves no clock and adds no actor.
 import { bytesFromLatin1, crc32c, finish } from '../../base/util/index.ts'
-import { type DottedValue, isSeen, type Seen, type Stamp, wallTimeOf } from '../clocks/index.ts'
+import { type DottedValue, isSeen, type Seen, type Timestamp, wallTimeOf } from '../clocks/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type TextPlace, textOf } from '../crdt/index.ts'
+import { type StringRegister, textOf } from '../crdt/index.ts'
 import { type Command, errors } from './command.ts'
 import { isTimeOption, readEnd } from './expiry-options.ts'
 import type { Keyspace } from './keyspace.ts'
@@ -32,13 +32,13 @@ export const versionCommands: Readonly<Record<string, Command>> = {
 
 /** Shape: `[context, [[text, milliseconds since 1970], ...]]`. The last version is the one that GET returns. */
 function getVersions(keyspace: Keyspace, [key = '']: readonly string[]): Reply {
-  const place = keyspace.textPlace(key)
-  const versions = place.values.slice(0, -1).map(({ value, stamp }) => [value, wallTimeOf(stamp)])
-  const text = textOf(place)
+  const register = keyspace.stringRegister(key)
+  const versions = register.values.slice(0, -1).map(({ value, timestamp }) => [value, wallTimeOf(timestamp)])
+  const text = textOf(register)
   // Increments do not conflict. They count on top of the last text.
-  const stamps = [...place.values, ...incrementsOf(place)].map(({ stamp }) => stamp)
-  if (text !== undefined) versions.push([text, wallTimeOf(Math.max(...stamps))])
-  return [writeContext(key, place.seen), versions]
+  const timestamps = [...register.values, ...incrementsOf(register)].map(({ timestamp }) => timestamp)
+  if (text !== undefined) versions.push([text, wallTimeOf(Math.max(...timestamps))])
+  return [writeContext(key, register.seen), versions]
 }
 
 /** `VSET key context text [EX | PX | EXAT | PXAT time]` returns how many versions the key has afterwards. */
@@ -48,42 +48,45 @@ function setVersion(
 ): Reply {
   const endsAt = readEndOption(options, keyspace.nowMs)
   if (endsAt !== undefined && typeof endsAt !== 'number') return endsAt
-  const kept = unseenValues(keyspace.textPlace(key), readContext(key, context))
+  const kept = unseenValues(keyspace.stringRegister(key), readContext(key, context))
   if (!Array.isArray(kept)) return kept as Reply
   const size = kept.reduce((sum, { value }) => sum + value.length, text.length)
-  if (kept.length >= versionCountMax || (kept.length > 0 && size > keyspace.textSizeMax))
+  if (kept.length >= versionCountMax || (kept.length > 0 && size > keyspace.stringSizeMax))
     return tooManyVersions
-  keyspace.replaceTexts(key, kept, text)
+  keyspace.replaceStrings(key, kept, text)
   if (endsAt !== undefined) keyspace.setEnd(key, endsAt)
   return kept.length + 1
 }
 
 /** `VDEL key context` returns how many versions the key has afterwards. */
 function removeVersions(keyspace: Keyspace, [key = '', context = '']: readonly string[]): Reply {
-  const place = keyspace.textPlace(key)
-  const kept = unseenValues(place, readContext(key, context))
+  const register = keyspace.stringRegister(key)
+  const kept = unseenValues(register, readContext(key, context))
   if (!Array.isArray(kept)) return kept as Reply
   if (kept.length === 0) finish(keyspace.remove(key))
-  else if (kept.length < place.values.length || incrementsOf(place).length > 0) {
-    keyspace.replaceTexts(key, kept, undefined)
+  else if (kept.length < register.values.length || incrementsOf(register).length > 0) {
+    keyspace.replaceStrings(key, kept, undefined)
   }
   return kept.length
 }
 
 /** The texts that stay, or an error. A sum cannot be replaced in part, because only its last total is known. */
-function unseenValues(place: TextPlace, context: readonly Seen[] | undefined): DottedValue<string>[] | Reply {
+function unseenValues(
+  register: StringRegister,
+  context: readonly Seen[] | undefined,
+): DottedValue<string>[] | Reply {
   if (context === undefined) return foreignContext
-  const areSumsSeen = incrementsOf(place).every(({ actor, stamp }) =>
-    isSeen(context, { actor, stamp, value: 0 }),
+  const areSumsSeen = incrementsOf(register).every(({ actor, timestamp }) =>
+    isSeen(context, { actor, timestamp, value: 0 }),
   )
-  return areSumsSeen ? place.values.filter((value) => !isSeen(context, value)) : unseenIncrements
+  return areSumsSeen ? register.values.filter((value) => !isSeen(context, value)) : unseenIncrements
 }
 
 /** The sums that count. */
 function incrementsOf({
   sums = [],
-}: TextPlace): readonly { readonly actor: number; readonly stamp: Stamp }[] {
-  return sums.filter(({ stamp, replacedThrough }) => replacedThrough < stamp)
+}: StringRegister): readonly { readonly actor: number; readonly timestamp: Timestamp }[] {
+  return sums.filter(({ timestamp, replacedThrough }) => replacedThrough < timestamp)
 }
 
 /** Milliseconds since 1970, an error, or undefined without an option. */

@@ -1,5 +1,5 @@
 import { eachInSteps, type Steps, StringMap, StringSet } from '../../base/util/index.ts'
-import type { SharedData } from '../crdt/index.ts'
+import type { CrdtMap } from '../crdt/index.ts'
 
 /** The keys that one client watches before a transaction. */
 export interface Watch {
@@ -21,10 +21,10 @@ const keyBytes = 400
 
 /** Who watches which key. */
 export class Watches {
-  readonly #data: SharedData
+  readonly #data: CrdtMap
   readonly #byKey = new StringMap<Set<Watcher>>()
 
-  constructor(data: SharedData) {
+  constructor(data: CrdtMap) {
     this.#data = data
   }
 

@@ -1,7 +1,7 @@
 import { LoneValue } from '../clocks/index.ts'
+import type { RegisterChange } from './crdt-key.ts'
 import { finish, mixNumber, mixText } from './hash.ts'
-import type { Place } from './place.ts'
-import type { PlaceChange } from './shared-key.ts'
+import type { Register } from './register.ts'
 import { slotCount } from './slot.ts'
 
 /** Where a place is. */
@@ -11,7 +11,7 @@ interface Name {
   readonly field: string
 }
 
-type PlaceContent = Name & { readonly place: Place<unknown> }
+type RegisterContent = Name & { readonly register: Register<unknown> }
 
 /** A digest has two halves of 32 bits, each from a hash with its own seed. */
 const [lowSeed, highSeed] = [0x811c9dc5, 0x9747b28c]
@@ -30,9 +30,9 @@ export class SlotDigests {
     return numberOf(this.#halves[2 * slot] as number, this.#halves[2 * slot + 1] as number)
   }
 
-  /** `places` are all that the slot has now. */
-  follow(slot: number, places: Iterable<PlaceContent>): void {
-    this.#halves.set(halvesOf(places), 2 * slot)
+  /** `registers` are all that the slot has now. */
+  follow(slot: number, registers: Iterable<RegisterContent>): void {
+    this.#halves.set(halvesOf(registers), 2 * slot)
     this.#isFollowed[slot] = 1
   }
 
@@ -40,7 +40,7 @@ export class SlotDigests {
     this.#isFollowed[slot] = 0
   }
 
-  change(slot: number, name: Name, change: PlaceChange): void {
+  change(slot: number, name: Name, change: RegisterChange): void {
     if (this.#isFollowed[slot] === 0) return
     const halves = this.#halves
     halves[2 * slot] = (halves[2 * slot] as number) ^ differenceOf(hashOfName(lowSeed, name), change)
@@ -49,25 +49,25 @@ export class SlotDigests {
 }
 
 /** A number below 2^53 that is equal if the places are, in any order. */
-export function digestOfPlaces(places: Iterable<PlaceContent>): number {
-  return numberOf(...halvesOf(places))
+export function digestOfRegisters(registers: Iterable<RegisterContent>): number {
+  return numberOf(...halvesOf(registers))
 }
 
-export function digestOfPlace(place: PlaceContent): number {
-  return digestOfPlaces([place])
+export function digestOfRegister(register: RegisterContent): number {
+  return digestOfRegisters([register])
 }
 
 /** Whether the place has something else after the change. */
-export function isChanged(change: PlaceChange): boolean {
+export function isChanged(change: RegisterChange): boolean {
   return differenceOf(lowSeed, change) !== 0 || differenceOf(highSeed, change) !== 0
 }
 
 /** The hashes of all places, added bit by bit without carry. So their order, which differs between members, does not matter. */
-function halvesOf(places: Iterable<PlaceContent>): [low: number, high: number] {
+function halvesOf(registers: Iterable<RegisterContent>): [low: number, high: number] {
   let [low, high] = [0, 0]
-  for (const content of places) {
-    low ^= hashOf(hashOfName(lowSeed, content), content.place)
-    high ^= hashOf(hashOfName(highSeed, content), content.place)
+  for (const content of registers) {
+    low ^= hashOf(hashOfName(lowSeed, content), content.register)
+    high ^= hashOf(hashOfName(highSeed, content), content.register)
   }
   return [low, high]
 }
@@ -76,7 +76,7 @@ function numberOf(low: number, high: number): number {
   return (high & 0x1f_ffff) * 0x1_0000_0000 + (low >>> 0)
 }
 
-function differenceOf(seed: number, { before, after }: PlaceChange): number {
+function differenceOf(seed: number, { before, after }: RegisterChange): number {
   return hashOf(seed, before) ^ hashOf(seed, after)
 }
 
@@ -85,22 +85,22 @@ function hashOfName(seed: number, { key, part, field }: Name): number {
 }
 
 /** The stamps stand for the values: no two writes have the same. */
-function hashOf(seed: number, place: Place<unknown>): number {
-  if (place instanceof LoneValue) {
-    const { actor, stamp } = place
-    return finish(mixWrite(mixWrite(seed, actor, stamp), actor, stamp))
+function hashOf(seed: number, register: Register<unknown>): number {
+  if (register instanceof LoneValue) {
+    const { actor, timestamp } = register
+    return finish(mixWrite(mixWrite(seed, actor, timestamp), actor, timestamp))
   }
   // There is no such place.
-  if (place.seen.length === 0) return 0
+  if (register.seen.length === 0) return 0
   let hash = seed
-  for (const { actor, through } of place.seen) hash = mixWrite(hash, actor, through)
-  for (const { actor, stamp } of place.values) hash = mixWrite(hash, actor, stamp)
-  for (const { actor, stamp, replacedThrough } of place.sums ?? []) {
-    hash = mixNumber(mixWrite(hash, actor, stamp), replacedThrough)
+  for (const { actor, through } of register.seen) hash = mixWrite(hash, actor, through)
+  for (const { actor, timestamp } of register.values) hash = mixWrite(hash, actor, timestamp)
+  for (const { actor, timestamp, replacedThrough } of register.sums ?? []) {
+    hash = mixNumber(mixWrite(hash, actor, timestamp), replacedThrough)
   }
   return finish(hash)
 }
 
-function mixWrite(seed: number, actor: number, stamp: number): number {
-  return mixNumber(mixNumber(seed, actor), stamp)
+function mixWrite(seed: number, actor: number, timestamp: number): number {
+  return mixNumber(mixNumber(seed, actor), timestamp)
 }

@@ -29,30 +29,31 @@
  * 1. Copies that have merged the same updates, in any order, any number of times, answer alike and have equal digests.
  * 2. The digest of a slot covers all its places, also the removed ones. Two copies with the same digest need no comparison.
  *
- * Files in reading order: `place`, `text`, `score`, `order`, `score-order`, `hash`, `hash-order`, `list-places`,
+ * Files in reading order: `register`, `text`, `score`, `order`, `score-order`, `hash`, `hash-order`, `list-places`,
  * `list-positions`, `stream-groups`, `stream-places`, `cells`, `cell-index`, `packed-keys`, `hash-places`, `shared-key`,
  * `digests`, `shared-data`, `slot`, `update-codec`.
  *
  * Source of the rules: the documentation of Active-Active databases of Redis.
  */
-export { agreedActor, isAgreed } from './agreed.ts'
-export { digestOfPlace, isChanged } from './digests.ts'
+
+export type { CrdtKey, PartName, PartRegisters, TypeName } from './crdt-key.ts'
+export { CrdtMap, idOf, type RegisterName, type Update } from './crdt-map.ts'
+export { digestOfRegister, isChanged } from './digests.ts'
 export { type HashOrder, orderByHash } from './hash-order.ts'
-export { type Element, type Elements, orderElements } from './list-places.ts'
+export { casActor, isLinearizable } from './linearizable.ts'
 export { positionFor, spread } from './list-positions.ts'
+export { type Element, type Elements, orderElements } from './list-registers.ts'
 export {
   type Amount,
-  emptyPlace,
+  emptyRegister,
   hasValue,
-  type Place,
+  type Register,
   remove,
   type Write,
   write,
-} from './place.ts'
-export { addToScore, type ScorePlace, scoreOf } from './score.ts'
+} from './register.ts'
+export { addToScore, type ScoreRegister, scoreOf } from './score.ts'
 export { orderByScore, type Scored, type ScoreOrder } from './score-order.ts'
-export { idOf, type PlaceName, SharedData, type Update } from './shared-data.ts'
-export type { PartName, PartPlaces, SharedKey, TypeName } from './shared-key.ts'
 export { slotCount, slotOf } from './slot.ts'
 export {
   consumerField,
@@ -64,6 +65,6 @@ export {
   type StreamGroup,
   textOfDelivery,
 } from './stream-groups.ts'
-export { isEntryField, orderEntries, type StreamEntries, type StreamEntry } from './stream-places.ts'
-export { addToText, integerIn, parseInteger, type TextPlace, textOf } from './text.ts'
+export { isEntryField, orderEntries, type StreamEntries, type StreamEntry } from './stream-registers.ts'
+export { addToString, integerIn, parseInteger, type StringRegister, textOf } from './string.ts'
 export { readUpdate, writeUpdate } from './update-codec.ts'

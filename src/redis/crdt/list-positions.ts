@@ -1,4 +1,4 @@
-import type { Elements } from './list-places.ts'
+import type { Elements } from './list-registers.ts'
 
 /** The position for a new element in front of the one at `index`. Undefined if there is no number left: `spread` makes room. */
 export function positionFor(elements: Elements, index: number): number | undefined {

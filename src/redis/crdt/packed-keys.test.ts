@@ -4,48 +4,51 @@ import { SeededRandom } from '../../base/util/index.ts'
 import { LoneValue } from '../clocks/index.ts'
 import { CellIndex } from './cell-index.ts'
 import { Cells, cellSizeMax, noAddress } from './cells.ts'
+import { CrdtMap } from './crdt-map.ts'
 import { seededHashOf } from './hash.ts'
-import { HashPlaces } from './hash-places.ts'
-import { PackedKeys, type PackedPlaces } from './packed-keys.ts'
-import { LoneSum, type Place, remove } from './place.ts'
-import { SharedData } from './shared-data.ts'
+import { HashRegisters } from './hash-registers.ts'
+import { PackedKeys, type PackedRegisters } from './packed-keys.ts'
+import { LoneSum, type Register, remove } from './register.ts'
 import { slotOf } from './slot.ts'
 
-const stamp = 2 ** 52 + 1
-const textPlace = (text: string): LoneValue<string> => new LoneValue(7, stamp, text)
-const removed = <Value>(value: Value): Place<Value, never> =>
-  remove(new LoneValue(7, 1, value), { actor: 7, stamp })
+const timestamp = 2 ** 52 + 1
+const stringRegister = (text: string): LoneValue<string> => new LoneValue(7, timestamp, text)
+const removed = <Value>(value: Value): Register<Value, never> =>
+  remove(new LoneValue(7, 1, value), { actor: 7, timestamp })
 const textAt = (packed: PackedKeys, key: string): string | undefined => packed.get(key)?.text.values[0]?.value
 
 test('texts, counters and ends come back as they were', () => {
   const packed = new PackedKeys(1, slotOf)
   const allBytes = String.fromCharCode(...Array.from({ length: 256 }, (_, byte) => byte))
-  const keys: Record<string, PackedPlaces> = {
-    '': { text: textPlace(''), end: undefined },
-    [allBytes]: { text: textPlace(allBytes), end: undefined },
-    session: { text: new LoneValue(2 ** 31 - 1, stamp, 'x'), end: new LoneValue(0, stamp + 1, 2 ** 63) },
+  const keys: Record<string, PackedRegisters> = {
+    '': { text: stringRegister(''), end: undefined },
+    [allBytes]: { text: stringRegister(allBytes), end: undefined },
+    session: {
+      text: new LoneValue(2 ** 31 - 1, timestamp, 'x'),
+      end: new LoneValue(0, timestamp + 1, 2 ** 63),
+    },
     kept: { text: new LoneValue(0, 1, 'x'), end: new LoneValue(3, 2, Number.POSITIVE_INFINITY) },
     lowest: {
-      text: new LoneSum({ actor: 7, stamp }, stamp - 5, -(2n ** 63n)),
+      text: new LoneSum({ actor: 7, timestamp }, timestamp - 5, -(2n ** 63n)),
       end: new LoneValue(7, 9, 1_000),
     },
   }
   for (const [key, { text, end }] of Object.entries(keys)) assert(packed.set(key, text, end))
-  for (const [key, places] of Object.entries(keys)) assert.deepEqual(packed.get(key), places)
+  for (const [key, registers] of Object.entries(keys)) assert.deepEqual(packed.get(key), registers)
 })
 
 test('a key that a cell cannot hold is refused, and its old cell goes', () => {
-  const unusual: Record<string, Partial<PackedPlaces>> = {
-    long: { text: textPlace('x'.repeat(cellSizeMax)) },
+  const unusual: Record<string, Partial<PackedRegisters>> = {
+    long: { text: stringRegister('x'.repeat(cellSizeMax)) },
     removed: { text: removed('x') },
-    'large actor': { text: new LoneValue(2 ** 31, stamp, 'x') },
-    'large sum': { text: new LoneSum({ actor: 7, stamp }, 1, 2n ** 63n) },
-    'removed end': { text: textPlace('x'), end: removed(5) },
+    'large actor': { text: new LoneValue(2 ** 31, timestamp, 'x') },
+    'large sum': { text: new LoneSum({ actor: 7, timestamp }, 1, 2n ** 63n) },
+    'removed end': { text: stringRegister('x'), end: removed(5) },
     'only an end': { end: new LoneValue(7, 2, 5) },
   }
   const packed = new PackedKeys(1, slotOf)
   for (const [key, { text, end }] of Object.entries(unusual)) {
-    packed.set(key, textPlace('old'), undefined)
+    packed.set(key, stringRegister('old'), undefined)
     assert.equal(packed.set(key, text, end), false, key)
     assert.equal(packed.get(key), undefined, key)
   }
@@ -62,9 +65,9 @@ test('two keys with the same hash stay apart', () => {
   }
   assert.notEqual(seededHashOf(2, one), seededHashOf(2, other), 'only with this seed')
   const packed = new PackedKeys(1, slotOf)
-  packed.set(one, textPlace('one'), undefined)
+  packed.set(one, stringRegister('one'), undefined)
   assert.equal(packed.get(other), undefined)
-  packed.set(other, textPlace('other'), undefined)
+  packed.set(other, stringRegister('other'), undefined)
   assert.deepEqual([textAt(packed, one), textAt(packed, other)], ['one', 'other'])
   packed.delete(one)
   assert.deepEqual([textAt(packed, one), textAt(packed, other)], [undefined, 'other'])
@@ -84,7 +87,7 @@ test('keys that come, grow, shrink and go at random are those of a Map', () => {
         model.delete(key)
       } else {
         model.set(key, `${step}`.padEnd(random.pick([5, 5, 30, 700]), key))
-        packed.set(key, textPlace(model.get(key) as string), undefined)
+        packed.set(key, stringRegister(model.get(key) as string), undefined)
       }
     }
     for (const key of names) assert.equal(textAt(packed, key), model.get(key))
@@ -128,16 +131,16 @@ test('the memory of cells returns when most of them are freed, wherever those ar
 })
 
 test('who reads a slot over several turns gets each key that stays, as it is then, while cells move', () => {
-  const data = new SharedData()
+  const data = new CrdtMap()
   const set = (key: string, text: string, later: number): void => {
-    data.merge({ key, part: 'text', field: '', place: new LoneValue(7, stamp + later, text) })
+    data.merge({ key, part: 'text', field: '', register: new LoneValue(7, timestamp + later, text) })
   }
   const names = Array.from({ length: 30 }, (_, i) => `{a}${i}`)
   for (const key of names) set(key, 'first', 0)
   const read = new Map<string, unknown>()
-  for (const { key, place } of data.updatesOf(slotOf('a'))) {
-    assert.equal(place.values[0]?.value, data.key(key)?.text)
-    read.set(key, place)
+  for (const { key, register } of data.updatesOf(slotOf('a'))) {
+    assert.equal(register.values[0]?.value, data.key(key)?.text)
+    read.set(key, register)
     // Each key goes to a cell of another size, or to the heap.
     for (const name of names) set(name, 'x'.repeat((read.size % 3) * 3_000), read.size)
   }
@@ -145,20 +148,20 @@ test('who reads a slot over several turns gets each key that stays, as it is the
 })
 
 test('a walk over a large hash gets each field that stays, while fields are removed and written again', () => {
-  const places = new HashPlaces(1)
+  const registers = new HashRegisters(1)
   const fields = Array.from({ length: 2_000 }, (_, i) => `${i}`)
-  for (const field of fields) places.set(field, textPlace(field))
+  for (const field of fields) registers.set(field, stringRegister(field))
   const random = new SeededRandom(1)
   const read = new Set<string>()
-  for (const [field, place] of places) {
-    assert.deepEqual(place, places.get(field))
+  for (const [field, register] of registers) {
+    assert.deepEqual(register, registers.get(field))
     read.add(field)
     const changed = random.pick(fields)
-    places.set(changed, random.pick([removed('x'), textPlace('again')]))
+    registers.set(changed, random.pick([removed('x'), stringRegister('again')]))
   }
-  assert.deepEqual([read.size, places.size], [2_000, 2_000])
-  for (const field of fields) places.delete(field)
-  assert.deepEqual([places.size, [...places]], [0, []])
+  assert.deepEqual([read.size, registers.size], [2_000, 2_000])
+  for (const field of fields) registers.delete(field)
+  assert.deepEqual([registers.size, [...registers]], [0, []])
 })
 
 test('the memory of a size returns when its records have moved on to other sizes', () => {

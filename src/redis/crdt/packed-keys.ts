@@ -3,13 +3,13 @@ import { LoneValue } from '../clocks/index.ts'
 import { CellIndex } from './cell-index.ts'
 import { type Address, Cells, noAddress } from './cells.ts'
 import { seededHashOf } from './hash.ts'
-import { LoneSum, type Place } from './place.ts'
-import type { TextPlace } from './text.ts'
+import { LoneSum, type Register } from './register.ts'
+import type { StringRegister } from './string.ts'
 
 /** All places of a packed key. */
-export interface PackedPlaces {
-  readonly text: TextPlace
-  readonly end: Place<number, never> | undefined
+export interface PackedRegisters {
+  readonly text: StringRegister
+  readonly end: Register<number, never> | undefined
 }
 
 /** Where the fields of a key are in its cell. The text follows the name. For a counter, `f64 since | i64 total` does. */
@@ -26,10 +26,10 @@ const at = {
   actor: 20,
   endActor: 24,
   /** f64 */
-  stamp: 28,
-  endStamp: 36,
+  timestamp: 28,
+  expiryTimestamp: 36,
   endsAt: 44,
-  /** i32. See `SharedData.use`. */
+  /** i32. See `CrdtMap.use`. */
   used: 52,
   name: 56,
 } as const
@@ -90,27 +90,31 @@ export class PackedKeys {
     return this.#find(key) !== noAddress
   }
 
-  get(key: string): PackedPlaces | undefined {
+  get(key: string): PackedRegisters | undefined {
     const address = this.#find(key)
     if (address === noAddress) return undefined
     const { bytes, numbers } = this.#cells.pageOf(address)
     const cell = this.#cells.offsetOf(address)
     const first = cell + at.name + key.length
     const actor = numbers.getInt32(cell + at.actor, true)
-    const stamp = numbers.getFloat64(cell + at.stamp, true)
+    const timestamp = numbers.getFloat64(cell + at.timestamp, true)
     const size = numbers.getUint16(cell + at.textSize, true)
     const text =
       size === counterMark
-        ? new LoneSum({ actor, stamp }, numbers.getFloat64(first, true), numbers.getBigInt64(first + 8, true))
-        : new LoneValue(actor, stamp, latin1FromRange(bytes, first, first + size))
+        ? new LoneSum(
+            { actor, timestamp },
+            numbers.getFloat64(first, true),
+            numbers.getBigInt64(first + 8, true),
+          )
+        : new LoneValue(actor, timestamp, latin1FromRange(bytes, first, first + size))
     const endActor = numbers.getInt32(cell + at.endActor, true)
     if (endActor === noActor) return { text, end: undefined }
-    const endStamp = numbers.getFloat64(cell + at.endStamp, true)
-    return { text, end: new LoneValue(endActor, endStamp, numbers.getFloat64(cell + at.endsAt, true)) }
+    const expiryTimestamp = numbers.getFloat64(cell + at.expiryTimestamp, true)
+    return { text, end: new LoneValue(endActor, expiryTimestamp, numbers.getFloat64(cell + at.endsAt, true)) }
   }
 
   /** Keeps the places of a key. If they are not of the usual kind, this returns false and has the key no longer. */
-  set(key: string, text: Place<unknown> | undefined, end: Place<unknown> | undefined): boolean {
+  set(key: string, text: Register<unknown> | undefined, end: Register<unknown> | undefined): boolean {
     if (!isUsualText(text) || !(end === undefined || isUsualValue<number>(end))) {
       this.delete(key)
       return false
@@ -122,9 +126,9 @@ export class PackedKeys {
     const cell = this.#cells.offsetOf(address)
     const first = cell + at.name + key.length
     numbers.setInt32(cell + at.actor, text.actor, true)
-    numbers.setFloat64(cell + at.stamp, text.stamp, true)
+    numbers.setFloat64(cell + at.timestamp, text.timestamp, true)
     numbers.setInt32(cell + at.endActor, end?.actor ?? noActor, true)
-    numbers.setFloat64(cell + at.endStamp, end?.stamp ?? 0, true)
+    numbers.setFloat64(cell + at.expiryTimestamp, end?.timestamp ?? 0, true)
     numbers.setFloat64(cell + at.endsAt, end?.value ?? Number.POSITIVE_INFINITY, true)
     if (text instanceof LoneValue) {
       numbers.setUint16(cell + at.textSize, size, true)
@@ -250,6 +254,6 @@ function isUsualText(text: unknown): text is LoneValue<string> | LoneSum<bigint>
   return text.actor <= actorMax && BigInt.asIntN(64, text.total) === text.total
 }
 
-function isUsualValue<Value>(place: unknown): place is LoneValue<Value> {
-  return place instanceof LoneValue && place.actor <= actorMax
+function isUsualValue<Value>(register: unknown): register is LoneValue<Value> {
+  return register instanceof LoneValue && register.actor <= actorMax
 }

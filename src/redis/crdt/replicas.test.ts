@@ -2,17 +2,17 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isThorough } from '../../../test/support/slow.ts'
 import { ByteReader, ByteWriter, isQuorateError, SeededRandom } from '../../base/util/index.ts'
-import { stampAt } from '../clocks/index.ts'
+import { timestampAt } from '../clocks/index.ts'
 import {
   addToScore,
-  addToText,
-  digestOfPlace,
-  emptyPlace,
+  addToString,
+  CrdtMap,
+  digestOfRegister,
+  emptyRegister,
   hasValue,
-  type Place,
+  type Register,
   readUpdate,
   remove,
-  SharedData,
   scoreOf,
   slotCount,
   slotOf,
@@ -25,10 +25,10 @@ import {
 
 /** A member of a cluster that a test cuts and heals. It applies each change at once and keeps it for the others. */
 class Replica {
-  readonly data = new SharedData()
+  readonly data = new CrdtMap()
   readonly log: Update[] = []
   readonly #actor: number
-  #stamp = 0
+  #timestamp = 0
 
   constructor(actor: number) {
     this.#actor = actor
@@ -39,80 +39,90 @@ class Replica {
       key,
       part: 'text',
       field: '',
-      place: write(this.#place(key, 'text'), this.#name(), text),
+      register: write(this.#register(key, 'text'), this.#name(), text),
     })
   }
 
   add(key: string, amount: bigint): boolean {
-    const place = addToText(this.#place(key, 'text'), this.#name(), amount)
-    if (place !== undefined) this.#change({ key, part: 'text', field: '', place })
-    return place !== undefined
+    const register = addToString(this.#register(key, 'text'), this.#name(), amount)
+    if (register !== undefined) this.#change({ key, part: 'text', field: '', register })
+    return register !== undefined
   }
 
   addMember(key: string, field: string): void {
-    const place = this.#place(key, 'set', field)
+    const register = this.#register(key, 'set', field)
     this.#change({
       key,
       part: 'set',
       field,
-      place: write(place, this.#name(), true),
+      register: write(register, this.#name(), true),
     })
   }
 
   removeMember(key: string, field: string): void {
-    this.#change({ key, part: 'set', field, place: remove(this.#place(key, 'set', field), this.#name()) })
+    this.#change({
+      key,
+      part: 'set',
+      field,
+      register: remove(this.#register(key, 'set', field), this.#name()),
+    })
   }
 
   setScore(key: string, field: string, score: number): void {
-    const place = write(this.#place(key, 'sortedSet', field), this.#name(), score)
-    this.#change({ key, part: 'sortedSet', field, place })
+    const register = write(this.#register(key, 'sortedSet', field), this.#name(), score)
+    this.#change({ key, part: 'sortedSet', field, register })
   }
 
   addScore(key: string, field: string, amount: number): void {
-    const place = addToScore(this.#place(key, 'sortedSet', field), this.#name(), amount)
-    assert(place !== undefined)
-    this.#change({ key, part: 'sortedSet', field, place })
+    const register = addToScore(this.#register(key, 'sortedSet', field), this.#name(), amount)
+    assert(register !== undefined)
+    this.#change({ key, part: 'sortedSet', field, register })
   }
 
   expireAt(key: string, wallMs: number): void {
-    const place = this.#place(key, 'expiry')
+    const register = this.#register(key, 'expiry')
     this.#change({
       key,
       part: 'expiry',
       field: '',
-      place: write(place, this.#name(), wallMs),
+      register: write(register, this.#name(), wallMs),
     })
   }
 
   remove(key: string): void {
     const known = this.data.key(key)
     for (const part of known?.parts ?? []) {
-      for (const [field, place] of known?.places(part) ?? []) {
-        this.#change({ key, part, field, place: remove(place as Place<unknown>, this.#name()) } as Update)
+      for (const [field, register] of known?.registers(part) ?? []) {
+        this.#change({
+          key,
+          part,
+          field,
+          register: remove(register as Register<unknown>, this.#name()),
+        } as Update)
       }
     }
   }
 
   text(key: string): string | undefined {
-    return textOf(this.#place(key, 'text'))
+    return textOf(this.#register(key, 'text'))
   }
 
   members(key: string): string[] {
-    const places = [...(this.data.key(key)?.places('set') ?? [])]
-    return places.filter(([, place]) => hasValue(place)).map(([field]) => field)
+    const registers = [...(this.data.key(key)?.registers('set') ?? [])]
+    return registers.filter(([, register]) => hasValue(register)).map(([field]) => field)
   }
 
   score(key: string, field: string): number | undefined {
-    return scoreOf(this.#place(key, 'sortedSet', field))
+    return scoreOf(this.#register(key, 'sortedSet', field))
   }
 
-  #place<P extends Update['part']>(key: string, part: P, field = ''): Update<P>['place'] {
-    return this.data.key(key)?.place(part, field) ?? emptyPlace
+  #register<P extends Update['part']>(key: string, part: P, field = ''): Update<P>['register'] {
+    return this.data.key(key)?.register(part, field) ?? emptyRegister
   }
 
-  #name(): { actor: number; stamp: number } {
-    this.#stamp = Math.max(this.#stamp + 1, stampAt(clock++))
-    return { actor: this.#actor, stamp: this.#stamp }
+  #name(): { actor: number; timestamp: number } {
+    this.#timestamp = Math.max(this.#timestamp + 1, timestampAt(clock++))
+    return { actor: this.#actor, timestamp: this.#timestamp }
   }
 
   #change(update: Update): void {
@@ -245,15 +255,15 @@ test('scores that have grown to infinity, up here and down there, leave a number
 
 test('an update that no member can have written is refused', () => {
   const seen = [{ actor: 1, through: 5 }]
-  const sum = { actor: 1, since: 3, stamp: 5, total: 2, replacedThrough: 0, replaced: 0 }
+  const sum = { actor: 1, since: 3, timestamp: 5, total: 2, replacedThrough: 0, replaced: 0 }
   const updates: readonly unknown[] = [
-    { key: 'k', part: 'text', field: 'f', place: { seen, values: [] } },
-    { key: 'k', part: 'expiry', field: '', place: { seen, values: [], sums: [sum] } },
+    { key: 'k', part: 'text', field: 'f', register: { seen, values: [] } },
+    { key: 'k', part: 'expiry', field: '', register: { seen, values: [], sums: [sum] } },
     {
       key: 'k',
       part: 'sortedSet',
       field: 'm',
-      place: { seen, values: [], sums: [{ ...sum, replacedThrough: 6 }] },
+      register: { seen, values: [], sums: [{ ...sum, replacedThrough: 6 }] },
     },
   ]
   for (const update of updates) {
@@ -271,11 +281,11 @@ test('a removed key is forgotten when all members know the removal', () => {
   replica.remove('k')
   replica.set('again', 'v')
   replica.remove('again')
-  const horizon = stampAt(clock + 1_000)
-  data.forgetBefore(stampAt(clock - 1_000))
+  const watermark = timestampAt(clock + 1_000)
+  data.collectTombstonesBefore(timestampAt(clock - 1_000))
   assert.notEqual(data.digestOf(slotOf('k')), 0, 'not yet')
   replica.set('again', 'w')
-  data.forgetBefore(horizon)
+  data.collectTombstonesBefore(watermark)
   assert.equal(data.key('k'), undefined)
   assert.equal(data.digestOf(slotOf('k')), 0)
   assert.equal(replica.text('again'), 'w')
@@ -349,23 +359,25 @@ test('the short forms of a text, a counter and a score have the bytes of their l
     return writer.copy()
   }
   for (const update of replica.log) {
-    const { seen, values, sums } = update.place
-    assert.notEqual(update.place.constructor, Object)
-    assert.deepEqual(bytesOf(update), bytesOf({ ...update, place: { seen, values, sums } } as Update))
+    const { seen, values, sums } = update.register
+    assert.notEqual(update.register.constructor, Object)
+    assert.deepEqual(bytesOf(update), bytesOf({ ...update, register: { seen, values, sums } } as Update))
   }
 })
 
 test('the digest of a place is the same in every build, because members compare it', () => {
-  const by = (actor: number, later: number): Write => ({ actor, stamp: 2 ** 51 + later })
-  const text = write(emptyPlace, by(7, 1), 'x')
-  const places = [
+  const by = (actor: number, later: number): Write => ({ actor, timestamp: 2 ** 51 + later })
+  const text = write(emptyRegister, by(7, 1), 'x')
+  const registers = [
     text,
     write(text, by(9, 2), 'y'),
-    addToText(emptyPlace, by(7, 3), 5n),
+    addToString(emptyRegister, by(7, 3), 5n),
     remove(text, by(7, 4)),
   ]
   assert.deepEqual(
-    places.map((place = emptyPlace) => digestOfPlace({ key: 'cart', part: 'hash', field: 'pears', place })),
+    registers.map((register = emptyRegister) =>
+      digestOfRegister({ key: 'cart', part: 'hash', field: 'pears', register }),
+    ),
     [4166253989758863, 340103665718926, 396113142190935, 289405872423128],
   )
 })
@@ -387,7 +399,7 @@ test('keys of one slot that end together are found in portions, and none is left
   }
   const counts: number[] = []
   for (let isDone = false; !isDone; ) {
-    const { keys, isAll } = replica.data.endedKeys(1_229, 10)
+    const { keys, isAll } = replica.data.expiredKeys(1_229, 10)
     for (const key of keys) replica.remove(key)
     counts.push(keys.length)
     isDone = isAll
@@ -396,14 +408,14 @@ test('keys of one slot that end together are found in portions, and none is left
 })
 
 test('a key that is written and removed all the time is remembered as one removal', () => {
-  const data = new SharedData()
+  const data = new CrdtMap()
   const name = { key: 'lock', part: 'text', field: '' } as const
   for (let second = 1; second <= 1_000; second++) {
-    const stamp = stampAt(second * 1_000)
-    const place = data.key('lock')?.place('text', '') ?? emptyPlace
-    const written = write(place, { actor: 1, stamp }, 'x')
-    data.merge({ ...name, place: written })
-    data.merge({ ...name, place: remove(written, { actor: 1, stamp: stamp + 1 }) })
+    const timestamp = timestampAt(second * 1_000)
+    const register = data.key('lock')?.register('text', '') ?? emptyRegister
+    const written = write(register, { actor: 1, timestamp }, 'x')
+    data.merge({ ...name, register: written })
+    data.merge({ ...name, register: remove(written, { actor: 1, timestamp: timestamp + 1 }) })
   }
   let lookedAt = 0
   const key = data.key.bind(data)
@@ -411,7 +423,7 @@ test('a key that is written and removed all the time is remembered as one remova
     lookedAt++
     return key(text)
   }
-  data.forgetBefore(stampAt(2_000_000))
+  data.collectTombstonesBefore(timestampAt(2_000_000))
   assert.equal(lookedAt, 1)
   assert.equal(key('lock'), undefined)
 })

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { emptyPlace, mergePlaces, write } from './place.ts'
-import { type ScorePlace, scoreOf } from './score.ts'
+import { emptyRegister, mergeRegisters, write } from './register.ts'
+import { type ScoreRegister, scoreOf } from './score.ts'
 
 test('of two scores that were set without knowledge of each other, the later one wins', () => {
-  const earlier: ScorePlace = write(emptyPlace, { actor: 2, stamp: 1 }, 20)
-  const later: ScorePlace = write(emptyPlace, { actor: 1, stamp: 2 }, 10)
-  assert.deepEqual([scoreOf(mergePlaces(earlier, later)), scoreOf(mergePlaces(later, earlier))], [10, 10])
+  const earlier: ScoreRegister = write(emptyRegister, { actor: 2, timestamp: 1 }, 20)
+  const later: ScoreRegister = write(emptyRegister, { actor: 1, timestamp: 2 }, 10)
+  assert.deepEqual(
+    [scoreOf(mergeRegisters(earlier, later)), scoreOf(mergeRegisters(later, earlier))],
+    [10, 10],
+  )
 })

@@ -64,7 +64,7 @@ export class StreamGroups {
 
   /** `text` is undefined if the place has no value. */
   set(field: string, text: string | undefined): void {
-    if (field.startsWith('G')) this.#change(field.slice(1), (group) => setText(group, text))
+    if (field.startsWith('G')) this.#change(field.slice(1), (group) => setString(group, text))
     const [start, length] = consumerStart.exec(field) ?? []
     if (start !== undefined) {
       const end = start.length + Number(length)
@@ -87,7 +87,7 @@ export class StreamGroups {
   }
 }
 
-function setText(group: OwnGroup, text: string | undefined): void {
+function setString(group: OwnGroup, text: string | undefined): void {
   group.text = text
 }
 

@@ -1,8 +1,8 @@
 import { type ByteReader, type ByteWriter, latin1FromBytes, QuorateError } from '../../base/util/index.ts'
 import { type DottedValue, LoneValue, placeOf, type Seen } from '../clocks/index.ts'
-import { type Amount, LoneSum, type Sum, withSums } from './place.ts'
-import type { Update } from './shared-data.ts'
-import type { PartName } from './shared-key.ts'
+import type { PartName } from './crdt-key.ts'
+import type { Update } from './crdt-map.ts'
+import { type Amount, LoneSum, type Sum, withSums } from './register.ts'
 
 /** The number of a part in the format is its place here plus one. */
 const parts: readonly PartName[] = ['text', 'set', 'hash', 'sortedSet', 'expiry', 'list', 'stream']
@@ -31,32 +31,32 @@ const contentOf: Record<PartName, Content> = {
  * - sum: `varint actor | varint since | varint stamp | amount total | varint replacedThrough | amount replaced`. An amount is
  *   `sized` decimal digits for text and fields, and `f64` for scores.
  */
-export function writeUpdate(writer: ByteWriter, { key, part, field, place }: Update): void {
+export function writeUpdate(writer: ByteWriter, { key, part, field, register }: Update): void {
   writer.u8(parts.indexOf(part) + 1)
   writer.sizedLatin1(key)
   writer.sizedLatin1(field)
-  if (place instanceof LoneValue || place instanceof LoneSum) {
-    writeLonePlace(writer, place)
+  if (register instanceof LoneValue || register instanceof LoneSum) {
+    writeLoneRegister(writer, register)
     return
   }
-  const { seen, values, sums = [] } = place
+  const { seen, values, sums = [] } = register
   writer.varint(seen.length)
   for (const { actor, through } of seen) {
     writer.varint(actor)
     writer.varint(through)
   }
   writer.varint(values.length)
-  for (const { actor, stamp, value } of values) {
+  for (const { actor, timestamp, value } of values) {
     const index = seen.findIndex((one) => one.actor === actor)
     writer.varint(index)
-    writer.varint((seen[index] as Seen).through - stamp)
+    writer.varint((seen[index] as Seen).through - timestamp)
     writeContent(writer, value)
   }
   writer.varint(sums.length)
-  for (const { actor, since, stamp, total, replacedThrough, replaced } of sums) {
+  for (const { actor, since, timestamp, total, replacedThrough, replaced } of sums) {
     writer.varint(actor)
     writer.varint(since)
-    writer.varint(stamp)
+    writer.varint(timestamp)
     writeContent(writer, typeof total === 'bigint' ? `${total}` : total)
     writer.varint(replacedThrough)
     writeContent(writer, typeof replaced === 'bigint' ? `${replaced}` : replaced)
@@ -64,25 +64,25 @@ export function writeUpdate(writer: ByteWriter, { key, part, field, place }: Upd
 }
 
 /** The same bytes, without making the lists. */
-function writeLonePlace(writer: ByteWriter, place: LoneValue<unknown> | LoneSum<Amount>): void {
-  const { actor, stamp } = place
+function writeLoneRegister(writer: ByteWriter, register: LoneValue<unknown> | LoneSum<Amount>): void {
+  const { actor, timestamp } = register
   writer.varint(1)
   writer.varint(actor)
-  writer.varint(stamp)
-  if (place instanceof LoneValue) {
+  writer.varint(timestamp)
+  if (register instanceof LoneValue) {
     writer.varint(1)
     writer.varint(0)
     writer.varint(0)
-    writeContent(writer, place.value)
+    writeContent(writer, register.value)
     writer.varint(0)
     return
   }
-  const { since, total } = place
+  const { since, total } = register
   writer.varint(0)
   writer.varint(1)
   writer.varint(actor)
   writer.varint(since)
-  writer.varint(stamp)
+  writer.varint(timestamp)
   writeContent(writer, typeof total === 'bigint' ? `${total}` : total)
   writer.varint(0)
   writeContent(writer, typeof total === 'bigint' ? '0' : 0)
@@ -111,22 +111,22 @@ export function readUpdate(reader: ByteReader): Update {
   const values: DottedValue<unknown>[] = []
   for (let left = reader.varint(); left > 0; left--) {
     const one = seen[reader.varint()]
-    const stamp = (one?.through ?? -1) - reader.varint()
-    if (one === undefined || stamp < 0) {
+    const timestamp = (one?.through ?? -1) - reader.varint()
+    if (one === undefined || timestamp < 0) {
       throw new QuorateError('frame-malformed', 'an update has a value that it has not seen')
     }
     const last = values.at(-1)
-    if (last !== undefined && (stamp - last.stamp || one.actor - last.actor) <= 0) {
+    if (last !== undefined && (timestamp - last.timestamp || one.actor - last.actor) <= 0) {
       throw new QuorateError('frame-malformed', 'the values of an update are not in order')
     }
-    values.push({ actor: one.actor, stamp, value: readContent(reader, contentOf[part]) })
+    values.push({ actor: one.actor, timestamp, value: readContent(reader, contentOf[part]) })
   }
-  const place = placeOf(seen, values)
+  const register = placeOf(seen, values)
   const sums = readSums(reader, contentOf[part])
   if (sums.length > 0 && part === 'expiry') {
     throw new QuorateError('frame-malformed', 'an update adds to the end of a key')
   }
-  return { key, part, field, place: sums.length === 0 ? place : withSums(place, sums) } as Update
+  return { key, part, field, register: sums.length === 0 ? register : withSums(register, sums) } as Update
 }
 
 function readSums(reader: ByteReader, content: Content): Sum[] {
@@ -135,15 +135,15 @@ function readSums(reader: ByteReader, content: Content): Sum[] {
     const sum = {
       actor: reader.varint(),
       since: reader.varint(),
-      stamp: reader.varint(),
+      timestamp: reader.varint(),
       total: readAmount(reader, content),
       replacedThrough: reader.varint(),
       replaced: readAmount(reader, content),
     }
-    if (sum.actor <= (sums.at(-1)?.actor ?? -1) || sum.stamp < sum.since) {
+    if (sum.actor <= (sums.at(-1)?.actor ?? -1) || sum.timestamp < sum.since) {
       throw new QuorateError('frame-malformed', 'the sums of an update are not in order')
     }
-    if (sum.replacedThrough > sum.stamp) {
+    if (sum.replacedThrough > sum.timestamp) {
       throw new QuorateError('frame-malformed', 'an update replaces additions that it does not have')
     }
     sums.push(sum)

@@ -1,5 +1,5 @@
+import { type Arguments, type Library, makeFunction, makeLibrary } from './arguments.ts'
 import { makeCoroutineLibrary } from './coroutine-library.ts'
-import { type Given, type Library, makeFunction, makeLibrary } from './given.ts'
 import { asNumber, isList, type Machine, unpackedMax } from './machine.ts'
 import { costs } from './meter.ts'
 import { errorAt } from './sites.ts'
@@ -25,7 +25,7 @@ export function compile(machine: Machine, source: string, chunk: string): LuaFun
 
 /** The functions without a library, such as `pairs`. They become global names. */
 export function makeBaseLibrary(machine: Machine): Table {
-  const next = (given: Given): Result => {
+  const next = (given: Arguments): Result => {
     const found = given.table(1).after(given.value(2), machine.meter)
     if (found === undefined) throw new LuaError("invalid key to 'next'", machine.place)
     return found === none ? undefined : found

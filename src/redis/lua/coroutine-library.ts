@@ -1,5 +1,5 @@
+import { type Arguments, makeFunction, makeLibrary } from './arguments.ts'
 import { CallStack } from './call-stack.ts'
-import { type Given, makeFunction, makeLibrary } from './given.ts'
 import type { Machine } from './machine.ts'
 import { costs } from './meter.ts'
 import { type Body, LuaError, type Table, Userdata, type Value } from './values.ts'
@@ -19,7 +19,7 @@ export function makeCoroutineLibrary(machine: Machine): Table {
   const coroutines = new WeakMap<Userdata, Coroutine>()
   let running: Userdata | undefined
 
-  const create = (given: Given): Userdata => {
+  const create = (given: Arguments): Userdata => {
     const callee = given.value(1)
     if (typeof callee !== 'function') throw given.wrong(1, 'Lua function expected')
     machine.meter.spend(costs.error)
@@ -29,7 +29,7 @@ export function makeCoroutineLibrary(machine: Machine): Table {
     return thread
   }
 
-  const threadOf = (given: Given): Userdata => {
+  const threadOf = (given: Arguments): Userdata => {
     const thread = given.value(1)
     if (thread instanceof Userdata && coroutines.has(thread)) return thread
     throw given.wrong(1, 'coroutine expected')

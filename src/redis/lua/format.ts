@@ -1,5 +1,5 @@
-import { replaceEach } from './bounded-texts.ts'
-import type { Given } from './given.ts'
+import type { Arguments } from './arguments.ts'
+import { replaceEach } from './bounded-strings.ts'
 import { costs } from './meter.ts'
 import { formatExponent, formatFixed, formatGeneral } from './numbers.ts'
 import type { Result } from './values.ts'
@@ -15,7 +15,7 @@ const escaped: Readonly<Record<string, string>> = {
 }
 
 /** `string.format`, with the rules of `printf`. */
-export function formatText(given: Given): Result {
+export function formatText(given: Arguments): Result {
   let next = 1
   const { machine } = given
   return replaceEach(
@@ -51,7 +51,7 @@ function padZeros(text: string, width: number): string {
 
 /** Without the width. Returns undefined for an unknown letter. */
 function formatOne(
-  given: Given,
+  given: Arguments,
   at: number,
   letter: string,
   flags: string,

@@ -26,16 +26,17 @@
  *
  * Source: the reference manual of Lua 5.1.
  */
+
+export { type Arguments, type Library, makeLibrary } from './arguments.ts'
 export { compile, makeBaseLibrary } from './base-library.ts'
-export { joinTexts, replaceEach } from './bounded-texts.ts'
+export { joinStrings, replaceEach } from './bounded-strings.ts'
 export { toInteger } from './format.ts'
-export { type Given, type Library, makeLibrary } from './given.ts'
 export { Machine } from './machine.ts'
 export { makeMathLibrary, type RandomNumbers } from './math-library.ts'
 export { costs, LimitError, type Meter } from './meter.ts'
 export { formatGeneral, formatNumber, parseNumber } from './numbers.ts'
+export { makeStringLibrary } from './string-library.ts'
 export { makeTableLibrary } from './table-library.ts'
-export { makeTextLibrary } from './text-library.ts'
 export {
   LuaError,
   type LuaFunction,

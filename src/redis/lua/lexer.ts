@@ -1,4 +1,4 @@
-import { indexOfText } from './bounded-texts.ts'
+import { indexOfText } from './bounded-strings.ts'
 import { costs, type Meter } from './meter.ts'
 import { parseNumber } from './numbers.ts'
 import { LuaError } from './values.ts'

@@ -6,8 +6,8 @@ import {
   LuaError,
   Machine,
   makeBaseLibrary,
+  makeStringLibrary,
   makeTableLibrary,
-  makeTextLibrary,
 } from './index.ts'
 
 /** The values that a script returns, or the text of its error. */
@@ -17,9 +17,9 @@ function run(source: string, stepsMax = 2_000_000): unknown {
     steps += more
     if (steps > stepsMax) throw new LimitError('too long')
   }
-  const machine = new Machine({ textSizeMax: 1_000_000, check })
+  const machine = new Machine({ stringSizeMax: 1_000_000, check })
   for (const [name, value] of makeBaseLibrary(machine).map ?? []) machine.globals.set(name, value)
-  machine.globals.set('string', makeTextLibrary(machine))
+  machine.globals.set('string', makeStringLibrary(machine))
   machine.globals.set('table', makeTableLibrary(machine))
   try {
     return machine.all(machine.run(compile(machine, source, 'script')))

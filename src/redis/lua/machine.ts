@@ -18,7 +18,7 @@ import {
 
 export interface Limits {
   /** The longest text that a script can make, in bytes. */
-  readonly textSizeMax: number
+  readonly stringSizeMax: number
   readonly check: Check
 }
 
@@ -55,14 +55,14 @@ export class Machine {
   stack: CallStack = new CallStack()
   /** The script that runs has resumable functions, so what it loads must have them, too. */
   usesCoroutines = false
-  readonly #textSizeMax: number
+  readonly #stringSizeMax: number
   #tailCall: TailCall | undefined
   /** What `tostring` shows. Real addresses would tell a client about the process. */
   #addresses: Map<Value, number> | undefined
   #longKeyBytes = 0
 
-  constructor({ textSizeMax, check }: Limits) {
-    this.#textSizeMax = textSizeMax
+  constructor({ stringSizeMax, check }: Limits) {
+    this.#stringSizeMax = stringSizeMax
     this.meter = new Meter(check)
   }
 
@@ -365,7 +365,7 @@ export class Machine {
 
   /** Call it before making a text of this size. `added` is what has to be copied for it. */
   checkSize(size: number, added: number = size, site?: string): void {
-    if (!(size <= this.#textSizeMax)) throw errorAt(site ?? this.stack.siteAt(1), 'string length overflow')
+    if (!(size <= this.#stringSizeMax)) throw errorAt(site ?? this.stack.siteAt(1), 'string length overflow')
     this.meter.expect(size)
     if (added > 0) this.meter.copy(added)
   }

@@ -1,4 +1,4 @@
-import { type Given, makeLibrary } from './given.ts'
+import { type Arguments, makeLibrary } from './arguments.ts'
 import type { Machine } from './machine.ts'
 import { costs } from './meter.ts'
 import { power } from './numbers.ts'
@@ -32,8 +32,8 @@ export interface RandomNumbers {
 
 /** The library `math`. */
 export function makeMathLibrary(machine: Machine, random: RandomNumbers): Table {
-  const functions = simple.map((name) => [name, (given: Given) => Math[name](given.number(1))] as const)
-  const remainder = (given: Given): number => given.number(1) % given.number(2)
+  const functions = simple.map((name) => [name, (given: Arguments) => Math[name](given.number(1))] as const)
+  const remainder = (given: Arguments): number => given.number(1) % given.number(2)
   return makeLibrary(machine, {
     ...Object.fromEntries(functions),
     pi: Math.PI,
@@ -74,7 +74,7 @@ export function makeMathLibrary(machine: Machine, random: RandomNumbers): Table 
 }
 
 /** Unlike in `Math.max`, a NaN wins only in the first place. */
-function extreme(given: Given, isBetter: (number: number, best: number) => boolean): number {
+function extreme(given: Arguments, isBetter: (number: number, best: number) => boolean): number {
   let best = given.number(1)
   for (let at = 2; at <= given.values.length; at++) {
     const number = given.number(at)

@@ -1,4 +1,4 @@
-import type { Given } from './given.ts'
+import type { Arguments } from './arguments.ts'
 import { costs } from './meter.ts'
 import { none, type Result, type Value } from './values.ts'
 
@@ -11,7 +11,7 @@ type IsBefore = (a: Value, b: Value) => boolean
  * `table.sort`: a quicksort with the median of three. It picks the pivots that Lua picks, because scripts see the order in which
  * equal values end up.
  */
-export function sort(given: Given): Result {
+export function sort(given: Arguments): Result {
   const { machine } = given
   const table = given.table(1)
   const order = given.has(2) ? given.function(2) : undefined

@@ -1,5 +1,5 @@
-import { joinTexts } from './bounded-texts.ts'
-import { type Given, makeLibrary } from './given.ts'
+import { type Arguments, makeLibrary } from './arguments.ts'
+import { joinStrings } from './bounded-strings.ts'
 import type { Machine } from './machine.ts'
 import { costs } from './meter.ts'
 import { sort } from './sort.ts'
@@ -33,7 +33,7 @@ export function makeTableLibrary(machine: Machine): Table {
   })
 }
 
-function concat(given: Given): Result {
+function concat(given: Arguments): Result {
   const { machine } = given
   const table = given.table(1)
   const separator = given.has(2) ? given.text(2) : ''
@@ -47,10 +47,10 @@ function concat(given: Given): Result {
     parts.push(text)
     machine.meter.spend(costs.item)
   }
-  return joinTexts(machine, parts, separator)
+  return joinStrings(machine, parts, separator)
 }
 
-function insert(given: Given): Result {
+function insert(given: Arguments): Result {
   const { machine } = given
   const table = given.table(1)
   const { list } = table
@@ -73,7 +73,7 @@ function insert(given: Given): Result {
   return none
 }
 
-function remove(given: Given): Result {
+function remove(given: Arguments): Result {
   const { machine } = given
   const table = given.table(1)
   const { list } = table
@@ -91,7 +91,7 @@ function remove(given: Given): Result {
 }
 
 /** Calls a function for each entry until it returns something. */
-function each(given: Given, next: () => readonly Value[]): Result {
+function each(given: Arguments, next: () => readonly Value[]): Result {
   const [{ machine }, callee] = [given, given.function(2)]
   for (let entry = next(); entry[0] !== undefined; entry = next()) {
     const result = machine.first(machine.call(callee, '', entry))

@@ -1,14 +1,14 @@
-import { type Given, type Machine, makeLibrary, type Table } from '../lua/index.ts'
+import { type Arguments, type Machine, makeLibrary, type Table } from '../lua/index.ts'
 
 /** The library `bit`: numbers are taken as 32 bits, and results have a sign. */
 export function makeBitLibrary(machine: Machine): Table {
-  const bits = (given: Given, at: number): number => toBits(given.number(at))
-  const combine = (operation: (a: number, b: number) => number) => (given: Given) => {
+  const bits = (given: Arguments, at: number): number => toBits(given.number(at))
+  const combine = (operation: (a: number, b: number) => number) => (given: Arguments) => {
     let result = bits(given, 1)
     for (let at = 2; at <= given.values.length; at++) result = operation(result, bits(given, at))
     return result
   }
-  const shift = (operation: (number: number, count: number) => number) => (given: Given) =>
+  const shift = (operation: (number: number, count: number) => number) => (given: Arguments) =>
     operation(bits(given, 1), bits(given, 2) & 31) | 0
   return makeLibrary(machine, {
     tobit: (given) => bits(given, 1),

@@ -2,8 +2,8 @@ import {
   type Machine,
   makeBaseLibrary,
   makeMathLibrary,
+  makeStringLibrary,
   makeTableLibrary,
-  makeTextLibrary,
   Table,
   type Value,
 } from '../lua/index.ts'
@@ -28,7 +28,7 @@ export function installGlobals(machine: Machine, { run, jsonSettings, log }: Hos
   machine.showCaught = (error) => errorText(error) ?? error
   for (const [name, value] of makeBaseLibrary(machine).map ?? []) globals.set(name, value)
   const names = {
-    string: makeTextLibrary(machine),
+    string: makeStringLibrary(machine),
     table: makeTableLibrary(machine),
     math: makeMathLibrary(machine, { next: () => run().random(), seed: (seed) => run().seed(seed) }),
     bit: makeBitLibrary(machine),

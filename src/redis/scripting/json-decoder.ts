@@ -140,10 +140,10 @@ class Decoder {
       this.#position++
       return sign
     }
-    const word = this.#match(literal)
-    if (word === '') return this.#number(character)
-    this.#scalar = word === 'null' ? this.#options.missing : word === 'true'
-    return word === 'null' ? 'T_NULL' : 'T_BOOLEAN'
+    const arg = this.#match(literal)
+    if (arg === '') return this.#number(character)
+    this.#scalar = arg === 'null' ? this.#options.missing : arg === 'true'
+    return arg === 'null' ? 'T_NULL' : 'T_BOOLEAN'
   }
 
   #number(character: string): string {

@@ -1,9 +1,9 @@
 import {
+  type Arguments,
   costs,
   formatGeneral,
   formatNumber,
-  type Given,
-  joinTexts,
+  joinStrings,
   type Machine,
   makeLibrary,
   replaceEach,
@@ -69,7 +69,7 @@ export function defaultJsonSettings(): JsonSettings {
 export function makeJsonLibrary(machine: Machine, settings: () => JsonSettings): Table {
   /** Each sets a setting if its value is given, and returns it. */
   const integer = (
-    given: Given,
+    given: Arguments,
     at: number,
     name: SettingOf<number>,
     [min, max]: readonly [number, number],
@@ -79,7 +79,7 @@ export function makeJsonLibrary(machine: Machine, settings: () => JsonSettings):
     settings()[name] = value
     return value
   }
-  const flag = (given: Given, name: SettingOf<boolean>): boolean => {
+  const flag = (given: Arguments, name: SettingOf<boolean>): boolean => {
     if (given.has(1)) settings()[name] = isOn(given)
     return settings()[name]
   }
@@ -124,7 +124,7 @@ export function makeJsonLibrary(machine: Machine, settings: () => JsonSettings):
   })
 }
 
-function isOn(given: Given): boolean {
+function isOn(given: Arguments): boolean {
   const value = given.value(1)
   if (typeof value === 'boolean') return value
   if (value !== 'on' && value !== 'off') throw given.wrong(1, `invalid option '${given.text(1)}'`)
@@ -154,7 +154,7 @@ class Encoder {
     if (size > 0) {
       const items: string[] = []
       for (let at = 1; at <= size; at++) items.push(this.encode(value.get(at), level + 1))
-      return `[${joinTexts(this.#machine, items, ',')}]`
+      return `[${joinStrings(this.#machine, items, ',')}]`
     }
     const fields: string[] = []
     const next = value.entries(this.#machine.meter)
@@ -164,7 +164,7 @@ class Encoder {
       const name = typeof key === 'string' ? this.#quote(key) : `"${this.#number(key)}"`
       fields.push(`${name}:${this.encode(item, level + 1)}`)
     }
-    return `{${joinTexts(this.#machine, fields, ',')}}`
+    return `{${joinStrings(this.#machine, fields, ',')}}`
   }
 
   /** The largest key if all are numbers of a list. 0 for an object. */

@@ -1,7 +1,7 @@
 import {
+  type Arguments,
   costs,
-  type Given,
-  joinTexts,
+  joinStrings,
   type Machine,
   makeLibrary,
   type Result,
@@ -16,7 +16,7 @@ const unpackLevelMax = 200
 /** The library `cmsgpack`. Source: the specification of MessagePack. */
 export function makeMessagePackLibrary(machine: Machine): Table {
   /** Without a limit and an offset, it returns all values and no position. */
-  const limited = (given: Given, limit: number, first: number): Result => {
+  const limited = (given: Arguments, limit: number, first: number): Result => {
     const text = given.text(1)
     if (first < 0 || limit < 0)
       throw machine.error(`Invalid request to unpack with offset of ${first} and limit of ${text.length}.`)
@@ -32,7 +32,7 @@ export function makeMessagePackLibrary(machine: Machine): Table {
     pack: (given) => {
       if (given.values.length === 0) throw given.wrong(0, 'MessagePack pack needs input.')
       const texts = given.values.map((value) => pack(machine, value, 0))
-      return joinTexts(machine, texts, '')
+      return joinStrings(machine, texts, '')
     },
     unpack: (given) => limited(given, 0, 0),
     unpack_one: (given) => limited(given, 1, given.integer(2, 0)),
@@ -65,7 +65,7 @@ function pack(machine: Machine, value: Value, level: number): string {
   machine.meter.spend(list.length)
   if ((map?.size ?? 0) === 0 && list.length > 0 && !list.includes(undefined)) {
     const items = list.map((item) => pack(machine, item, level + 1))
-    return head(list.length, 0x90, 16, [undefined, 0xdc, 0xdd]) + joinTexts(machine, items, '')
+    return head(list.length, 0x90, 16, [undefined, 0xdc, 0xdd]) + joinStrings(machine, items, '')
   }
   const texts: string[] = []
   const next = value.entries(machine.meter)
@@ -74,7 +74,7 @@ function pack(machine: Machine, value: Value, level: number): string {
   }
   // An empty table is a list.
   if (texts.length === 0) return '\x90'
-  return head(texts.length / 2, 0x80, 16, [undefined, 0xde, 0xdf]) + joinTexts(machine, texts, '')
+  return head(texts.length / 2, 0x80, 16, [undefined, 0xde, 0xdf]) + joinStrings(machine, texts, '')
 }
 
 /** The type and size of a text, list or map: small sizes are part of the type. */

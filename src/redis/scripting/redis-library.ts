@@ -1,8 +1,8 @@
 import {
+  type Arguments,
   costs,
   formatGeneral,
-  type Given,
-  joinTexts,
+  joinStrings,
   LuaError,
   type Machine,
   makeLibrary,
@@ -25,10 +25,10 @@ export function makeRedisLibrary(
   log: (level: number, text: string) => void,
 ): Table {
   const fail = (text: string): LuaError => new LuaError(errorTable(`ERR ${text}`), machine.place)
-  const call = (given: Given): Value => {
-    const words = wordsOf(given)
-    if (typeof words === 'string') return errorTable(`ERR ${words}`)
-    const reply = run().call(words)
+  const call = (given: Arguments): Value => {
+    const args = wordsOf(given)
+    if (typeof args === 'string') return errorTable(`ERR ${args}`)
+    const reply = run().call(args)
     // No count is exact for every command, so the limit has a look after each.
     machine.meter.checkNow()
     return valueFromReply(machine, reply, run().version)
@@ -71,8 +71,8 @@ export function makeRedisLibrary(
       const level = integerOf(given.value(1))
       if (level === undefined) throw fail('First argument must be a number (log level).')
       if (level < 0 || level > 3) throw fail('Invalid debug level.')
-      const words = given.values.slice(1).flatMap((value) => machine.textOf(value) ?? [])
-      log(level, joinTexts(machine, words, ' '))
+      const args = given.values.slice(1).flatMap((value) => machine.textOf(value) ?? [])
+      log(level, joinStrings(machine, args, ' '))
       return []
     },
     setresp: (given) => {
@@ -91,10 +91,10 @@ export function makeRedisLibrary(
       return []
     },
     acl_check_cmd: (given) => {
-      const words = wordsOf(given)
-      if (typeof words === 'string') throw fail(words)
-      for (const word of words) machine.meter.spend(4 * costs.conversion + word.length)
-      const isAllowed = run().caller.mayCall(words)
+      const args = wordsOf(given)
+      if (typeof args === 'string') throw fail(args)
+      for (const arg of args) machine.meter.spend(4 * costs.conversion + arg.length)
+      const isAllowed = run().caller.mayCall(args)
       if (isAllowed === undefined) throw fail('Invalid command passed to redis.acl_check_cmd()')
       return isAllowed
     },
@@ -104,20 +104,20 @@ export function makeRedisLibrary(
 }
 
 /** The request that a script has given, or what is wrong with it. */
-function wordsOf({ values, machine }: Given): readonly string[] | string {
+function wordsOf({ values, machine }: Arguments): readonly string[] | string {
   if (values.length === 0) return 'Please specify at least one argument for this redis lib call'
-  const words: string[] = []
+  const args: string[] = []
   for (const value of values) {
-    if (typeof value === 'string') words.push(value)
+    if (typeof value === 'string') args.push(value)
     else if (typeof value !== 'number') return 'Lua redis lib command arguments must be strings or integers'
-    else if (Number.isSafeInteger(value) && !Object.is(value, -0)) words.push(`${value}`)
+    else if (Number.isSafeInteger(value) && !Object.is(value, -0)) args.push(`${value}`)
     else {
       machine.meter.spend(6 * costs.conversion)
       // With 17 digits, no two numbers look the same.
-      words.push(formatGeneral(value, 17, false))
+      args.push(formatGeneral(value, 17, false))
     }
   }
-  return words
+  return args
 }
 
 function integerOf(value: Value): number | undefined {

@@ -90,7 +90,7 @@ function stepsOf(prepare: string, work: string): number {
   const check = (more: number): void => {
     steps += more
   }
-  const machine = startMachine({ textSizeMax: 2 ** 25, check })
+  const machine = startMachine({ stringSizeMax: 2 ** 25, check })
   const prepared = machine.run(
     compile(machine, `local x = ${prepare} return function() ${work} end`, 'script'),
   )

@@ -11,11 +11,11 @@ export interface Caller {
   /** No other member waits for this one. */
   readonly isAlone: boolean
   /** Runs a command with the permissions that the client has now. */
-  call(words: readonly string[]): Reply | Steps<Reply>
+  call(args: readonly string[]): Reply | Steps<Reply>
   /** Whether those permissions allow a command. Undefined if there is no such command. */
-  mayCall(words: readonly string[]): boolean | undefined
+  mayCall(args: readonly string[]): boolean | undefined
   /** The error for a request that can add data, if the node is short of memory or disk space. */
-  shortageFor(words: readonly string[]): Reply | undefined
+  shortageFor(args: readonly string[]): Reply | undefined
   /** If `run` throws, none of its commands has any effect. */
   atOnce<Result>(run: () => Result): Result
 }
@@ -55,12 +55,12 @@ export class ScriptRun {
   }
 
   /** Runs a command and counts its work. */
-  call(words: readonly string[]): Reply {
+  call(args: readonly string[]): Reply {
     const { caller, meter, limit, isReadOnly, ignoresShortage } = this.#options
-    const isWrite = isWriteRequest(words)
-    if (isReadOnly && (isWrite || /^publish$/i.test(words[0] ?? ''))) return writeRefused
+    const isWrite = isWriteRequest(args)
+    if (isReadOnly && (isWrite || /^publish$/i.test(args[0] ?? ''))) return writeRefused
     // As in Redis: a script that has begun to write is not stopped halfway.
-    const shortage = isWrite && !this.#hasWritten && !ignoresShortage ? caller.shortageFor(words) : undefined
+    const shortage = isWrite && !this.#hasWritten && !ignoresShortage ? caller.shortageFor(args) : undefined
     if (shortage !== undefined) return shortage
     this.#hasWritten ||= isWrite
     const spend = (steps: number): void => {
@@ -68,13 +68,13 @@ export class ScriptRun {
       meter.spend(steps)
     }
     let bytes = 0
-    for (const word of words) bytes += word.length
+    for (const arg of args) bytes += arg.length
     spend(
       commandSteps +
-        words.length * (isWrite ? writtenWordSteps : wordSteps) +
+        args.length * (isWrite ? writtenWordSteps : wordSteps) +
         Math.ceil(bytes * costs.copiedByte),
     )
-    const reply = caller.call(words)
+    const reply = caller.call(args)
     if (!isSteps(reply)) return reply
     let result: Reply = null
     const steps = function* (): Steps<void> {

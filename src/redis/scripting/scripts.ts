@@ -27,7 +27,7 @@ export interface ScriptsOptions extends Pick<Gauges, 'monotonicMs' | 'freeBytes'
 
 type Refusal = { readonly error: string }
 
-const textSizeMax = 32 * 1024 * 1024
+const stringSizeMax = 32 * 1024 * 1024
 /** The memory of one script and that of the cache, on a large node. */
 const scriptBytesUsual = 2 * 1024 * 1024 * 1024
 const cacheBytesUsual = 320 * 1024 * 1024
@@ -57,17 +57,17 @@ export class Scripts {
     this.#cache = new ScriptCache({ countMax: 10_000, bytesMax: () => share(cacheBytesUsual) })
   }
 
-  /** EVAL and EVAL_RO: `words` are the source, the number of keys, the keys, and other values. */
-  evaluate(words: readonly string[], isReadOnly: boolean, caller: Caller): Reply {
+  /** EVAL and EVAL_RO: `args` are the source, the number of keys, the keys, and other values. */
+  evaluate(args: readonly string[], isReadOnly: boolean, caller: Caller): Reply {
     return this.#limited(caller.isAlone, () =>
-      this.#start(() => this.#load(words[0] ?? ''), words, isReadOnly, caller),
+      this.#start(() => this.#load(args[0] ?? ''), args, isReadOnly, caller),
     )
   }
 
   /** EVALSHA and EVALSHA_RO: as `evaluate`, with the hash of the source. */
-  evaluateSha(words: readonly string[], isReadOnly: boolean, caller: Caller): Reply {
+  evaluateSha(args: readonly string[], isReadOnly: boolean, caller: Caller): Reply {
     return this.#limited(caller.isAlone, () =>
-      this.#start(() => this.#cache.useSha(words[0] ?? ''), words, isReadOnly, caller),
+      this.#start(() => this.#cache.useSha(args[0] ?? ''), args, isReadOnly, caller),
     )
   }
 
@@ -138,14 +138,14 @@ export class Scripts {
 
   #start(
     find: () => Script | Refusal | undefined,
-    words: readonly string[],
+    args: readonly string[],
     isReadOnly: boolean,
     caller: Caller,
   ): Reply {
-    const count = words[1] ?? ''
+    const count = args[1] ?? ''
     const keysEnd = 2 + Number(count)
     if (!/^-?[0-9]{1,15}$/.test(count)) return { error: 'ERR value is not an integer or out of range' }
-    if (keysEnd > words.length) return { error: "ERR Number of keys can't be greater than number of args" }
+    if (keysEnd > args.length) return { error: "ERR Number of keys can't be greater than number of args" }
     if (keysEnd < 2) return { error: "ERR Number of keys can't be negative" }
     const script = find()
     if (script === undefined) return { error: 'NOSCRIPT No matching script. Please use EVAL.' }
@@ -156,9 +156,9 @@ export class Scripts {
       if (shortage !== undefined) return shortage
     }
     const { globals, meter } = this.#open()
-    globals.set('KEYS', new Table(words.slice(2, keysEnd)))
-    globals.set('ARGV', new Table(words.slice(keysEnd)))
-    for (const word of words) meter.expect(word.length)
+    globals.set('KEYS', new Table(args.slice(2, keysEnd)))
+    globals.set('ARGV', new Table(args.slice(keysEnd)))
+    for (const arg of args) meter.expect(arg.length)
     const run = new ScriptRun({
       caller,
       meter,
@@ -203,7 +203,7 @@ export class Scripts {
 
   #open(): Machine {
     if (this.#machine !== undefined) return this.#machine
-    const machine = new Machine({ textSizeMax, check: (steps, ahead) => this.#limit?.check(steps, ahead) })
+    const machine = new Machine({ stringSizeMax, check: (steps, ahead) => this.#limit?.check(steps, ahead) })
     const run = (): ScriptRun => present(this.#run, 'a script runs')
     const jsonSettings = (): JsonSettings => {
       const { user } = run().caller

@@ -1,6 +1,6 @@
 import {
+  type Arguments,
   costs,
-  type Given,
   type Machine,
   makeLibrary,
   type Result,
@@ -53,7 +53,7 @@ export function makeStructLibrary(machine: Machine): Table {
 }
 
 /** `position` is asked for each item, because alignment depends on it. */
-function* itemsOf(given: Given, position: () => number): Iterable<Item> {
+function* itemsOf(given: Arguments, position: () => number): Iterable<Item> {
   const [{ machine }, format] = [given, given.text(1)]
   let isLittle = true
   let alignment = 1
@@ -81,7 +81,7 @@ function* itemsOf(given: Given, position: () => number): Iterable<Item> {
   }
 }
 
-function pack(machine: Machine, given: Given): Result {
+function pack(machine: Machine, given: Arguments): Result {
   let text = ''
   let next = 2
   for (const { letter, size, isLittle, padding } of itemsOf(given, () => text.length)) {
@@ -113,7 +113,7 @@ function bytesOf(letter: string, size: number, isLittle: boolean, number: number
   return String.fromCharCode(...(isLittle ? bytes.reverse() : bytes))
 }
 
-function unpack(machine: Machine, given: Given): Result {
+function unpack(machine: Machine, given: Arguments): Result {
   const text = given.text(2)
   let at = given.integer(3, 1) - 1
   if (at < 0) throw given.wrong(3, 'offset must be 1 or greater')

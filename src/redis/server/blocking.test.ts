@@ -50,7 +50,7 @@ test('what comes after the end of a client stays for others', async (t) => {
 test('nobody waits for what is refused', async (t) => {
   const error = 'ERR Lists can only be changed while the data has one member'
   const open = await serveRedis(t, {
-    change: (execute) => (words) => (/^LPOP$/.test(words[0] ?? '') ? { error } : execute(words)),
+    change: (execute) => (args) => (/^LPOP$/.test(args[0] ?? '') ? { error } : execute(args)),
   })
   const client = await open()
   assert.equal(await client.run('BLPOP jobs 0'), `-${error}`)

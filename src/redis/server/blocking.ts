@@ -1,7 +1,7 @@
 import type { Time } from '../../base/io/index.ts'
 import { type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type Answers, isReady, type ServedStore, startOn } from './contract.ts'
+import { isReady, type Replies, type ServedStore, startOn } from './contract.ts'
 import type { Login } from './login.ts'
 import type { Turns } from './turns.ts'
 import { type WaitingClient, WaitingClients } from './waiting-clients.ts'
@@ -57,7 +57,7 @@ export class Blocking {
   }
 
   /** Takes what is there, or waits. */
-  *take(wish: Wish, wisher: Wisher): Steps<Answers> {
+  *take(wish: Wish, wisher: Wisher): Steps<Replies> {
     if (wish.first !== undefined) {
       const found = yield* stepsOf(startOn(this.#store, wish.first))
       return isReady(found) && found.every(isNothing) ? this.#waitIfAllowed(wish, wisher) : found
@@ -72,7 +72,7 @@ export class Blocking {
     return isReady(tried) && tried.some(isError) ? tried : this.#waitIfAllowed(wish, wisher)
   }
 
-  #waitIfAllowed(wish: Wish, wisher: Wisher): Answers {
+  #waitIfAllowed(wish: Wish, wisher: Wisher): Replies {
     if (wisher.isExecuting || wisher.gone.aborted) return [wish.nothing]
     if (this.#clients.keyCount + wish.keys.length > waitedKeyCountMax) return [tooMany]
     return this.#wait(wish, wisher)
@@ -90,7 +90,7 @@ export class Blocking {
 
   #wait(wish: Wish, { gone, options }: Wisher): Promise<readonly Reply[]> {
     const { promise, resolve } = Promise.withResolvers<readonly Reply[]>()
-    const end = (answers: Answers): void => {
+    const end = (answers: Replies): void => {
       this.#clients.remove(client)
       timer?.cancel()
       gone.removeEventListener('abort', leave)
@@ -102,7 +102,7 @@ export class Blocking {
       hasLeft = true
       if (!isTaking) end([wish.nothing])
     }
-    const take = (key: string): Steps<Answers> => this.#taken(wish, key)
+    const take = (key: string): Steps<Replies> => this.#taken(wish, key)
     const client: WaitingClient = {
       ...wish,
       *serve(key) {
@@ -124,7 +124,7 @@ export class Blocking {
     return promise
   }
 
-  *#taken({ take, answer = (_, taken) => taken }: Wish, key: string): Steps<Answers> {
+  *#taken({ take, answer = (_, taken) => taken }: Wish, key: string): Steps<Replies> {
     const shown = (replies: readonly Reply[]): readonly Reply[] =>
       replies.map((reply) => (isError(reply) ? reply : answer(key, reply)))
     const taken = yield* stepsOf(startOn(this.#store, take(key)))

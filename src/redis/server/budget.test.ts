@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { openStore, time } from '../../../test/support/local-store.ts'
 import { serveRedis } from '../../../test/support/redis-lines.ts'
-import { openStore, time } from '../../../test/support/shared-store.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { type Shortage, unlimitedBudget } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
-import type { SharedStore } from '../../redis-leaderless/store/index.ts'
+import type { LocalStore } from '../../redis-leaderless/store/index.ts'
 
 const noMemory = "OOM command not allowed when used memory > 'maxmemory'."
 
@@ -30,7 +30,7 @@ test('near a limit of the node, commands that add data are refused, and all othe
 
 test('refused writes are enough to free the memory of expired keys', async (t) => {
   let [nowMs, isShort] = [1_000_000, false]
-  let store: SharedStore | undefined
+  let store: LocalStore | undefined
   const open = await serveRedis(t, {
     budget: {
       ...unlimitedBudget,

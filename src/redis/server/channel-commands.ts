@@ -14,7 +14,7 @@ export const channelCommands: readonly (readonly [string, ConnectionCommand])[] 
     'PUBLISH',
     { arity: 3, run: (session, [channel = '', text = '']) => inList(session.publish({ channel, text })) },
   ],
-  ['PUBSUB', { arity: -2, run: (session, words) => inList(describe(session, words)) }],
+  ['PUBSUB', { arity: -2, run: (session, args) => inList(describe(session, args)) }],
 ]
 
 function* subscribe(session: Session, names: readonly string[], isPattern: boolean): Steps<readonly Reply[]> {

@@ -16,9 +16,9 @@ export function isClientName(name: string): boolean {
 
 export function* client(
   session: Session,
-  [action = '', ...words]: readonly string[],
+  [action = '', ...args]: readonly string[],
 ): Steps<readonly Reply[]> {
-  const [first, second] = words
+  const [first, second] = args
   switch (action.toUpperCase()) {
     case 'ID':
       return [session.options.id]
@@ -38,10 +38,10 @@ export function* client(
       return [{ verbatim: describeClient(session) }]
     case 'LIST':
       if (!session.options.login.isAdministrator) return [notAllowed('client|list')]
-      return [yield* list(session, words)]
+      return [yield* list(session, args)]
     case 'KILL':
       if (!session.options.login.isAdministrator) return [notAllowed('client|kill')]
-      return [yield* kill(session, words)]
+      return [yield* kill(session, args)]
     case 'NO-EVICT':
     case 'NO-TOUCH':
       return [ok]
@@ -69,20 +69,20 @@ function* list({ options }: Session, [filter, ...values]: readonly string[]): St
 }
 
 /** With an address alone, the client must exist. With filters, the answer is the number of clients. */
-function* kill(session: Session, words: readonly string[]): Steps<Reply> {
+function* kill(session: Session, args: readonly string[]): Steps<Reply> {
   const { sessions } = session.options
-  const [first = ''] = words
-  if (words.length === 1) {
+  const [first = ''] = args
+  if (args.length === 1) {
     const found = [...sessions].find(({ options }) => options.remote === first)
     if (found === undefined) return { error: 'ERR No such client' }
     end(found, session)
     return ok
   }
-  if (words.length === 0 || words.length % 2 === 1) return syntaxError
+  if (args.length === 0 || args.length % 2 === 1) return syntaxError
   let found = [...sessions]
   let isSelfSpared = true
-  for (let i = 0; i < words.length; i += 2) {
-    const [filter = '', value = ''] = words.slice(i, i + 2)
+  for (let i = 0; i < args.length; i += 2) {
+    const [filter = '', value = ''] = args.slice(i, i + 2)
     yield
     if (/^id$/i.test(filter)) found = found.filter(({ options }) => `${options.id}` === value)
     else if (/^addr$/i.test(filter)) found = found.filter(({ options }) => options.remote === value)

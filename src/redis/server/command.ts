@@ -6,7 +6,7 @@ import type { Session } from './session.ts'
 export interface ConnectionCommand {
   /** As in src/redis/commands/command.ts. */
   readonly arity: number
-  run(session: Session, words: readonly string[]): Work
+  run(session: Session, args: readonly string[]): Work
 }
 
 export const ok: Reply = { status: 'OK' }

@@ -5,7 +5,7 @@ import { blockingCommands } from './blocking-commands.ts'
 import { channelCommands } from './channel-commands.ts'
 import { client, clientNameError, isClientName } from './client-command.ts'
 import { type ConnectionCommand, notAllowed, ok, syntaxError, unknownSubcommand } from './command.ts'
-import { type Answers, inList } from './contract.ts'
+import { inList, type Replies } from './contract.ts'
 import { information, memoryLimitOf, redisVersion } from './information.ts'
 import { scriptCommands } from './script-commands.ts'
 import type { Session } from './session.ts'
@@ -30,7 +30,7 @@ export const connectionCommands: ReadonlyMap<string, ConnectionCommand> = new Ma
   ['RESET', { arity: 1, run: (session) => inList(session.reset()) }],
   ['CLIENT', { arity: -2, run: client }],
   ['COMMAND', { arity: -1, run: command }],
-  ['CONFIG', { arity: -2, run: (session, words) => inList(configuration(session, words)) }],
+  ['CONFIG', { arity: -2, run: (session, args) => inList(configuration(session, args)) }],
   ['INFO', { arity: -1, run: information }],
   ['CLUSTER', { arity: -2, run: () => [{ error: 'ERR This instance has cluster support disabled' }] }],
   ['ROLE', { arity: 1, run: () => [['master', 0, []]] }],
@@ -56,7 +56,7 @@ export const connectionCommands: ReadonlyMap<string, ConnectionCommand> = new Ma
   ...streamWaits,
 ])
 
-function waitForCopies(session: Session, [count = '', timeoutMs = '']: readonly string[]): Answers {
+function waitForCopies(session: Session, [count = '', timeoutMs = '']: readonly string[]): Replies {
   const [wanted, limitMs] = [parseIndex(count), parseIndex(timeoutMs)]
   if (wanted === undefined) return [{ error: 'ERR value is not an integer or out of range' }]
   if (limitMs === undefined) return [{ error: 'ERR timeout is not an integer or out of range' }]
@@ -72,9 +72,9 @@ function ping(session: Session, [text]: readonly string[]): readonly Reply[] {
   return [text ?? { status: 'PONG' }]
 }
 
-function authenticate(session: Session, words: readonly string[]): Answers {
-  const [first = '', second] = words
-  if (words.length > 2) return [syntaxError]
+function authenticate(session: Session, args: readonly string[]): Replies {
+  const [first = '', second] = args
+  if (args.length > 2) return [syntaxError]
   const { login } = session.options
   const proved = second === undefined ? login.prove(undefined, first) : login.prove(first, second)
   return proved.then((refusal) => [refusal ?? ok])
@@ -85,7 +85,7 @@ function describeAccess({ options }: Session, [action = '']: readonly string[]):
   return [{ error: 'ERR Users and permissions are those of the cluster: see docs/operating/access.md' }]
 }
 
-function hello(session: Session, [version, ...options]: readonly string[]): Answers {
+function hello(session: Session, [version, ...options]: readonly string[]): Replies {
   const number = version === undefined ? session.version : parseIndex(version)
   if (number === undefined) return [{ error: 'ERR Protocol version is not an integer or out of range' }]
   if (number !== 2 && number !== 3) return [{ error: 'NOPROTO unsupported protocol version' }]
@@ -137,34 +137,34 @@ function quit(session: Session): readonly Reply[] {
 }
 
 /** Clients ask for `DOCS` to complete typed text, and do without them. */
-function* command(_: Session, [action = 'INFO', ...words]: readonly string[]): Steps<readonly Reply[]> {
+function* command(_: Session, [action = 'INFO', ...args]: readonly string[]): Steps<readonly Reply[]> {
   switch (action.toUpperCase()) {
     case 'DOCS':
       return [{ map: [] }]
     case 'COUNT':
       return [allNames().length]
     case 'LIST': {
-      const isFiltered = words.length === 3 && /^filterby pattern$/i.test(`${words[0]} ${words[1]}`)
-      const glob = words.length === 0 || isFiltered ? Glob.parse(words[2]?.toLowerCase() ?? '*') : syntaxError
+      const isFiltered = args.length === 3 && /^filterby pattern$/i.test(`${args[0]} ${args[1]}`)
+      const glob = args.length === 0 || isFiltered ? Glob.parse(args[2]?.toLowerCase() ?? '*') : syntaxError
       return ['error' in glob ? glob : allNames().filter((name) => glob.matches(name))]
     }
     case 'INFO':
-      return [yield* listOf(words.length === 0 ? allNames() : words, describeCommand)]
+      return [yield* listOf(args.length === 0 ? allNames() : args, describeCommand)]
   }
   return [unknownSubcommand('command', action)]
 }
 
 /** Name, arity, flags and positions of the keys. The lists that follow them in Redis 7 are empty. */
-function describeCommand(word: string): Reply {
-  const known = findCommand(word)
-  const arity = (known ?? connectionCommands.get(word.toUpperCase()))?.arity
+function describeCommand(arg: string): Reply {
+  const known = findCommand(arg)
+  const arity = (known ?? connectionCommands.get(arg.toUpperCase()))?.arity
   if (arity === undefined) return null
   const flags = known === undefined ? [] : [known.isWrite ? 'write' : 'readonly']
-  if (mayGrow([word])) flags.push('denyoom')
+  if (mayGrow([arg])) flags.push('denyoom')
   const [first, last, step] = known?.keys ?? [0, 0, 0]
-  const positions = /^s(union|inter|diff)store$/i.test(word) ? [1, last, step] : [first, last, step]
+  const positions = /^s(union|inter|diff)store$/i.test(arg) ? [1, last, step] : [first, last, step]
   return [
-    word.toLowerCase(),
+    arg.toLowerCase(),
     arity,
     { set: flags.map((status) => ({ status })) },
     ...positions,
@@ -192,13 +192,13 @@ function settingsOf({ options }: Session): ReadonlyMap<string, string> {
   ])
 }
 
-function* configuration(session: Session, [action = '', ...words]: readonly string[]): Steps<Reply> {
+function* configuration(session: Session, [action = '', ...args]: readonly string[]): Steps<Reply> {
   const settings = settingsOf(session)
   switch (action.toUpperCase()) {
     case 'GET': {
       const found = new Map<string, string>()
-      for (const word of words) {
-        const glob = Glob.parse(word.toLowerCase())
+      for (const arg of args) {
+        const glob = Glob.parse(arg.toLowerCase())
         if ('error' in glob) return glob
         for (const [name, value] of settings) if (glob.matches(name)) found.set(name, value)
         yield
@@ -206,17 +206,17 @@ function* configuration(session: Session, [action = '', ...words]: readonly stri
       return { map: [...found].flat() }
     }
     case 'SET':
-      return session.options.login.isAdministrator ? set(settings, words) : notAllowed('config|set')
+      return session.options.login.isAdministrator ? set(settings, args) : notAllowed('config|set')
   }
   return unknownSubcommand('config', action)
 }
 
 /** Settings keep their values. To set one to what it is does no harm, and some libraries do it. */
-function set(settings: ReadonlyMap<string, string>, words: readonly string[]): Reply {
-  if (words.length === 0 || words.length % 2 === 1)
+function set(settings: ReadonlyMap<string, string>, args: readonly string[]): Reply {
+  if (args.length === 0 || args.length % 2 === 1)
     return { error: "ERR wrong number of arguments for 'config|set' command" }
-  for (let i = 0; i < words.length; i += 2) {
-    const [name = '', value = ''] = words.slice(i, i + 2)
+  for (let i = 0; i < args.length; i += 2) {
+    const [name = '', value = ''] = args.slice(i, i + 2)
     const known = settings.get(name.toLowerCase())
     if (known === undefined)
       return { error: `ERR Unknown option or number of arguments for CONFIG SET - '${name}'` }

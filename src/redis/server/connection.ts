@@ -1,7 +1,7 @@
 import type { Connection, Logger } from '../../base/io/index.ts'
 import { bytesFromLatin1, isQuorateError, type Steps } from '../../base/util/index.ts'
 import { isShortReply, type Reply, RequestReader, writeInSteps, writeReply } from '../codec/index.ts'
-import { type Answers, heldBytesOf, isReady, replyBytesMax, type ServedStore, wordBytes } from './contract.ts'
+import { heldBytesOf, isReady, type Replies, replyBytesMax, type ServedStore, wordBytes } from './contract.ts'
 import type { RedisCounts } from './counts.ts'
 import { Login, type RedisAccess } from './login.ts'
 import { Session, type SessionOptions } from './session.ts'
@@ -18,9 +18,9 @@ export interface ClientConnectionOptions
   readonly closed: () => void
 }
 
-const limits = { textSizeMax: 2 * 1024 * 1024, wordCountMax: 1024 * 1024 }
+const limits = { stringSizeMax: 2 * 1024 * 1024, wordCountMax: 1024 * 1024 }
 /** Nobody may fill the memory without a login. As in Redis. */
-const limitsBeforeLogin = { textSizeMax: 16 * 1024, wordCountMax: 10 }
+const limitsBeforeLogin = { stringSizeMax: 16 * 1024, wordCountMax: 10 }
 /** With more answers that are not sent, the next request waits. Short requests can have very long answers. */
 const unsentBytesMax = 4 * 1024 * 1024
 /** Requests that arrive while an earlier one needs time, or waits for its turn. */
@@ -168,17 +168,17 @@ export class ClientConnection {
   #run(): void {
     this.#reader.limits = this.session.options.login.isMissing ? limitsBeforeLogin : limits
     let text = ''
-    for (let words = this.#next(); words !== undefined; words = this.#next()) {
-      if (isForeign(words)) {
+    for (let args = this.#next(); args !== undefined; args = this.#next()) {
+      if (isForeign(args)) {
         this.close()
         return
       }
       this.#counts.commands++
-      const answers = this.session.run(words)
+      const answers = this.session.run(args)
       if (!isReady(answers) || !isShortReply(answers)) {
         if (text !== '') this.#send(text)
         this.#isWaiting = true
-        this.#requestBytes = heldBytesOf(words)
+        this.#requestBytes = heldBytesOf(args)
         this.#answerLater(answers).catch((error: unknown) => this.#fail(error))
         return
       }
@@ -227,8 +227,8 @@ export class ClientConnection {
   }
 
   /** For answers that need time, or are so long that they are written in steps. */
-  async #answerLater(answers: Answers): Promise<void> {
-    const ready = isReady(answers) ? answers : await answers.catch(answersOfError)
+  async #answerLater(answers: Replies): Promise<void> {
+    const ready = isReady(answers) ? answers : await answers.catch(errorReplies)
     if (this.#isClosed) return
     if (isShortReply(ready)) this.#send(this.#textOf(ready))
     else await this.#turns.run(() => this.#sendInSteps(ready))
@@ -308,13 +308,13 @@ export class ClientConnection {
   }
 }
 
-function answersOfError(error: unknown): readonly Reply[] {
+function errorReplies(error: unknown): readonly Reply[] {
   if (!isQuorateError(error)) throw error
   return [{ error: `ERR ${error.message}` }]
 }
 
 /** A browser can be made to send such lines to any port. Redis closes the connection, too. */
-function isForeign(words: readonly string[]): boolean {
-  const name = words[0] ?? ''
+function isForeign(args: readonly string[]): boolean {
+  const name = args[0] ?? ''
   return (name.length === 4 || name.length === 5) && /^(post|host:)$/i.test(name)
 }

@@ -1,32 +1,29 @@
 import { isSteps, type Steps } from '../../base/util/index.ts'
-import type { SharedStore } from '../../redis-leaderless/store/index.ts'
+import type { LocalStore } from '../../redis-leaderless/store/index.ts'
 import type { Reply } from '../codec/index.ts'
 
 /** The answers to one request. They may need time. */
-export type Answers = readonly Reply[] | Promise<readonly Reply[]>
+export type Replies = readonly Reply[] | Promise<readonly Reply[]>
 
 /** The answers, or the steps that lead to them. */
-export type Work = Answers | Steps<Answers>
+export type Work = Replies | Steps<Replies>
 
-export function isReady(answers: Answers): answers is readonly Reply[] {
+export function isReady(answers: Replies): answers is readonly Reply[] {
   return !(answers instanceof Promise)
 }
 
-/** What the server needs of a `SharedStore`. */
+/** What the server needs of a `LocalStore`. */
 export interface ServedStore
-  extends Pick<
-    SharedStore,
-    'watch' | 'followKeys' | 'atOnce' | 'isDurable' | 'isDiskBehind' | 'whenDurable'
-  > {
-  execute(words: readonly string[]): Reply | Promise<Reply>
+  extends Pick<LocalStore, 'watch' | 'followKeys' | 'atOnce' | 'isDurable' | 'isDiskBehind' | 'whenDurable'> {
+  execute(args: readonly string[]): Reply | Promise<Reply>
   /** Like `execute`, in steps if the work is long. Outside `atOnce`, they must run inside `hold`. Default: `execute`. */
-  start?(words: readonly string[]): Reply | Promise<Reply> | Steps<Reply>
+  start?(args: readonly string[]): Reply | Promise<Reply> | Steps<Reply>
   /** Opens a transaction that lasts over several turns, and returns what ends it. */
   hold?(): () => void
   /** These requests come next. Nothing but the speed depends on it. */
   prefetch?(requests: readonly (readonly string[])[]): void
   /** Whether the request needs no other member, and so no `withCopies`. */
-  isLocal?(words: readonly string[]): boolean
+  isLocal?(args: readonly string[]): boolean
   /**
    * Runs `run`, which executes these requests, together with other members. The answer is an error if too few take part. Work on
    * the data of this member goes through `inTurn`.
@@ -34,8 +31,8 @@ export interface ServedStore
   withCopies?(
     requests: readonly (readonly string[])[],
     run: () => Work,
-    inTurn: (work: () => Work) => Answers,
-  ): Answers
+    inTurn: (work: () => Work) => Replies,
+  ): Replies
   /** The disk has been full for a while. Answers to requests that begin now need not wait for it. */
   readonly isStalled?: boolean
   followStalls?(stalled: () => void): void
@@ -44,9 +41,9 @@ export interface ServedStore
   /** This member is new and has not copied the data yet. */
   readonly isLoading?: boolean
   /** Other members keep keys that this one does not have. */
-  readonly isSpread?: boolean
+  readonly isSharded?: boolean
   /** The requests of `withCopies` run on what a majority has, and no others may. */
-  readonly isInTrial?: boolean
+  readonly isSpeculating?: boolean
   /** Tells the clients of other members. */
   publish?(channel: string, message: string): void
   /** Resolves with how many other members have all writes so far: as soon as there are `count`, or after `timeoutMs`. */
@@ -54,8 +51,8 @@ export interface ServedStore
 }
 
 /** Begins a request about the data. */
-export function startOn(store: ServedStore, words: readonly string[]): Work {
-  const work = store.start === undefined ? store.execute(words) : store.start(words)
+export function startOn(store: ServedStore, args: readonly string[]): Work {
+  const work = store.start === undefined ? store.execute(args) : store.start(args)
   if (isSteps(work)) return inList(work as Steps<Reply>)
   return work instanceof Promise ? work.then((reply) => [reply]) : [work]
 }
@@ -65,8 +62,8 @@ export function* inList(steps: Steps<Reply>): Steps<readonly Reply[]> {
 }
 
 /** About how much memory the words of a request take. */
-export function heldBytesOf(words: readonly string[]): number {
-  return words.reduce((sum, word) => sum + word.length + wordBytes, wordBytes)
+export function heldBytesOf(args: readonly string[]): number {
+  return args.reduce((sum, arg) => sum + arg.length + wordBytes, wordBytes)
 }
 
 /** What a string in a list takes besides its characters. */

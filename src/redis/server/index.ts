@@ -25,7 +25,7 @@
  * that other members keep.
  */
 export { requestsOfWish } from './blocking-commands.ts'
-export type { Answers, ServedStore } from './contract.ts'
+export type { Replies, ServedStore } from './contract.ts'
 export type { RedisCounts } from './counts.ts'
 export type { RedisAccess } from './login.ts'
 export { type ForwardedRequests, type RoutedClient, type Routing, waitMsOf } from './routing.ts'

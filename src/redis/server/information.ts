@@ -21,7 +21,7 @@ export function* information({ options }: Session, names: readonly string[]): St
   const { facts, nowMs, login, channels, budget, store } = options
   const wanted = new Set(names.map((name) => name.slice(0, 16).toLowerCase()))
   const isAll = wanted.size === 0 || ['all', 'default', 'everything'].some((name) => wanted.has(name))
-  const isAllowed = (...words: readonly string[]): boolean => login.refusalOf(words) === undefined
+  const isAllowed = (...args: readonly string[]): boolean => login.refusalOf(args) === undefined
   const keys = (isAll || wanted.has('keyspace')) && isAllowed('DBSIZE') ? yield* facts.keyCount() : 0
   const { counts } = facts
   const uptimeSeconds = Math.floor((nowMs() - facts.startedMs) / 1_000)

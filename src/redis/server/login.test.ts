@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { MemoryAccess } from '../../../test/support/kafka/memory-access.ts'
+import { time } from '../../../test/support/local-store.ts'
 import { serveRedis } from '../../../test/support/redis-lines.ts'
-import { time } from '../../../test/support/shared-store.ts'
 import { utf8Encode } from '../../base/util/index.ts'
 
 const noLogin = '-NOAUTH Authentication required.'

@@ -69,7 +69,7 @@ export class Login {
   }
 
   /** The client had logged in, and that counts no more. */
-  get hasEnded(): boolean {
+  get hasExpired(): boolean {
     return this.#proved !== undefined && this.isMissing
   }
 
@@ -108,21 +108,21 @@ export class Login {
   }
 
   /** Why the client may not make this request. */
-  refusalOf(words: readonly string[]): Reply | undefined {
-    return finish(this.check(words))
+  refusalOf(args: readonly string[]): Reply | undefined {
+    return finish(this.check(args))
   }
 
   /** The same, in steps where there can be many keys. */
-  check(words: readonly string[]): Reply | undefined | Steps<Reply | undefined> {
+  check(args: readonly string[]): Reply | undefined | Steps<Reply | undefined> {
     const control = this.#access?.control
     if (control?.isEnabled !== true) return undefined
-    const needs = needsOf(words)
+    const needs = needsOf(args)
     if (needs === 'nothing') return undefined
     const { user } = this
     if (user === undefined) return noLogin
     if (control.isRoot(user)) return undefined
     if (needs === 'root') {
-      const name = (words[0] ?? '').toLowerCase()
+      const name = (args[0] ?? '').toLowerCase()
       return { error: `NOPERM this user has no permissions to run the '${name}' command` }
     }
     return this.#checkAll(user, needs)

@@ -24,8 +24,8 @@ const aboutScripts = /^(EVAL(SHA)?(_RO)?|SCRIPT)$/
  *
  * Whoever changes a key can also read it: most commands that change something tell what was there.
  */
-export function needsOf(words: readonly string[]): Iterable<Need> | 'nothing' | 'root' {
-  const [name = '', ...rest] = words
+export function needsOf(args: readonly string[]): Iterable<Need> | 'nothing' | 'root' {
+  const [name = '', ...rest] = args
   const command = name.toUpperCase()
   if (beforeLogin.test(command)) return 'nothing'
   if (afterLogin.test(command) || aboutScripts.test(command)) return []
@@ -47,12 +47,12 @@ export function needsOf(words: readonly string[]): Iterable<Need> | 'nothing' | 
     case 'SCAN':
       return [needOfPattern('keys', patternOfScan(rest))]
   }
-  const waiting = requestsOfWish(words)
+  const waiting = requestsOfWish(args)
   if (waiting !== undefined) return needsFor(waiting, (request) => needsOf(request) as Iterable<Need>)
   const known = findCommand(name)
   if (known === undefined) return 'root'
   const kinds: readonly AccessKind[] = known.isWrite === true ? ['read', 'write'] : ['read']
-  const keys = requestKeys(words)
+  const keys = requestKeys(args)
   if (keys === undefined) return kinds.map((kind) => ({ kind, of: 'keys', interval: prefixInterval('') }))
   return needsFor(keys, (key) => kinds.map((kind) => need(kind, 'keys', key)))
 }

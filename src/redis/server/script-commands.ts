@@ -4,7 +4,7 @@ import { findCommand, readStreamsRequest, requestKeys, requestProblem } from '..
 import { slotOf } from '../crdt/index.ts'
 import type { Caller } from '../scripting/index.ts'
 import { type ConnectionCommand, notAllowed, ok } from './command.ts'
-import { type Answers, isReady, startOn } from './contract.ts'
+import { isReady, type Replies, startOn } from './contract.ts'
 import type { Session } from './session.ts'
 
 /** Commands about the connection or the server that scripts may call, too. */
@@ -15,37 +15,37 @@ const otherSlot: Reply = {
 }
 
 export const scriptCommands: readonly (readonly [string, ConnectionCommand])[] = [
-  ['EVAL', { arity: -3, run: (session, words) => evaluate(session, words, 'evaluate', false) }],
-  ['EVAL_RO', { arity: -3, run: (session, words) => evaluate(session, words, 'evaluate', true) }],
-  ['EVALSHA', { arity: -3, run: (session, words) => evaluate(session, words, 'evaluateSha', false) }],
-  ['EVALSHA_RO', { arity: -3, run: (session, words) => evaluate(session, words, 'evaluateSha', true) }],
-  ['SCRIPT', { arity: -2, run: (session, words) => [manage(session, words)] }],
+  ['EVAL', { arity: -3, run: (session, args) => evaluate(session, args, 'evaluate', false) }],
+  ['EVAL_RO', { arity: -3, run: (session, args) => evaluate(session, args, 'evaluate', true) }],
+  ['EVALSHA', { arity: -3, run: (session, args) => evaluate(session, args, 'evaluateSha', false) }],
+  ['EVALSHA_RO', { arity: -3, run: (session, args) => evaluate(session, args, 'evaluateSha', true) }],
+  ['SCRIPT', { arity: -2, run: (session, args) => [manage(session, args)] }],
 ]
 
 function evaluate(
   session: Session,
-  words: readonly string[],
+  args: readonly string[],
   method: 'evaluate' | 'evaluateSha',
   isReadOnly: boolean,
 ): readonly Reply[] {
   const { store, scripts, login } = session.options
-  const slot = Number(words[1]) > 0 ? slotOf(words[2] ?? '') : undefined
+  const slot = Number(args[1]) > 0 ? slotOf(args[2] ?? '') : undefined
   const caller: Caller = {
     user: login.user,
     isAlone: store.isAlone !== false,
     call: (request) =>
-      store.isSpread === true && isOutside(request, slot) ? otherSlot : call(session, request),
+      store.isSharded === true && isOutside(request, slot) ? otherSlot : call(session, request),
     mayCall: (request) => mayCall(session, request),
     shortageFor: (request) => session.shortageFor(request),
     atOnce: (run) => session.holdMessages(() => store.atOnce(run)),
   }
-  return [scripts[method](words, isReadOnly, caller)]
+  return [scripts[method](args, isReadOnly, caller)]
 }
 
-function mayCall(session: Session, words: readonly string[]): boolean | undefined {
-  const [name = ''] = words
+function mayCall(session: Session, args: readonly string[]): boolean | undefined {
+  const [name = ''] = args
   if (findCommand(name) === undefined && session.ownCommand(name) === undefined) return undefined
-  return session.options.login.refusalOf(words) === undefined
+  return session.options.login.refusalOf(args) === undefined
 }
 
 export function isAllowedInScripts(name: string): boolean {
@@ -53,38 +53,38 @@ export function isAllowedInScripts(name: string): boolean {
 }
 
 /** Whether a request can touch keys of other slots. */
-function isOutside(words: readonly string[], slot: number | undefined): boolean {
-  if (requestProblem(words) !== undefined) return false
-  return requestKeys(words)?.some((key) => slotOf(key) !== slot) ?? true
+function isOutside(args: readonly string[], slot: number | undefined): boolean {
+  if (requestProblem(args) !== undefined) return false
+  return requestKeys(args)?.some((key) => slotOf(key) !== slot) ?? true
 }
 
 /** Runs a command for a script. */
-function call(session: Session, words: readonly string[]): Reply | Steps<Reply> {
-  const [name = ''] = words
-  const refusal = session.options.login.refusalOf(words)
+function call(session: Session, args: readonly string[]): Reply | Steps<Reply> {
+  const [name = ''] = args
+  const refusal = session.options.login.refusalOf(args)
   if (refusal !== undefined) return refusal
   // Those of src/redis/commands answer XREAD without waiting.
   const own = findCommand(name) === undefined ? session.ownCommand(name) : undefined
   if (own !== undefined && !allowedInScripts.test(name))
     return { error: 'ERR This Redis command is not allowed from script' }
-  const problem = requestProblem(words, own?.arity)?.[0] as { readonly error: string } | undefined
+  const problem = requestProblem(args, own?.arity)?.[0] as { readonly error: string } | undefined
   if (problem !== undefined)
     return problem.error.startsWith('ERR unknown command') ? unknownCommand : wrongCount
   if (/^xread(group)?$/i.test(name)) {
-    const request = readStreamsRequest(words)
+    const request = readStreamsRequest(args)
     if ('blockMs' in request && request.blockMs !== undefined) {
       return { error: `ERR ${name.toLowerCase()} command is not allowed with BLOCK option from scripts` }
     }
   }
-  const work = own === undefined ? startOn(session.options.store, words) : own.run(session, words.slice(1))
+  const work = own === undefined ? startOn(session.options.store, args) : own.run(session, args.slice(1))
   return isSteps(work) ? replyAfter(work) : replyIn(work)
 }
 
-function* replyAfter(steps: Steps<Answers>): Steps<Reply> {
+function* replyAfter(steps: Steps<Replies>): Steps<Reply> {
   return replyIn(yield* steps)
 }
 
-function replyIn(answers: Answers): Reply {
+function replyIn(answers: Replies): Reply {
   if (isReady(answers)) return answers[0] as Reply
   // It goes on without the script, which cannot wait.
   void Promise.allSettled([answers])
@@ -94,20 +94,20 @@ function replyIn(answers: Answers): Reply {
 const unknownCommand: Reply = { error: 'ERR Unknown Redis command called from script' }
 const wrongCount: Reply = { error: 'ERR Wrong number of args calling Redis command from script' }
 
-function manage({ options }: Session, [action = '', ...words]: readonly string[]): Reply {
+function manage({ options }: Session, [action = '', ...args]: readonly string[]): Reply {
   const { scripts, store, login } = options
-  const [first] = words
+  const [first] = args
   switch (action.toUpperCase()) {
     case 'LOAD':
-      return first === undefined || words.length > 1
+      return first === undefined || args.length > 1
         ? wrongWords('load')
         : scripts.load(first, store.isAlone !== false)
     case 'EXISTS':
-      return first === undefined ? wrongWords('exists') : words.map((sha) => Number(scripts.has(sha)))
+      return first === undefined ? wrongWords('exists') : args.map((sha) => Number(scripts.has(sha)))
     case 'FLUSH':
       // All users share the cache.
       if (!login.isAdministrator) return notAllowed('script|flush')
-      if (words.length > 1 || (first !== undefined && !/^a?sync$/i.test(first)))
+      if (args.length > 1 || (first !== undefined && !/^a?sync$/i.test(first)))
         return { error: 'ERR SCRIPT FLUSH only support SYNC|ASYNC option' }
       scripts.flush()
       return ok

@@ -96,10 +96,10 @@ test('what is no client of Redis is refused, and writes nothing', async (t) => {
 test('short requests that make very long texts wait for the disk', async (t) => {
   let [inTurn, most] = [0, 0]
   const open = await serveRedis(t, {
-    change: (execute) => (words) => {
+    change: (execute) => (args) => {
       if (inTurn === 0) setImmediate(() => (inTurn = 0))
       most = Math.max(most, ++inTurn)
-      return execute(words)
+      return execute(args)
     },
   })
   const client = await open()
@@ -120,7 +120,7 @@ test('an answer that is longer than any text ends only its connection, also afte
 test('while a request needs time, those after it wait, and other clients do not', async (t) => {
   const slow = Promise.withResolvers<string>()
   const open = await serveRedis(t, {
-    change: (execute) => (words) => (words[1] === 'slow' ? slow.promise : execute(words)),
+    change: (execute) => (args) => (args[1] === 'slow' ? slow.promise : execute(args)),
   })
   const [one, other] = [await open(), await open()]
   one.send('SET a 1\r\nGET slow\r\nINCR a\r\n')

@@ -7,7 +7,7 @@ import type { Blocking } from './blocking.ts'
 import { type Channels, type Message, type Subscriber, Subscriptions } from './channels.ts'
 import { type ConnectionCommand, ok } from './command.ts'
 import { connectionCommands } from './connection-commands.ts'
-import { type Answers, isReady, type ServedStore, startOn, type Work } from './contract.ts'
+import { isReady, type Replies, type ServedStore, startOn, type Work } from './contract.ts'
 import type { ServerFacts } from './information.ts'
 import type { Login } from './login.ts'
 import { type RoutedClient, type Routing, withSource } from './routing.ts'
@@ -45,8 +45,8 @@ const subscriberCommands = /^(P?SUBSCRIBE|P?UNSUBSCRIBE|PING|QUIT|RESET)$/
 /** The permissions for more words are checked in steps. */
 const checkedAtOnceMax = 256
 
-const aborted: Answers = [{ error: 'EXECABORT Transaction discarded because of previous errors.' }]
-const changed: Answers = [{ noList: true }]
+const aborted: Replies = [{ error: 'EXECABORT Transaction discarded because of previous errors.' }]
+const changed: Replies = [{ noList: true }]
 const shortages = {
   memory: { error: "OOM command not allowed when used memory > 'maxmemory'." },
   disk: {
@@ -94,29 +94,29 @@ export class Session implements Subscriber, RoutedClient {
    * Runs a request, in a task of `turns`. Most have one answer; subscriptions have one for each channel. A promise may be
    * rejected with a QuorateError. No other request may run before it has settled.
    */
-  run(words: readonly string[]): Answers {
+  run(args: readonly string[]): Replies {
     const { login, turns } = this.options
-    if (words.length <= checkedAtOnceMax) return this.#runChecked(words, login.refusalOf(words))
-    const refusal = turns.run(() => login.check(words))
-    if (!(refusal instanceof Promise)) return this.#runChecked(words, refusal)
-    return refusal.then((found) => turns.run(() => this.#runChecked(words, found)))
+    if (args.length <= checkedAtOnceMax) return this.#runChecked(args, login.refusalOf(args))
+    const refusal = turns.run(() => login.check(args))
+    if (!(refusal instanceof Promise)) return this.#runChecked(args, refusal)
+    return refusal.then((found) => turns.run(() => this.#runChecked(args, found)))
   }
 
-  #runChecked(words: readonly string[], refusal: Reply | undefined): Answers {
+  #runChecked(args: readonly string[], refusal: Reply | undefined): Replies {
     const { store, blocking, turns, login } = this.options
-    const word = words[0] ?? ''
-    if (word !== this.#lastWord) {
+    const arg = args[0] ?? ''
+    if (arg !== this.#lastWord) {
       // No command is longer, and the session must not hold megabytes.
-      this.#lastWord = word.length > 32 ? '' : word
+      this.#lastWord = arg.length > 32 ? '' : arg
       this.#lastName = this.#lastWord.toUpperCase()
     }
     const name = this.#lastName
     if (refusal !== undefined) {
       // A client whose login has ended must connect again, because most libraries log in only then.
-      this.isEnding = login.hasEnded
+      this.isEnding = login.hasExpired
       return this.#refuse(refusal)
     }
-    const shortage = this.shortageFor(words)
+    const shortage = this.shortageFor(args)
     if (shortage !== undefined) {
       // A transaction begins by removing expired keys, and only that may make room.
       store.atOnce(() => undefined)
@@ -126,25 +126,25 @@ export class Session implements Subscriber, RoutedClient {
       const allowed = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context'
       return [{ error: `ERR Can't execute '${name.toLowerCase()}': only ${allowed}` }]
     }
-    if (name === 'EXEC') return requestProblem(words, 1) ?? this.execute()
+    if (name === 'EXEC') return requestProblem(args, 1) ?? this.execute()
     if (this.#transaction !== undefined) {
       const runsNow = /^(DISCARD|MULTI|WATCH|QUIT|RESET)$/.test(name)
-      return runsNow ? turns.run(() => this.#start(name, words)) : this.#queue(name, words)
+      return runsNow ? turns.run(() => this.#start(name, args)) : this.#queue(name, args)
     }
-    const routed = this.#routing?.run(words)
+    const routed = this.#routing?.run(args)
     if (routed !== undefined) return routed
-    if (store.isLocal?.(words) !== true) return this.#withCopies([words], () => this.#start(name, words))
-    const work = this.#start(name, words)
+    if (store.isLocal?.(args) !== true) return this.#withCopies([args], () => this.#start(name, args))
+    const work = this.#start(name, args)
     return isSteps(work) || blocking.isDue ? turns.run(() => this.#thenServe(work)) : work
   }
 
   /** The error for a request that can add data while the node is short of memory or disk space. */
-  shortageFor(words: readonly string[]): { readonly error: string } | undefined {
+  shortageFor(args: readonly string[]): { readonly error: string } | undefined {
     const shortage = this.options.budget.shortage('redis')
-    return shortage?.isRefused === true && mayGrow(words) ? shortages[shortage.resource] : undefined
+    return shortage?.isRefused === true && mayGrow(args) ? shortages[shortage.resource] : undefined
   }
 
-  #refuse(refusal: Reply): Answers {
+  #refuse(refusal: Reply): Replies {
     if (this.#transaction !== undefined) this.#transaction.isAborted = true
     return [refusal]
   }
@@ -161,25 +161,25 @@ export class Session implements Subscriber, RoutedClient {
   }
 
   /** `name` is the first word in capital letters. */
-  #start(name: string, words: readonly string[]): Work {
+  #start(name: string, args: readonly string[]): Work {
     const own = connectionCommands.get(name)
-    if (own === undefined) return startOn(this.options.store, words)
-    return requestProblem(words, own.arity) ?? own.run(this, words.slice(1))
+    if (own === undefined) return startOn(this.options.store, args)
+    return requestProblem(args, own.arity) ?? own.run(this, args.slice(1))
   }
 
-  *#thenServe(work: Work): Steps<Answers> {
+  *#thenServe(work: Work): Steps<Replies> {
     const { blocking } = this.options
     const answers = isSteps(work) ? yield* work : work
     if (blocking.isDue) yield* blocking.serve()
     return answers
   }
 
-  #withCopies(requests: readonly (readonly string[])[], start: () => Work): Answers {
+  #withCopies(requests: readonly (readonly string[])[], start: () => Work): Replies {
     const { store, turns, scripts } = this.options
     /** A request can be tried several times, and the messages of one trial count. */
     const messages = new Map<readonly Reply[], readonly Message[]>()
     const run = (): Work => {
-      if (store.isInTrial !== true) return this.#thenServe(start())
+      if (store.isSpeculating !== true) return this.#thenServe(start())
       const [answers, held] = this.#collect(() => scripts.together(() => finish(start())))
       if (isReady(answers)) messages.set(answers, held)
       return answers
@@ -200,7 +200,7 @@ export class Session implements Subscriber, RoutedClient {
     const { store, channels } = this.options
     if (this.#held === undefined) return yield* this.#publishNow(message)
     this.#held.push(message)
-    return store.isInTrial === true ? 0 : yield* channels.reach(message.channel)
+    return store.isSpeculating === true ? 0 : yield* channels.reach(message.channel)
   }
 
   /** Messages that `run` publishes leave when it returns, and not at all if it throws. */
@@ -231,10 +231,10 @@ export class Session implements Subscriber, RoutedClient {
     return connectionCommands.get(name.toUpperCase())
   }
 
-  #queue(name: string, words: readonly string[]): Answers {
-    const problem = requestProblem(words, connectionCommands.get(name)?.arity)
+  #queue(name: string, args: readonly string[]): Replies {
+    const problem = requestProblem(args, connectionCommands.get(name)?.arity)
     if (problem !== undefined) return this.#refuse(problem[0])
-    this.#transaction?.add(words)
+    this.#transaction?.add(args)
     return [{ status: 'QUEUED' }]
   }
 
@@ -251,7 +251,7 @@ export class Session implements Subscriber, RoutedClient {
     return ok
   }
 
-  execute(): Answers {
+  execute(): Replies {
     const [transaction, watch] = [this.#transaction, this.#watch]
     if (transaction === undefined) return [{ error: 'ERR EXEC without MULTI' }]
     const { requests } = transaction
@@ -265,10 +265,10 @@ export class Session implements Subscriber, RoutedClient {
     return answers
   }
 
-  #refusalOfTransaction({ isAborted, requests }: Transaction): Answers | undefined {
+  #refusalOfTransaction({ isAborted, requests }: Transaction): Replies | undefined {
     if (isAborted) return aborted
-    for (const words of requests) {
-      const shortage = this.shortageFor(words)
+    for (const args of requests) {
+      const shortage = this.shortageFor(args)
       if (shortage !== undefined)
         return [{ error: `EXECABORT Transaction discarded because of: ${shortage.error}` }]
     }
@@ -276,15 +276,15 @@ export class Session implements Subscriber, RoutedClient {
   }
 
   /** As in Redis, each command needs its permissions again: they may have ended since it was queued. */
-  *#executeAll(transaction: Transaction, watch: Watch | undefined): Steps<Answers> {
+  *#executeAll(transaction: Transaction, watch: Watch | undefined): Steps<Replies> {
     const { store, login } = this.options
     // Other clients may have run while this one waited for other members. A second trial could see its own first one.
-    if (watch?.isBroken === true && store.isInTrial !== true) return changed
+    if (watch?.isBroken === true && store.isSpeculating !== true) return changed
     this.isExecuting = true
     try {
-      return yield* transaction.execute((words) => {
-        const refusal = login.refusalOf(words)
-        return refusal === undefined ? this.#start((words[0] ?? '').toUpperCase(), words) : [refusal]
+      return yield* transaction.execute((args) => {
+        const refusal = login.refusalOf(args)
+        return refusal === undefined ? this.#start((args[0] ?? '').toUpperCase(), args) : [refusal]
       })
     } finally {
       this.isExecuting = false
@@ -313,8 +313,8 @@ export class Session implements Subscriber, RoutedClient {
     return this.gone.aborted
   }
 
-  withSource(words: readonly string[]): readonly string[] {
-    return withSource(this.options.scripts, words)
+  withSource(args: readonly string[]): readonly string[] {
+    return withSource(this.options.scripts, args)
   }
 
   /** Aborts when the client has gone: nobody reads the answer that is being made. */

@@ -1,29 +1,29 @@
 import { type Steps, stepsOf } from '../../base/util/index.ts'
 import { type Reply, sizeOfReply } from '../codec/index.ts'
 import { replyTooLarge } from '../commands/index.ts'
-import { type Answers, heldBytesOf, isReady, replyBytesMax, type Work } from './contract.ts'
+import { heldBytesOf, isReady, type Replies, replyBytesMax, type Work } from './contract.ts'
 
-type Words = readonly string[]
+type Arguments = readonly string[]
 
 /** The requests since MULTI. */
 export class Transaction {
-  readonly requests: Words[] = []
+  readonly requests: Arguments[] = []
   /** A request was refused, so none runs. */
   isAborted = false
   heldBytes = 0
 
-  add(words: Words): void {
+  add(args: Arguments): void {
     if (this.isAborted) return
-    this.requests.push(words)
-    this.heldBytes += heldBytesOf(words)
+    this.requests.push(args)
+    this.heldBytes += heldBytesOf(args)
   }
 
   /** Runs all requests. Replies that could not be sent any more are not kept. */
-  *execute(run: (words: Words) => Work): Steps<Answers> {
-    const all: Answers[] = []
+  *execute(run: (args: Arguments) => Work): Steps<Replies> {
+    const all: Replies[] = []
     let bytesLeft = replyBytesMax
-    for (const words of this.requests) {
-      const answers = yield* stepsOf(run(words))
+    for (const args of this.requests) {
+      const answers = yield* stepsOf(run(args))
       all.push(bytesLeft < 0 && isReady(answers) ? [replyTooLarge] : answers)
       if (isReady(answers)) bytesLeft -= sizeOfReply(answers, bytesLeft)
       yield

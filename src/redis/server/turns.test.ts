@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { time } from '../../../test/support/local-store.ts'
 import { serveRedis } from '../../../test/support/redis-lines.ts'
-import { time } from '../../../test/support/shared-store.ts'
 import type { Time } from '../../base/io/index.ts'
 import type { Steps } from '../../base/util/index.ts'
 import { Turns } from './turns.ts'
@@ -64,9 +64,9 @@ async function serveWork(t: test.TestContext) {
   const clock = workClock()
   const open = await serveRedis(t, {
     time: clock,
-    change: (start) => (words) => {
-      if (words[0] !== 'MGET') return start(words)
-      clock.work(words[1] ?? '', Number(words[2]))
+    change: (start) => (args) => {
+      if (args[0] !== 'MGET') return start(args)
+      clock.work(args[1] ?? '', Number(args[2]))
       return 0
     },
   })
@@ -104,9 +104,9 @@ test('what is being taken for a blocked client reaches it, also if its time ends
         return { cancel: () => undefined }
       },
     },
-    change: (start) => (words) => {
-      if (words[0] === 'LPOP') pushed?.()
-      return start(words)
+    change: (start) => (args) => {
+      if (args[0] === 'LPOP') pushed?.()
+      return start(args)
     },
   })
   const [worker, writer] = [await open(), await open()]

@@ -12,7 +12,7 @@ export const questionKinds = {
   gossip: 7,
   clusterCopy: 8,
   placement: 9,
-  errand: 10,
+  forwardedBatch: 10,
   redisBackup: 11,
 } as const
 export type QuestionKind = (typeof questionKinds)[keyof typeof questionKinds]

@@ -10,7 +10,7 @@ import {
 } from '../../etcd/server/index.ts'
 import { createHealthServices } from '../../net/grpc/index.ts'
 import { createGrpcServer, defaultLimits, type GrpcServer } from '../../net/grpc-server/index.ts'
-import { handOver, redisBackup } from '../../redis-leaderless/service/index.ts'
+import { drain, redisBackup } from '../../redis-leaderless/service/index.ts'
 import {
   loggedEntry,
   type MemberQuestions,
@@ -177,7 +177,7 @@ function etcdNode(
     questions,
     viewMembers: () => monitor.viewMembers(),
     dataMembers: members,
-    handOver: (id) => handOver(node.group, questions, id),
+    drain: (id) => drain(node.group, questions, id),
     core,
     time,
     entropy,

@@ -17,9 +17,9 @@ import { maybeChanceOf } from './maybe-chances.ts'
 import { MoreGroups } from './more-groups.ts'
 import { SimulatedNetwork } from './network.ts'
 import type { SimulationOptions } from './options.ts'
+import { SharedServers } from './redis-servers.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { ServerMember, StartServer } from './server-interface.ts'
-import { SharedServers } from './shared-servers.ts'
 import { damageEvents, TopicServers, topicFiles } from './topic-servers.ts'
 
 /** Extra machines for members that join later. */

@@ -128,6 +128,17 @@ export { drawOptions, type FaultKind, faultKinds, type SimulationOptions } from 
 export { SimulatedProcess } from './process.ts'
 export { startQuorate } from './quorate-server.ts'
 export { RedisConnection } from './redis-connection.ts'
+export type {
+  AgreedCall,
+  AmountCall,
+  FinalData,
+  ItemCall,
+  SessionCall,
+  SharedCall,
+  SharedHistory,
+  TextCall,
+} from './redis-history.ts'
+export { redisPort, SharedServers } from './redis-servers.ts'
 export { reduceRun } from './reduce.ts'
 export { RequestDrawer } from './request-drawer.ts'
 export { type ScheduledEvent, Scheduler } from './scheduler.ts'
@@ -153,17 +164,6 @@ export {
   type StartServer,
   type WatchListener,
 } from './server-interface.ts'
-export type {
-  AgreedCall,
-  AmountCall,
-  FinalData,
-  ItemCall,
-  SessionCall,
-  SharedCall,
-  SharedHistory,
-  TextCall,
-} from './shared-history.ts'
-export { redisPort, SharedServers } from './shared-servers.ts'
 export {
   checkHistory,
   describeRun,

@@ -9,7 +9,7 @@ import {
   defaultWatchLimits,
 } from '../../etcd/mvcc/index.ts'
 import { createEtcdServices, defaultEtcdOptions, type MaintenanceHooks } from '../../etcd/server/index.ts'
-import { handOver } from '../../redis-leaderless/service/index.ts'
+import { drain } from '../../redis-leaderless/service/index.ts'
 import {
   defaultGroupLimits,
   type Member,
@@ -27,6 +27,7 @@ import {
 import { EtcdClient } from './etcd-client.ts'
 import { urlOf } from './messages.ts'
 import { MoreGroups } from './more-groups.ts'
+import { SharedServers } from './redis-servers.ts'
 import type {
   CallTerms,
   KeepAliveListener,
@@ -40,7 +41,6 @@ import type {
   StartServer,
   WatchListener,
 } from './server-interface.ts'
-import { SharedServers } from './shared-servers.ts'
 import { type RunningTopics, TopicServers } from './topic-servers.ts'
 
 /**
@@ -270,7 +270,7 @@ class QuorateUnderSimulation implements SimulatedServer {
       questions,
       maintenance: maintenanceOf(node, core),
       ...(topics && { transact: topics.transact }),
-      ...(redis && { handOver: (id) => handOver(node.group, questions, id) }),
+      ...(redis && { drain: (id) => drain(node.group, questions, id) }),
       options: {
         ...defaultEtcdOptions,
         requestBytesMax,

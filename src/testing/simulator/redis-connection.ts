@@ -39,7 +39,7 @@ export class RedisConnection {
   }
 
   /** Error `connection-lost`: it is unknown whether the server did it. A late reply ends the connection. */
-  call(words: readonly string[], timeoutMs: number): Promise<Reply> {
+  call(args: readonly string[], timeoutMs: number): Promise<Reply> {
     if (this.#isClosed) return Promise.reject(new QuorateError('connection-lost', 'the connection is closed'))
     return new Promise((resolve, reject) => {
       const timeout = this.#scheduler.after(timeoutMs, () => this.close(`no reply within ${timeoutMs} ms`))
@@ -51,7 +51,7 @@ export class RedisConnection {
         }
       this.#waiting.push({ resolve: settle(resolve), reject: settle(reject) })
       // A request has the form of a list of texts.
-      this.#connection.write(bytesFromLatin1(writeReply(words, 2)))
+      this.#connection.write(bytesFromLatin1(writeReply(args, 2)))
     })
   }
 

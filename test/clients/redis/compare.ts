@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test'
 import { SeededRandom } from '../../../src/base/util/index.ts'
 import { writeReply } from '../../../src/redis/codec/index.ts'
 import { execute, Keyspace, requestKeys } from '../../../src/redis/commands/index.ts'
-import { SharedData } from '../../../src/redis/crdt/index.ts'
+import { CrdtMap } from '../../../src/redis/crdt/index.ts'
 import { listed, notInRedis } from '../../support/redis-page.ts'
 import { drawGroupRequest } from './draw-group-request.ts'
 import { drawOtherRequest } from './draw-other-request.ts'
@@ -42,13 +42,13 @@ test('random commands that few programs use have the same answers as in Redis', 
 async function compare(draw: (random: SeededRandom) => readonly string[]): Promise<void> {
   for (let seed = Number(process.env.FIRST ?? 1); seed <= Number(process.env.SEEDS ?? 100); seed++) {
     const random = new SeededRandom(seed)
-    let stamp = 0
-    const keyspace = new Keyspace(new SharedData(), {
+    let timestamp = 0
+    const keyspace = new Keyspace(new CrdtMap(), {
       nowMs: Date.now(),
-      textSizeMax: 512 * 1024 * 1024,
+      stringSizeMax: 512 * 1024 * 1024,
       isOnlyWriter: true,
       random: () => random.unit(),
-      nextWrite: () => ({ actor: 1, stamp: ++stamp }),
+      nextWrite: () => ({ actor: 1, timestamp: ++timestamp }),
       keep: () => undefined,
     })
     const requests = Array.from({ length: 400 }, () => draw(random))

@@ -221,5 +221,5 @@ export function drawWords(random: SeededRandom, forms: readonly string[], kinds:
   return random
     .pick(forms)
     .split(' ')
-    .map((word) => (kinds[word] === undefined ? word : random.pick(kinds[word])))
+    .map((arg) => (kinds[arg] === undefined ? arg : random.pick(kinds[arg])))
 }

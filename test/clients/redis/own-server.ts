@@ -3,7 +3,7 @@ import { connect } from 'node:net'
 import { createMemoryDisk } from '../../../src/base/platform/index.ts'
 import { writeReply } from '../../../src/redis/codec/index.ts'
 import { RedisServer } from '../../../src/redis/server/index.ts'
-import { network, openStore, startMember, time } from '../../support/shared-store.ts'
+import { network, openStore, startMember, time } from '../../support/local-store.ts'
 import { splitReplies } from './replies.ts'
 
 interface OwnServer {
@@ -23,7 +23,7 @@ export async function startOwn(): Promise<OwnServer> {
   return {
     port: address.port,
     ask: async (requests) => {
-      socket.write(requests.map((words) => writeReply(words, 2)).join(''), 'latin1')
+      socket.write(requests.map((args) => writeReply(args, 2)).join(''), 'latin1')
       let text = ''
       for (;;) {
         const [chunk] = (await once(socket, 'data')) as [Buffer]

@@ -44,7 +44,7 @@ export class RealRedis {
 
   /** The answers in the order of the requests. */
   async ask(requests: readonly (readonly string[])[]): Promise<readonly string[]> {
-    this.#socket.write(requests.map((words) => writeReply(words, 2)).join(''), 'latin1')
+    this.#socket.write(requests.map((args) => writeReply(args, 2)).join(''), 'latin1')
     let text = ''
     for (;;) {
       const [chunk] = (await once(this.#socket, 'data')) as [Buffer]

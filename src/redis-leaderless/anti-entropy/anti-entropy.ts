@@ -1,0 +1,551 @@
+import { type Logger, sleep, type Time, type Timer } from '../../base/io/index.ts'
+import { type NodeId, QuorateError } from '../../base/util/index.ts'
+import { type Timestamp, timestampAt } from '../../redis/clocks/index.ts'
+import { type RegisterName, slotCount, slotOf, type Update } from '../../redis/crdt/index.ts'
+import { isSharded, type MemberIds, type Placement, Replicas, type SlotReplicas } from '../ring/index.ts'
+import type { LocalReplica, Members } from './contract.ts'
+import { digestsOf, digestsOfRegisters, LongTask, type SlotRanges } from './digests.ts'
+import { askMember, Link } from './link.ts'
+import {
+  type Answer,
+  type Head,
+  type KeyDigest,
+  type Published,
+  type Question,
+  QuestionWriter,
+  type Refusal,
+  readQuestion,
+  writeAnswer,
+} from './messages.ts'
+import { describeProblem, participantsOf } from './problems.ts'
+import { areEnough, countOf, type Quorum } from './quorum.ts'
+import { epochOf, type Progress, watermarkOf } from './watermark.ts'
+
+export interface AntiEntropyOptions {
+  readonly own: LocalReplica
+  readonly members: Members
+  readonly time: Time
+  readonly logger: Logger
+  /** A number in [0, 1). */
+  readonly random: () => number
+  /** A client of another member has published a message. */
+  readonly published: (message: Published) => void
+  /** The exchange has failed and does nothing any more. */
+  readonly failed: (error: unknown) => void
+}
+
+const tickMs = 1_000
+/** Without writes, a member makes a mark durable now and then, because the horizon waits for it. */
+const markMs = 5_000
+/** A member that has not been up to date for so long is a problem. */
+const awayMs = 5 * 60_000
+/** Attempts to get an answer that is not too old. */
+const fetchesMax = 5
+/** Another member knows another placement. They learn a new one within about a second. */
+const epochPauseMs = 400
+/** The digests of one answer. What else the slots have is sent without a comparison. */
+const digestsMax = 1024 * 1024
+/** A message between members that is larger than 64 MiB ends their connection, and raft needs that, too. */
+const answerBytesMax = 32 * 1024 * 1024
+
+/** What follows from a list of members and a placement. */
+interface Cluster {
+  readonly list: MemberIds
+  readonly placement: Placement
+  /** Those that exchange data. */
+  readonly members: readonly NodeId[]
+  readonly epoch: number
+  readonly replicas: Replicas
+}
+
+/** A client that waits until other members have its writes. */
+interface Waiting {
+  readonly isReached: () => boolean
+  readonly timer: Timer
+  readonly end: () => void
+}
+
+/** Keeps the data of this member and of all others equal. */
+export class AntiEntropy {
+  readonly #options: AntiEntropyOptions
+  readonly #links = new Map<NodeId, Link>()
+  /** What the other members have said about themselves. */
+  readonly #progress = new Map<NodeId, Progress>()
+  /** The last question with messages of each run, because questions can arrive twice. */
+  readonly #lastNumbers = new Map<NodeId, { readonly run: number; readonly number: number }>()
+  readonly #waiting = new Set<Waiting>()
+  /** Members whose clocks are too far ahead. */
+  readonly #ahead = new Set<NodeId>()
+  #logged: readonly string[] = []
+  #known: Cluster | undefined
+  /** The epoch that the links know. */
+  #followed: number | undefined
+  /**
+   * This member may have data of slots that it does not keep, up to this stamp. Undefined if it has none. It came here before the
+   * keepers changed, or while none of them could be reached.
+   */
+  #foreign: Timestamp | undefined
+  #isDropping = false
+  #watermark: Timestamp = 0
+  #timer: Timer | undefined
+
+  constructor(options: AntiEntropyOptions) {
+    this.#options = options
+    this.#tick()
+  }
+
+  /** No other member has a copy of the data. */
+  get isAlone(): boolean {
+    return this.#cluster().members.length < 2
+  }
+
+  /** A number for the members of the cluster, for those that were removed, and for the placement. */
+  get epoch(): number {
+    return this.#cluster().epoch
+  }
+
+  /** Other members keep keys that this one does not have. */
+  get isSharded(): boolean {
+    return isSharded(this.#options.own.placement) && !this.isAlone
+  }
+
+  /** Whether this member has everything at a key, also what it has written there itself. */
+  serves(key: string): boolean {
+    return this.replicas.serves(this.#options.members.self, slotOf(key))
+  }
+
+  get replicas(): Replicas {
+    return this.#cluster().replicas
+  }
+
+  /** Whether another member has what this one had of its slots when the epoch began, and the own writes up to `timestamp`. */
+  hasData(member: NodeId, timestamp: Timestamp = 1): boolean {
+    return (this.#links.get(member)?.copiedIn(this.epoch) ?? 0) >= timestamp
+  }
+
+  /** All keepers have what this member had when the epoch began. */
+  get hasGivenAll(): boolean {
+    return this.#copied > 0
+  }
+
+  /** Compares with all other members now. `hasData` with the returned stamp says who has everything that is here. */
+  giveAll(): Timestamp {
+    this.#followMembers()
+    for (const link of this.#links.values()) link.compareNow()
+    return this.#options.own.mark()
+  }
+
+  /** For operators, with the next steps. */
+  get problems(): readonly string[] {
+    const { members, time } = this.#options
+    const { ids } = members.list()
+    const awaySinceMs = time.monotonicMs() - awayMs
+    const found = ids
+      .filter((id) => !participantsOf(ids).includes(id))
+      .map((id) => describeProblem('twin', id))
+    for (const [id, link] of this.#links) {
+      if (this.#ahead.has(id)) found.push(describeProblem('ahead', id))
+      else if (link.isRefused) found.push(describeProblem('behind', id))
+      else if (link.upToDateMs < awaySinceMs) found.push(describeProblem('away', id))
+    }
+    return found
+  }
+
+  /** A client of this member has changed something. */
+  changed(register: RegisterName): void {
+    if (this.#links.size === 0) return
+    const { own, members } = this.#options
+    const { replicas } = this.#cluster()
+    if (!replicas.isSharded) {
+      for (const link of this.#links.values()) link.changed(register)
+      return
+    }
+    const { all } = replicas.of(slotOf(register.key))
+    for (const id of all) this.#links.get(id)?.changed(register)
+    if (!all.includes(members.self)) this.#foreign = own.mark()
+  }
+
+  /** Tells the clients of all other members. */
+  publish(message: Published): void {
+    for (const link of this.#links.values()) link.publish(message)
+  }
+
+  /**
+   * Resolves with the number of members that have all writes that this member has taken so far, itself included: as soon as there
+   * are `count`, or after `timeoutMs`. When members keep parts of the data, each write has at least as many copies.
+   */
+  async copies(count: number, timeoutMs: number): Promise<number> {
+    const timestamp = this.#options.own.lastWrite
+    await this.#until(() => this.#copiesOf(timestamp) >= count, timeoutMs)
+    return this.#copiesOf(timestamp)
+  }
+
+  #copiesOf(timestamp: Timestamp): number {
+    const lacking = [...this.#links.keys()].filter((id) => !this.hasData(id, timestamp)).length
+    // Any of those that lack something could be keepers of a write.
+    return Math.max(1, this.#replicationFactor - lacking)
+  }
+
+  /** The fewest keepers that a slot has. */
+  get #replicationFactor(): number {
+    const { now, next = now } = this.#cluster().placement
+    return Math.min(
+      this.#links.size + 1,
+      ...[now, next].flatMap((layout) => (layout === 'all' ? [] : [layout.count])),
+    )
+  }
+
+  /**
+   * Resolves with true as soon as enough keepers of a slot have all writes so far, and with false after `timeoutMs`.
+   * Without a slot, the writes can be anywhere.
+   */
+  hasCopies(slot: number | undefined, copies: Quorum, timeoutMs: number): Promise<boolean> {
+    const timestamp = this.#options.own.lastWrite
+    if (slot !== undefined || !this.replicas.isSharded)
+      return this.#hasCopies(timestamp, slot ?? 0, copies, timeoutMs)
+    return this.#until(() => this.#copiesOf(timestamp) >= countOf(copies, this.#replicationFactor), timeoutMs)
+  }
+
+  #hasCopies(timestamp: Timestamp, slot: number, copies: Quorum, timeoutMs: number): Promise<boolean> {
+    const has = (id: NodeId): boolean => id === this.#options.members.self || this.hasData(id, timestamp)
+    return this.#until(() => areEnough(copies, this.replicas.of(slot), has), timeoutMs)
+  }
+
+  /**
+   * Resolves with true when these members have everything that this one has sent so far, as far as they keep it. That includes
+   * what a majority has decided. False: not within `timeoutMs`.
+   */
+  async deliverTo(receivers: readonly NodeId[], timeoutMs: number): Promise<boolean> {
+    const { own, members } = this.#options
+    const others = receivers.filter((id) => id !== members.self)
+    if (others.length === 0) return true
+    this.follow()
+    const timestamp = own.mark()
+    for (const id of others) this.#links.get(id)?.confirmNow()
+    return this.#until(() => others.every((id) => this.hasData(id, timestamp)), timeoutMs)
+  }
+
+  /** Resolves when another member has the writes that this one took for slots of others, or after `timeoutMs`. */
+  async hasGiven(member: NodeId, timeoutMs: number): Promise<void> {
+    const timestamp = this.#options.own.lastWrite
+    await this.#until(() => this.#foreign === undefined || this.hasData(member, timestamp), timeoutMs)
+  }
+
+  /**
+   * Merges what other keepers have at some keys, which have the same keepers. Resolves with true when enough of them, this one
+   * included, have everything that it shows now, so no later read of as many can show less. False: too few have answered in time.
+   */
+  async gather(keys: readonly string[], copies: Quorum, timeoutMs: number): Promise<boolean> {
+    const { own, members, time } = this.#options
+    const endMs = time.monotonicMs() + timeoutMs
+    const slot = slotOf(keys[0] ?? '')
+    if (!this.replicas.keeps(members.self, slot)) return false
+    let hasDifference = false
+    const isMerged = await askEnough(copies, this.replicas.of(slot), async (member) => {
+      const found = member === members.self ? 'same' : await this.#fetch(member, keys, timeoutMs)
+      hasDifference ||= found === 'different'
+      return found !== undefined
+    })
+    if (!isMerged) return false
+    if (!hasDifference) return own.durable().then(() => true)
+    for (const key of keys) for (const register of own.data.updatesOfKey(key)) this.changed(register)
+    return this.#hasCopies(own.mark(), slot, copies, Math.max(0, endMs - time.monotonicMs()))
+  }
+
+  /** Merges what one member has at some keys, and tells whether it was the same. Undefined: no answer in time. */
+  async #fetch(
+    member: NodeId,
+    keys: readonly string[],
+    timeoutMs: number,
+  ): Promise<'same' | 'different' | undefined> {
+    const { own, members, time } = this.#options
+    for (let tries = 0; tries < fetchesMax; tries++) {
+      const { epoch } = this
+      const known = keys.map((key) => ({ key, digest: own.data.digestOfKey(key) }))
+      const question = new QuestionWriter(this.#head(), { kind: 'keys', keys: known }).bytes()
+      const answer = await askMember(members, member, question, timeoutMs)
+      while (own.isHeld) await own.released()
+      // What only this member has from a removed one would be forgotten before the others have it.
+      if (answer === undefined || !this.#cluster().members.includes(member)) return undefined
+      this.#heard(answer.head)
+      if (answer.refusal === 'epoch') await sleep(time, epochPauseMs)
+      // An older answer could bring back what was removed and forgotten meanwhile.
+      if (answer.refusal !== 'none' || answer.head.watermark < this.#watermark) continue
+      if (this.replicas.isSharded && this.epoch !== epoch) continue
+      if (!this.#acceptAll(answer.updates)) return undefined
+      own.merge(answer.updates)
+      return answer.numbers[0] === 0 ? 'same' : 'different'
+    }
+    return undefined
+  }
+
+  /** Resolves with true when other members have enough, and with false after `timeoutMs`. */
+  #until(isReached: () => boolean, timeoutMs: number): Promise<boolean> {
+    const { own, time } = this.#options
+    if (isReached()) return own.durable().then(() => true)
+    return new Promise((resolve) => {
+      const end = (): void => {
+        this.#waiting.delete(waiting)
+        waiting.timer.cancel()
+        resolve(isReached())
+      }
+      const waiting = { isReached, end, timer: time.startTimer(timeoutMs, end) }
+      this.#waiting.add(waiting)
+    })
+  }
+
+  #answerWaiting(): void {
+    for (const { isReached, end } of [...this.#waiting]) if (isReached()) end()
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    for (const link of this.#links.values()) link.stop()
+  }
+
+  #tick(): void {
+    const { own, time } = this.#options
+    this.#timer = time.startTimer(tickMs, () => this.#tick())
+    this.follow()
+    this.#logProblems()
+    const isMarkDue = this.#links.size > 0 && own.durableMark < timestampAt(time.wallMs() - markMs)
+    // A member without data of its own counts for that of the others.
+    if (isMarkDue && (!own.data.isEmpty || this.replicas.isSharded)) own.keepMark()
+    this.#dropForeign().catch(this.#options.failed)
+    this.#advanceWatermark()
+  }
+
+  /** Begins with what a change of the members or of the placement needs. Otherwise that happens within a second. */
+  follow(): void {
+    const { epoch } = this
+    if (epoch !== this.#followed) this.giveAll()
+    this.#followed = epoch
+  }
+
+  #logProblems(): void {
+    const problems = this.problems
+    for (const cause of problems) {
+      if (!this.#logged.includes(cause)) this.#options.logger.log('warn', 'shared-data-problem', { cause })
+    }
+    this.#logged = problems
+  }
+
+  #cluster(): Cluster {
+    const { own, members } = this.#options
+    const list = members.list()
+    const { placement } = own
+    if (this.#known?.list !== list || this.#known.placement !== placement) {
+      const replicas = new Replicas(placement, list)
+      const epoch = epochOf(list.ids, list.removed, placement.version || undefined)
+      this.#known = { list, placement, members: participantsOf(list.ids), epoch, replicas }
+      this.#foreign = replicas.isSharded ? own.mark() : undefined
+    }
+    return this.#known
+  }
+
+  #keeps(member: NodeId, slot: number): boolean {
+    return this.replicas.keeps(member, slot)
+  }
+
+  get #isMember(): boolean {
+    return this.#cluster().members.includes(this.#options.members.self)
+  }
+
+  #followMembers(): void {
+    const { members, own, time, random, failed } = this.#options
+    const ids = this.#isMember ? this.#cluster().members : []
+    for (const [id, link] of this.#links) {
+      if (ids.includes(id)) continue
+      link.stop()
+      this.#links.delete(id)
+      this.#progress.delete(id)
+      this.#lastNumbers.delete(id)
+      this.#ahead.delete(id)
+    }
+    for (const member of ids) {
+      if (member === members.self || this.#links.has(member)) continue
+      const link = new Link({
+        member,
+        own,
+        members,
+        time,
+        random,
+        head: () => this.#head(),
+        heard: (head) => this.#heard(head),
+        copied: () => this.#answerWaiting(),
+        keeps: (slot) => this.#keeps(member, slot),
+      })
+      this.#links.set(member, link)
+      link.run().catch(failed)
+    }
+  }
+
+  #head(): Head {
+    const { own, members } = this.#options
+    return {
+      from: members.self,
+      run: own.run,
+      epoch: this.#cluster().epoch,
+      settled: this.#settled,
+      clock: own.mark(),
+      watermark: this.#watermark,
+    }
+  }
+
+  /** All own writes up to here are durable on every member that keeps them. */
+  get #settled(): Timestamp {
+    const { own, members } = this.#options
+    if (this.#cluster().members.every((id) => id === members.self)) return own.mark()
+    // Nobody tells this member what was removed in slots of others.
+    return this.#foreign === undefined ? Math.min(own.durableMark, this.#copied) : 0
+  }
+
+  /** All own writes up to here are durable on every other member that keeps them. */
+  get #copied(): Timestamp {
+    const { members, epoch } = this.#cluster()
+    const others = members.filter((id) => id !== this.#options.members.self)
+    return Math.min(...others.map((id) => this.#links.get(id)?.copiedIn(epoch) ?? 0))
+  }
+
+  /** Drops what only others keep, when they have it. */
+  async #dropForeign(): Promise<void> {
+    const { own, members, time } = this.#options
+    const cluster = this.#cluster()
+    const last = this.#foreign
+    if (last === undefined || this.#isDropping || this.#copied <= last) return
+    this.#isDropping = true
+    const task = new LongTask(time)
+    for (let slot = 0; slot < slotCount; slot++) {
+      // The keepers have changed, or a client has written something.
+      if (this.#cluster() !== cluster || this.#foreign !== last) break
+      if (own.data.digestOf(slot) === 0 || this.#keeps(members.self, slot)) continue
+      own.drop(slot)
+      await task.share()
+    }
+    // After a crash before that, the data is here again.
+    await own.durable()
+    this.#isDropping = false
+    if (this.#foreign === last) this.#foreign = undefined
+  }
+
+  #heard({ from, epoch, settled, watermark }: Head): void {
+    if (!this.#links.has(from)) return
+    this.#progress.set(from, { epoch, settled })
+    this.#collectTombstonesBefore(watermark)
+  }
+
+  #advanceWatermark(): void {
+    const { members } = this.#options
+    // Before it has joined, a member knows nobody.
+    if (!this.#isMember) return
+    const { members: all, epoch } = this.#cluster()
+    const settled = this.#settled
+    const progress = new Map(this.#progress).set(members.self, { epoch, settled })
+    this.#collectTombstonesBefore(watermarkOf(all, epoch, progress))
+  }
+
+  #collectTombstonesBefore(watermark: Timestamp): void {
+    if (watermark <= this.#watermark) return
+    this.#watermark = watermark
+    this.#options.own.collectTombstonesBefore(watermark)
+  }
+
+  /** Answers another member. Errors: `frame-malformed`, `format-unsupported`, `request-too-large`, `disk-full`. */
+  async answer(bytes: Uint8Array): Promise<Uint8Array> {
+    const { own } = this.#options
+    while (own.isHeld) await own.released()
+    // The others would send change after change, and all would wait in memory.
+    if (own.isDiskFull) throw new QuorateError('disk-full', 'the disk of this member is full')
+    const { head, question } = readQuestion(bytes)
+    const refusal = this.#refusalOf(head, question)
+    if (refusal !== 'none') return writeAnswer(this.#head(), { refusal })
+    let answer: Partial<Answer> = {}
+    if (question.kind === 'digests') answer = { numbers: await this.#digests(question, head.from) }
+    else if (question.kind === 'places') answer = { numbers: await this.#registersOf(question.slots) }
+    else if (question.kind === 'keys') answer = this.#keysOf(question.keys)
+    else {
+      own.merge(question.updates)
+      this.#deliver(head, question)
+    }
+    const written = writeAnswer(this.#head(), answer)
+    if (written.length > answerBytesMax)
+      throw new QuorateError('request-too-large', 'a key is too large to be sent at once')
+    // The other member relies on what it hears, also after a crash of this one.
+    await own.durable()
+    return written
+  }
+
+  #refusalOf(head: Head, question: Question): Refusal {
+    const { own, members } = this.#options
+    if (!this.#cluster().members.includes(head.from) || head.from === members.self) return 'stranger'
+    if (!own.accept(head.clock)) {
+      this.#ahead.add(head.from)
+      return 'clock'
+    }
+    this.#ahead.delete(head.from)
+    this.#heard(head)
+    const { replicas, epoch } = this.#cluster()
+    // The two would not mean the same slots, and an old message could bring back what was removed before this member kept it.
+    if (replicas.isSharded && head.epoch !== epoch) return 'epoch'
+    if (question.kind !== 'changes') return 'none'
+    if (question.receiver !== own.run) return 'run'
+    if (head.watermark < this.#watermark) return 'horizon'
+    return this.#acceptAll(question.updates) ? 'none' : 'clock'
+  }
+
+  /** Returns false if a stamp is too far ahead. */
+  #acceptAll(updates: readonly Update[]): boolean {
+    const { own } = this.#options
+    return updates.every(({ register }) => register.seen.every(({ through }) => own.accept(through)))
+  }
+
+  #digests(ranges: SlotRanges, asker: NodeId): Promise<readonly number[]> {
+    const { own, time, members } = this.#options
+    if (ranges.firstSlot + ranges.count * ranges.size > slotCount) {
+      throw new QuorateError('frame-malformed', 'a question names slots that do not exist')
+    }
+    const isShared = (slot: number): boolean => this.#keeps(asker, slot) && this.#keeps(members.self, slot)
+    return digestsOf(own.data, ranges, time, ranges.size === 1 ? () => true : isShared)
+  }
+
+  #registersOf(slots: readonly number[]): Promise<readonly number[]> {
+    const { own, time } = this.#options
+    if (slots.some((slot) => slot >= slotCount)) {
+      throw new QuorateError('frame-malformed', 'a question names a slot that does not exist')
+    }
+    return digestsOfRegisters(own.data, slots, digestsMax, time)
+  }
+
+  #keysOf(keys: readonly KeyDigest[]): Partial<Answer> {
+    const { data } = this.#options.own
+    const differing = keys.filter(({ key, digest }) => data.digestOfKey(key) !== digest)
+    const updates = differing.flatMap(({ key }) => [...data.updatesOfKey(key)])
+    return { numbers: [differing.length], updates }
+  }
+
+  /** A question can arrive twice, and its messages must not. */
+  #deliver({ from, run }: Head, { number, published }: Extract<Question, { kind: 'changes' }>): void {
+    const last = this.#lastNumbers.get(from)
+    if (last?.run === run && number <= last.number) return
+    this.#lastNumbers.set(from, { run, number })
+    for (const message of published) this.#options.published(message)
+  }
+}
+
+/** Asks all keepers. Resolves with true as soon as enough have answered, and with false when that cannot happen any more. */
+function askEnough(
+  copies: Quorum,
+  replicas: SlotReplicas,
+  ask: (member: NodeId) => Promise<boolean>,
+): Promise<boolean> {
+  const results = new Map<NodeId, boolean>()
+  return new Promise((resolve, reject) => {
+    for (const member of replicas.all) {
+      ask(member).then((isAnswered) => {
+        results.set(member, isAnswered)
+        if (areEnough(copies, replicas, (id) => results.get(id) === true)) resolve(true)
+        else if (!areEnough(copies, replicas, (id) => results.get(id) !== false)) resolve(false)
+      }, reject)
+    }
+  })
+}

@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import type { Reply } from '../../redis/codec/index.ts'
+import { Keyspace } from '../../redis/commands/index.ts'
+import { CrdtMap, casActor } from '../../redis/crdt/index.ts'
+import { CasRequests } from './index.ts'
+
+/** A member whose agreements always succeed. */
+function open(memberCount: number | (() => number)): (line: string) => Promise<readonly Reply[]> | undefined {
+  const data = new CrdtMap()
+  let timestamp = 0
+  const keyspace = new Keyspace(data, {
+    nowMs: 1_000,
+    stringSizeMax: 100,
+    isOnlyWriter: true,
+    random: () => 0,
+    nextWrite: () => ({ actor: casActor, timestamp: ++timestamp }),
+    keep: () => undefined,
+  } as ConstructorParameters<typeof Keyspace>[1])
+  const agreed = new CasRequests({
+    paxos: { run: async ({ run }) => run(keyspace) },
+    data,
+    acceptors: { isEmpty: false },
+    memberCount: typeof memberCount === 'number' ? () => memberCount : memberCount,
+    takesKeys: (script) => script === 'take',
+  })
+  return (line) => {
+    const requests = line.split('; ').map((request) => request.split(' '))
+    return agreed.run(requests, () => requests.map((args) => agreed.execute(args)))
+  }
+}
+
+test('a majority decides about texts that were written with NX, until they are removed', async () => {
+  const run = open(3)
+  for (const line of ['SET lock ada', 'SET lock nx', 'GET lock', 'SETNX lock', 'EVAL read 1 lock'])
+    assert.equal(run(line), undefined, line)
+  assert.deepEqual(await run('SET lock ada XX'), [null])
+  assert.deepEqual(await run('set lock ada px 100 nx'), [{ status: 'OK' }])
+  assert.deepEqual(await run('SET lock bob NX'), [null])
+  assert.deepEqual(await run('GET {lock}:other; GET lock; DEL lock'), [null, 'ada', 1])
+  assert.equal(run('GET lock'), undefined)
+  assert.deepEqual(await run('SETNX lock eve'), [1])
+  assert.match(JSON.stringify(await run('MGET lock other')), /CROSSSLOT/)
+})
+
+test('a script is decided by a majority if it takes keys, or names one that others have taken', async () => {
+  const run = open(3)
+  assert.notEqual(run('EVAL take 1 lock'), undefined)
+  assert.equal(run('EVAL take 0'), undefined)
+  await run('SETNX lock ada')
+  assert.notEqual(run('EVAL read 1 lock'), undefined)
+  // Others may have changed a key that was not asked for.
+  assert.match(JSON.stringify(await run('GET lock; KEYS *')), /must name all of its keys/)
+})
+
+test('a single member decides alone', () => {
+  assert.equal(open(1)('SET lock ada NX'), undefined)
+})
+
+test('the last member of a cluster keeps what was agreed, for those that come later', async () => {
+  let memberCount = 3
+  const run = open(() => memberCount)
+  await run('SETNX lock ada')
+  memberCount = 1
+  assert.deepEqual(await run('DEL lock'), [1])
+  assert.equal(run('SETNX lock bob'), undefined)
+})

@@ -1,0 +1,114 @@
+import { ByteWriter, latin1FromBytes, present, type Steps } from '../../base/util/index.ts'
+import { HybridClock, hasExpired, type TimeBounds } from '../../redis/clocks/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import { Keyspace, type KeyspaceOwner } from '../../redis/commands/index.ts'
+import {
+  type CrdtKey,
+  CrdtMap,
+  casActor,
+  hasValue,
+  isLinearizable,
+  type Update,
+  writeUpdate,
+} from '../../redis/crdt/index.ts'
+import { type Updates, writeUpdates } from '../paxos/index.ts'
+import type { CasRequest } from './contract.ts'
+
+export interface SpeculativeRunOptions {
+  readonly time: TimeBounds
+  readonly stringSizeMax: number
+  readonly random: () => number
+}
+
+export interface SpeculativeRun {
+  readonly replies: readonly Reply[]
+  readonly updates: Updates
+  /** A key is agreed on from now on. */
+  readonly hasNewKey: boolean
+  /** A request must wait until a key has ended for all. */
+  readonly isEarly: boolean
+}
+
+/** Runs requests one after the other on what several members have, without a change of their data. All keys are in one slot. */
+export function* tryRequests(
+  requests: readonly CasRequest[],
+  found: readonly Updates[],
+  { time, stringSizeMax, random }: SpeculativeRunOptions,
+): Steps<SpeculativeRun> {
+  const data = new CrdtMap()
+  const clock = new HybridClock(0, 0)
+  clock.reserve(Number.MAX_SAFE_INTEGER)
+  for (const update of found.flat()) {
+    data.merge(update)
+    for (const { through } of update.register.seen) clock.accept(through, Number.POSITIVE_INFINITY)
+  }
+  const keys = [...new Set(requests.flatMap((request) => request.keys))]
+  const before = keys.filter((key) => isLinearizable(data.key(key)))
+  const isEarly = requests.some(
+    ({ waitsForEnd, keys: own }) => waitsForEnd && own.some((key) => isEnding(data.key(key), time)),
+  )
+  /** The last update of a place contains the earlier ones. */
+  const updates = new Map<string, Update>()
+  const owner: KeyspaceOwner & { readonly isOnlyWriter: true } = {
+    nowMs: time.latestMs,
+    earliestMs: time.earliestMs,
+    stringSizeMax,
+    isOnlyWriter: true,
+    random,
+    nextWrite: () => ({ actor: casActor, timestamp: present(clock.next(time.latestMs), 'a stamp') }),
+    keep: (update) => updates.set(registerName(update), update),
+  }
+  const keyspace = new Keyspace(data, owner)
+  const replies: Reply[] = []
+  for (const request of requests) {
+    replies.push(request.run(keyspace))
+    yield
+  }
+  // An update can be proposed again when all members have forgotten the key. Without its end, the key would stay for ever.
+  for (const { key } of [...updates.values()]) {
+    const register = data.key(key)?.register('expiry', '')
+    if (register !== undefined && hasValue(register)) owner.keep({ key, part: 'expiry', field: '', register })
+  }
+  const hasNewKey = keys.some((key) => isLinearizable(data.key(key)) && !before.includes(key))
+  return { replies, updates: [...updates.values()], hasNewKey, isEarly }
+}
+
+/** The key has ended for its owner, and not yet for others. */
+function isEnding(known: CrdtKey | undefined, time: TimeBounds): boolean {
+  if (known?.type === undefined) return false
+  const { endsAt } = known
+  return hasExpired(endsAt, time, 'owner') && !hasExpired(endsAt, time, 'others')
+}
+
+/** In bytes. */
+export function sizeOf(updates: Updates): number {
+  const writer = new ByteWriter()
+  writeUpdates(writer, updates)
+  return writer.size
+}
+
+/** The updates of both. `later` was made with knowledge of `earlier`. */
+export function joinUpdates(earlier: Updates, later: Updates): Updates {
+  return [...new Map([...earlier, ...later].map((update) => [registerName(update), update])).values()]
+}
+
+/** Whether clients see the same in all copies. */
+export function areEqual(copies: readonly Updates[]): boolean {
+  return new Set(copies.map(contentOf)).size <= 1
+}
+
+function contentOf(updates: Updates): string {
+  const registers = updates.filter(({ register }) => hasValue(register))
+  return registers
+    .map((update) => {
+      const writer = new ByteWriter()
+      writeUpdate(writer, update)
+      return latin1FromBytes(writer.view())
+    })
+    .sort()
+    .join()
+}
+
+function registerName({ key, part, field }: Update): string {
+  return `${key.length} ${key} ${part} ${field}`
+}

@@ -1,0 +1,117 @@
+import { sleep, type Time } from '../../base/io/index.ts'
+import { formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
+import { slotCount } from '../../redis/crdt/index.ts'
+import type { AntiEntropy, Members } from '../anti-entropy/index.ts'
+import type { PaxosNode } from '../cas/index.ts'
+import type { SlotReplicas } from '../ring/index.ts'
+import type { LocalStore } from '../store/index.ts'
+import { askStatus, writeQuestion } from './messages.ts'
+
+export interface DrainOptions {
+  readonly store: Pick<LocalStore, 'data' | 'acceptors'>
+  readonly antiEntropy: AntiEntropy
+  readonly paxos: PaxosNode
+  readonly members: Members
+  readonly time: Time
+}
+
+/** Tools of etcd wait five seconds for the whole removal. */
+const drainMsMax = 3_000
+/** A member without an answer by then counts as down. */
+const pingMsMax = 1_000
+/** The removal has happened by then, or has failed. */
+const leavingMs = 20_000
+const lookMs = 50
+
+/**
+ * Resolves when another member may be removed: it has handed over its data, or it is down. `members.ask` must also reach this
+ * member itself. Error: `cluster-unhealthy`.
+ */
+export async function askToLeave(members: Pick<Members, 'ask'>, member: NodeId): Promise<void> {
+  const ask = (question: 'ping' | 'leave', timeoutMs: number): Promise<Uint8Array | undefined> =>
+    members
+      .ask(member, writeQuestion(question), { timeoutMs, isSentOnce: question === 'leave' })
+      .catch((error: unknown) => {
+        if (!isQuorateError(error)) throw error
+        return undefined
+      })
+  if ((await ask('ping', pingMsMax)) === undefined) return
+  if ((await ask('leave', drainMsMax + pingMsMax))?.[0] === 1) return
+  const cause = `the members that stay do not have the data of Redis clients from member ${formatId(member)} yet`
+  throw new QuorateError('cluster-unhealthy', `${cause}: try again, or first remove those that are lost`)
+}
+
+/** Gives what this member has to those that stay, before it is removed. */
+export class Drain {
+  readonly #options: DrainOptions
+  #running: Promise<boolean> | undefined
+  #leavingUntilMs: number | undefined
+
+  constructor(options: DrainOptions) {
+    this.#options = options
+  }
+
+  /** This member may be removed at any moment. */
+  get isLeaving(): boolean {
+    return this.#leavingUntilMs !== undefined && this.#options.time.monotonicMs() < this.#leavingUntilMs
+  }
+
+  /** Resolves with whether this member may be removed. */
+  run(): Promise<boolean> {
+    this.#running ??= this.#drain().finally(() => {
+      this.#running = undefined
+    })
+    return this.#running
+  }
+
+  async #drain(): Promise<boolean> {
+    const { store, antiEntropy, paxos, time } = this.#options
+    // The last member cannot be removed anyway.
+    if (antiEntropy.isAlone) return true
+    const endMs = time.monotonicMs() + drainMsMax
+    const leftBefore = this.#leavingUntilMs
+    this.#leavingUntilMs = endMs + leavingMs
+    if (store.data.isEmpty && store.acceptors.isEmpty) return true
+    // A proposal can count although few have it: this member may be one of its majority.
+    if (await paxos.finishOpen()) {
+      const timestamp = antiEntropy.giveAll()
+      while (time.monotonicMs() < endMs) {
+        if (await this.#isHandedOver(timestamp, endMs)) return true
+        await sleep(time, lookMs)
+      }
+    }
+    this.#leavingUntilMs = leftBefore
+    return false
+  }
+
+  async #isHandedOver(timestamp: number, endMs: number): Promise<boolean> {
+    const { antiEntropy, members, time } = this.#options
+    const { epoch } = antiEntropy
+    const timeoutMs = Math.min(pingMsMax, endMs - time.monotonicMs())
+    const holders = members.list().ids.filter((id) => antiEntropy.hasData(id, timestamp))
+    const statuses = await Promise.all(holders.map((id) => askStatus(members, id, timeoutMs)))
+    const staying = holders.filter((_, at) => statuses[at]?.isStaying === true)
+    return (
+      antiEntropy.epoch === epoch &&
+      [...this.#ownReplicas()].every((replicas) => isSafe(replicas, members.self, staying))
+    )
+  }
+
+  /** Of the slots that this member keeps or has data of. */
+  #ownReplicas(): ReadonlySet<SlotReplicas> {
+    const { store, antiEntropy, members } = this.#options
+    const { replicas } = antiEntropy
+    const found = new Set<SlotReplicas>()
+    for (let slot = 0; slot < (replicas.isSharded ? slotCount : 1); slot++) {
+      if (replicas.keeps(members.self, slot) || store.data.digestOf(slot) !== 0) found.add(replicas.of(slot))
+    }
+    return found
+  }
+}
+
+/** Half of the keepers that stay are enough: each of their majorities has one of them. */
+function isSafe({ sets, all }: SlotReplicas, leaving: NodeId, holders: readonly NodeId[]): boolean {
+  const hasHalf = (set: readonly NodeId[]): boolean =>
+    set.filter((id) => holders.includes(id)).length >= set.filter((id) => id !== leaving).length / 2
+  return sets.every(hasHalf) && all.some((id) => holders.includes(id))
+}

@@ -1,0 +1,52 @@
+import { type Applied, type CatalogReads, changeCatalog } from '../../etcd/mvcc/index.ts'
+import type { Group } from '../../replication/groups/index.ts'
+import { decodePlacement, encodePlacement, everywhere, type Placement } from '../ring/index.ts'
+
+/** Where the members agree on the placement. */
+export interface StoredPlacement {
+  /** This member takes the next step. */
+  readonly isLeader: boolean
+  /** As far as this member has heard. `replace` fails if there is a later one by then. Their errors are QuorateErrors. */
+  read(): { readonly placement: Placement; replace(next: Placement): Promise<void> }
+  /** Returns a function that ends the calls. */
+  follow(changed: () => void): () => void
+}
+
+export const placementName = 'redis-placement'
+const changeTimeoutMs = 5_000
+/**
+ * The versions of each term of group 0 begin at the term times this. The survivor of a forced cluster may have missed placements
+ * that data members have, and they never return to an earlier version. Its term is far ahead, so its next version is, too.
+ */
+const versionsPerTerm = 1_000
+
+/** Without `group`, the catalog is the copy that a data member has. */
+export function placementInCatalog(
+  catalog: CatalogReads,
+  group: Group<Applied> | undefined,
+): StoredPlacement {
+  return {
+    get isLeader() {
+      return group?.isSettledLeader ?? false
+    },
+    read: () => {
+      const entry = catalog.get(placementName)
+      return {
+        placement: entry === undefined ? everywhere : decodePlacement(entry.value),
+        replace: async (next) => {
+          if (group === undefined) return
+          const value = encodePlacement({
+            ...next,
+            version: Math.max(next.version, group.term * versionsPerTerm),
+          })
+          const change = { name: placementName, value, expected: entry?.version ?? 0 }
+          await changeCatalog(group, [change], { timeoutMs: changeTimeoutMs })
+        },
+      }
+    },
+    follow: (changed) =>
+      catalog.onChange((names) => {
+        if (names === undefined || names.has(placementName)) changed()
+      }),
+  }
+}

@@ -1,0 +1,172 @@
+import { ByteReader, ByteWriter, latin1FromBytes, QuorateError } from '../../base/util/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import { slotCount } from '../../redis/crdt/index.ts'
+import type { ForwardedRequests } from '../../redis/server/index.ts'
+import { questionKinds } from '../../replication/groups/index.ts'
+
+/** A key that a client watches, with the digest that it had then. */
+export interface WatchedKey {
+  readonly key: string
+  readonly digest: number
+}
+
+/** What one member does for the client of another one. */
+export type ForwardedBatch =
+  /** The requests do not run if a watched key has changed. */
+  | ({ readonly kind: 'run'; readonly watched: readonly WatchedKey[] } & ForwardedRequests)
+  /** Its reply is a list with the digest of each key. */
+  | { readonly kind: 'digests'; readonly keys: readonly string[] }
+  /** Its reply is a list with the number of keys in each slot. */
+  | { readonly kind: 'counts' }
+
+/** What the member that runs an errand must have in common with the one that asks: it serves the slot, or has the epoch. */
+export type Condition = { readonly slot: number } | { readonly epoch: number } | 'none'
+
+const version = 1
+const kinds = ['run', 'digests', 'counts'] as const
+/** The replies with a named field that holds another reply. Their numbers in the format begin at 7. */
+const wrappers = ['status', 'error', 'verbatim', 'map', 'set', 'pairs', 'named', 'push'] as const
+const wrapperFirst = 7
+/** Deeper than the reply of a script can be. */
+const depthMax = 2_000
+const number = new DataView(new ArrayBuffer(8))
+
+/**
+ * Shape: `u8 version | u8 10 | condition | u8 kind | content`. A list begins with its length, a varint.
+ * - condition: `u8 0`, `u8 1 | u53 slot`, or `u8 2 | u53 epoch`
+ * - run (1): `u8 isTransaction | user | list of (sized key | u53 digest) | list of lists of sized words`
+ * - user: a list of code units of UTF-16, each a varint; empty for none
+ * - digests (2): `list of sized keys`
+ */
+export function writeForwardedBatch(condition: Condition, forwarded: ForwardedBatch): Uint8Array {
+  const writer = new ByteWriter(256)
+  writer.u8(version)
+  writer.u8(questionKinds.forwardedBatch)
+  writer.u8(condition === 'none' ? 0 : 'slot' in condition ? 1 : 2)
+  if (condition !== 'none') writer.u53('slot' in condition ? condition.slot : condition.epoch)
+  writer.u8(kinds.indexOf(forwarded.kind) + 1)
+  const writeTexts = (texts: readonly string[]): void =>
+    writeList(writer, texts, (text) => writer.sizedLatin1(text))
+  if (forwarded.kind === 'digests') writeTexts(forwarded.keys)
+  if (forwarded.kind === 'run') {
+    writer.u8(Number(forwarded.isTransaction))
+    writeList(writer, (forwarded.user ?? '').split(''), (unit) => writer.varint(unit.charCodeAt(0)))
+    writeList(writer, forwarded.watched, ({ key, digest }) => {
+      writer.sizedLatin1(key)
+      writer.u53(digest)
+    })
+    writeList(writer, forwarded.requests, writeTexts)
+  }
+  return writer.view()
+}
+
+/** Errors: `frame-malformed`, `format-unsupported`. */
+export function readForwardedBatch(bytes: Uint8Array): {
+  readonly condition: Condition
+  readonly forwarded: ForwardedBatch
+} {
+  const reader = new ByteReader(bytes.subarray(2))
+  const type = reader.u8()
+  const condition =
+    type === 0 ? 'none' : type === 1 ? { slot: reader.u53() % slotCount } : { epoch: reader.u53() }
+  const kind = kinds[reader.u8() - 1]
+  if (kind === undefined || type > 2)
+    throw new QuorateError('format-unsupported', 'a later build knows this errand')
+  const readText = (): string => latin1FromBytes(reader.sized())
+  if (kind === 'counts') return { condition, forwarded: { kind } }
+  if (kind === 'digests') return { condition, forwarded: { kind, keys: readList(reader, readText) } }
+  const isTransaction = reader.u8() === 1
+  const user = readList(reader, () => String.fromCharCode(reader.varint())).join('') || undefined
+  const watched = readList(reader, () => ({ key: readText(), digest: reader.u53() }))
+  const requests = readList(reader, () => readList(reader, readText))
+  return { condition, forwarded: { kind, isTransaction, user, watched, requests } }
+}
+
+/**
+ * Shape: nothing if the condition does not hold. Otherwise `u8 type | content`: 0 null, 1 `sized text`, 2 an integer as `sized`
+ * digits, 3 a list of replies, 4 `f64`, 5 `u8 boolean`, 6 a missing list; from 7 on one of `wrappers`, followed by its content.
+ */
+export function writeAnswer(reply: Reply | undefined): Uint8Array {
+  const writer = new ByteWriter(64)
+  if (reply !== undefined) writeReply(writer, reply)
+  return writer.view()
+}
+
+/** Errors: `frame-malformed`. */
+export function readAnswer(bytes: Uint8Array): Reply | undefined {
+  return bytes.length === 0 ? undefined : readReply(new ByteReader(bytes), 0)
+}
+
+function writeReply(writer: ByteWriter, reply: Reply): void {
+  if (reply === null) writer.u8(0)
+  else if (typeof reply !== 'object') {
+    writer.u8(typeof reply === 'string' ? 1 : 2)
+    writer.sizedLatin1(`${reply}`)
+  } else if (isList(reply)) {
+    writer.u8(3)
+    writeList(writer, reply, (item) => writeReply(writer, item))
+  } else if ('double' in reply) {
+    writer.u8(4)
+    number.setFloat64(0, reply.double, true)
+    writer.raw(new Uint8Array(number.buffer))
+  } else if ('boolean' in reply) {
+    writer.u8(5)
+    writer.u8(Number(reply.boolean))
+  } else if ('noList' in reply) writer.u8(6)
+  else if ('bigNumber' in reply) writeReply(writer, reply.bigNumber)
+  else {
+    const index = wrappers.findIndex((name) => name in reply)
+    writer.u8(wrapperFirst + index)
+    writeReply(writer, Reflect.get(reply, wrappers[index] ?? ''))
+  }
+}
+
+function readReply(reader: ByteReader, depth: number): Reply {
+  if (depth > depthMax) throw new QuorateError('frame-malformed', 'a reply is nested too deeply')
+  const type = reader.u8()
+  switch (type) {
+    case 0:
+      return null
+    case 1:
+      return latin1FromBytes(reader.sized())
+    case 2:
+      return integerOf(latin1FromBytes(reader.sized()))
+    case 3:
+      return readList(reader, () => readReply(reader, depth + 1))
+    case 4:
+      new Uint8Array(number.buffer).set(reader.raw(8))
+      return { double: number.getFloat64(0, true) }
+    case 5:
+      return { boolean: reader.u8() === 1 }
+    case 6:
+      return { noList: true }
+  }
+  const name = wrappers[type - wrapperFirst]
+  const content = readReply(reader, depth + 1)
+  const isText = name === 'status' || name === 'error' || name === 'verbatim'
+  if (name === undefined || (isText ? typeof content !== 'string' : !isList(content))) {
+    throw new QuorateError('frame-malformed', 'a reply has an unknown type')
+  }
+  return { [name]: content } as Reply
+}
+
+function integerOf(digits: string): number | bigint {
+  if (!/^-?[0-9]{1,40}$/.test(digits))
+    throw new QuorateError('frame-malformed', 'a reply has an integer that is none')
+  return Number.isSafeInteger(Number(digits)) ? Number(digits) : BigInt(digits)
+}
+
+function isList(reply: Reply): reply is readonly Reply[] {
+  return Array.isArray(reply)
+}
+
+function writeList<Item>(writer: ByteWriter, items: readonly Item[], write: (item: Item) => void): void {
+  writer.varint(items.length)
+  for (const item of items) write(item)
+}
+
+function readList<Item>(reader: ByteReader, read: () => Item): Item[] {
+  const items: Item[] = []
+  for (let left = reader.varint(); left > 0; left--) items.push(read())
+  return items
+}

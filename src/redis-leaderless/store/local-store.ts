@@ -1,0 +1,594 @@
+import { type Logger, type NodeBudget, sleep, type Time } from '../../base/io/index.ts'
+import { assert, finish, isQuorateError, present, QuorateError, type Steps } from '../../base/util/index.ts'
+import { HybridClock, mergeSeen, type Timestamp, timestampAt, wallTimeOf } from '../../redis/clocks/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import {
+  isWriteRequest,
+  Keyspace,
+  type KeyspaceOwner,
+  mayGrow,
+  requestKeys,
+  start,
+  TooLargeError,
+  type Watch,
+} from '../../redis/commands/index.ts'
+import { CrdtMap, isChanged, slotOf, type Update } from '../../redis/crdt/index.ts'
+import {
+  commandBytesLimit,
+  type Group,
+  localGroupFirst,
+  type QuorateNode,
+} from '../../replication/groups/index.ts'
+import { type AntiEntropy, actorOf, type LocalReplica } from '../anti-entropy/index.ts'
+import type { WriterIdentity } from '../cas/index.ts'
+import { type Reply as ProposerReply, SlotAcceptors, type SlotRequest, type Updates } from '../paxos/index.ts'
+import { everywhere, type Placement } from '../ring/index.ts'
+import {
+  CrdtMachine,
+  writeAnsweredRequest,
+  writeDroppedSlot,
+  writeEntryHead,
+  writeMemberState,
+  writePlacement,
+} from './crdt-machine.ts'
+import { LogEntry } from './log-entry.ts'
+import { Sweeper } from './sweeper.ts'
+import { UnsavedKeys } from './unsaved-keys.ts'
+import { Writer } from './writer.ts'
+
+export interface LocalStoreOptions {
+  readonly node: Pick<QuorateNode<unknown>, 'startGroup' | 'group'>
+  readonly time: Time
+  readonly logger: Logger
+  /** Other members will compare their data with this. */
+  readonly hasOthers?: boolean
+  /** The member came to a running cluster. So it may stand in for a lost one, and must first know what that had accepted. */
+  readonly hasJoined?: boolean
+  readonly budget?: NodeBudget | undefined
+  /** A number in [0, 1). */
+  readonly random: () => number
+  /** The store has failed and does nothing any more. */
+  readonly failed: (error: unknown) => void
+}
+
+/** The other members, which have copies of the data. */
+export type OtherReplicas = Pick<AntiEntropy, 'changed' | 'isAlone' | 'isSharded' | 'serves'>
+
+/** The next transaction begins a new entry. A transaction is never cut. */
+const entryBytesMax = 1024 * 1024
+/** An entry waits for more changes for so long, or until it has so many. */
+const gatherMsMax = 1
+const gatheredCountMax = 128
+/** With so many bytes for the disk, clients wait before they change more. */
+const waitingBytesMax = 16 * 1024 * 1024
+/** The longest string that a command such as APPEND builds. */
+const stringSizeMax = 2 * 1024 * 1024
+/** Entries are large: the 10,000 of group 0 could be gigabytes. So the size of the log decides when a snapshot replaces it. */
+const snapshotCount = 16
+const prefetchedCount = 32
+const startTimeoutMs = 60_000
+/** As many as `actorOf` gives. */
+const actorsMax = 2 ** 31 - 1
+const proposeTimeoutMs = 5_000
+const heldLookMs = 50
+const retryMs = 500
+/** After so many on a full disk, clients stop waiting for it. */
+const attemptsBeforeStall = 5
+const attemptsPerWarning = 20
+/** Stamps of other members may be so far ahead of this machine. The last write wins, so a clock that is wrong costs writes. */
+const aheadMsMax = 60_000
+/** The year 2109 begins. Stamps cannot tell later times. */
+const wallMsEnd = 4_386_441_600_000
+const noTime = -1
+const wrongClock: Reply = { error: 'MISCONF The clock of this member shows a year after 2108. Set it.' }
+const diskFull: Reply = {
+  error: 'MISCONF The disk is full. Changes are refused until there is space, reads work.',
+}
+const notSaved: Reply = {
+  error: 'MISCONF The disk is full, and this would show a change that is not stored yet.',
+}
+const holdsTooMuch: Reply = {
+  error: 'ERR The transaction has written all that it may, so this write is refused.',
+}
+
+/** The data of one member in memory, and its way to the disk. */
+export class LocalStore implements LocalReplica {
+  readonly data: CrdtMap
+  readonly acceptors: SlotAcceptors
+  readonly stringSizeMax: number = stringSizeMax
+  /** A random number of this process. */
+  readonly run: number
+  lastWrite: Timestamp = 0
+  durableMark: Timestamp = 0
+  isDiskFull = false
+  /** The disk has been full for a while. No request that begins now shows a change that is not durable. */
+  isStalled = false
+  placement: Placement = everywhere
+  /** Each gets every update that changes the data from now on. They must not run requests. */
+  readonly followers: Set<(update: Update) => void> = new Set()
+  readonly #writer: Writer
+  readonly #time: Time
+  readonly #logger: Logger
+  readonly #keyspace: Keyspace
+  readonly #sweeper: Sweeper
+  /** `#begin` sets its facts. An object with getters would be a slow one for V8. */
+  readonly #owner: KeyspaceOwner & { nowMs: number; isOnlyWriter: boolean }
+  /** Nothing leaves this member before it is durable. So after a crash, the stamps continue after the stored ones. */
+  readonly #clock = new HybridClock(0, aheadMsMax)
+  #others: OtherReplicas | undefined
+  #group: Group<void> | undefined
+  /** Updates for the next entries. The last one is still open. */
+  #entries: LogEntry[] = []
+  #changeCount = 0
+  #waitingBytes = 0
+  /** That of a durable entry, for the next one. New memory for each would make V8 collect its whole heap more often. */
+  #spareEntry: LogEntry | undefined
+  /** In the head of the last entry. */
+  #lastMark: Timestamp = 0
+  /** Who waits for the next entries, and for those that are being written. */
+  #waiting: (() => void)[] = []
+  #written: (() => void)[] = []
+  /** How many transactions are open, one inside the other. */
+  #depth = 0
+  /** What they have put into the last entry. */
+  #openBytes = 0
+  /** Resolves when the transaction of `hold` has ended. */
+  #held: Promise<void> | undefined
+  /** The disk was full when the transaction began. It must not fail halfway. */
+  #refusesWrites = false
+  #keyChanged: (key: string) => void = () => undefined
+  #stalled: () => void = () => undefined
+  readonly #unsaved = new UnsavedKeys()
+  #isWriting = false
+
+  /** Errors: those of `startGroup` and `readBarrier`. */
+  static async open(options: LocalStoreOptions): Promise<LocalStore> {
+    const store = new LocalStore(options)
+    const { node, failed, hasOthers = false } = options
+    store.data.keepsDigests = hasOthers
+    let machine: CrdtMachine | undefined
+    store.#group = await node.startGroup<void, never>({
+      group: localGroupFirst,
+      voters: [node.group.nodeId],
+      createMachine: () => {
+        machine = new CrdtMachine(store.#parts)
+        return machine
+      },
+      limits: { commandBytesMax: commandBytesLimit, snapshotCount },
+      failed,
+    })
+    // The end of the log is applied when this member leads its group.
+    await store.#group.readBarrier({ timeoutMs: startTimeoutMs })
+    machine?.endReplay()
+    // Who waits for copies of all writes so far also means those before the start.
+    store.lastWrite = store.#clock.last
+    store.#writer.startedAt = store.#clock.last
+    return store
+  }
+
+  get #parts(): ConstructorParameters<typeof CrdtMachine>[0] {
+    const { data, run, acceptors } = this
+    const followLog = (): (() => boolean) => this.#followLog()
+    return { data, run, acceptors, clock: this.#clock, writer: this.#writer, placed: this, followLog }
+  }
+
+  #followLog(): () => boolean {
+    let isDurable = this.isDurable
+    if (!isDurable) {
+      this.whenDurable(() => {
+        isDurable = true
+      })
+    }
+    return () => {
+      // A snapshot that waits could hold the space that the log needs.
+      if (!isDurable && this.isDiskFull)
+        throw new QuorateError('disk-full', 'the log lacks changes that the snapshot has')
+      return isDurable
+    }
+  }
+
+  private constructor({ node, time, logger, random, budget, hasJoined = false }: LocalStoreOptions) {
+    this.acceptors = new SlotAcceptors(!hasJoined)
+    this.#time = time
+    this.#logger = logger
+    this.run = Math.floor(random() * Number.MAX_SAFE_INTEGER)
+    this.data = new CrdtMap(this.run % 2 ** 32)
+    this.#clock.reserve(Number.MAX_SAFE_INTEGER)
+    this.#writer = new Writer(actorOf(node.group.nodeId), () => 1 + Math.floor(random() * actorsMax))
+    this.#owner = {
+      nowMs: 0,
+      stringSizeMax,
+      isOnlyWriter: true,
+      random,
+      nextWrite: () => {
+        this.lastWrite = present(this.#clock.next(this.#owner.nowMs), 'a stamp')
+        return { actor: this.#writer.current, timestamp: this.lastWrite }
+      },
+      keep: (update) => {
+        this.#keep(update)
+        this.#others?.changed(update)
+      },
+    }
+    this.#keyspace = new Keyspace(this.data, this.#owner)
+    this.#sweeper = new Sweeper(this.#keyspace, this.data, time)
+    this.#keyspace.journal.shareOf = (usualBytes) => budget?.bufferBytesMax(usualBytes) ?? usualBytes
+  }
+
+  /** From now on, other members get what clients change. Until then, this one is alone. */
+  share(others: OtherReplicas): void {
+    this.#others = others
+  }
+
+  /** No other member has a copy. */
+  get isAlone(): boolean {
+    return this.#others === undefined || this.#others.isAlone
+  }
+
+  /** With `noTime`, stamps count on from the last one, and no key ends. */
+  #wallMs(): number {
+    const wallMs = this.#time.wallMs()
+    return wallMs < wallMsEnd ? wallMs : noTime
+  }
+
+  mark(): Timestamp {
+    return present(this.#clock.next(this.#wallMs()), 'a stamp')
+  }
+
+  keepMark(): void {
+    if (!this.isDurable) return
+    this.#entries.push(this.#newEntry())
+    if (!this.#isWriting) void this.#write()
+  }
+
+  accept(timestamp: Timestamp): boolean {
+    return this.#clock.accept(timestamp, this.#time.wallMs())
+  }
+
+  /** Merges what another member has sent. */
+  merge(updates: readonly Update[]): void {
+    this.#merge(updates)
+    if (this.acceptors.isEmpty) return
+    for (const slot of new Set(updates.map(({ key }) => slotOf(key)))) this.#commitKnown(slot)
+  }
+
+  /**
+   * The commit of a proposal may never come, because its proposer is gone. When the data has all of it, it counts as committed.
+   * Otherwise it could return when it was removed and forgotten.
+   */
+  #commitKnown(slot: number): void {
+    const { last, isCommitted } = this.acceptors.of(slot)
+    if (last === undefined || isCommitted || !last.value.every((update) => this.#hasSeen(update))) return
+    this.#answer({ kind: 'commit', slot, proposal: last })
+  }
+
+  #hasSeen({ key, part, field, register }: Update): boolean {
+    const seen = this.data.key(key)?.register(part, field).seen ?? []
+    return mergeSeen(seen, register.seen) === seen
+  }
+
+  #merge(updates: readonly Update[]): void {
+    for (const [i, update] of updates.entries()) {
+      if (i % prefetchedCount === 0) this.data.prefetch(updates.slice(i, i + prefetchedCount))
+      this.#writer.learn(update.register.seen)
+      // Comparisons also bring places that are older than the own ones.
+      if (!isChanged(this.data.merge(update))) continue
+      this.#keyspace.watches.touch(update.key)
+      this.#keep(update)
+    }
+  }
+
+  drop(slot: number): void {
+    if (!this.data.drop(slot)) return
+    this.#writer.dropHintActor()
+    this.#keepWith((entry) => writeDroppedSlot(entry, slot))
+  }
+
+  /** Everything that this member does from now on is durable after the placement. */
+  keepPlacement(placement: Placement): void {
+    this.placement = placement
+    this.#keepWith((entry) => writePlacement(entry, placement))
+  }
+
+  /** Answers a request of a proposer, and merges what it commits. The reply may leave when everything so far is durable. */
+  answerProposer(request: SlotRequest): ProposerReply<Updates> {
+    const updates = request.kind === 'commit' ? request.proposal.value : []
+    // Only what is in the data may count as committed, also if this fails.
+    this.#merge(updates)
+    // The proposer may fail before it sends them to everybody, and the horizon must not pass a removal that is only here.
+    this.send(updates)
+    return this.#answer(request)
+  }
+
+  #answer(request: SlotRequest): ProposerReply<Updates> {
+    const { reply } = this.acceptors.answer(request)
+    if (reply.kind !== 'refused') this.#keepWith((entry) => writeAnsweredRequest(entry, request))
+    return reply
+  }
+
+  adopt(requests: readonly SlotRequest[], updates: Updates): void {
+    this.merge(updates)
+    for (const request of requests) this.#answer(request)
+  }
+
+  complete(): void {
+    this.acceptors.isComplete = true
+    this.#keepState()
+  }
+
+  get identity(): WriterIdentity {
+    const writer = this.#writer
+    return {
+      actor: writer.actor,
+      startedAt: writer.startedAt,
+      latestOf: (actor) => writer.latestOf(actor),
+      confirm: () => writer.confirm(),
+      replace: () => {
+        writer.replace()
+        this.acceptors.isComplete = false
+        this.#keepState()
+      },
+    }
+  }
+
+  #keepState(): void {
+    this.#keepWith((entry) => writeMemberState(entry, this.acceptors, this.#writer))
+  }
+
+  /** Sends updates to all members that do not have them. */
+  send(updates: Updates): void {
+    for (const update of updates) this.#others?.changed(update)
+  }
+
+  durable(): Promise<void> {
+    return this.isDurable ? Promise.resolve() : new Promise((resolve) => this.whenDurable(resolve))
+  }
+
+  /**
+   * Runs a request. Its answer may leave when `isDurable` is true or `whenDurable` has called back. Errors: `TooLargeError`, only
+   * inside `atOnce`, which then undoes everything.
+   */
+  execute(args: readonly string[]): Reply {
+    const run = (): Reply => finish(this.#start(args))
+    const isInAtOnce = this.#depth > Number(this.isHeld)
+    if (isInAtOnce) return run()
+    try {
+      return this.atOnce(run)
+    } catch (error) {
+      if (error instanceof TooLargeError) return { error: error.message }
+      throw error
+    }
+  }
+
+  /**
+   * Like `execute`, but long work is returned as steps, which must run inside `hold` or `atOnce`. Outside `atOnce` nothing is
+   * kept for an undo: a command checks its own limits before it writes.
+   */
+  start(args: readonly string[]): Reply | Steps<Reply> {
+    this.#enter()
+    try {
+      return this.#start(args)
+    } finally {
+      this.#leave()
+    }
+  }
+
+  #start(args: readonly string[]): Reply | Steps<Reply> {
+    if (this.#owner.nowMs === noTime) return wrongClock
+    if (this.#refusesWrites && isWriteRequest(args)) return diskFull
+    if (this.isStalled && this.#unsaved.hasAny(requestKeys(args))) return notSaved
+    if (this.#keyspace.journal.isTooMuch(this.#openBytes) && mayGrow(args)) return holdsTooMuch
+    const others = this.#others
+    this.#writer.isHinted =
+      others?.isSharded === true && requestKeys(args)?.some((key) => !others.serves(key)) === true
+    return start(this.#keyspace, args)
+  }
+
+  /**
+   * Runs several requests as one transaction: they see the same time, and after a power failure all of their changes are there
+   * or none. If `run` throws, its changes are undone, and only those: transactions can be nested.
+   */
+  atOnce<Result>(run: () => Result): Result {
+    this.#enter()
+    try {
+      return this.#keyspace.journal.transact(run)
+    } finally {
+      this.#leave()
+    }
+  }
+
+  /**
+   * Opens a transaction that lasts over several turns, and returns what ends it. Nothing becomes durable until then. It cannot be
+   * undone, and the caller must keep other clients out.
+   */
+  hold(): () => void {
+    assert(this.#depth === 0, 'no other transaction is open')
+    this.#enter()
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#held = promise
+    return () => {
+      this.#leave()
+      this.#held = undefined
+      resolve()
+    }
+  }
+
+  /** The data has a part of the transaction of `hold`. */
+  get isHeld(): boolean {
+    return this.#held !== undefined
+  }
+
+  /** Resolves when the transaction of `hold` has ended. Another one may have begun by then. */
+  released(): Promise<void> {
+    return this.#held ?? Promise.resolve()
+  }
+
+  #enter(): void {
+    if (this.#depth === 0) this.#begin()
+    this.#depth++
+  }
+
+  #leave(): void {
+    if (--this.#depth === 0) this.#openBytes = 0
+  }
+
+  /** `changed` gets each key that anybody changes from now on. It must not run requests. */
+  followKeys(changed: (key: string) => void): void {
+    this.#keyChanged = changed
+  }
+
+  /** `stalled` is called whenever `isStalled` becomes true. */
+  followStalls(stalled: () => void): void {
+    this.#stalled = stalled
+  }
+
+  /** Requests remove ended keys, because no timer ends with the store. While there are none, nobody needs the memory. */
+  #begin(): void {
+    this.#owner.nowMs = this.#wallMs()
+    this.#owner.isOnlyWriter = this.isAlone
+    this.#refusesWrites = this.isDiskFull
+    if (!this.#sweeper.isDue || this.isDiskFull) return
+    // While writes are refused, nothing else frees the memory of what was deleted.
+    this.#forgetIfAlone()
+    // Another member may have prolonged a key while its clock was behind.
+    this.#sweeper.sweep(this.isAlone ? this.#owner.nowMs : wallTimeOf(this.data.watermark) - aheadMsMax)
+  }
+
+  /** Begins a watch without keys. */
+  watch(): Watch {
+    return this.#keyspace.watches.begin(() => this.#wallMs())
+  }
+
+  /** Forgets tombstones from before `watermark`, as `CrdtMap.collectTombstonesBefore` does. Many take several turns. */
+  collectTombstonesBefore(watermark: Timestamp): void {
+    this.#sweeper.collectTombstonesBefore(watermark)
+  }
+
+  /** No other member has a copy that could bring a value back. */
+  #forgetIfAlone(): void {
+    if (this.isAlone) this.collectTombstonesBefore(timestampAt(this.#wallMs()))
+  }
+
+  /** Whether all changes so far are durable. */
+  get isDurable(): boolean {
+    return !this.#isWriting && this.#entries.length === 0
+  }
+
+  /** Many changes wait for the disk. Short requests can make very long texts, so more of them could fill the memory. */
+  get isDiskBehind(): boolean {
+    return this.#waitingBytes >= waitingBytesMax && !this.isStalled
+  }
+
+  /** Calls back when all changes so far are durable. Never, if the store ends before. */
+  whenDurable(callback: () => void): void {
+    assert(!this.isDurable, 'there is something to wait for')
+    const list = this.#entries.length > 0 ? this.#waiting : this.#written
+    list.push(callback)
+  }
+
+  #keep(update: Update): void {
+    this.#keyChanged(update.key)
+    this.#unsaved.add(update.key)
+    if (this.followers.size > 0) for (const follower of this.followers) follower(update)
+    this.#keepWith(update)
+  }
+
+  #keepWith(content: Parameters<LogEntry['add']>[0]): void {
+    let entry = this.#entries.at(-1)
+    if (entry === undefined || (entry.size >= entryBytesMax && this.#openBytes === 0)) {
+      entry = this.#newEntry()
+      this.#entries.push(entry)
+    }
+    const before = entry.size
+    entry.add(content)
+    this.#waitingBytes += entry.size - before
+    if (this.#depth > 0) this.#openBytes += entry.size - before
+    this.#changeCount++
+    if (!this.#isWriting) void this.#write()
+  }
+
+  #newEntry(): LogEntry {
+    const entry = this.#spareEntry ?? new LogEntry()
+    this.#spareEntry = undefined
+    entry.reset()
+    this.#lastMark = this.#clock.last
+    entry.add((writer) => writeEntryHead(writer, this.run, this.#lastMark))
+    return entry
+  }
+
+  async #write(): Promise<void> {
+    this.#isWriting = true
+    // The rest of this request belongs into the entry.
+    await this.#time.yieldTurn()
+    for (let hasMore = true; hasMore; ) {
+      await this.#gather()
+      while (this.isHeld) {
+        // Tombstones take more memory than the keys that a long FLUSHALL deletes.
+        this.#forgetIfAlone()
+        await Promise.race([this.#held, sleep(this.#time, heldLookMs)])
+      }
+      const entries = this.#entries
+      this.#entries = []
+      this.#changeCount = 0
+      this.#waitingBytes = 0
+      this.#written = this.#waiting
+      this.#waiting = []
+      this.#unsaved.writing()
+      const mark = this.#lastMark
+      for (const entry of entries) {
+        for (const part of entry.commands(this.run)) if (!(await this.#propose(part))) return
+        // The log has made its own copy.
+        if (entry.size < entryBytesMax) this.#spareEntry = entry
+      }
+      this.durableMark = mark
+      this.#unsaved.saved()
+      this.#forgetIfAlone()
+      const written = this.#written
+      this.#written = []
+      hasMore = this.#entries.length > 0
+      // One of these calls may run the next request.
+      this.#isWriting = hasMore
+      for (const callback of written) callback()
+    }
+  }
+
+  /**
+   * Lets more changes join few others, until a turn brings none. A durable write costs as much processor time as dozens of
+   * requests, and the clients that were just answered send their next ones at once.
+   */
+  async #gather(): Promise<void> {
+    const untilMs = this.#time.monotonicMs() + gatherMsMax
+    while (this.#changeCount < gatheredCountMax && this.#time.monotonicMs() < untilMs) {
+      const before = this.#changeCount
+      await this.#time.yieldTurn()
+      if (this.#changeCount === before) return
+    }
+  }
+
+  /**
+   * Resolves with true when the entry is durable, and with false if the node has stopped. The entry may be in the log twice:
+   * merging it again changes nothing.
+   */
+  async #propose(entry: Uint8Array): Promise<boolean> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await present(this.#group, 'the group has started').propose(entry, { timeoutMs: proposeTimeoutMs })
+        this.isDiskFull = false
+        this.isStalled = false
+        return true
+      } catch (error) {
+        if (!isQuorateError(error)) throw error
+        if (error.code === 'stopped') return false
+        if (error.code === 'disk-full' && !this.isDiskFull)
+          this.#logger.log('warn', 'shared-data-disk-full', {})
+        if (error.code !== 'disk-full' && attempt % attemptsPerWarning === 1)
+          this.#logger.log('warn', 'shared-data-write-retried', { cause: error.message })
+        this.isDiskFull ||= error.code === 'disk-full'
+        if (this.isDiskFull && attempt >= attemptsBeforeStall && !this.isStalled) {
+          this.isStalled = true
+          this.#stalled()
+        }
+        await sleep(this.#time, retryMs)
+      }
+    }
+  }
+}

@@ -1,0 +1,166 @@
+import { latin1FromBytes, type Steps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { type Command, ok } from './command.ts'
+import type { Keyspace } from './keyspace.ts'
+import { distinct } from './set-commands.ts'
+
+/**
+ * HyperLogLog: about how many different elements there were, in at most 16 KiB.
+ *
+ * The hash of an element names a register, and the register keeps the longest run of zeros that the rest of such hashes begins
+ * with. Long runs mean many elements. The hash and the estimate are those of Redis, so the numbers are the same.
+ *
+ * Source: Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches", algorithm 6.
+ */
+const registerCount = 16_384
+const indexBits = 14n
+/** Of a hash without its index. */
+const runMax = 50
+
+const mask = 2n ** 64n - 1n
+const factor = 0xc6a4a7935bd1e995n
+const seed = 0xadc83b19n
+
+/** A text begins with it, then come the registers that are not 0: two bytes for the place, one for the run. */
+const fewMark = 'HYLLf'
+/** Or all registers follow, with a byte for each. */
+const allMark = 'HYLLa'
+const fewCountMax = registerCount / 3
+
+const notValid: Reply = { error: 'WRONGTYPE Key is not a valid HyperLogLog string value.' }
+
+export const hyperLogLogCommands: Readonly<Record<string, Command>> = {
+  PFADD: { keys: [1, 1, 1], type: 'text', isWrite: true, arity: -2, run: add },
+  PFCOUNT: {
+    keys: [1, -1, 1],
+    type: 'text',
+    arity: -2,
+    *run(keyspace, keys) {
+      const registers = yield* merged(keyspace, keys)
+      return registers === undefined ? notValid : estimate(registers)
+    },
+  },
+  PFMERGE: {
+    keys: [1, -1, 1],
+    type: 'text',
+    isWrite: true,
+    arity: -2,
+    *run(keyspace, keys) {
+      const registers = yield* merged(keyspace, keys)
+      if (registers === undefined) return notValid
+      keyspace.setString(keys[0] as string, write(registers), 'keep')
+      return ok
+    },
+  },
+}
+
+function* add(keyspace: Keyspace, [key = '', ...elements]: readonly string[]): Steps<Reply> {
+  const registers = yield* merged(keyspace, [key])
+  if (registers === undefined) return notValid
+  let isChanged = keyspace.typeOf(key) === undefined
+  for (const element of elements) {
+    const { index, run } = placeOf(yield* hashOf(element))
+    if ((registers[index] as number) >= run) continue
+    registers[index] = run
+    isChanged = true
+  }
+  if (isChanged) keyspace.setString(key, write(registers), 'keep')
+  return Number(isChanged)
+}
+
+/** The longest runs of several keys. Undefined if one has other text. */
+function* merged(keyspace: Keyspace, keys: readonly string[]): Steps<Uint8Array | undefined> {
+  const registers = new Uint8Array(registerCount)
+  const raise = (index: number, run: number): void => {
+    // A client can have written anything there.
+    if (run <= runMax + 1 && (registers[index] ?? run) < run) registers[index] = run
+  }
+  for (const key of yield* distinct(keys)) {
+    yield
+    const text = keyspace.text(key) ?? fewMark
+    const at = fewMark.length
+    if (text.startsWith(fewMark)) {
+      for (let i = at; i < text.length; i += 3) {
+        raise(text.charCodeAt(i) * 256 + text.charCodeAt(i + 1), text.charCodeAt(i + 2))
+      }
+    } else if (text.startsWith(allMark)) {
+      for (let i = at; i < text.length; i++) raise(i - at, text.charCodeAt(i))
+    } else return undefined
+  }
+  return registers
+}
+
+function write(registers: Uint8Array): string {
+  let [text, count] = [fewMark, 0]
+  for (let index = 0; index < registerCount; index++) {
+    const run = registers[index] as number
+    if (run === 0) continue
+    if (++count > fewCountMax) return allMark + latin1FromBytes(registers)
+    text += String.fromCharCode(index >> 8, index & 255, run)
+  }
+  return text
+}
+
+function placeOf(hash: bigint): { readonly index: number; readonly run: number } {
+  let [rest, run] = [hash >> indexBits, 1]
+  while (run <= runMax && (rest & 1n) === 0n) {
+    rest >>= 1n
+    run++
+  }
+  return { index: Number(hash & BigInt(registerCount - 1)), run }
+}
+
+/** MurmurHash64A. */
+function* hashOf(text: string): Steps<bigint> {
+  let hash = seed ^ ((BigInt(text.length) * factor) & mask)
+  const end = text.length - (text.length % 8)
+  yield
+  for (let at = 0; at < end; at += 8) {
+    if (at % 1_024 === 1_016) yield
+    const part = (numberAt(text, at, at + 8) * factor) & mask
+    hash = ((hash ^ (((part ^ (part >> 47n)) * factor) & mask)) * factor) & mask
+  }
+  if (end < text.length) hash = ((hash ^ numberAt(text, end, text.length)) * factor) & mask
+  hash = ((hash ^ (hash >> 47n)) * factor) & mask
+  return hash ^ (hash >> 47n)
+}
+
+/** The lowest byte comes first. */
+function numberAt(text: string, first: number, end: number): bigint {
+  let number = 0n
+  for (let at = end - 1; at >= first; at--) number = (number << 8n) | BigInt(text.charCodeAt(at))
+  return number
+}
+
+function estimate(registers: Uint8Array): number {
+  const counts = new Array<number>(runMax + 2).fill(0)
+  for (const run of registers) counts[run] = (counts[run] ?? 0) + 1
+  let sum = registerCount * tau(1 - (counts[runMax + 1] as number) / registerCount)
+  for (let run = runMax; run >= 1; run--) sum = (sum + (counts[run] as number)) / 2
+  sum += registerCount * sigma((counts[0] as number) / registerCount)
+  return Math.min(Number.MAX_SAFE_INTEGER, Math.round(registerCount ** 2 / (2 * Math.LN2 * sum)))
+}
+
+function sigma(share: number): number {
+  if (share === 1) return Number.POSITIVE_INFINITY
+  let [x, y, sum, before] = [share, 1, share, -1]
+  while (sum !== before) {
+    before = sum
+    x *= x
+    sum += x * y
+    y += y
+  }
+  return sum
+}
+
+function tau(share: number): number {
+  if (share === 0 || share === 1) return 0
+  let [x, y, sum, before] = [share, 1, 1 - share, -1]
+  while (sum !== before) {
+    before = sum
+    x = Math.sqrt(x)
+    y /= 2
+    sum -= (1 - x) ** 2 * y
+  }
+  return sum / 3
+}

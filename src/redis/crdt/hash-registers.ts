@@ -1,0 +1,60 @@
+import { StringMap } from '../../base/util/index.ts'
+import { hashOfText } from './hash.ts'
+import { PackedKeys } from './packed-keys.ts'
+import type { StringRegister } from './string.ts'
+
+/** For fewer fields, a table of their own would need more memory than it saves. */
+const objectCountMax = 512
+/** A walk over the fields lists the names of one chain at a time. */
+const chainCount = 64
+
+/** The places of a hash by their fields. In a large one, the usual places are packed. */
+export class HashRegisters {
+  /** A field that is here never moves into a cell. */
+  readonly #objects = new StringMap<StringRegister>()
+  #packed: PackedKeys | undefined
+  readonly #seed: number
+
+  /** `seed` is that of `PackedKeys`. */
+  constructor(seed: number) {
+    this.#seed = seed
+  }
+
+  get size(): number {
+    return this.#objects.size + (this.#packed?.size ?? 0)
+  }
+
+  get(field: string): StringRegister | undefined {
+    return this.#packed?.get(field)?.text ?? this.#objects.get(field)
+  }
+
+  set(field: string, register: StringRegister): void {
+    if (this.#objects.size >= objectCountMax) this.#packed ??= new PackedKeys(this.#seed, chainOf)
+    const mayPack = this.#packed !== undefined && (this.#packed.has(field) || !this.#objects.has(field))
+    if (!mayPack || this.#packed?.set(field, register, undefined) !== true) this.#objects.set(field, register)
+  }
+
+  delete(field: string): void {
+    this.#packed?.delete(field)
+    this.#objects.delete(field)
+  }
+
+  prefetch(fields: readonly string[]): void {
+    this.#packed?.prefetch(fields)
+  }
+
+  /** Fields may change meanwhile. None that stays is left out, because fields only move to the objects, which come last. */
+  *[Symbol.iterator](): Iterator<[string, StringRegister]> {
+    for (let chain = 0; this.#packed !== undefined && chain < chainCount; chain++) {
+      for (const field of [...this.#packed.keysOf(chain, () => true)]) {
+        const register = this.#packed.get(field)?.text
+        if (register !== undefined) yield [field, register]
+      }
+    }
+    yield* this.#objects
+  }
+}
+
+function chainOf(field: string): number {
+  return hashOfText(field) % chainCount
+}

@@ -1,0 +1,212 @@
+import {
+  type Actor,
+  type DottedValue,
+  type DottedValues,
+  LoneValue,
+  mergeSeen,
+  mergeValues,
+  nothing,
+  removeSeen,
+  replaceValues,
+  type Seen,
+  type Timestamp,
+  timestampAt,
+} from '../clocks/index.ts'
+import { casActor } from './linearizable.ts'
+
+/** The name of a write: who made it, and when. */
+export type Write = Omit<DottedValue<unknown>, 'value'>
+
+/** What one actor has added to a number since its first addition that still counts. */
+export interface Sum<N extends Amount = Amount> {
+  readonly actor: Actor
+  /** The first addition. A later one begins a new sum when nothing of this one counts any more. */
+  readonly since: Timestamp
+  /** The last addition. */
+  readonly timestamp: Timestamp
+  readonly total: N
+  /** The additions up to here no longer count, because a write or a removal has seen them. */
+  readonly replacedThrough: Timestamp
+  /** Their part of `total`. */
+  readonly replaced: N
+}
+
+/** More than an agreement can take, with questions that arrive late. */
+const agreedDelay = timestampAt(60_000)
+
+export type Amount = bigint | number
+
+/**
+ * The values at one place, and the sums that count on top of them, in the order of their actors. Only its actor begins a sum
+ * anew: it may be adding at this moment.
+ */
+export interface Register<C, N extends Amount = Amount> extends DottedValues<C> {
+  readonly sums?: readonly Sum<N>[]
+}
+
+export const emptyRegister: Register<never, never> = nothing
+const noValues: readonly never[] = []
+
+/**
+ * The usual counter: one actor has added, and nothing else has happened here. As lists, it would be ten objects, which each
+ * addition makes anew.
+ */
+export class LoneSum<N extends Amount> implements Register<never, N> {
+  readonly actor: Actor
+  readonly since: Timestamp
+  readonly timestamp: Timestamp
+  readonly total: N
+
+  constructor({ actor, timestamp }: Write, since: Timestamp, total: N) {
+    this.actor = actor
+    this.since = since
+    this.timestamp = timestamp
+    this.total = total
+  }
+
+  get seen(): readonly Seen[] {
+    return [{ actor: this.actor, through: this.timestamp }]
+  }
+
+  get values(): readonly never[] {
+    return noValues
+  }
+
+  get sums(): readonly Sum<N>[] {
+    const { actor, since, timestamp, total } = this
+    return [{ actor, since, timestamp, total, replacedThrough: 0, replaced: zeroLike(total) }]
+  }
+}
+
+/** The place with these values and sums, in its smallest form. */
+export function withSums<C, N extends Amount>(
+  register: DottedValues<C>,
+  sums: readonly Sum<N>[] | undefined,
+): Register<C, N> {
+  if (sums === undefined) return register
+  const { seen, values } = register
+  const sum = sums.length === 1 && seen.length === 1 && values.length === 0 ? sums[0] : undefined
+  const isLone =
+    sum !== undefined &&
+    isUnreplaced(sum) &&
+    seen[0]?.actor === sum.actor &&
+    seen[0].through === sum.timestamp
+  return isLone ? new LoneSum(sum, sum.since, sum.total) : { seen, values, sums }
+}
+
+/** Whether clients see something here. */
+export function hasValue(register: Register<unknown>): boolean {
+  if (register instanceof LoneValue || register instanceof LoneSum) return true
+  return register.values.length > 0 || (register.sums?.some(counts) ?? false)
+}
+
+/** The sums that count. */
+export function countingSums<N extends Amount>({ sums }: Register<unknown, N>): readonly Sum<N>[] {
+  return sums?.filter(counts) ?? []
+}
+
+/** Replaces everything that is here. */
+export function write<C, N extends Amount>(
+  register: Register<C, N>,
+  { actor, timestamp }: Write,
+  value: C,
+): Register<C, N> {
+  return withSums(replaceValues(register, { actor, timestamp, value }), register.sums?.map(replace))
+}
+
+/** Removes everything that is here. The removal has a name, so that members can tell who has it. */
+export function remove<C, N extends Amount>(
+  register: Register<C, N>,
+  { actor, timestamp }: Write,
+): Register<C, N> {
+  const seen = mergeSeen(register.seen, [{ actor, through: timestamp }])
+  return withSums(removeSeen(register, seen), register.sums?.map(replace))
+}
+
+/** The last write or addition that clients see here, or 0. */
+export function lastWrite(register: Register<unknown>): Timestamp {
+  if (register instanceof LoneValue || register instanceof LoneSum) return register.timestamp
+  const { values, sums } = register
+  const last = values.at(-1)?.timestamp ?? 0
+  return sums === undefined
+    ? last
+    : sums.reduce((max, sum) => (counts(sum) ? Math.max(max, sum.timestamp) : max), last)
+}
+
+/**
+ * The last write or removal, or 0. What a majority has agreed on counts some time after its stamp, because that is from before
+ * the agreement.
+ */
+export function lastChange({ seen }: Register<unknown>): Timestamp {
+  return seen.reduce(
+    (last, { actor, through }) => Math.max(last, actor === casActor ? through + agreedDelay : through),
+    0,
+  )
+}
+
+/** Adds to the sum of an actor. */
+export function add<C, N extends Amount>(
+  register: Register<C, N>,
+  { actor, timestamp }: Write,
+  amount: N,
+): Register<C, N> {
+  if (register instanceof LoneSum && register.actor === actor && register.timestamp < timestamp) {
+    return new LoneSum({ actor, timestamp }, register.since, plus(register.total, amount))
+  }
+  const sums = register.sums ?? []
+  const own = sums.find((one) => one.actor === actor)
+  const after =
+    own !== undefined && counts(own)
+      ? { ...own, timestamp, total: plus(own.total, amount) }
+      : { actor, since: timestamp, timestamp, total: amount, replacedThrough: 0, replaced: zeroLike(amount) }
+  const values = { seen: mergeSeen(register.seen, [{ actor, through: timestamp }]), values: register.values }
+  return withSums(values, inOrder([...sums.filter((one) => one !== own), after]))
+}
+
+/** Everything that both copies know. */
+export function mergeRegisters<C, N extends Amount>(
+  left: Register<C, N>,
+  right: Register<C, N>,
+): Register<C, N> {
+  const values = mergeValues(left, right)
+  if (left.sums === undefined || right.sums === undefined) return withSums(values, left.sums ?? right.sums)
+  const merged = new Map(left.sums.map((sum) => [sum.actor, sum]))
+  for (const sum of right.sums) {
+    const known = merged.get(sum.actor)
+    merged.set(sum.actor, known === undefined ? sum : mergeSums(known, sum))
+  }
+  return withSums(values, inOrder([...merged.values()]))
+}
+
+/** The later sum, or of the same one the later total and the later replaced part. */
+function mergeSums<N extends Amount>(one: Sum<N>, other: Sum<N>): Sum<N> {
+  if (one.since !== other.since) return one.since > other.since ? one : other
+  const { actor, timestamp, total } = one.timestamp >= other.timestamp ? one : other
+  const { replacedThrough, replaced } = one.replacedThrough >= other.replacedThrough ? one : other
+  return { actor, since: one.since, timestamp, total, replacedThrough, replaced }
+}
+
+function isUnreplaced(sum: Sum): boolean {
+  return counts(sum) && sum.replacedThrough === 0 && Object.is(sum.replaced, zeroLike(sum.total))
+}
+
+function zeroLike<N extends Amount>(amount: N): N {
+  return (typeof amount === 'bigint' ? 0n : 0) as N
+}
+
+function replace<N extends Amount>(sum: Sum<N>): Sum<N> {
+  return { ...sum, replacedThrough: sum.timestamp, replaced: sum.total }
+}
+
+function counts({ timestamp, replacedThrough }: Sum): boolean {
+  return replacedThrough < timestamp
+}
+
+function inOrder<N extends Amount>(sums: Sum<N>[]): Sum<N>[] {
+  return sums.sort((one, other) => one.actor - other.actor)
+}
+
+/** Both are of the same type. */
+function plus<N extends Amount>(one: N, other: N): N {
+  return ((one as number) + (other as number)) as N
+}

@@ -1,0 +1,71 @@
+import { StringMap } from '../../base/util/index.ts'
+import { Order } from './order.ts'
+import { emptyRegister, hasValue } from './register.ts'
+import { type StreamGroup, StreamGroups } from './stream-groups.ts'
+import { type StringRegister, textOf } from './string.ts'
+
+/** An entry of a stream. */
+export interface StreamEntry {
+  /**
+   * Its two numbers, such as `m1700000000000a0`. Each begins with a letter for the count of its digits, so ids sort as texts.
+   */
+  readonly id: string
+  readonly register: StringRegister
+}
+
+/** The entries by their ids. */
+export type StreamEntries = Order<StreamEntry>
+
+const entryField = /^([a-t][0-9]{1,20}){2}$/
+
+/** Whether the field of a stream is that of an entry. */
+export function isEntryField(field: string): boolean {
+  return entryField.test(field)
+}
+
+export function orderEntries(): StreamEntries {
+  return new Order<StreamEntry>((one, other) => (one.id < other.id ? -1 : one.id > other.id ? 1 : 0), [])
+}
+
+/** The places of a stream by their fields: the id of an entry, '' for the stream itself, or one of `stream-groups`. */
+export class StreamRegisters implements Iterable<[string, StringRegister]> {
+  readonly entries: StreamEntries = orderEntries()
+  readonly #groups = new StreamGroups()
+  /** All but the entries that exist. */
+  readonly #others = new StringMap<StringRegister>()
+
+  get groups(): ReadonlyMap<string, StreamGroup> {
+    return this.#groups.byName
+  }
+
+  get size(): number {
+    return this.entries.count + this.#others.size
+  }
+
+  get(field: string): StringRegister | undefined {
+    return this.entries.find(entryAt(field))?.register ?? this.#others.get(field)
+  }
+
+  set(field: string, register: StringRegister): void {
+    this.delete(field)
+    if (entryField.test(field) && hasValue(register)) this.entries.add({ id: field, register })
+    else {
+      this.#others.set(field, register)
+      this.#groups.set(field, textOf(register))
+    }
+  }
+
+  delete(field: string): void {
+    if (!this.#others.delete(field)) this.entries.remove(entryAt(field))
+  }
+
+  /** A snapshot reads a part at a time while the stream changes, and must miss no entry. */
+  *[Symbol.iterator](): Iterator<[string, StringRegister]> {
+    for (const { id, register } of this.entries.slice(0, this.entries.count)) yield [id, register]
+    yield* this.#others
+  }
+}
+
+function entryAt(id: string): StreamEntry {
+  return { id, register: emptyRegister }
+}

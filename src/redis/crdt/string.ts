@@ -1,0 +1,48 @@
+import { LoneValue } from '../clocks/index.ts'
+import { add, countingSums, LoneSum, type Register, type Write } from './register.ts'
+
+/** Text of which each character is a byte, and additions to the number in it. */
+export type StringRegister = Register<string, bigint>
+
+const smallest = -(2n ** 63n)
+const largest = 2n ** 63n - 1n
+
+/** The text that clients see, or undefined if there is none. */
+export function textOf(register: StringRegister): string | undefined {
+  if (register instanceof LoneValue) return register.value
+  const text = register.values.at(-1)?.value
+  if (countingSums(register).length === 0) return text
+  // Somebody can add to a number while somebody else replaces it by other text.
+  return integerIn(register)?.toString() ?? text
+}
+
+/** The number in `register`, 0 if there is nothing, or undefined if there is other text. */
+export function integerIn(register: StringRegister): bigint | undefined {
+  if (register instanceof LoneSum) return clamp(register.total)
+  const start = parseInteger(register.values.at(-1)?.value ?? '0')
+  const sums = countingSums(register)
+  if (start === undefined || sums.length === 0) return start
+  return clamp(sums.reduce((number, { total, replaced }) => number + total - replaced, start))
+}
+
+/** Adds to the number in `register`. Undefined if there is other text, or if the result needs more than 64 bits. */
+export function addToString(
+  register: StringRegister,
+  write: Write,
+  amount: bigint,
+): StringRegister | undefined {
+  const before = integerIn(register)
+  if (before === undefined || clamp(before + amount) !== before + amount) return undefined
+  return add(register, write, amount)
+}
+
+/** An integer of 64 bits in its shortest form, or undefined. Redis takes no spaces, plus signs or leading zeros. */
+export function parseInteger(text: string): bigint | undefined {
+  if (!/^(0|-?[1-9][0-9]{0,18})$/.test(text)) return undefined
+  const number = BigInt(text)
+  return clamp(number) === number ? number : undefined
+}
+
+function clamp(number: bigint): bigint {
+  return number < smallest ? smallest : number > largest ? largest : number
+}

@@ -1,0 +1,99 @@
+import { asNumber, type Machine } from './machine.ts'
+import { costs } from './meter.ts'
+import { calleeOf } from './sites.ts'
+import {
+  type LuaError,
+  type LuaFunction,
+  type Result,
+  Table,
+  typeName,
+  type Userdata,
+  type Value,
+} from './values.ts'
+
+/** What a function of a library adds to `CallStack.depth`: it can call a script again. Sorting needs most of the stack. */
+const libraryDepth = 6
+
+/** The values of one call of a library function. They count from 1, as in the errors about them. */
+export class Arguments {
+  readonly machine: Machine
+  readonly values: readonly Value[]
+
+  constructor(machine: Machine, values: readonly Value[]) {
+    this.machine = machine
+    this.values = values
+  }
+
+  value(at: number): Value {
+    return this.values[at - 1]
+  }
+
+  /** Whether there is a value other than nil. */
+  has(at: number): boolean {
+    return this.values[at - 1] !== undefined
+  }
+
+  /** Any value, but not none. */
+  any(at: number): Value {
+    if (this.values.length < at) throw this.wrong(at, 'value expected')
+    return this.values[at - 1]
+  }
+
+  text(at: number): string {
+    return this.machine.textOf(this.values[at - 1]) ?? this.#typeError(at, 'string')
+  }
+
+  number(at: number): number {
+    const value = this.values[at - 1]
+    if (typeof value === 'number') return value
+    this.machine.meter.spend(costs.conversion)
+    return asNumber(value) ?? this.#typeError(at, 'number')
+  }
+
+  /** Fractions are cut off. */
+  integer(at: number, otherwise?: number): number {
+    if (otherwise !== undefined && !this.has(at)) return otherwise
+    const number = Math.trunc(this.number(at))
+    return Number.isNaN(number) ? 0 : number
+  }
+
+  table(at: number): Table {
+    const value = this.values[at - 1]
+    return value instanceof Table ? value : this.#typeError(at, 'table')
+  }
+
+  function(at: number): LuaFunction {
+    const value = this.values[at - 1]
+    return typeof value === 'function' ? value : this.#typeError(at, 'function')
+  }
+
+  wrong(at: number, text: string): LuaError {
+    const { name, isMethod } = calleeOf(this.machine.stack.siteAt(1))
+    // A method does not count its object.
+    if (!isMethod) return this.machine.error(`bad argument #${at} to '${name}' (${text})`)
+    const subject = at === 1 ? `calling '${name}' on bad self` : `bad argument #${at - 1} to '${name}'`
+    return this.machine.error(`${subject} (${text})`)
+  }
+
+  #typeError(at: number, expected: string): never {
+    const found = this.values.length < at ? 'no value' : typeName(this.values[at - 1])
+    throw this.wrong(at, `${expected} expected, got ${found}`)
+  }
+}
+
+export type Library = Readonly<Record<string, number | string | Userdata | ((given: Arguments) => Result)>>
+
+export function makeLibrary(machine: Machine, functions: Library): Table {
+  const table = new Table()
+  for (const [name, value] of Object.entries(functions))
+    table.set(name, typeof value === 'function' ? makeFunction(machine, value) : value)
+  return table
+}
+
+export function makeFunction(machine: Machine, run: (given: Arguments) => Result): LuaFunction {
+  return (...values) => {
+    machine.stack.depth += libraryDepth
+    machine.meter.spend(costs.libraryCall + 4 * values.length)
+    return run(new Arguments(machine, values))
+  }
+}

@@ -1,0 +1,56 @@
+import type { Machine } from './machine.ts'
+import { costs, type Meter } from './meter.ts'
+
+/**
+ * Methods of texts that count their work while they run. Those of JavaScript cannot be ended, and some need very long, or memory
+ * for a list of all matches.
+ */
+
+/** Longer texts are searched for by this beginning: JavaScript compares them again and again. */
+const headSizeMax = 200
+/** So much is searched in one go. */
+const windowSize = 64 * 1024
+
+/** As `text.replace(form, change)`. `form` has the flag `g`. */
+export function replaceEach(
+  machine: Machine,
+  text: string,
+  form: RegExp,
+  change: (match: RegExpExecArray) => string,
+): string {
+  machine.meter.spend(text.length)
+  let [result, end] = ['', 0]
+  for (;;) {
+    // `change` may have used the same form.
+    form.lastIndex = end
+    const match = form.exec(text)
+    if (match === null) return result + text.slice(end)
+    machine.meter.spend(costs.conversion)
+    const added = text.slice(end, match.index) + change(match)
+    machine.checkSize(result.length + added.length, added.length)
+    result += added
+    end = match.index + match[0].length
+  }
+}
+
+/** As `parts.join(separator)`. */
+export function joinStrings(machine: Machine, parts: readonly string[], separator: string): string {
+  const size = parts.reduce((sum, part) => sum + part.length, separator.length * parts.length)
+  machine.checkSize(size)
+  return parts.join(separator)
+}
+
+/** As `text.indexOf(searched, first)`. */
+export function indexOfText(meter: Meter, text: string, searched: string, first: number): number {
+  const head = searched.slice(0, headSizeMax)
+  for (let from = first; from <= text.length; ) {
+    const found = text.slice(from, from + windowSize + head.length).indexOf(head)
+    meter.spend(costs.item + (found < 0 ? Math.min(windowSize, text.length - from) : found))
+    from += found < 0 ? windowSize : found
+    if (found < 0) continue
+    meter.copy(searched.length)
+    if (text.startsWith(searched, from)) return from
+    from++
+  }
+  return -1
+}

@@ -1,0 +1,170 @@
+import { bytesFromLatin1, latin1FromBytes } from '../../base/util/index.ts'
+import { type Arguments, makeLibrary } from './arguments.ts'
+import { indexOfText, replaceEach } from './bounded-strings.ts'
+import { formatText } from './format.ts'
+import { type Machine, unpackedMax } from './machine.ts'
+import { costs } from './meter.ts'
+import { Matcher } from './patterns.ts'
+import { none, type Result, Table, typeName, type Value } from './values.ts'
+
+const isPattern = /[\^$*+?.([%-]/
+const notAscii = /[\x80-\xff]/
+
+/** The library `string`. */
+export function makeStringLibrary(machine: Machine): Table {
+  const library = makeLibrary(machine, {
+    len: (given) => given.text(1).length,
+    sub: (given) => {
+      const [text, first, end] = part(given, 1, -1)
+      return text.slice(first, Math.max(0, end))
+    },
+    byte: (given) => {
+      const [text, first, end] = part(given, 1, given.integer(2, 1))
+      if (end - first > unpackedMax) throw machine.error('stack overflow (string slice too long)')
+      machine.meter.spend(costs.field * Math.max(0, end - first))
+      const codes: number[] = []
+      for (let at = first; at < end; at++) codes.push(text.charCodeAt(at))
+      return codes
+    },
+    char: (given) => {
+      const codes = given.values.map((_, at) => {
+        const code = given.integer(at + 1)
+        if (code < 0 || code > 255) throw given.wrong(at + 1, 'invalid value')
+        return code
+      })
+      return String.fromCharCode(...codes)
+    },
+    rep: (given) => {
+      const [text, count] = [given.text(1), Math.max(0, given.integer(2))]
+      // Infinitely many of them are no text, too.
+      if (text.length === 0) return ''
+      machine.checkSize(text.length * count)
+      return text.repeat(count)
+    },
+    reverse: (given) => {
+      const text = given.text(1)
+      machine.meter.spend(10 * costs.conversion + 2 * text.length)
+      return latin1FromBytes(bytesFromLatin1(text).reverse())
+    },
+    lower: (given) => changeCase(given, /[A-Z]+/g, (text) => text.toLowerCase()),
+    upper: (given) => changeCase(given, /[a-z]+/g, (text) => text.toUpperCase()),
+    format: formatText,
+    find: (given) => find(given, true),
+    match: (given) => find(given, false),
+    gmatch,
+    gfind: gmatch,
+    gsub: substitute,
+    dump: () => {
+      throw machine.error('unable to dump given function')
+    },
+  })
+  machine.strings = library
+  machine.stringMetatable.set('__index', library)
+  return library
+}
+
+/** Only the letters of ASCII have two cases. */
+function changeCase(given: Arguments, letters: RegExp, change: (text: string) => string): string {
+  const [{ machine }, text] = [given, given.text(1)]
+  machine.meter.spend(text.length)
+  return notAscii.test(text) ? replaceEach(machine, text, letters, ([found]) => change(found)) : change(text)
+}
+
+/** The text and the half-open range that the second and third value name. Negative ones count from the end. */
+function part(given: Arguments, from: number, to: number): readonly [string, number, number] {
+  const text = given.text(1)
+  const { length } = text
+  const [first, last] = [given.integer(2, from), given.integer(3, to)]
+  const start = Math.max(1, first < 0 ? length + first + 1 : first)
+  return [text, start - 1, Math.min(length, last < 0 ? length + last + 1 : last)]
+}
+
+function find(given: Arguments, returnsPlace: boolean): Result {
+  const [text, pattern] = [given.text(1), given.text(2)]
+  const from = given.integer(3, 1)
+  const first = Math.min(text.length, Math.max(0, from < 0 ? text.length + from : from - 1))
+  const { machine } = given
+  machine.meter.spend(pattern.length)
+  if (returnsPlace && (machine.is(given.value(4)) || !isPattern.test(pattern))) {
+    const found = indexOfText(machine.meter, text, pattern, first)
+    return found < 0 ? undefined : [found + 1, found + pattern.length]
+  }
+  const matcher = new Matcher(machine, text, pattern)
+  const last = pattern.startsWith('^') ? first : text.length
+  for (let at = first; at <= last; at++) {
+    const end = matcher.matchAt(at)
+    if (end < 0) continue
+    const captures = matcher.captures(at, end, !returnsPlace)
+    return returnsPlace ? [at + 1, end, ...captures] : captures
+  }
+  return undefined
+}
+
+function gmatch(given: Arguments): Result {
+  const [text, pattern] = [given.text(1), given.text(2)]
+  const matcher = new Matcher(given.machine, text, pattern)
+  let at = 0
+  return () => {
+    for (; at <= text.length; at++) {
+      const end = matcher.matchAt(at, false)
+      if (end < 0) continue
+      const captures = matcher.captures(at, end, true)
+      at = end === at ? end + 1 : end
+      return captures
+    }
+    return none
+  }
+}
+
+function substitute(given: Arguments): Result {
+  const [text, pattern, replacement] = [given.text(1), given.text(2), given.value(3)]
+  if (!/^(number|string|function|table)$/.test(typeName(replacement)))
+    throw given.wrong(3, 'string/function/table expected')
+  const countMax = given.integer(4, Number.POSITIVE_INFINITY)
+  const { machine } = given
+  const matcher = new Matcher(machine, text, pattern)
+  let result = ''
+  /** Up to there, the text is in the result. */
+  let done = 0
+  let count = 0
+  let at = 0
+  while (at <= text.length && count < countMax) {
+    const end = matcher.matchAt(at)
+    if (end >= 0) {
+      count++
+      machine.meter.spend(costs.conversion)
+      const captures = matcher.captures(at, end, true)
+      const added = text.slice(done, at) + replace(machine, replacement, text.slice(at, end), captures)
+      machine.checkSize(result.length + added.length, added.length)
+      result += added
+      done = end
+    }
+    at = Math.max(at + 1, end)
+    if (pattern.startsWith('^')) break
+  }
+  machine.checkSize(result.length + text.length - done, 0)
+  return [result + text.slice(done), count]
+}
+
+function replace(machine: Machine, replacement: Value, whole: string, captures: readonly Value[]): string {
+  const text = machine.textOf(replacement)
+  if (text !== undefined) {
+    machine.meter.copy(text.length)
+    if (!text.includes('%')) return text
+    return replaceEach(machine, text, /%(.?)/gs, ([, letter = '']) => {
+      if (letter === '0') return whole
+      if (letter < '1' || letter > '9') return letter || '\0'
+      const capture = captures[Number(letter) - 1]
+      if (capture === undefined) throw machine.error('invalid capture index')
+      return machine.show(capture)
+    })
+  }
+  const value =
+    replacement instanceof Table
+      ? machine.index(replacement, captures[0], '')
+      : machine.first(machine.call(replacement, '', captures))
+  if (!machine.is(value)) return whole
+  const shown = machine.textOf(value)
+  if (shown === undefined) throw machine.error(`invalid replacement value (a ${typeName(value)})`)
+  return shown
+}

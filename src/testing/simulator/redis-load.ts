@@ -1,0 +1,132 @@
+import { isQuorateError, present, type SeededRandom } from '../../base/util/index.ts'
+import type { SimulatedCluster } from './cluster.ts'
+import type { ClusterNode } from './cluster-node.ts'
+import type { Violation } from './history.ts'
+import { SimulatedProcess } from './process.ts'
+import { SharedClient, type SharedMember, type SharedRecords } from './redis-client.ts'
+import { RedisConnection } from './redis-connection.ts'
+import { type Contents, convergence, dataOf, differenceOf, readContents } from './redis-contents.ts'
+import type { FinalData, SharedHistory } from './redis-history.ts'
+import { redisPort, type SharedServers } from './redis-servers.ts'
+
+/** The host on which all clients run. No fault cuts it off, but its connections break. */
+const clientHost = 'redis clients'
+const retryAfterMs = 200
+const replyMsMax = 6_000
+/** Shorter pauses would cost more time than they find. */
+const thinkMsMin = 80
+
+/** The Redis clients of a run, and what they saw. */
+export class SharedLoad {
+  readonly violations: Violation[] = []
+  readonly #cluster: SimulatedCluster
+  readonly #servers: SharedServers
+  readonly #network: ReturnType<SimulatedCluster['network']['attach']>
+  readonly #clients: readonly SharedClient[]
+  readonly #records: SharedRecords = { texts: [], amounts: [], items: [], sessions: [], agreed: [] }
+  /** The names of the data directories. */
+  readonly #copies = new Map<object, string>()
+  /** When servers keep parts of the data: for each request the copies on which it may have run. */
+  readonly #traces = new Map<string, Set<string>>()
+  #running: Promise<unknown> = Promise.resolve()
+  #final: FinalData | undefined
+
+  constructor(cluster: SimulatedCluster, servers: SharedServers, random: SeededRandom, clientCount: number) {
+    const { scheduler, network, options } = cluster
+    this.#cluster = cluster
+    this.#servers = servers
+    this.#network = network.attach(clientHost, new SimulatedProcess(scheduler), true)
+    this.#clients = Array.from(
+      { length: clientCount },
+      (_, i) =>
+        new SharedClient({
+          name: `r${i + 1}`,
+          scheduler,
+          network: this.#network,
+          random: random.fork(),
+          members: () => cluster.serving.map(({ node }) => this.#memberOf(node)),
+          traceCopy: (member) => this.#traceCopy(member),
+          records: this.#records,
+          thinkMs: Math.max(thinkMsMin, options.thinkMs),
+          asksMajority: i % 2 === 1,
+        }),
+    )
+  }
+
+  get history(): SharedHistory {
+    return { ...this.#records, final: this.#final }
+  }
+
+  start(): void {
+    this.#running = Promise.all(this.#clients.map((client) => client.run()))
+  }
+
+  /** Ends the load, and waits until all members of the healed cluster have the same data. */
+  async finish(deadline: number): Promise<void> {
+    const { scheduler } = this.#cluster
+    for (const client of this.#clients) client.stop()
+    if (!this.#servers.areUsed) return
+    await this.#running
+    let facts = ''
+    while (scheduler.now < deadline) {
+      const nodes = this.#cluster.healableNodes
+      const all = await Promise.all(nodes.map((node) => this.#read(node)))
+      const missing = all.indexOf(undefined)
+      const difference = missing < 0 ? differenceOf(all as Contents[], nodes) : undefined
+      if (missing < 0 && difference === undefined) {
+        this.#final = this.#finalOf(present(all[0], 'there is a member'), nodes)
+        return
+      }
+      facts = difference ?? `${nodes[missing]?.name} does not answer a Redis client`
+      await scheduler.wait(retryAfterMs)
+    }
+    this.violations.push({ promise: convergence, facts })
+  }
+
+  #memberOf({ name, membership }: ClusterNode): SharedMember {
+    const { data } = present(membership, 'a server that runs is a member')
+    const copy = this.#copies.get(data) ?? `${name}/${this.#copies.size + 1}`
+    this.#copies.set(data, copy)
+    return { host: name, copy }
+  }
+
+  /** When servers keep parts of the data, a request can run anywhere. So it counts as a copy of its own. */
+  #traceCopy(member: SharedMember): () => string {
+    if (this.#servers.kept === 'all') return () => member.copy
+    const [name, copies] = [`request ${this.#traces.size + 1} at ${member.copy}`, new Set<string>()]
+    this.#traces.set(name, copies)
+    return () => {
+      for (const { node } of this.#cluster.serving) copies.add(this.#memberOf(node).copy)
+      return name
+    }
+  }
+
+  /** Everything that this member has. Undefined if it does not answer. */
+  async #read({ name }: ClusterNode): Promise<Contents | undefined> {
+    const address = { host: name, port: redisPort }
+    let connection: RedisConnection | undefined
+    try {
+      const opened = await RedisConnection.open(this.#cluster.scheduler, this.#network, address)
+      connection = opened
+      const { kept } = this.#servers
+      if (kept !== 'all') {
+        // Clients do not see what a member has taken for others until they have it.
+        const others = Math.min(kept, this.#cluster.healableNodes.length) - 1
+        if ((await opened.call(['WAIT', `${others}`, '1000'], replyMsMax)) !== others) return undefined
+      }
+      return await readContents(opened)
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      return undefined
+    } finally {
+      connection?.close('the client ends')
+    }
+  }
+
+  #finalOf(contents: Contents, nodes: readonly ClusterNode[]): FinalData {
+    const copies = new Set(nodes.map((node) => this.#memberOf(node).copy))
+    for (const [name, traced] of this.#traces)
+      if ([...traced].every((copy) => copies.has(copy))) copies.add(name)
+    return { readAt: this.#cluster.scheduler.now, copies, ...dataOf(contents) }
+  }
+}
