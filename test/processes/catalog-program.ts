@@ -1,6 +1,5 @@
 // Runs a node with the flags of `quorate`, and adds entries to the catalog when the parent process asks for it.
 import { isQuorateError, utf8Encode } from '../../src/base/util/index.ts'
-import { changeCatalog } from '../../src/etcd/mvcc/index.ts'
 import { configFromFlags, parseFlags, type Server, startServer } from '../../src/server/main/index.ts'
 
 /** Adds an entry that must not exist yet. */
@@ -23,13 +22,13 @@ function fail(error: unknown): void {
   process.exit(3)
 }
 
-async function add({ node, core }: Server, { name, value, ...guard }: AddEntry): Promise<Added> {
+async function add({ catalog }: Server, { name, value, ...guard }: AddEntry): Promise<Added> {
   const change = { name, value: utf8Encode(value), expected: 0 }
-  const code = await changeCatalog(node.group, [change], { timeoutMs, ...guard }).then(
+  const code = await catalog.commit([change], { timeoutMs, ...guard }).then(
     () => undefined,
     (error: unknown) => (isQuorateError(error) ? error.code : String(error)),
   )
-  return { code, names: core.catalog.entries('').map((entry) => entry.name) }
+  return { code, names: catalog.entries('').map((entry) => entry.name) }
 }
 
 const server = await startServer(configFromFlags(parseFlags(process.argv.slice(2), process.env)), {

@@ -1,13 +1,9 @@
 import assert from 'node:assert/strict'
 import type { LogFields, Logger } from '../../src/base/io/index.ts'
 import { present, SeededRandom, utf8Encode } from '../../src/base/util/index.ts'
-import {
-  type Applied,
-  type CatalogChange,
-  type ConsistentCore,
-  changeCatalog,
-  createConsistentCore,
-} from '../../src/etcd/mvcc/index.ts'
+import type { Catalog, CatalogChange } from '../../src/cluster/catalog/index.ts'
+import { type Applied, type ConsistentCore, createConsistentCore } from '../../src/etcd/mvcc/index.ts'
+import { catalogOf, type TransactRecords } from '../../src/etcd/server/index.ts'
 import { type Topic, TopicBroker } from '../../src/kafka/broker/index.ts'
 import { readRecords, writeBatch } from '../../src/kafka/codec/index.ts'
 import {
@@ -17,6 +13,7 @@ import {
   type QuorateNode,
 } from '../../src/replication/groups/index.ts'
 import { createMemoryBackend, createStore, type MemoryBackend } from '../../src/replication/tables/index.ts'
+import { recordTransactions } from '../../src/server/wiring/index.ts'
 import { SimulatedMachine, SimulatedNetwork } from '../../src/testing/simulator/index.ts'
 import { Scheduler } from '../../src/testing/simulator/scheduler.ts'
 
@@ -26,6 +23,7 @@ export const timeoutMs = 5_000
 interface Running {
   readonly node: QuorateNode<Applied>
   readonly core: ConsistentCore
+  readonly catalog: Catalog
   readonly broker: TopicBroker
 }
 
@@ -196,14 +194,15 @@ export class TopicMachines {
       failed: (error) => assert.fail(`${name} has failed: ${error}`),
     })
     const opened = present(core, 'an open node has a state machine')
+    const catalog = catalogOf(node.group, opened, environment.time)
     const broker = new TopicBroker({
       ...environment,
       node,
-      catalog: opened.catalog,
+      catalog,
       dataDirectory: '/data',
       eventGroupsMax: this.#eventGroupsMax,
     })
-    this.#running.set(name, { node, core: opened, broker })
+    this.#running.set(name, { node, core: opened, catalog, broker })
     broker.register({ host: name, port: 9092 })
   }
 
@@ -216,8 +215,13 @@ export class TopicMachines {
   }
 
   async changeCatalog(name: string, changes: readonly CatalogChange[]): Promise<void> {
-    const { group } = present(this.#running.get(name), `${name} runs`).node
-    await this.run(() => changeCatalog(group, changes, { timeoutMs }))
+    const { catalog } = present(this.#running.get(name), `${name} runs`)
+    await this.run(() => catalog.commit(changes, { timeoutMs }))
+  }
+
+  transactOn(name: string): TransactRecords {
+    const { node, catalog, broker } = present(this.#running.get(name), `${name} runs`)
+    return recordTransactions({ outbox: broker.outbox, group: node.group, catalog })
   }
 
   // ---- records ----------------------------------------------------------------------------------------------------

@@ -97,8 +97,14 @@ function problemOf(path: string, target: string): string | undefined {
   if (from === undefined) return undefined
   if (from.layer !== to.layer && !layers.get(from.layer)?.includes(to.layer))
     return `${from.layer} must not import ${to.folder}`
-  if (kinds.indexOf(to.kind) > kinds.indexOf(from.kind)) return `${to.folder} is ${to.kind}, not ${from.kind}`
+  if (kinds.indexOf(to.kind) > kinds.indexOf(from.kind) && importsValues(path, target))
+    return `${to.folder} is ${to.kind}, not ${from.kind}`
   return undefined
+}
+
+function importsValues(path: string, target: string): boolean {
+  const text = readFileSync(path, 'utf8').replace(/^import type \{[^}]*\} from .*$/gm, '')
+  return specifiersOf(text).some((specifier) => join(dirname(path), specifier) === target)
 }
 
 /** One cycle for each edge that leads back to a node on the path of a depth-first search. */

@@ -1,5 +1,5 @@
 import { type LeaseId, printableBytes, QuorateError } from '../../base/util/index.ts'
-import type { CatalogReads, KeyInterval, Operation } from '../../etcd/mvcc/index.ts'
+import type { CatalogReads } from '../catalog/index.ts'
 import {
   type AccessEntry,
   accessName,
@@ -11,6 +11,7 @@ import {
   type UserEntry,
   userPrefix,
 } from './entries.ts'
+import type { KeyInterval, KeyOperation } from './key-operation.ts'
 import { KeyRanges } from './key-ranges.ts'
 
 /** The role with all permissions. It needs no entry. */
@@ -115,7 +116,7 @@ export class AccessControl {
   }
 
   /** Checks all parts of an operation: for a transaction the compares and both branches, also of nested ones. */
-  checkOperation(user: string | undefined, operation: Operation, keysOf: LeaseKeys): void {
+  checkOperation(user: string | undefined, operation: KeyOperation, keysOf: LeaseKeys): void {
     if (!this.isEnabled) return
     const known = this.#require(user)
     if (!known.isRoot) requireOperation(known, operation, keysOf)
@@ -163,7 +164,7 @@ export class AccessControl {
   }
 }
 
-function requireOperation(user: KnownUser, operation: Operation, keysOf: LeaseKeys): void {
+function requireOperation(user: KnownUser, operation: KeyOperation, keysOf: LeaseKeys): void {
   switch (operation.kind) {
     case 'range':
       requireInterval(user, 'read', operation)

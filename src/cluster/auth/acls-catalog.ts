@@ -1,5 +1,5 @@
 import { QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
-import type { CatalogChange, CatalogReads } from '../../etcd/mvcc/index.ts'
+import type { CatalogChange, CatalogReads } from '../catalog/index.ts'
 import { type Acl, type AclEntry, type AclPattern, AclRules } from './acls.ts'
 import type { Credentials } from './credentials.ts'
 import { encodeUser, userPrefix } from './entries.ts'

@@ -1,5 +1,5 @@
 import { compareBytes, equalBytes, QuorateError } from '../../base/util/index.ts'
-import type { CatalogChange, CatalogReads, KeyInterval } from '../../etcd/mvcc/index.ts'
+import type { CatalogChange, CatalogReads } from '../catalog/index.ts'
 import { rootRole } from './access-control.ts'
 import { type Credentials, isSamePassword } from './credentials.ts'
 import {
@@ -15,6 +15,7 @@ import {
   type UserEntry,
   userPrefix,
 } from './entries.ts'
+import type { KeyInterval } from './key-operation.ts'
 
 const rootUser = 'root'
 

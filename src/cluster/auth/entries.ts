@@ -5,8 +5,8 @@ import {
   utf8Decode,
   utf8Encode,
 } from '../../base/util/index.ts'
-import type { KeyInterval } from '../../etcd/mvcc/index.ts'
 import { type Credentials, credentialsFromJson, credentialsToJson } from './credentials.ts'
+import type { KeyInterval } from './key-operation.ts'
 
 /** Names of the entries in the catalog. docs/formats/catalog.md describes their values, which are JSON. */
 export const accessName = 'access'

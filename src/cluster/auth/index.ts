@@ -65,3 +65,4 @@ export {
   type UserEntry,
   userPrefix,
 } from './entries.ts'
+export type { KeyInterval } from './key-operation.ts'

@@ -1,5 +1,5 @@
 import { compareBytes } from '../../base/util/index.ts'
-import type { KeyInterval } from '../../etcd/mvcc/index.ts'
+import type { KeyInterval } from './key-operation.ts'
 
 /** The keys from `start` up to, but not including, `end`. Undefined: there is no end. */
 interface Span {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { utf8Encode } from '../../base/util/index.ts'
-import type { CatalogEntry } from '../../etcd/mvcc/index.ts'
+import type { CatalogEntry } from '../catalog/index.ts'
 import type { Credentials } from './credentials.ts'
 import { decodeUser, encodeUser } from './entries.ts'
 import { verifierChanges } from './index.ts'

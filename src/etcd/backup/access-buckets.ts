@@ -16,9 +16,9 @@ import {
   type UserEntry,
   userPrefix,
 } from '../../cluster/auth/index.ts'
+import type { CatalogEntry } from '../../cluster/catalog/index.ts'
 import type { BoltReader } from '../bbolt/index.ts'
 import { MessageReader, MessageWriter } from '../codec/index.ts'
-import type { CatalogEntry } from '../mvcc/index.ts'
 import { bucketNames, decodeNumber, encodeNumber, unreadable } from './etcd-schema.ts'
 
 /**

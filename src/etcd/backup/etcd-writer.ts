@@ -1,6 +1,7 @@
 import { assert, compareBytes, compareIds, type NodeId, utf8Encode } from '../../base/util/index.ts'
+import type { CatalogEntry } from '../../cluster/catalog/index.ts'
 import { BoltWriter } from '../bbolt/index.ts'
-import { type CatalogEntry, type StateItem, StateItemReader } from '../mvcc/index.ts'
+import { type StateItem, StateItemReader } from '../mvcc/index.ts'
 import { accessBuckets, isAccessEntry } from './access-buckets.ts'
 import {
   bucketNames,

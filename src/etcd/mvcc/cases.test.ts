@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { type CaseHandler, runTestdata } from '../../../test/support/testdata.ts'
 import { concatBytes, isQuorateError, printableBytes, SeededRandom } from '../../base/util/index.ts'
+import type { CatalogChange } from '../../cluster/catalog/index.ts'
 import {
   createMemoryBackend,
   createStore,
@@ -11,7 +12,6 @@ import {
 import { decodeCommand, encodeCommand } from './command-codec.ts'
 import type {
   Applied,
-  CatalogChange,
   Command,
   CompareResult,
   CompareTarget,

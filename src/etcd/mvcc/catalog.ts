@@ -7,15 +7,13 @@ import {
   utf8Decode,
   utf8Encode,
 } from '../../base/util/index.ts'
-import {
-  type CatalogAddition,
-  type CatalogChange,
-  type CatalogCommand,
-  type CatalogEntry,
-  type CatalogReads,
-  type Refusal,
-  refuse,
-} from './contract.ts'
+import type {
+  CatalogAddition,
+  CatalogChange,
+  CatalogEntry,
+  CatalogReads,
+} from '../../cluster/catalog/index.ts'
+import { type CatalogCommand, type Refusal, refuse } from './contract.ts'
 import { chainDigest, prefixRange, rowHash, type Tables } from './tables.ts'
 
 /** The limits affect the state, so they must be the same on all replicas and in all versions of the program. */

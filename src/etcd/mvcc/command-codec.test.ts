@@ -8,9 +8,10 @@ import {
   QuorateError,
   utf8Encode,
 } from '../../base/util/index.ts'
+import type { CatalogChange } from '../../cluster/catalog/index.ts'
 import { decodeAnswer, encodeAnswer } from './answer-codec.ts'
 import { decodeCommand, encodeCommand, transactionDepthMax } from './command-codec.ts'
-import type { Applied, CatalogChange, Command, Operation } from './contract.ts'
+import type { Applied, Command, Operation } from './contract.ts'
 
 /** A record with the prototype of normal objects. */
 const record = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>

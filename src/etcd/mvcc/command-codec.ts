@@ -8,8 +8,8 @@ import {
   utf8Decode,
   utf8Encode,
 } from '../../base/util/index.ts'
+import type { CatalogChange } from '../../cluster/catalog/index.ts'
 import type {
-  CatalogChange,
   Command,
   Compare,
   CompareResult,

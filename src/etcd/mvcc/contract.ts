@@ -1,5 +1,8 @@
 // The API of the state machine: operations, commands and results as plain data, and interfaces for reads and watches.
+
 import { type ErrorCode, type LeaseId, QuorateError } from '../../base/util/index.ts'
+import type { KeyInterval } from '../../cluster/auth/index.ts'
+import type { CatalogAddition, CatalogChange, CatalogReads } from '../../cluster/catalog/index.ts'
 
 /** One version of a key. Revisions and versions count from 1. Lease 0n means no lease. */
 export interface KeyValue {
@@ -37,13 +40,7 @@ export function replacedError(): QuorateError {
 
 // ---- operations -------------------------------------------------------------------------------------------
 
-/**
- * Half-open interval [key, rangeEnd). An empty `rangeEnd` selects one key, a single zero byte all keys from `key` on.
- */
-export interface KeyInterval {
-  readonly key: Uint8Array
-  readonly rangeEnd: Uint8Array
-}
+export type { KeyInterval }
 export type SortOrder = 'none' | 'ascend' | 'descend'
 export type SortTarget = 'key' | 'version' | 'create' | 'mod' | 'value'
 /** Reads keys. In `limit`, `revision` and the four filters, 0 means "not set". */
@@ -113,14 +110,6 @@ export interface LeaseCheckpointCommand {
   readonly kind: 'leaseCheckpoint'
   readonly leases: readonly { id: LeaseId; remainingSeconds: number }[]
 }
-export interface CatalogChange {
-  /** 1 to 1,000 bytes of UTF-8, for example "topic/orders". */
-  readonly name: string
-  /** Undefined deletes the entry. At most 1 MiB. */
-  readonly value: Uint8Array | undefined
-  /** The version that the entry must have. 0: it must not exist. Undefined: any, or none. */
-  readonly expected: number | undefined
-}
 /** Changes entries of the catalog. Either all changes happen or none. Each entry may occur once. */
 export interface CatalogCommand {
   readonly kind: 'catalog'
@@ -135,11 +124,6 @@ export interface CatalogTransactionCommand {
   readonly transaction: TransactionOperation
   /** Each prefix may occur once. */
   readonly additions: readonly CatalogAddition[]
-}
-/** Adds an entry whose name is `prefix` and the place of the command in the log (`additionName`). */
-export interface CatalogAddition {
-  readonly prefix: string
-  readonly value: Uint8Array
 }
 export type WriteCommand =
   | PutOperation
@@ -312,32 +296,6 @@ export interface LeaseInfo {
   /** Whole seconds left. Only the leader knows them; undefined on other members. */
   readonly remainingSeconds: number | undefined
   readonly keys: readonly Uint8Array[]
-}
-
-// ---- the catalog ------------------------------------------------------------------------------------------
-
-export interface CatalogEntry {
-  readonly name: string
-  /** Must not be changed: it is a part of the state. */
-  readonly value: Uint8Array
-  /** Index of the log entry that wrote it. An entry that is deleted and created again never has an earlier version. */
-  readonly version: number
-}
-
-/**
- * Small named entries that all members share and that etcd clients do not see. Reads return what this replica has
- * applied. While a snapshot replaces the state, they return the entries before it.
- */
-export interface CatalogReads {
-  get(name: string): CatalogEntry | undefined
-  /** Returns the entries whose names begin with `prefix`, sorted by name. */
-  entries(prefix: string): readonly CatalogEntry[]
-  /**
-   * `listener` is called after a command that changed the catalog was applied, with the names of the changed entries in
-   * their order, and after a snapshot was installed, with undefined. It must not throw or take long. Returns a function
-   * that ends the calls.
-   */
-  onChange(listener: (names: ReadonlySet<string> | undefined) => void): () => void
 }
 
 // ---- the core ---------------------------------------------------------------------------------------------

@@ -1,4 +1,5 @@
 import { assert, copyBytes, isQuorateError, type LeaseId, QuorateError } from '../../base/util/index.ts'
+import type { CatalogEntry } from '../../cluster/catalog/index.ts'
 import type { Batch, Store } from '../../replication/tables/index.ts'
 import { Applier } from './applier.ts'
 import { Catalog, decodeCatalogEntry, readCatalog } from './catalog.ts'
@@ -7,7 +8,6 @@ import { Compaction } from './compaction.ts'
 import { ContentSum, hashOf } from './content.ts'
 import {
   type Applied,
-  type CatalogEntry,
   type ConsistentCoreReads,
   type LeaderTasks,
   type LeaseInfo,

@@ -45,7 +45,7 @@
  * - Reads: `view`, `range`, `sort`, `scan`, `range-cache` with `cached-range`.
  * - Store: `tables`, `rows`, `meta-row`, `content` (hashes), `compaction`, `snapshot` with `state-items` (for backups).
  * - Leases and sessions: `lease-table`, `lease-deadlines`, `sessions` with `answer-codec`.
- * - Catalog: `catalog`, `change-catalog`.
+ * - Catalog: `catalog`.
  * - Watches: `watch-hub`, `watch-registry`, `watch-stream`, `watcher`, `revision-events`.
  *
  * Not included: the meaning of users and permissions (module access), and a limit on the size of an answer, which etcd does
@@ -57,14 +57,9 @@
 
 export { leaseTtlSecondsMax } from './applier.ts'
 export { accessEntryName, additionName, currentAccessVersion } from './catalog.ts'
-export { changeCatalog } from './change-catalog.ts'
 export { commandVersion, decodeCommand, encodeCommand, transactionDepthMax } from './command-codec.ts'
 export type {
   Applied,
-  CatalogAddition,
-  CatalogChange,
-  CatalogEntry,
-  CatalogReads,
   Command,
   Compare,
   CompareResult,

@@ -3,14 +3,12 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { LineSink } from '../../../test/support/line-sink.ts'
 import { bytesFromLatin1, latin1FromBytes, present, SeededRandom } from '../../base/util/index.ts'
+import type { CatalogAddition, CatalogChange, CatalogEntry } from '../../cluster/catalog/index.ts'
 import { createMemoryBackend, createStore, type MemoryBackend } from '../../replication/tables/index.ts'
 import { additionName } from './catalog.ts'
 import { decodeCommand, encodeCommand } from './command-codec.ts'
 import type {
-  CatalogAddition,
-  CatalogChange,
   CatalogCommand,
-  CatalogEntry,
   Command,
   Compare,
   KeyInterval,

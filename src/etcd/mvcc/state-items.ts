@@ -1,6 +1,6 @@
 import { ByteWriter, emptyBytes } from '../../base/util/index.ts'
+import type { CatalogEntry } from '../../cluster/catalog/index.ts'
 import { catalogKey, decodeCatalogEntry, encodeCatalogRow } from './catalog.ts'
-import type { CatalogEntry } from './contract.ts'
 import { decodeLease, encodeLease, type LeaseRecord, leaseKey } from './lease-table.ts'
 import { decodeRecord, encodeRecord, type Record, revisionKey, revisionOfKey, subOfKey } from './rows.ts'
 import { chunkSize, encodeHead, itemKind, SnapshotDecoder, type SnapshotHead } from './snapshot.ts'

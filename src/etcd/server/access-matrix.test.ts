@@ -1,5 +1,6 @@
 // Every method, user, range and nesting, compared with a model that knows nothing of intervals: it looks at each key of a small
 // set. A method that is missing here fails the test.
+
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { type EtcdApi, openEtcdApi, settle } from '../../../test/support/etcd-api.ts'
@@ -7,7 +8,7 @@ import { openTestCore } from '../../../test/support/etcd-core.ts'
 import { encodeText } from '../../../test/support/etcd-text.ts'
 import { type Acl, aclChanges } from '../../cluster/auth/index.ts'
 import { type GrpcError, type GrpcMethod, grpcStatus } from '../../net/grpc/index.ts'
-import { changeCatalog } from '../mvcc/index.ts'
+import { catalogOf } from './catalog.ts'
 import { guardMethods } from './method-rules.ts'
 
 /** All range ends of the test, keys between them, and one after them. */
@@ -310,7 +311,7 @@ test('records need the access rules of their topics', async () => {
   ]
   const version = api.core.catalog.get('access')
   const changes = [...aclChanges([], rules), { name: 'access', value: version?.value, expected: undefined }]
-  await changeCatalog(api.group, changes, { timeoutMs: 1_000 })
+  await catalogOf(api.group, api.core, api.node.time).commit(changes, { timeoutMs: 1_000 })
   const mayWrite = async (user: string, ...topics: string[]): Promise<boolean> => {
     const records = topics.map((topic) => `{topic: ${topic}}`).join(', ')
     const request = encodeText('TransactRequest', `{txn: {}, records: [${records}]}`)

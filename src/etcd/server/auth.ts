@@ -28,15 +28,13 @@ import {
   encodeHeaderResponse,
   type ResponseHeader,
 } from '../codec/index.ts'
-import { changeCatalog } from '../mvcc/index.ts'
 import { checkUser } from './access.ts'
+import { catalogOf } from './catalog.ts'
 import { catchUp } from './method-rules.ts'
 import { headerAt, readRules, unary, waitOptions, writeRules } from './methods.ts'
 import type { EtcdNode, NodeAccess } from './node.ts'
 
 const tokenKeyBytes = 32
-/** Attempts to change the catalog while others change users and permissions too. */
-const attemptsMax = 10
 
 type Read = (access: NodeAccess, request: Uint8Array, call: GrpcCall) => Uint8Array | Promise<Uint8Array>
 type Plan = (access: NodeAccess, request: Uint8Array) => AccessRequest | Promise<AccessRequest>
@@ -153,18 +151,13 @@ async function changeAccess(
   const options = waitOptions(node, call)
   const tokenKey = new Uint8Array(tokenKeyBytes)
   node.entropy.fill(tokenKey)
-  for (let attempt = 1; ; attempt++) {
-    await node.group.readBarrier(options)
-    checkUser(node, call, (_, user) => control.checkAdmin(user))
-    const { changes, isComplete } = planAccessChange(node.core.catalog, request, tokenKey)
-    const accessVersion = control.version
-    try {
-      if (changes.length > 0) await changeCatalog(node.group, changes, { ...options, accessVersion })
-      if (isComplete) return
-    } catch (error) {
-      if (!isQuorateError(error, 'catalog-changed', 'access-changed')) throw error
-      if (attempt === attemptsMax) throw new QuorateError('access-changed', error.message)
-    }
+  const catalog = catalogOf(node.group, node.core, node.time)
+  for (let isDone = false; !isDone; ) {
+    isDone = await catalog.update(options.timeoutMs, () => {
+      checkUser(node, call, (_, user) => control.checkAdmin(user))
+      const { changes, isComplete } = planAccessChange(catalog, request, tokenKey)
+      return { changes, accessVersion: control.version, value: isComplete }
+    })
   }
 }
 

@@ -1,5 +1,4 @@
 import { concatBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { encodeRows } from '../../kafka/backup/index.ts'
 import type { GrpcMethod } from '../../net/grpc/index.ts'
 import {
   decodeOpenBackupRequest,
@@ -43,7 +42,7 @@ async function open(node: EtcdNode, request: Uint8Array, responses: ResponseStre
   decodeOpenBackupRequest(request)
   await requireRoot(node, responses.call)
   const checkRoot = rootCheck(node, responses.call)
-  const { rows, close } = await topicsOf(node).open(waitOptions(node, responses.call).timeoutMs)
+  const { lines: state, close } = await topicsOf(node).open(waitOptions(node, responses.call).timeoutMs)
   try {
     let lines: Uint8Array[] = []
     let bytes = 0
@@ -54,7 +53,7 @@ async function open(node: EtcdNode, request: Uint8Array, responses: ResponseStre
       bytes = 0
       await node.time.yieldTurn()
     }
-    for (const line of encodeRows(rows)) {
+    for (const line of state) {
       lines.push(line)
       bytes += line.length
       if (bytes >= messageBytes) await send()

@@ -8,7 +8,8 @@ import {
   noNode,
   QuorateError,
 } from '../../base/util/index.ts'
-import { type Group, questionKinds } from '../../replication/groups/index.ts'
+import { rpcKinds } from '../../cluster/rpc/index.ts'
+import type { Group } from '../../replication/groups/index.ts'
 import type { Alarm } from './node.ts'
 
 export interface ClusterAlarmsOptions {
@@ -113,7 +114,7 @@ function alarmsOf(memberId: NodeId, mask: number): Alarm[] {
 function encodeQuestion(id: NodeId, alarms: number): Uint8Array {
   const writer = new ByteWriter(2 + reportBytes)
   writer.u8(version)
-  writer.u8(questionKinds.alarms)
+  writer.u8(rpcKinds.alarms)
   writer.u64(id)
   writer.u8(alarms)
   return writer.copy()

@@ -28,8 +28,9 @@
  *
  * Sources: etcd 3.6 (api/v3rpc, server/etcdserver/api/v3rpc). docs/compatibility/etcd.md lists all methods and differences.
  */
+
+import { NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { GrpcServices } from '../../net/grpc/index.ts'
-import { MemberQuestions, questionKinds } from '../../replication/groups/index.ts'
 import { authService } from './auth.ts'
 import { backupService } from './backup.ts'
 import { clusterService } from './cluster.ts'
@@ -49,6 +50,7 @@ import { rangeStreamService } from './range-stream.ts'
 import { recordsService } from './records.ts'
 import { watchService } from './watch.ts'
 
+export { catalogOf } from './catalog.ts'
 export { ClusterAlarms } from './cluster-alarms.ts'
 export { codeOfText, toGrpcError } from './error-map.ts'
 export { askAboutLeases } from './lease-question.ts'
@@ -63,6 +65,7 @@ export {
   type MembersView,
   type NodeAccess,
   type SnapshotDownload,
+  type TransactRecords,
 } from './node.ts'
 export { alarmsOfProblems } from './problems.ts'
 
@@ -71,7 +74,7 @@ const questionTimeoutMs = 5000
 
 /** All methods of the v3 API by path. Also registers the answers to questions that other members ask their leader. */
 export function createEtcdServices(node: EtcdNode): GrpcServices {
-  answerQuestions(node)
+  handleRpcs(node)
   const monitor = new LeaderMonitor(node)
   const services = guardMethods(node, [
     ...kvService(node),
@@ -91,11 +94,11 @@ export function createEtcdServices(node: EtcdNode): GrpcServices {
   return new Map([...services, ...guardMethods(node, lines)])
 }
 
-function answerQuestions(node: EtcdNode): void {
-  const { group, maintenance, questions = new MemberQuestions(group) } = node
+function handleRpcs(node: EtcdNode): void {
+  const { group, maintenance, rpc = new NodeRpc(group) } = node
   const answerLeases = (question: Uint8Array): Promise<Uint8Array> =>
     answerLeaseQuestion(node, question, { timeoutMs: questionTimeoutMs })
-  questions.answer(questionKinds.renewLeases, answerLeases)
-  questions.answer(questionKinds.remainingLeases, answerLeases)
-  if (maintenance.answerAlarms) questions.answer(questionKinds.alarms, maintenance.answerAlarms)
+  rpc.handle(rpcKinds.renewLeases, answerLeases)
+  rpc.handle(rpcKinds.remainingLeases, answerLeases)
+  if (maintenance.answerAlarms) rpc.handle(rpcKinds.alarms, maintenance.answerAlarms)
 }

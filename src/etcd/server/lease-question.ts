@@ -1,6 +1,7 @@
 import { sleep } from '../../base/io/index.ts'
 import { ByteReader, ByteWriter, isQuorateError, type LeaseId, QuorateError } from '../../base/util/index.ts'
-import { type CallOptions, questionKinds } from '../../replication/groups/index.ts'
+import { rpcKinds } from '../../cluster/rpc/index.ts'
+import type { CallOptions } from '../../replication/groups/index.ts'
 import { encodeCommand } from '../mvcc/index.ts'
 import type { EtcdNode } from './node.ts'
 
@@ -17,8 +18,8 @@ export const leasesPerQuestionMax = 1024
 const version = 1
 export type LeaseQuestion = 'renew' | 'remaining'
 const kinds: Readonly<Record<LeaseQuestion, number>> = {
-  renew: questionKinds.renewLeases,
-  remaining: questionKinds.remainingLeases,
+  renew: rpcKinds.renewLeases,
+  remaining: rpcKinds.remainingLeases,
 }
 
 export type LeaseNode = Pick<EtcdNode, 'group' | 'core' | 'time'>

@@ -1,17 +1,17 @@
 import type { Entropy, Time } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { AccessControl, Authenticator } from '../../cluster/auth/index.ts'
-import type { RecordTransactionResult, TopicBroker, TopicRecord } from '../../kafka/broker/index.ts'
-import type { CallOptions, Group, LoggedEntry, MemberQuestions } from '../../replication/groups/index.ts'
+import type { NodeRpc } from '../../cluster/rpc/index.ts'
+import type { CallOptions, Group, LoggedEntry } from '../../replication/groups/index.ts'
 import type { MembersViewResponse } from '../codec/index.ts'
-import type { Applied, ConsistentCoreReads, TransactionOperation } from '../mvcc/index.ts'
+import type { Applied, ConsistentCoreReads, TransactionOperation, TransactionResult } from '../mvcc/index.ts'
 
 /** The node that the etcd services run on. */
 export interface EtcdNode {
   /** Replicates writes, and confirms that reads are linearizable. */
   readonly group: Group<Applied>
   /** Where other modules also answer questions. Default: the services answer alone. */
-  readonly questions?: MemberQuestions
+  readonly rpc?: NodeRpc
   /** The state machine of this member. The services only read it. */
   readonly core: ConsistentCoreReads
   readonly time: Time
@@ -25,17 +25,9 @@ export interface EtcdNode {
   /** Called when a proposal fails, also when its outcome is unknown. */
   readonly proposalFailed?: () => void
   /** Changes keys and appends records to topics. Default: the member has no topics. */
-  readonly transact?: (
-    transaction: TransactionOperation,
-    records: readonly TopicRecord[],
-    options: CallOptions & {
-      readonly commandBytesMax: number
-      /** Checks the permission, and returns the version of permissions at which the client had it. */
-      accessVersion(): number | undefined
-    },
-  ) => Promise<RecordTransactionResult>
+  readonly transact?: TransactRecords
   /** Default: the member has no topics. */
-  readonly topicBackups?: Pick<TopicBroker['backups'], 'open' | 'read'>
+  readonly topicBackups?: TopicBackupSource
   /** The Redis data of the cluster in parts. The last one has the summary. Default: the member has none. */
   readonly redisBackup?: () => AsyncIterable<{ readonly updates: Uint8Array; readonly summary: string }>
   /**
@@ -54,6 +46,47 @@ export interface EtcdNode {
     /** Resolves with false if there is no such data member. Errors: those of a proposal. */
     remove(id: NodeId): Promise<boolean>
   }
+}
+
+/** The caller has checked the operations. Errors: those of a proposal; `records-pending` if only the delivery took too long. */
+export type TransactRecords = (
+  transaction: TransactionOperation,
+  records: readonly AttachedRecord[],
+  options: CallOptions & {
+    /** Default: no limit. */
+    readonly commandBytesMax?: number
+    /** Checks the permission, and returns the version of permissions at which the client had it. Default: no check. */
+    accessVersion?(): number | undefined
+  },
+) => Promise<{
+  readonly revision: number
+  readonly result: TransactionResult
+  /** In the order of the given records. Empty if the compares did not hold. */
+  readonly records: readonly {
+    readonly topic: string
+    readonly partition: number
+    readonly offset: number | undefined
+  }[]
+}>
+
+export interface AttachedRecord {
+  readonly topic: string
+  /** Undefined: chosen by the key. */
+  readonly partition?: number | undefined
+  readonly key?: Uint8Array | undefined
+  readonly value?: Uint8Array | undefined
+  readonly headers?: readonly { readonly key: string; readonly value: Uint8Array | undefined }[]
+  readonly timestamp?: number
+}
+
+interface TopicBackupSource {
+  /** The state of all topics, as lines of the backup. Their records stay readable until `close`. */
+  open(timeoutMs: number): Promise<{ readonly lines: Iterable<Uint8Array>; close(): void }>
+  /** Undefined: the topic was deleted. Error `offset-out-of-range`: old records were deleted meanwhile. */
+  read(
+    partition: string,
+    range: { readonly offset: number; readonly end: number; readonly bytesMax: number },
+  ): Promise<{ start: number; next: number; batches: readonly Uint8Array[] } | undefined>
 }
 
 export type MembersView = Omit<MembersViewResponse, 'header'>

@@ -1,6 +1,6 @@
-import { type Disk, type Entropy, type Logger, sleep, type Time, type Timer } from '../../base/io/index.ts'
+import type { Disk, Entropy, Logger, Time, Timer } from '../../base/io/index.ts'
 import { formatId, hexFromBytes, isQuorateError, present, QuorateError } from '../../base/util/index.ts'
-import { type Applied, type CatalogChange, type CatalogReads, changeCatalog } from '../../etcd/mvcc/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { noCompression, type RecordCompression } from '../segments/index.ts'
 import type {
@@ -44,8 +44,8 @@ import { TransactionCoordinator } from './transaction-coordinator.ts'
 import { Waiters } from './waiters.ts'
 
 export interface BrokerOptions {
-  readonly node: QuorateNode<Applied>
-  readonly catalog: CatalogReads
+  readonly node: QuorateNode<unknown>
+  readonly catalog: Catalog
   readonly disk: Disk
   readonly time: Time
   readonly entropy: Entropy
@@ -63,8 +63,6 @@ const defaultEventGroups = 32
 const tickMs = 100
 const housekeepingTicks = 100
 const registerTimeoutMs = 5_000
-/** In a new cluster, the members publish their versions within this time. Older members never do. */
-const versionWaitMs = 3_000
 const registerRetryMs = 1_000
 /** With twelve event groups, batches of 256 KiB still fit into the memory that is used again. */
 const defaultRecentBytes = 48 * 1024 * 1024
@@ -125,7 +123,6 @@ export class TopicBroker implements Broker {
       ...options,
       table: this.#table,
       groupsMax: options.eventGroupsMax ?? defaultEventGroups,
-      update: (timeoutMs, plan) => this.#update(timeoutMs, plan),
     })
     this.#compactor = new Compactor({
       compression: noCompression,
@@ -150,7 +147,6 @@ export class TopicBroker implements Broker {
     this.#producerIds = new ProducerIds((timeoutMs) => this.awaitGroup(firstGroupNumber, timeoutMs))
     this.outbox = new Outbox({
       ...options,
-      group: options.node.group,
       traffic: this.traffic,
       topic: (name) => this.topic(name),
       segmentsOf,
@@ -217,7 +213,7 @@ export class TopicBroker implements Broker {
   async #register({ host, port }: { readonly host: string; readonly port: number }): Promise<void> {
     const { node, logger } = this.#options
     const member = node.group.nodeId
-    const id = await this.#update(registerTimeoutMs, () => {
+    const id = await this.#options.catalog.update(registerTimeoutMs, () => {
       const { brokers, brokersVersion } = this.#table
       const known = brokers.find((broker) => broker.member === member)
       if (known?.host === host && known.port === port) return { value: known.id, changes: [] }
@@ -254,7 +250,7 @@ export class TopicBroker implements Broker {
     const bytes = new Uint8Array(16)
     this.#options.entropy.fill(bytes)
     const id = hexFromBytes(bytes)
-    const topic = await this.#update(timeoutMs, () => {
+    const topic = await this.#options.catalog.update(timeoutMs, () => {
       if (this.topic(name) !== undefined) throw new QuorateError('topic-exists', `topic ${name} exists`)
       const planned = this.#planner.planPartitions([], partitions, this.#table.formerPartitions(name))
       const isSuccessor = this.#table.deletedTopics.includes(name) || undefined
@@ -273,14 +269,14 @@ export class TopicBroker implements Broker {
   }
 
   async deleteTopic(name: string, timeoutMs: number): Promise<void> {
-    await this.#update(timeoutMs, () => ({
+    await this.#options.catalog.update(timeoutMs, () => ({
       value: undefined,
       changes: this.#table.removalOf(this.#requireTopic(name)),
     }))
   }
 
   async addPartitions(name: string, partitions: number, timeoutMs: number): Promise<Topic> {
-    const topic = await this.#update(timeoutMs, () => {
+    const topic = await this.#options.catalog.update(timeoutMs, () => {
       const old = this.#requireTopic(name)
       const count = old.partitions.length
       if (partitions <= count) {
@@ -301,7 +297,7 @@ export class TopicBroker implements Broker {
     change: (configuration: TopicConfiguration) => TopicConfiguration,
     timeoutMs: number,
   ): Promise<Topic> {
-    return this.#update(timeoutMs, () => {
+    return this.#options.catalog.update(timeoutMs, () => {
       const old = this.#requireTopic(name)
       const changed = { ...old, configuration: change(old.configuration) }
       return { value: changed, changes: [topicChange(changed, this.#table.versionOf(name))] }
@@ -321,7 +317,7 @@ export class TopicBroker implements Broker {
     change: (configuration: Configuration) => Configuration,
     timeoutMs: number,
   ): Promise<Configuration> {
-    return this.#update(timeoutMs, () => this.#groupConfigurations.change(group, change))
+    return this.#options.catalog.update(timeoutMs, () => this.#groupConfigurations.change(group, change))
   }
 
   onConfigured(listener: () => void): () => void {
@@ -337,41 +333,13 @@ export class TopicBroker implements Broker {
     change: (quota: Configuration) => Configuration,
     timeoutMs: number,
   ): Promise<Configuration> {
-    return this.#update(timeoutMs, () => this.#clientQuotas.change(clients, change))
+    return this.#options.catalog.update(timeoutMs, () => this.#clientQuotas.change(clients, change))
   }
 
   #requireTopic(name: string): Topic {
     const topic = this.topic(name)
     if (topic === undefined) throw new QuorateError('topic-not-found', `there is no topic ${name}`)
     return topic
-  }
-
-  /**
-   * Changes the catalog from its newest content. If another node changes it at the same time, `plan` runs again. Returns the
-   * value of the plan that succeeded.
-   */
-  async #update<T>(
-    timeoutMs: number,
-    plan: () => { readonly value: T; readonly changes: readonly CatalogChange[] },
-  ): Promise<T> {
-    const { node, time } = this.#options
-    const untilMs = time.monotonicMs() + timeoutMs
-    const leftMs = (): number => Math.max(1, untilMs - time.monotonicMs())
-    const versionUntilMs = time.monotonicMs() + Math.min(timeoutMs, versionWaitMs)
-    for (;;) {
-      await node.group.readBarrier({ timeoutMs: leftMs() })
-      const { value, changes } = plan()
-      if (changes.length === 0) return value
-      try {
-        await changeCatalog(node.group, changes, { timeoutMs: leftMs() })
-        return value
-      } catch (error) {
-        const isYoung =
-          isQuorateError(error, 'cluster-version-too-low') && time.monotonicMs() < versionUntilMs
-        if (!isYoung && !isQuorateError(error, 'catalog-changed')) throw error
-        if (isYoung) await sleep(time, tickMs)
-      }
-    }
   }
 
   #catalogChanged(): void {
@@ -579,7 +547,7 @@ export class TopicBroker implements Broker {
 
   async #createFirstGroup(timeoutMs: number): Promise<void> {
     if (this.#table.groups.length > 0) return
-    await this.#update(timeoutMs, () => ({
+    await this.#options.catalog.update(timeoutMs, () => ({
       value: undefined,
       changes: this.#planner.planPartitions([], 0).changes,
     }))

@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId } from '../../base/util/index.ts'
-import type { CatalogChange } from '../../etcd/mvcc/index.ts'
+import type { Catalog, CatalogChange } from '../../cluster/catalog/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { Topic } from './contract.ts'
 import { type PlacedGroup, placeLeaders, placePartitions } from './placement.ts'
@@ -11,8 +11,7 @@ export interface GroupPlannerOptions {
   readonly table: TopicTable
   readonly logger: Logger
   readonly groupsMax: number
-  /** Changes the catalog from its newest content. */
-  update(timeoutMs: number, plan: () => { value: number; changes: readonly CatalogChange[] }): Promise<number>
+  readonly catalog: Pick<Catalog, 'update'>
 }
 
 /** This group also keeps the consumer groups and the producer ids. */
@@ -71,9 +70,9 @@ export class GroupPlanner {
   }
 
   async #spread(): Promise<void> {
-    const { table, logger, update } = this.#options
+    const { table, logger, catalog } = this.#options
     try {
-      const moved = await update(updateTimeoutMs, () => {
+      const moved = await catalog.update(updateTimeoutMs, () => {
         const leaders = this.#plannedLeaders()
         return { value: leaders.size, changes: this.#changesFor(table.groups, leaders) }
       })

@@ -52,7 +52,7 @@ export {
   type TransactionStore,
 } from './contract.ts'
 export type { EventGroup } from './event-group.ts'
-export type { Outbox, RecordTransactionResult, StoredRecord, TransactOptions } from './outbox.ts'
+export type { Outbox, StoredRecord } from './outbox.ts'
 export type { RecordRules, RefusedRecords } from './record-check.ts'
 export { hasPolicy } from './topic-cleanup.ts'
 export type { TopicRecord } from './topic-records.ts'

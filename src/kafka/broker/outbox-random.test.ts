@@ -1,12 +1,16 @@
 // Transactions with keys and records, with every step in any order. Each node believes that it leads all event groups, knows only
 // the beginning of each log, and may get no answer. Nodes restart between any two steps.
+
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { setImmediate as otherWork } from 'node:timers/promises'
 import { openTestCore } from '../../../test/support/etcd-core.ts'
 import { silentLogger } from '../../base/io/index.ts'
+import { createNodeTime } from '../../base/platform/index.ts'
 import { type ErrorCode, emptyBytes, QuorateError, SeededRandom, utf8Encode } from '../../base/util/index.ts'
 import { type Applied, everyKey, plainRange, type TransactionOperation } from '../../etcd/mvcc/index.ts'
+import { catalogOf, type TransactRecords } from '../../etcd/server/index.ts'
+import { recordTransactions } from '../../server/wiring/index.ts'
 import { readRecords } from '../codec/index.ts'
 import { type EventCommand, EventLog, type EventResult, encodeEventCommand } from '../state/index.ts'
 import { partitionName, type Topic } from './contract.ts'
@@ -57,12 +61,23 @@ class Node {
   /** What the node believes, for all event groups. */
   isLeader = true
   outbox: Outbox
+  readonly #group: Parameters<typeof catalogOf>[0] = {
+    readBarrier: () => assert.fail('the outbox needs no read barrier'),
+    propose: async (command) => {
+      const { result, ...position } = await this.#propose(0, command)
+      return { ...position, result: result as Applied }
+    },
+  }
 
   constructor(logs: Logs) {
     this.#logs = logs
     this.outbox = this.#createOutbox()
     // A process that has ended is no longer called.
     this.core.catalog.onChange((names) => this.outbox.changed(names))
+  }
+
+  get transact(): TransactRecords {
+    return recordTransactions({ outbox: this.outbox, group: this.#group, catalog: this.core.catalog })
   }
 
   /** The new process has the same replicas, and nobody waits for an answer. */
@@ -119,13 +134,7 @@ class Node {
         }),
     })
     return new Outbox({
-      group: {
-        propose: async (command) => {
-          const { result, ...place } = await this.#propose(0, command)
-          return { ...place, result: result as Applied }
-        },
-      },
-      catalog: this.core.catalog,
+      catalog: catalogOf(this.#group, this.core, createNodeTime()),
       time: { monotonicMs: () => this.#logs.timeMs, wallMs: () => 0 },
       logger: silentLogger,
       traffic: new Traffic(),
@@ -150,7 +159,7 @@ for (const seed of seeds)
       const chosen = [...partitions, 0].slice(0, 2)
       sent.set(key, chosen)
       const records = chosen.map((partition) => ({ topic: topic.name, partition, value: utf8Encode(key) }))
-      node.outbox.transact(putOf(key), records, { timeoutMs: 1 }).then(
+      node.transact(putOf(key), records, { timeoutMs: 1 }).then(
         () => ends.set(key, 'answered'),
         (error: unknown) =>
           ends.set(key, error instanceof QuorateError ? error.code : assert.fail(`${error}`)),

@@ -1,10 +1,12 @@
 // Transactions that change keys and append records, on simulated machines. Nodes are killed between all steps.
+
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { openTestCore } from '../../../test/support/etcd-core.ts'
+import { groupOfOne, openTestCore } from '../../../test/support/etcd-core.ts'
 import { isThorough } from '../../../test/support/slow.ts'
 import { partitions, TransactionMachines } from '../../../test/support/transaction-machines.ts'
 import { silentLogger } from '../../base/io/index.ts'
+import { createNodeTime } from '../../base/platform/index.ts'
 import {
   type ErrorCode,
   emptyBytes,
@@ -15,9 +17,10 @@ import {
   utf8Encode,
 } from '../../base/util/index.ts'
 import { everyKey, plainRange, type TransactionOperation } from '../../etcd/mvcc/index.ts'
+import { catalogOf, type TransactRecords } from '../../etcd/server/index.ts'
+import { recordTransactions } from '../../server/wiring/index.ts'
 import { readRecords } from '../codec/index.ts'
 import { EventLog } from '../state/index.ts'
-import type { RecordTransactionResult } from './index.ts'
 import { Outbox } from './outbox.ts'
 import { Traffic } from './traffic.ts'
 
@@ -36,7 +39,7 @@ function putNew(key: string): TransactionOperation {
 interface Attempt {
   readonly key: string
   readonly partitions: readonly number[]
-  answer?: RecordTransactionResult
+  answer?: Awaited<ReturnType<TransactRecords>>
   error?: ErrorCode
 }
 
@@ -57,17 +60,15 @@ class OutboxMachines extends TransactionMachines {
     const attempt: Attempt = { key, partitions: chosen }
     this.attempts.push(attempt)
     const records = chosen.map((partition) => ({ topic: 'orders', partition, value: utf8Encode(key) }))
-    this.brokerOf(name)
-      .outbox.transact(putNew(key), records, { timeoutMs })
-      .then(
-        (answer) => {
-          attempt.answer = answer
-        },
-        (error: unknown) => {
-          if (!isQuorateError(error)) throw error
-          attempt.error = error.code
-        },
-      )
+    this.transactOn(name)(putNew(key), records, { timeoutMs }).then(
+      (answer) => {
+        attempt.answer = answer
+      },
+      (error: unknown) => {
+        if (!isQuorateError(error)) throw error
+        attempt.error = error.code
+      },
+    )
     return attempt
   }
 
@@ -171,14 +172,10 @@ test('an error says whether the transaction has happened', async () => {
     propose: () => Promise.reject(new QuorateError('not-leader', '')),
     waitApplied: () => Promise.reject(new QuorateError('revision-wait-timeout', '')),
   }
+  const group = groupOfOne(core)
+  const catalog = catalogOf(group, core, createNodeTime())
   const outbox = new Outbox({
-    group: {
-      propose: async (command) => {
-        const place = { index: core.appliedIndex + 1, term: 1 }
-        return { ...place, result: core.apply({ ...place, timeMs: 0, command }) }
-      },
-    },
-    catalog: core.catalog,
+    catalog,
     time: { monotonicMs: () => 0, wallMs: () => 0 },
     logger: silentLogger,
     traffic: new Traffic(),
@@ -192,9 +189,13 @@ test('an error says whether the transaction has happened', async () => {
   })
   core.catalog.onChange((names) => outbox.changed(names))
   const transact = (bytes: number): Promise<unknown> =>
-    outbox.transact(putNew(`${core.revision}`), [{ topic: 'orders', value: new Uint8Array(bytes) }], {
-      timeoutMs,
-    })
+    recordTransactions({ outbox, group, catalog })(
+      putNew(`${core.revision}`),
+      [{ topic: 'orders', value: new Uint8Array(bytes) }],
+      {
+        timeoutMs,
+      },
+    )
   await assert.rejects(transact(1), { code: 'leader-wait-timeout' })
   assert.equal(core.revision, 1, 'nothing has happened')
   hasLeader = true

@@ -1,18 +1,6 @@
 import type { Logger, Time } from '../../base/io/index.ts'
-import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
-import {
-  type Applied,
-  additionName,
-  type CatalogEntry,
-  type CatalogReads,
-  changeCatalog,
-  currentAccessVersion,
-  encodeCommand,
-  type TransactionOperation,
-  type TransactionResult,
-  type WriteCommand,
-} from '../../etcd/mvcc/index.ts'
-import type { Group } from '../../replication/groups/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import type { Catalog, CatalogAddition, CatalogEntry } from '../../cluster/catalog/index.ts'
 import {
   type Append,
   type AppendResult,
@@ -28,9 +16,7 @@ import type { TransactionGroup } from './transaction-coordinator.ts'
 export type OutboxGroup = Pick<TransactionGroup, 'log' | 'isReady' | 'propose' | 'waitApplied'>
 
 export interface OutboxOptions extends Pick<PlanOptions, 'topic' | 'segmentsOf'> {
-  /** Group 0, which has the keys and the catalog. */
-  readonly group: Pick<Group<Applied>, 'propose'>
-  readonly catalog: CatalogReads
+  readonly catalog: Catalog
   readonly time: Pick<Time, 'monotonicMs' | 'wallMs'>
   readonly logger: Logger
   readonly traffic: Pick<Traffic, 'appended'>
@@ -40,12 +26,11 @@ export interface OutboxOptions extends Pick<PlanOptions, 'topic' | 'segmentsOf'>
   awaitGroup(number: number, timeoutMs: number): Promise<OutboxGroup>
 }
 
-export interface TransactOptions {
-  readonly timeoutMs: number
-  /** Called before the command is proposed. What it throws is the error of the call, and nothing has happened. */
-  admit?(write: WriteCommand, commandBytes: number): void
-  /** Returns the version of permissions at which the caller may do this. Default: the current one, without a check. */
-  accessVersion?(): number | undefined
+/** The outcome of the command of group 0 that decides a transaction. */
+interface Decision {
+  readonly revision: number
+  /** What follows the prefix in the names of the added entries. Undefined: the compares did not hold, and none was added. */
+  readonly suffix: string | undefined
 }
 
 export interface StoredRecord {
@@ -53,14 +38,6 @@ export interface StoredRecord {
   readonly partition: number
   /** Undefined: the topic was deleted meanwhile, or this node received a snapshot instead of the record. */
   readonly offset: number | undefined
-}
-
-export interface RecordTransactionResult {
-  /** Revision of the keys after the transaction. */
-  readonly revision: number
-  readonly result: TransactionResult
-  /** In the order of the given records. Empty if the compares did not hold. */
-  readonly records: readonly StoredRecord[]
 }
 
 /** Entries have the name `outbox/EVENT-GROUP/PLACE-IN-THE-LOG`. */
@@ -118,12 +95,12 @@ export class Outbox {
    * Resolves when the transaction has happened and its records can be read. Errors: `records-pending` if only that took too long;
    * `outcome-unknown`; after all others, nothing has happened and nothing will.
    */
-  async transact(
-    transaction: TransactionOperation,
+  async transact<D extends Decision>(
     records: readonly TopicRecord[],
-    { timeoutMs, admit, accessVersion = () => currentAccessVersion(this.#options.catalog) }: TransactOptions,
-  ): Promise<RecordTransactionResult> {
-    const { group, time } = this.#options
+    timeoutMs: number,
+    decide: (additions: readonly CatalogAddition[], timeoutMs: number) => Promise<D>,
+  ): Promise<{ readonly decision: D; readonly stored: readonly StoredRecord[] }> {
+    const { time } = this.#options
     const untilMs = time.monotonicMs() + timeoutMs
     const leftMs = (): number => Math.max(1, untilMs - time.monotonicMs())
     const timestamp = Math.floor(time.wallMs())
@@ -139,24 +116,18 @@ export class Outbox {
     }
     // A partition without a leader would let the caller wait after the decision.
     const groups = await this.#leadGroups([...plan.appends.keys()], leftMs())
-    const write = { kind: 'catalogTransaction', transaction, additions } as const
-    const command = encodeCommand({ session: undefined, accessVersion: accessVersion(), write })
     if (this.#waitingBytes + this.#proposedBytes + bytes > waitingBytesMax)
       throw new QuorateError('overloaded', 'too many records wait for the leaders of their partitions')
-    admit?.(write, command.length)
     this.#proposedBytes += bytes
-    const proposed = await group.propose(command, { timeoutMs: leftMs() }).finally(() => {
+    const decision = await decide(additions, leftMs()).finally(() => {
       this.#proposedBytes -= bytes
     })
-    const { revision, result } = proposed.result
-    if (result.kind === 'refused') throw new QuorateError(result.code, result.detail)
-    assert(result.kind === 'transaction', 'a command has the result of its kind')
-    if (!result.succeeded) return { revision, result, records: [] }
-    const name = additionName('', proposed)
+    const { revision, suffix: name } = decision
+    if (name === undefined) return { decision, stored: [] }
     await this.#awaitDelivery(groups, name, revision, leftMs())
     for (const [number, appends] of plan.appends)
       this.#options.traffic.appended(appends, this.#resultsOf(number, name))
-    return { revision, result, records: plan.records.map((record) => this.#storedRecord(record, name)) }
+    return { decision, stored: plan.records.map((record) => this.#storedRecord(record, name)) }
   }
 
   async #leadGroups(numbers: readonly number[], timeoutMs: number): Promise<readonly OutboxGroup[]> {
@@ -302,7 +273,7 @@ export class Outbox {
     this.#isRemoving = true
     try {
       const changes = names.map((name) => ({ name, value: undefined, expected: undefined }))
-      await changeCatalog(this.#options.group, changes, { timeoutMs: deliverTimeoutMs })
+      await this.#options.catalog.commit(changes, { timeoutMs: deliverTimeoutMs })
     } finally {
       this.#isRemoving = false
     }

@@ -1,6 +1,6 @@
 import type { Time } from '../../base/io/index.ts'
 import { formatId, hexFromBytes, QuorateError, utf8Decode } from '../../base/util/index.ts'
-import type { CatalogReads } from '../../etcd/mvcc/index.ts'
+import type { CatalogReads } from '../../cluster/catalog/index.ts'
 import { decodeMemberList, type Group, type QuorateNode } from '../../replication/groups/index.ts'
 import type { BackupRow, PartitionRow } from '../backup/index.ts'
 import { lastOffsetOf } from '../codec/index.ts'

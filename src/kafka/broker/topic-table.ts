@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/io/index.ts'
 import { type NodeId, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
-import type { CatalogChange, CatalogEntry, CatalogReads } from '../../etcd/mvcc/index.ts'
+import type { CatalogChange, CatalogEntry, CatalogReads } from '../../cluster/catalog/index.ts'
 import type { BrokerAddress, Topic } from './contract.ts'
 
 /**

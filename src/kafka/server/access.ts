@@ -5,7 +5,7 @@ import {
   type Credentials,
   memberUser,
 } from '../../cluster/auth/index.ts'
-import type { CatalogChange, CatalogReads } from '../../etcd/mvcc/index.ts'
+import type { CatalogChange, CatalogReads } from '../../cluster/catalog/index.ts'
 import { ipOf } from './call.ts'
 import type { ClientSession } from './client-session.ts'
 import { everything, type Permissions, permissionsOf } from './permissions.ts'
@@ -21,7 +21,7 @@ export interface KafkaAccess {
   /** The rules now, ready to be used. */
   rules(): AclRules
   /**
-   * Changes users or rules. `plan` is called again if somebody else has changed them meanwhile. Errors: those of `changeCatalog`
+   * Changes users or rules. `plan` is called again if somebody else has changed them meanwhile. Errors: those of `Catalog.update`
    * and of `plan`.
    */
   change(plan: (catalog: CatalogReads) => readonly CatalogChange[]): Promise<void>

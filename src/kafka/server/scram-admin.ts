@@ -1,5 +1,5 @@
 import { type Credentials, credentialsChange, type ScramMechanism } from '../../cluster/auth/index.ts'
-import type { CatalogChange } from '../../etcd/mvcc/index.ts'
+import type { CatalogChange } from '../../cluster/catalog/index.ts'
 import {
   type AlterUserScramCredentialsRequest,
   type AlterUserScramCredentialsRequestUpsertion,

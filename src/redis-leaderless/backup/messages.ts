@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, type NodeId, QuorateError } from '../../base/util/index.ts'
+import { rpcKinds } from '../../cluster/rpc/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
-import { questionKinds } from '../../replication/groups/index.ts'
 import type { Piece } from './scan.ts'
 
 /** Each can arrive twice. `scan` is a random number of the member that asks. */
@@ -28,7 +28,7 @@ const slotsBytes = slotCount / 8
  */
 export function writeQuestion(question: Question): Uint8Array {
   const writer = new ByteWriter()
-  writer.raw(Uint8Array.of(version, questionKinds.redisBackup, kinds.indexOf(question.kind) + 1))
+  writer.raw(Uint8Array.of(version, rpcKinds.redisBackup, kinds.indexOf(question.kind) + 1))
   if ('scan' in question) writer.u53(question.scan)
   if (question.kind === 'deliver') for (const id of question.members) writer.u64(id)
   if (question.kind === 'open') writer.raw(writeSlots(question.slots))

@@ -7,7 +7,7 @@ import {
   utf8Decode,
   utf8Encode,
 } from '../../base/util/index.ts'
-import { questionKinds } from '../../replication/groups/index.ts'
+import { rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Members } from '../anti-entropy/index.ts'
 import type { MemberNews } from '../ring/index.ts'
 
@@ -26,7 +26,7 @@ const questions = ['status', 'leave', 'ping'] as const
 
 /** Shape: `u8 version | u8 9 | u8 question`. */
 export function writeQuestion(question: Question): Uint8Array {
-  return Uint8Array.of(version, questionKinds.placement, questions.indexOf(question) + 1)
+  return Uint8Array.of(version, rpcKinds.placement, questions.indexOf(question) + 1)
 }
 
 /** Errors: `format-unsupported`. */

@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { keyCountAt, lineOf, startSharded } from '../../../test/support/sharded-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present } from '../../base/util/index.ts'
+import { rpcKinds } from '../../cluster/rpc/index.ts'
 import { slotOf } from '../../redis/crdt/index.ts'
-import { questionKinds } from '../../replication/groups/index.ts'
 
 const keysOf = (count: number): readonly string[] =>
   Array.from({ length: count }, (_, index) => `key:${index}`)
@@ -30,7 +30,7 @@ test('a member that joins gets its part, a little from each of the others, and g
   const kept = keyCountAt(added)
   let bytes = 0
   cluster.asked = (to, question) => {
-    if (to === added.id && question[1] === questionKinds.sharedData) bytes += question.length
+    if (to === added.id && question[1] === rpcKinds.sharedData) bytes += question.length
   }
   await cluster.until(() => cluster.isPlaced && cluster.isEqual, 'the move is over')
   const after = cluster.members.map(keyCountAt)

@@ -1,4 +1,4 @@
-import { type Applied, type CatalogReads, changeCatalog } from '../../etcd/mvcc/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import { decodePlacement, encodePlacement, everywhere, type Placement } from '../ring/index.ts'
 
@@ -22,8 +22,8 @@ const versionsPerTerm = 1_000
 
 /** Without `group`, the catalog is the copy that a data member has. */
 export function placementInCatalog(
-  catalog: CatalogReads,
-  group: Group<Applied> | undefined,
+  catalog: Catalog,
+  group: Pick<Group<unknown>, 'isSettledLeader' | 'term'> | undefined,
 ): StoredPlacement {
   return {
     get isLeader() {
@@ -40,7 +40,7 @@ export function placementInCatalog(
             version: Math.max(next.version, group.term * versionsPerTerm),
           })
           const change = { name: placementName, value, expected: entry?.version ?? 0 }
-          await changeCatalog(group, [change], { timeoutMs: changeTimeoutMs })
+          await catalog.commit([change], { timeoutMs: changeTimeoutMs })
         },
       }
     },

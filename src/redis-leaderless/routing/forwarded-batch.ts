@@ -1,8 +1,8 @@
 import { ByteReader, ByteWriter, latin1FromBytes, QuorateError } from '../../base/util/index.ts'
+import { rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
 import type { ForwardedRequests } from '../../redis/server/index.ts'
-import { questionKinds } from '../../replication/groups/index.ts'
 
 /** A key that a client watches, with the digest that it had then. */
 export interface WatchedKey {
@@ -41,7 +41,7 @@ const number = new DataView(new ArrayBuffer(8))
 export function writeForwardedBatch(condition: Condition, forwarded: ForwardedBatch): Uint8Array {
   const writer = new ByteWriter(256)
   writer.u8(version)
-  writer.u8(questionKinds.forwardedBatch)
+  writer.u8(rpcKinds.forwardedBatch)
   writer.u8(condition === 'none' ? 0 : 'slot' in condition ? 1 : 2)
   if (condition !== 'none') writer.u53('slot' in condition ? condition.slot : condition.epoch)
   writer.u8(kinds.indexOf(forwarded.kind) + 1)

@@ -1,6 +1,6 @@
 import type { Logger, Time } from '../../base/io/index.ts'
+import { type RpcKind, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { RedisServer } from '../../redis/server/index.ts'
-import { type QuestionKind, questionKinds } from '../../replication/groups/index.ts'
 import { AntiEntropy, type Members } from '../anti-entropy/index.ts'
 import { BackupSource } from '../backup/index.ts'
 import { CasRequests, PaxosNode } from '../cas/index.ts'
@@ -58,17 +58,17 @@ export interface RedisData {
   isLoading(): boolean
   /** For operators, with the next steps. */
   problems(): readonly string[]
-  /** Answers a question of one of `redisQuestionKinds`. Its errors are QuorateErrors. */
+  /** Answers a question of one of `redisRpcKinds`. Its errors are QuorateErrors. */
   answer(question: Uint8Array): Promise<Uint8Array>
   stop(): void
 }
 
-export const redisQuestionKinds: readonly QuestionKind[] = [
-  questionKinds.sharedData,
-  questionKinds.paxos,
-  questionKinds.placement,
-  questionKinds.forwardedBatch,
-  questionKinds.redisBackup,
+export const redisRpcKinds: readonly RpcKind[] = [
+  rpcKinds.sharedData,
+  rpcKinds.paxos,
+  rpcKinds.placement,
+  rpcKinds.forwardedBatch,
+  rpcKinds.redisBackup,
 ]
 
 /** Errors: those of `LocalStore.open`. */
@@ -133,10 +133,10 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     problems: () => [...antiEntropy.problems, ...paxos.problems, ...placer.problems],
     answer: (question) => {
       const [, kind] = question
-      if (kind === questionKinds.placement) return answerPlacement(question)
-      if (kind === questionKinds.forwardedBatch) return forwarder.answer(question)
-      if (kind === questionKinds.redisBackup) return backups.answer(question)
-      return kind === questionKinds.paxos ? paxos.answer(question) : antiEntropy.answer(question)
+      if (kind === rpcKinds.placement) return answerPlacement(question)
+      if (kind === rpcKinds.forwardedBatch) return forwarder.answer(question)
+      if (kind === rpcKinds.redisBackup) return backups.answer(question)
+      return kind === rpcKinds.paxos ? paxos.answer(question) : antiEntropy.answer(question)
     },
     stop: () => {
       for (const part of [backups, placer, forwarder, antiEntropy, paxos]) part.stop()

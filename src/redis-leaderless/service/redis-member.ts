@@ -9,20 +9,15 @@ import {
   type Time,
 } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId, SeededRandom } from '../../base/util/index.ts'
-import type { Applied, CatalogReads } from '../../etcd/mvcc/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
+import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import { type RedisAccess, RedisServer, type RedisServerOptions } from '../../redis/server/index.ts'
-import {
-  type Group,
-  type MemberQuestions,
-  type QuorateNode,
-  questionKinds,
-} from '../../replication/groups/index.ts'
-import type { Members } from '../anti-entropy/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
 import { type BackupPart, collectRedisData } from '../backup/index.ts'
 import { askToLeave, placementInCatalog, readQuestion, writeLeft } from '../rebalance/index.ts'
 import type { MemberIds } from '../ring/index.ts'
 import { LocalClient, withProgramUser } from './local-client.ts'
-import { openRedisData, type RedisCopies, type RedisData, redisQuestionKinds } from './redis-data.ts'
+import { openRedisData, type RedisCopies, type RedisData, redisRpcKinds } from './redis-data.ts'
 
 /** The start of a new member waits so long for the data, so that its first clients usually get no `LOADING`. */
 const loadingMsMax = 5_000
@@ -64,13 +59,13 @@ export interface RedisEnvironment
 }
 
 interface RedisParts {
-  readonly node: QuorateNode<Applied>
-  readonly core: { readonly catalog: CatalogReads }
+  readonly node: QuorateNode<unknown>
+  readonly catalog: Catalog
   /** Says whether this side of a split cluster goes on. */
   readonly gossip?: { readonly goesOn: boolean }
   /** Everybody who has the data. Default: the members of group 0. */
   readonly members?: { list(): MemberIds }
-  readonly questions: MemberQuestions
+  readonly rpc: NodeRpc
   /** Default: there are no users, and everybody may do everything. */
   readonly access?: RedisAccess
   /** Learns how to ask for what is wrong with the copies of other members, and whether this one lacks its own. */
@@ -133,10 +128,10 @@ export async function serveRedis(
     await stop()
     throw error
   }
-  for (const kind of redisQuestionKinds) {
-    parts.questions.answer(kind, async (question) => {
+  for (const kind of redisRpcKinds) {
+    parts.rpc.handle(kind, async (question) => {
       // A member of a cluster without such data can leave at any time.
-      const isLeaving = kind === questionKinds.placement && readQuestion(question) !== 'status'
+      const isLeaving = kind === rpcKinds.placement && readQuestion(question) !== 'status'
       return isLeaving && opening === undefined ? writeLeft(true) : (await open()).answer(question)
     })
   }
@@ -150,24 +145,19 @@ export async function serveRedis(
 }
 
 /** Resolves when a member may be removed, because the others have its data, or it is down. Error: `cluster-unhealthy`. */
-export function drain(group: Group<unknown>, questions: MemberQuestions, member: NodeId): Promise<void> {
-  return askToLeave({ ask: askAnyMember(group, questions) }, member)
+export function drain(rpc: NodeRpc, member: NodeId): Promise<void> {
+  return askToLeave({ ask: rpc.call.bind(rpc) }, member)
 }
 
 /** The Redis data of the whole cluster: see `collectRedisData`. */
 export function redisBackup(
-  { node, questions, members }: Pick<RedisParts, 'node' | 'questions' | 'members'>,
+  { node, rpc, members }: Pick<RedisParts, 'node' | 'rpc' | 'members'>,
   { entropy, time }: Pick<RedisEnvironment, 'entropy' | 'time'>,
 ): AsyncIterable<BackupPart> {
   const { group } = node
   const list = (): MemberIds => members?.list() ?? node.memberIds
   const scan = Number(BigInt.asUintN(53, randomU64(entropy)))
-  return collectRedisData({ self: group.nodeId, list, ask: askAnyMember(group, questions) }, time, scan)
-}
-
-function askAnyMember(group: Group<unknown>, questions: MemberQuestions): Members['ask'] {
-  return (to, question, call) =>
-    to === group.nodeId ? questions.askSelf(question) : group.askReplica(to, question, call)
+  return collectRedisData({ self: group.nodeId, list, ask: rpc.call.bind(rpc) }, time, scan)
 }
 
 async function waitUntilLoaded(data: RedisData, time: Time): Promise<void> {
@@ -178,7 +168,7 @@ async function waitUntilLoaded(data: RedisData, time: Time): Promise<void> {
 async function openData(
   { redisCopies, zone, redisSplitRule = 'keep-all', joinAddresses = [] }: RedisConfig,
   { logger, time, entropy, budget }: RedisEnvironment,
-  { node, core, gossip, members, monitor }: RedisParts,
+  { node, catalog, rpc, gossip, members, monitor }: RedisParts,
   server: RedisServer,
 ): Promise<RedisData> {
   const random = new SeededRandom(randomU32(entropy))
@@ -190,9 +180,9 @@ async function openData(
     members: {
       self: group.nodeId,
       list: () => members?.list() ?? node.memberIds,
-      ask: (member, question, call) => group.askReplica(member, question, call),
+      ask: rpc.call.bind(rpc),
     },
-    placement: placementInCatalog(core.catalog, joinAddresses.length === 0 ? group : undefined),
+    placement: placementInCatalog(catalog, joinAddresses.length === 0 ? group : undefined),
     isCutOff: redisSplitRule === 'keep-all' ? undefined : () => gossip?.goesOn === false,
     hasOldMembers: () => group.status().clusterVersion < redisClusterVersion && joinAddresses.length === 0,
     random: () => random.unit(),

@@ -45,6 +45,7 @@
  *   `force-new-cluster`, and `restore-directory` for a start from a backup. `stopped-log` only reads a directory.
  */
 export type {
+  AskOptions,
   CallOptions,
   Group,
   GroupStatus,
@@ -57,12 +58,6 @@ export type {
 } from './contract.ts'
 export { groupProblems } from './group-status.ts'
 export { type LoggedEntry, loggedEntry } from './logged-entry.ts'
-export {
-  type AnswerQuestion,
-  MemberQuestions,
-  type QuestionKind,
-  questionKinds,
-} from './member-questions.ts'
 export { decodeMemberList } from './members.ts'
 export { type GroupDefinition, localGroupFirst, openNode, type QuorateNode } from './node.ts'
 export type { InitialMember, NodeOptions } from './node-options.ts'

@@ -12,7 +12,7 @@ import {
   type WriteCommand,
 } from '../../etcd/mvcc/index.ts'
 import { askAboutLeases } from '../../etcd/server/index.ts'
-import type { RecordTransactionResult, TopicRecord } from '../../kafka/broker/index.ts'
+import type { TopicRecord } from '../../kafka/broker/index.ts'
 import type { Server } from '../../server/main/index.ts'
 import { type Calls, cancelled, stopped } from './calls.ts'
 import type { Settings } from './settings.ts'
@@ -86,7 +86,7 @@ export class Requests {
     { signal, timeoutMs }: WaitOptions,
     transaction: TransactionOperation,
     records: readonly TopicRecord[],
-  ): Promise<RecordTransactionResult> {
+  ): ReturnType<Server['transact']> {
     return this.#calls.run(signal, () => {
       this.check(transaction)
       const commandBytesMax = this.#settings.requestBytesMax ?? Infinity

@@ -9,7 +9,7 @@ import {
   type WebTokenMethod,
   webTokenMethods,
 } from '../../cluster/authenticator/index.ts'
-import { type CatalogReads, changeCatalog } from '../../etcd/mvcc/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
 import { type FlagValues, invalid } from './flags.ts'
 import { readDurationMs, readWhole } from './go-values.ts'
 
@@ -99,8 +99,8 @@ function webTokenConfig(
 
 /** What this member knows about users, and how they prove who they are. */
 export function createAccess(
-  catalog: CatalogReads,
-  { group, ...options }: AccessOptions,
+  catalog: Catalog,
+  options: Omit<AuthenticatorOptions, 'users' | 'keepVerifiers'>,
 ): { readonly control: AccessControl; readonly authenticator: Authenticator } {
   const control = new AccessControl(catalog)
   const authenticator = createAuthenticator({
@@ -110,15 +110,10 @@ export function createAccess(
     async keepVerifiers(user, credentials) {
       const accessVersion = control.version
       const changes = verifierChanges(catalog, user, credentials)
-      if (changes.length > 0)
-        await changeCatalog(group, changes, { timeoutMs: changeTimeoutMs, accessVersion })
+      if (changes.length > 0) await catalog.commit(changes, { timeoutMs: changeTimeoutMs, accessVersion })
     },
   })
   return { control, authenticator }
-}
-
-interface AccessOptions extends Omit<AuthenticatorOptions, 'users' | 'keepVerifiers'> {
-  readonly group: Parameters<typeof changeCatalog>[0]
 }
 
 /** Reads the key files. Error `flag-invalid`: a file cannot be used. The message names it and the cause. */

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { TlsServer } from '../../base/platform/index.ts'
+import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import { createClientHandler, createReflectionServices, Gateway } from '../../etcd/gateway/index.ts'
 import type { Applied, ConsistentCore } from '../../etcd/mvcc/index.ts'
 import {
@@ -7,16 +8,12 @@ import {
   createEtcdServices,
   defaultEtcdOptions,
   type EtcdNode,
+  type TransactRecords,
 } from '../../etcd/server/index.ts'
 import { createHealthServices } from '../../net/grpc/index.ts'
 import { createGrpcServer, defaultLimits, type GrpcServer } from '../../net/grpc-server/index.ts'
 import { drain, redisBackup } from '../../redis-leaderless/service/index.ts'
-import {
-  loggedEntry,
-  type MemberQuestions,
-  type QuorateNode,
-  questionKinds,
-} from '../../replication/groups/index.ts'
+import { loggedEntry, type QuorateNode } from '../../replication/groups/index.ts'
 import type { StoreBackend } from '../../replication/tables/index.ts'
 import { createPageHandler, type LeaseSource, LockFinder, type TopicSource } from '../console/index.ts'
 import { type ClientAddress, parseClientUrl, placeOf, wantsFreePort } from './advertised-urls.ts'
@@ -25,7 +22,6 @@ import type { ServerConfig } from './config.ts'
 import type { ServerEnvironment } from './environment.ts'
 import { MemberReports } from './member-reports.ts'
 import type { ServerMonitor } from './monitor.ts'
-import type { TransactRecords } from './record-transactions.ts'
 import { refusedServices } from './refused-services.ts'
 import { withSlowCallsLogged } from './slow-calls.ts'
 import { openDownload } from './snapshot-download.ts'
@@ -58,7 +54,7 @@ export function createClientServer(
   const { time, logger } = environment
   const { dataDirectory } = config
   const reports = new MemberReports({ ...member, group: member.node.group, time, dataDirectory })
-  member.questions.answer(questionKinds.report, () => reports.answer())
+  member.rpc.handle(rpcKinds.report, () => reports.answer())
   const isDataMember = config.joinAddresses.length > 0
   const etcd = createEtcdServices(etcdNode(config, environment, member))
   const all = new Map([
@@ -150,7 +146,7 @@ interface OpenMember {
   readonly transact: TransactRecords
   readonly topicBackups: NonNullable<EtcdNode['topicBackups']>
   readonly access: NonNullable<EtcdNode['access']>
-  readonly questions: MemberQuestions
+  readonly rpc: NodeRpc
   readonly members: ClusterMembers
 }
 
@@ -168,16 +164,16 @@ function leasesForPage({ time }: ServerEnvironment, { node, core }: OpenMember):
 function etcdNode(
   config: ServerConfig,
   { disk, time, entropy, logger }: ServerEnvironment,
-  { node, core, backend, monitor, transact, topicBackups, access, questions, members }: OpenMember,
+  { node, core, backend, monitor, transact, topicBackups, access, rpc, members }: OpenMember,
 ): EtcdNode {
   const { health, quota } = monitor
   const storageVersion = `${etcdVersion.split('.').slice(0, 2).join('.')}.0`
   return {
     group: node.group,
-    questions,
+    rpc,
     viewMembers: () => monitor.viewMembers(),
     dataMembers: members,
-    drain: (id) => drain(node.group, questions, id),
+    drain: (id) => drain(rpc, id),
     core,
     time,
     entropy,
@@ -186,7 +182,7 @@ function etcdNode(
     proposalFailed: () => monitor.proposalFailed(),
     transact,
     topicBackups,
-    redisBackup: () => redisBackup({ node, questions, members }, { entropy, time }),
+    redisBackup: () => redisBackup({ node, rpc, members }, { entropy, time }),
     readLog: async (first, end, bytesMax) =>
       (await node.log.read(0, first, end, bytesMax)).entries.map(loggedEntry),
     maintenance: {

@@ -8,14 +8,12 @@ import {
   utf8Encode,
 } from '../../base/util/index.ts'
 import { accessName, rolePrefix, userPrefix } from '../../cluster/auth/index.ts'
-import {
-  type Applied,
-  type CatalogChange,
-  type ConsistentCore,
-  changeCatalog,
-} from '../../etcd/mvcc/index.ts'
+import type { CatalogChange } from '../../cluster/catalog/index.ts'
+import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
+import type { Applied, ConsistentCore } from '../../etcd/mvcc/index.ts'
+import { catalogOf } from '../../etcd/server/index.ts'
 import { placementName } from '../../redis-leaderless/rebalance/index.ts'
-import { type MemberQuestions, type QuorateNode, questionKinds } from '../../replication/groups/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { ClusterMembers } from './cluster-members.ts'
 import { coreMembersName, encodeCoreMembers, isBefore, placeOfCoreMembers } from './core-members.ts'
 import {
@@ -36,7 +34,7 @@ import {
  * Format: docs/formats/cluster-copy.md.
  */
 
-const questionHead = Uint8Array.of(1, questionKinds.clusterCopy)
+const questionHead = Uint8Array.of(1, rpcKinds.clusterCopy)
 const pollMs = 1_000
 const answerMsMax = 2_000
 /** How long a start waits for news of the cluster, if this member has been there before. */
@@ -60,7 +58,7 @@ interface CopyOptions {
 
 interface AnswerOptions extends CopyOptions {
   readonly members: ClusterMembers
-  readonly questions: MemberQuestions
+  readonly rpc: NodeRpc
   readonly logger: Logger
   /** A random number of this process. */
   readonly run: number
@@ -68,12 +66,12 @@ interface AnswerOptions extends CopyOptions {
 
 /** On a member of group 0: answers data members. */
 export function answerCopies(options: AnswerOptions): void {
-  const { node, core, questions, run } = options
+  const { node, core, rpc, run } = options
   let [count, list] = [0, node.memberIds]
   core.catalog.onChange((names) => {
     if (names === undefined || [...names].some(isCopied)) count++
   })
-  questions.answer(questionKinds.clusterCopy, async (question) => {
+  rpc.handle(rpcKinds.clusterCopy, async (question) => {
     const { known, ...asking } = objectOf(question.subarray(questionHead.length))
     updateMember(options, asking)
     if (list !== node.memberIds) count++
@@ -240,7 +238,9 @@ export class ClusterFollower {
       (one, other) => Number(one.name === coreMembersName) - Number(other.name === coreMembersName),
     )
     for (let i = 0; i < changes.length; i += changesMax) {
-      await changeCatalog(node.group, changes.slice(i, i + changesMax), { timeoutMs: changeTimeoutMs })
+      await catalogOf(node.group, core, this.#options.time).commit(changes.slice(i, i + changesMax), {
+        timeoutMs: changeTimeoutMs,
+      })
     }
   }
 }

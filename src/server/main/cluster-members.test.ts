@@ -1,21 +1,14 @@
 // A member of group 0 and data members on simulated machines.
+
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { silentLogger } from '../../base/io/index.ts'
 import { type NodeId, present, SeededRandom, utf8Encode } from '../../base/util/index.ts'
-import {
-  type Applied,
-  type ConsistentCore,
-  changeCatalog,
-  createConsistentCore,
-} from '../../etcd/mvcc/index.ts'
-import {
-  defaultGroupLimits,
-  MemberQuestions,
-  openNode,
-  type QuorateNode,
-  questionKinds,
-} from '../../replication/groups/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
+import { NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
+import { type Applied, type ConsistentCore, createConsistentCore } from '../../etcd/mvcc/index.ts'
+import { catalogOf } from '../../etcd/server/index.ts'
+import { defaultGroupLimits, openNode, type QuorateNode } from '../../replication/groups/index.ts'
 import { createMemoryBackend, createStore } from '../../replication/tables/index.ts'
 import { Scheduler, SimulatedMachine, SimulatedNetwork } from '../../testing/simulator/index.ts'
 import { answerCopies, ClusterFollower } from './cluster-copy.ts'
@@ -27,6 +20,7 @@ const timeoutMs = 5_000
 interface Running {
   readonly node: QuorateNode<Applied>
   readonly core: ConsistentCore
+  readonly catalog: Catalog
   readonly members: ClusterMembers
   readonly failures: unknown[]
 }
@@ -87,14 +81,15 @@ class Machines {
     await node.published({ timeoutMs })
     const isDataMember = asked !== undefined
     const opened = { node, core: present(core, 'an open node has its state'), logger: silentLogger }
-    const members = new ClusterMembers({ node, catalog: opened.core.catalog, isDataMember })
-    const questions = new MemberQuestions(node.group)
-    questions.answer(questionKinds.sharedData, () => utf8Encode(name))
+    const catalog = catalogOf(node.group, opened.core, world.time)
+    const members = new ClusterMembers({ node, catalog, isDataMember })
+    const rpc = new NodeRpc(node.group)
+    rpc.handle(rpcKinds.sharedData, () => utf8Encode(name))
     if (isDataMember) {
       const self = { id: node.group.nodeId, name, peerUrls }
       await new ClusterFollower({ ...opened, time: world.time, self }).ready()
-    } else answerCopies({ ...opened, members, questions, run: 1 })
-    return { ...opened, members, failures }
+    } else answerCopies({ ...opened, members, rpc, run: 1 })
+    return { ...opened, catalog, members, failures }
   }
 
   #machineOf(name: string): SimulatedMachine {
@@ -142,10 +137,10 @@ test('data members join through any member, know the same members and users, and
   )
 
   const user = { name: 'user/ann', value: utf8Encode('{"roles":[]}'), expected: 0 }
-  await machines.done(changeCatalog(core.node.group, [user], { timeoutMs }))
+  await machines.done(core.catalog.commit([user], { timeoutMs }))
   await machines.until('the user is copied', () => two.core.catalog.get('user/ann') !== undefined)
 
-  const question = Uint8Array.of(1, questionKinds.sharedData)
+  const question = Uint8Array.of(1, rpcKinds.sharedData)
   const ask = (from: Running, to: Running): Promise<Uint8Array> =>
     machines.done(from.node.group.askReplica(to.node.group.nodeId, question, { timeoutMs }))
   // The first question opens the connection, and its sender tries again.

@@ -1,5 +1,6 @@
-import { isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
-import { type Applied, type CatalogEntry, type CatalogReads, changeCatalog } from '../../etcd/mvcc/index.ts'
+import { type NodeId, QuorateError } from '../../base/util/index.ts'
+import type { Catalog, CatalogEntry } from '../../cluster/catalog/index.ts'
+import type { Applied } from '../../etcd/mvcc/index.ts'
 import type { JoinRequest, MemberIds, OutsideMember, QuorateNode } from '../../replication/groups/index.ts'
 import { type CoreMembers, coreMembersName, decodeCoreMembers } from './core-members.ts'
 import {
@@ -14,14 +15,12 @@ import {
 } from './data-members.ts'
 
 const changeTimeoutMs = 5_000
-/** Attempts to change the list while others change it, too. */
-const attemptsMax = 10
 
 type Node = Pick<QuorateNode<Applied>, 'group' | 'memberIds' | 'reach' | 'admitWith'>
 
 export interface ClusterMembersOptions {
   readonly node: Node
-  readonly catalog: CatalogReads
+  readonly catalog: Catalog
   /** Then the catalog is a copy of that of the cluster. */
   readonly isDataMember: boolean
 }
@@ -69,19 +68,19 @@ export class ClusterMembers {
     this.#stopListening()
   }
 
-  /** Lets a node with this peer URL join. Errors: `address-invalid`, and those of `changeCatalog`. */
+  /** Lets a node with this peer URL join. Errors: `address-invalid`, and those of `Catalog.update`. */
   async expect(peerUrl: string): Promise<void> {
     await this.#change((list) => withExpected(list, peerUrl))
   }
 
-  /** Resolves with false if there is no such data member. Errors: those of `changeCatalog`. */
+  /** Resolves with false if there is no such data member. Errors: those of `Catalog.update`. */
   async remove(id: NodeId): Promise<boolean> {
     if (this.dataMembers.every((member) => member.id !== id)) return false
     await this.#change((list) => withoutDataMember(list, id) ?? list)
     return true
   }
 
-  /** Adds a data member, or changes its name and URLs. Errors: `handshake-refused`, and those of `changeCatalog`. */
+  /** Adds a data member, or changes its name and URLs. Errors: `handshake-refused`, and those of `Catalog.update`. */
   async takeIn(request: JoinRequest): Promise<void> {
     const coreUrls = this.#options.node.group.members().flatMap(({ peerUrls }) => peerUrls)
     await this.#change((list) => {
@@ -92,18 +91,12 @@ export class ClusterMembers {
   }
 
   async #change(change: (list: DataMemberList) => DataMemberList): Promise<void> {
-    const { catalog, node } = this.#options
-    for (let attempt = 1; ; attempt++) {
+    const { catalog } = this.#options
+    await catalog.update(changeTimeoutMs, () => {
       const before = catalog.get(dataMembersName)
       const value = encodeDataMembers(change(decodeDataMembers(before?.value)), before?.value)
-      try {
-        const changes = [{ name: dataMembersName, value, expected: before?.version ?? 0 }]
-        await changeCatalog(node.group, changes, { timeoutMs: changeTimeoutMs })
-        return
-      } catch (error) {
-        if (!isQuorateError(error, 'catalog-changed') || attempt === attemptsMax) throw error
-      }
-    }
+      return { changes: [{ name: dataMembersName, value, expected: before?.version ?? 0 }], value: undefined }
+    })
   }
 
   #core(): CoreMembers {

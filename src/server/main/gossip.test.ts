@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { silentLogger } from '../../base/io/index.ts'
 import { type NodeId, QuorateError, SeededRandom } from '../../base/util/index.ts'
-import { type Group, type Member, MemberQuestions } from '../../replication/groups/index.ts'
+import { NodeRpc } from '../../cluster/rpc/index.ts'
+import type { Group, Member } from '../../replication/groups/index.ts'
 import { Scheduler, SimulatedMachine, SimulatedNetwork } from '../../testing/simulator/index.ts'
 import { createGossipMember, membersViewOf } from './gossip.ts'
 
@@ -31,7 +32,7 @@ test('members of group 0 see each other, where they run, and who does not answer
     const config = { dataDirectory: '.', zone: `zone ${nodeId}`, redisSplitRule: 'keep-all' } as const
     const gossip = createGossipMember(config, environment, {
       group,
-      questions: new MemberQuestions(group),
+      rpc: new NodeRpc(group),
       members: { listed: members.map(({ id }) => id) },
     })
     gossip.start()

@@ -1,7 +1,8 @@
 import { formatId, type NodeId, QuorateError } from '../../base/util/index.ts'
 import { GossipMember } from '../../cluster/liveness/index.ts'
+import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { MembersView } from '../../etcd/server/index.ts'
-import { type Group, type MemberQuestions, questionKinds } from '../../replication/groups/index.ts'
+import type { Group } from '../../replication/groups/index.ts'
 import type { ServerConfig } from './config.ts'
 import type { DataMember } from './data-members.ts'
 import type { ServerEnvironment } from './environment.ts'
@@ -9,11 +10,11 @@ import { quorateVersion } from './version.ts'
 
 /** Members that are known at the same time, with those that ended. */
 const membersMax = 1_000
-const questionHead = Uint8Array.of(1, questionKinds.gossip)
+const questionHead = Uint8Array.of(1, rpcKinds.gossip)
 
 interface GossipParts {
   readonly group: Group<unknown>
-  readonly questions: MemberQuestions
+  readonly rpc: NodeRpc
   /** Who disappears from this list was removed. */
   readonly members: { readonly listed: readonly NodeId[] }
 }
@@ -25,7 +26,7 @@ interface GossipParts {
 export function createGossipMember(
   { dataDirectory, zone, redisSplitRule }: Pick<ServerConfig, 'dataDirectory' | 'zone' | 'redisSplitRule'>,
   environment: Pick<ServerEnvironment, 'disk' | 'time' | 'entropy' | 'logger'>,
-  { group, questions, members }: GossipParts,
+  { group, rpc, members }: GossipParts,
 ): GossipMember {
   const listed = (): readonly NodeId[] => members.listed
   const member = new GossipMember({
@@ -46,7 +47,7 @@ export function createGossipMember(
       return await group.askReplica(idOf(address), question, { timeoutMs, isSentOnce: true })
     },
   })
-  questions.answer(questionKinds.gossip, (question) => member.answer(question.subarray(questionHead.length)))
+  rpc.handle(rpcKinds.gossip, (question) => member.answer(question.subarray(questionHead.length)))
   member.tell('version', quorateVersion)
   if (zone !== '') member.tell('zone', zone)
   return member

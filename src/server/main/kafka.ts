@@ -1,5 +1,5 @@
 import type { Address } from '../../base/io/index.ts'
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
 import {
   type AccessControl,
   AclDirectory,
@@ -7,7 +7,7 @@ import {
   memberUser,
   planAccessChange,
 } from '../../cluster/auth/index.ts'
-import { type Applied, type CatalogReads, changeCatalog } from '../../etcd/mvcc/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { TopicBroker } from '../../kafka/broker/index.ts'
 import { type ClientLogin, tokenLogin } from '../../kafka/client/index.ts'
 import {
@@ -17,7 +17,6 @@ import {
   type KafkaCounts,
   type KafkaServer,
 } from '../../kafka/server/index.ts'
-import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { ServerConfig } from './config.ts'
 import type { ServerEnvironment } from './environment.ts'
 import { recordCompression } from './record-compression.ts'
@@ -73,22 +72,18 @@ export async function serveKafka(
 
 const tokenKeyBytes = 32
 const changeTimeoutMs = 30_000
-/** Attempts to change users or rules while others change them, too. */
-const attemptsMax = 10
 
 /** The users and rules of the cluster, as clients of Kafka need them. */
 export function kafkaAccess({
   control,
   authenticator,
   catalog,
-  group,
   entropy,
   scramIterations,
 }: {
   readonly control: AccessControl
   readonly authenticator: Authenticator
-  readonly catalog: CatalogReads
-  readonly group: QuorateNode<Applied>['group']
+  readonly catalog: Catalog
   readonly entropy: ServerEnvironment['entropy']
   readonly scramIterations: number
 }): KafkaAccess {
@@ -102,20 +97,14 @@ export function kafkaAccess({
     async change(planOthers) {
       const tokenKey = new Uint8Array(tokenKeyBytes)
       entropy.fill(tokenKey)
-      for (let attempt = 1; ; attempt++) {
-        await group.readBarrier({ timeoutMs: changeTimeoutMs })
-        const accessVersion = control.version
-        const changes = planOthers(catalog)
-        if (changes.length === 0) return
-        try {
-          const plan = planAccessChange(catalog, { kind: 'others', changes }, tokenKey)
-          await changeCatalog(group, plan.changes, { timeoutMs: changeTimeoutMs, accessVersion })
-          return
-        } catch (error) {
-          if (!isQuorateError(error, 'catalog-changed', 'access-changed')) throw error
-          if (attempt === attemptsMax) throw new QuorateError('access-changed', error.message)
-        }
-      }
+      await catalog.update(changeTimeoutMs, () => {
+        const others = planOthers(catalog)
+        const changes =
+          others.length === 0
+            ? []
+            : planAccessChange(catalog, { kind: 'others', changes: others }, tokenKey).changes
+        return { changes, accessVersion: control.version, value: undefined }
+      })
     },
   }
 }

@@ -1,7 +1,8 @@
 import { statfs } from 'node:fs/promises'
 import type { Time } from '../../base/io/index.ts'
 import { formatId, isQuorateError, type NodeId } from '../../base/util/index.ts'
-import { type Group, type Member, questionKinds } from '../../replication/groups/index.ts'
+import { rpcKinds } from '../../cluster/rpc/index.ts'
+import type { Group, Member } from '../../replication/groups/index.ts'
 import type { ClusterReport, MemberReport, ReportedMember } from '../console/index.ts'
 import type { ServerMonitor } from './monitor.ts'
 
@@ -13,7 +14,7 @@ export interface MemberReportsOptions {
 }
 
 const version = 1
-const reportQuestion = Uint8Array.of(version, questionKinds.report)
+const reportQuestion = Uint8Array.of(version, rpcKinds.report)
 /** A member without an answer by then is shown as unreachable. */
 const answerMsMax = 900
 /** All open pages share an answer of this age. */

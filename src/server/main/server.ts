@@ -1,6 +1,8 @@
 import { type Address, type Logger, randomU32, type Time, withoutRepeats } from '../../base/io/index.ts'
 import type { TlsServer } from '../../base/platform/index.ts'
 import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
+import { NodeRpc } from '../../cluster/rpc/index.ts'
 import { createClientHandler } from '../../etcd/gateway/index.ts'
 import {
   type Applied,
@@ -10,17 +12,17 @@ import {
   encodeCommand,
   type WriteCommand,
 } from '../../etcd/mvcc/index.ts'
-import { costOf } from '../../etcd/server/index.ts'
+import { catalogOf, costOf, type TransactRecords } from '../../etcd/server/index.ts'
 import { TopicBroker } from '../../kafka/broker/index.ts'
 import { type LocalReply, serveRedis } from '../../redis-leaderless/service/index.ts'
 import {
   defaultGroupLimits,
-  MemberQuestions,
   normalizeUrl,
   openNode,
   type QuorateNode,
 } from '../../replication/groups/index.ts'
 import { createStore, type StoreBackend } from '../../replication/tables/index.ts'
+import { recordTransactions, topicBackupsOf } from '../wiring/index.ts'
 import { type ClientAddress, withChosenPorts } from './advertised-urls.ts'
 import { createAccess, readTokenKeys } from './authentication.ts'
 import { AutoCompaction } from './auto-compaction.ts'
@@ -38,7 +40,6 @@ import { ServerMonitor } from './monitor.ts'
 import { ownBroker } from './own-broker.ts'
 import { topicsForPage } from './page-topics.ts'
 import { recordCompression } from './record-compression.ts'
-import { recordTransactions, type TransactRecords } from './record-transactions.ts'
 import { environmentForRedis } from './redis-environment.ts'
 import { ReservedPorts } from './reserved-ports.ts'
 import { removeOldDownloads } from './snapshot-download.ts'
@@ -63,6 +64,7 @@ export interface Server {
   readonly redisAddresses: readonly Address[]
   readonly node: QuorateNode<Applied>
   readonly core: ConsistentCore
+  readonly catalog: Catalog
   readonly broker: TopicBroker
   status(): ServerStatus
   /** Must be called before a write is proposed directly to the node. Error `disk-full`: it would exceed the quota. */
@@ -140,9 +142,10 @@ async function open(
   const ports = new ReservedPorts(uncounted.network)
   parts.push(ports)
   const { node, core, backend } = await openWithMachine(config, events, { environment, ports }, parts)
-  const questions = new MemberQuestions(node.group)
-  const members = openMembers(config, { node, core }, parts)
-  const gossip = createGossipMember(config, environment, { group: node.group, questions, members })
+  const rpc = new NodeRpc(node.group)
+  const catalog = catalogOf(node.group, core, time)
+  const members = openMembers(config, node, catalog, parts)
+  const gossip = createGossipMember(config, environment, { group: node.group, rpc, members })
   const { budget } = uncounted
   await budget.start({
     gossip,
@@ -150,13 +153,13 @@ async function open(
     voters: () => node.raft.configuration.voters,
     shortenLog: () => node.shortenLog(),
   })
-  const member = { node, core, backend, gossip, members, budget }
-  const access = createAccess(core.catalog, { ...config.authentication, time, tokens, group: node.group })
+  const member = { node, core, catalog, backend, gossip, members, budget }
+  const access = createAccess(catalog, { ...config.authentication, time, tokens })
   // Every member has all partitions, also one that serves no Kafka clients.
   const broker = new TopicBroker({
     ...environment,
     node,
-    catalog: core.catalog,
+    catalog,
     dataDirectory: config.dataDirectory,
     compression: recordCompression,
   })
@@ -177,14 +180,19 @@ async function open(
     parts.push(await listenHttp(handler, address, address.isSecure && tls))
   }
   parts.push(startAutoCompaction(config, environment, member))
-  parts.push(new TokenKeyCreation({ ...environment, catalog: core.catalog, group: node.group }))
+  parts.push(new TokenKeyCreation({ ...environment, catalog, group: node.group }))
   await waitUntilReady(node, time).catch((error: unknown) => {
     if (!isQuorateError(error, 'no-leader', 'timeout', 'leader-changed', 'revision-wait-timeout')) throw error
     logger.log('warn', 'serving-without-leader', { cause: error.message })
   })
-  await shareCluster(config, environment, { node, core, members, questions }, parts)
-  const transact = recordTransactions(broker.outbox, monitor.quota)
-  const served = { ...member, monitor, transact, topicBackups: broker.backups, access, questions }
+  await shareCluster(config, environment, { node, core, members, rpc }, parts)
+  const transact = recordTransactions({
+    outbox: broker.outbox,
+    group: node.group,
+    catalog,
+    quota: monitor.quota,
+  })
+  const served = { ...member, monitor, transact, topicBackups: topicBackupsOf(broker), access, rpc }
   const clients = createClientServer(config, environment, served, status)
   await ports.release('listen-client-urls')
   const clientAddresses = await listenForClients(clients.grpc, config.clientAddresses, tls, parts)
@@ -199,8 +207,7 @@ async function open(
   const kafkaEnvironment = environmentForKafka(config, uncounted, tls)
   const topicAccess = kafkaAccess({
     ...access,
-    catalog: core.catalog,
-    group: node.group,
+    catalog,
     entropy: environment.entropy,
     scramIterations: config.authentication.iterations,
   })
@@ -232,6 +239,7 @@ async function open(
     redisAddresses: redis.addresses,
     node,
     core,
+    catalog,
     broker,
     status: () => monitor.status(),
     reserveSpace: (write) => monitor.quota.reserve(costOf(write)),
@@ -320,17 +328,18 @@ function arePeersChecked({ peerAddresses, peerTls }: ServerConfig): boolean {
 
 function openMembers(
   { joinAddresses }: ServerConfig,
-  { node, core }: Pick<Server, 'node' | 'core'>,
+  node: Server['node'],
+  catalog: Catalog,
   parts: Stoppable[],
 ): ClusterMembers {
-  const members = new ClusterMembers({ node, catalog: core.catalog, isDataMember: joinAddresses.length > 0 })
+  const members = new ClusterMembers({ node, catalog, isDataMember: joinAddresses.length > 0 })
   parts.push(members)
   return members
 }
 
 interface SharedParts extends Pick<Server, 'node' | 'core'> {
   readonly members: ClusterMembers
-  readonly questions: MemberQuestions
+  readonly rpc: NodeRpc
 }
 
 /**
@@ -340,13 +349,13 @@ interface SharedParts extends Pick<Server, 'node' | 'core'> {
 async function shareCluster(
   { name, peerUrls, joinAddresses }: ServerConfig,
   { time, logger, entropy }: ServerEnvironment,
-  { node, core, members, questions }: SharedParts,
+  { node, core, members, rpc }: SharedParts,
   parts: Stoppable[],
 ): Promise<void> {
   if (joinAddresses.length === 0) {
     // A data member asks every second, also with an address that another one has.
     const quiet = withoutRepeats(logger, time)
-    answerCopies({ node, core, members, questions, logger: quiet, run: randomU32(entropy) })
+    answerCopies({ node, core, members, rpc, logger: quiet, run: randomU32(entropy) })
     return
   }
   const self = { id: node.group.nodeId, name, peerUrls: peerUrls.map(normalizeUrl) }

@@ -1,7 +1,7 @@
 import type { Entropy, Time, Timer } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import { accessName, decodeAccess, encodeAccess } from '../../cluster/auth/index.ts'
-import { type CatalogReads, changeCatalog } from '../../etcd/mvcc/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
 
 const tokenKeyBytes = 32
 const retryMs = 500
@@ -43,19 +43,18 @@ export class TokenKeyCreation {
     const tokenKey = new Uint8Array(tokenKeyBytes)
     entropy.fill(tokenKey)
     const value = encodeAccess({ ...access, tokenKey }, before.value)
-    changeCatalog(group, [{ name: accessName, value, expected: before.version }], { timeoutMs }).then(
-      again,
-      (error: unknown) => {
+    catalog
+      .commit([{ name: accessName, value, expected: before.version }], { timeoutMs })
+      .then(again, (error: unknown) => {
         if (!isQuorateError(error)) throw error
         again()
-      },
-    )
+      })
   }
 }
 
 export interface TokenKeyOptions {
-  readonly catalog: CatalogReads
-  readonly group: Parameters<typeof changeCatalog>[0] & { readonly isSettledLeader: boolean }
+  readonly catalog: Catalog
+  readonly group: { readonly isSettledLeader: boolean }
   readonly entropy: Entropy
   readonly time: Time
 }

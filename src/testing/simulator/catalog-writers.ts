@@ -1,6 +1,7 @@
 import { type Logger, sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
-import { type Applied, type CatalogEntry, type CatalogReads, changeCatalog } from '../../etcd/mvcc/index.ts'
+import type { Catalog, CatalogEntry } from '../../cluster/catalog/index.ts'
+import type { Applied } from '../../etcd/mvcc/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import type { Violation } from './history.ts'
 
@@ -20,8 +21,8 @@ interface List {
 }
 
 interface Writer {
-  readonly group: Pick<Group<Applied>, 'clusterId' | 'propose'>
-  readonly catalog: CatalogReads
+  readonly group: Pick<Group<Applied>, 'clusterId'>
+  readonly catalog: Catalog
   readonly time: Time
   readonly logger: Logger
   /** Unique. */
@@ -68,7 +69,7 @@ export class CatalogWriters {
       const value = withItem(entry === undefined ? emptyList : listOf(entry), item)
       try {
         const change = { name: entryName, value, expected: entry?.version ?? 0 }
-        const version = await changeCatalog(group, [change], { timeoutMs: writeTimeoutMs })
+        const version = await catalog.commit([change], { timeoutMs: writeTimeoutMs })
         this.#lastAnsweredMs = this.#now()
         logger.log('debug', 'catalog-written')
         const list = this.#listsOf(group.clusterId).find((one) => one.version === version)

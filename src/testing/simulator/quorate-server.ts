@@ -1,5 +1,6 @@
 import { type Logger, sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError, present, QuorateError, SeededRandom } from '../../base/util/index.ts'
+import { NodeRpc } from '../../cluster/rpc/index.ts'
 import {
   type Applied,
   type ConsistentCore,
@@ -8,12 +9,16 @@ import {
   defaultRangeCacheLimits,
   defaultWatchLimits,
 } from '../../etcd/mvcc/index.ts'
-import { createEtcdServices, defaultEtcdOptions, type MaintenanceHooks } from '../../etcd/server/index.ts'
+import {
+  catalogOf,
+  createEtcdServices,
+  defaultEtcdOptions,
+  type MaintenanceHooks,
+} from '../../etcd/server/index.ts'
 import { drain } from '../../redis-leaderless/service/index.ts'
 import {
   defaultGroupLimits,
   type Member,
-  MemberQuestions,
   openNode,
   parseAddress,
   type QuorateNode,
@@ -180,6 +185,7 @@ async function start(setup: ServerSetup, store: MachineStore): Promise<Simulated
     failed: (error) => failed(error),
   })
   if (core === undefined) throw new QuorateError('stopped', 'the node was opened without a state machine')
+  const catalog = catalogOf(node.group, core, world.time)
   if (setup.groups instanceof MoreGroups && setup.groups.count > 0) {
     const { groups, logger } = setup
     const { time } = world
@@ -189,13 +195,13 @@ async function start(setup: ServerSetup, store: MachineStore): Promise<Simulated
     }
     // In the background: group 0 serves already, and the checkers must see it.
     groups.start(node, time, writer).catch(fail)
-    groups.catalog.run({ group: node.group, catalog: core.catalog, time, logger, name: writer }).catch(fail)
+    groups.catalog.run({ group: node.group, catalog, time, logger, name: writer }).catch(fail)
   }
-  const topics = setup.topics instanceof TopicServers ? setup.topics.start(node, core, setup) : undefined
-  const questions = new MemberQuestions(node.group)
+  const topics = setup.topics instanceof TopicServers ? setup.topics.start(node, catalog, setup) : undefined
+  const rpc = new NodeRpc(node.group)
   const redis =
-    setup.shared instanceof SharedServers ? setup.shared.start({ node, core, questions }, setup) : undefined
-  return new QuorateUnderSimulation(node, core, setup, { stopped, questions, topics, redis })
+    setup.shared instanceof SharedServers ? setup.shared.start({ node, catalog, rpc }, setup) : undefined
+  return new QuorateUnderSimulation(node, core, setup, { stopped, rpc, topics, redis })
 }
 
 /** Logs the commands that the leader proposes for leases. They have no client that could record them. */
@@ -231,7 +237,7 @@ function buildOf(core: ConsistentCore, commandVersion: number): ConsistentCore {
 
 interface RunningParts {
   readonly stopped: Promise<unknown>
-  readonly questions: MemberQuestions
+  readonly rpc: NodeRpc
   readonly topics: RunningTopics | undefined
   readonly redis: { stop(): Promise<void> } | undefined
 }
@@ -253,7 +259,7 @@ class QuorateUnderSimulation implements SimulatedServer {
     node: QuorateNode<Applied>,
     core: ConsistentCore,
     { world, tuning }: ServerSetup,
-    { stopped, questions, topics, redis }: RunningParts,
+    { stopped, rpc, topics, redis }: RunningParts,
   ) {
     this.#topics = topics
     this.#redis = redis
@@ -267,10 +273,10 @@ class QuorateUnderSimulation implements SimulatedServer {
       core,
       time,
       entropy,
-      questions,
+      rpc,
       maintenance: maintenanceOf(node, core),
       ...(topics && { transact: topics.transact }),
-      ...(redis && { drain: (id) => drain(node.group, questions, id) }),
+      ...(redis && { drain: (id) => drain(rpc, id) }),
       options: {
         ...defaultEtcdOptions,
         requestBytesMax,

@@ -1,7 +1,9 @@
 import { isQuorateError, SeededRandom } from '../../base/util/index.ts'
-import type { Applied, ConsistentCore } from '../../etcd/mvcc/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { NodeRpc } from '../../cluster/rpc/index.ts'
+import type { Applied } from '../../etcd/mvcc/index.ts'
 import { serveRedis } from '../../redis-leaderless/service/index.ts'
-import type { MemberQuestions, QuorateNode } from '../../replication/groups/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { ServerSetup } from './server-interface.ts'
 import type { MachineClock } from './time.ts'
@@ -15,8 +17,8 @@ const jumpShare = 1 / 3_600
 
 interface SharedParts {
   readonly node: QuorateNode<Applied>
-  readonly core: ConsistentCore
-  readonly questions: MemberQuestions
+  readonly catalog: Catalog
+  readonly rpc: NodeRpc
 }
 
 /** Serves Redis clients on every server of a run, with clocks as such a cluster needs them. */
@@ -34,7 +36,7 @@ export class SharedServers {
   }
 
   start(
-    { node, core, questions }: SharedParts,
+    { node, catalog, rpc }: SharedParts,
     { world, logger, self }: ServerSetup,
   ): { stop(): Promise<void> } {
     this.areUsed = true
@@ -47,7 +49,7 @@ export class SharedServers {
     let stop = (): Promise<void> => Promise.resolve()
     const monitor = { dataProblems: () => [] }
     // In the background: group 0 serves already, and the checkers must see it.
-    serveRedis(config, { ...world, logger }, { node, core, questions, monitor }).then(
+    serveRedis(config, { ...world, logger }, { node, catalog, rpc, monitor }).then(
       (served) => {
         stop = () => served.stop()
       },

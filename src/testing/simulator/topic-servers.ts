@@ -1,11 +1,14 @@
 import { sleep } from '../../base/io/index.ts'
 import { isQuorateError, present } from '../../base/util/index.ts'
-import type { Applied, ConsistentCore } from '../../etcd/mvcc/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { Applied } from '../../etcd/mvcc/index.ts'
+import type { TransactRecords } from '../../etcd/server/index.ts'
 import { TopicBroker } from '../../kafka/broker/index.ts'
 import { lastOffsetOf } from '../../kafka/codec/index.ts'
 import { createKafkaServer } from '../../kafka/server/index.ts'
 import type { EventLog, EventResult, PartitionName } from '../../kafka/state/index.ts'
 import type { GroupDefinition, QuorateNode } from '../../replication/groups/index.ts'
+import { recordTransactions } from '../../server/wiring/index.ts'
 import type { SeenRecord, StoredRecord } from './check-topics.ts'
 import type { ServerSetup } from './server-interface.ts'
 import { kafkaPort, topicName } from './topic-client.ts'
@@ -26,7 +29,7 @@ export const damageEvents: readonly string[] = ['segment-damaged', 'state-damage
 
 /** The topics of one running server. */
 export interface RunningTopics {
-  readonly transact: TopicBroker['outbox']['transact']
+  readonly transact: TransactRecords
   stop(): Promise<void>
 }
 
@@ -47,7 +50,7 @@ export class TopicServers {
     this.partitions = partitions
   }
 
-  start(node: QuorateNode<Applied>, { catalog }: ConsistentCore, setup: ServerSetup): RunningTopics {
+  start(node: QuorateNode<Applied>, catalog: Catalog, setup: ServerSetup): RunningTopics {
     this.areUsed = true
     const { world, logger, dataDirectory, seed, name } = setup
     const broker = new TopicBroker({
@@ -76,8 +79,7 @@ export class TopicServers {
     }
     serve().catch((error: unknown) => node.fail(error))
     return {
-      transact: (transaction, records, { timeoutMs }) =>
-        broker.outbox.transact(transaction, records, { timeoutMs }),
+      transact: recordTransactions({ outbox: broker.outbox, group: node.group, catalog }),
       stop: async () => {
         isStopped = true
         await kafka.stop()

@@ -7,7 +7,7 @@ import {
   verifierChanges,
 } from '../../../src/cluster/auth/index.ts'
 import { createAuthenticator } from '../../../src/cluster/authenticator/index.ts'
-import type { CatalogChange, CatalogEntry, CatalogReads } from '../../../src/etcd/mvcc/index.ts'
+import type { CatalogChange, CatalogEntry, CatalogReads } from '../../../src/cluster/catalog/index.ts'
 import type { KafkaAccess } from '../../../src/kafka/server/index.ts'
 
 /** So few that a test does not wait for them. */

@@ -1,0 +1,82 @@
+import { sleep, type Time } from '../../base/io/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
+import type { CatalogChange, CatalogEntry, CatalogReads } from './contract.ts'
+
+export interface CommitOptions {
+  readonly timeoutMs: number
+  /** The version of users and permissions at which the change was checked. A change of them must have one. */
+  readonly accessVersion?: number | undefined
+}
+
+/** What the catalog needs of group 0. */
+export interface CatalogLog {
+  readonly applied: CatalogReads
+  readBarrier(options: { readonly timeoutMs: number }): Promise<unknown>
+  commit(changes: readonly CatalogChange[], options: CommitOptions): Promise<number>
+}
+
+export interface CatalogPlan<T> extends Pick<CommitOptions, 'accessVersion'> {
+  /** Each names the version of the entry on which it depends. */
+  readonly changes: readonly CatalogChange[]
+  readonly value: T
+}
+
+/** In a new cluster, the members publish their versions within this time. Older members never do. */
+const versionWaitMs = 3_000
+const versionPollMs = 100
+
+export class Catalog implements CatalogReads {
+  readonly #log: CatalogLog
+  readonly #time: Time
+
+  constructor(log: CatalogLog, time: Time) {
+    this.#log = log
+    this.#time = time
+  }
+
+  get(name: string): CatalogEntry | undefined {
+    return this.#log.applied.get(name)
+  }
+
+  entries(prefix: string): readonly CatalogEntry[] {
+    return this.#log.applied.entries(prefix)
+  }
+
+  onChange(listener: (names: ReadonlySet<string> | undefined) => void): () => void {
+    return this.#log.applied.onChange(listener)
+  }
+
+  /**
+   * Read, modify, write: `plan` sees every change that was committed before the call, and runs again if another change gets in
+   * between. Resolves with the value of the plan that took effect. Errors: those of `plan`, a read barrier and `commit`.
+   */
+  async update<T>(timeoutMs: number, plan: () => CatalogPlan<T>): Promise<T> {
+    const startMs = this.#time.monotonicMs()
+    const elapsedMs = (): number => this.#time.monotonicMs() - startMs
+    const leftMs = (): number => Math.max(1, timeoutMs - elapsedMs())
+    for (;;) {
+      await this.#log.readBarrier({ timeoutMs: leftMs() })
+      const { value, changes, accessVersion } = plan()
+      try {
+        if (changes.length > 0) await this.commit(changes, { timeoutMs: leftMs(), accessVersion })
+        return value
+      } catch (error) {
+        if (elapsedMs() >= timeoutMs) throw error
+        if (isQuorateError(error, 'cluster-version-too-low') && elapsedMs() < versionWaitMs)
+          await sleep(this.#time, versionPollMs)
+        else if (!isQuorateError(error, 'catalog-changed', 'access-changed')) throw error
+      }
+    }
+  }
+
+  /**
+   * One attempt: all changes happen, or none. Resolves with their version when this node has applied them.
+   *
+   * Errors: `catalog-changed` if an entry does not have the expected version; `access-changed`; `cluster-version-too-low` while a
+   * member runs a build without a catalog, or without users; `invalid-argument`, `too-many-operations` and `request-too-large`
+   * for the limits; those of a proposal.
+   */
+  commit(changes: readonly CatalogChange[], options: CommitOptions): Promise<number> {
+    return this.#log.commit(changes, options)
+  }
+}

@@ -1,0 +1,6 @@
+/**
+ * rpc: requests from one node to another that need no log entry.
+ *
+ * Files: `node-rpc`.
+ */
+export { NodeRpc, type RpcKind, rpcKinds } from './node-rpc.ts'
