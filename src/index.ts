@@ -12,7 +12,7 @@
  * await quorate.close()
  * ```
  *
- * The manuals are docs/embedding.md and docs/client.md, with docs/coordination.md for locks, transactions and more.
+ * The manuals are docs/use/embedding.md and docs/use/client.md, with docs/use/coordination.md for locks, transactions and more.
  */
 
 export type { LogFields, Logger, LogLevel } from './base/io/index.ts'

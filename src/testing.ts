@@ -1,7 +1,8 @@
 /**
- * The entry `quorate/testing` has tools to test programs: clusters inside a test (docs/testing/README.md), and for simulations
- * disks that lose unsynced writes, a network with faults, virtual time, and checkers for histories (simulator/index.ts). All
- * types that the exports mention are exported, too, except the parts of `Client` and `Versions`, which `quorate` has.
+ * The entry `quorate/testing` has tools to test programs: clusters inside a test (docs/use/testing/README.md), and for
+ * simulations disks that lose unsynced writes, a network with faults, virtual time, and checkers for histories
+ * (simulator/index.ts). All types that the exports mention are exported, too, except the parts of `Client` and `Versions`, which
+ * `quorate` has.
  */
 
 export type {

@@ -1,4 +1,4 @@
-// What docs/migrating.md says of programs that still use another library.
+// What docs/use/migrating.md says of programs that still use another library.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { Etcd3 } from 'etcd3'

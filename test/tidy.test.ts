@@ -207,11 +207,13 @@ test('every relative link of the documents leads somewhere', () => {
   assert.deepEqual(errors, [])
 })
 
-test('every page of docs/formats is linked', (t) => {
-  const pages = filesBelow('docs/formats', '.md').filter((path) => path !== 'docs/formats/README.md')
-  if (pages.length === 0) t.diagnostic('docs/formats holds no page yet')
+test('every page of docs/internals/formats is linked', (t) => {
+  const pages = filesBelow('docs/internals/formats', '.md').filter(
+    (path) => path !== 'docs/internals/formats/README.md',
+  )
+  if (pages.length === 0) t.diagnostic('docs/internals/formats holds no page yet')
   const linked = new Set<string>()
-  for (const source of ['docs/formats/README.md', 'docs/ARCHITECTURE.md'].filter((path) =>
+  for (const source of ['docs/internals/formats/README.md', 'docs/ARCHITECTURE.md'].filter((path) =>
     existsSync(path),
   )) {
     for (const { target } of linksOf(source))
@@ -223,9 +225,9 @@ test('every page of docs/formats is linked', (t) => {
   )
 })
 
-test('every test that docs/compatibility/patterns.md names exists, and what is not proven says where it will be', () => {
+test('every test that test/patterns.md names exists, and what is not proven says where it will be', () => {
   const errors: string[] = []
-  const rows = readFileSync('docs/compatibility/patterns.md', 'utf8').match(/^\| [A-Z]+-\d .*$/gm) ?? []
+  const rows = readFileSync('test/patterns.md', 'utf8').match(/^\| [A-Z]+-\d .*$/gm) ?? []
   for (const row of rows) {
     const [, id = '', , proof = ''] = row.split('|').map((cell) => cell.trim())
     for (const problem of namedTestProblems(proof)) errors.push(`${id}: ${problem}`)

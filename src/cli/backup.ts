@@ -1,4 +1,4 @@
-/** `quorate backup`: saves, checks and restores everything. docs/operating/recovery.md explains it to operators. */
+/** `quorate backup`: saves, checks and restores everything. docs/operate/recovery.md explains it to operators. */
 import { existsSync } from 'node:fs'
 import { QuorateError } from '../base/util/index.ts'
 import type { TopicBackup } from '../kafka/backup/index.ts'

@@ -1,4 +1,4 @@
-/** `quorate snapshot`: saves, checks and restores keys in etcd's format, and topics. See docs/operating/recovery.md. */
+/** `quorate snapshot`: saves, checks and restores keys in etcd's format, and topics. See docs/operate/recovery.md. */
 
 import { QuorateError } from '../base/util/index.ts'
 import { backupStatus } from '../etcd/backup/index.ts'

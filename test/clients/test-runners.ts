@@ -1,4 +1,4 @@
-// The examples in docs/testing, as a user would run them: with the packed package, node:test, Vitest and Jest from npm.
+// The examples in docs/use/testing, as a user would run them: with the packed package, node:test, Vitest and Jest from npm.
 //   node --test test/clients/test-runners.ts
 // TEST_RUNNERS names a directory with these packages in node_modules. Without it, they are installed into a temporary one.
 import assert from 'node:assert/strict'
@@ -33,7 +33,7 @@ describe('the examples', { concurrency: true }, () => {
     ['jest', 'commonjs', /^Tests: +4 passed/m],
   ] as const) {
     test(`of ${page}.md pass, and their run ends by itself`, async () => {
-      const text = readFileSync(`docs/testing/${page}.md`, 'utf8')
+      const text = readFileSync(`docs/use/testing/${page}.md`, 'utf8')
       const [, name = ''] = /^Save this as `(\S+)`:$/m.exec(text) ?? []
       const [, command = ''] = /^Run it:\n\n```sh\n(.*?)\n```/ms.exec(text) ?? []
       const example = exampleIn(text)
@@ -47,7 +47,7 @@ describe('the examples', { concurrency: true }, () => {
   }
 
   test('of README.md prints what the page shows, and needs no close', async () => {
-    const text = readFileSync('docs/testing/README.md', 'utf8')
+    const text = readFileSync('docs/use/testing/README.md', 'utf8')
     const [, output] = /^```text\n(.*?)^```/ms.exec(text) ?? []
     for (const example of [exampleIn(text), exampleIn(text).replace(/^await cluster\.close.*$/m, '')]) {
       writeFileSync(join(project, 'example.mjs'), example)

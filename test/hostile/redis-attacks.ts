@@ -1,4 +1,4 @@
-// Careless and hostile Redis clients, against the limits of docs/redis.md.
+// Careless and hostile Redis clients, against the limits of docs/use/redis.md.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { writeReply } from '../../src/redis/codec/index.ts'
 import type { Attack, AttackKind } from './attack.ts'

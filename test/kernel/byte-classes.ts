@@ -1,5 +1,5 @@
-// Assigns the bytes of a data directory to classes: the fields of the formats in docs/formats. It follows these documents, not
-// the code that reads the files.
+// Assigns the bytes of a data directory to classes: the fields of the formats in docs/internals/formats. It follows these
+// documents, not the code that reads the files.
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 

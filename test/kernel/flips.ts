@@ -21,7 +21,7 @@ const dataCodes: readonly string[] = [
 ]
 
 /**
- * `unread`: the flip was not noticed in a store between an orderly stop and a start, which docs/operating says is not checked.
+ * `unread`: the flip was not noticed in a store between an orderly stop and a start, which docs/operate says is not checked.
  */
 type Verdict = 'refused' | 'repaired' | 'harmless' | 'crashed' | 'unread' | 'silent'
 

@@ -1,4 +1,4 @@
-// Runs the examples of docs/commands.md in their order against one node.
+// Runs the examples of docs/use/commands.md in their order against one node.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -11,15 +11,16 @@ import { planCluster, temporaryDirectory } from './harness.ts'
 const commandMs = 30_000
 
 /** The commands behind "$ ", each with the lines below it. */
-const examples = [...readFileSync('docs/commands.md', 'utf8').matchAll(/^```console\n(.*?)^```/gms)].flatMap(
-  ([, block = '']) =>
-    block
-      .split(/^\$ /m)
-      .slice(1)
-      .map((text) => {
-        const end = text.indexOf('\n')
-        return { line: text.slice(0, end), output: text.slice(end + 1) }
-      }),
+const examples = [
+  ...readFileSync('docs/use/commands.md', 'utf8').matchAll(/^```console\n(.*?)^```/gms),
+].flatMap(([, block = '']) =>
+  block
+    .split(/^\$ /m)
+    .slice(1)
+    .map((text) => {
+      const end = text.indexOf('\n')
+      return { line: text.slice(0, end), output: text.slice(end + 1) }
+    }),
 )
 
 test('the commands for keys and locks print what the manual shows', async (t) => {

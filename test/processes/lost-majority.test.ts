@@ -1,4 +1,4 @@
-// Loses two of three members and follows the steps of docs/operating/recovery.md with real processes.
+// Loses two of three members and follows the steps of docs/operate/recovery.md with real processes.
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import test from 'node:test'

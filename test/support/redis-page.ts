@@ -1,7 +1,7 @@
-// Reads the tables of docs/compatibility/redis.md.
+// Reads the tables of docs/reference/compatibility/redis.md.
 import { readFileSync } from 'node:fs'
 
-export const redisPage: string = readFileSync('docs/compatibility/redis.md', 'utf8')
+export const redisPage: string = readFileSync('docs/reference/compatibility/redis.md', 'utf8')
 
 /** The cells of the rows of the table below a heading. */
 export function rowsBelow(heading: string): readonly (readonly string[])[] {

@@ -8,7 +8,7 @@ import {
 import { type Credentials, credentialsFromJson, credentialsToJson } from './credentials.ts'
 import type { KeyInterval } from './key-operation.ts'
 
-/** Names of the entries in the catalog. docs/formats/catalog.md describes their values, which are JSON. */
+/** Names of the entries in the catalog. docs/internals/formats/catalog.md describes their values, which are JSON. */
 export const accessName = 'access'
 export const userPrefix = 'user/'
 export const rolePrefix = 'role/'

@@ -4,7 +4,7 @@
  * Group 0 replicates the catalog, and every voter has all entries in memory. Reads are local. Every change is a compare-and-swap
  * through the log. The entries are stored beside the keys (`etcd/mvcc`), but etcd clients do not see them.
  *
- * Files: `contract`, `catalog`. Format: docs/formats/catalog.md.
+ * Files: `contract`, `catalog`. Format: docs/internals/formats/catalog.md.
  */
 export { Catalog, type CatalogLog, type CatalogPlan, type CommitOptions } from './catalog.ts'
 export type { CatalogAddition, CatalogChange, CatalogEntry, CatalogReads } from './contract.ts'

@@ -1,6 +1,6 @@
 /**
- * The messages between members as bytes (docs/formats/gossip-message.md). Numbers are little-endian; `varint` is in base 128;
- * `text` and `bytes` begin with their length as varint.
+ * The messages between members as bytes (docs/internals/formats/gossip-message.md). Numbers are little-endian; `varint` is in
+ * base 128; `text` and `bytes` begin with their length as varint.
  *
  *   message     = u8 version | u8 kind | u64 cluster | record from | u64 to | body | varint count | rumour*
  *   record      = u64 id | varint generation | varint incarnation | u8 status | text address

@@ -9,7 +9,7 @@ import {
 import type { Applied, DeleteRangeResult, KeyValue, OperationResult, RangeResult } from './contract.ts'
 
 /**
- * Encodes the answers that the state keeps for retries. docs/formats/state.md describes each byte.
+ * Encodes the answers that the state keeps for retries. docs/internals/formats/state.md describes each byte.
  *   answer = varint revision | result;  result = u8 kind | body
  */
 const kindCode = {

@@ -37,7 +37,7 @@
  *     its snapshots are the same as before there was a catalog.
  * 13. A command with an access version has no effect if permissions have changed since they were checked.
  *
- * Files in reading order (docs/formats/state.md describes the tables):
+ * Files in reading order (docs/internals/formats/state.md describes the tables):
  * - `contract` is the interface, and `core` connects the parts.
  * - Commands: `command-codec`, `operations`, `applier`, and `describe-command` for people.
  * - Keys: `key-space` has the versions of all keys. It uses `key-index` with `key-index-builder` (live keys), `versions`

@@ -7,7 +7,7 @@ import type { EtcdNode } from './node.ts'
 
 /**
  * Only the leader knows the remaining time of leases. Any member can ask it, and it answers without a log entry. Examples of
- * the format are in docs/formats/lease-question.md.
+ * the format are in docs/internals/formats/lease-question.md.
  *
  *   question  u8 version = 1 | u8 kind (1 renew, 2 remaining) | varint count | count x u64 lease id
  *   answer    count x varint: 0 for an unknown lease, else 1 + whole seconds left

@@ -5,7 +5,7 @@ import type { BrokerAddress, Topic } from './contract.ts'
 
 /**
  * The topics, the event groups and the brokers of the cluster, as the catalog of group 0 has them. Values are JSON, so that a
- * later release can add fields. docs/formats/catalog.md has the names and fields.
+ * later release can add fields. docs/internals/formats/catalog.md has the names and fields.
  */
 const topicPrefix = 'topic/'
 const groupPrefix = 'event-group/'

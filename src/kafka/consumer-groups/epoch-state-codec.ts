@@ -1,4 +1,4 @@
-/** The saved state of an epoch group: docs/formats/consumer-group.md. */
+/** The saved state of an epoch group: docs/internals/formats/consumer-group.md. */
 import {
   ByteReader,
   ByteWriter,

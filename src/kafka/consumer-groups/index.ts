@@ -42,7 +42,7 @@
  * `subscription` are its parts. For the newer protocol, these are `epoch-contract`, `epoch-coordinator`, `epoch-group`,
  * `epoch-member`, `epoch-subscriptions`, `epoch-assignor`, `topic-pattern` and `pattern-machine`;
  * for share groups, `share-coordinator` and `share-group`. `state-codec`
- * and `epoch-state-codec` are the saved forms (docs/formats/consumer-group.md).
+ * and `epoch-state-codec` are the saved forms (docs/internals/formats/consumer-group.md).
  *
  * Sources: Kafka's message definitions and its documentation; KIP-62 (rebalance timeout), KIP-134 (initial delay), KIP-345
  * (static members), KIP-394 (member ids), KIP-800 (reasons), KIP-814 (`skipAssignment`), KIP-848 (assignment by the server).

@@ -229,7 +229,7 @@ export class ShareGroup {
     this.#environment.saves.add(this.id, () => this.#encode(), done)
   }
 
-  /** docs/formats/consumer-group.md */
+  /** docs/internals/formats/consumer-group.md */
   #encode(): Uint8Array {
     const writer = new ByteWriter()
     writer.u8(shareGroupVersion)

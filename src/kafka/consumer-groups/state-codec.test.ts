@@ -7,7 +7,7 @@ import { topicPartitionsOf } from './partition-sets.ts'
 import { decodeGroup, encodeGroup } from './state-codec.ts'
 
 /** The examples of the page about the format: the bytes of each line, without what they mean. */
-const [example = '', epochExample = ''] = readFileSync('docs/formats/consumer-group.md', 'utf8')
+const [example = '', epochExample = ''] = readFileSync('docs/internals/formats/consumer-group.md', 'utf8')
   .split('```')
   .filter((_, i) => i % 2 === 1)
   .map((text) =>

@@ -1,4 +1,4 @@
-/** The saved state of a consumer group: docs/formats/consumer-group.md. */
+/** The saved state of a consumer group: docs/internals/formats/consumer-group.md. */
 import { ByteReader, ByteWriter, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { Member } from './member.ts'
 

@@ -1,4 +1,4 @@
-// docs/compatibility/kafka.md says what the code does.
+// docs/reference/compatibility/kafka.md says what the code does.
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import test from 'node:test'
@@ -6,7 +6,7 @@ import { groupSettings } from './group-configuration.ts'
 import { servedApis } from './served-apis.ts'
 import { topicSettings } from './topic-configuration.ts'
 
-const page = readFileSync('docs/compatibility/kafka.md', 'utf8')
+const page = readFileSync('docs/reference/compatibility/kafka.md', 'utf8')
 
 /** The rows of the table below a heading, as cells. */
 function rowsBelow(heading: string): string[][] {

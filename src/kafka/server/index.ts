@@ -16,7 +16,7 @@
  * 5. An error in a handler is the answer to its request, and ends nothing else.
  * 6. Every request has a rule that says what its client must be allowed to do.
  *
- * docs/compatibility/kafka.md lists the requests, the limits and the differences from Kafka.
+ * docs/reference/compatibility/kafka.md lists the requests, the limits and the differences from Kafka.
  *
  * Files in reading order
  * - `server` finds the handler of a request. `served-apis` is the table of all APIs with what each one needs, `call` what a

@@ -245,7 +245,7 @@ const guarded = {
   ),
 }
 
-/** All served APIs, by key. docs/compatibility/kafka.md has the same list. */
+/** All served APIs, by key. docs/reference/compatibility/kafka.md has the same list. */
 export const servedApis: ReadonlyMap<number, ServedApi> = new Map(
   [
     api(apiKeys.apiVersions, codec.readApiVersionsRequest, apiVersions, codec.writeApiVersionsResponse),

@@ -12,7 +12,7 @@ import {
 
 /**
  * The configuration of topics: the names that Kafka 4 knows, with its defaults and rules, and some of our own. A topic stores
- * only what differs from the defaults. docs/compatibility/kafka.md says what each name does here.
+ * only what differs from the defaults. docs/reference/compatibility/kafka.md says what each name does here.
  */
 
 export interface TopicSetting {

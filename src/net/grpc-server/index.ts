@@ -17,7 +17,7 @@
  * Files in reading order: server, client-connection (protocol and time limits), own-session (also the memory limit of all
  * sessions), session-factories, limits, turn-queue, address-penalties; node-session and node-stream.
  *
- * docs/limits-for-clients.md describes the limits for users. Sources: RFC 9113, the documentation of node:http2.
+ * docs/reference/limits.md describes the limits for users. Sources: RFC 9113, the documentation of node:http2.
  */
 export { defaultLimits, type GrpcLimits } from './limits.ts'
 export { createGrpcServer, type GrpcGauges, type GrpcServer, type GrpcServerOptions } from './server.ts'

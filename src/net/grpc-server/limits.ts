@@ -1,4 +1,4 @@
-/** Limits for clients. docs/limits-for-clients.md gives the reasons and what a client sees. */
+/** Limits for clients. docs/reference/limits.md gives the reasons and what a client sees. */
 export interface GrpcLimits {
   /** Largest request message. */
   readonly messageBytesMax: number

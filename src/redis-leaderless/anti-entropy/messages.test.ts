@@ -15,7 +15,7 @@ const headHex =
   '0200000000000000 0700000000000000 0300000000000000 0400000000000000 0600000000000000 0500000000000000'
 const register = { seen: [{ actor: 1, through: 9 }], values: [] }
 
-/** The examples of docs/formats/shared-data.md. */
+/** The examples of docs/internals/formats/shared-data.md. */
 const questions: readonly (readonly [Question, string])[] = [
   [{ kind: 'digests', firstSlot: 256, count: 256, size: 1 }, `01 05 02 ${headHex} 8002 8002 01`],
   [{ kind: 'places', slots: [1, 300] }, `01 05 03 ${headHex} 02 01 ac02`],

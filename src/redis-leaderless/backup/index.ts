@@ -12,7 +12,7 @@
  * 4. Updates keep their actors and stamps. So all members of a new cluster can start from the same pieces: merging them again
  *    changes nothing.
  *
- * Files in reading order: `scan`, `messages`, `source`, `collect`, `restore`. Format: docs/formats/full-backup.md.
+ * Files in reading order: `scan`, `messages`, `source`, `collect`, `restore`. Format: docs/internals/formats/full-backup.md.
  */
 export { type BackupPart, collectRedisData, type RedisSummary } from './collect.ts'
 export { hasListOrStream, restoredRedisGroup } from './restore.ts'

@@ -3,7 +3,7 @@ import test from 'node:test'
 import { bytesFromHex, hexFromBytes } from '../../base/util/index.ts'
 import { decodeQuestion, encodeQuestion } from './question.ts'
 
-test('a question has the format of docs/formats/agreement.md', () => {
+test('a question has the format of docs/internals/formats/agreement.md', () => {
   const ballot = { counter: 1, proposer: 7 }
   const question = {
     request: { kind: 'prepare', slot: 300, ballot },

@@ -1,4 +1,5 @@
-// docs/compatibility/redis.md says what the code does. test/clients/redis/compare.ts compares its names with those of Redis.
+// docs/reference/compatibility/redis.md says what the code does. test/clients/redis/compare.ts compares its names with those of
+// Redis.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import test from 'node:test'

@@ -82,7 +82,7 @@ function authenticate(session: Session, args: readonly string[]): Replies {
 
 function describeAccess({ options }: Session, [action = '']: readonly string[]): readonly Reply[] {
   if (action.toUpperCase() === 'WHOAMI') return [options.login.shownUser]
-  return [{ error: 'ERR Users and permissions are those of the cluster: see docs/operating/access.md' }]
+  return [{ error: 'ERR Users and permissions are those of the cluster: see docs/operate/access.md' }]
 }
 
 function hello(session: Session, [version, ...options]: readonly string[]): Replies {

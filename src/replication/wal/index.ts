@@ -37,7 +37,7 @@
  * Files in reading order: `log-contract` (interface), `record` (format of records and batches), `segmented-log` (files),
  * `journal` (writes), `group-log` and `read-entries` (reads), `hard-state-file`, `write-ahead-log` and `log-recovery` (open),
  * `stopped-log` (opens only to read).
- * Then `snapshot-contract`, `snapshot-store` and, for a faster start, `live-keys`. The formats are in docs/formats.
+ * Then `snapshot-contract`, `snapshot-store` and, for a faster start, `live-keys`. The formats are in docs/internals/formats.
  *
  * Sources: Joshi, Patterns of Distributed Systems (Write-Ahead Log, Segmented Log, Low-Water Mark); etcd's wal package;
  * Alagappan et al., Protocol-Aware Recovery for Consensus-Based Storage (FAST 2018); Rebello et al., Can Applications Recover

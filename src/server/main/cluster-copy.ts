@@ -31,7 +31,7 @@ import {
  * the cluster, who keeps which data, and who may log in. They keep them in a catalog of their own, so that they can start
  * while nobody else runs.
  *
- * Format: docs/formats/cluster-copy.md.
+ * Format: docs/internals/formats/cluster-copy.md.
  */
 
 const questionHead = Uint8Array.of(1, rpcKinds.clusterCopy)

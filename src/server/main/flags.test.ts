@@ -32,7 +32,7 @@ test('each flag begins a line of the help text, where tools look for it', () => 
 })
 
 test('the manual names every flag of etcd that refuses a value', () => {
-  const manual = readFileSync('docs/operating/flags.md', 'utf8')
+  const manual = readFileSync('docs/reference/flags.md', 'utf8')
   const values = ['true', 'false', '', '0', '7', '1s', '10m', 'x']
   const refuses = ({ isSwitch, accepts }: EtcdFlag): boolean =>
     !(isSwitch ? ['true', 'false'] : values).every(accepts)

@@ -21,7 +21,7 @@ interface GossipParts {
 
 /**
  * All members watch each other by gossip. Their messages are questions of group 0, so they are as safe as the
- * connections between members, and the address of a member is its id. docs/formats/gossip-message.md has the bytes.
+ * connections between members, and the address of a member is its id. docs/internals/formats/gossip-message.md has the bytes.
  */
 export function createGossipMember(
   { dataDirectory, zone, redisSplitRule }: Pick<ServerConfig, 'dataDirectory' | 'zone' | 'redisSplitRule'>,

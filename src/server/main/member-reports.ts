@@ -22,7 +22,7 @@ const shareMs = 500
 
 /**
  * What all members say about themselves, for the page. Members are asked only when somebody looks. Example of the question in
- * docs/formats/report-question.md.
+ * docs/internals/formats/report-question.md.
  *
  *   question  u8 version = 1 | u8 kind = 4
  *   answer    a MemberReport as JSON

@@ -1,4 +1,4 @@
-// Acceptance tests of docs/compatibility/patterns.md with nodes that die repeatedly.
+// Acceptance tests of test/patterns.md with nodes that die repeatedly.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import {

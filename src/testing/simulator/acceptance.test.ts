@@ -1,4 +1,4 @@
-// Acceptance tests of docs/compatibility/patterns.md that need a whole cluster.
+// Acceptance tests of test/patterns.md that need a whole cluster.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isDeepStrictEqual } from 'node:util'

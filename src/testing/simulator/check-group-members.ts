@@ -2,7 +2,7 @@
 import type { OffsetCall } from './check-topics.ts'
 import type { Violation } from './history.ts'
 
-/** The promises of consumer groups, as docs/reliability.md has them. */
+/** The promises of consumer groups, as docs/internals/verification.md has them. */
 export const groupPromises = {
   owner: 'in a generation of a consumer group, a partition has one member',
   fenced: 'a member that others have replaced commits nothing',

@@ -6,7 +6,7 @@ import type { TopicHistory } from './check-topics.ts'
 import type { Violation } from './history.ts'
 import type { RevisionRecord } from './kv-model.ts'
 
-/** The promises of transactions on keys and records, as docs/reliability.md has them. */
+/** The promises of transactions on keys and records, as docs/internals/verification.md has them. */
 export const linkedPromises = {
   missing: 'if a transaction changes its keys, all its records are appended',
   alone: 'if a transaction does not change its keys, no record is appended',

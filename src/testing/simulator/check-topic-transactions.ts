@@ -5,7 +5,7 @@
 import type { SentTransaction, TopicHistory } from './check-topics.ts'
 import type { Violation } from './history.ts'
 
-/** The promises of transactions across partitions, as docs/reliability.md has them. */
+/** The promises of transactions across partitions, as docs/internals/verification.md has them. */
 export const transactionPromises = {
   committed: 'every record of a committed transaction is read',
   aborted: 'no record of an aborted transaction is read',

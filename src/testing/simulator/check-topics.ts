@@ -6,7 +6,7 @@ import type { MemberGeneration } from './check-group-members.ts'
 import type { LinkedRecord } from './check-linked-records.ts'
 import type { Violation } from './history.ts'
 
-/** The promises of topics, as docs/reliability.md has them. */
+/** The promises of topics, as docs/internals/verification.md has them. */
 export const topicPromises = {
   acknowledged: 'an acknowledged record is not lost',
   once: 'a record is stored once, however often its producer sends it',

@@ -219,7 +219,7 @@ export class SimulatedCluster {
   /**
    * Whether the files of this node may be damaged. Everything acknowledged must then still be on a majority of intact disks.
    * All others must run, because an absent one may have the only other copy of the entries in a damaged tail
-   * (docs/decisions/0026). What Redis clients have just written is only in the files of one member.
+   * (docs/internals/decisions/0026). What Redis clients have just written is only in the files of one member.
    */
   mayDamage(node: ClusterNode): boolean {
     const members = this.nodes.filter(({ membership }) => membership !== undefined)
@@ -331,9 +331,9 @@ export class SimulatedCluster {
   }
 
   /**
-   * Restarts a node with an old copy of its disk as soon as that is harmless (docs/decisions/0040): all others must durably
-   * have every entry that this node may have helped to commit, and be in its term or a later one under a leader. After some
-   * time, the node restarts with its current disk instead. Does nothing if the node was restarted meanwhile.
+   * Restarts a node with an old copy of its disk as soon as that is harmless (docs/internals/decisions/0040): all others must
+   * durably have every entry that this node may have helped to commit, and be in its term or a later one under a leader. After
+   * some time, the node restarts with its current disk instead. Does nothing if the node was restarted meanwhile.
    */
   startFromCopy(node: ClusterNode, copy: DiskCopy): void {
     this.kill(node)

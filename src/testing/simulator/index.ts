@@ -42,7 +42,8 @@
  * (OSDI 2014; what a crash leaves), "Can Applications Recover from fsync Failures?" (ATC 2020).
  *
  * Not simulated: a lost write at the very end of a file, and an old copy of a disk while other members still rely on newer
- * data. No single member can detect either (docs/decisions/0040). Bytes of a connection are never reordered: TCP prevents it.
+ * data. No single member can detect either (docs/internals/decisions/0040). Bytes of a connection are never reordered: TCP
+ * prevents it.
  */
 
 export { ClusterChecker, type NodeStatus } from './check-cluster.ts'

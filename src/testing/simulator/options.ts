@@ -200,7 +200,7 @@ export function withTopic(options: SimulationOptions, partitions: number): Simul
 /**
  * Draws a run that stresses consensus. Election timeouts are short compared with network and disk delays, so terms change
  * fast, and faults strike at critical moments (ambush.ts). No fault damages files here: after a torn tail was cut, a node is
- * protected for ten election timeouts only (docs/decisions/0026), and these are short.
+ * protected for ten election timeouts only (docs/internals/decisions/0026), and these are short.
  */
 function stormOf(options: SimulationOptions, random: SeededRandom): SimulationOptions {
   const heartbeatMs = random.pick([10, 20])

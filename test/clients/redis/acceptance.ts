@@ -48,8 +48,8 @@ if (isOwnNode) {
 
 const project = installClients(directory)
 for (const name of programs) await import(join(project, 'programs', `${name}.mjs`))
-test('the examples of docs/redis.md print what the page shows, and end', async () => {
-  const page = readFileSync(resolve(import.meta.dirname, '../../../docs/redis.md'), 'utf8')
+test('the examples of docs/use/redis.md print what the page shows, and end', async () => {
+  const page = readFileSync(resolve(import.meta.dirname, '../../../docs/use/redis.md'), 'utf8')
   const examples = [...page.matchAll(/^```js\n(.*?)^```\n\n```text\n(.*?)^```/gms)]
   assert.equal(examples.length, 2)
   const file = join(project, 'example.mjs')

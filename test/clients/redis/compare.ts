@@ -21,7 +21,7 @@ before(async () => {
 
 after(() => server?.stop())
 
-test('docs/compatibility/redis.md has every command of Redis, as one that exists or is missing', async () => {
+test('docs/reference/compatibility/redis.md has every command of Redis, as one that exists or is missing', async () => {
   const [answer = ''] = await server.ask([['COMMAND', 'LIST']])
   const names = answer.split('\r\n').flatMap((line) => (/^[a-z]/.test(line) ? [line.toUpperCase()] : []))
   // A missing command stands for its subcommands.
