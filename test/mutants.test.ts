@@ -1,17 +1,17 @@
-// Checks that the catalogue of planted bugs still fits the code. `npm run mutants` runs the checks on the bugs themselves.
+// Checks that the catalogue of mutants still fits the code. `npm run mutants` runs the checks on the bugs themselves.
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
 import test from 'node:test'
 import { plant, readMutants, readRows } from '../tools/mutants/catalogue.ts'
 import { orderSteps, parseRecord, type Step } from '../tools/mutants/order.ts'
-import { describeChange, fullReport } from '../tools/mutants/report.ts'
+import { fullReport } from '../tools/mutants/report.ts'
 
 const mutants = readMutants()
 const rows = readRows()
 
-test('each planted bug fits its file exactly once and leaves valid syntax', () => {
-  assert.ok(mutants.length >= 40, `${mutants.length} planted bugs`)
+test('each mutant fits its file exactly once and leaves valid syntax', () => {
+  assert.ok(mutants.length >= 40, `${mutants.length} mutants`)
   for (const mutant of mutants) {
     const text = readFileSync(mutant.file, 'utf8')
     const planted = plant(mutant, text)
@@ -20,14 +20,14 @@ test('each planted bug fits its file exactly once and leaves valid syntax', () =
   }
 })
 
-test('a planted bug whose search text is missing or ambiguous is rejected', () => {
+test('a mutant whose search text is missing or ambiguous is rejected', () => {
   const mutant = { name: 'm', file: 'f', search: 'a', replace: 'b' }
   assert.throws(() => plant(mutant, 'xyz'), /found 0 times/)
   assert.throws(() => plant(mutant, 'aya'), /found 2 times/)
   assert.equal(plant(mutant, 'xay'), 'xby')
 })
 
-test('every known mistake has a planted bug or a reason why not, and every planted bug names a known mistake', () => {
+test('every known mistake has a mutant or a reason why not, and every mutant names a known mistake', () => {
   const named = new Set(mutants.flatMap((mutant) => mutant.rows))
   for (const { id, reason } of rows) assert.ok(named.has(id) !== (reason !== undefined), id)
   for (const id of named)
@@ -82,28 +82,13 @@ test('the report names the check that noticed each bug, and the reason for a mis
   assert.ok(text.endsWith('| x | another | none: no such code | | |'), text)
 })
 
-test('every page about a pattern shows the change of a planted bug (REWRITE=1 updates it)', () => {
+test('every page about a pattern names a mutant that exists', () => {
   for (const page of readdirSync('docs/patterns').filter((name) => name.endsWith('.md'))) {
-    const path = `docs/patterns/${page}`
-    const text = readFileSync(path, 'utf8')
-    for (const [, name] of text.matchAll(/(?:--only |planted bug\s+\[`)([\w-]+)/g))
-      assert.ok(
-        mutants.some((mutant) => mutant.name === name),
-        `${page}: ${name}`,
-      )
-    const shown =
-      /^The change in .*:\n\n```diff\n[\s\S]*?\n```\n\n```\nnpm run mutants -- --only (\S+)/m.exec(text)
-    const mutant = mutants.find(({ name }) => name === shown?.[1])
-    if (page === 'README.md') continue
-    assert.ok(shown !== null && mutant !== undefined, `${page} shows no change`)
-    const { file, name } = mutant
-    const change = `The change in [${file}](../../${file}):\n\n\`\`\`diff\n${describeChange(mutant)}\n\`\`\``
-    const expected = `${change}\n\n\`\`\`\nnpm run mutants -- --only ${name}`
-    if (process.env.REWRITE === '1')
-      writeFileSync(
-        path,
-        text.replace(shown[0], () => expected),
-      )
-    else assert.equal(shown[0], expected, page)
+    const text = readFileSync(`docs/patterns/${page}`, 'utf8')
+    const name = /(?:--only |The mutant\s+`)([\w-]+)/.exec(text)?.[1]
+    assert.ok(
+      mutants.some((mutant) => mutant.name === name),
+      `${page}: ${name}`,
+    )
   }
 })

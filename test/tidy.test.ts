@@ -19,12 +19,8 @@ const patternRowsMin = 60
 const patternPagesMin = 30
 
 /** The parts of each page in docs/patterns. */
-const patternHeadings = [
-  'The problem',
-  'How Quorate does it',
-  'Easy to get wrong',
-  'The test that fails without it',
-]
+const patternHeadings = ['In Quorate', 'The test that fails without it']
+const patternWordsMax = 200
 
 /** Names of the world: clock, timers, randomness, network, process. Banned in pure and async modules alike. */
 const worldGlobals = [
@@ -238,9 +234,9 @@ test('every test that test/patterns.md names exists, and what is not proven says
   assert.deepEqual(errors, [])
 })
 
-test('every page about a pattern names code and tests that exist, and is as long as three minutes of reading', () => {
+test('every page about a pattern names code and tests that exist, and is short', () => {
   const index = readFileSync('docs/patterns/README.md', 'utf8')
-  const order = [...index.matchAll(/^\| \[[^\]]+\]\(([\w-]+)\.md\)/gm)].map(([, name]) => name)
+  const order = [...index.matchAll(/\]\(([\w-]+)\.md\)/g)].map(([, name]) => name)
   const errors: string[] = []
   const pages = patternPages()
   for (const path of pages) {
@@ -257,8 +253,9 @@ test('every page about a pattern names code and tests that exist, and is as long
       problems.push(`${next} is next in the index`)
     for (const [, scene = ''] of text.matchAll(/:2379\/patterns#([\w-]+)/g))
       if (scene !== name || !scenes.some((other) => other.name === scene)) problems.push(`no scene ${scene}`)
-    const lines = text.split('\n').length - 1
-    if (lines < 60 || lines > 100) problems.push(`${lines} lines`)
+    if (!/\[`\w+`\]\(\.\.\/\.\.\/src\//.test(text)) problems.push('no link to the code')
+    if (!/`src\/\S+\.(?:test\.ts|txt)`/.test(text)) problems.push('no test')
+    if (wordCount(text) > patternWordsMax) problems.push(`${wordCount(text)} words`)
     errors.push(...problems.map((problem) => `${path}: ${problem}`))
   }
   assert.ok(pages.length >= patternPagesMin, `only ${pages.length} pages`)
@@ -341,6 +338,10 @@ function anchorsOf(path: string): Set<string> {
         .replace(/\s/g, '-'),
     ),
   )
+}
+
+function wordCount(text: string): number {
+  return text.split(/\s+/).filter((word) => /[\p{L}\p{N}]/u.test(word)).length
 }
 
 function patternPages(): string[] {
