@@ -3,7 +3,7 @@ import { LoneValue, type Timestamp } from '../clocks/index.ts'
 import { type HashOrder, hashed, orderByHash } from './hash-order.ts'
 import { HashRegisters } from './hash-registers.ts'
 import { type Elements, ListRegisters, orderElements } from './list-registers.ts'
-import { emptyRegister, hasValue, lastWrite, mergeRegisters, type Register } from './register.ts'
+import { casActor, emptyRegister, hasValue, lastWrite, mergeRegisters, type Register } from './register.ts'
 import { type ScoreRegister, scoreOf } from './score.ts'
 import { orderByScore, type ScoreOrder } from './score-order.ts'
 import type { StreamGroup } from './stream-groups.ts'
@@ -261,6 +261,11 @@ export class CrdtKey {
     if (part === 'text') this.#text = register as StringRegister | undefined
     else this.#end = register as PartRegisters['expiry'] | undefined
   }
+}
+
+/** Whether writes to the key must go through Paxos, because Paxos wrote its string. */
+export function isLinearizable(known: CrdtKey | undefined): boolean {
+  return known?.register('text', '').values.some(({ actor }) => actor === casActor) ?? false
 }
 
 function newRegisters(part: PartName, seed: number): Part['registers'] {

@@ -36,15 +36,15 @@
  * Source of the rules: the documentation of Active-Active databases of Redis.
  */
 
-export type { CrdtKey, PartName, PartRegisters, TypeName } from './crdt-key.ts'
+export { type CrdtKey, isLinearizable, type PartName, type PartRegisters, type TypeName } from './crdt-key.ts'
 export { CrdtMap, idOf, type RegisterName, type Update } from './crdt-map.ts'
 export { digestOfRegister, isChanged } from './digests.ts'
 export { type HashOrder, orderByHash } from './hash-order.ts'
-export { casActor, isLinearizable } from './linearizable.ts'
 export { positionFor, spread } from './list-positions.ts'
 export { type Element, type Elements, orderElements } from './list-registers.ts'
 export {
   type Amount,
+  casActor,
   emptyRegister,
   hasValue,
   type Register,

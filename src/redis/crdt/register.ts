@@ -12,7 +12,6 @@ import {
   type Timestamp,
   timestampAt,
 } from '../clocks/index.ts'
-import { casActor } from './linearizable.ts'
 
 /** The name of a write: who made it, and when. */
 export type Write = Omit<DottedValue<unknown>, 'value'>
@@ -30,6 +29,9 @@ export interface Sum<N extends Amount = Amount> {
   /** Their part of `total`. */
   readonly replaced: N
 }
+
+/** The actor of all writes that Paxos has chosen. Those of one key are totally ordered, so they can share an actor. */
+export const casActor: Actor = 0
 
 /** More than an agreement can take, with questions that arrive late. */
 const agreedDelay = timestampAt(60_000)
