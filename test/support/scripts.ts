@@ -1,5 +1,6 @@
 // Scripts of Redis clients on empty keys, without a server.
 
+import { createHash } from 'node:crypto'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { execute, findCommand, Keyspace } from '../../src/redis/commands/index.ts'
 import { CrdtMap } from '../../src/redis/crdt/index.ts'
@@ -15,6 +16,10 @@ export interface ScriptRig {
   readonly caller: Caller
   /** `args` begin with the number of keys. */
   run(source: string, ...args: string[]): Reply
+}
+
+export function sha1(bytes: string): string {
+  return createHash('sha1').update(bytes, 'latin1').digest('hex')
 }
 
 /** By default the clock stands still, as in the simulator, and the client may do everything. */
@@ -36,6 +41,7 @@ export function startScripts(
     monotonicMs: () => 0,
     freeBytes: () => 2 ** 32,
     log: () => undefined,
+    sha1,
     ...options,
   })
   const caller: Caller = {

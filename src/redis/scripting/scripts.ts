@@ -9,7 +9,7 @@ import { replyFromValue } from './replies.ts'
 import { type Script, ScriptCache } from './script-cache.ts'
 import { ended, type Gauges, ScriptLimit } from './script-limit.ts'
 import { type Caller, ScriptRun } from './script-run.ts'
-import { sha1 } from './sha1.ts'
+import { type Sha1, sha1 } from './sha1.ts'
 import { readShebang } from './shebang.ts'
 
 export interface ScriptsOptions extends Pick<Gauges, 'monotonicMs' | 'freeBytes'> {
@@ -21,6 +21,7 @@ export interface ScriptsOptions extends Pick<Gauges, 'monotonicMs' | 'freeBytes'
   readonly budget?: { bufferBytesMax(usualBytes: number): number } | undefined
   /** A number in [0, 1). */
   readonly random: () => number
+  readonly sha1?: Sha1 | undefined
   /** Gets the level and the text of `redis.log`. */
   readonly log: (level: number, text: string) => void
 }

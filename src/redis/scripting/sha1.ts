@@ -1,6 +1,9 @@
 import { bytesFromLatin1 } from '../../base/util/index.ts'
 import type { Meter } from '../lua/index.ts'
 
+/** The SHA-1 of a byte string, in lowercase hexadecimal. */
+export type Sha1 = (bytes: string) => string
+
 const stepsPerBlock = 500
 const words = new Int32Array(80)
 
