@@ -11,8 +11,9 @@ import {
   writeApiVersionsRequest,
   writeRequestHeader,
 } from '../codec/index.ts'
-import type { KafkaCall } from './calls.ts'
-import { type ClientLogin, logIn } from './login.ts'
+import { calls, type KafkaCall } from './calls.ts'
+import type { ClientLogin } from './login.ts'
+import { check } from './refusals.ts'
 
 export interface ConnectionOptions {
   readonly network: Network
@@ -209,5 +210,22 @@ export class BrokerConnection {
       fail(error)
     }
     this.#waiting.clear()
+  }
+}
+
+/** Errors: `auth-failed`, those of `BrokerConnection.call`. */
+async function logIn(connection: BrokerConnection, login: ClientLogin, timeoutMs: number): Promise<void> {
+  const { mechanism } = login
+  const { errorCode, mechanisms } = await connection.call(calls.saslHandshake, { mechanism }, timeoutMs)
+  check(
+    errorCode,
+    'login',
+    `the server has no ${mechanism}, but ${mechanisms.join(', ') || 'no other mechanism'}`,
+  )
+  const next = login.begin()
+  for (let message = await next(emptyBytes); message !== undefined; ) {
+    const answer = await connection.call(calls.saslAuthenticate, { authBytes: message }, timeoutMs)
+    check(answer.errorCode, 'login', answer.errorMessage)
+    message = await next(answer.authBytes)
   }
 }

@@ -1,7 +1,4 @@
-import { emptyBytes, utf8Encode } from '../../base/util/index.ts'
-import type { BrokerConnection } from './broker-connection.ts'
-import { calls } from './calls.ts'
-import { check } from './refusals.ts'
+import { utf8Encode } from '../../base/util/index.ts'
 
 /** How a client proves who it is (SASL). */
 export interface ClientLogin {
@@ -35,26 +32,5 @@ function singleMessage(mechanism: string, message: () => Promise<string>): Clien
         return utf8Encode(await message())
       }
     },
-  }
-}
-
-/** Errors: `auth-failed`, those of `BrokerConnection.call`. */
-export async function logIn(
-  connection: BrokerConnection,
-  login: ClientLogin,
-  timeoutMs: number,
-): Promise<void> {
-  const { mechanism } = login
-  const { errorCode, mechanisms } = await connection.call(calls.saslHandshake, { mechanism }, timeoutMs)
-  check(
-    errorCode,
-    'login',
-    `the server has no ${mechanism}, but ${mechanisms.join(', ') || 'no other mechanism'}`,
-  )
-  const next = login.begin()
-  for (let message = await next(emptyBytes); message !== undefined; ) {
-    const answer = await connection.call(calls.saslAuthenticate, { authBytes: message }, timeoutMs)
-    check(answer.errorCode, 'login', answer.errorMessage)
-    message = await next(answer.authBytes)
   }
 }

@@ -1,13 +1,20 @@
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { splitBatches } from '../codec/index.ts'
 import type { PartitionName, Segment } from '../state/index.ts'
-import type { Compaction } from './compacted-segment.ts'
+import type { Compaction, StoredSegment } from './compacted-segment.ts'
 import type { CompactedFile, CompactedWriter } from './compacted-writer.ts'
-import type { PartitionFiles } from './partition-files.ts'
 import { type CompactedCopy, readGood, type SegmentCopy, type SegmentPlace } from './segment-repair.ts'
 
 export interface DamagedCompaction {
-  readonly files: Pick<PartitionFiles, 'closedSegment' | 'rewrite'>
+  readonly files: {
+    closedSegment(partition: PartitionName, segment: Segment): StoredSegment | undefined
+    rewrite(
+      partition: PartitionName,
+      segment: Segment,
+      stored: StoredSegment,
+      write: (writer: CompactedWriter) => Promise<CompactedFile>,
+    ): Promise<void>
+  }
   readonly partition: PartitionName
   readonly segment: Segment
   /** All segments of the partition. */

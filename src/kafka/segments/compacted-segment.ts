@@ -38,6 +38,18 @@ export interface Compaction {
   readonly maxTimestamp: number
 }
 
+/** A segment that gets no more batches. */
+export interface StoredSegment {
+  /** Number of its file. 0: the segment as it was appended. */
+  readonly file: number
+  /** How often the files had been restored. */
+  readonly restores: number
+  /** Size of its batches. */
+  readonly bytes: number
+  /** Undefined: it has everything that was appended. */
+  readonly compaction: Compaction | undefined
+}
+
 export function encodeCompaction(compaction: Compaction): Uint8Array {
   const bytes = new Uint8Array(compactionBytes)
   const view = new DataView(bytes.buffer)

@@ -1,5 +1,5 @@
 import type { PartitionState, Segment } from '../state/index.ts'
-import type { StoredSegment } from './partition-files.ts'
+import type { StoredSegment } from './compacted-segment.ts'
 
 /** Settings of a topic with `cleanup.policy=compact`. Times are compared with the group clock, which does not jump. */
 export interface CompactionSettings {

@@ -30,14 +30,14 @@ import {
 import type { FileChanges, PartitionName, Segment, SegmentAppend } from '../state/index.ts'
 import { CompactedFiles } from './compacted-files.ts'
 import { replaceCompacted } from './compacted-repair.ts'
-import { type Compaction, compactionBytes } from './compacted-segment.ts'
+import { compactionBytes, type StoredSegment } from './compacted-segment.ts'
 import { type CompactedFile, CompactedWriter } from './compacted-writer.ts'
 import { PartitionOpenFiles } from './partition-open-files.ts'
 import { PartitionGate, PartitionThreads } from './partition-parallel.ts'
 import { compactedPath, indexPath, partitionPath, segmentPath, unfinishedPath } from './partition-paths.ts'
 import { PartitionReads, type RunningRead } from './partition-reads.ts'
 import { restorePartitions } from './partition-restore.ts'
-import type { FilePart, PresentSegment } from './partition-transfer.ts'
+import type { FilePart, OtherFile, PresentSegment } from './partition-transfer.ts'
 import { readUpTo, type StoredBatch, splitWrites, storedBatchOf } from './segment-batches.ts'
 import { blockBytesMin } from './segment-index.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
@@ -87,18 +87,6 @@ interface SegmentFile {
   readonly bytes: number
   /** Undefined: it has everything that was appended. */
   readonly compacted: CompactedFile | undefined
-}
-
-/** A segment that gets no more batches. */
-export interface StoredSegment {
-  /** Number of its file. 0: the segment as it was appended. */
-  readonly file: number
-  /** How often the files had been restored. */
-  readonly restores: number
-  /** Size of its batches. */
-  readonly bytes: number
-  /** Undefined: it has everything that was appended. */
-  readonly compaction: Compaction | undefined
 }
 
 export class PartitionFiles {
@@ -266,11 +254,7 @@ export class PartitionFiles {
    * has another file than `part.file`, returns its number and size instead. Error: `offset-out-of-range` if the segment was
    * removed.
    */
-  readPart(
-    partition: PartitionName,
-    segment: Segment,
-    part: FilePart,
-  ): Promise<Uint8Array | { readonly file: number; readonly size: number }> {
+  readPart(partition: PartitionName, segment: Segment, part: FilePart): Promise<Uint8Array | OtherFile> {
     return this.#reading(partition, async () => {
       const { path, end, compacted } = this.#fileOf(partition, segment)
       const fileEnd = end + (compacted === undefined ? 0 : compactionBytes)

@@ -12,7 +12,6 @@ import {
 } from '../../base/util/index.ts'
 import type { PartitionName, Segment } from '../state/index.ts'
 import { compactionBytes, decodeCompaction, fileNumberOf } from './compacted-segment.ts'
-import type { PartitionFiles } from './partition-files.ts'
 import { forEachParallel } from './partition-parallel.ts'
 import {
   compactedPath,
@@ -85,7 +84,7 @@ export interface SegmentPart extends FilePart {
 }
 
 /** The file that the leader has, with its size. Number 0: the segment as it was appended. */
-interface OtherFile {
+export interface OtherFile {
   readonly file: number
   readonly size: number
 }
@@ -97,7 +96,9 @@ type Copied = boolean | 'deleted' | OtherFile
 export interface PartSource {
   appliedIndex(): number
   segments(partition: PartitionName): readonly Segment[]
-  readonly files: Pick<PartitionFiles, 'readPart'>
+  readonly files: {
+    readPart(partition: PartitionName, segment: Segment, part: FilePart): Promise<Uint8Array | OtherFile>
+  }
 }
 
 /**

@@ -6,7 +6,7 @@ import {
   memberUser,
 } from '../../cluster/auth/index.ts'
 import type { CatalogChange, CatalogReads } from '../../cluster/catalog/index.ts'
-import { ipOf } from './call.ts'
+import { ipOf } from './client-address.ts'
 import type { ClientSession } from './client-session.ts'
 import { everything, type Permissions, permissionsOf } from './permissions.ts'
 

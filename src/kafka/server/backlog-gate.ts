@@ -1,8 +1,9 @@
-import { sleep } from '../../base/io/index.ts'
+import { sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
-import type { Topic } from '../broker/index.ts'
-import type { Call } from './call.ts'
+import type { Broker, Topic } from '../broker/index.ts'
+import type { Exchange } from './client-connection.ts'
 import { type Failure, refusal } from './error-map.ts'
+import type { KafkaLimits } from './limits.ts'
 import { wordsOf } from './setting-kinds.ts'
 import { settingOf } from './topic-configuration.ts'
 
@@ -16,6 +17,12 @@ const memoryShare = 1 / 4
 /** With the policy `drop`, a little more is deleted than necessary, so that it is not done for each batch. */
 const keptShare = 0.9
 const dropTimeoutMs = 5_000
+
+interface ProduceCall extends Exchange {
+  readonly broker: Broker
+  readonly time: Time
+  readonly limits: KafkaLimits
+}
 
 interface Batch {
   readonly topic: Topic
@@ -34,7 +41,7 @@ export class BacklogGate {
 
   /** Resolves when the batch can be appended, or returns why not. For topics with a limit. */
   async admit(
-    call: Call,
+    call: ProduceCall,
     { topic, partition, batch }: Batch,
     timeoutMs: number,
   ): Promise<Failure | undefined> {
@@ -64,7 +71,7 @@ export class BacklogGate {
   }
 
   /** Returns whether there is space now. */
-  async #wait(call: Call, bytes: number, timeoutMs: number, isFull: () => boolean): Promise<boolean> {
+  async #wait(call: ProduceCall, bytes: number, timeoutMs: number, isFull: () => boolean): Promise<boolean> {
     const { time, limits, receivedMs } = call
     const waitMs = receivedMs + timeoutMs * waitShare - time.monotonicMs()
     if (waitMs <= 0 || this.#waitingBytes + bytes > limits.requestBytesTotalMax * memoryShare) return false

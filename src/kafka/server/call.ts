@@ -4,12 +4,12 @@ import type { KafkaAccess } from './access.ts'
 import type { BacklogGate } from './backlog-gate.ts'
 import type { BrokerSettings } from './broker-settings.ts'
 import type { Exchange } from './client-connection.ts'
+import type { ClientQuotas } from './client-quotas.ts'
 import type { Failure } from './error-map.ts'
 import type { FetchMemory } from './fetch-memory.ts'
 import type { GroupHost } from './group-host.ts'
 import type { KafkaLimits } from './limits.ts'
 import type { Permissions } from './permissions.ts'
-import type { ClientQuotas } from './quotas.ts'
 import type { ShareHost } from './share-host.ts'
 
 /** What all handlers use. */
@@ -54,14 +54,4 @@ const timeoutMsMax = 60_000
 /** The time that a client wants to wait, within limits. */
 export function timeoutOf(timeoutMs: number): number {
   return Math.min(Math.max(timeoutMs, 100), timeoutMsMax)
-}
-
-/** Address of a client without its port. */
-export function hostOf(remote: string): string {
-  return remote.slice(0, Math.max(remote.lastIndexOf(':'), 0))
-}
-
-/** The same for rules about addresses: an IPv4 address is written as such, also when the server listens on IPv6. */
-export function ipOf(remote: string): string {
-  return hostOf(remote).replace(/^::ffff:(?=\d+\.)/, '')
 }

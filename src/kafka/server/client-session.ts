@@ -1,4 +1,3 @@
-import type { KafkaAccess } from './access.ts'
 import type { SaslExchange } from './sasl-exchange.ts'
 
 /** A user that a client has proved to be. */
@@ -30,7 +29,7 @@ export class ClientSession {
   }
 
   /** Why the client gets no answer and loses its connection, as in Kafka. Undefined: it is served. */
-  problem(access: KafkaAccess | undefined): string | undefined {
+  problem(access: { readonly users: { readonly isEnabled: boolean } } | undefined): string | undefined {
     if (this.login !== undefined) return this.login.isValid() ? undefined : 'its login has ended'
     // A certificate is a login, too.
     if (this.certificateName !== undefined) return undefined

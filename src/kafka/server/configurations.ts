@@ -18,10 +18,16 @@ import type { Call, Handler } from './call.ts'
 import { changeEach } from './changes.ts'
 import { delegate, shownConfiguration, withoutOwners } from './delegation.ts'
 import { type Failure, failureOf, none, refusal } from './error-map.ts'
-import { type GroupSetting, groupConfigurationProblem, groupSettings } from './group-configuration.ts'
+import { groupConfigurationProblem, groupSettings } from './group-configuration.ts'
 import { unknownTopic } from './partitions.ts'
 import { forbidden } from './permissions.ts'
-import { canonicalValue, type SettingKind, valueLengthMax, wordsOf } from './setting-kinds.ts'
+import {
+  canonicalValue,
+  type GroupSetting,
+  type SettingKind,
+  valueLengthMax,
+  wordsOf,
+} from './setting-kinds.ts'
 import {
   hasBrokerDefault,
   settingProblem,

@@ -14,7 +14,8 @@ import {
   type ShareGroupHeartbeatRequest,
 } from '../codec/index.ts'
 import type { EpochHeartbeatAnswer, TopicPartitions } from '../consumer-groups/index.ts'
-import { type Call, type Handler, hostOf } from './call.ts'
+import type { Call, Handler } from './call.ts'
+import { hostOf } from './client-address.ts'
 import type { Failure } from './error-map.ts'
 import { mapInSlices } from './long-lists.ts'
 import { allowedOperations, forbidden, operationsUnknown } from './permissions.ts'

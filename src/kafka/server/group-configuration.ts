@@ -1,5 +1,5 @@
 import type { Configuration } from '../broker/index.ts'
-import { boolean, int, type SettingKind, valueProblem, word } from './setting-kinds.ts'
+import { boolean, type GroupSetting, int, type SettingKind, valueProblem, word } from './setting-kinds.ts'
 import { topicNameProblem } from './topic-name.ts'
 import { webhookSettings } from './webhook-settings.ts'
 
@@ -7,18 +7,6 @@ import { webhookSettings } from './webhook-settings.ts'
  * The configuration of consumer groups: names, defaults and rules. A group stores only what differs from the defaults, and it has
  * a configuration before its first member joins.
  */
-
-export interface GroupSetting {
-  readonly kind: SettingKind
-  /** Undefined: there is no value unless someone sets one. */
-  readonly defaultValue: string | undefined
-  /** Why a value of this kind is still wrong. The text must not contain a secret. */
-  readonly check?: (value: string) => string | undefined
-  /** A secret. It is never returned, logged or listed. */
-  readonly isSensitive: boolean
-  /** For tools that ask for it. */
-  readonly documentation: string
-}
 
 const sessionTimeout = 'consumer.session.timeout.ms'
 const heartbeatInterval = 'consumer.heartbeat.interval.ms'

@@ -14,7 +14,8 @@ import {
   type SyncGroupResponse,
 } from '../codec/index.ts'
 import type { GroupCoordinators, JoinAnswer, SyncAnswer } from '../consumer-groups/index.ts'
-import { type Call, type Handler, hostOf } from './call.ts'
+import type { Call, Handler } from './call.ts'
+import { hostOf } from './client-address.ts'
 import { type Failure, refusal } from './error-map.ts'
 import { coordinatorFailure, type GroupHost } from './group-host.ts'
 import { forbidden } from './permissions.ts'

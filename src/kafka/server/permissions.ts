@@ -6,7 +6,6 @@ import {
   type ResourceType,
 } from '../../cluster/auth/index.ts'
 import { aclNumbers } from '../codec/index.ts'
-import type { Call } from './call.ts'
 import { type Failure, refusal } from './error-map.ts'
 
 /** What the client of a request may do. */
@@ -35,7 +34,7 @@ const refusals = {
 
 /** The error for a client that may not do this. It is the same whether the resource exists or not. */
 export function forbidden(
-  { permissions }: Pick<Call, 'permissions'>,
+  { permissions }: { readonly permissions: Permissions },
   operation: AclOperation,
   resource: ResourceType,
   name: string = clusterName,
@@ -65,7 +64,7 @@ export const operationsUnknown: number = -2_147_483_648
 
 /** The operations that the client may do, one bit each. `isWanted` says whether it has asked. */
 export function allowedOperations(
-  { permissions }: Pick<Call, 'permissions'>,
+  { permissions }: { readonly permissions: Permissions },
   isWanted: boolean,
   resource: 'topic' | 'group' | 'cluster',
   name: string = clusterName,

@@ -1,9 +1,5 @@
-import type { Time } from '../../base/io/index.ts'
-import type { Broker } from '../broker/index.ts'
 import { errorCodes, type FetchResponse, type ProduceRequest, type ProduceResponse } from '../codec/index.ts'
-import { type Call, type Handler, ipOf } from './call.ts'
-import { clientsOf } from './quota-entities.ts'
-import { QuotaRates } from './quota-rates.ts'
+import type { Call, Handler } from './call.ts'
 
 /** A Fetch may get as much as its client can use in this time, so that there are few answers with little. */
 const fetchedMsMin = 100
@@ -12,39 +8,6 @@ const fetchedMsMin = 100
  * for the heartbeats of clients that send everything on one connection.
  */
 const fetchPauseMsMax = 5_000
-
-/** Applies the quotas of the catalog to the clients of this node. Each node counts for itself, as in Kafka. */
-export class ClientQuotas {
-  readonly produced: QuotaRates = new QuotaRates()
-  readonly fetched: QuotaRates = new QuotaRates()
-  readonly #connected = new QuotaRates()
-  readonly #broker: Broker
-  readonly #time: Time
-
-  constructor(broker: Broker, time: Time) {
-    this.#broker = broker
-    this.#time = time
-  }
-
-  /** Bytes per second; undefined: there is no limit. */
-  byteRateOf(clientId: string, key: 'producer_byte_rate' | 'consumer_byte_rate'): number | undefined {
-    return this.#rateOf('client-id', clientId, key)
-  }
-
-  /** Before a connection is accepted. Returns the time after which this address can have a further one, 0 for now. */
-  connect(remote: string): number {
-    const address = ipOf(remote)
-    const rate = this.#rateOf('ip', address, 'connection_creation_rate')
-    return rate === undefined ? 0 : this.#connected.useWithoutDebt(address, 1, rate, this.#time.monotonicMs())
-  }
-
-  #rateOf(type: string, name: string, key: string): number | undefined {
-    const quotas = this.#broker.clientQuotas()
-    if (quotas.size === 0) return undefined
-    const rate = Number(quotas.get(clientsOf(type, name))?.[key] ?? quotas.get(type)?.[key])
-    return rate > 0 ? rate : undefined
-  }
-}
 
 /** The client learns how long it should wait, and the server reads nothing from its connection for this time (KIP-219). */
 export function withProducerQuota(

@@ -8,6 +8,18 @@ export type SettingKind =
   /** Any of these words, separated by commas. */
   | { readonly type: 'list'; readonly words: readonly string[] }
 
+export interface GroupSetting {
+  readonly kind: SettingKind
+  /** Undefined: there is no value unless someone sets one. */
+  readonly defaultValue: string | undefined
+  /** Why a value of this kind is still wrong. The text must not contain a secret. */
+  readonly check?: (value: string) => string | undefined
+  /** A secret. It is never returned, logged or listed. */
+  readonly isSensitive: boolean
+  /** For tools that ask for it. */
+  readonly documentation: string
+}
+
 const int32Max = 2_147_483_647
 export const int64Max = '9223372036854775807'
 

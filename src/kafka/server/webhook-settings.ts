@@ -1,5 +1,5 @@
 import { replayEndsFrom, secretsProblem, urlProblem, webhookStates } from '../webhook-rules/index.ts'
-import type { GroupSetting } from './group-configuration.ts'
+import type { GroupSetting } from './setting-kinds.ts'
 import { int, type SettingKind, word } from './setting-kinds.ts'
 
 const string: SettingKind = { type: 'string' }
