@@ -8,6 +8,7 @@ import type {
   Time,
   Timer,
 } from '../../base/io/index.ts'
+import { ClientListener } from '../../net/listener/index.ts'
 import { type Answer, ClientConnection, type Exchange } from './client-connection.ts'
 import { ClientSession } from './client-session.ts'
 import type { KafkaCounts } from './counts.ts'
@@ -22,11 +23,11 @@ export interface ConnectionServerOptions {
   readonly limits: KafkaLimits
   readonly budget: NodeBudget
   readonly counts: KafkaCounts
-  /** Whether this client has yet to log in before it may write. */
+  /** True if the client must still authenticate before it may write. */
   isStranger(session: ClientSession, remote: string): boolean
-  /** Before a connection is served. 0: it may be; otherwise the time after which it is closed. */
+  /** Applies the quota for new connections. Returns 0 to admit one, or the milliseconds after which it is closed. */
   admit(remote: string): number
-  /** Answers one request. A `frame-malformed` closes the connection. */
+  /** Serves one request. A `frame-malformed` closes the connection. */
   serve(request: Uint8Array, exchange: Exchange): Promise<Answer>
 }
 
@@ -35,29 +36,38 @@ const mistakeLinesMax = 10
 const mistakeIntervalMs = 10_000
 /** Refused connections that stay open for a moment, so that their clients do not connect again at once. */
 const refusedMax = 1_000
-/** While memory is short, the server looks this often for clients that keep it from others. */
+/** While memory is short, the server looks this often for clients that hoard it. */
 const reviewMs = 1_000
-/** Unread answers may exceed the budget of the node by this factor until the next review, because most are read at once. */
-const answerBurstFactor = 4
+/** Unread responses may exceed the budget of the node by this factor until the next review, because most are read at once. */
+const responseBurstFactor = 4
 
-/** Accepts connections and enforces the limits that they share. */
+/** Kafka's policy for net/listener: it throttles new connections, replaces idle ones and evicts slow readers. */
 export class ConnectionServer {
   readonly #options: ConnectionServerOptions
   readonly #requestMemory: MemoryBudget
   readonly #requestBuffers = new RequestBuffers()
-  readonly #listeners = new Set<Listener>()
-  readonly #connections = new Set<ClientConnection>()
+  readonly #listener: ClientListener<ClientConnection>
   readonly #refused = new Map<Connection, Timer>()
-  /** Unread answers of all connections at the last count, and all answers since then. So it is never too low. */
-  #answerBytes = 0
+  /** An upper bound of the unread response bytes: the last count, plus all responses since then. */
+  #responseBytes = 0
   #review: Timer | undefined
   #isStopping = false
-  #onEmpty: (() => void) | undefined
   #mistakes = { sinceMs: Number.NEGATIVE_INFINITY, lines: 0, omitted: 0 }
 
   constructor(options: ConnectionServerOptions) {
     this.#options = options
-    const { budget, limits } = options
+    const { time, budget, limits } = options
+    this.#listener = new ClientListener(time, budget, {
+      connectionCountMax: limits.connectionCountMax,
+      bufferedBytesMax: limits.answerBytesTotalMax,
+      stopGraceMs: limits.stopGraceMs,
+      replace: (clients) => this.#closeIdlest(clients),
+      bufferedBytes: (client) => client.answerBytes,
+      evict: (client, bytesMax) =>
+        client.refuse(`clients left more than ${bytesMax} bytes of answers unread, this one the most`),
+      drain: (client) => client.stop(),
+      close: (client) => client.close(),
+    })
     this.#requestMemory = new MemoryBudget(
       () => budget.bufferBytesMax(limits.requestBytesTotalMax),
       () => this.#reviewSoon(),
@@ -65,56 +75,50 @@ export class ConnectionServer {
   }
 
   /** `isLoginRequired`: as in `ClientSession`. Errors: `address-in-use`, `address-invalid`. */
-  async listen(address: Address, isLoginRequired = false): Promise<Listener> {
-    const listener = await this.#options.network.listen(address, (connection) =>
-      this.#accept(connection, isLoginRequired),
-    )
-    this.#listeners.add(listener)
-    return listener
+  listen(address: Address, isLoginRequired = false): Promise<Listener> {
+    return this.#listener.listen<Connection>({
+      bind: (accept) =>
+        this.#options.network.listen(address, (connection) => {
+          if (this.#admit(connection)) accept(connection)
+        }),
+      open: (connection, onClosed) => this.#open(connection, isLoginRequired, onClosed),
+      refuse: (connection) => {
+        this.#logMistake(connection.remote, this.#limitCause())
+        connection.destroy()
+      },
+    })
   }
 
-  /** Answers the requests that have arrived, at most for `stopGraceMs`, and closes everything. */
-  async stop(): Promise<void> {
+  /** Serves the requests that have arrived, at most for `stopGraceMs`, and closes everything. */
+  stop(): Promise<void> {
     this.#isStopping = true
     this.#review?.cancel()
     for (const connection of [...this.#refused.keys()]) this.#closeRefused(connection)
-    for (const listener of this.#listeners) await listener.close()
-    for (const connection of [...this.#connections]) connection.stop()
-    if (this.#connections.size === 0) return
-    await new Promise<void>((resolve) => {
-      const timer = this.#options.time.startTimer(this.#options.limits.stopGraceMs, resolve)
-      this.#onEmpty = () => {
-        timer.cancel()
-        resolve()
-      }
-    })
-    for (const connection of [...this.#connections]) connection.close()
+    return this.#listener.stop()
   }
 
-  #accept(connection: Connection, isLoginRequired: boolean): void {
-    const { time, limits, counts, admit, serve, isStranger } = this.#options
+  /** False: the connection is closed, at once or after its throttle time. */
+  #admit(connection: Connection): boolean {
+    const { time, admit } = this.#options
     const refusedMs = this.#isStopping ? 0 : admit(connection.remote)
-    if (refusedMs > 0 && this.#refused.size < refusedMax) {
-      connection.pauseReading()
-      connection.setHandlers({
-        onData: () => undefined,
-        onDrain: () => undefined,
-        onClose: () => this.#closeRefused(connection),
-      })
-      this.#refused.set(
-        connection,
-        time.startTimer(refusedMs, () => this.#closeRefused(connection)),
-      )
-      return
-    }
-    if (refusedMs > 0 || this.#isStopping || !this.#makeRoom(connection)) {
+    if (refusedMs === 0 && !this.#isStopping) return true
+    if (refusedMs === 0 || this.#refused.size >= refusedMax) {
       connection.destroy()
-      return
+      return false
     }
+    const close = (): void => this.#closeRefused(connection)
+    connection.pauseReading()
+    connection.setHandlers({ onData: () => undefined, onDrain: () => undefined, onClose: close })
+    this.#refused.set(connection, time.startTimer(refusedMs, close))
+    return false
+  }
+
+  #open(connection: Connection, isLoginRequired: boolean, onClosed: () => void): ClientConnection {
+    const { time, limits, counts, serve, isStranger } = this.#options
     counts.connectionsAccepted++
     counts.connections++
     const session = new ClientSession({ isLoginRequired, certificateName: connection.clientName })
-    const client = new ClientConnection({
+    const client: ClientConnection = new ClientConnection({
       connection,
       session,
       isStranger: () => isStranger(session, connection.remote),
@@ -125,14 +129,13 @@ export class ConnectionServer {
       requestBuffers: this.#requestBuffers,
       serve,
       onMistake: (remote, cause) => this.#logMistake(remote, cause),
-      onAnswersHeld: (bytes) => this.#answersHeld(bytes),
+      onAnswersHeld: (bytes) => this.#onBuffered(client, bytes),
       onClosed: () => {
         counts.connections--
-        this.#connections.delete(client)
-        if (this.#connections.size === 0) this.#onEmpty?.()
+        onClosed()
       },
     })
-    this.#connections.add(client)
+    return client
   }
 
   #closeRefused(connection: Connection): void {
@@ -140,60 +143,46 @@ export class ConnectionServer {
     if (this.#refused.delete(connection)) connection.destroy()
   }
 
-  /** Closes the connection that is idle for the longest time if there are too many. False: all are in use. */
-  #makeRoom(connection: Connection): boolean {
-    const { connectionCountMax } = this.#options.limits
-    if (this.#connections.size < connectionCountMax) return true
+  #closeIdlest(clients: Iterable<ClientConnection>): ClientConnection | undefined {
     let idlest: ClientConnection | undefined
-    for (const each of this.#connections) if ((each.idleMs ?? -1) > (idlest?.idleMs ?? -1)) idlest = each
-    const cause = `${connectionCountMax} connections are open, which is the limit`
-    if (idlest === undefined) this.#logMistake(connection.remote, cause)
-    else idlest.refuse(`it was idle, and ${cause}`)
-    return idlest !== undefined
+    for (const each of clients) if ((each.idleMs ?? -1) > (idlest?.idleMs ?? -1)) idlest = each
+    idlest?.refuse(`it was idle, and ${this.#limitCause()}`)
+    return idlest
   }
 
-  #answersHeld(newBytes: number): void {
-    const { budget, limits } = this.#options
-    const bytesMax = budget.bufferBytesMax(limits.answerBytesTotalMax)
-    this.#answerBytes += newBytes
-    if (this.#answerBytes <= bytesMax || this.#countAnswers() <= bytesMax) return
+  #limitCause(): string {
+    return `${this.#options.limits.connectionCountMax} connections are open, which is the limit`
+  }
+
+  #onBuffered(client: ClientConnection, newBytes: number): void {
+    this.#listener.noteBuffered(client)
+    this.#responseBytes += newBytes
+    const bytesMax = this.#listener.bufferedBytesMax
+    if (this.#responseBytes <= bytesMax || !this.#isOverBudget()) return
     this.#reviewSoon()
-    this.#limitAnswers(Math.min(bytesMax * answerBurstFactor, limits.answerBytesTotalMax), 0)
+    this.#listener.enforceBudget(
+      Math.min(bytesMax * responseBurstFactor, this.#options.limits.answerBytesTotalMax),
+    )
   }
 
-  #countAnswers(): number {
-    this.#answerBytes = 0
-    for (const { answerBytes } of this.#connections) this.#answerBytes += answerBytes
-    return this.#answerBytes
-  }
-
-  /** Readers that have been slow for `slowMsMin` may together hold `bytesMax`. Those that hold most are closed. */
-  #limitAnswers(bytesMax: number, slowMsMin: number): void {
-    const holders = [...this.#connections].filter((each) => each.answerBytes > 0 && each.slowMs >= slowMsMin)
-    let total = holders.reduce((sum, { answerBytes }) => sum + answerBytes, 0)
-    if (total <= bytesMax) return
-    for (const each of holders.sort((left, right) => right.answerBytes - left.answerBytes)) {
-      if (total <= bytesMax) return
-      total -= each.answerBytes
-      each.refuse(`clients left more than ${bytesMax} bytes of answers unread, this one the most`)
-    }
+  #isOverBudget(): boolean {
+    this.#responseBytes = this.#listener.countBufferedBytes()
+    return this.#responseBytes > this.#listener.bufferedBytesMax
   }
 
   #reviewSoon(): void {
     if (this.#review !== undefined || this.#isStopping) return
-    const { time, budget, limits } = this.#options
-    this.#review = time.startTimer(reviewMs, () => {
+    this.#review = this.#options.time.startTimer(reviewMs, () => {
       this.#review = undefined
-      const bytesMax = budget.bufferBytesMax(limits.answerBytesTotalMax)
-      this.#limitAnswers(bytesMax, reviewMs)
+      this.#listener.enforceBudget(this.#listener.bufferedBytesMax, (client) => client.slowMs >= reviewMs)
       this.#closeHoarders()
-      if (this.#requestMemory.isWanted || this.#countAnswers() > bytesMax) this.#reviewSoon()
+      if (this.#requestMemory.isWanted || this.#isOverBudget()) this.#reviewSoon()
     })
   }
 
-  /** Only the largest ones, because that may be enough. */
+  /** Closes only the largest hoarders, because that may be enough. */
   #closeHoarders(): void {
-    const hoards = Array.from(this.#connections, (connection) => ({
+    const hoards = Array.from(this.#listener.clients(), (connection) => ({
       connection,
       bytes: connection.hoardedBytes,
     }))

@@ -138,7 +138,7 @@ test('a connection stays open after a protocol error, longer for each error of i
   const { startSession } = contextOf(manual.time, createPenalties().penalties)
   const begin = async (address: string, last: Uint8Array): Promise<Socket> => {
     const socket = socketFrom(t, address)
-    startSession(socket, Buffer.concat([clientPreface, emptySettings, last]))
+    startSession(socket, Buffer.concat([clientPreface, emptySettings, last]), () => undefined)
     await someTurns()
     return socket
   }
@@ -162,7 +162,7 @@ test('a client that reads nothing is disconnected at once after a protocol error
   const { penalties } = createPenalties()
   const { startSession } = contextOf(new ManualTime().time, penalties)
   const socket = socketFrom(t, '10.0.0.1', false)
-  startSession(socket, Buffer.concat([clientPreface, emptySettings, tooLong]))
+  startSession(socket, Buffer.concat([clientPreface, emptySettings, tooLong]), () => undefined)
   await someTurns()
   assert.equal(socket.destroyed, true)
   assert.equal(penalties.readDelayMs({ remoteAddress: '10.0.0.1' }), 100)
@@ -175,7 +175,11 @@ test('the first protocol error of an address is logged as info, further ones as 
   }
   const { startSession } = contextOf(new ManualTime().time, createPenalties().penalties, logger)
   for (const address of ['10.0.0.1', '10.0.0.1', '10.0.0.2']) {
-    startSession(socketFrom(t, address), Buffer.concat([clientPreface, emptySettings, tooLong]))
+    startSession(
+      socketFrom(t, address),
+      Buffer.concat([clientPreface, emptySettings, tooLong]),
+      () => undefined,
+    )
     await someTurns()
   }
   const text = 'grpc-session-failed frame of 16777215 bytes is too large'
@@ -189,7 +193,11 @@ test('a connection from an address with errors has smaller burst limits', async 
   const { startSession } = contextOf({ ...manual.time, monotonicMs: () => 0 }, penalties)
   const isEnded = async (address: string, frames: readonly Uint8Array[]): Promise<boolean> => {
     const ended = manual.timers.length
-    startSession(socketFrom(t, address), Buffer.concat([clientPreface, emptySettings, ...frames]))
+    startSession(
+      socketFrom(t, address),
+      Buffer.concat([clientPreface, emptySettings, ...frames]),
+      () => undefined,
+    )
     for (const _ of frames) await new Promise((resolve) => setImmediate(resolve))
     return manual.timers.length > ended
   }
@@ -220,7 +228,7 @@ test('after a protocol error, the next connection from its address is read 100 m
     limits: defaultLimits,
     onOtherProtocol: () => undefined,
     onEnd: () => undefined,
-    onClose: () => undefined,
+    onBuffered: () => undefined,
   }
   const begin = async (address: string): Promise<Socket> => {
     const socket = socketFrom(t, address)

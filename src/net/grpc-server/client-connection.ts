@@ -17,18 +17,21 @@ export interface ConnectionContext {
   /** With `startTls`: clients without TLS are served, too. */
   readonly isTlsOptional: boolean
   /** Starts an HTTP/2 session on a paused socket. `received` was already read from it. */
-  readonly startSession: (socket: Socket, received: Buffer) => Session
+  readonly startSession: (socket: Socket, received: Buffer, onBuffered: () => void) => Session
   /** Handles a connection of another protocol. The bytes read so far are back in the socket. */
   readonly onOtherProtocol: (socket: Socket) => void
   /** The client has ended the connection. Call `endAfterClient`, but not for many connections in one turn. */
   readonly onEnd: (connection: ClientConnection) => void
-  readonly onClose: (connection: ClientConnection) => void
+  /** The connection's `bufferedBytes` may have grown. */
+  readonly onBuffered: (connection: ClientConnection) => void
 }
 
+/** Smaller buffers do not count against the memory budget, so ordinary calls never cause a check. */
+const countedBytesMin = 64 * 1024
 /** The first byte of a TLS connection: the type of a handshake record (RFC 8446, section 5.1). */
 const tlsHandshakeType = 22
 /** gRPC clients do not understand it, but some quote it in their errors. */
-const answerWithoutTls = [
+const responseWithoutTls = [
   'HTTP/1.1 400 Bad Request',
   'connection: close',
   'content-type: text/plain',
@@ -65,7 +68,6 @@ export class ClientConnection {
     this.#lastCallMs = nowMs
     // This comes first, because an error without a listener would end the process.
     socket.on('error', ignore)
-    socket.on('close', () => context.onClose(this))
     socket.on('end', this.#onEnd)
     const delayMs = context.penalties.readDelayMs(socket)
     if (delayMs === 0) this.#read()
@@ -83,6 +85,18 @@ export class ClientConnection {
   get isReplaceable(): boolean {
     if (this.#protocol === 'undecided') return true
     return this.#session?.isReplaceable === true
+  }
+
+  get bufferedBytes(): number {
+    const bytes = this.#session?.bufferedBytes ?? 0
+    return bytes < countedBytesMin ? 0 : bytes
+  }
+
+  /** Closes the connection at once, because it holds more memory than any other. */
+  evict(): void {
+    const fields = { peer: peerOf(this.#socket), reason: 'holds-most', waitingBytes: this.bufferedBytes }
+    this.#context.logger.log('warn', 'grpc-connection-dropped', fields)
+    this.destroy()
   }
 
   /** Closes the connection if one of its time limits has passed. */
@@ -132,6 +146,10 @@ export class ClientConnection {
    */
   readonly #onEnd = (): void => this.#context.onEnd(this)
 
+  readonly #onBuffered = (): void => {
+    if (this.bufferedBytes > 0) this.#context.onBuffered(this)
+  }
+
   readonly #onHandshake = (chunk: Buffer): void => {
     const socket = this.#socket
     socket.off('data', this.#onHandshake)
@@ -143,7 +161,7 @@ export class ClientConnection {
     socket.pause()
     if (chunk[0] !== tlsHandshakeType) {
       this.#log('no-tls')
-      socket.end(answerWithoutTls)
+      socket.end(responseWithoutTls)
       socket.resume()
       return
     }
@@ -170,7 +188,8 @@ export class ClientConnection {
     this.#socket.pause()
     if (isHttp2) {
       this.#protocol = 'http2'
-      this.#session = this.#context.startSession(this.#socket, received)
+      this.#session = this.#context.startSession(this.#socket, received, this.#onBuffered)
+      this.#onBuffered()
     } else {
       this.#protocol = 'other'
       this.#socket.unshift(received)

@@ -1,9 +1,9 @@
 /**
- * transport: serves gRPC on sockets, and HTTP/1 on the same port.
+ * grpc-server: serves gRPC on sockets, and HTTP/1 on the same port.
  *
  * The first 24 bytes of a connection, after its handshake if it has TLS, decide its protocol: after the HTTP/2 preface it is
  * gRPC, anything else goes to the HTTP/1 handler. HTTP/2 is handled by the http2 module (own-session) or by Node's library
- * (node-session). The calls of the grpc module run on both.
+ * (node-session). The calls of the grpc module run on both. net/listener enforces the limits that the connections share.
  *
  * Terms: a *connection* is one socket, a *session* is HTTP/2 on it, and a *stream* carries one call. A *turn* is one
  * iteration of the event loop.
@@ -14,8 +14,8 @@
  *    second checks the time limits of all connections, so there is no timer per connection.
  * 3. No client occupies a whole turn: large reads, large writes and mass disconnects are spread over turns (turn-queue.ts).
  *
- * Files in reading order: server, client-connection (protocol and time limits), own-session (also the memory limit of all
- * sessions), session-factories, limits, turn-queue, address-penalties; node-session and node-stream.
+ * Files in reading order: server, client-connection (protocol and time limits), own-session,
+ * session-factories, limits, turn-queue, address-penalties; node-session and node-stream.
  *
  * docs/reference/limits.md describes the limits for users. Sources: RFC 9113, the documentation of node:http2.
  */

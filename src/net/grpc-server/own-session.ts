@@ -24,8 +24,6 @@ const framesPerSlice = 32
 /** After writing this much, a connection has to queue before it writes more. */
 const largeWriteBytes = 128 * 1024
 
-/** Sessions that hold less do not count for the memory limit. */
-const countedBytesMin = 64 * 1024
 const pingPayload = Uint8Array.of(0x71, 0x75, 0x6f, 0x72, 0x61, 0x74, 0x65, 0x21)
 
 /** Shared by the sessions of a server. */
@@ -41,7 +39,6 @@ export interface OwnSessionContext {
   readonly writeQueue: TurnQueue<OwnSession>
   /** Sessions with a closed socket. Each may have a thousand calls to cancel. */
   readonly closeQueue: TurnQueue<OwnSession>
-  readonly memoryLimit: MemoryLimit
   readonly penalties: AddressPenalties
   readonly time: Time
   readonly logger: Logger
@@ -63,6 +60,7 @@ type Reading = 'direct' | 'queued' | 'suspended' | 'over'
 export class OwnSession implements Session, ConnectionListener {
   readonly #socket: Socket
   readonly #context: OwnSessionContext
+  readonly #onBuffered: () => void
   readonly #http2: ServerConnection
   /** Created with the first call. */
   #callContext: CallContext | undefined
@@ -75,10 +73,11 @@ export class OwnSession implements Session, ConnectionListener {
   #writtenBytes = 0
   #reading: Reading = 'direct'
 
-  /** `received`: the bytes that were already read from the socket. */
-  constructor(socket: Socket, received: Uint8Array, context: OwnSessionContext) {
+  /** `received`: the bytes that were already read from the socket. `onBuffered`: `bufferedBytes` may have grown. */
+  constructor(socket: Socket, received: Uint8Array, onBuffered: () => void, context: OwnSessionContext) {
     this.#socket = socket
     this.#context = context
+    this.#onBuffered = onBuffered
     const burstShare = context.penalties.burstShare(socket)
     this.#http2 = new ServerConnection(context.limits, this, burstShare)
     this.onOutput()
@@ -136,23 +135,14 @@ export class OwnSession implements Session, ConnectionListener {
     }
     if (this.#endCode !== undefined) this.#end(this.#endCode)
     if (this.#isClientBehind) this.#socket.pause()
-    this.#context.memoryLimit.note(this)
+    this.#onBuffered()
   }
 
-  /** Bytes that the connection holds: responses that its client has not read, unparsed input, and incomplete requests. */
   get bufferedBytes(): number {
     if (this.#socket.destroyed) return 0
     const { pendingBytes, outputBytes, unreadBytes } = this.#http2
     const requestBytes = this.#callContext?.bufferedRequests.bytes ?? 0
     return pendingBytes + outputBytes + unreadBytes + requestBytes + this.#socket.writableLength
-  }
-
-  /** Closes the connection at once, because it holds more than any other. */
-  dropForMemory(): void {
-    const waitingBytes = this.bufferedBytes
-    const peer = peerOf(this.#socket)
-    this.#context.logger.log('warn', 'grpc-connection-dropped', { peer, reason: 'holds-most', waitingBytes })
-    this.#socket.destroy()
   }
 
   // ---- from http2 ---------------------------------------------------------------------------------------------
@@ -266,7 +256,7 @@ export class OwnSession implements Session, ConnectionListener {
     }
     if (mayBeMore || bytes.length >= wholeReadBytes) this.#queueRead()
     else if (this.#isClientBehind) this.#socket.pause()
-    this.#context.memoryLimit.note(this)
+    this.#onBuffered()
   }
 
   /** A bug of the server ends this connection and no other. */
@@ -311,51 +301,5 @@ export class FlushQueue {
     const sessions = this.#sessions
     this.#sessions = []
     for (const session of sessions) session.flush()
-  }
-}
-
-/**
- * Limits the memory that all sessions of a server hold together. Above the limit, the one that holds most is closed. A client
- * that reads its responses and completes its requests does not hold most for long.
- */
-export class MemoryLimit {
-  readonly #bytesMax: () => number
-  readonly #sessions = new Set<OwnSession>()
-  #isScheduled = false
-
-  constructor(bytesMax: () => number) {
-    this.#bytesMax = bytesMax
-  }
-
-  /** Call it whenever a session may hold more than before. The sum is checked once per event-loop turn. */
-  note(session: OwnSession): void {
-    if (session.bufferedBytes < countedBytesMin) return
-    this.#sessions.add(session)
-    if (this.#isScheduled) return
-    this.#isScheduled = true
-    setImmediate(() => this.#check())
-  }
-
-  #check(): void {
-    this.#isScheduled = false
-    let bytes = 0
-    for (const session of this.#sessions) {
-      const { bufferedBytes } = session
-      if (bufferedBytes < countedBytesMin) this.#sessions.delete(session)
-      else bytes += bufferedBytes
-    }
-    while (bytes > this.#bytesMax()) bytes -= this.#dropLargest()
-  }
-
-  #dropLargest(): number {
-    let largest: OwnSession | undefined
-    for (const session of this.#sessions) {
-      if (largest === undefined || session.bufferedBytes > largest.bufferedBytes) largest = session
-    }
-    if (largest === undefined) return Number.POSITIVE_INFINITY
-    const { bufferedBytes } = largest
-    this.#sessions.delete(largest)
-    largest.dropForMemory()
-    return bufferedBytes
   }
 }

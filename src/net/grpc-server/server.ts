@@ -1,9 +1,17 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Address, Listener, Logger, NodeBudget, Time } from '../../base/io/index.ts'
+import {
+  type Address,
+  type Listener,
+  type Logger,
+  type NodeBudget,
+  type Time,
+  unlimitedBudget,
+} from '../../base/io/index.ts'
 import { type ListenAt, listenAt, type TlsServer } from '../../base/platform/index.ts'
 import { assert } from '../../base/util/index.ts'
 import { CallCounts, Calls, type GrpcServices } from '../grpc/index.ts'
+import { ClientListener } from '../listener/index.ts'
 import { AddressPenalties } from './address-penalties.ts'
 import { ClientConnection, type ConnectionContext } from './client-connection.ts'
 import { gunzip } from './gunzip.ts'
@@ -70,12 +78,21 @@ export interface GrpcGauges {
 export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   const { services, callCounts = new CallCounts(), time, logger, onHttp1Request } = options
   const limits: GrpcLimits = { ...defaultLimits, ...options.limits }
-  const counts = { connections: 0, refused: 0 }
+  const counts = { refused: 0 }
   const calls = new Calls({ ...limits, services, counts: callCounts, time, logger, defer, gunzip })
   const sessionFactory = options.http2Library === 'node' ? nodeSessionFactory : ownSessionFactory
   const penalties = new AddressPenalties(time)
-  const startSession = sessionFactory({ calls, time, logger, penalties, budget: options.budget }, limits)
-  const all = new Set<ClientConnection>()
+  const startSession = sessionFactory({ calls, time, logger, penalties }, limits)
+  const listener = new ClientListener<ClientConnection>(time, options.budget ?? unlimitedBudget, {
+    connectionCountMax: limits.connectionCountMax,
+    bufferedBytesMax: limits.totalBufferedBytesMax,
+    stopGraceMs: limits.closeGraceMs,
+    replace: closeReplaceable,
+    bufferedBytes: (connection) => connection.bufferedBytes,
+    evict: (connection) => connection.evict(),
+    drain: (connection) => connection.close(),
+    close: (connection) => connection.destroy(),
+  })
   const openRequests = new WeakSet<IncomingMessage>()
   const listenWith = options.listenAt ?? listenAt
   const shared = {
@@ -85,7 +102,8 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     startSession,
     penalties,
     counts,
-    all,
+    listener,
+    onBuffered: enforceOncePerTurn(listener),
     onHttp1Request,
     openRequests,
     listenWith,
@@ -96,7 +114,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     listen: (address, tls, isTlsOptional = false) => startListening(address, { tls, isTlsOptional }, shared),
     gauges: {
       get connectionCount() {
-        return counts.connections
+        return listener.clientCount
       },
       get openCallCount() {
         return calls.openCount
@@ -115,15 +133,37 @@ function defer(run: () => void): void {
   setImmediate(run)
 }
 
-interface Shared {
-  readonly limits: GrpcLimits
-  readonly time: Time
-  readonly logger: Logger
-  readonly startSession: ConnectionContext['startSession']
-  readonly penalties: AddressPenalties
-  readonly counts: { connections: number; refused: number }
-  /** The connections of all listeners, oldest first. A connection leaves it as soon as another one replaces it. */
-  readonly all: Set<ClientConnection>
+/** Closes the oldest replaceable connection, so that idle connections cannot lock out new clients. */
+function closeReplaceable(connections: Iterable<ClientConnection>): ClientConnection | undefined {
+  for (const connection of connections) {
+    if (!connection.isReplaceable) continue
+    connection.destroy()
+    return connection
+  }
+  return undefined
+}
+
+/** Most large responses leave within their turn, so the budget is checked after it. */
+function enforceOncePerTurn(listener: ClientListener<ClientConnection>): ConnectionContext['onBuffered'] {
+  let isScheduled = false
+  return (connection) => {
+    listener.noteBuffered(connection)
+    if (isScheduled) return
+    isScheduled = true
+    setImmediate(() => {
+      isScheduled = false
+      listener.enforceBudget()
+    })
+  }
+}
+
+interface Shared
+  extends Pick<
+    ConnectionContext,
+    'limits' | 'time' | 'logger' | 'startSession' | 'penalties' | 'onBuffered'
+  > {
+  readonly counts: { refused: number }
+  readonly listener: ClientListener<ClientConnection>
   readonly onHttp1Request: GrpcServerOptions['onHttp1Request']
   /** HTTP/1 requests whose bodies may stay open. */
   readonly openRequests: WeakSet<IncomingMessage>
@@ -135,16 +175,12 @@ async function startListening(
   { tls, isTlsOptional }: { readonly tls: TlsServer | undefined; readonly isTlsOptional: boolean },
   shared: Shared,
 ): Promise<Listener> {
-  const { limits, time, logger, counts, all } = shared
-  /** The connections of this listener. Each stays here until its socket has closed. */
-  const connections = new Set<ClientConnection>()
+  const { limits, time, logger, counts, listener } = shared
   // Thousands of clients may disconnect at once, and each close costs as much as a call.
   const closeQueue = new TurnQueue<ClientConnection>(time, closesPerTurn, (connection) => {
     connection.endAfterClient()
     return true
   })
-  const emptied = Promise.withResolvers<void>()
-  let isClosing = false
   const server = createHttp1Server(shared)
   // The HTTP/1 server owns the port, so that it can enforce its own time limits. Its connection listener is removed here and
   // called only for connections that turn out to be HTTP/1.
@@ -153,13 +189,9 @@ async function startListening(
   server.removeAllListeners('connection')
 
   const context: ConnectionContext = {
-    limits,
-    time,
-    logger,
-    penalties: shared.penalties,
+    ...shared,
     startTls: tls === undefined ? undefined : handshakeQueue(tls, time),
     isTlsOptional,
-    startSession: shared.startSession,
     onOtherProtocol(socket) {
       if (shared.onHttp1Request === undefined) {
         socket.destroy()
@@ -169,45 +201,31 @@ async function startListening(
       socket.resume()
     },
     onEnd: (connection) => closeQueue.add(connection),
-    onClose(connection) {
-      counts.connections--
-      all.delete(connection)
-      connections.delete(connection)
-      if (connections.size === 0 && isClosing) emptied.resolve()
-    },
   }
-  server.on('connection', (socket: Socket) => {
-    if (counts.connections >= limits.connectionCountMax && !closeReplaceable(all)) {
+  const port = await listener.listen<Socket>({
+    async bind(accept) {
+      server.on('connection', accept)
+      const listening = await shared.listenWith(server, address, socketOptions)
+      return {
+        address: { host: address.host, port: listening.port },
+        async close() {
+          listening.close()
+          server.closeIdleConnections()
+        },
+      }
+    },
+    open: (socket, onClosed) => new ClientConnection(socket.on('close', onClosed), context),
+    refuse(socket) {
       counts.refused++
-      socket.on('error', () => undefined)
-      socket.destroy()
-      return
-    }
-    counts.connections++
-    const connection = new ClientConnection(socket, context)
-    all.add(connection)
-    connections.add(connection)
+      socket.on('error', () => undefined).destroy()
+    },
   })
-
-  const listening = await shared.listenWith(server, address, socketOptions)
   server.on('error', (error) => logger.log('error', 'accept-failed', { ...address, error: error.message }))
   const sweep = setInterval(() => {
     const nowMs = time.monotonicMs()
-    for (const connection of connections) connection.check(nowMs)
+    for (const connection of port.clients) connection.check(nowMs)
   }, checkInterval(limits)).unref()
-  return {
-    address: { host: address.host, port: listening.port },
-    async close() {
-      isClosing = true
-      // From here on the system refuses new connections.
-      listening.close()
-      const ends = endConnections(connections, limits.closeGraceMs)
-      server.closeIdleConnections()
-      if (connections.size > 0) await emptied.promise
-      clearTimeout(ends)
-      clearInterval(sweep)
-    },
-  }
+  return { address: port.address, close: () => port.stop().finally(() => clearInterval(sweep)) }
 }
 
 /** Spreads the handshakes of clients that connect at once over turns. */
@@ -220,18 +238,6 @@ function handshakeQueue(tls: TlsServer, time: Time): ConnectionContext['startTls
     queue.add(() => {
       if (!socket.destroyed) tls.accept(socket, onSecure)
     })
-}
-
-/** Closes the oldest replaceable connection of all listeners. So idle connections cannot lock out new clients. */
-function closeReplaceable(all: Set<ClientConnection>): boolean {
-  for (const connection of all) {
-    if (!connection.isReplaceable) continue
-    // Remove it now: more connections may arrive before its socket reports the close.
-    all.delete(connection)
-    connection.destroy()
-    return true
-  }
-  return false
 }
 
 function createHttp1Server(shared: Shared): Server {
@@ -266,12 +272,4 @@ function createHttp1Server(shared: Shared): Server {
 function checkInterval(limits: GrpcLimits): number {
   const shortest = Math.min(limits.handshakeMs, limits.pingAfterMs, limits.pingTimeoutMs, limits.idleMs)
   return Math.max(10, Math.min(checkEveryMs, shortest / 2))
-}
-
-/** Closes all connections, and destroys those that are still open after `graceMs`. Returns the timer. */
-function endConnections(connections: Set<ClientConnection>, graceMs: number): NodeJS.Timeout {
-  for (const connection of connections) connection.close()
-  return setTimeout(() => {
-    for (const connection of connections) connection.destroy()
-  }, graceMs)
 }

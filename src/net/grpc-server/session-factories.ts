@@ -1,12 +1,12 @@
 import type { ServerOptions } from 'node:http2'
-import { type Logger, type NodeBudget, type Time, unlimitedBudget } from '../../base/io/index.ts'
+import type { Logger, Time } from '../../base/io/index.ts'
 import type { Calls } from '../grpc/index.ts'
 import type { Http2Limits } from '../http2/index.ts'
 import type { AddressPenalties } from './address-penalties.ts'
 import type { ConnectionContext } from './client-connection.ts'
 import type { GrpcLimits } from './limits.ts'
 import { NodeSession } from './node-session.ts'
-import { FlushQueue, MemoryLimit, OwnSession } from './own-session.ts'
+import { FlushQueue, OwnSession } from './own-session.ts'
 import { TurnQueue } from './turn-queue.ts'
 
 /** Sessions that handle their next 64 KiB read in one event-loop turn. */
@@ -24,12 +24,11 @@ interface SessionFactoryContext {
   readonly time: Time
   readonly logger: Logger
   readonly penalties: AddressPenalties
-  readonly budget?: NodeBudget | undefined
 }
 
 /** Sessions with the project's own HTTP/2. */
 export function ownSessionFactory(
-  { calls, time, logger, penalties, budget = unlimitedBudget }: SessionFactoryContext,
+  { calls, time, logger, penalties }: SessionFactoryContext,
   limits: GrpcLimits,
 ): StartSession {
   const context = {
@@ -46,12 +45,11 @@ export function ownSessionFactory(
       session.lost()
       return true
     }),
-    memoryLimit: new MemoryLimit(() => budget.bufferBytesMax(limits.totalBufferedBytesMax)),
     penalties,
     time,
     logger,
   }
-  return (socket, received) => new OwnSession(socket, received, context)
+  return (socket, received, onBuffered) => new OwnSession(socket, received, onBuffered, context)
 }
 
 /** Sessions with Node's HTTP/2 library (`--http2-library node`). */

@@ -5,6 +5,8 @@ export interface Session {
   /** The client's first SETTINGS have arrived. */
   readonly isEstablished: boolean
   readonly openCallCount: number
+  /** Unread responses, unparsed input and incomplete requests. Node's library does not report them. */
+  readonly bufferedBytes?: number
   /** The client has made no call yet, or broke the protocol. At the connection limit, a new client may take its place. */
   readonly isReplaceable: boolean
   /** Sends a PING, so that a live client sends something. */

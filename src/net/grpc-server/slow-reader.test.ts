@@ -78,6 +78,7 @@ function start(t: TestContext, responseBytes: number): Taken {
   ownSessionFactory({ calls, ...context, penalties }, defaultLimits)(
     socket as unknown as Socket,
     Buffer.from(opening()),
+    () => undefined,
   )
   return taken
 }

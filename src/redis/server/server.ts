@@ -10,6 +10,7 @@ import {
   unlimitedBudget,
 } from '../../base/io/index.ts'
 import { bytesFromLatin1, present, SeededRandom, type Steps, stepsOf } from '../../base/util/index.ts'
+import { ClientListener } from '../../net/listener/index.ts'
 import { type Reply, writeReply } from '../codec/index.ts'
 import { Scripts } from '../scripting/index.ts'
 import { Blocking } from './blocking.ts'
@@ -60,21 +61,30 @@ export class RedisServer {
   readonly #channels = new Channels()
   readonly scripts: Scripts
   readonly #sessions = new Set<Session>()
-  readonly #connections = new Set<ClientConnection>()
-  readonly #listeners: Listener[] = []
+  readonly #listener: ClientListener<ClientConnection>
   /** What all sessions have in common. Undefined until the data is open. */
   #data: Omit<SessionOptions, 'id' | 'remote' | 'push' | 'login' | 'close' | 'measure'> | undefined
   readonly #facts: ServerFacts
   readonly #budget: NodeBudget
   readonly #turns: Turns
   readonly #keys: KeyCount
-  #isMakingSpace = false
   #lastId = 0
 
   constructor(options: RedisServerOptions) {
     this.#options = options
     const { time, store, memory = () => noMemory, freeBytes = () => Number.POSITIVE_INFINITY } = options
     this.#budget = options.budget ?? unlimitedBudget
+    this.#listener = new ClientListener(time, this.#budget, {
+      connectionCountMax,
+      bufferedBytesMax: options.heldBytesMax ?? heldBytesMaxDefault,
+      stopGraceMs: 0,
+      bufferedBytes: (client) => client.measure(),
+      evict: (client) => {
+        this.counts.connectionsOverfull++
+        client.close()
+      },
+      close: (client) => client.close(),
+    })
     this.#turns = new Turns(time, () => this.#data?.store.hold?.() ?? nothing)
     this.#keys = new KeyCount(
       () => this.#countKeys(),
@@ -108,27 +118,11 @@ export class RedisServer {
     return typeof count === 'number' ? count : 0
   }
 
-  /** Closes the clients that take most, until the others have space. */
-  #makeSpace(): void {
-    const heldBytesMax = this.#budget.bufferBytesMax(this.#options.heldBytesMax ?? heldBytesMaxDefault)
-    if (this.counts.heldBytes <= heldBytesMax || this.#isMakingSpace) return
-    this.#isMakingSpace = true
-    // What was sent meanwhile is not counted yet.
-    const clients = [...this.#connections].map((client) => ({ client, bytes: client.measure() }))
-    clients.sort((one, other) => other.bytes - one.bytes)
-    for (const { client } of clients) {
-      if (this.counts.heldBytes <= heldBytesMax) break
-      this.counts.connectionsOverfull++
-      client.close()
-    }
-    this.#isMakingSpace = false
-  }
-
   /** Serves this data from now on. */
   open(store: ServedStore, routingFor?: SessionOptions['routingFor']): void {
     const { time } = this.#options
     store.followStalls?.(() => {
-      for (const client of this.#connections) client.giveUpWaiting()
+      for (const client of this.#listener.clients()) client.giveUpWaiting()
     })
     this.#data = {
       store,
@@ -160,51 +154,52 @@ export class RedisServer {
   }
 
   /** `network` is for this address alone. Errors: `address-in-use`, `address-invalid`. */
-  async listen(address: Address, network: Network = this.#options.network): Promise<Listener> {
-    const { access, logger = silentLogger } = this.#options
-    const listener = await network.listen(address, (connection) => {
-      const data = this.#data
-      if (data === undefined) {
-        this.counts.connectionsRefused++
-        refuse(connection, 'LOADING Redis is loading the dataset in memory')
-        return
-      }
-      if (this.#connections.size >= connectionCountMax) {
-        this.counts.connectionsRefused++
-        refuse(connection, 'ERR max number of clients reached')
-        return
-      }
-      const client = new ClientConnection({
-        ...data,
-        connection,
-        access,
-        logger,
-        counts: this.counts,
-        grown: () => this.#makeSpace(),
-        id: ++this.#lastId,
-        closed: () => {
-          this.counts.connections--
-          this.#connections.delete(client)
-          this.#sessions.delete(client.session)
-        },
-      })
-      this.counts.connections++
-      this.counts.connectionsAccepted++
-      this.#connections.add(client)
-      this.#sessions.add(client.session)
+  listen(address: Address, network: Network = this.#options.network): Promise<Listener> {
+    return this.#listener.listen<Connection>({
+      bind: (accept) =>
+        network.listen(address, (connection) => {
+          if (this.#data === undefined)
+            this.#refuse(connection, 'LOADING Redis is loading the dataset in memory')
+          else accept(connection)
+        }),
+      open: (connection, onClosed) => this.#accept(connection, onClosed),
+      refuse: (connection) => this.#refuse(connection, 'ERR max number of clients reached'),
     })
-    this.#listeners.push(listener)
-    return listener
   }
 
-  async stop(): Promise<void> {
-    for (const listener of this.#listeners) await listener.close()
-    for (const client of [...this.#connections]) client.close()
+  stop(): Promise<void> {
+    return this.#listener.stop()
   }
-}
 
-function refuse(connection: Connection, error: string): void {
-  connection.setHandlers({ onData: nothing, onDrain: nothing, onClose: nothing })
-  connection.write(bytesFromLatin1(writeReply({ error }, 2)))
-  connection.end()
+  #accept(connection: Connection, onClosed: () => void): ClientConnection {
+    const { access, logger = silentLogger } = this.#options
+    const client: ClientConnection = new ClientConnection({
+      ...present(this.#data, 'the data is open'),
+      connection,
+      access,
+      logger,
+      counts: this.counts,
+      grown: () => {
+        this.#listener.noteBuffered(client)
+        if (this.counts.heldBytes > this.#listener.bufferedBytesMax) this.#listener.enforceBudget()
+      },
+      id: ++this.#lastId,
+      closed: () => {
+        this.counts.connections--
+        this.#sessions.delete(client.session)
+        onClosed()
+      },
+    })
+    this.counts.connections++
+    this.counts.connectionsAccepted++
+    this.#sessions.add(client.session)
+    return client
+  }
+
+  #refuse(connection: Connection, error: string): void {
+    this.counts.connectionsRefused++
+    connection.setHandlers({ onData: nothing, onDrain: nothing, onClose: nothing })
+    connection.write(bytesFromLatin1(writeReply({ error }, 2)))
+    connection.end()
+  }
 }
