@@ -1,3 +1,4 @@
+import { type DiskImage, MemoryDisk } from '../../base/platform/index.ts'
 import { SeededRandom } from '../../base/util/index.ts'
 import {
   createMemoryBackend,
@@ -8,7 +9,6 @@ import {
 } from '../../replication/tables/index.ts'
 import { createEmbeddedEnvironment } from '../../sdk/embedded/index.ts'
 import type { ServerEnvironment } from '../../server/main/index.ts'
-import { type DiskImage, MemberDisk } from './disk.ts'
 
 /** All data of one node, as a power cut at one moment would leave it. */
 export interface StorageImage {
@@ -32,7 +32,7 @@ export function storageInDirectory(): Storage {
 
 /** Storage in memory, for one run of a node. */
 export function storageInMemory(image?: StorageImage): Storage {
-  const disk = new MemberDisk(image?.disk)
+  const disk = new MemoryDisk(image?.disk)
   let backend: MemoryBackend | undefined
   let tables = image?.tables
   const openBackend = async (): Promise<MemoryBackend> => {
