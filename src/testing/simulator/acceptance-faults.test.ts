@@ -12,7 +12,7 @@ import {
 import { electionMs, Story } from '../../../test/support/simulator/story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { latin1FromBytes, present, SeededRandom } from '../../base/util/index.ts'
-import type { CallResult } from './client.ts'
+import type { CallResult } from './client-paths.ts'
 import type { ClusterNode } from './cluster-node.ts'
 import type { ModelPair } from './kv-model.ts'
 import type { RequestStamp, ServerRequest } from './server-interface.ts'

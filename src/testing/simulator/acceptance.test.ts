@@ -14,7 +14,7 @@ import {
 import { electionMs, Story } from '../../../test/support/simulator/story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
-import type { CallResult } from './client.ts'
+import type { CallResult } from './client-paths.ts'
 import type { ClusterNode } from './cluster-node.ts'
 import type { ModelPair, ModelRequest } from './kv-model.ts'
 import { type ServerRequest, type ServerWatchMessage, watchAlone } from './server-interface.ts'

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { PeerProgress, RaftView } from '../../replication/raft/index.ts'
-import { ClusterChecker, type NodeStatus } from './check-cluster.ts'
+import { ClusterChecker } from './check-cluster.ts'
+import type { NodeStatus } from './server-interface.ts'
 
 const member = { id: 7n, host: 'n1', port: 2380, isLearner: false, isBecomingVoter: false, isPublished: true }
 const status: NodeStatus = {

@@ -10,26 +10,7 @@
 import { AssertionError, formatId, type NodeId } from '../../base/util/index.ts'
 import { InvariantChecker, type RaftView } from '../../replication/raft/index.ts'
 import type { Violation } from './history.ts'
-import type { ListedMember } from './server-interface.ts'
-
-export interface NodeStatus {
-  readonly isLeader: boolean
-  readonly term: number
-  readonly commitIndex: number
-  readonly appliedIndex: number
-  /** Last index of the log in memory, if the node reports it. */
-  readonly lastIndex?: number
-  /** The log begins after index `logBegin`. The state store holds the state durably up to `durablyApplied`. */
-  readonly marks?: { readonly logBegin: number; readonly durablyApplied: number } | undefined
-  /** State digest at the applied index. */
-  readonly digest: number
-  /** Chain at the commit index, if the node reports it. */
-  readonly commitChain: number | undefined
-  /** Queues by name, if the node reports them. */
-  readonly queues?: Readonly<Record<string, { readonly size: number; readonly bound: number }>>
-  /** The members at the applied index, if the node reports them. */
-  readonly members: readonly ListedMember[] | undefined
-}
+import type { ListedMember, NodeStatus } from './server-interface.ts'
 
 type RaftState = { -readonly [Field in RaftField]: RaftView[Field] } & { life: number }
 type RaftField =

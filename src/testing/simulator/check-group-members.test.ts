@@ -1,8 +1,8 @@
 // A correct history of a group with two members, and one change of it for each promise.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { checkGroupMembers, groupPromises, type MemberGeneration } from './check-group-members.ts'
-import type { OffsetCall } from './check-topics.ts'
+import { checkGroupMembers, groupPromises } from './check-group-members.ts'
+import type { MemberGeneration, OffsetCall } from './check-topics.ts'
 
 function generation(
   member: string,

@@ -1,5 +1,5 @@
 /** Checks what the members of a consumer group were told, and what they committed. */
-import type { OffsetCall } from './check-topics.ts'
+import type { MemberGeneration, OffsetCall } from './check-topics.ts'
 import type { Violation } from './history.ts'
 
 /** The promises of consumer groups, as docs/internals/verification.md has them. */
@@ -8,16 +8,6 @@ export const groupPromises = {
   fenced: 'a member that others have replaced commits nothing',
   forward: 'the members of a consumer group do not set a committed offset back',
 } as const
-
-/** The partitions that a member got. */
-export interface MemberGeneration {
-  readonly group: string
-  readonly generation: number
-  readonly member: string
-  readonly partitions: readonly number[]
-  /** When the member learned of them. */
-  readonly returnedAt: number
-}
 
 /** Each member begins with the committed offset of a partition, and only reads on from there. */
 export function checkGroupMembers(

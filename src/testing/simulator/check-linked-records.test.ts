@@ -1,7 +1,8 @@
 // Two transactions that happened and one that did not, and one change for each promise.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { checkLinkedRecords, type LinkedRecord, linkedPromises } from './check-linked-records.ts'
+import { checkLinkedRecords, linkedPromises } from './check-linked-records.ts'
+import type { LinkedRecord } from './check-topics.ts'
 import type { RevisionRecord } from './kv-model.ts'
 
 const linked: LinkedRecord[] = ['one', 'two', 'not'].map((keyValue) => ({

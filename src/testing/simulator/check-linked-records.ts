@@ -13,13 +13,6 @@ export const linkedPromises = {
   order: 'records of transactions on keys have the order of the revisions',
 } as const
 
-/** One transaction. Its values are unique in a run. */
-export interface LinkedRecord {
-  /** What it puts into its key when its compares hold. */
-  readonly keyValue: string
-  readonly records: readonly { readonly partition: number; readonly value: string }[]
-}
-
 export function checkLinkedRecords(
   log: readonly RevisionRecord[],
   { linked = [], final }: TopicHistory,

@@ -2,8 +2,6 @@
  * Checks what producers, consumers and servers saw of the partitions of a topic. Every value is unique in a history, so each
  * stored record belongs to one batch.
  */
-import type { MemberGeneration } from './check-group-members.ts'
-import type { LinkedRecord } from './check-linked-records.ts'
 import type { Violation } from './history.ts'
 
 /** The promises of topics, as docs/internals/verification.md has them. */
@@ -101,6 +99,23 @@ export interface Deletion {
   readonly calledAt: number
   /** Otherwise it may happen now, later or never. */
   isAnswered: boolean
+}
+
+/** The partitions that a member got. */
+export interface MemberGeneration {
+  readonly group: string
+  readonly generation: number
+  readonly member: string
+  readonly partitions: readonly number[]
+  /** When the member learned of them. */
+  readonly returnedAt: number
+}
+
+/** A transaction on keys and records. Its values are unique in a run. */
+export interface LinkedRecord {
+  /** What it puts into its key when its compares hold. */
+  readonly keyValue: string
+  readonly records: readonly { readonly partition: number; readonly value: string }[]
 }
 
 export interface TopicHistory {

@@ -1,27 +1,14 @@
-import { isQuorateError, present, type SeededRandom } from '../../base/util/index.ts'
-import type { HashReport } from './check-hash.ts'
-import type { LeaseRecord } from './check-lease.ts'
-import type { NumberedRequest } from './check-session.ts'
+import { present, type SeededRandom } from '../../base/util/index.ts'
+import type { CallResult, ClientPaths, Recorder } from './client-paths.ts'
 import type { SimulatedCluster } from './cluster.ts'
 import type { ServerLife } from './cluster-node.ts'
-import type { CallOutcome, RecordedCall, Violation } from './history.ts'
+import type { CallOutcome, RecordedCall } from './history.ts'
 import { isReadOnly } from './kv-model.ts'
 import { LeaseUser } from './lease-user.ts'
 import type { SimulationOptions } from './options.ts'
-import { unlistedCode } from './refusals.ts'
 import { RequestDrawer } from './request-drawer.ts'
-import {
-  type CallTerms,
-  type RequestStamp,
-  type ServerAnswer,
-  ServerRefusal,
-  type ServerRequest,
-} from './server-interface.ts'
+import type { RequestStamp } from './server-interface.ts'
 
-/** How long a client waits for an answer. */
-const callTimeoutMs = 5_000
-/** The deadline that the client sends. It is shorter, so that the client receives the server's own timeout error. */
-const serverTimeoutMs = 4_000
 /** Pause after a call that found no server or no leader. */
 const retryAfterMs = 100
 /** Errors that depend only on the request and the state, so that every server returns the same one. */
@@ -35,111 +22,6 @@ const decidedCodes: ReadonlySet<string> = new Set([
 ])
 /** Sessions use lease ids from here on. All leases of `LeaseUser` have smaller ids. */
 const sessionIdsFrom = 1_000_000
-
-export type CallResult =
-  | { readonly kind: 'answered'; readonly answer: ServerAnswer }
-  | { readonly kind: 'failed'; readonly code: string }
-  | { readonly kind: 'unknown'; readonly code: string }
-
-/** Carries calls from clients to servers. Calls take time, and a server that dies or stays silent leaves the outcome unknown. */
-export class ClientPaths {
-  /** Errors that no client of the API knows. */
-  readonly violations: Violation[] = []
-  readonly #cluster: SimulatedCluster
-  readonly #random: SeededRandom
-
-  constructor(cluster: SimulatedCluster, random: SeededRandom) {
-    this.#cluster = cluster
-    this.#random = random
-  }
-
-  get delayMs(): number {
-    return 0.05 + 0.5 * this.#random.unit()
-  }
-
-  /** `timeoutMs` applies to both sides. By default the server gets a shorter deadline than the client. */
-  call(life: ServerLife, request: ServerRequest, timeoutMs?: number): Promise<CallResult> {
-    const { scheduler } = this.#cluster
-    const cancelled: (() => void)[] = []
-    const terms: CallTerms = {
-      timeoutMs: timeoutMs ?? serverTimeoutMs,
-      onCancel: (callback) => void cancelled.push(callback),
-    }
-    return new Promise((resolve) => {
-      let isSettled = false
-      const settle = (result: CallResult): void => {
-        if (isSettled) return
-        isSettled = true
-        if (result.kind !== 'answered') this.#cluster.mark(`refused: ${result.code}`)
-        life.onOver.delete(onOver)
-        scheduler.cancel(timeout)
-        scheduler.after(this.delayMs, () => resolve(result))
-      }
-      const onOver = (): void => settle({ kind: 'unknown', code: 'connection-lost' })
-      const abandon = (): void => {
-        settle({ kind: 'unknown', code: 'timeout' })
-        if (!life.isOver) {
-          life.node.machine.process.deliver(() => {
-            for (const callback of cancelled) callback()
-          })
-        }
-      }
-      const timeout = scheduler.after(timeoutMs ?? callTimeoutMs, abandon)
-      life.onOver.add(onOver)
-      const send = (): void => {
-        const { server } = life
-        if (life.isOver || server === undefined) {
-          settle({ kind: 'failed', code: 'connect-failed' })
-          return
-        }
-        life.node.machine.process.deliver(() => {
-          server.execute(request, terms).then(
-            (answer) => settle({ kind: 'answered', answer }),
-            (error: unknown) => settle(this.#resultOfError(error)),
-          )
-        })
-      }
-      scheduler.after(this.delayMs, send)
-    })
-  }
-
-  /** Picks a random server that runs; undefined if there is none. */
-  pickServer(): ServerLife | undefined {
-    const { serving } = this.#cluster
-    return serving.length === 0 ? undefined : this.#random.pick(serving)
-  }
-
-  #resultOfError(error: unknown): CallResult {
-    const result = resultOfError(error)
-    if (result.code.startsWith(unlistedCode)) {
-      this.violations.push({ promise: 'clients know every error', facts: result.code })
-    }
-    return result
-  }
-}
-
-function resultOfError(error: unknown): Exclude<CallResult, { kind: 'answered' }> {
-  if (error instanceof ServerRefusal) {
-    return { kind: error.outcome === 'none' ? 'failed' : 'unknown', code: error.code }
-  }
-  if (!isQuorateError(error)) throw error
-  const didNothing = error.deterministic || isQuorateError(error, 'not-leader', 'no-leader', 'overloaded')
-  return { kind: didNothing ? 'failed' : 'unknown', code: error.code }
-}
-
-/** The shared records of all clients of a run. */
-export interface Recorder {
-  readonly calls: RecordedCall[]
-  readonly leases: LeaseRecord[]
-  readonly numbered: NumberedRequest[]
-  /** Leases whose revocation was answered. */
-  readonly revokedLeases: Set<bigint>
-  readonly hashes: HashReport[]
-  /** Violations that a client found itself. */
-  readonly violations: Violation[]
-  /** All revisions up to this one were recorded with their events. The load never compacts a later one. */
-  readonly recordedRevision: () => number
-}
 
 /** One client. It makes one call after the other, with pauses, until it is stopped. */
 export class SimulatedClient {

@@ -8,8 +8,27 @@ import {
   QuorateError,
   type SeededRandom,
 } from '../../base/util/index.ts'
-import type { DiskOperation } from './disk.ts'
 import type { FileNode } from './disk-nodes.ts'
+
+export const diskOperations = [
+  'open',
+  'list',
+  'exists',
+  'makeDirectory',
+  'rename',
+  'remove',
+  'removeTree',
+  'syncDirectory',
+  'freeBytes',
+  'size',
+  'read',
+  'write',
+  'sync',
+  'truncate',
+  'preallocate',
+  'close',
+] as const
+export type DiskOperation = (typeof diskOperations)[number]
 
 /** A process as the disk sees it. Its operations resolve only while it is alive. */
 export interface DiskProcess {

@@ -48,30 +48,18 @@
 
 import type { Disk, DiskFile, OpenOptions } from '../../base/io/index.ts'
 import { assert, isQuorateError, QuorateError, type SeededRandom } from '../../base/util/index.ts'
-import { type DiskAction, type DiskFileHost, type DiskProcess, openDiskFile } from './disk-file.ts'
+import {
+  type DiskAction,
+  type DiskFileHost,
+  type DiskOperation,
+  type DiskProcess,
+  openDiskFile,
+} from './disk-file.ts'
 import type { FileNode, Survival } from './disk-nodes.ts'
 import { DiskTree } from './disk-tree.ts'
 import type { Scheduler } from './scheduler.ts'
 
-export const diskOperations = [
-  'open',
-  'list',
-  'exists',
-  'makeDirectory',
-  'rename',
-  'remove',
-  'removeTree',
-  'syncDirectory',
-  'freeBytes',
-  'size',
-  'read',
-  'write',
-  'sync',
-  'truncate',
-  'preallocate',
-  'close',
-] as const
-export type DiskOperation = (typeof diskOperations)[number]
+export { type DiskOperation, diskOperations } from './disk-file.ts'
 
 /** Operations that write to the medium. */
 export const durableOperations: ReadonlySet<DiskOperation> = new Set([

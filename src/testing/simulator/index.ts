@@ -46,8 +46,7 @@
  * prevents it.
  */
 
-export { ClusterChecker, type NodeStatus } from './check-cluster.ts'
-export type { MemberGeneration } from './check-group-members.ts'
+export { ClusterChecker } from './check-cluster.ts'
 export { checkKv, checkLog, type KvHistory } from './check-kv.ts'
 export { checkKvBySearch, type KvSearchOptions } from './check-kv-search.ts'
 export { checkLeases, type LeasePeace, type LeaseRecord, recordLease } from './check-lease.ts'
@@ -63,12 +62,13 @@ export {
   searchLinearization,
   type TimedCall,
 } from './check-linearizable.ts'
-export type { LinkedRecord } from './check-linked-records.ts'
 export { checkSessions, type NumberedRequest, type SessionHistory } from './check-session.ts'
 export type {
   BatchOutcome,
   Committer,
   Deletion,
+  LinkedRecord,
+  MemberGeneration,
   OffsetCall,
   Poll,
   SeenRecord,
@@ -124,7 +124,8 @@ export {
 } from './kv-model.ts'
 export { type MachineWorld, SimulatedMachine } from './machine.ts'
 export { type Mark, marks, marksNotReached } from './marks.ts'
-export { type NetworkFaults, SimulatedNetwork } from './network.ts'
+export { SimulatedNetwork } from './network.ts'
+export type { NetworkFaults } from './network-connection.ts'
 export { drawOptions, type FaultKind, faultKinds, type SimulationOptions } from './options.ts'
 export { SimulatedProcess } from './process.ts'
 export { startQuorate } from './quorate-server.ts'
@@ -150,6 +151,7 @@ export {
   type LeaseAnswer,
   type ListedMember,
   type MembersRequest,
+  type NodeStatus,
   type RequestStamp,
   type ServerAnswer,
   type ServerKeepAliveStream,

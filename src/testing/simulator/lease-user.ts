@@ -1,6 +1,6 @@
 import type { SeededRandom } from '../../base/util/index.ts'
 import { type LeaseRecord, recordLease } from './check-lease.ts'
-import type { CallResult, ClientPaths, Recorder } from './client.ts'
+import type { CallResult, ClientPaths, Recorder } from './client-paths.ts'
 import type { SimulatedCluster } from './cluster.ts'
 import type { ServerLife } from './cluster-node.ts'
 import type { LeaseAnswer, ServerKeepAliveStream } from './server-interface.ts'

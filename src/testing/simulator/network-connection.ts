@@ -1,8 +1,16 @@
 import type { Connection, ConnectionHandlers } from '../../base/io/index.ts'
 import { assert, concatBytes, crc32c, present, type SeededRandom } from '../../base/util/index.ts'
-import type { NetworkFaults } from './network.ts'
 import type { SimulatedProcess } from './process.ts'
 import type { Scheduler } from './scheduler.ts'
+
+export interface NetworkFaults {
+  /** Probability that a write resets its connection. */
+  readonly cutChance: number
+  /** Probability that bytes arrive with a flipped bit. */
+  readonly corruptChance: number
+  /** Probability that bytes arrive in two pieces. */
+  readonly splitChance: number
+}
 
 /** One direction between two hosts. */
 export interface Link {

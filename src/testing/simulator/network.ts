@@ -17,18 +17,9 @@
 
 import type { Address, Connection, Listener, Network } from '../../base/io/index.ts'
 import { assert, QuorateError, type SeededRandom } from '../../base/util/index.ts'
-import { type Endpoint, type Link, openConnection } from './network-connection.ts'
+import { type Endpoint, type Link, type NetworkFaults, openConnection } from './network-connection.ts'
 import type { SimulatedProcess } from './process.ts'
 import type { Scheduler } from './scheduler.ts'
-
-export interface NetworkFaults {
-  /** Probability that a write resets its connection. */
-  readonly cutChance: number
-  /** Probability that bytes arrive with a flipped bit. */
-  readonly corruptChance: number
-  /** Probability that bytes arrive in two pieces. */
-  readonly splitChance: number
-}
 
 /** Interval between attempts to connect over a blocked link. */
 const connectRetryMs = 200

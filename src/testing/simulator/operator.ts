@@ -1,5 +1,5 @@
 import type { SeededRandom } from '../../base/util/index.ts'
-import type { CallResult, ClientPaths } from './client.ts'
+import type { CallResult, ClientPaths } from './client-paths.ts'
 import type { SimulatedCluster } from './cluster.ts'
 import { type ClusterNode, peerPort } from './cluster-node.ts'
 import type { Violation } from './history.ts'

@@ -1,7 +1,6 @@
 /** The interface between the simulation and a server under test. The real node and the fakes of the tests implement it. */
 import type { Logger } from '../../base/io/index.ts'
 import type { RaftView } from '../../replication/raft/index.ts'
-import type { NodeStatus } from './check-cluster.ts'
 import type { WatchMessage, WatchRequest } from './check-watch.ts'
 import type { ModelRequest, ModelResult } from './kv-model.ts'
 import type { MachineWorld } from './machine.ts'
@@ -250,4 +249,23 @@ export function watchAlone(
   stream.create(1, { ...request, progressNotify: false })
   stream.requestProgress()
   return { cancel: () => stream.close() }
+}
+
+export interface NodeStatus {
+  readonly isLeader: boolean
+  readonly term: number
+  readonly commitIndex: number
+  readonly appliedIndex: number
+  /** Last index of the log in memory, if the node reports it. */
+  readonly lastIndex?: number
+  /** The log begins after index `logBegin`. The state store holds the state durably up to `durablyApplied`. */
+  readonly marks?: { readonly logBegin: number; readonly durablyApplied: number } | undefined
+  /** State digest at the applied index. */
+  readonly digest: number
+  /** Chain at the commit index, if the node reports it. */
+  readonly commitChain: number | undefined
+  /** Queues by name, if the node reports them. */
+  readonly queues?: Readonly<Record<string, { readonly size: number; readonly bound: number }>>
+  /** The members at the applied index, if the node reports them. */
+  readonly members: readonly ListedMember[] | undefined
 }

@@ -11,7 +11,7 @@ import {
   writeLeaveGroupRequest,
   writeSyncGroupRequest,
 } from '../../kafka/codec/index.ts'
-import type { MemberGeneration } from './check-group-members.ts'
+import type { MemberGeneration } from './check-topics.ts'
 import type { KafkaCall } from './kafka-connection.ts'
 import type { ClientTime } from './scheduler.ts'
 import { coordinatorOf, type TopicClient } from './topic-client.ts'

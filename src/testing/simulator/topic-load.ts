@@ -1,7 +1,6 @@
 import { present, type SeededRandom } from '../../base/util/index.ts'
 import { splitBatches } from '../../kafka/codec/index.ts'
-import type { MemberGeneration } from './check-group-members.ts'
-import type { LinkedRecord } from './check-linked-records.ts'
+import type { LinkedRecord, MemberGeneration } from './check-topics.ts'
 import {
   type Deletion,
   type OffsetCall,

@@ -1,6 +1,6 @@
 import type { SeededRandom } from '../../base/util/index.ts'
 import type { RecordedWatch, WatchMessage } from './check-watch.ts'
-import type { ClientPaths } from './client.ts'
+import type { ClientPaths } from './client-paths.ts'
 import type { SimulatedCluster } from './cluster.ts'
 import type { ServerLife } from './cluster-node.ts'
 import type { Violation } from './history.ts'

@@ -1,6 +1,6 @@
 // Requests of directed tests to a simulated cluster, and helpers for their answers.
 import assert from 'node:assert/strict'
-import type { CallResult } from '../../../src/testing/simulator/client.ts'
+import type { CallResult } from '../../../src/testing/simulator/client-paths.ts'
 import type { ModelPair, ModelRequest } from '../../../src/testing/simulator/kv-model.ts'
 import type { ServerRequest } from '../../../src/testing/simulator/server-interface.ts'
 import type { Story } from './story.ts'

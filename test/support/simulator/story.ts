@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { MaybePlace } from '../../../src/base/io/index.ts'
 import { present, SeededRandom } from '../../../src/base/util/index.ts'
-import { type CallResult, ClientPaths } from '../../../src/testing/simulator/client.ts'
+import { type CallResult, ClientPaths } from '../../../src/testing/simulator/client-paths.ts'
 import { SimulatedCluster } from '../../../src/testing/simulator/cluster.ts'
 import type { ClusterNode } from '../../../src/testing/simulator/cluster-node.ts'
 import type { ModelRequest } from '../../../src/testing/simulator/kv-model.ts'
