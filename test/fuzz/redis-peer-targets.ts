@@ -16,8 +16,8 @@ import * as routing from '../../src/redis-leaderless/routing/forwarded-batch.ts'
 import * as stored from '../../src/redis-leaderless/store/crdt-machine.ts'
 import { partVersion } from '../../src/redis-leaderless/store/log-entry.ts'
 import { Writer } from '../../src/redis-leaderless/store/writer.ts'
-import { decodeCoreMembers, encodeCoreMembers } from '../../src/server/main/core-members.ts'
-import { decodeDataMembers, encodeDataMembers } from '../../src/server/main/data-members.ts'
+import { decodeCoreMembers, encodeCoreMembers } from '../../src/cluster/nodes/core-members.ts'
+import { decodeDataMembers, encodeDataMembers } from '../../src/cluster/nodes/data-members.ts'
 import type { FuzzTarget } from './target.ts'
 
 const refusals = ['frame-malformed', 'format-unsupported'] as const

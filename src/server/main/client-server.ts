@@ -17,7 +17,7 @@ import { loggedEntry, type QuorateNode } from '../../replication/groups/index.ts
 import type { StoreBackend } from '../../replication/tables/index.ts'
 import { createPageHandler, type LeaseSource, LockFinder, type TopicSource } from '../console/index.ts'
 import { type ClientAddress, parseClientUrl, placeOf, wantsFreePort } from './advertised-urls.ts'
-import type { ClusterMembers } from './cluster-members.ts'
+import type { ClusterMembers } from '../../cluster/nodes/node-table.ts'
 import type { ServerConfig } from './config.ts'
 import type { ServerEnvironment } from './environment.ts'
 import { MemberReports } from './member-reports.ts'

@@ -7,14 +7,14 @@ import {
   utf8Decode,
   utf8Encode,
 } from '../../base/util/index.ts'
-import { accessName, rolePrefix, userPrefix } from '../../cluster/auth/index.ts'
-import type { CatalogChange } from '../../cluster/catalog/index.ts'
-import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
+import { accessName, rolePrefix, userPrefix } from '../auth/index.ts'
+import type { CatalogChange } from '../catalog/index.ts'
+import { type NodeRpc, rpcKinds } from '../rpc/index.ts'
 import type { Applied, ConsistentCore } from '../../etcd/mvcc/index.ts'
 import { catalogOf } from '../../etcd/server/index.ts'
 import { placementName } from '../../redis-leaderless/rebalance/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
-import type { ClusterMembers } from './cluster-members.ts'
+import type { ClusterMembers } from './node-table.ts'
 import { coreMembersName, encodeCoreMembers, isBefore, placeOfCoreMembers } from './core-members.ts'
 import {
   arrayOf,

@@ -1,5 +1,5 @@
 import { type NodeId, QuorateError } from '../../base/util/index.ts'
-import type { Catalog, CatalogEntry } from '../../cluster/catalog/index.ts'
+import type { Catalog, CatalogEntry } from '../catalog/index.ts'
 import type { Applied } from '../../etcd/mvcc/index.ts'
 import type { JoinRequest, MemberIds, OutsideMember, QuorateNode } from '../../replication/groups/index.ts'
 import { type CoreMembers, coreMembersName, decodeCoreMembers } from './core-members.ts'

@@ -1,12 +1,12 @@
 import { formatId, type NodeId, QuorateError } from '../../base/util/index.ts'
-import { GossipMember } from '../../cluster/liveness/index.ts'
-import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
+import { GossipMember } from '../liveness/index.ts'
+import { type NodeRpc, rpcKinds } from '../rpc/index.ts'
 import type { MembersView } from '../../etcd/server/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
-import type { ServerConfig } from './config.ts'
+import type { ServerConfig } from '../../server/main/config.ts'
 import type { DataMember } from './data-members.ts'
-import type { ServerEnvironment } from './environment.ts'
-import { quorateVersion } from './version.ts'
+import type { ServerEnvironment } from '../../server/main/environment.ts'
+import { quorateVersion } from '../../server/main/version.ts'
 
 /** Members that are known at the same time, with those that ended. */
 const membersMax = 1_000

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { silentLogger } from '../../base/io/index.ts'
 import { type NodeId, QuorateError, SeededRandom } from '../../base/util/index.ts'
-import { NodeRpc } from '../../cluster/rpc/index.ts'
+import { NodeRpc } from '../rpc/index.ts'
 import type { Group, Member } from '../../replication/groups/index.ts'
 import { Scheduler, SimulatedMachine, SimulatedNetwork } from '../../testing/simulator/index.ts'
-import { createGossipMember, membersViewOf } from './gossip.ts'
+import { createGossipMember, membersViewOf } from './cluster.ts'
 
 test('members of group 0 see each other, where they run, and who does not answer', async () => {
   const scheduler = new Scheduler()
