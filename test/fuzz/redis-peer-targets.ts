@@ -1,6 +1,8 @@
 // What members send each other about Redis data, and what they store of it.
 
 import { ByteReader, ByteWriter, concatBytes } from '../../src/base/util/index.ts'
+import { decodeCoreMembers, encodeCoreMembers } from '../../src/cluster/nodes/core-members.ts'
+import { decodeDataMembers, encodeDataMembers } from '../../src/cluster/nodes/data-members.ts'
 import { HybridClock } from '../../src/redis/clocks/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { execute, Keyspace } from '../../src/redis/commands/index.ts'
@@ -16,8 +18,6 @@ import * as routing from '../../src/redis-leaderless/routing/forwarded-batch.ts'
 import * as stored from '../../src/redis-leaderless/store/crdt-machine.ts'
 import { partVersion } from '../../src/redis-leaderless/store/log-entry.ts'
 import { Writer } from '../../src/redis-leaderless/store/writer.ts'
-import { decodeCoreMembers, encodeCoreMembers } from '../../src/cluster/nodes/core-members.ts'
-import { decodeDataMembers, encodeDataMembers } from '../../src/cluster/nodes/data-members.ts'
 import type { FuzzTarget } from './target.ts'
 
 const refusals = ['frame-malformed', 'format-unsupported'] as const

@@ -1,13 +1,15 @@
 /**
- * gossip-member: one member of a large cluster at work. The rules of `gossip` say what to send and when; this module has the
- * clock, the messages and the stored generation for them.
+ * liveness: failure detection for routing and placement. Raft has its own, by election timeouts.
  *
- * Invariants
- * 1. A message is sent once. When it is lost, or the member does not answer in time, the rules see a lost message.
- * 2. The generation is durable before the first message leaves, so no later start of this member has a smaller one.
- * 3. A cluster of one has nobody to tell: it stores nothing, sends nothing and has no timer.
+ * `Liveness` is the one interface. Its evidence is the peer connections, direct probes, and gossip. `GossipMember` drives the
+ * pure rules of `swim` with a clock, RPCs and a stored generation.
  *
- * Files in reading order: `gossip-member`, `replies`, `generation-file`.
+ * Invariants of gossip
+ * 1. A message is sent once. The rules see a missing or late response as a lost message.
+ * 2. The generation is durable before the first message leaves, so no later start of this node has a smaller one.
+ * 3. A cluster of one stores nothing, sends nothing and has no timer.
+ *
+ * Files in reading order: `liveness`, `gossip-member`, `replies`, `generation-file`.
  */
 export {
   GossipMember,
@@ -15,3 +17,4 @@ export {
   type GossipReport,
   type KnownMember,
 } from './gossip-member.ts'
+export { Liveness } from './liveness.ts'

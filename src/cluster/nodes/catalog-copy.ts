@@ -7,111 +7,103 @@ import {
   utf8Decode,
   utf8Encode,
 } from '../../base/util/index.ts'
-import { accessName, rolePrefix, userPrefix } from '../auth/index.ts'
-import type { CatalogChange } from '../catalog/index.ts'
-import { type NodeRpc, rpcKinds } from '../rpc/index.ts'
-import type { Applied, ConsistentCore } from '../../etcd/mvcc/index.ts'
-import { catalogOf } from '../../etcd/server/index.ts'
-import { placementName } from '../../redis-leaderless/rebalance/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
-import type { ClusterMembers } from './node-table.ts'
-import { coreMembersName, encodeCoreMembers, isBefore, placeOfCoreMembers } from './core-members.ts'
-import {
-  arrayOf,
-  type DataMember,
-  dataMembersName,
-  decodeDataMembers,
-  idsOf,
-  objectOf,
-  textsOf,
-} from './data-members.ts'
+import { accessName, rolePrefix, userPrefix } from '../auth/index.ts'
+import type { Catalog, CatalogChange } from '../catalog/index.ts'
+import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
+import { coreMembersName, encodeCoreMembers, isBefore, positionOfCoreMembers } from './core-members.ts'
+import { type DataMember, dataMembersName, decodeDataMembers } from './data-members.ts'
+import { arrayOf, idsOf, objectOf, stringsOf } from './json.ts'
+import type { NodeTable } from './node-table.ts'
 
 /**
- * Data members have no copy of group 0. They ask its members for the few entries of the catalog that they need: who belongs to
- * the cluster, who keeps which data, and who may log in. They keep them in a catalog of their own, so that they can start
- * while nobody else runs.
+ * A data member polls the core for the catalog entries that it needs: nodes, users, and the placement of its data. It stores them
+ * in a catalog of its own, so that it can start while the core is down.
  *
  * Format: docs/internals/formats/cluster-copy.md.
  */
 
-const questionHead = Uint8Array.of(1, rpcKinds.clusterCopy)
 const pollMs = 1_000
-const answerMsMax = 2_000
-/** How long a start waits for news of the cluster, if this member has been there before. */
-const newsMsMax = 3_000
+const pollTimeoutMs = 2_000
+/** A start with an older copy waits this long for a new one. */
+const refreshMsMax = 3_000
 /** After this time without a copy, all known members of group 0 may have been replaced. */
 const lostMs = 5_000
 const firstCopyMsMax = 30_000
-/** One command can change so many entries. */
+/** Limit of one catalog command. */
 const changesMax = 1_000
 const changeTimeoutMs = 5_000
 
-type Node = Pick<
-  QuorateNode<Applied>,
-  'group' | 'memberIds' | 'outside' | 'reportedPeers' | 'seekMembers' | 'fail'
->
-
-interface CopyOptions {
-  readonly node: Node
-  readonly core: Pick<ConsistentCore, 'catalog' | 'appliedIndex' | 'appliedTerm'>
-}
-
-interface AnswerOptions extends CopyOptions {
-  readonly members: ClusterMembers
+export interface CopyOptions {
+  readonly node: Pick<
+    QuorateNode<unknown>,
+    'group' | 'memberIds' | 'outside' | 'reportedPeers' | 'seekMembers' | 'fail'
+  >
+  readonly catalog: Catalog
+  /** The state machine of group 0. */
+  readonly applied: { readonly appliedTerm: number; readonly appliedIndex: number }
+  /** Names of entries that data members need beside nodes and users. Their values must be JSON. */
+  readonly copiedEntries: readonly string[]
   readonly rpc: NodeRpc
   readonly logger: Logger
-  /** A random number of this process. */
+}
+
+interface SourceOptions extends CopyOptions {
+  readonly nodes: NodeTable
+  /** Differs in each run of the process. */
   readonly run: number
 }
 
-/** On a member of group 0: answers data members. */
-export function answerCopies(options: AnswerOptions): void {
-  const { node, core, rpc, run } = options
+interface FollowerOptions extends CopyOptions {
+  readonly time: Time
+  readonly self: DataMember
+}
+
+/** On a core node: responds to the polls of data members. */
+export function serveCatalogCopies(options: SourceOptions): void {
+  const { node, catalog, applied, rpc, run } = options
   let [count, list] = [0, node.memberIds]
-  core.catalog.onChange((names) => {
-    if (names === undefined || [...names].some(isCopied)) count++
+  catalog.onChange((names) => {
+    if (names === undefined || [...names].some((name) => isCopied(name, options))) count++
   })
-  rpc.handle(rpcKinds.clusterCopy, async (question) => {
-    const { known, ...asking } = objectOf(question.subarray(questionHead.length))
-    updateMember(options, asking)
+  rpc.handle(rpcKinds.clusterCopy, (request) => {
+    const { known, ...caller } = objectOf(request.subarray(rpcHeaderBytes))
+    updateMember(options, caller)
     if (list !== node.memberIds) count++
     list = node.memberIds
     const tag = `${run}-${count}`
     if (known === tag) return utf8Encode(JSON.stringify({ tag }))
-    const reachable = node.group.members().map(({ id, peerUrls }) => ({ id, peerUrls }))
-    const place = { term: core.appliedTerm, index: core.appliedIndex }
-    const own = [coreMembersName, utf8Decode(encodeCoreMembers({ ...list, members: reachable }, place))]
-    const copied = core.catalog.entries('').filter(({ name }) => isCopied(name))
-    const entries = [own, ...copied.map(({ name, value }) => [name, utf8Decode(value)])]
+    const position = { term: applied.appliedTerm, index: applied.appliedIndex }
+    const core = {
+      name: coreMembersName,
+      value: encodeCoreMembers({ ...list, members: node.group.members() }, position),
+    }
+    const copied = catalog.entries('').filter(({ name }) => isCopied(name, options))
+    const entries = [core, ...copied].map(({ name, value }) => [name, utf8Decode(value)])
     return utf8Encode(JSON.stringify({ tag, entries }))
   })
 }
 
-/** All of them are JSON. */
-function isCopied(name: string): boolean {
+function isCopied(name: string, { copiedEntries }: CopyOptions): boolean {
   return (
-    [accessName, dataMembersName, placementName].includes(name) ||
+    [accessName, dataMembersName, ...copiedEntries].includes(name) ||
     [userPrefix, rolePrefix].some((prefix) => name.startsWith(prefix))
   )
 }
 
-/** A data member can start with another name or address. */
-function updateMember(
-  { members, logger }: Pick<AnswerOptions, 'members' | 'logger'>,
-  asking: Readonly<Record<string, unknown>>,
-): void {
-  const [id] = idsOf([asking.id])
-  const known = members.dataMembers.find((member) => member.id === id)
-  const [name, peerUrls] = [String(asking.name), textsOf(asking.peerUrls)]
+/** A data member can restart with another name or address. */
+function updateMember({ nodes, logger }: SourceOptions, caller: Readonly<Record<string, unknown>>): void {
+  const known = nodes.dataMember(idsOf([caller.id])[0])
+  const [name, peerUrls] = [String(caller.name), stringsOf(caller.peerUrls)]
   if (known === undefined || (known.name === name && known.peerUrls.join() === peerUrls.join())) return
-  members.takeIn({ id: known.id, name, peerUrls, isChecked: false }).catch((error: unknown) => {
+  nodes.admit({ id: known.id, name, peerUrls, isChecked: false }).catch((error: unknown) => {
     if (!isQuorateError(error)) throw error
     logger.log('warn', 'data-member-not-updated', { member: known.id, cause: error.message })
   })
 }
 
 /** On a data member: keeps the copy up to date. */
-export class ClusterFollower {
+export class CatalogFollower {
   readonly #options: FollowerOptions
   readonly #isCopied = Promise.withResolvers<void>()
   #tag = ''
@@ -128,13 +120,13 @@ export class ClusterFollower {
   }
 
   /**
-   * Resolves when this member knows what the cluster knows now, or after some seconds if it has an older copy.
+   * Resolves when the copy is up to date, or after some seconds if there is an older one.
    * Errors: `no-leader`, `stopped`.
    */
   async ready(): Promise<void> {
-    const { time, core } = this.#options
-    const hasCopy = core.catalog.get(coreMembersName) !== undefined
-    const timer = time.startTimer(hasCopy ? newsMsMax : firstCopyMsMax, () => {
+    const { time, catalog } = this.#options
+    const hasCopy = catalog.get(coreMembersName) !== undefined
+    const timer = time.startTimer(hasCopy ? refreshMsMax : firstCopyMsMax, () => {
       if (hasCopy) this.#isCopied.resolve()
       else
         this.#isCopied.reject(
@@ -153,11 +145,11 @@ export class ClusterFollower {
     const { node, time, logger } = this.#options
     for (let turn = 0; !this.#isStopped; ) {
       const core = node.outside.members.filter(({ isInCore }) => isInCore).map(({ id }) => id)
-      // Data members among the reported peers refuse the question.
+      // Data members among the reported peers refuse the request.
       const sources = this.#isLost ? [...core, ...node.reportedPeers] : core
-      const asked = sources[turn % sources.length]
+      const source = sources[turn % sources.length]
       try {
-        if (asked !== undefined && (await this.#copyFrom(asked))) {
+        if (source !== undefined && (await this.#copyFrom(source))) {
           this.#copiedMs = time.monotonicMs()
           this.#isCopied.resolve()
         } else turn++
@@ -178,7 +170,7 @@ export class ClusterFollower {
     return this.#options.time.monotonicMs() - this.#copiedMs >= lostMs
   }
 
-  /** Runs beside `#run`, so that an address without an answer does not delay the questions to known members. */
+  /** Runs beside `#run`, so that a dead address does not delay the polls of known nodes. */
   async #seekWhileLost(): Promise<void> {
     const { node, time } = this.#options
     while (!this.#isStopped) {
@@ -187,19 +179,17 @@ export class ClusterFollower {
     }
   }
 
-  /** Returns false if that member knows less than this one. */
-  async #copyFrom(member: bigint): Promise<boolean> {
-    const { node, core, self } = this.#options
+  /** Returns false if the source is behind this node. */
+  async #copyFrom(source: bigint): Promise<boolean> {
+    const { node, catalog, rpc, self } = this.#options
     const { id, name, peerUrls } = self
-    const question = utf8Encode(JSON.stringify({ known: this.#tag, id: formatId(id), name, peerUrls }))
-    const bytes = new Uint8Array(questionHead.length + question.length)
-    bytes.set(questionHead)
-    bytes.set(question, questionHead.length)
-    const answer = objectOf(await node.group.askReplica(member, bytes, { timeoutMs: answerMsMax }))
-    if (answer.tag === this.#tag) return true
+    const body = utf8Encode(JSON.stringify({ known: this.#tag, id: formatId(id), name, peerUrls }))
+    const request = requestOf(rpcKinds.clusterCopy, body)
+    const response = objectOf(await rpc.call(source, request, { timeoutMs: pollTimeoutMs }))
+    if (response.tag === this.#tag) return true
     const entries = new Map(
-      arrayOf(answer.entries).map((entry) => {
-        const [entryName, text] = textsOf(entry)
+      arrayOf(response.entries).map((entry) => {
+        const [entryName, text] = stringsOf(entry)
         return [entryName ?? '', utf8Encode(text ?? '')]
       }),
     )
@@ -209,52 +199,46 @@ export class ClusterFollower {
       node.fail(new QuorateError('member-not-found', text))
       return false
     }
-    const place = placeOfCoreMembers(entries.get(coreMembersName))
-    const own = core.catalog.get(coreMembersName)
-    if (isBefore(place, placeOfCoreMembers(own?.value))) return false
+    const position = positionOfCoreMembers(entries.get(coreMembersName))
+    const own = catalog.get(coreMembersName)
+    if (isBefore(position, positionOfCoreMembers(own?.value))) return false
     if (members.every((other) => other.id !== id)) {
-      // Each copy that was kept names this member. Before the first one, the other member may only be behind.
+      // Every stored copy lists this node. Before the first one, the source may merely be behind.
       if (own !== undefined) node.fail(forgottenError())
       return false
     }
-    await this.#keep(entries)
-    this.#tag = String(answer.tag)
+    await this.#store(entries)
+    this.#tag = String(response.tag)
     return true
   }
 
-  async #keep(entries: ReadonlyMap<string, Uint8Array>): Promise<void> {
-    const { node, core } = this.#options
-    const gone = core.catalog.entries('').filter(({ name }) => isCopied(name) && !entries.has(name))
+  async #store(entries: ReadonlyMap<string, Uint8Array>): Promise<void> {
+    const { catalog } = this.#options
+    const gone = catalog.entries('').filter(({ name }) => isCopied(name, this.#options) && !entries.has(name))
     const changed = [...entries].filter(([name, value]) => {
-      const before = core.catalog.get(name)?.value
+      const before = catalog.get(name)?.value
       return before === undefined || compareBytes(before, value) !== 0
     })
     const changes: CatalogChange[] = [
       ...gone.map(({ name }) => ({ name, value: undefined, expected: undefined })),
       ...changed.map(([name, value]) => ({ name, value, expected: undefined })),
     ]
-    // The place goes last: after a crash before it, this copy counts as incomplete.
+    // The log position goes last: after a crash before it, this copy counts as incomplete.
     changes.sort(
       (one, other) => Number(one.name === coreMembersName) - Number(other.name === coreMembersName),
     )
     for (let i = 0; i < changes.length; i += changesMax) {
-      await catalogOf(node.group, core, this.#options.time).commit(changes.slice(i, i + changesMax), {
+      await catalog.commit(changes.slice(i, i + changesMax), {
         timeoutMs: changeTimeoutMs,
       })
     }
   }
 }
 
-/** The survivor of a forced cluster had not heard that this member joined. Nobody would take the writes of its clients. */
+/** The survivor of a forced new cluster never saw this node join, so no node would replicate its clients' writes. */
 function forgottenError(): QuorateError {
   const text =
     'the cluster does not know this member any more: --force-new-cluster was used on a member that had not heard of it. ' +
     'Add it again with an empty data directory.'
   return new QuorateError('member-not-found', text)
-}
-
-interface FollowerOptions extends CopyOptions {
-  readonly time: Time
-  readonly logger: Logger
-  readonly self: DataMember
 }

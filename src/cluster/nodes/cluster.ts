@@ -1,87 +1,114 @@
-import { formatId, type NodeId, QuorateError } from '../../base/util/index.ts'
-import { GossipMember } from '../liveness/index.ts'
-import { type NodeRpc, rpcKinds } from '../rpc/index.ts'
-import type { MembersView } from '../../etcd/server/index.ts'
-import type { Group } from '../../replication/groups/index.ts'
-import type { ServerConfig } from '../../server/main/config.ts'
-import type { DataMember } from './data-members.ts'
-import type { ServerEnvironment } from '../../server/main/environment.ts'
-import { quorateVersion } from '../../server/main/version.ts'
+import {
+  type Disk,
+  type Entropy,
+  type Logger,
+  randomU32,
+  type Time,
+  withoutRepeats,
+} from '../../base/io/index.ts'
+import { formatId, QuorateError } from '../../base/util/index.ts'
+import { normalizeUrl, type QuorateNode } from '../../replication/groups/index.ts'
+import type { Catalog } from '../catalog/index.ts'
+import { GossipMember, Liveness } from '../liveness/index.ts'
+import { NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
+import type { SplitRule } from '../swim/index.ts'
+import { CatalogFollower, type CopyOptions, serveCatalogCopies } from './catalog-copy.ts'
+import { idsOf } from './json.ts'
+import { NodeTable } from './node-table.ts'
 
-/** Members that are known at the same time, with those that ended. */
-const membersMax = 1_000
-const questionHead = Uint8Array.of(1, rpcKinds.gossip)
+/** Gossip also remembers the nodes that have left or failed. */
+const gossipMembersMax = 1_000
 
-interface GossipParts {
-  readonly group: Group<unknown>
+export interface ClusterOptions extends Pick<CopyOptions, 'applied' | 'copiedEntries'> {
+  readonly disk: Disk
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly logger: Logger
+  readonly node: QuorateNode<unknown>
+  readonly catalog: Catalog
+  readonly dataDirectory: string
+  readonly name: string
+  readonly peerUrls: readonly string[]
+  /** Empty: none. */
+  readonly zone: string
+  /** The release of this build. */
+  readonly version: string
+  /** Which side of a network partition is not `Liveness.isCutOff`. */
+  readonly splitRule: SplitRule
+  readonly isDataMember: boolean
+}
+
+/** The cluster, as one node sees and reaches it. */
+export interface Cluster {
   readonly rpc: NodeRpc
-  /** Who disappears from this list was removed. */
-  readonly members: { readonly listed: readonly NodeId[] }
+  readonly nodes: NodeTable
+  readonly liveness: Liveness
+  /** The caller starts it when the node serves its clients. */
+  readonly gossip: GossipMember
+  /**
+   * A core node begins to serve copies of the catalog. A data member waits for its copy, and must serve no client before: it may
+   * have been removed. Call it once. Errors: `no-leader`, `stopped`.
+   */
+  ready(): Promise<void>
+  stop(): Promise<void>
+}
+
+export function openCluster(options: ClusterOptions): Cluster {
+  const { node, time, logger, entropy, name, peerUrls, isDataMember } = options
+  const rpc = new NodeRpc(node.group)
+  const gossip = gossipOver(rpc, options, () => nodes.listed)
+  const nodes: NodeTable = new NodeTable({ ...options, gossip })
+  const liveness = new Liveness({ time, rpc, node, nodes, gossip })
+  let follower: CatalogFollower | undefined
+  return {
+    rpc,
+    nodes,
+    liveness,
+    gossip,
+    async ready() {
+      if (isDataMember) {
+        const self = { id: node.group.nodeId, name, peerUrls: peerUrls.map(normalizeUrl) }
+        follower = new CatalogFollower({ ...options, rpc, self })
+        return follower.ready()
+      }
+      // A data member with the address of another one would cause the same warning every second.
+      const quiet = withoutRepeats(logger, time)
+      serveCatalogCopies({ ...options, rpc, nodes, logger: quiet, run: randomU32(entropy) })
+    },
+    async stop() {
+      follower?.stop()
+      liveness.stop()
+      await gossip.stop()
+      nodes.stop()
+    },
+  }
 }
 
 /**
- * All members watch each other by gossip. Their messages are questions of group 0, so they are as safe as the
- * connections between members, and the address of a member is its id. docs/internals/formats/gossip-message.md has the bytes.
+ * Gossip messages travel as RPCs, so they are as secure as the peer connections, and the address of a node is its id.
+ * Format: docs/internals/formats/gossip-message.md.
  */
-export function createGossipMember(
-  { dataDirectory, zone, redisSplitRule }: Pick<ServerConfig, 'dataDirectory' | 'zone' | 'redisSplitRule'>,
-  environment: Pick<ServerEnvironment, 'disk' | 'time' | 'entropy' | 'logger'>,
-  { group, rpc, members }: GossipParts,
-): GossipMember {
-  const listed = (): readonly NodeId[] => members.listed
-  const member = new GossipMember({
-    ...environment,
-    dataDirectory,
-    cluster: group.clusterId,
-    id: group.nodeId,
-    address: formatId(group.nodeId),
-    // Only one side names a coordinator, also if all serve clients.
-    splitRule: redisSplitRule === 'keep-all' ? 'keep-majority' : redisSplitRule,
-    membersMax,
+function gossipOver(rpc: NodeRpc, options: ClusterOptions, listed: () => readonly bigint[]): GossipMember {
+  const { node, splitRule, version, zone } = options
+  const gossip = new GossipMember({
+    ...options,
+    cluster: node.group.clusterId,
+    id: node.group.nodeId,
+    address: formatId(node.group.nodeId),
+    // Only one side names a coordinator, even if all sides serve clients.
+    splitRule: splitRule === 'keep-all' ? 'keep-majority' : splitRule,
+    membersMax: gossipMembersMax,
     seeds: () => listed().map(formatId),
     listed,
     ask: async (address, message, timeoutMs) => {
-      const question = new Uint8Array(questionHead.length + message.length)
-      question.set(questionHead)
-      question.set(message, questionHead.length)
-      return await group.askReplica(idOf(address), question, { timeoutMs, isSentOnce: true })
+      const [to] = idsOf([address])
+      if (to === undefined) throw new QuorateError('address-invalid', 'this is not the id of a member')
+      // A retry would hide a lost ping.
+      return await rpc.call(to, requestOf(rpcKinds.gossip, message), { timeoutMs, isSentOnce: true })
     },
   })
-  rpc.handle(rpcKinds.gossip, (question) => member.answer(question.subarray(questionHead.length)))
-  member.tell('version', quorateVersion)
-  if (zone !== '') member.tell('zone', zone)
-  return member
-}
-
-function idOf(address: string): NodeId {
-  if (!/^[0-9a-f]{16}$/.test(address))
-    throw new QuorateError('address-invalid', 'this is not the id of a member')
-  return BigInt(`0x${address}`)
-}
-
-/** The report of the gossip for clients of the API. It also has data members of whom this member has not heard. */
-export function membersViewOf(gossip: GossipMember, dataMembers: readonly DataMember[]): MembersView {
-  const { coordinator, members } = gossip.report()
-  const seen = members.map(({ id, status, statusMs, startedMs, phi, entries }) => ({
-    id,
-    state: status as string,
-    stateSeconds: Math.floor(statusMs / 1_000),
-    suspicionHundredths: Math.round(phi * 100),
-    startedMs: startedMs ?? 0,
-    entries: [...entries].map(([name, value]) => ({ name, value })),
-  }))
-  const unseen = { state: 'unknown', stateSeconds: 0, suspicionHundredths: 0, startedMs: 0, entries: [] }
-  const kept = dataMembers.map(({ id, name, peerUrls }) => {
-    const member = seen.find((other) => other.id === id) ?? { id, ...unseen }
-    const entries = [
-      ...member.entries,
-      { name: 'name', value: name },
-      { name: 'peers', value: peerUrls.join() },
-    ]
-    return { ...member, entries }
-  })
-  return {
-    coordinator,
-    members: [...seen.filter(({ id }) => kept.every((other) => other.id !== id)), ...kept],
-  }
+  rpc.handle(rpcKinds.gossip, (request) => gossip.answer(request.subarray(rpcHeaderBytes)))
+  gossip.tell('version', version)
+  if (zone !== '') gossip.tell('zone', zone)
+  return gossip
 }

@@ -1,6 +1,6 @@
 import { formatId, type NodeId, utf8Encode } from '../../base/util/index.ts'
 import type { MemberIds } from '../../replication/groups/index.ts'
-import { arrayOf, idsOf, objectOf, textsOf } from './data-members.ts'
+import { arrayOf, idsOf, objectOf, stringsOf } from './json.ts'
 
 /** The members of group 0, as data members know them. */
 export interface CoreMembers extends MemberIds {
@@ -8,18 +8,21 @@ export interface CoreMembers extends MemberIds {
   readonly members?: readonly { readonly id: NodeId; readonly peerUrls: readonly string[] }[]
 }
 
-/** A place in the log of group 0. Also after a new cluster was forced, a later place has a higher term or index. */
-export interface Place {
+/** A position in the log of group 0. Even after a forced new cluster, a later position has a higher term or index. */
+export interface LogPosition {
   readonly term: number
   readonly index: number
 }
 
 export const coreMembersName = 'core-members'
 
-export function encodeCoreMembers({ ids, removed, members = [] }: CoreMembers, place: Place): Uint8Array {
+export function encodeCoreMembers(
+  { ids, removed, members = [] }: CoreMembers,
+  position: LogPosition,
+): Uint8Array {
   const reachable = members.map(({ id, peerUrls }) => ({ id: formatId(id), peerUrls }))
   const text = JSON.stringify({
-    ...{ term: place.term, index: place.index },
+    ...{ term: position.term, index: position.index },
     ...{ ids: ids.map(formatId), removed: removed.map(formatId), members: reachable },
   })
   return utf8Encode(text)
@@ -29,17 +32,17 @@ export function decodeCoreMembers(value: Uint8Array): CoreMembers {
   const json = objectOf(value)
   const members = arrayOf(json.members).flatMap((member) => {
     const { id, peerUrls } = Object(member)
-    return idsOf([id]).map((known) => ({ id: known, peerUrls: textsOf(peerUrls) }))
+    return idsOf([id]).map((known) => ({ id: known, peerUrls: stringsOf(peerUrls) }))
   })
   return { ids: idsOf(json.ids), removed: idsOf(json.removed), members }
 }
 
-/** The place as of which an entry was made. It is before all others if there is no entry. */
-export function placeOfCoreMembers(value: Uint8Array | undefined): Place {
+/** The position at which the entry was made. A missing entry is before all others. */
+export function positionOfCoreMembers(value: Uint8Array | undefined): LogPosition {
   const { term, index } = objectOf(value)
   return { term: Number(term ?? 0), index: Number(index ?? 0) }
 }
 
-export function isBefore(one: Place, other: Place): boolean {
+export function isBefore(one: LogPosition, other: LogPosition): boolean {
   return one.term < other.term || (one.term === other.term && one.index < other.index)
 }

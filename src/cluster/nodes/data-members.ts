@@ -1,14 +1,15 @@
-import { formatId, type NodeId, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import { formatId, type NodeId, utf8Encode } from '../../base/util/index.ts'
 import { normalizeUrl } from '../../replication/groups/index.ts'
+import { arrayOf, idsOf, objectOf, stringsOf } from './json.ts'
 
-/** A member without a vote and without the log. It has the data of Redis clients. */
+/** A node without a replica of group 0. It stores Redis data. */
 export interface DataMember {
   readonly id: NodeId
   readonly name: string
   readonly peerUrls: readonly string[]
 }
 
-/** The list of data members, on which the members of group 0 agree. It is an entry of the catalog. */
+/** One entry of the catalog. */
 export interface DataMemberList {
   readonly members: readonly DataMember[]
   /** Their ids are never used again. */
@@ -20,7 +21,7 @@ export interface DataMemberList {
 export const dataMembersName = 'data-members'
 /** Each may connect to every other member. A peer port takes 256 connections, and the voters need theirs. */
 const membersMax = 200
-/** Of the name and the peer URLs of one member. The list is one entry of the catalog, which has at most 1 MiB. */
+/** Limit for the name and peer URLs of one member, because a catalog entry has at most 1 MiB. */
 const textLengthMax = 1_000
 const removedMax = 10_000
 
@@ -29,12 +30,12 @@ export function decodeDataMembers(value: Uint8Array | undefined): DataMemberList
   const json = objectOf(value)
   const members = arrayOf(json.members).flatMap((member): DataMember[] => {
     const { id, name, peerUrls } = Object(member)
-    return isId(id) ? [{ id: idOf(id), name: String(name), peerUrls: textsOf(peerUrls) }] : []
+    return idsOf([id]).map((valid) => ({ id: valid, name: String(name), peerUrls: stringsOf(peerUrls) }))
   })
-  return { members, removed: idsOf(json.removed), expected: textsOf(json.expected) }
+  return { members, removed: idsOf(json.removed), expected: stringsOf(json.expected) }
 }
 
-/** `before` is the entry so far. What a later release has added to it stays. */
+/** Keeps the fields that a later release has added to the entry `before`. */
 export function encodeDataMembers(list: DataMemberList, before: Uint8Array | undefined): Uint8Array {
   const members = list.members.map(({ id, name, peerUrls }) => ({ id: formatId(id), name, peerUrls }))
   const changed = { members, removed: list.removed.map(formatId), expected: list.expected }
@@ -42,8 +43,8 @@ export function encodeDataMembers(list: DataMemberList, before: Uint8Array | und
 }
 
 /**
- * The list with a node that wants to join, or with what has changed about a member. A text says why it is refused. `isChecked`:
- * the node has shown a certificate, so nobody has to allow it.
+ * Returns the list with a new or changed member, or the reason for a refusal. `isChecked`: the node has shown a certificate, so
+ * it needs no operator's approval.
  */
 export function withDataMember(
   list: DataMemberList,
@@ -85,33 +86,4 @@ export function withoutDataMember(list: DataMemberList, id: NodeId): DataMemberL
 export function withExpected(list: DataMemberList, peerUrl: string): DataMemberList {
   const url = normalizeUrl(peerUrl)
   return { ...list, expected: [...list.expected.filter((other) => other !== url), url].slice(-membersMax) }
-}
-
-export function objectOf(value: Uint8Array | undefined): Readonly<Record<string, unknown>> {
-  try {
-    const json: unknown = JSON.parse((value && utf8Decode(value)) ?? '{}')
-    return typeof json === 'object' && json !== null ? { ...json } : {}
-  } catch {
-    return {}
-  }
-}
-
-export function arrayOf(value: unknown): readonly unknown[] {
-  return Array.isArray(value) ? value : []
-}
-
-export function textsOf(value: unknown): readonly string[] {
-  return arrayOf(value).filter((text) => typeof text === 'string')
-}
-
-export function idsOf(value: unknown): readonly NodeId[] {
-  return arrayOf(value).filter(isId).map(idOf)
-}
-
-function isId(value: unknown): value is string {
-  return typeof value === 'string' && /^[0-9a-f]{16}$/.test(value)
-}
-
-function idOf(text: string): NodeId {
-  return BigInt(`0x${text}`)
 }

@@ -4,24 +4,21 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { silentLogger } from '../../base/io/index.ts'
 import { type NodeId, present, SeededRandom, utf8Encode } from '../../base/util/index.ts'
-import type { Catalog } from '../catalog/index.ts'
-import { NodeRpc, rpcKinds } from '../rpc/index.ts'
 import { type Applied, type ConsistentCore, createConsistentCore } from '../../etcd/mvcc/index.ts'
 import { catalogOf } from '../../etcd/server/index.ts'
 import { defaultGroupLimits, openNode, type QuorateNode } from '../../replication/groups/index.ts'
 import { createMemoryBackend, createStore } from '../../replication/tables/index.ts'
 import { Scheduler, SimulatedMachine, SimulatedNetwork } from '../../testing/simulator/index.ts'
-import { answerCopies, ClusterFollower } from './catalog-copy.ts'
-import { ClusterMembers } from './node-table.ts'
+import type { Catalog } from '../catalog/index.ts'
+import { rpcKinds } from '../rpc/index.ts'
+import { type Cluster, membersViewOf, openCluster } from './index.ts'
 
 const urlOf = (name: string): string => `http://${name}:2380`
 const timeoutMs = 5_000
 
-interface Running {
+interface Running extends Cluster {
   readonly node: QuorateNode<Applied>
-  readonly core: ConsistentCore
   readonly catalog: Catalog
-  readonly members: ClusterMembers
   readonly failures: unknown[]
 }
 
@@ -79,17 +76,16 @@ class Machines {
     })
     await node.group.readBarrier({ timeoutMs })
     await node.published({ timeoutMs })
-    const isDataMember = asked !== undefined
-    const opened = { node, core: present(core, 'an open node has its state'), logger: silentLogger }
-    const catalog = catalogOf(node.group, opened.core, world.time)
-    const members = new ClusterMembers({ node, catalog, isDataMember })
-    const rpc = new NodeRpc(node.group)
-    rpc.handle(rpcKinds.sharedData, () => utf8Encode(name))
-    if (isDataMember) {
-      const self = { id: node.group.nodeId, name, peerUrls }
-      await new ClusterFollower({ ...opened, time: world.time, self }).ready()
-    } else answerCopies({ ...opened, members, rpc, run: 1 })
-    return { ...opened, catalog, members, failures }
+    const applied = present(core, 'an open node has its state')
+    const catalog = catalogOf(node.group, applied, world.time)
+    const cluster = openCluster({
+      ...{ ...world, logger: silentLogger, node, catalog, applied, name, peerUrls },
+      ...{ dataDirectory: '/data', zone: `${name}-zone`, version: '1', splitRule: 'keep-all' },
+      ...{ isDataMember: asked !== undefined, copiedEntries: ['placement'] },
+    })
+    cluster.rpc.handle(rpcKinds.sharedData, () => utf8Encode(name))
+    await cluster.ready()
+    return { ...cluster, node, catalog, failures }
   }
 
   #machineOf(name: string): SimulatedMachine {
@@ -118,7 +114,8 @@ class Machines {
   }
 }
 
-const idsOf = ({ members }: Running): readonly NodeId[] => [...members.list().ids].sort()
+const idsOf = ({ nodes }: Running): readonly NodeId[] => [...nodes.list().ids].sort()
+const dataMembersOf = ({ nodes }: Running) => nodes.all().filter(({ role }) => role === 'data')
 
 test('data members join through any member, know the same members and users, and reach each other', async () => {
   const machines = new Machines()
@@ -128,7 +125,7 @@ test('data members join through any member, know the same members and users, and
     message: /run "quorate members add http:\/\/one:2380"/,
   })
   machines.kill('one')
-  for (const name of ['one', 'two']) await machines.done(core.members.expect(urlOf(name)))
+  for (const name of ['one', 'two']) await machines.done(core.nodes.expect(urlOf(name)))
   const one = await machines.start('one', 'core')
   const two = await machines.start('two', 'one')
   const ids = [core, one, two].map(({ node }) => node.group.nodeId).sort()
@@ -137,13 +134,18 @@ test('data members join through any member, know the same members and users, and
   )
 
   const user = { name: 'user/ann', value: utf8Encode('{"roles":[]}'), expected: 0 }
-  await machines.done(core.catalog.commit([user], { timeoutMs }))
-  await machines.until('the user is copied', () => two.core.catalog.get('user/ann') !== undefined)
+  const others = ['placement', 'topic/a'].map((name) => ({ ...user, name }))
+  await machines.done(core.catalog.commit([user, ...others], { timeoutMs }))
+  await machines.until('the user is copied', () => two.catalog.get('user/ann') !== undefined)
+  assert.deepEqual(
+    others.map(({ name }) => two.catalog.get(name) !== undefined),
+    [true, false],
+  )
 
-  const question = Uint8Array.of(1, rpcKinds.sharedData)
+  const request = Uint8Array.of(1, rpcKinds.sharedData)
   const ask = (from: Running, to: Running): Promise<Uint8Array> =>
-    machines.done(from.node.group.askReplica(to.node.group.nodeId, question, { timeoutMs }))
-  // The first question opens the connection, and its sender tries again.
+    machines.done(from.rpc.call(to.node.group.nodeId, request, { timeoutMs }))
+  // The first request opens the connection, and its caller retries.
   await assert.rejects(ask(one, two), { code: 'no-leader' })
   await machines.until('they are connected', () => one.node.outside.members.length === 3)
   assert.deepEqual(await ask(two, core), utf8Encode('core'))
@@ -152,21 +154,21 @@ test('data members join through any member, know the same members and users, and
 test('a data member starts while it is alone, and one that was removed cannot return', async () => {
   const machines = new Machines()
   const core = await machines.start('core')
-  await machines.done(core.members.expect(urlOf('one')))
+  await machines.done(core.nodes.expect(urlOf('one')))
   const one = await machines.start('one', 'core')
   await machines.until('both know both', () => idsOf(one).length === 2)
-  const known = one.members.list()
+  const known = one.nodes.list()
   machines.kill('core')
   machines.kill('one')
   const again = await machines.start('one', 'core', 2399)
-  assert.deepEqual(again.members.list(), known)
+  assert.deepEqual(again.nodes.list(), known)
 
   const restarted = await machines.start('core')
-  const isAtNewAddress = (): boolean => restarted.members.dataMembers[0]?.peerUrls[0] === 'http://one:2399'
+  const isAtNewAddress = (): boolean => dataMembersOf(restarted)[0]?.peerUrls[0] === 'http://one:2399'
   await machines.until('its new address is known', isAtNewAddress)
   const id = again.node.group.nodeId
-  assert.equal(await machines.done(restarted.members.remove(id)), true)
-  assert.deepEqual(restarted.members.list(), { ids: [restarted.node.group.nodeId], removed: [id] })
+  assert.equal(await machines.done(restarted.nodes.remove(id)), true)
+  assert.deepEqual(restarted.nodes.list(), { ids: [restarted.node.group.nodeId], removed: [id] })
   await machines.until('it has ended', () => again.failures.length > 0)
   const removed = { code: 'member-not-found', message: /was removed from the cluster/ }
   await assert.rejects(Promise.reject(again.failures[0]), removed)
@@ -177,15 +179,15 @@ test('a data member starts while it is alone, and one that was removed cannot re
 test('a data member whose voters were all replaced finds the new ones where it is to join, and no other cluster', async () => {
   const machines = new Machines()
   const old = await machines.start('old')
-  await machines.done(old.members.expect(urlOf('one')))
+  await machines.done(old.nodes.expect(urlOf('one')))
   await machines.start('one', 'old')
   machines.kill('one')
   const next = await machines.replace(old, 'next')
 
   const foreign = await machines.start('foreign')
-  await machines.done(foreign.members.expect(urlOf('one')))
+  await machines.done(foreign.nodes.expect(urlOf('one')))
   const misled = await machines.start('one', 'foreign')
-  const isInTouch = (): boolean => misled.node.reportedPeers.length + foreign.members.dataMembers.length > 0
+  const isInTouch = (): boolean => misled.node.reportedPeers.length + dataMembersOf(foreign).length > 0
   assert.equal(await machines.reaches(isInTouch), false)
   assert.deepEqual(misled.failures, [])
   machines.kill('one')
@@ -193,6 +195,30 @@ test('a data member whose voters were all replaced finds the new ones where it i
   // It has moved, too, so nobody can connect to it.
   const one = await machines.start('one', 'next', 2399)
   await machines.until('it knows the new voter', () => idsOf(one).join() === idsOf(next).join())
-  const isAtNewAddress = (): boolean => next.members.dataMembers[0]?.peerUrls[0] === 'http://one:2399'
+  const isAtNewAddress = (): boolean => dataMembersOf(next)[0]?.peerUrls[0] === 'http://one:2399'
   await machines.until('its new address is known', isAtNewAddress)
+})
+
+test('the table has the role and zone of every node, and gossip reports a killed node as failed', async (t) => {
+  const machines = new Machines()
+  const core = await machines.start('core')
+  await machines.done(core.nodes.expect(urlOf('one')))
+  const one = await machines.start('one', 'core')
+  await machines.done(core.node.group.addMember([urlOf('late')], true, { timeoutMs }))
+  const rows = (): string[] =>
+    core.nodes
+      .all()
+      .map(({ name, role, zone }) => `${name} ${role} ${zone}`)
+      .sort()
+  const states = (): string[] => membersViewOf(core.gossip, core.nodes).members.map(({ state }) => state)
+  assert.deepEqual(rows(), [' learner ', 'core voter core-zone', 'one data '])
+  assert.deepEqual(states(), ['alive', 'unknown'])
+  const calls = t.mock.method(core.rpc, 'call').mock
+  for (const { gossip } of [core, one]) gossip.start()
+  await machines.until('the zone has spread', () => rows().includes('one data one-zone'))
+  assert.deepEqual(states(), ['alive', 'alive'])
+  machines.kill('one')
+  await machines.until('it has failed', () => states()[1] === 'failed')
+  const sentOnce = new Set(calls.calls.map((call) => call.arguments[2]?.isSentOnce))
+  assert.deepEqual([...sentOnce], [true], 'a retry would hide a lost ping')
 })

@@ -3,4 +3,4 @@
  *
  * Files: `node-rpc`.
  */
-export { NodeRpc, type RpcKind, rpcKinds } from './node-rpc.ts'
+export { NodeRpc, type RpcKind, requestOf, rpcHeaderBytes, rpcKinds } from './node-rpc.ts'

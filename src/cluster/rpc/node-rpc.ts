@@ -23,6 +23,14 @@ type RpcHandler = (request: Uint8Array) => Uint8Array | Promise<Uint8Array>
 type Transport = Pick<Group<unknown>, 'nodeId' | 'askReplica' | 'setQuestionHandler'>
 
 const version = 1
+export const rpcHeaderBytes = 2
+
+export function requestOf(kind: RpcKind, body: Uint8Array): Uint8Array {
+  const request = new Uint8Array(rpcHeaderBytes + body.length)
+  request.set([version, kind])
+  request.set(body, rpcHeaderBytes)
+  return request
+}
 
 /**
  * Every request begins with `u8 version = 1 | u8 kind`. A node refuses a kind without a handler as `unimplemented`: it has an

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { TlsServer } from '../../base/platform/index.ts'
+import type { NodeTable } from '../../cluster/nodes/index.ts'
 import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import { createClientHandler, createReflectionServices, Gateway } from '../../etcd/gateway/index.ts'
 import type { Applied, ConsistentCore } from '../../etcd/mvcc/index.ts'
@@ -17,7 +18,6 @@ import { loggedEntry, type QuorateNode } from '../../replication/groups/index.ts
 import type { StoreBackend } from '../../replication/tables/index.ts'
 import { createPageHandler, type LeaseSource, LockFinder, type TopicSource } from '../console/index.ts'
 import { type ClientAddress, parseClientUrl, placeOf, wantsFreePort } from './advertised-urls.ts'
-import type { ClusterMembers } from '../../cluster/nodes/node-table.ts'
 import type { ServerConfig } from './config.ts'
 import type { ServerEnvironment } from './environment.ts'
 import { MemberReports } from './member-reports.ts'
@@ -147,7 +147,7 @@ interface OpenMember {
   readonly topicBackups: NonNullable<EtcdNode['topicBackups']>
   readonly access: NonNullable<EtcdNode['access']>
   readonly rpc: NodeRpc
-  readonly members: ClusterMembers
+  readonly members: NodeTable
 }
 
 function leasesForPage({ time }: ServerEnvironment, { node, core }: OpenMember): LeaseSource {

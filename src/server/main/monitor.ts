@@ -1,6 +1,7 @@
 import type { Time } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { GossipMember } from '../../cluster/liveness/index.ts'
+import { membersViewOf, type NodeTable } from '../../cluster/nodes/index.ts'
 import { type Applied, type ConsistentCore, everyKey, plainRange } from '../../etcd/mvcc/index.ts'
 import type { MembersView } from '../../etcd/server/index.ts'
 import { CallCounts } from '../../net/grpc/index.ts'
@@ -8,10 +9,8 @@ import { parseAddress, type QuorateNode } from '../../replication/groups/index.t
 import type { StoreBackend } from '../../replication/tables/index.ts'
 import type { MeasuredBudget } from './budget.ts'
 import { budgetFamilies } from './budget-metrics.ts'
-import type { ClusterMembers } from '../../cluster/nodes/node-table.ts'
 import type { ServerConfig } from './config.ts'
 import { addressText, type Instruments } from './environment.ts'
-import { membersViewOf } from '../../cluster/nodes/cluster.ts'
 import { LoopLagWindow } from './loop-lag.ts'
 import { MemberHealth } from './member-health.ts'
 import { metricText, withoutNames } from './metric-text.ts'
@@ -37,7 +36,7 @@ export interface MonitoredParts {
   readonly topics: TopicMeasures
   readonly gossip: GossipMember
   readonly budget: Pick<MeasuredBudget, 'status'>
-  readonly members: ClusterMembers
+  readonly members: NodeTable
   /** Clients need permissions. */
   readonly access: { readonly isEnabled: boolean }
 }
@@ -85,7 +84,7 @@ export class ServerMonitor implements StatusSource {
 
   viewMembers(): MembersView {
     const { gossip, members } = this.#parts
-    return membersViewOf(gossip, members.dataMembers)
+    return membersViewOf(gossip, members)
   }
 
   proposalFailed(): void {

@@ -1,8 +1,8 @@
-import { type Address, type Logger, randomU32, type Time, withoutRepeats } from '../../base/io/index.ts'
+import type { Address, Logger, Time } from '../../base/io/index.ts'
 import type { TlsServer } from '../../base/platform/index.ts'
 import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
-import { NodeRpc } from '../../cluster/rpc/index.ts'
+import { type Cluster, openCluster } from '../../cluster/nodes/index.ts'
 import { createClientHandler } from '../../etcd/gateway/index.ts'
 import {
   type Applied,
@@ -14,13 +14,9 @@ import {
 } from '../../etcd/mvcc/index.ts'
 import { catalogOf, costOf, type TransactRecords } from '../../etcd/server/index.ts'
 import { TopicBroker } from '../../kafka/broker/index.ts'
+import { placementName } from '../../redis-leaderless/rebalance/index.ts'
 import { type LocalReply, serveRedis } from '../../redis-leaderless/service/index.ts'
-import {
-  defaultGroupLimits,
-  normalizeUrl,
-  openNode,
-  type QuorateNode,
-} from '../../replication/groups/index.ts'
+import { defaultGroupLimits, openNode, type QuorateNode } from '../../replication/groups/index.ts'
 import { createStore, type StoreBackend } from '../../replication/tables/index.ts'
 import { recordTransactions, topicBackupsOf } from '../wiring/index.ts'
 import { type ClientAddress, withChosenPorts } from './advertised-urls.ts'
@@ -28,12 +24,9 @@ import { createAccess, readTokenKeys } from './authentication.ts'
 import { AutoCompaction } from './auto-compaction.ts'
 import { fittingSegmentBytes, MeasuredBudget } from './budget.ts'
 import { createClientServer, listenForClients } from './client-server.ts'
-import { answerCopies, ClusterFollower } from '../../cluster/nodes/catalog-copy.ts'
-import { ClusterMembers } from '../../cluster/nodes/node-table.ts'
 import type { ServerConfig } from './config.ts'
 import { createDiskGauge } from './disk-gauge.ts'
 import { createEnvironment, Instruments, instrumented, type ServerEnvironment } from './environment.ts'
-import { createGossipMember } from '../../cluster/nodes/cluster.ts'
 import { kafkaAccess, serveKafka } from './kafka.ts'
 import { createMemoryGauge } from './memory-gauge.ts'
 import { ServerMonitor } from './monitor.ts'
@@ -49,6 +42,7 @@ import { createTlsServer } from './tls.ts'
 import { peerNetwork, secureNetwork } from './tls-networks.ts'
 import { TokenKeyCreation } from './token-key.ts'
 import { TopicMeasures } from './topic-measures.ts'
+import { quorateVersion } from './version.ts'
 import { serveWebhooks } from './webhooks.ts'
 
 export interface ServerEvents {
@@ -142,10 +136,10 @@ async function open(
   const ports = new ReservedPorts(uncounted.network)
   parts.push(ports)
   const { node, core, backend } = await openWithMachine(config, events, { environment, ports }, parts)
-  const rpc = new NodeRpc(node.group)
   const catalog = catalogOf(node.group, core, time)
-  const members = openMembers(config, node, catalog, parts)
-  const gossip = createGossipMember(config, environment, { group: node.group, rpc, members })
+  const cluster = clusterOf(config, environment, { node, core, catalog })
+  parts.push(cluster)
+  const { rpc, gossip, nodes: members } = cluster
   const { budget } = uncounted
   await budget.start({
     gossip,
@@ -163,7 +157,7 @@ async function open(
     dataDirectory: config.dataDirectory,
     compression: recordCompression,
   })
-  parts.push(gossip, broker)
+  parts.push(broker)
   const topics = new TopicMeasures(broker, time)
   const monitor = new ServerMonitor({ config, time, instruments, topics, access: access.control, ...member })
   parts.push(monitor)
@@ -185,7 +179,7 @@ async function open(
     if (!isQuorateError(error, 'no-leader', 'timeout', 'leader-changed', 'revision-wait-timeout')) throw error
     logger.log('warn', 'serving-without-leader', { cause: error.message })
   })
-  await shareCluster(config, environment, { node, core, members, rpc }, parts)
+  await cluster.ready()
   const transact = recordTransactions({
     outbox: broker.outbox,
     group: node.group,
@@ -326,42 +320,22 @@ function arePeersChecked({ peerAddresses, peerTls }: ServerConfig): boolean {
   return areSecure && peerTls?.authorities !== undefined
 }
 
-function openMembers(
-  { joinAddresses }: ServerConfig,
-  node: Server['node'],
-  catalog: Catalog,
-  parts: Stoppable[],
-): ClusterMembers {
-  const members = new ClusterMembers({ node, catalog, isDataMember: joinAddresses.length > 0 })
-  parts.push(members)
-  return members
-}
-
-interface SharedParts extends Pick<Server, 'node' | 'core'> {
-  readonly members: ClusterMembers
-  readonly rpc: NodeRpc
-}
-
-/**
- * Tells data members what they need to know about the cluster. On a data member, resolves when it knows that: before, it must not
- * serve clients, because it may have been removed.
- */
-async function shareCluster(
-  { name, peerUrls, joinAddresses }: ServerConfig,
-  { time, logger, entropy }: ServerEnvironment,
-  { node, core, members, rpc }: SharedParts,
-  parts: Stoppable[],
-): Promise<void> {
-  if (joinAddresses.length === 0) {
-    // A data member asks every second, also with an address that another one has.
-    const quiet = withoutRepeats(logger, time)
-    answerCopies({ node, core, members, rpc, logger: quiet, run: randomU32(entropy) })
-    return
-  }
-  const self = { id: node.group.nodeId, name, peerUrls: peerUrls.map(normalizeUrl) }
-  const follower = new ClusterFollower({ node, core, time, logger, self })
-  parts.push(follower)
-  await follower.ready()
+function clusterOf(
+  config: ServerConfig,
+  environment: ServerEnvironment,
+  { node, core, catalog }: Pick<Server, 'node' | 'core' | 'catalog'>,
+): Cluster {
+  return openCluster({
+    ...config,
+    ...environment,
+    node,
+    catalog,
+    applied: core,
+    version: quorateVersion,
+    splitRule: config.redisSplitRule,
+    isDataMember: config.joinAddresses.length > 0,
+    copiedEntries: [placementName],
+  })
 }
 
 /**

@@ -1,0 +1,124 @@
+import type { Time, Timer } from '../../base/io/index.ts'
+import { isQuorateError, type NodeId } from '../../base/util/index.ts'
+import type { MemberIds, QuorateNode } from '../../replication/groups/index.ts'
+import { type NodeRpc, requestOf, rpcKinds } from '../rpc/index.ts'
+
+export interface LivenessOptions {
+  readonly time: Time
+  readonly rpc: Pick<NodeRpc, 'call'>
+  readonly node: Pick<QuorateNode<unknown>, 'lastingVoters' | 'unreachableMs' | 'fail'>
+  readonly nodes: { list(): MemberIds }
+  readonly gossip?: { readonly goesOn: boolean }
+}
+
+/** A reconnect, as after a quick restart, does not take a node offline. */
+const offlineMsMin = 3_000
+/** A node that has not responded for this long is probed. */
+const quietMsMax = 300
+const probeTimeoutMs = 1_500
+/** The `status` request of Redis placement. Every release answers it, and only once it can serve forwarded requests. */
+const probeRequest = requestOf(rpcKinds.placement, Uint8Array.of(1))
+
+/** Failure detection for routing and placement. Each method uses the evidence that fits the cost of a wrong verdict. */
+export class Liveness {
+  readonly #options: LivenessOptions
+  readonly #respondedMs = new Map<NodeId, number>()
+  /** With the timer of the next probe. */
+  readonly #suspects = new Map<NodeId, Timer>()
+  readonly #probes = new Map<NodeId, Promise<boolean>>()
+  #isStopped = false
+
+  constructor(options: LivenessOptions) {
+    this.#options = options
+  }
+
+  /** By gossip, this node is on the side of a network partition that the split rule stops. */
+  get isCutOff(): boolean {
+    return this.#options.gossip?.goesOn === false
+  }
+
+  /**
+   * Returns the core nodes among `ids` to which this node has had no connection for some seconds. Without a connection to a
+   * majority it returns none: this node is probably the isolated one, and its clients would drop the nodes that work.
+   */
+  offline(ids: readonly NodeId[]): ReadonlySet<NodeId> {
+    const { node } = this.#options
+    const voters = node.lastingVoters ?? ids
+    const connected = voters.filter((id) => node.unreachableMs(id) === 0)
+    if (2 * connected.length <= voters.length) return new Set()
+    return new Set(ids.filter((id) => node.unreachableMs(id) >= offlineMsMin))
+  }
+
+  /**
+   * Whether a request sent now is likely to arrive. A lost write has an unknown outcome, so a quiet node is probed first. Gossip
+   * cannot tell: it is slower, and counts a node as alive that only others reach.
+   */
+  isReachable(id: NodeId): boolean | Promise<boolean> {
+    const quietMs = this.#options.time.monotonicMs() - (this.#respondedMs.get(id) ?? Number.NEGATIVE_INFINITY)
+    return !this.#suspects.has(id) && (quietMs < quietMsMax || this.#probe(id))
+  }
+
+  /** Waits for a response that may take long, and probes the node meanwhile. Undefined as soon as a probe fails. */
+  whileReachable(id: NodeId, response: Promise<Uint8Array>): Promise<Uint8Array | undefined> {
+    const { time } = this.#options
+    return new Promise((resolve, reject) => {
+      let isPending = true
+      const check = (): void => {
+        this.#probe(id).then((isReachable) => {
+          if (!isReachable) resolve(undefined)
+          else if (isPending) timer = time.startTimer(quietMsMax, check)
+        }, reject)
+      }
+      let timer = time.startTimer(quietMsMax, check)
+      const responded = (bytes: Uint8Array): void => {
+        this.#responded(id)
+        resolve(bytes)
+      }
+      response.then(responded, reject).finally(() => {
+        isPending = false
+        timer.cancel()
+      })
+    })
+  }
+
+  /** The node counts as unreachable, and is probed until it responds or has left the cluster. */
+  suspect(id: NodeId): void {
+    const { nodes, node, time } = this.#options
+    this.#suspects.get(id)?.cancel()
+    const probeAgain = (): void => {
+      if (nodes.list().ids.includes(id)) this.#probe(id).catch((error: unknown) => node.fail(error))
+      else this.#suspects.delete(id)
+    }
+    if (!this.#isStopped) this.#suspects.set(id, time.startTimer(quietMsMax, probeAgain))
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    for (const timer of this.#suspects.values()) timer.cancel()
+  }
+
+  /** Concurrent callers share one probe. */
+  #probe(id: NodeId): Promise<boolean> {
+    const probe = this.#probes.get(id) ?? this.#sendProbe(id).finally(() => this.#probes.delete(id))
+    this.#probes.set(id, probe)
+    return probe
+  }
+
+  async #sendProbe(id: NodeId): Promise<boolean> {
+    try {
+      await this.#options.rpc.call(id, probeRequest, { timeoutMs: probeTimeoutMs })
+      this.#responded(id)
+      return true
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      this.suspect(id)
+      return false
+    }
+  }
+
+  #responded(id: NodeId): void {
+    this.#suspects.get(id)?.cancel()
+    this.#suspects.delete(id)
+    this.#respondedMs.set(id, this.#options.time.monotonicMs())
+  }
+}
