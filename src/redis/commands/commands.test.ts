@@ -35,7 +35,7 @@ test('ended keys free their memory, unless another member may have prolonged the
   }
   const count = (): number => {
     let keys = 0
-    for (let slot = 0; slot < slotCount; slot++) keys += member.data.liveKeysOf(slot, 0).length
+    for (let slot = 0; slot < slotCount; slot++) keys += [...member.data.liveKeysOf(slot, 0)].flat().length
     return keys
   }
   member.nowMs += 500

@@ -27,8 +27,10 @@ const removeAll: Command = {
   *run(keyspace, [mode, ...rest]) {
     if (rest.length > 0 || (mode !== undefined && !/^(a?sync)$/i.test(mode))) return errors.syntax
     for (let slot = 0; slot < slotCount; slot++) {
-      const keys = keyspace.keysOf(slot)
-      if (keys.length > 0) yield* removeEach(keyspace, keys)
+      for (const keys of keyspace.keysOf(slot)) {
+        yield* removeEach(keyspace, keys)
+        yield
+      }
     }
     return ok
   },
@@ -89,9 +91,10 @@ export const keyCommands: Readonly<Record<string, Command>> = {
     *run(keyspace) {
       let count = 0
       for (let slot = 0; slot < slotCount; slot++) {
-        const more = keyspace.keyCountOf(slot)
-        count += more
-        if (more > 0) yield
+        for (const more of keyspace.keyCountsOf(slot)) {
+          count += more
+          yield
+        }
       }
       return count
     },
@@ -114,10 +117,10 @@ function* findKeys(keyspace: Keyspace, [pattern = '']: readonly string[]): Steps
   if ('error' in glob) return glob
   const found = new ReplyList()
   for (let slot = 0; slot < slotCount && !found.isFull; slot++) {
-    const keys = keyspace.keysOf(slot)
-    if (keys.length === 0) continue
-    yield* someInSteps(keys, (key) => glob.matches(key) && found.add(key))
-    yield
+    for (const keys of keyspace.keysOf(slot)) {
+      if (yield* someInSteps(keys, (key) => glob.matches(key) && found.add(key))) break
+      yield
+    }
   }
   return found.reply
 }
@@ -165,10 +168,14 @@ function timeLeft(measure: (end: number, nowMs: number) => number): Command {
 }
 
 /** Slots have about the same number of keys, so each key has about the same chance. */
-function randomKey(keyspace: Keyspace): Reply {
+function* randomKey(keyspace: Keyspace): Steps<Reply> {
   const first = Math.floor(keyspace.random() * slotCount)
   for (let i = 0; i < slotCount; i++) {
-    const keys = keyspace.keysOf((first + i) % slotCount)
+    const keys: string[] = []
+    for (const page of keyspace.keysOf((first + i) % slotCount)) {
+      keys.push(...page)
+      yield
+    }
     if (keys.length > 0) return keys[Math.floor(keyspace.random() * keys.length)] as string
   }
   return null

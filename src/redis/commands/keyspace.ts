@@ -388,13 +388,14 @@ export class Keyspace {
     this.#change(key, 'expiry', '', write(register, this.#owner.nextWrite(), endsAt))
   }
 
-  /** The keys of a slot, in no particular order. */
-  keysOf(slot: number): readonly string[] {
+  /** The keys of a slot in pages, in no particular order. Yield after each page, also after an empty one. */
+  keysOf(slot: number): Iterable<readonly string[]> {
     return this.#data.liveKeysOf(slot, this.nowMs)
   }
 
-  keyCountOf(slot: number): number {
-    return this.#data.liveCountOf(slot, this.nowMs)
+  /** Their number, in several terms. Yield after each. */
+  keyCountsOf(slot: number): Iterable<number> {
+    return this.#data.liveCountsOf(slot, this.nowMs)
   }
 
   #set<P extends FieldsName>(key: string, part: P, field: string, value: string | number | true): boolean {

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { countWork } from '../../../test/support/count-work.ts'
 import { Member } from '../../../test/support/redis-member.ts'
-import { isSteps } from '../../base/util/index.ts'
+import { finish, isSteps } from '../../base/util/index.ts'
+import { slotOf } from '../crdt/index.ts'
 import { start } from './execute.ts'
 
 const count = 1_200
@@ -47,6 +48,45 @@ test('commands with many arguments or much data work in short steps', () => {
   assert.equal(member.run('HLEN', 'h'), ':1')
   assert.equal(member.data.key('i')?.elementCount, 0)
   run('FLUSHALL')
+})
+
+const tagged = Array.from({ length: 4_500 }, (_, at) => `{app}${at}`)
+
+test('keys under one hash tag are listed, counted and expired in short steps', () => {
+  const member = new Member()
+  const { keyspace } = member
+  for (const [at, key] of tagged.entries()) keyspace.setString(key, '', member.nowMs + 1 + (at % 2))
+  member.nowMs++
+  for (const line of ['KEYS *', 'SCAN 0', 'DBSIZE', 'RANDOMKEY']) {
+    const { total, longestStep } = measure(member, line.split(' '))
+    assert.ok(total >= tagged.length && longestStep < 300, `${line}: ${longestStep} of ${total}`)
+  }
+  for (const leftCount of [tagged.length / 2, 0]) {
+    assert.equal(member.run('DBSIZE'), `:${leftCount}`)
+    for (let isAll = false; !isAll; ) {
+      const before = keyspace.journal.changeCount
+      isAll = keyspace.sweep(member.nowMs, 200)
+      assert.ok(keyspace.journal.changeCount - before < 1_000)
+    }
+    assert.equal(tagged.filter((key) => member.data.key(key)?.type !== undefined).length, leftCount)
+    member.nowMs++
+  }
+})
+
+test('a walk through a large slot finds each key once, although keys change between its pages', () => {
+  const { keyspace, data } = new Member()
+  for (const key of tagged) keyspace.setString(key, '')
+  const found: string[] = []
+  for (const keys of keyspace.keysOf(slotOf('app'))) {
+    found.push(...keys)
+    for (const key of keys) finish(keyspace.remove(key))
+    data.collectTombstonesBefore(Number.MAX_SAFE_INTEGER)
+    // The longer value moves a key out of its cell.
+    for (const key of tagged.slice(found.length, found.length + 10))
+      if (keyspace.typeOf(key) !== undefined) keyspace.setString(key, 'x'.repeat(5_000))
+  }
+  assert.deepEqual(found.sort(), tagged.toSorted())
+  assert.equal(data.isEmpty, true)
 })
 
 test('a key that is named many times is read once', () => {

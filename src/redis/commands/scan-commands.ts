@@ -29,11 +29,11 @@ function* scanKeys(keyspace: Keyspace, [cursor = '', ...args]: readonly string[]
   const found = new ReplyList()
   let slot = Number(cursor)
   for (let seen = 0; slot < slotCount && seen < options.count && !found.isFull; slot++) {
-    const keys = keyspace.keysOf(slot)
-    if (keys.length === 0) continue
-    seen += keys.length
-    yield* someInSteps(keys, (key) => isWanted(key) && found.add(key))
-    yield
+    for (const keys of keyspace.keysOf(slot)) {
+      seen += keys.length
+      if (yield* someInSteps(keys, (key) => isWanted(key) && found.add(key))) break
+      yield
+    }
   }
   return found.isFull ? found.reply : [slot >= slotCount ? '0' : `${slot}`, found.reply]
 }

@@ -2,6 +2,7 @@ import { assert, StringMap } from '../../base/util/index.ts'
 import { type Timestamp, timestampAt } from '../clocks/index.ts'
 import { CrdtKey, type PartName, type PartRegisters, type RegisterChange } from './crdt-key.ts'
 import { digestOfRegisters, SlotDigests } from './digests.ts'
+import { type Hashed, type HashOrder, hashed, orderByHash, pageOf } from './hash-order.ts'
 import { PackedKeys } from './packed-keys.ts'
 import { emptyRegister, hasValue, lastChange, type Register } from './register.ts'
 import { slotCount, slotOf } from './slot.ts'
@@ -24,13 +25,27 @@ interface Slot {
   keys: StringMap<CrdtKey> | undefined
   /** No key ends before this time. An index of all ends would need memory for each key. */
   firstEnd: number
+  /** All keys of a large slot, in an order in which a walk can pause. One hash tag can put millions of keys into a slot. */
+  index: HashOrder | undefined
+  /** The pass of `expiredKeys` through this slot: the last key that it has visited, and the next value of `firstEnd`. */
+  pass: { after: Hashed | undefined; firstEnd: number } | undefined
 }
+
+/** The keys that one step of a walk through a slot has found. `last` is where the next step continues, if there is one. */
+interface KeyPage {
+  readonly keys: readonly string[]
+  readonly last: Hashed | undefined
+}
+
+/** `known` can be missing for a packed key, which always has a value. */
+type KeyFilter = (endsAt: number, known?: CrdtKey) => boolean
 
 /** Removals are forgotten together if they were made in the same second. */
 const removalsStep = timestampAt(1_000)
 
-/** All keys of a slot can end at once. Who removes them needs more time for each than for the look at it. */
-const endedPerLook = 10
+/** A slot with more keys gets an index, and is walked in pages. Evenly spread keys reach this at 67 million. */
+const unindexedCountMax = 4_096
+const pageSize = 256
 
 /** More would leave the cache of the processor again before their turn. */
 const prefetchedCountMax = 1_000
@@ -107,18 +122,13 @@ export class CrdtMap {
   /** `isNext`: the place was made from the one that is here, so nothing of that is missing in it. */
   merge(update: Update, isNext = false): RegisterChange {
     const { key, part, field } = update
-    let known = this.key(key)
-    if (known === undefined) {
-      known = new CrdtKey()
-      this.#beginSlot(slotOf(key))
-    }
+    const found = this.key(key)
+    const known = found ?? new CrdtKey()
+    if (found === undefined) this.#addKey(key)
     const change = known.merge(update, isNext, this.#seed)
     this.#store(key, known)
     this.#digests?.change(slotOf(key), update, change)
-    if (part === 'expiry') {
-      const slot = this.#slotOf(key)
-      slot.firstEnd = Math.min(slot.firstEnd, known.endsAt)
-    }
+    if (part === 'expiry') this.#noteExpiry(key, known.endsAt)
     const [earlier, step] = [removalStepOf(change.before), removalStepOf(change.after)]
     if (earlier !== step) this.#moveRemoval({ key, part, field }, earlier, step)
     return change
@@ -130,10 +140,29 @@ export class CrdtMap {
     if (update.register.seen.length === 0) this.#forget(this.key(update.key) as CrdtKey, update)
   }
 
-  #beginSlot(number: number): void {
-    if (this.#slots[number] !== undefined) return
-    this.#slots[number] = { keys: undefined, firstEnd: Number.POSITIVE_INFINITY }
+  /** Call it before a new key is stored. */
+  #addKey(key: string): void {
+    const number = slotOf(key)
+    const slot = this.#slots[number] ?? this.#beginSlot(number)
+    if (
+      slot.index === undefined &&
+      this.#packed.countOf(number) + (slot.keys?.size ?? 0) >= unindexedCountMax
+    )
+      slot.index = orderByHash(this.#keysOf(number, () => true))
+    slot.index?.add(hashed(key))
+  }
+
+  #beginSlot(number: number): Slot {
+    const slot = { keys: undefined, firstEnd: Number.POSITIVE_INFINITY, index: undefined, pass: undefined }
+    this.#slots[number] = slot
     if (this.keepsDigests) this.#followDigest(number, [])
+    return slot
+  }
+
+  #noteExpiry(key: string, endsAt: number): void {
+    const slot = this.#slotOf(key)
+    slot.firstEnd = Math.min(slot.firstEnd, endsAt)
+    if (slot.pass !== undefined) slot.pass.firstEnd = Math.min(slot.pass.firstEnd, endsAt)
   }
 
   #followDigest(slot: number, registers: Iterable<Update>): void {
@@ -196,6 +225,9 @@ export class CrdtMap {
     if (!known.forget(removed.part, removed.field)) return
     this.#digests?.change(slotOf(removed.key), removed, { before: removed.register, after: emptyRegister })
     this.#store(removed.key, known)
+    if (!known.isForgotten) return
+    const slot = this.#slotOf(removed.key)
+    if (slot.index?.remove(hashed(removed.key)) === true && slot.index.count === 0) slot.index = undefined
   }
 
   /** Forgets everything in a slot, because only other members keep it. Returns false if there was nothing. */
@@ -212,38 +244,68 @@ export class CrdtMap {
     return keys.length > 0
   }
 
-  /** The keys of a slot that have a value and end after `nowMs`. */
-  liveKeysOf(slot: number, nowMs: number): readonly string[] {
-    if (this.#slots[slot] === undefined) return []
-    return [...this.#packed.keysOf(slot, (endsAt) => endsAt > nowMs), ...this.#liveObjectsOf(slot, nowMs)]
+  /** The keys of a slot that have a value and expire after `nowMs`, in pages of bounded work. Keys may change between pages. */
+  liveKeysOf(slot: number, nowMs: number): Iterable<readonly string[]> {
+    return this.#pagesOf(slot, isLiveAt(nowMs))
   }
 
-  /** How many of them there are. */
+  /** Their number, in one step. */
   liveCountOf(slot: number, nowMs: number): number {
-    const firstEnd = this.#slots[slot]?.firstEnd
+    const { firstEnd, keys } = this.#slots[slot] ?? {}
     if (firstEnd === undefined) return 0
-    if (firstEnd <= nowMs) return this.liveKeysOf(slot, nowMs).length
-    return this.#packed.countOf(slot) + this.#liveObjectsOf(slot, nowMs).length
+    if (firstEnd <= nowMs) return [...this.#keysOf(slot, isLiveAt(nowMs))].length
+    let count = this.#packed.countOf(slot)
+    for (const known of keys?.values() ?? []) if (known.type !== undefined) count++
+    return count
   }
 
-  #liveObjectsOf(slot: number, nowMs: number): readonly string[] {
-    const keys: string[] = []
-    for (const [key, known] of this.#slots[slot]?.keys ?? []) {
-      if (known.type !== undefined && known.endsAt > nowMs) keys.push(key)
+  /** The same number, as a sum with bounded work for each term. */
+  *liveCountsOf(slot: number, nowMs: number): Iterable<number> {
+    const { firstEnd, keys } = this.#slots[slot] ?? {}
+    if (firstEnd === undefined) return
+    if (firstEnd > nowMs && (keys?.size ?? 0) <= unindexedCountMax) yield this.liveCountOf(slot, nowMs)
+    else for (const page of this.liveKeysOf(slot, nowMs)) yield page.length
+  }
+
+  /** A key that exists during the whole walk is in exactly one page. */
+  #pagesOf(slot: number, isWanted: KeyFilter): Iterable<readonly string[]> {
+    // Most slots of a small database are empty, and a generator for each would cost more than the rest of a KEYS.
+    return this.#slots[slot] === undefined ? [] : this.#walk(slot, isWanted)
+  }
+
+  *#walk(slot: number, isWanted: KeyFilter): Iterable<readonly string[]> {
+    for (let after: Hashed | undefined; this.#slots[slot] !== undefined; ) {
+      const { keys, last } = this.#pageOf(slot, after, isWanted)
+      yield keys
+      if (last === undefined) return
+      after = last
     }
-    return keys
+  }
+
+  #pageOf(slot: number, after: Hashed | undefined, isWanted: KeyFilter): KeyPage {
+    const index = this.#slots[slot]?.index
+    if (index === undefined) return { keys: [...this.#keysOf(slot, isWanted)], last: undefined }
+    const page = pageOf(index, after, pageSize)
+    const keys = page.map(({ field }) => field)
+    this.#packed.prefetch(keys)
+    const accepts = (key: string): boolean => {
+      const known = this.key(key) as CrdtKey
+      return isWanted(known.endsAt, known)
+    }
+    return { keys: keys.filter(accepts), last: page[pageSize - 1] }
   }
 
   /** The keys of a slot whose end `isWanted` accepts, also removed ones. No key may change before the last one is taken. */
-  *#keysOf(slot: number, isWanted: (endsAt: number) => boolean): Iterable<string> {
+  *#keysOf(slot: number, isWanted: KeyFilter): Iterable<string> {
     assert(slot >= 0 && slot < slotCount, 'a slot is below 16,384')
     yield* this.#packed.keysOf(slot, isWanted)
-    for (const [key, { endsAt }] of this.#slots[slot]?.keys ?? []) if (isWanted(endsAt)) yield key
+    for (const [key, known] of this.#slots[slot]?.keys ?? []) if (isWanted(known.endsAt, known)) yield key
   }
 
   /**
    * Keys that end at `endMs` or before, also removed ones. Each call goes on where the last one has stopped, and looks at about
-   * `countMax` keys, or at one slot with more. `isAll`: it has looked at all slots.
+   * `countMax` keys, or at one page with more. The caller deletes each of them or calls `sweepAgain`.
+   * `isAll`: it has looked at all slots.
    */
   expiredKeys(
     endMs: number,
@@ -251,32 +313,31 @@ export class CrdtMap {
   ): { readonly keys: readonly string[]; readonly isAll: boolean } {
     const keys: string[] = []
     let count = 0
-    for (let left = slotCount; left > 0; left--) {
+    for (let left = slotCount; left > 0; ) {
       if (count >= countMax) return { keys, isAll: false }
-      const number = this.#nextSwept
-      const slot = this.#slots[number]
-      if (slot !== undefined && slot.firstEnd <= endMs) {
-        let firstEnd = Number.POSITIVE_INFINITY
-        const hasExpired = (endsAt: number): boolean => {
+      const slot = this.#slots[this.#nextSwept]
+      if (slot !== undefined && (slot.firstEnd <= endMs || slot.pass !== undefined)) {
+        const pass = slot.pass ?? { after: undefined, firstEnd: Number.POSITIVE_INFINITY }
+        const page = this.#pageOf(this.#nextSwept, pass.after, (endsAt) => {
           count++
-          if (endsAt > endMs) firstEnd = Math.min(firstEnd, endsAt)
+          if (endsAt > endMs) pass.firstEnd = Math.min(pass.firstEnd, endsAt)
           return endsAt <= endMs
-        }
-        for (const key of this.#keysOf(number, hasExpired)) {
-          // The next call finds the others here.
-          if (keys.push(key) >= endedPerLook * countMax) return { keys, isAll: false }
-        }
-        slot.firstEnd = firstEnd
+        })
+        keys.push(...page.keys)
+        pass.after = page.last
+        slot.pass = page.last === undefined ? undefined : pass
+        if (slot.pass !== undefined) continue
+        slot.firstEnd = pass.firstEnd
       }
-      this.#nextSwept = (number + 1) % slotCount
+      this.#nextSwept = (this.#nextSwept + 1) % slotCount
+      left--
     }
     return { keys, isAll: true }
   }
 
   /** `expiredKeys` has named the key, and it is still there. */
   sweepAgain(key: string): void {
-    const slot = this.#slotOf(key)
-    slot.firstEnd = Math.min(slot.firstEnd, this.key(key)?.endsAt ?? slot.firstEnd)
+    this.#noteExpiry(key, this.key(key)?.endsAt ?? Number.POSITIVE_INFINITY)
   }
 
   /**
@@ -284,10 +345,10 @@ export class CrdtMap {
    * meanwhile.
    */
   *updatesOf(slot: number): Iterable<Update> {
-    if (this.#slots[slot] === undefined) return
-    const keys = [...this.#keysOf(slot, () => true)]
-    this.#packed.prefetch(keys.slice(0, prefetchedCountMax))
-    for (const key of keys) yield* this.updatesOfKey(key)
+    for (const keys of this.#pagesOf(slot, () => true)) {
+      this.#packed.prefetch(keys.slice(0, prefetchedCountMax))
+      for (const key of keys) yield* this.updatesOfKey(key)
+    }
   }
 
   /** All places of a key. */
@@ -310,6 +371,10 @@ export class CrdtMap {
     if (this.#digests?.of(slot) === undefined) this.#followDigest(slot, this.updatesOf(slot))
     return this.#digests?.of(slot) ?? 0
   }
+}
+
+function isLiveAt(nowMs: number): KeyFilter {
+  return (endsAt, known) => endsAt > nowMs && (known === undefined || known.type !== undefined)
 }
 
 /** A text that no other place has. */

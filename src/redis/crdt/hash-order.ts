@@ -18,6 +18,12 @@ export function hashed(field: string): Hashed {
   return { field, hash: hashOfText(field) }
 }
 
+/** Up to `countMax` items that follow `after`, which need not be in the order any more. Undefined: from the start. */
+export function pageOf(order: HashOrder, after: Hashed | undefined, countMax: number): readonly Hashed[] {
+  const first = after === undefined ? 0 : order.countBefore((one) => compare(one, after) <= 0)
+  return order.slice(first, first + countMax)
+}
+
 function compare(one: Hashed, other: Hashed): number {
   return one.hash - other.hash || (one.field < other.field ? -1 : one.field > other.field ? 1 : 0)
 }

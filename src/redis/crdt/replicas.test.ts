@@ -391,22 +391,6 @@ function decoded(update: Update): Update {
   return read
 }
 
-test('keys of one slot that end together are found in portions, and none is left out', () => {
-  const replica = new Replica(1)
-  for (let i = 0; i < 250; i++) {
-    replica.set(`{app}${i}`, 'x')
-    replica.expireAt(`{app}${i}`, 1_000 + i)
-  }
-  const counts: number[] = []
-  for (let isDone = false; !isDone; ) {
-    const { keys, isAll } = replica.data.expiredKeys(1_229, 10)
-    for (const key of keys) replica.remove(key)
-    counts.push(keys.length)
-    isDone = isAll
-  }
-  assert.deepEqual(counts, [100, 100, 30, 0])
-})
-
 test('a key that is written and removed all the time is remembered as one removal', () => {
   const data = new CrdtMap()
   const name = { key: 'lock', part: 'text', field: '' } as const
