@@ -69,9 +69,12 @@ export function execute(keyspace: Keyspace, args: readonly string[]): Reply {
 }
 
 /** The reply to a request, or the steps that lead to it. No other request may run between the steps. */
-export function start(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> {
+export function start(
+  keyspace: Keyspace,
+  args: readonly string[],
+  command: Command | undefined = findCommand(args[0] ?? ''),
+): Reply | Steps<Reply> {
   const name = args[0] ?? ''
-  const command = findCommand(name)
   if (command === undefined) return unknownCommand(name, args.slice(1))
   if (isWrongCount(args, command.arity)) return wrongCount(name)
   const first = command.keys?.[0] ?? args.length

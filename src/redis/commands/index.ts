@@ -17,6 +17,7 @@
  *
  * Source: the command reference of Redis.
  */
+export type { Command } from './command.ts'
 export {
   commandNames,
   execute,
