@@ -73,6 +73,17 @@ test('one step reads a small part of a large key', () => {
   assert.equal(scanned.restored.reply('SCARD', 'large'), 5_000)
 })
 
+test('a large value gets its own piece, so that a piece always fits into a snapshot chunk', () => {
+  const scanned = new Scanned()
+  const scan = scanned.open()
+  scanned.take(scan)
+  // These keys are in the first slot, which the scan has passed.
+  scanned.run('SET', '', 'x'.repeat(1_000_000))
+  scanned.run('SET', '', 'x'.repeat(3_000_000))
+  const sizes = [scan.next(), scan.next()].map(({ updates }) => Math.round(updates.length / 1_000_000))
+  assert.deepEqual(sizes, [1, 3])
+})
+
 test('a scan does not end inside a transaction', () => {
   const scanned = new Scanned()
   const scan = scanned.open()

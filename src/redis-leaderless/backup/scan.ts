@@ -15,7 +15,7 @@ export interface Piece {
 /** One call of `next` reads so much of the data, which takes about a millisecond. */
 const stepBytes = 256 * 1024
 const stepCountMax = 1_000
-/** A piece ends with the update that fills it. It must fit into a chunk of a snapshot. */
+/** A piece must fit into a snapshot chunk. So it ends with the update that fills it, and a larger update gets its own. */
 const pieceBytes = 2 * 1024 * 1024
 /** Changes that the reader has not taken yet. */
 const waitingPiecesMax = 32
@@ -97,7 +97,11 @@ export class Scan {
     const before = this.#open.size
     writeUpdate(this.#open, update)
     const { size } = this.#open
-    if (size >= pieceBytes) this.#endPiece()
+    if (before > 0 && size - before >= pieceBytes) {
+      const bytes = this.#open.copy()
+      this.#full.push(bytes.subarray(0, before), bytes.subarray(before))
+      this.#open.reset()
+    } else if (size >= pieceBytes) this.#endPiece()
     return size - before
   }
 

@@ -125,6 +125,7 @@ export class CrdtMachine implements StateMachine<void> {
     const requests = this.#acceptors.requests()
     let [isFirst, hasMark] = [true, false]
     let isDurable: (() => boolean) | undefined
+    let large: Uint8Array | undefined
     return {
       appliedIndex,
       appliedTerm,
@@ -135,6 +136,11 @@ export class CrdtMachine implements StateMachine<void> {
           isFirst = false
           return head
         }
+        if (large !== undefined) {
+          const update = large
+          large = undefined
+          return update
+        }
         const chunk = new ByteWriter(chunkBytes)
         if (!hasMark) writeMemberState(chunk, this.#acceptors, this.#writer)
         if (!hasMark && this.#placed.placement.version > 0) writePlacement(chunk, this.#placed.placement)
@@ -142,8 +148,12 @@ export class CrdtMachine implements StateMachine<void> {
         while (chunk.size < chunkBytes) {
           const next = updates.next()
           if (next.done !== true) {
+            const before = chunk.size
             writeUpdate(chunk, next.value)
-            continue
+            if (before === 0 || chunk.size - before < valuesBytesMax) continue
+            // A large update gets its own chunk: together with others it could exceed the 16 MiB of one.
+            large = chunk.view().subarray(before)
+            return chunk.view().subarray(0, before)
           }
           const request = requests.next()
           if (request.done === true) break

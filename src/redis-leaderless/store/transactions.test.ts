@@ -105,7 +105,7 @@ test('a transaction that throws leaves data, indexes and digests as they were, a
 test('a write past a limit is refused, and others go on', async (t) => {
   const { store } = await open(t)
   const text = 'x'.repeat(2 * mebibyte)
-  assert.match(JSON.stringify(store.execute(['SET', 'a', text.repeat(8)])), /at most 15 MiB/)
+  assert.match(JSON.stringify(store.execute(['SET', 'a', text.repeat(8)])), /less than 16 MiB/)
   const pairs = Array.from({ length: 257 }, (_, at) => [`k${at}`, text]).flat()
   assert.match(JSON.stringify(store.execute(['MSET', ...pairs])), /at most 512 MiB/)
   const both = (): void => {
@@ -115,6 +115,23 @@ test('a write past a limit is refused, and others go on', async (t) => {
   assert.throws(() => store.atOnce(both), TooLargeError)
   assert.equal(store.execute(['DBSIZE']), 0)
   assert.equal(store.isDurable, true)
+})
+
+test('a large value gets its own snapshot chunk, so that the largest one fits', () => {
+  const data = new CrdtMap()
+  for (const [key, size] of [
+    ['{a}1', 10_000],
+    ['{a}2', 2 * mebibyte],
+    ['{a}3', 20_000],
+  ] as const)
+    data.merge({ key, part: 'text', field: '', register: new LoneValue(1, 1, 'x'.repeat(size)) })
+  const source = machineOn(data).openSnapshot()
+  const sizes: number[] = []
+  for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) sizes.push(chunk.length)
+  assert.deepEqual(
+    sizes.map((size) => Math.floor(size / 1_000)),
+    [0, 10, 2_097, 20],
+  )
 })
 
 test('a node with little memory allows smaller transactions', async (t) => {

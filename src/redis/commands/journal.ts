@@ -4,8 +4,11 @@ import { type CrdtMap, hasValue, type Register, type Update } from '../crdt/inde
 /** A write is larger than it may be. `Journal` has undone nothing yet when it throws this. */
 export class TooLargeError extends Error {}
 
-/** One string with its key and field. Requests carry less, but a script can build such a string. */
-const valueBytesMax = 15 * 1024 * 1024
+/**
+ * One string with its key and field. A request carries less, but a script can build such a string. With its metadata, it must fit
+ * into a snapshot chunk of 16 MiB.
+ */
+const valueBytesMax = 16 * 1024 * 1024 - 4 * 1024
 /** What one command, script or transaction writes. Deletes do not count: the data itself bounds them. */
 const writtenBytesUsual = 512 * 1024 * 1024
 /** Any node allows so much, so most writes need not ask. */
@@ -56,7 +59,7 @@ export class Journal {
     this.#bytes += bytes
     if (bytes > valueBytesMax + changeBytes)
       throw new TooLargeError(
-        'ERR A value with its key and field can have at most 15 MiB. Nothing was changed.',
+        'ERR A value with its key and field must have less than 16 MiB. Nothing was changed.',
       )
     if (this.isTooMuch(this.#bytes)) throw tooMuchWritten()
   }

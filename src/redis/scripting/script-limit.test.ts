@@ -22,7 +22,7 @@ test('a script that is ended has no effect, also if it catches errors', () => {
   for (const source of [`${debit} ${useSteps}`, `${debit} pcall(function() ${useSteps} end)`])
     assert.deepEqual(run(source), tooLong)
   const large = run(`${debit} redis.pcall('set', 'a', ('x'):rep(2 ^ 24))`)
-  assert.match(JSON.stringify(large), /at most 15 MiB/)
+  assert.match(JSON.stringify(large), /less than 16 MiB/)
   const reply = run(`${debit} local t = {('x'):rep(2 ^ 20)} for i = 1, 6 do t = {t, t} end return t`)
   assert.match(JSON.stringify(reply), /its reply has more than 32 MiB/)
   assert.equal(run("return redis.call('dbsize')"), 0)
@@ -36,11 +36,13 @@ test('a busy machine does not end a short script', () => {
 
 test('a quiet machine lets a script go on for its time, which in a cluster ends before an election', () => {
   for (const [isAlone, electionMs, takesMs, reply] of [
-    [true, 100, 900, null],
-    [true, 5_000, 1_100, tooLong],
+    [true, 100, 1_200, null],
+    [true, undefined, 1_300, tooLong],
+    [true, 5_000, 1_900, null],
+    [true, 5_000, 2_100, tooLong],
     [false, undefined, 900, tooLong],
     [false, undefined, 700, null],
-    [false, 2_000, 900, null],
+    [false, 2_000, 1_400, null],
   ] as const) {
     let isStarted = false
     const monotonicMs = (): number => {
@@ -56,6 +58,12 @@ test('in a cluster, a script keeps steps for undoing its writes', () => {
   const source = "local s = ('x'):rep(1e7) for i = 1, 80 do redis.call('set', 'a', s) end"
   assert.equal(startScripts({}, { isAlone: true }).run(source), null)
   assert.deepEqual(startScripts({}, { isAlone: false }).run(source), tooLong)
+})
+
+test('a script may store a value of nearly 16 MiB', () => {
+  const size = 2 ** 24 - 5_000
+  const source = `redis.call('set', 'a', ('x'):rep(${size})) return redis.call('strlen', 'a')`
+  assert.equal(startScripts().run(source), size)
 })
 
 test('work that no step has counted ends a script by its CPU time', () => {

@@ -17,10 +17,14 @@ export interface Gauges {
 /** What every script may do, however long a busy machine needs for it: about half a second of CPU time. */
 const stepsMax = 400_000_000
 const stepsPerMs = 1_000_000
-/** How long a script may take in all, if the machine has time for more steps than those. */
-const aloneMsMax = 1_000
-/** Of the election timeout. The last heartbeat can be a fifth of it old when the script begins. */
-const clusterShare = 0.75
+/** A script may take this share of the election timeout. The last heartbeat can be a fifth of it old when it begins. */
+const electionShare = 0.75
+/** The time limit under any election timeout. Counting steps slows a script by up to 40 %, so this holds 1 s of pure work. */
+const limitMsMax = 2_000
+/** A single node has no elections, but must keep its leases: the shortest lasts 2 s, and clients renew it after a third. */
+const aloneMs = 1_250
+/** A single node reserves at most this much for the undo, so a script always gets a full second. */
+const aloneReservedMsMax = 250
 /** Undoing a write takes up to so many times its steps. */
 const undoFactor = 2
 /** The gauges cost more than a check, so they are read this seldom. Most scripts end before. */
@@ -53,7 +57,7 @@ export class ScriptLimit {
 
   /** Keeps time for what follows the script in the same turn: its writes, which took `steps`, are stored or undone. */
   reserve(steps: number): void {
-    if (!this.#isAlone) this.#reservedSteps += undoFactor * steps
+    this.#reservedSteps += undoFactor * steps
   }
 
   /** A `Check` for the meter. Errors: `LimitError`, and from then on always. */
@@ -75,11 +79,14 @@ export class ScriptLimit {
   #verdict(aheadSteps: number): LimitError | undefined {
     const { monotonicMs, cpuMs, freeBytes, scriptBytesMax, electionMs } = this.#gauges
     const nowMs = monotonicMs()
-    const comingMs = (aheadSteps + this.#reservedSteps) / stepsPerMs
-    const msMax = this.#isAlone ? aloneMsMax : Math.min(aloneMsMax, clusterShare * electionMs)
+    const isAlone = this.#isAlone
+    const reservedMs = Math.min(this.#reservedSteps / stepsPerMs, isAlone ? aloneReservedMsMax : limitMsMax)
+    const comingMs = aheadSteps / stepsPerMs + reservedMs
+    const msMax = Math.max(isAlone ? aloneMs : 0, Math.min(limitMsMax, electionShare * electionMs))
+    const steps = this.#steps + (isAlone ? 0 : this.#reservedSteps)
     // A simulated clock stands still while code runs, and so grants nothing.
     const isTimeOver = nowMs === this.#startMs || nowMs - this.#startMs + comingMs > msMax
-    if (isTimeOver && !(this.#steps + this.#reservedSteps <= stepsMax)) return ended('it ran too long')
+    if (isTimeOver && !(steps <= stepsMax)) return ended('it ran too long')
     if (nowMs - this.#readMs < readingIntervalMs) return undefined
     this.#readMs = nowMs
     const free = freeBytes()
