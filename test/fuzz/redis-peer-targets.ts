@@ -7,6 +7,7 @@ import { HybridClock } from '../../src/redis/clocks/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { execute, Keyspace } from '../../src/redis/commands/index.ts'
 import { CrdtMap, readUpdate, type Update, writeUpdate } from '../../src/redis/crdt/index.ts'
+import { Request } from '../../src/redis/server/index.ts'
 import * as antiEntropy from '../../src/redis-leaderless/anti-entropy/messages.ts'
 import * as backup from '../../src/redis-leaderless/backup/messages.ts'
 import * as copies from '../../src/redis-leaderless/cas/copy-codec.ts'
@@ -187,7 +188,13 @@ function routingTargets(): FuzzTarget[] {
       [
         {
           condition: { slot: 15_495 },
-          forwarded: { kind: 'run', isTransaction: true, user: 'ann', watched, requests: [['GET', 'a']] },
+          forwarded: {
+            kind: 'run',
+            isTransaction: true,
+            user: 'ann',
+            watched,
+            requests: [new Request(['GET', 'a'])],
+          },
         },
         { condition: { epoch: 3 }, forwarded: { kind: 'digests', keys: ['a'] } },
         { condition: 'none', forwarded: { kind: 'counts' } },

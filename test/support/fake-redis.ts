@@ -6,9 +6,11 @@ import { SeededRandom, stepsOf } from '../../src/base/util/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { execute, Keyspace } from '../../src/redis/commands/index.ts'
 import { CrdtMap } from '../../src/redis/crdt/index.ts'
-import { RedisServer } from '../../src/redis/server/index.ts'
+import { type Backend, RedisServer } from '../../src/redis/server/index.ts'
 import { redisPort, SharedServers, type StartServer } from '../../src/testing/simulator/index.ts'
 import { startFakeServer } from './fake-server.ts'
+import { noPeers } from './local-store.ts'
+import { sha1 } from './scripts.ts'
 
 type Arguments = readonly string[]
 /** Runs a request on server `host`. `run` does it without a fault. */
@@ -78,16 +80,24 @@ export function startFakeRedis(defect: RedisDefect): StartServer {
       keep: () => undefined,
     })
     const run = (args: Arguments): Reply => execute(keyspace, args)
-    const store = {
-      execute: (args: Arguments) => defects[defect](args, run, self.host),
+    const storage: Backend['storage'] = {
       isDurable: true,
       isDiskBehind: false,
+      isStalled: false,
       whenDurable: () => undefined,
-      watch: () => ({ isBroken: false, heldBytes: 0, add: () => undefined, end: () => stepsOf(undefined) }),
+      followStalls: () => undefined,
       followKeys: () => undefined,
-      atOnce: <Result>(together: () => Result) => together(),
+      prefetch: () => undefined,
+      hold: () => () => undefined,
+      watch: () => ({ isBroken: false, heldBytes: 0, add: () => undefined, end: () => stepsOf(undefined) }),
     }
-    await new RedisServer({ ...world, store }).listen({ host: self.host, port: redisPort })
+    const database: Backend['database'] = {
+      start: ({ args }) => defects[defect](args, run, self.host),
+      atOnce: (together) => together(),
+    }
+    const redis = new RedisServer({ ...world, sha1 })
+    redis.open({ database, storage, peers: noPeers })
+    await redis.listen({ host: self.host, port: redisPort })
     return server
   }
 }

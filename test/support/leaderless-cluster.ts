@@ -26,6 +26,7 @@ import {
   SimulatedNetwork,
   SimulatedProcess,
 } from '../../src/testing/simulator/index.ts'
+import { sha1 } from './scripts.ts'
 
 /** What a member has on its disk: the last snapshot and the entries after it. */
 interface StoredLog {
@@ -129,7 +130,7 @@ export class LeaderlessCluster {
     const time = createSimulatedTime({ clock: member.clock, process, random: random.fork() })
     const failed = (error: unknown): never => assert.fail(String(error))
     const network = this.#network.attach(`${member.id}`, process, true)
-    const server = new RedisServer({ network, time, ...(this.access && { access: this.access }) })
+    const server = new RedisServer({ network, time, sha1, ...(this.access && { access: this.access }) })
     server.deliver = (channel, text) => {
       this.heard(member)
       RedisServer.prototype.deliver.call(server, channel, text)

@@ -4,6 +4,7 @@ import { type Disk, type Network, silentLogger, type Time } from '../../src/base
 import { createNodeEntropy, createNodeNetwork, createNodeTime } from '../../src/base/platform/index.ts'
 import { SeededRandom } from '../../src/base/util/index.ts'
 import { createConsistentCore } from '../../src/etcd/mvcc/index.ts'
+import type { Backend } from '../../src/redis/server/index.ts'
 import { LocalStore } from '../../src/redis-leaderless/store/index.ts'
 import { defaultGroupLimits, openNode, type QuorateNode } from '../../src/replication/groups/index.ts'
 import { createMemoryBackend, createStore } from '../../src/replication/tables/index.ts'
@@ -52,4 +53,13 @@ export function openStore(
     random: () => random.unit(),
     failed,
   })
+}
+
+/** The peers of a node that has none. */
+export const noPeers: Backend['peers'] = {
+  isAlone: () => true,
+  isSharded: () => false,
+  isLoading: () => false,
+  broadcast: () => undefined,
+  waitForReplicas: async () => 0,
 }

@@ -4,65 +4,55 @@ import { connect, type Socket } from 'node:net'
 import type { TestContext } from 'node:test'
 import type { NodeBudget, Time } from '../../src/base/io/index.ts'
 import { createMemoryDisk } from '../../src/base/platform/index.ts'
-import { finish } from '../../src/base/util/index.ts'
+import type { Steps } from '../../src/base/util/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
-import { type RedisAccess, RedisServer, type ServedStore } from '../../src/redis/server/index.ts'
-import { network, openStore, startMember, time } from './local-store.ts'
+import {
+  type Batch,
+  type Database,
+  type Executor,
+  type RedisAccess,
+  RedisServer,
+  type Replies,
+  Request,
+} from '../../src/redis/server/index.ts'
+import { network, noPeers, openStore, startMember, time } from './local-store.ts'
+import { sha1 } from './scripts.ts'
 
-type Execute = NonNullable<ServedStore['start']>
-type Replies = readonly Reply[] | Promise<readonly Reply[]>
+type Execute = (args: readonly string[]) => Reply | Steps<Reply>
 
 interface ServeOptions {
-  /** Puts something between the server and its store. */
+  /** Intercepts the commands on their way to the database. */
   readonly change?: (execute: Execute) => Execute
   readonly access?: RedisAccess
   readonly heldBytesMax?: number
   readonly budget?: NodeBudget
   readonly open?: typeof openStore
-  /** That of the server. */
+  /** The clock of the server. */
   readonly time?: Time
-  /** Decides about each request, which `run` tries. */
-  readonly decide?: (run: () => Replies) => Promise<readonly Reply[]>
+  /** Plays a store between the session and its executor. */
+  readonly execute?: (batch: Batch, executor: Executor) => Replies
 }
 
 /** Starts a server with empty data in memory. Returns a function that connects a client. */
 export async function serveRedis(
   t: TestContext,
-  { change = (execute) => execute, decide, open = openStore, ...options }: ServeOptions = {},
+  { change = (run) => run, execute, open = openStore, ...options }: ServeOptions = {},
 ): Promise<() => Promise<LineClient>> {
   const node = await startMember(createMemoryDisk())
-  const opened = await open(node)
-  let isSpeculating = false
-  const tryOut = (run: () => Replies): Replies => {
-    isSpeculating = true
-    const answers = run()
-    isSpeculating = false
-    return answers
-  }
-  const store: ServedStore = {
-    get isSpeculating() {
-      return isSpeculating
-    },
-    ...(decide && { withCopies: (_, run) => decide(() => tryOut(() => finish(run()))) }),
-    get isDurable() {
-      return opened.isDurable
-    },
-    get isDiskBehind() {
-      return opened.isDiskBehind
-    },
-    whenDurable: (callback) => opened.whenDurable(callback),
-    watch: () => opened.watch(),
-    followKeys: (changed) => opened.followKeys(changed),
-    atOnce: (run) => opened.atOnce(run),
-    get isStalled() {
-      return opened.isStalled
-    },
-    followStalls: (stalled) => opened.followStalls(stalled),
-    hold: () => opened.hold(),
-    execute: (args) => opened.execute(args),
-    start: change((args) => opened.start(args)),
-  }
-  const server = new RedisServer({ network, time, store, ...options })
+  const storage = await open(node)
+  const start = change((args) => storage.start(new Request(args)))
+  const database: Database = { start: ({ args }) => start(args), atOnce: (run) => storage.atOnce(run) }
+  const server = new RedisServer({ network, time, sha1, ...options })
+  server.open({ database, storage, peers: noPeers }, (executor) =>
+    execute === undefined
+      ? executor
+      : {
+          execute: (batch) => execute(batch, executor),
+          watch: (keys) => executor.watch(keys),
+          unwatch: () => executor.unwatch(),
+          heldBytes: 0,
+        },
+  )
   const { address } = await server.listen({ host: '127.0.0.1', port: 0 })
   t.after(async () => {
     await server.stop()
@@ -91,7 +81,7 @@ export class LineClient {
     })
   }
 
-  /** The next answers up to `end`, in one line. */
+  /** The next replies up to `end`, in one line. */
   async read(end: string): Promise<string> {
     while (!this.#text.includes(end)) await once(this.#socket, 'data')
     const size = this.#text.indexOf(end) + end.length
@@ -100,7 +90,7 @@ export class LineClient {
     return found.trim().replaceAll('\r\n', ' ')
   }
 
-  /** The answers to lines. An echo marks their end. */
+  /** The replies to lines. An echo marks their end. */
   run(...lines: readonly string[]): Promise<string> {
     this.#socket.write(`${lines.join('\r\n')}\r\necho end\r\n`)
     return this.read('$3\r\nend\r\n').then((text) => text.slice(0, -'$3 end'.length).trim())

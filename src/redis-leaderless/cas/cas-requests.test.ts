@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { finish } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { Keyspace } from '../../redis/commands/index.ts'
 import { CrdtMap, casActor } from '../../redis/crdt/index.ts'
+import { type Batch, type Database, Request } from '../../redis/server/index.ts'
 import { CasRequests } from './index.ts'
 
-/** A member whose agreements always succeed. */
+/** A node whose proposals are always chosen. */
 function open(memberCount: number | (() => number)): (line: string) => Promise<readonly Reply[]> | undefined {
   const data = new CrdtMap()
   let timestamp = 0
@@ -17,16 +19,21 @@ function open(memberCount: number | (() => number)): (line: string) => Promise<r
     nextWrite: () => ({ actor: casActor, timestamp: ++timestamp }),
     keep: () => undefined,
   } as ConstructorParameters<typeof Keyspace>[1])
-  const agreed = new CasRequests({
+  const cas = new CasRequests({
     paxos: { run: async ({ run }) => run(keyspace) },
     data,
     acceptors: { isEmpty: false },
     memberCount: typeof memberCount === 'number' ? () => memberCount : memberCount,
     takesKeys: (script) => script === 'take',
   })
+  const dryRun = ({ requests }: Batch, database: Database) => ({
+    replies: requests.map((request) => finish(database.start(request))),
+    publish: async () => undefined,
+  })
   return (line) => {
-    const requests = line.split('; ').map((request) => request.split(' '))
-    return agreed.run(requests, () => requests.map((args) => agreed.execute(args)))
+    const requests = line.split('; ').map((request) => new Request(request.split(' ')))
+    const batch = { requests, isTransaction: requests.length > 1 }
+    return cas.isNeeded(batch) ? cas.run(batch, { dryRun }) : undefined
   }
 }
 

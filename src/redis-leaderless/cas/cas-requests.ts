@@ -1,128 +1,102 @@
-import { present } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
+import { execute, type Keyspace } from '../../redis/commands/index.ts'
+import { type CrdtMap, isLinearizable } from '../../redis/crdt/index.ts'
 import {
-  execute,
-  isWriteRequest,
-  type Keyspace,
-  requestKeys,
-  requestProblem,
-} from '../../redis/commands/index.ts'
-import { type CrdtMap, isLinearizable, slotOf } from '../../redis/crdt/index.ts'
+  type Batch,
+  commonSlot,
+  type Database,
+  type DryRun,
+  type Executor,
+  isReady,
+  type Request,
+} from '../../redis/server/index.ts'
 import type { SlotAcceptors } from '../paxos/index.ts'
 import type { PaxosNode } from './paxos-node.ts'
 
 export interface CasRequestsOptions {
   readonly paxos: Pick<PaxosNode, 'run'>
-  /** That of this member. */
+  /** The local replica. */
   readonly data: CrdtMap
-  /** That of this member. */
   readonly acceptors: Pick<SlotAcceptors, 'isEmpty'>
   readonly memberCount: () => number
-  /** Whether a script, by its source or hash, may write a key only if nobody else has. */
+  /** Whether a script, given by its source or hash, looks like a conditional write. */
   readonly takesKeys: (script: string) => boolean
-}
-
-type Arguments = readonly string[]
-
-/** Requests that run now, on what a majority has. */
-interface SpeculativeRun {
-  readonly keyspace: Keyspace
-  readonly keys: ReadonlySet<string>
 }
 
 const crossSlot: Reply = { error: "CROSSSLOT Keys in request don't hash to the same slot" }
 const unnamedKey: Reply = {
   error: 'ERR A majority decides about keys of this script or transaction, so it must name all of its keys',
 }
+const cannotWait: Reply = { error: 'ERR A majority decides about these keys, so the request cannot wait' }
 
-/** Finds the requests that a majority must decide. All others run on the data of this member at once. */
+/** Finds the batches that must be linearizable, and runs them through Paxos. */
 export class CasRequests {
   readonly #options: CasRequestsOptions
-  #trial: SpeculativeRun | undefined
 
   constructor(options: CasRequestsOptions) {
     this.#options = options
   }
 
-  /** `run` has called `together`. */
-  get isSpeculating(): boolean {
-    return this.#trial !== undefined
-  }
-
-  /**
-   * The replies of `together`, which runs these requests as one by `execute`. It is called again when other members were faster.
-   * Undefined: this member can run them alone.
-   */
-  run(
-    requests: readonly Arguments[],
-    together: () => readonly Reply[],
-  ): Promise<readonly Reply[]> | undefined {
-    const { paxos, data } = this.#options
-    if (!requests.some((args) => this.needsMajority(args))) return undefined
-    const keys = [...new Set(requests.flatMap(keysOf))]
-    if (new Set(keys.map(slotOf)).size > 1) return Promise.resolve([crossSlot])
-    const isRead = !requests.some((args) => isScript(args) || isWriteRequest(args))
-    const decided = paxos.run({
-      keys,
-      isRead,
-      waitsForEnd: !isRead && (requests.length > 1 || !requests.every(createsOnce)),
-      size: sizeOf(requests.flat()) + sizeOf(keys.flatMap((key) => textsAt(data, key))),
-      run: (keyspace) => {
-        this.#trial = { keyspace, keys: new Set(keys) }
-        try {
-          return together()
-        } finally {
-          this.#trial = undefined
-        }
-      },
-    })
-    return decided.then((reply) => (Array.isArray(reply) ? reply : [reply]))
-  }
-
-  /** Runs one of the requests on what a majority has. Only in a trial. */
-  execute(args: Arguments): Reply {
-    const { keyspace, keys } = present(this.#trial, 'requests of a trial run in it')
-    const isNamed = requestKeys(args)?.every((key) => keys.has(key)) ?? false
-    return isNamed ? execute(keyspace, args) : unnamedKey
-  }
-
-  /** Runs requests of a trial as one: if `run` throws, their changes are undone. */
-  atOnce<Result>(run: () => Result): Result {
-    return present(this.#trial, 'requests of a trial run in it').keyspace.journal.transact(run)
-  }
-
-  /** Whether a majority must decide the request, and all that run together with it. */
-  needsMajority(args: Arguments): boolean {
+  /** Whether the batch uses or creates a linearizable key. */
+  isNeeded({ requests }: Batch): boolean {
     const { acceptors, data, memberCount, takesKeys } = this.#options
     const isAlone = memberCount() < 2
-    // What the last member of a cluster does with agreed keys must be known to those that come later.
+    // The last node of a cluster keeps using Paxos, so that nodes that join later learn its changes of linearizable keys.
     if (isAlone && acceptors.isEmpty) return false
-    for (const key of keysOf(args)) if (isLinearizable(data.key(key))) return true
-    if (isAlone) return false
-    if (isScript(args)) return keysOf(args).length > 0 && takesKeys(args[1] ?? '')
-    return createsOnce(args) && requestProblem(args) === undefined
+    for (const request of requests) {
+      const keys = keysOf(request)
+      for (const key of keys) if (isLinearizable(data.key(key))) return true
+      if (isAlone) continue
+      if (request.command.kind === 'script' && keys.length > 0 && takesKeys(request.args[1] ?? ''))
+        return true
+      if (request.isConditional && request.problem === undefined) return true
+    }
+    return false
+  }
+
+  /** Runs the batch speculatively, once for each Paxos attempt. Only the chosen run replies and publishes its messages. */
+  async run(batch: Batch, executor: Pick<Executor, 'dryRun'>): Promise<readonly Reply[]> {
+    const { paxos, data } = this.#options
+    const { requests } = batch
+    const named = new Set(requests.flatMap(keysOf))
+    const keys = [...named]
+    if (commonSlot(keys) === 'several') return [crossSlot]
+    const isRead = !requests.some(({ command }) => command.kind === 'script' || command.access === 'write')
+    const runs = new Map<Reply, DryRun>()
+    const chosen = await paxos.run({
+      keys,
+      isRead,
+      waitsForExpiry: !isRead && (requests.length > 1 || !requests.every((request) => request.isConditional)),
+      size:
+        sizeOf(requests.flatMap(({ args }) => args)) + sizeOf(keys.flatMap((key) => stringsAt(data, key))),
+      run: (keyspace) => {
+        const run = executor.dryRun(batch, scratchDatabase(keyspace, named))
+        if (!isReady(run.replies)) return cannotWait
+        runs.set(run.replies, run)
+        return run.replies
+      },
+    })
+    await runs.get(chosen)?.publish()
+    return Array.isArray(chosen) ? chosen : [chosen]
   }
 }
 
-/** Whether the request writes texts only if nobody else has, or only if somebody has. */
-function createsOnce(args: Arguments): boolean {
-  const name = args[0] ?? ''
-  if (/^m?setnx$/i.test(name)) return true
-  return args.length > 3 && /^set$/i.test(name) && args.slice(3).some((option) => /^(nx|xx)$/i.test(option))
+/** The keyspace of a speculative run holds only the keys that the batch names. */
+function scratchDatabase(keyspace: Keyspace, named: ReadonlySet<string>): Database {
+  return {
+    start: ({ keys, args }) => (keys?.every((key) => named.has(key)) ? execute(keyspace, args) : unnamedKey),
+    atOnce: (run) => keyspace.journal.transact(run),
+  }
 }
 
-function isScript([name = '']: Arguments): boolean {
-  return /^eval/i.test(name)
+function keysOf({ keys }: Request): readonly string[] {
+  return keys ?? []
 }
 
-function keysOf(args: Arguments): readonly string[] {
-  return requestKeys(args) ?? []
-}
-
-function textsAt(data: CrdtMap, key: string): readonly string[] {
+function stringsAt(data: CrdtMap, key: string): readonly string[] {
   return (data.key(key)?.register('text', '').values ?? []).map(({ value }) => value)
 }
 
-function sizeOf(texts: readonly string[]): number {
-  return texts.reduce((sum, text) => sum + text.length, 0)
+function sizeOf(strings: readonly string[]): number {
+  return strings.reduce((sum, { length }) => sum + length, 0)
 }

@@ -15,7 +15,7 @@ export interface CasRequest {
    * It waits while a key has ended for its owner, and not yet for others. `SET` with `NX` leaves the key alone then, so an `INCR`
    * after it would begin a new one without an end.
    */
-  readonly waitsForEnd?: boolean
+  readonly waitsForExpiry?: boolean
   /** Bytes of the request and of its keys, about. */
   readonly size: number
   /** Runs the commands. It may be called several times, and only the updates of one call count. */

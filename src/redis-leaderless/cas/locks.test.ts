@@ -23,7 +23,7 @@ function takeAfterLook(paxos: PaxosNode, name: string): Promise<unknown> {
   return paxos.run({
     keys: ['lock'],
     isRead: false,
-    waitsForEnd: true,
+    waitsForExpiry: true,
     size: 100,
     run: (keyspace) =>
       execute(keyspace, ['GET', 'lock']) === null
@@ -37,7 +37,7 @@ function extend(paxos: PaxosNode, name: string): Promise<unknown> {
   return paxos.run({
     keys: ['lock'],
     isRead: false,
-    waitsForEnd: true,
+    waitsForExpiry: true,
     size: 100,
     run: (keyspace) =>
       execute(keyspace, ['GET', 'lock']) === name

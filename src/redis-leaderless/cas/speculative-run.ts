@@ -45,7 +45,7 @@ export function* tryRequests(
   const keys = [...new Set(requests.flatMap((request) => request.keys))]
   const before = keys.filter((key) => isLinearizable(data.key(key)))
   const isEarly = requests.some(
-    ({ waitsForEnd, keys: own }) => waitsForEnd && own.some((key) => isEnding(data.key(key), time)),
+    ({ waitsForExpiry, keys: own }) => waitsForExpiry && own.some((key) => isEnding(data.key(key), time)),
   )
   /** The last update of a place contains the earlier ones. */
   const updates = new Map<string, Update>()

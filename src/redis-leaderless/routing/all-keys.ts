@@ -1,10 +1,11 @@
 import type { NodeId } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { slotCount, slotOf } from '../../redis/crdt/index.ts'
+import { isError, ok, type Request } from '../../redis/server/index.ts'
+import { forwardedRequest } from './forwarded-batch.ts'
 import { type Forwarder, problems } from './forwarder.ts'
-import type { Arguments } from './plan.ts'
 
-/** What one member has replied, and for which slots that counts. */
+/** The reply of one node, and the slots for which it counts. */
 interface Share {
   readonly reply: Reply
   readonly counts: (slot: number) => boolean
@@ -14,18 +15,16 @@ const partlyFlushed: Reply = {
   error: 'NOREPLICAS No member that keeps some of the keys answers. All others were removed.',
 }
 
-/** Runs `SCAN`, `KEYS`, `DBSIZE`, `RANDOMKEY` or a flush at all members. For each slot, the reply of one keeper counts. */
+/** Runs `SCAN`, `KEYS`, `DBSIZE`, `RANDOMKEY` or a flush on all nodes. For each slot, the reply of one replica counts. */
 export async function runOnAllKeys(
   forwarder: Forwarder,
-  args: Arguments,
+  request: Request,
   user: string | undefined,
   random: () => number,
 ): Promise<Reply> {
-  const name = (args[0] ?? '').toUpperCase()
+  const name = request.command.name
   const { replicas, replies } = await forwarder.toAll(
-    name === 'DBSIZE'
-      ? { kind: 'counts' }
-      : { kind: 'run', requests: [args], isTransaction: false, user, watched: [] },
+    name === 'DBSIZE' ? { kind: 'counts' } : forwardedRequest(request, user),
   )
   const error = [...replies.values()].find(isError)
   if (error !== undefined) return error
@@ -42,7 +41,7 @@ export async function runOnAllKeys(
   }
   if (name === 'SCAN') {
     const end = Math.min(...shares.map(({ reply }) => Number(listOf(reply)[0]) || slotCount))
-    if (!isWhole(Number(args[1]), end)) return problems.replica
+    if (!isWhole(Number(request.args[1]), end)) return problems.replica
     const found = shares.flatMap((share) => keysIn({ ...share, reply: listOf(share.reply)[1] ?? [] }))
     return [end === slotCount ? '0' : `${end}`, found.filter((key) => slotOf(key) < end)]
   }
@@ -53,11 +52,7 @@ export async function runOnAllKeys(
   if (!isWhole(0, slotCount)) return name.startsWith('FLUSH') ? partlyFlushed : problems.replica
   if (name === 'KEYS') return shares.flatMap(keysIn)
   if (name === 'DBSIZE') return shares.reduce((sum, share) => sum + countIn(share), 0)
-  return name === 'RANDOMKEY' ? null : { status: 'OK' }
-}
-
-export function isError(reply: Reply): reply is { readonly error: string } {
-  return typeof reply === 'object' && reply !== null && 'error' in reply
+  return name === 'RANDOMKEY' ? null : ok
 }
 
 export function listOf(reply: Reply): readonly Reply[] {

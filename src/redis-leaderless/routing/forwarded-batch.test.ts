@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isQuorateError } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
+import { Request } from '../../redis/server/index.ts'
 import {
   type Condition,
   type ForwardedBatch,
@@ -13,7 +14,7 @@ import {
 
 const run: ForwardedBatch = {
   kind: 'run',
-  requests: [['SET', 'a', '\0\xff'], ['EXEC']],
+  requests: [['SET', 'a', '\0\xff'], ['EXEC']].map((args) => new Request(args)),
   isTransaction: true,
   user: 'jörg\ud800',
   watched: [{ key: 'a', digest: 2 ** 52 }],
@@ -54,7 +55,7 @@ test('errands and every kind of reply arrive as they were sent', () => {
 test('the example of the page of the format has these bytes', () => {
   const forwarded = {
     kind: 'run',
-    requests: [['GET', 'a']],
+    requests: [['GET', 'a']].map((args) => new Request(args)),
     isTransaction: false,
     user: undefined,
     watched: [],

@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter, latin1FromBytes, QuorateError } from '../../bas
 import { rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
-import type { ForwardedRequests } from '../../redis/server/index.ts'
+import { type ForwardedRequests, Request } from '../../redis/server/index.ts'
 
 /** A key that a client watches, with the digest that it had then. */
 export interface WatchedKey {
@@ -10,7 +10,7 @@ export interface WatchedKey {
   readonly digest: number
 }
 
-/** What one member does for the client of another one. */
+/** Work that one node does for the client of another. */
 export type ForwardedBatch =
   /** The requests do not run if a watched key has changed. */
   | ({ readonly kind: 'run'; readonly watched: readonly WatchedKey[] } & ForwardedRequests)
@@ -19,7 +19,7 @@ export type ForwardedBatch =
   /** Its reply is a list with the number of keys in each slot. */
   | { readonly kind: 'counts' }
 
-/** What the member that runs an errand must have in common with the one that asks: it serves the slot, or has the epoch. */
+/** The precondition that the receiver checks: it serves the slot, or has the epoch of the sender. */
 export type Condition = { readonly slot: number } | { readonly epoch: number } | 'none'
 
 const version = 1
@@ -31,10 +31,15 @@ const wrapperFirst = 7
 const depthMax = 2_000
 const number = new DataView(new ArrayBuffer(8))
 
+/** A single request outside a transaction. */
+export function forwardedRequest(request: Request, user: string | undefined): ForwardedBatch {
+  return { kind: 'run', requests: [request], isTransaction: false, user, watched: [] }
+}
+
 /**
  * Shape: `u8 version | u8 10 | condition | u8 kind | content`. A list begins with its length, a varint.
  * - condition: `u8 0`, `u8 1 | u53 slot`, or `u8 2 | u53 epoch`
- * - run (1): `u8 isTransaction | user | list of (sized key | u53 digest) | list of lists of sized words`
+ * - run (1): `u8 isTransaction | user | list of (sized key | u53 digest) | list of lists of sized arguments`
  * - user: a list of code units of UTF-16, each a varint; empty for none
  * - digests (2): `list of sized keys`
  */
@@ -45,9 +50,9 @@ export function writeForwardedBatch(condition: Condition, forwarded: ForwardedBa
   writer.u8(condition === 'none' ? 0 : 'slot' in condition ? 1 : 2)
   if (condition !== 'none') writer.u53('slot' in condition ? condition.slot : condition.epoch)
   writer.u8(kinds.indexOf(forwarded.kind) + 1)
-  const writeTexts = (texts: readonly string[]): void =>
-    writeList(writer, texts, (text) => writer.sizedLatin1(text))
-  if (forwarded.kind === 'digests') writeTexts(forwarded.keys)
+  const writeStrings = (strings: readonly string[]): void =>
+    writeList(writer, strings, (text) => writer.sizedLatin1(text))
+  if (forwarded.kind === 'digests') writeStrings(forwarded.keys)
   if (forwarded.kind === 'run') {
     writer.u8(Number(forwarded.isTransaction))
     writeList(writer, (forwarded.user ?? '').split(''), (unit) => writer.varint(unit.charCodeAt(0)))
@@ -55,7 +60,7 @@ export function writeForwardedBatch(condition: Condition, forwarded: ForwardedBa
       writer.sizedLatin1(key)
       writer.u53(digest)
     })
-    writeList(writer, forwarded.requests, writeTexts)
+    writeList(writer, forwarded.requests, ({ args }) => writeStrings(args))
   }
   return writer.view()
 }
@@ -71,20 +76,20 @@ export function readForwardedBatch(bytes: Uint8Array): {
     type === 0 ? 'none' : type === 1 ? { slot: reader.u53() % slotCount } : { epoch: reader.u53() }
   const kind = kinds[reader.u8() - 1]
   if (kind === undefined || type > 2)
-    throw new QuorateError('format-unsupported', 'a later build knows this errand')
-  const readText = (): string => latin1FromBytes(reader.sized())
+    throw new QuorateError('format-unsupported', 'a later build knows this forwarded request')
+  const readString = (): string => latin1FromBytes(reader.sized())
   if (kind === 'counts') return { condition, forwarded: { kind } }
-  if (kind === 'digests') return { condition, forwarded: { kind, keys: readList(reader, readText) } }
+  if (kind === 'digests') return { condition, forwarded: { kind, keys: readList(reader, readString) } }
   const isTransaction = reader.u8() === 1
   const user = readList(reader, () => String.fromCharCode(reader.varint())).join('') || undefined
-  const watched = readList(reader, () => ({ key: readText(), digest: reader.u53() }))
-  const requests = readList(reader, () => readList(reader, readText))
+  const watched = readList(reader, () => ({ key: readString(), digest: reader.u53() }))
+  const requests = readList(reader, () => new Request(readList(reader, readString)))
   return { condition, forwarded: { kind, isTransaction, user, watched, requests } }
 }
 
 /**
- * Shape: nothing if the condition does not hold. Otherwise `u8 type | content`: 0 null, 1 `sized text`, 2 an integer as `sized`
- * digits, 3 a list of replies, 4 `f64`, 5 `u8 boolean`, 6 a missing list; from 7 on one of `wrappers`, followed by its content.
+ * Shape: nothing if the condition does not hold. Otherwise `u8 type | content`: 0 null, 1 `sized string`, 2 an integer as `sized`
+ * digits, 3 a list of replies, 4 `f64`, 5 `u8 boolean`, 6 a null array; from 7 on one of `wrappers`, followed by its content.
  */
 export function writeAnswer(reply: Reply | undefined): Uint8Array {
   const writer = new ByteWriter(64)
@@ -143,8 +148,8 @@ function readReply(reader: ByteReader, depth: number): Reply {
   }
   const name = wrappers[type - wrapperFirst]
   const content = readReply(reader, depth + 1)
-  const isText = name === 'status' || name === 'error' || name === 'verbatim'
-  if (name === undefined || (isText ? typeof content !== 'string' : !isList(content))) {
+  const isString = name === 'status' || name === 'error' || name === 'verbatim'
+  if (name === undefined || (isString ? typeof content !== 'string' : !isList(content))) {
     throw new QuorateError('frame-malformed', 'a reply has an unknown type')
   }
   return { [name]: content } as Reply
@@ -152,7 +157,7 @@ function readReply(reader: ByteReader, depth: number): Reply {
 
 function integerOf(digits: string): number | bigint {
   if (!/^-?[0-9]{1,40}$/.test(digits))
-    throw new QuorateError('frame-malformed', 'a reply has an integer that is none')
+    throw new QuorateError('frame-malformed', 'a reply has a malformed integer')
   return Number.isSafeInteger(Number(digits)) ? Number(digits) : BigInt(digits)
 }
 

@@ -14,34 +14,34 @@ import {
   writeAnswer,
   writeForwardedBatch,
 } from './forwarded-batch.ts'
-import { keysOf, mayWrite, needsNoReplica } from './plan.ts'
+import { mayWrite, needsNoReplica } from './plan.ts'
 import { Presence, type PresenceOptions } from './presence.ts'
 
 export interface ForwarderOptions extends PresenceOptions {
   readonly store: Pick<LocalStore, 'data' | 'durable' | 'isDiskBehind' | 'isDiskFull'>
   readonly antiEntropy: Pick<AntiEntropy, 'replicas' | 'epoch' | 'isSharded' | 'hasGiven'>
   readonly logger: Logger
-  /** Runs requests on the data of this member. */
+  /** Runs a batch on the local replica. */
   readonly run: (requests: ForwardedRequests) => Promise<Reply>
 }
 
-/** A reply, and the member that gave it. */
+/** A reply, and the node that gave it. */
 export interface Delivered {
   readonly reply: Reply
   readonly member: NodeId
 }
 
-/** `unmet`: the condition does not hold there. `unsent`: the errand has not run. `lost`: it may have. */
+/** `unmet`: the precondition failed. `unsent`: the batch has not run. `lost`: it may have. */
 type Failure = 'unmet' | 'unsent' | 'lost'
 
-/** Longer than a keeper waits for a majority, and then for copies. */
-const answerMsMax = 12_000
-/** A request waits so long until a keeper has what this member has written in its place. */
-const givenMsMax = 1_500
-/** Members learn a new placement within about a second. */
+/** Longer than a replica waits for Paxos and then for a write quorum. */
+const responseMsMax = 12_000
+/** A request waits so long for the handoff of hinted writes to its replica. */
+const handoffMsMax = 1_500
+/** Nodes learn a new placement within about a second. */
 const placementMsMax = 3_000
 const retryMs = 100
-/** A message between members that is larger than 64 MiB ends their connection, and raft needs that, too. */
+/** A peer message above 64 MiB closes the connection, which Raft shares. */
 const messageBytesMax = 32 * 1024 * 1024
 
 export const problems = {
@@ -57,7 +57,7 @@ export const problems = {
   reply: { error: 'TOOLARGE The request was done, but its reply is too large to be sent between members.' },
 } as const
 
-/** Brings errands to the members that keep their keys, and runs those of other members. */
+/** Sends batches to other nodes, and runs the batches that they send. */
 export class Forwarder {
   readonly #options: ForwarderOptions
   readonly #presence: Presence
@@ -79,22 +79,27 @@ export class Forwarder {
     return this.#options.antiEntropy.replicas
   }
 
-  /** Other members may have keys that this one has not. */
+  /** This node holds only some of the slots. */
   get isSharded(): boolean {
     return this.#options.antiEntropy.isSharded
+  }
+
+  /** Whether this node is a replica of the slot that has its data. */
+  serves(slot: number): boolean {
+    return this.replicas.serves(this.self, slot)
   }
 
   isMember(member: NodeId): boolean {
     return this.#options.members.list().ids.includes(member)
   }
 
-  /** Runs an errand at a member that serves the slot. If none answers, this one runs it, provided that it needs no data. */
+  /** Runs a batch on a replica of the slot. If none responds, this node runs it as a hinted write, if it needs no data. */
   async toReplica(slot: number, forwarded: ForwardedBatch): Promise<Delivered> {
     const { store, time } = this.#options
     const endMs = time.monotonicMs() + placementMsMax
     const isWrite = forwarded.kind === 'run' && forwarded.requests.some(mayWrite)
     for (let isUnmet = true; isUnmet; ) {
-      if (this.replicas.serves(this.self, slot)) return this.#runHere(forwarded)
+      if (this.serves(slot)) return this.#runHere(forwarded)
       isUnmet = false
       for (const member of this.replicas.of(slot).serving) {
         const result = await this.#send(member, { slot }, forwarded)
@@ -104,16 +109,16 @@ export class Forwarder {
       }
       if (isUnmet) await sleep(time, retryMs)
     }
-    const hasText = (key: string): boolean =>
+    const hasString = (key: string): boolean =>
       (store.data.key(key)?.register('text', '').values.length ?? 0) > 0
     const isBlind =
       forwarded.kind === 'run' &&
       forwarded.watched.length === 0 &&
-      forwarded.requests.every((args) => needsNoReplica(args, hasText))
+      forwarded.requests.every((request) => needsNoReplica(request, hasString))
     return isBlind ? this.#runHere(forwarded) : { reply: problems.replica, member: this.self }
   }
 
-  /** Runs an errand at each member that answers. `replicas` are those that all of them knew then. */
+  /** Runs a batch on every reachable node. `replicas` is the placement that all of them knew then. */
   async toAll(
     forwarded: ForwardedBatch,
   ): Promise<{ readonly replicas: Replicas; readonly replies: ReadonlyMap<NodeId, Reply> }> {
@@ -136,7 +141,7 @@ export class Forwarder {
     }
   }
 
-  /** Tries for `waitMs`, and the errand itself may take as long. Undefined if the member does not answer. */
+  /** Retries for `waitMs`, and the batch itself may take as long. Undefined if the node does not respond. */
   async toMember(member: NodeId, forwarded: ForwardedBatch, waitMs: number): Promise<Reply | undefined> {
     const { time } = this.#options
     const endMs = time.monotonicMs() + waitMs
@@ -150,30 +155,27 @@ export class Forwarder {
     }
   }
 
-  /** Runs the errand of another member. Errors: `disk-full`, `frame-malformed`, `format-unsupported`. */
+  /** Handles the RPC of another node. Errors: `disk-full`, `frame-malformed`, `format-unsupported`. */
   async answer(bytes: Uint8Array): Promise<Uint8Array> {
     const { store, antiEntropy } = this.#options
     const { condition, forwarded } = readForwardedBatch(bytes)
-    // Its answer would wait for the disk, and another keeper can give one.
+    // The response would wait for the disk, and the sender can try another replica.
     if (store.isDiskFull) throw new QuorateError('disk-full', 'the disk of this member is full')
     if (store.isDiskBehind) await store.durable()
     if (condition !== 'none') {
-      const isMet =
-        'slot' in condition
-          ? this.replicas.serves(this.self, condition.slot)
-          : antiEntropy.epoch === condition.epoch
+      const isMet = 'slot' in condition ? this.serves(condition.slot) : antiEntropy.epoch === condition.epoch
       if (!isMet) return writeAnswer(undefined)
     }
-    const answer = await this.#runHere(forwarded)
+    const response = await this.#runHere(forwarded)
       .then(({ reply }) => writeAnswer(reply))
       .catch((error: unknown) => {
-        // A request that fails ends the connection of a client, and must not end this member.
+        // An exception closes only the connection of a local client, so it must not stop this node either.
         this.#options.logger.log('error', 'errand-failed', { cause: String(error) })
         return writeAnswer(problems.failure)
       })
-    // It may show changes of any client here.
+    // The reply may show changes of any client of this node.
     await store.durable()
-    return answer.length > messageBytesMax ? writeAnswer(problems.reply) : answer
+    return response.length > messageBytesMax ? writeAnswer(problems.reply) : response
   }
 
   async #runHere(forwarded: ForwardedBatch): Promise<Delivered> {
@@ -200,24 +202,25 @@ export class Forwarder {
     extraMs = 0,
   ): Promise<Delivered | Failure> {
     const { store, antiEntropy, members } = this.#options
-    const question = writeForwardedBatch(condition, forwarded)
-    if (question.length > messageBytesMax) return { reply: problems.request, member: this.self }
+    const bytes = writeForwardedBatch(condition, forwarded)
+    if (bytes.length > messageBytesMax) return { reply: problems.request, member: this.self }
     if (!(await this.#presence.isThere(member))) return 'unsent'
-    // A client must find what it has written here while no keeper answered.
-    const keys = forwarded.kind === 'run' ? forwarded.requests.flatMap(keysOf) : []
-    if (keys.some((key) => store.data.key(key) !== undefined)) await antiEntropy.hasGiven(member, givenMsMax)
+    // Read-your-writes: hinted writes must reach the replica first.
+    const keys = forwarded.kind === 'run' ? forwarded.requests.flatMap((request) => request.routingKeys) : []
+    if (keys.some((key) => store.data.key(key) !== undefined))
+      await antiEntropy.hasGiven(member, handoffMsMax)
     try {
-      const asked = members.ask(member, question, { timeoutMs: answerMsMax + extraMs, isSentOnce: true })
-      const answer = await this.#presence.whileThere(member, asked)
-      if (answer === undefined) return 'lost'
-      const reply = readAnswer(answer)
+      const pending = members.ask(member, bytes, { timeoutMs: responseMsMax + extraMs, isSentOnce: true })
+      const response = await this.#presence.whileThere(member, pending)
+      if (response === undefined) return 'lost'
+      const reply = readAnswer(response)
       return reply === undefined ? 'unmet' : { reply, member }
     } catch (error) {
       if (!isQuorateError(error)) throw error
       if (error.code === 'overloaded') return { reply: problems.overload, member: this.self }
       if (error.code === 'disk-full') return 'unsent'
       if (error.code !== 'no-leader' && error.code !== 'unimplemented') return 'lost'
-      // There is no connection, or the member has only just started.
+      // There is no connection, or the node has only just started.
       this.#presence.silence(member)
       return 'unsent'
     }

@@ -17,5 +17,5 @@
  *
  * Files in reading order: `plan`, `forwarded`, `presence`, `forwarder`, `all-keys`, `all-subscribers`, `client-routing`.
  */
-export { ClientRouting } from './client-routing.ts'
 export { Forwarder } from './forwarder.ts'
+export { Router } from './router.ts'

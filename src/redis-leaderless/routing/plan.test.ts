@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { slotOf } from '../../redis/crdt/index.ts'
+import { Request } from '../../redis/server/index.ts'
 import { needsNoReplica, type Plan, planRequest, planTransaction } from './plan.ts'
 
-const wordsOf = (line: string): readonly string[] => line.split(' ')
+const parse = (line: string): Request => new Request(line.split(' '))
 
 function describe(plan: Plan): string {
   if (plan.kind === 'slot') return `at ${['a', 'b'].find((key) => slotOf(key) === plan.slot)}`
-  if (plan.kind === 'parts') return plan.parts.map(({ args }) => args.join(' ')).join(', ')
+  if (plan.kind === 'parts') return plan.parts.map(({ request }) => request.args.join(' ')).join(', ')
   return plan.kind === 'refused' ? (String(Object(plan.reply).error).split(' ')[0] ?? '') : plan.kind
 }
 
@@ -34,7 +35,7 @@ test('a request runs where its keys are', () => {
     'MSET a 1 b': 'here',
   }
   for (const [line, expected] of Object.entries(cases))
-    assert.equal(describe(planRequest(wordsOf(line))), expected, line)
+    assert.equal(describe(planRequest(parse(line))), expected, line)
 })
 
 test('the replies of the parts make the reply of the request', () => {
@@ -42,7 +43,7 @@ test('the replies of the parts make the reply of the request', () => {
     line: string,
     ...replies: Parameters<Extract<Plan, { kind: 'parts' }>['join']>[0]
   ): unknown => {
-    const plan = planRequest(wordsOf(line))
+    const plan = planRequest(parse(line))
     return plan.kind === 'parts' && plan.join(replies)
   }
   assert.deepEqual(join('MGET a b {a}2', ['1', null], ['2']), ['1', '2', null])
@@ -52,7 +53,7 @@ test('the replies of the parts make the reply of the request', () => {
 
 test('a transaction runs at one member, or not at all', () => {
   const plan = (watched: readonly string[], ...lines: readonly string[]): string =>
-    describe(planTransaction(lines.map(wordsOf), watched))
+    describe(planTransaction(lines.map(parse), watched))
   assert.equal(plan([], 'INCR a', 'PUBLISH news a', 'EXPIRE {a}2 1'), 'at a')
   assert.equal(plan([], 'CLIENT ID'), 'here')
   assert.equal(plan(['b'], 'PING'), 'at b')
@@ -63,7 +64,7 @@ test('a transaction runs at one member, or not at all', () => {
 })
 
 test('without a keeper, only what does not depend on the data can run', () => {
-  const runs = (line: string): boolean => needsNoReplica(wordsOf(line), (key) => key === 'written')
+  const runs = (line: string): boolean => needsNoReplica(parse(line), (key) => key === 'written')
   for (const line of [
     'SET a nx EX 1',
     'incr a',

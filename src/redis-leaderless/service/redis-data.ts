@@ -1,6 +1,7 @@
 import type { Logger, Time } from '../../base/io/index.ts'
 import { type RpcKind, rpcKinds } from '../../cluster/rpc/index.ts'
-import type { RedisServer } from '../../redis/server/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import type { Backend, RedisServer, StoreFactory } from '../../redis/server/index.ts'
 import { AntiEntropy, type Members } from '../anti-entropy/index.ts'
 import { BackupSource } from '../backup/index.ts'
 import { CasRequests, PaxosNode } from '../cas/index.ts'
@@ -13,19 +14,23 @@ import {
   writeStatus,
 } from '../rebalance/index.ts'
 import type { ReplicationFactor } from '../ring/index.ts'
-import { ClientRouting, Forwarder } from '../routing/index.ts'
+import { Forwarder, Router } from '../routing/index.ts'
 import {
   areReadsCurrent,
+  Coordinator,
   LocalStore,
   type LocalStoreOptions,
   type Quorums,
-  ReplicatedStore,
 } from '../store/index.ts'
 
 /** How far the clocks of two members may differ. A lock is free for others so long after its end. */
 const clockErrorMsMax = 500
 /** A client gets an error when no majority has decided by then. */
 const paxosMsMax = 5_000
+const loading: Reply = { error: 'LOADING Redis is loading the dataset in memory' }
+const cutOff: Reply = {
+  error: 'CLUSTERDOWN The cluster is split, and the other side goes on. Nothing was changed.',
+}
 
 export interface RedisCopies extends Quorums {
   /** How many members should keep each key. */
@@ -73,7 +78,7 @@ export const redisRpcKinds: readonly RpcKind[] = [
 
 /** Errors: those of `LocalStore.open`. */
 export async function openRedisData(options: RedisDataOptions): Promise<RedisData> {
-  const { copies, members, server, isCutOff } = options
+  const { copies, members, server } = options
   const memberCount = (): number => members.list().ids.length
   const store = await LocalStore.open({ ...options, hasOthers: memberCount() > 1 })
   const antiEntropy = new AntiEntropy({
@@ -99,26 +104,16 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
   const parts = { ...options, store, antiEntropy, paxos }
   const drain = new Drain(parts)
   const placer = new Placer({ ...parts, drain, agreed: options.placement, wanted: copies.kept })
-  const forwarder = new Forwarder({ ...parts, run: (requests) => server.runForwarded(requests) })
   const takesKeys = (script: string): boolean => server.scripts.takesKeys(script)
-  const agreed = new CasRequests({
-    paxos,
-    data: store.data,
-    acceptors: store.acceptors,
-    memberCount,
-    takesKeys,
-  })
+  const cas = new CasRequests({ paxos, data: store.data, acceptors: store.acceptors, memberCount, takesKeys })
+  const replication = { store, antiEntropy, cas, quorums: copies, isLeaving: () => drain.isLeaving }
+  // The chain of stores is Router > Coordinator > Executor. A forwarded batch is not routed again.
+  const coordinate: StoreFactory = (executor) => new Coordinator(replication, executor)
+  const forwarder = new Forwarder({ ...parts, run: (batch) => server.runForwarded(batch, coordinate) })
+  const routing = { forwarder, time: options.time, random: options.random }
   server.open(
-    new ReplicatedStore({
-      store,
-      antiEntropy,
-      copies,
-      agreed,
-      isCutOff,
-      isLoading,
-      isLeaving: () => drain.isLeaving,
-    }),
-    (client) => new ClientRouting({ ...options, forwarder, client }),
+    backendOf({ store, antiEntropy, isLoading }, options.isCutOff),
+    (executor) => new Router(routing, executor, coordinate(executor)),
   )
   const answerPlacement = async (bytes: Uint8Array): Promise<Uint8Array> => {
     const question = readQuestion(bytes)
@@ -140,6 +135,26 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     },
     stop: () => {
       for (const part of [backups, placer, forwarder, antiEntropy, paxos]) part.stop()
+    },
+  }
+}
+
+function backendOf(
+  { store, antiEntropy, isLoading }: Pick<RedisData, 'store' | 'antiEntropy' | 'isLoading'>,
+  isCutOff: () => boolean = () => false,
+): Backend {
+  return {
+    storage: store,
+    database: {
+      start: (request) => (isLoading() ? loading : isCutOff() ? cutOff : store.start(request)),
+      atOnce: (run) => store.atOnce(run),
+    },
+    peers: {
+      isAlone: () => antiEntropy.isAlone,
+      isSharded: () => antiEntropy.isSharded,
+      isLoading,
+      broadcast: (message) => antiEntropy.publish(message),
+      waitForReplicas: async (count, timeoutMs) => (await antiEntropy.copies(count + 1, timeoutMs)) - 1,
     },
   }
 }

@@ -49,7 +49,7 @@ interface RedisConfig {
 }
 
 export interface RedisEnvironment
-  extends Pick<RedisServerOptions, 'memory' | 'freeBytes' | 'cpuMs' | 'budget'> {
+  extends Pick<RedisServerOptions, 'memory' | 'freeBytes' | 'cpuMs' | 'budget' | 'sha1'> {
   readonly network: Network
   /** For addresses with TLS. */
   readonly secureNetwork?: Network | undefined

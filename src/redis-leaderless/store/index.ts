@@ -17,6 +17,6 @@
  * Files in reading order: `writer`, `log-entry`, `shared-machine`, `sweeper`, `unsaved-keys`, `shared-store`, `copied-store`.
  */
 
+export { areReadsCurrent, Coordinator, type Quorums } from './coordinator.ts'
 export { snapshotHead } from './crdt-machine.ts'
 export { LocalStore, type LocalStoreOptions } from './local-store.ts'
-export { areReadsCurrent, type Quorums, ReplicatedStore } from './replicated-store.ts'

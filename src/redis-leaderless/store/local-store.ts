@@ -3,16 +3,15 @@ import { assert, finish, isQuorateError, present, QuorateError, type Steps } fro
 import { HybridClock, mergeSeen, type Timestamp, timestampAt, wallTimeOf } from '../../redis/clocks/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import {
-  isWriteRequest,
   Keyspace,
   type KeyspaceOwner,
   mayGrow,
-  requestKeys,
   start,
   TooLargeError,
   type Watch,
 } from '../../redis/commands/index.ts'
 import { CrdtMap, isChanged, slotOf, type Update } from '../../redis/crdt/index.ts'
+import { Request } from '../../redis/server/index.ts'
 import {
   commandBytesLimit,
   type Group,
@@ -348,7 +347,7 @@ export class LocalStore implements LocalReplica {
    * inside `atOnce`, which then undoes everything.
    */
   execute(args: readonly string[]): Reply {
-    const run = (): Reply => finish(this.#start(args))
+    const run = (): Reply => finish(this.#start(new Request(args)))
     const isInAtOnce = this.#depth > Number(this.isHeld)
     if (isInAtOnce) return run()
     try {
@@ -363,23 +362,24 @@ export class LocalStore implements LocalReplica {
    * Like `execute`, but long work is returned as steps, which must run inside `hold` or `atOnce`. Outside `atOnce` nothing is
    * kept for an undo: a command checks its own limits before it writes.
    */
-  start(args: readonly string[]): Reply | Steps<Reply> {
+  start(request: Request): Reply | Steps<Reply> {
     this.#enter()
     try {
-      return this.#start(args)
+      return this.#start(request)
     } finally {
       this.#leave()
     }
   }
 
-  #start(args: readonly string[]): Reply | Steps<Reply> {
+  #start(request: Request): Reply | Steps<Reply> {
+    const { args, command } = request
     if (this.#owner.nowMs === noTime) return wrongClock
-    if (this.#refusesWrites && isWriteRequest(args)) return diskFull
-    if (this.isStalled && this.#unsaved.hasAny(requestKeys(args))) return notSaved
+    if (this.#refusesWrites && command.access === 'write') return diskFull
+    if (this.isStalled && this.#unsaved.hasAny(request.keys)) return notSaved
     if (this.#keyspace.journal.isTooMuch(this.#openBytes) && mayGrow(args)) return holdsTooMuch
     const others = this.#others
     this.#writer.isHinted =
-      others?.isSharded === true && requestKeys(args)?.some((key) => !others.serves(key)) === true
+      others?.isSharded === true && request.keys?.some((key) => !others.serves(key)) === true
     return start(this.#keyspace, args)
   }
 
@@ -451,6 +451,11 @@ export class LocalStore implements LocalReplica {
     this.#forgetIfAlone()
     // Another member may have prolonged a key while its clock was behind.
     this.#sweeper.sweep(this.isAlone ? this.#owner.nowMs : wallTimeOf(this.data.watermark) - aheadMsMax)
+  }
+
+  /** Most requests name their key first, and then a field if they have one. */
+  prefetch(requests: readonly (readonly string[])[]): void {
+    this.data.prefetch(requests.map((args) => ({ key: args[1] ?? '', field: args[2] ?? '' })))
   }
 
   /** Begins a watch without keys. */

@@ -1,23 +1,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LeaderlessCluster, type SimulatedMember } from '../../../test/support/leaderless-cluster.ts'
-import { present, SeededRandom } from '../../base/util/index.ts'
+import { SeededRandom } from '../../base/util/index.ts'
 import { Scheduler } from '../../testing/simulator/index.ts'
-import { areReadsCurrent, type Quorums, ReplicatedStore } from './index.ts'
+import { areReadsCurrent, type Quorums } from './index.ts'
 
 test('with a majority for reads and writes, requests see every earlier write, and too few members are an error', async () => {
   const scheduler = new Scheduler()
-  const cluster = new LeaderlessCluster(scheduler, new SeededRandom(1), 3)
+  const cluster = new LeaderlessCluster(scheduler, new SeededRandom(1), 3, {
+    reads: 'quorum',
+    writes: 'quorum',
+  })
   for (const member of cluster.members) await scheduler.complete(cluster.start(member))
   await scheduler.run(3_000)
-  const copies: Quorums = { reads: 'quorum', writes: 'quorum' }
-  const run = async ({ running }: SimulatedMember, line: string): Promise<unknown> => {
-    const { store, antiEntropy } = present(running, 'it runs')
-    const copied = new ReplicatedStore({ store, antiEntropy, copies })
-    const args = line.split(' ')
-    const answers = copied.withCopies([args], () => [copied.execute(args)])
-    return (await scheduler.complete(Promise.resolve(answers)))[0]
-  }
+  const run = async (member: SimulatedMember, line: string): Promise<unknown> =>
+    scheduler.complete((await cluster.connect(member)).call(...line.split(' ')))
   const [one, two, three] = cluster.members as [SimulatedMember, SimulatedMember, SimulatedMember]
   // The first clock is ahead, and the second write still is the later one.
   one.clock.jumpWall(20_000)
@@ -33,10 +30,13 @@ test('with a majority for reads and writes, requests see every earlier write, an
 test('a request is local unless it needs more than one copy', async () => {
   const isLocal = async (copies: Quorums, count: number): Promise<boolean> => {
     const scheduler = new Scheduler()
-    const cluster = new LeaderlessCluster(scheduler, new SeededRandom(1), count)
-    const [member] = cluster.members as [SimulatedMember]
-    await scheduler.complete(cluster.start(member))
-    return new ReplicatedStore({ ...present(member.running, 'it runs'), copies }).isLocal(['SET', 'a', 'b'])
+    const cluster = new LeaderlessCluster(scheduler, new SeededRandom(1), count, copies)
+    await cluster.startAll()
+    await scheduler.run(3_000)
+    const [member, ...others] = cluster.members as [SimulatedMember, ...SimulatedMember[]]
+    cluster.cut([member], others)
+    const reply = await scheduler.complete((await cluster.connect(member)).call('SET', 'a', 'b'))
+    return 'status' in Object(reply)
   }
   assert.equal(await isLocal({ reads: 'one', writes: 'one' }, 3), true)
   assert.equal(await isLocal({ reads: 'quorum', writes: 'one' }, 3), false)

@@ -1,143 +1,111 @@
 import type { Time } from '../../base/io/index.ts'
-import { type Steps, stepsOf } from '../../base/util/index.ts'
+import { finish, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { isReady, type Replies, type ServedStore, startOn } from './contract.ts'
+import type { BlockingOperation } from './blocking-pops.ts'
 import type { Login } from './login.ts'
+import { Request } from './request.ts'
+import { type Backend, type Database, isError, type Replies } from './store.ts'
 import type { Turns } from './turns.ts'
 import { type WaitingClient, WaitingClients } from './waiting-clients.ts'
 
-/** What a client wants, and how to take it without waiting. */
-export interface Wish {
-  readonly keys: readonly string[]
-  /** The type that a key must have, as TYPE names it. */
-  readonly type: 'list' | 'zset' | 'stream'
-  /** The group of consumers. Only one of them is asked if there is nothing new. */
-  readonly group?: string
-  /** 0 for ever. */
-  readonly timeoutMs: number
-  /** The answer when the time is over. */
-  readonly nothing: Reply
-  /** A request that looks at all keys first. Without it, each key that exists has something. */
-  readonly first?: readonly string[]
-  /** The answer when a key has gone. Without it, the client waits for a new one. */
-  readonly lost?: Reply
-  /** The request that takes from a key. */
-  readonly take: (key: string) => readonly string[]
-  /** The answer for what was taken. Default: the same. */
-  readonly answer?: (key: string, taken: Reply) => Reply
+/** The parts of a `Call` that blocking needs. */
+interface BlockingCall {
+  readonly database: Database
+  readonly isInTransaction: boolean
+  readonly client: { readonly gone: AbortSignal; readonly login: Login }
 }
 
-/** Who has a wish. */
-export interface Wisher {
-  /** Aborts when the client has gone. */
-  readonly gone: AbortSignal
-  /** In a transaction, nothing waits. */
-  readonly isExecuting: boolean
-  readonly options: { readonly login: Pick<Login, 'refusalOf'> }
-}
-
-/** Ten for each connection. */
-const waitedKeyCountMax = 100_000
+/** The limit for all clients together. */
+const blockedKeyCountMax = 100_000
 const wrongType: Reply = { error: 'WRONGTYPE Operation against a key holding the wrong kind of value' }
 const tooMany: Reply = { error: 'ERR too many clients wait for keys' }
 
-/** Serves clients that wait for lists, sorted sets and streams. */
+/** Blocks clients on lists, sorted sets and streams, and serves them when their keys change. */
 export class Blocking {
   readonly #time: Time
-  readonly #store: ServedStore
+  readonly #database: Database
   readonly #turns: Turns
   readonly #clients = new WaitingClients()
   #isScheduled = false
 
-  constructor(time: Time, store: ServedStore, turns: Turns) {
+  constructor(time: Time, { database, storage }: Backend, turns: Turns) {
     this.#time = time
-    this.#store = store
+    this.#database = database
     this.#turns = turns
-    store.followKeys((key) => this.#changed(key))
+    storage.followKeys((key) => this.#changed(key))
   }
 
-  /** Takes what is there, or waits. */
-  *take(wish: Wish, wisher: Wisher): Steps<Replies> {
-    if (wish.first !== undefined) {
-      const found = yield* stepsOf(startOn(this.#store, wish.first))
-      return isReady(found) && found.every(isNothing) ? this.#waitIfAllowed(wish, wisher) : found
+  /** Takes an element if there is one, and blocks otherwise. */
+  *take(operation: BlockingOperation, call: BlockingCall): Steps<Replies> {
+    const { database } = call
+    if (operation.probe !== undefined) {
+      const found = yield* run(database, operation.probe)
+      return isNullArray(found) ? this.#blockIfAllowed(operation, call) : [found]
     }
-    for (const key of wish.keys) {
-      const type = this.#typeOf(key)
-      if (type !== undefined) return type === wish.type ? yield* this.#taken(wish, key) : [wrongType]
+    for (const key of operation.keys) {
+      const type = typeOf(database, key)
+      if (type !== undefined)
+        return [type === operation.type ? yield* take(database, operation, key) : wrongType]
       yield
     }
-    // There is nothing to take yet. But in a cluster no list can change, and the client would wait in vain.
-    const tried = yield* stepsOf(startOn(this.#store, wish.take(wish.keys[0] ?? '')))
-    return isReady(tried) && tried.some(isError) ? tried : this.#waitIfAllowed(wish, wisher)
+    // All keys are missing. The pop runs anyway: if the store refuses it, as a cluster does for lists, blocking would be in vain.
+    const tried = yield* run(database, operation.take(operation.keys[0] ?? ''))
+    return isError(tried) ? [tried] : this.#blockIfAllowed(operation, call)
   }
 
-  #waitIfAllowed(wish: Wish, wisher: Wisher): Replies {
-    if (wisher.isExecuting || wisher.gone.aborted) return [wish.nothing]
-    if (this.#clients.keyCount + wish.keys.length > waitedKeyCountMax) return [tooMany]
-    return this.#wait(wish, wisher)
-  }
-
-  /** Whether `serve` has something to do. */
+  /** Whether `serve` has work. */
   get isDue(): boolean {
     return this.#clients.isDue
   }
 
-  /** Run it after each request: what that has added belongs to those who wait, and not to the next request. */
+  /** Serves the clients whose keys have changed. */
   serve(): Steps<void> {
-    return this.#clients.serve((key) => this.#typeOf(key))
+    return this.#clients.serve((key) => typeOf(this.#database, key))
   }
 
-  #wait(wish: Wish, { gone, options }: Wisher): Promise<readonly Reply[]> {
+  #blockIfAllowed(operation: BlockingOperation, { isInTransaction, client }: BlockingCall): Replies {
+    if (isInTransaction || client.gone.aborted) return [operation.timeoutReply]
+    if (this.#clients.keyCount + operation.keys.length > blockedKeyCountMax) return [tooMany]
+    return this.#block(operation, client)
+  }
+
+  #block(operation: BlockingOperation, { gone, login }: BlockingCall['client']): Promise<readonly Reply[]> {
     const { promise, resolve } = Promise.withResolvers<readonly Reply[]>()
-    const end = (answers: Replies): void => {
+    const end = (reply: Reply): void => {
       this.#clients.remove(client)
       timer?.cancel()
       gone.removeEventListener('abort', leave)
-      resolve(answers)
+      resolve([reply])
     }
     let [isTaking, hasLeft] = [false, false]
-    // The time can be over while the taking has paused. What is taken must reach the client.
+    // The timeout can fire while a pop has paused. The popped element must still reach the client.
     const leave = (): void => {
       hasLeft = true
-      if (!isTaking) end([wish.nothing])
+      if (!isTaking) end(operation.timeoutReply)
     }
-    const take = (key: string): Steps<Replies> => this.#taken(wish, key)
+    const database = this.#database
     const client: WaitingClient = {
-      ...wish,
+      ...operation,
       *serve(key) {
-        // The permissions may have ended during the wait.
-        const refusal = options.login.refusalOf(wish.take(key))
+        // The permission may have been revoked while the client was blocked.
+        const refusal = login.refusalOf(new Request(operation.take(key)))
         isTaking = true
-        const answers = refusal === undefined ? yield* take(key) : [refusal]
+        const reply = refusal ?? (yield* take(database, operation, key))
         isTaking = false
-        const isEmpty = wish.first !== undefined && isReady(answers) && answers.every(isNothing)
-        if (!isEmpty || hasLeft) end(answers)
+        const isEmpty = operation.probe !== undefined && isNullArray(reply)
+        if (!isEmpty || hasLeft) end(reply)
         return !isEmpty
       },
     }
-    const { lost } = wish
-    if (lost !== undefined) client.lose = () => end([lost])
-    const timer = wish.timeoutMs > 0 ? this.#time.startTimer(wish.timeoutMs, leave) : undefined
+    const { deletedReply, timeoutMs } = operation
+    if (deletedReply !== undefined) client.lose = () => end(deletedReply)
+    const timer = timeoutMs > 0 ? this.#time.startTimer(timeoutMs, leave) : undefined
     gone.addEventListener('abort', leave)
     this.#clients.add(client)
     return promise
   }
 
-  *#taken({ take, answer = (_, taken) => taken }: Wish, key: string): Steps<Replies> {
-    const shown = (replies: readonly Reply[]): readonly Reply[] =>
-      replies.map((reply) => (isError(reply) ? reply : answer(key, reply)))
-    const taken = yield* stepsOf(startOn(this.#store, take(key)))
-    return isReady(taken) ? shown(taken) : taken.then(shown)
-  }
-
-  #typeOf(key: string): string | undefined {
-    const reply = this.#store.execute(['TYPE', key])
-    const type = typeof reply === 'object' && reply !== null && 'status' in reply ? reply.status : 'none'
-    return type === 'none' ? undefined : type
-  }
-
-  /** Other members change keys, too, and no request follows then. */
+  /** Replication changes keys too, and no executor calls `serve` then. */
   #changed(key: string): void {
     if (!this.#clients.changed(key) || this.#isScheduled) return
     this.#isScheduled = true
@@ -148,10 +116,21 @@ export class Blocking {
   }
 }
 
-function isNothing(reply: Reply): boolean {
-  return typeof reply === 'object' && reply !== null && 'noList' in reply
+function run(database: Database, args: readonly string[]): Steps<Reply> {
+  return stepsOf(database.start(new Request(args)))
 }
 
-function isError(reply: Reply): reply is { readonly error: string } {
-  return typeof reply === 'object' && reply !== null && 'error' in reply
+function* take(database: Database, operation: BlockingOperation, key: string): Steps<Reply> {
+  const taken = yield* run(database, operation.take(key))
+  return operation.toReply === undefined || isError(taken) ? taken : operation.toReply(key, taken)
+}
+
+function typeOf(database: Database, key: string): string | undefined {
+  const reply = finish(run(database, ['TYPE', key]))
+  const type = typeof reply === 'object' && reply !== null && 'status' in reply ? reply.status : 'none'
+  return type === 'none' ? undefined : type
+}
+
+function isNullArray(reply: Reply): boolean {
+  return typeof reply === 'object' && reply !== null && 'noList' in reply
 }

@@ -1,40 +1,45 @@
 import { eachInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { Glob } from '../commands/index.ts'
-import { type ConnectionCommand, syntaxError, unknownSubcommand } from './command.ts'
-import { inList } from './contract.ts'
-import type { Session } from './session.ts'
+import type { Message } from './channels.ts'
+import type { Call, Client } from './client.ts'
+import { syntaxError, unknownSubcommand } from './errors.ts'
 
-export const channelCommands: readonly (readonly [string, ConnectionCommand])[] = [
-  ['SUBSCRIBE', { arity: -2, run: (session, names) => subscribe(session, names, false) }],
-  ['PSUBSCRIBE', { arity: -2, run: (session, names) => subscribe(session, names, true) }],
-  ['UNSUBSCRIBE', { arity: -1, run: (session, names) => unsubscribe(session, names, false) }],
-  ['PUNSUBSCRIBE', { arity: -1, run: (session, names) => unsubscribe(session, names, true) }],
-  [
-    'PUBLISH',
-    { arity: 3, run: (session, [channel = '', text = '']) => inList(session.publish({ channel, text })) },
-  ],
-  ['PUBSUB', { arity: -2, run: (session, args) => inList(describe(session, args)) }],
-]
+/**
+ * Returns the number of receivers on this node, as a node of Redis Cluster does. A dry run has none: a subscriber must not hear
+ * of a change before it is committed.
+ */
+export function* publish({ client, outbox, isDryRun }: Call, message: Message): Steps<number> {
+  const { peers, channels } = client.server
+  if (outbox !== undefined) {
+    outbox.push(message)
+    return isDryRun ? 0 : yield* channels.reach(message.channel)
+  }
+  peers.broadcast(message)
+  return yield* channels.publish(message)
+}
 
-function* subscribe(session: Session, names: readonly string[], isPattern: boolean): Steps<readonly Reply[]> {
-  const { subscriptions } = session
+export function* subscribe(
+  { subscriptions, link }: Client,
+  names: readonly string[],
+  isPattern: boolean,
+): Steps<readonly Reply[]> {
   const replies: Reply[] = []
   for (const name of names) {
     const glob = isPattern ? Glob.parse(name) : undefined
     if (glob !== undefined && 'error' in glob) return [...replies, glob]
     subscriptions.add(name, glob)
     replies.push({ push: [isPattern ? 'psubscribe' : 'subscribe', name, subscriptions.count] })
-    // A pattern can take a hundred times the memory of its text.
-    if (!session.options.measure()) break
+    // A pattern can take a hundred times the memory of its source.
+    if (!link.measure()) break
     yield
   }
   return replies
 }
 
-/** Without names: from all. */
-function* unsubscribe(
-  { subscriptions }: Session,
+/** Without names, it ends all subscriptions. */
+export function* unsubscribe(
+  { subscriptions }: Client,
   names: readonly string[],
   isPattern: boolean,
 ): Steps<readonly Reply[]> {
@@ -47,8 +52,12 @@ function* unsubscribe(
   })
 }
 
-function* describe({ options }: Session, [action = '', ...names]: readonly string[]): Steps<Reply> {
-  const { channels } = options
+/** PUBSUB. */
+export function* describeChannels(
+  { server }: Client,
+  [action = '', ...names]: readonly string[],
+): Steps<Reply> {
+  const { channels } = server
   switch (action.toUpperCase()) {
     case 'CHANNELS': {
       const glob = names.length > 1 ? syntaxError : Glob.parse(names[0] ?? '*')

@@ -6,7 +6,7 @@ export interface Message {
   readonly text: string
 }
 
-/** Gets the messages of its channels. */
+/** Receives the messages of its channels. */
 export interface Subscriber {
   /** `pattern` is undefined if the subscriber has named the channel itself. */
   deliver(message: Message, pattern: string | undefined): void
@@ -17,15 +17,15 @@ interface Pattern {
   readonly subscribers: Set<Subscriber>
 }
 
-/** What a subscription takes in the tables besides its name. */
+/** The memory of a subscription, besides its name. */
 const subscriptionBytes = 400
 
-/** Who has subscribed to what. */
+/** The subscribers of this node, by channel and by pattern. */
 export class Channels {
   readonly #channels = new StringMap<{ readonly subscribers: Set<Subscriber> }>()
   readonly #patterns = new StringMap<Pattern>()
 
-  /** `glob` is that of a pattern. */
+  /** `glob` is undefined unless the name is a pattern. */
   subscribe(subscriber: Subscriber, name: string, glob: Glob | undefined): void {
     const known = (glob === undefined ? this.#channels : this.#patterns).get(name)
     if (known !== undefined) known.subscribers.add(subscriber)
@@ -86,9 +86,9 @@ export class Channels {
 
 /** The subscriptions of one client. */
 export class Subscriptions {
-  /** About how much memory they take. */
+  /** An estimate of their memory. */
   heldBytes = 0
-  /** With the bytes that each takes. */
+  /** The values are sizes in bytes. */
   readonly channels: StringMap<number> = new StringMap()
   readonly patterns: StringMap<number> = new StringMap()
   readonly #all: Channels
@@ -103,7 +103,7 @@ export class Subscriptions {
     return this.channels.size + this.patterns.size
   }
 
-  /** `glob` is that of a pattern. */
+  /** `glob` is undefined unless the name is a pattern. */
   add(name: string, glob: Glob | undefined): void {
     const own = glob === undefined ? this.channels : this.patterns
     if (own.has(name)) return

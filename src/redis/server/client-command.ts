@@ -1,9 +1,10 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { notAllowed, ok, syntaxError, unknownSubcommand } from './command.ts'
-import type { Session } from './session.ts'
+import type { Client } from './client.ts'
+import { notAllowed, syntaxError, unknownSubcommand } from './errors.ts'
+import { ok } from './store.ts'
 
-/** Of a name in CLIENT LIST. */
+/** CLIENT LIST truncates longer names. */
 const shownSizeMax = 1_024
 
 export const clientNameError: Reply = {
@@ -14,34 +15,34 @@ export function isClientName(name: string): boolean {
   return /^[!-~]*$/.test(name)
 }
 
-export function* client(
-  session: Session,
+export function* clientCommand(
+  client: Client,
   [action = '', ...args]: readonly string[],
 ): Steps<readonly Reply[]> {
   const [first, second] = args
   switch (action.toUpperCase()) {
     case 'ID':
-      return [session.options.id]
+      return [client.link.id]
     case 'GETNAME':
-      return [session.name === '' ? null : session.name]
+      return [client.name === '' ? null : client.name]
     case 'SETNAME':
       if (first === undefined) break
       if (!isClientName(first)) return [clientNameError]
-      session.name = first
+      client.name = first
       return [ok]
     case 'SETINFO':
       if (second === undefined || !/^lib-(name|ver)$/i.test(first ?? '')) break
-      if (/^lib-name$/i.test(first ?? '')) session.library.name = second
-      else session.library.version = second
+      if (/^lib-name$/i.test(first ?? '')) client.library.name = second
+      else client.library.version = second
       return [ok]
     case 'INFO':
-      return [{ verbatim: describeClient(session) }]
+      return [{ verbatim: describeClient(client) }]
     case 'LIST':
-      if (!session.options.login.isAdministrator) return [notAllowed('client|list')]
-      return [yield* list(session, args)]
+      if (!client.login.isAdministrator) return [notAllowed('client|list')]
+      return [yield* list(client, args)]
     case 'KILL':
-      if (!session.options.login.isAdministrator) return [notAllowed('client|kill')]
-      return [yield* kill(session, args)]
+      if (!client.login.isAdministrator) return [notAllowed('client|kill')]
+      return [yield* kill(client, args)]
     case 'NO-EVICT':
     case 'NO-TOUCH':
       return [ok]
@@ -50,8 +51,8 @@ export function* client(
 }
 
 /** All clients, or those of a `TYPE`, or those with an `ID`. */
-function* list({ options }: Session, [filter, ...values]: readonly string[]): Steps<Reply> {
-  let isWanted = (_: Session): boolean => true
+function* list({ server }: Client, [filter, ...values]: readonly string[]): Steps<Reply> {
+  let isWanted = (_: Client): boolean => true
   if (/^type$/i.test(filter ?? '') && values.length === 1) {
     const type = (values[0] as string).toLowerCase()
     if (!/^(normal|pubsub|master|replica|slave)$/.test(type))
@@ -59,61 +60,63 @@ function* list({ options }: Session, [filter, ...values]: readonly string[]): St
     isWanted = ({ subscriptions }) => type === (subscriptions.count > 0 ? 'pubsub' : 'normal')
   } else if (/^id$/i.test(filter ?? '') && values.length > 0) {
     const ids = new Set(values.map(Number))
-    isWanted = (one) => ids.has(one.options.id)
+    isWanted = (one) => ids.has(one.link.id)
   } else if (filter !== undefined) return syntaxError
   let verbatim = ''
-  yield* eachInSteps([...options.sessions].filter(isWanted), (one) => {
+  yield* eachInSteps([...server.clients].filter(isWanted), (one) => {
     verbatim += describeClient(one)
   })
   return { verbatim }
 }
 
-/** With an address alone, the client must exist. With filters, the answer is the number of clients. */
-function* kill(session: Session, args: readonly string[]): Steps<Reply> {
-  const { sessions } = session.options
+/** With an address alone, the client must exist. With filters, the reply is the number of clients. */
+function* kill(client: Client, args: readonly string[]): Steps<Reply> {
+  const { clients } = client.server
   const [first = ''] = args
   if (args.length === 1) {
-    const found = [...sessions].find(({ options }) => options.remote === first)
+    const found = [...clients].find(({ link }) => link.remote === first)
     if (found === undefined) return { error: 'ERR No such client' }
-    end(found, session)
+    end(found, client)
     return ok
   }
   if (args.length === 0 || args.length % 2 === 1) return syntaxError
-  let found = [...sessions]
+  let found = [...clients]
   let isSelfSpared = true
   for (let i = 0; i < args.length; i += 2) {
     const [filter = '', value = ''] = args.slice(i, i + 2)
     yield
-    if (/^id$/i.test(filter)) found = found.filter(({ options }) => `${options.id}` === value)
-    else if (/^addr$/i.test(filter)) found = found.filter(({ options }) => options.remote === value)
-    else if (/^user$/i.test(filter)) found = found.filter(({ options }) => options.login.shownUser === value)
+    if (/^id$/i.test(filter)) found = found.filter(({ link }) => `${link.id}` === value)
+    else if (/^addr$/i.test(filter)) found = found.filter(({ link }) => link.remote === value)
+    else if (/^user$/i.test(filter)) found = found.filter(({ login }) => login.shownUser === value)
     else if (/^skipme$/i.test(filter) && /^(yes|no)$/i.test(value)) isSelfSpared = /^yes$/i.test(value)
     else return syntaxError
   }
-  const ended = found.filter((each) => each !== session || !isSelfSpared)
-  for (const each of ended) end(each, session)
+  const ended = found.filter((each) => each !== client || !isSelfSpared)
+  for (const each of ended) end(each, client)
   return ended.length
 }
 
-/** Who ends itself still gets the answer. */
-function end(ended: Session, asking: Session): void {
+/** A client that kills itself still gets the reply. */
+function end(ended: Client, asking: Client): void {
   if (ended === asking) ended.isEnding = true
-  else ended.options.close()
+  else ended.link.close()
 }
 
-function describeClient(session: Session): string {
-  const { id, remote, nowMs, login } = session.options
-  const { channels, patterns } = session.subscriptions
-  const age = Math.floor((nowMs() - session.connectedMs) / 1_000)
+function describeClient(client: Client): string {
+  const { link, server, login, lastCommand } = client
+  const command =
+    lastCommand === undefined || lastCommand.kind === 'unknown' ? 'NULL' : lastCommand.name.toLowerCase()
+  const { channels, patterns } = client.subscriptions
+  const age = Math.floor((server.nowMs() - client.connectedMs) / 1_000)
   const fields = [
-    `id=${id} addr=${remote} name=${shown(session.name)} age=${age} db=0`,
-    `sub=${channels.size} psub=${patterns.size} cmd=${session.lastCommand ?? 'NULL'} user=${shown(login.shownUser)}`,
-    `lib-name=${shown(session.library.name)} lib-ver=${shown(session.library.version)} resp=${session.version}`,
+    `id=${link.id} addr=${link.remote} name=${shown(client.name)} age=${age} db=0`,
+    `sub=${channels.size} psub=${patterns.size} cmd=${command} user=${shown(login.shownUser)}`,
+    `lib-name=${shown(client.library.name)} lib-ver=${shown(client.library.version)} resp=${client.version}`,
   ]
   return `${fields.join(' ')}\n`
 }
 
-/** What a client has chosen must not look like another field or line, or steer a terminal. */
+/** Escapes a name, which must not look like another field or line, or control a terminal. */
 function shown(text: string): string {
   const escaped = (byte: string): string => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`
   return text.slice(0, shownSizeMax).replace(/[^!-~]/g, escaped)

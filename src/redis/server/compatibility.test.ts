@@ -6,8 +6,7 @@ import test from 'node:test'
 import { serveRedis } from '../../../test/support/redis-lines.ts'
 import { listed, notInRedis, rowsBelow } from '../../../test/support/redis-page.ts'
 import { namedTestProblems } from '../../../test/tidy/named-tests.ts'
-import { commandNames } from '../commands/index.ts'
-import { connectionCommands } from './connection-commands.ts'
+import { commandTable } from './command-table.ts'
 
 /** In COMMAND LIST of Redis 7.0, without subcommands. */
 const redisCommandCount = 240
@@ -24,10 +23,7 @@ test('the page lists all commands, each with a test that runs it', () => {
       )
     }
   }
-  assert.deepEqual(
-    listed.commands.toSorted(),
-    [...new Set([...commandNames, ...connectionCommands.keys()])].sort(),
-  )
+  assert.deepEqual(listed.commands.toSorted(), commandTable.map(({ name }) => name).sort())
 })
 
 test('the page has each command of Redis once, and those that it calls missing are unknown', async (t) => {

@@ -1,87 +1,92 @@
 import type { Connection, Logger } from '../../base/io/index.ts'
 import { bytesFromLatin1, isQuorateError, type Steps } from '../../base/util/index.ts'
 import { isShortReply, type Reply, RequestReader, writeInSteps, writeReply } from '../codec/index.ts'
-import { heldBytesOf, isReady, type Replies, replyBytesMax, type ServedStore, wordBytes } from './contract.ts'
+import { Client, type Link, type ServerState } from './client.ts'
 import type { RedisCounts } from './counts.ts'
+import { Executor, type StoreFactory } from './executor.ts'
 import { Login, type RedisAccess } from './login.ts'
-import { Session, type SessionOptions } from './session.ts'
+import { argumentBytes, Request } from './request.ts'
+import { Session } from './session.ts'
+import { isError, isReady, type Replies, replyBytesMax, type Storage } from './store.ts'
 import type { Turns } from './turns.ts'
 
-export interface ClientConnectionOptions
-  extends Omit<SessionOptions, 'push' | 'remote' | 'login' | 'close' | 'measure'> {
+export interface ClientConnectionOptions {
+  readonly id: number
+  readonly connection: Connection
+  readonly server: ServerState
+  readonly storeFor: StoreFactory
   readonly access: RedisAccess | undefined
-  readonly counts: RedisCounts
   readonly logger: Logger
   /** The connection holds more memory than before. */
   readonly grown: () => void
-  readonly connection: Connection
   readonly closed: () => void
 }
 
 const limits = { stringSizeMax: 2 * 1024 * 1024, wordCountMax: 1024 * 1024 }
-/** Nobody may fill the memory without a login. As in Redis. */
+/** As in Redis, a client without a login cannot fill the memory. */
 const limitsBeforeLogin = { stringSizeMax: 16 * 1024, wordCountMax: 10 }
-/** With more answers that are not sent, the next request waits. Short requests can have very long answers. */
+/** With more unsent replies, the next request waits: short requests can have very long replies. */
 const unsentBytesMax = 4 * 1024 * 1024
-/** Requests that arrive while an earlier one needs time, or waits for its turn. */
+/** The input that is buffered while a request is pending or waits for its turn. */
 const waitingBytesMax = 1024 * 1024
-/** The store looks for the keys of so many requests at once. */
+/** The storage prefetches the keys of so many requests at once. */
 const aheadCountMax = 16
-/** A look at the clock costs a tenth of a GET. */
-const plainPerLook = 16
+/** Reading the clock costs a tenth of a GET, so quick commands share one reading. */
+const quickPerClockRead = 16
 /** The first byte of a TLS client. No request begins with it. */
 const tlsHandshake = 0x16
-/** The largest request, with all of its texts. */
 const requestBytesMax = 64 * 1024 * 1024
 
 const outcomeUnknown: Reply = {
   error: 'MISCONF The disk is full. Requests that have no reply yet may or may not take effect.',
 }
 
-/** Reads the requests of one client, and sends the answers when they may leave. */
+/** Reads the requests of one client, and sends each reply when all earlier changes are durable. */
 export class ClientConnection {
-  readonly session: Session
+  readonly client: Client
+  readonly #session: Session
   readonly #connection: Connection
-  readonly #store: ServedStore
+  readonly #storage: Storage
   readonly #turns: Turns
   readonly #reader = new RequestReader(limits)
   readonly #counts: RedisCounts
   readonly #logger: Logger
   readonly #grown: () => void
-  /** Answers that wait for the disk. */
+  /** Replies that wait for the disk. */
   #unsentBytes = 0
   #heldBytes = 0
   #isClosed = false
-  /** The client has not read the answers that were sent. */
+  /** The client has not read the replies that were sent. */
   #isBehind = false
-  /** A request needs time, or the next one waits. Those after it wait in the reader. */
+  /** A request is pending, or the next one waits for its turn. Later ones stay in the reader. */
   #isWaiting = false
   /** The next request waits until the client has read. */
   #awaitsDrain = false
-  /** Of the request that needs time. */
+  /** The size of the pending request. */
   #requestBytes = 0
-  /** The client sends nothing more. */
+  /** The client has half-closed the connection. */
   #hasAllRequests = false
 
   constructor(options: ClientConnectionOptions) {
-    const { connection, store, closed, access, counts, logger, grown } = options
-    this.#counts = counts
+    const { id, connection, server, storeFor, access, logger, grown, closed } = options
+    this.#counts = server.counts
     this.#logger = logger
     this.#grown = grown
     this.#connection = connection
-    this.#store = store
-    this.#turns = options.turns
-    this.session = new Session({
-      ...options,
+    this.#storage = server.storage
+    this.#turns = server.turns
+    const link: Link = {
+      id,
       remote: connection.remote,
-      login: new Login(access, connection.clientName),
+      push: (reply) => this.#push(reply),
       close: () => this.close(),
       measure: () => {
         this.measure()
         return !this.#isClosed
       },
-      push: (reply) => this.#push(reply),
-    })
+    }
+    this.client = new Client(server, link, new Login(access, connection.clientName))
+    this.#session = new Session(this.client, storeFor(new Executor(this.client)))
     connection.setHandlers({
       onData: (bytes) => this.#received(bytes),
       onDrain: () => {
@@ -92,12 +97,12 @@ export class ClientConnection {
       },
       onEnd: () => {
         this.#hasAllRequests = true
-        this.session.leave()
+        this.client.leave()
         this.#endIfDone()
       },
       onClose: () => {
         this.#isClosed = true
-        this.session.end()
+        this.#session.end()
         this.measure()
         closed()
       },
@@ -106,23 +111,23 @@ export class ClientConnection {
 
   close(): void {
     this.#isClosed = true
-    this.session.leave()
+    this.client.leave()
     this.measure()
     this.#connection.destroy()
   }
 
-  /** The disk stays full. Answers to requests so far may show changes that it lacks, so an error takes their place. */
+  /** The disk stays full. Pending replies may show changes that are not durable, so an error replaces them. */
   giveUpWaiting(): void {
     if (this.#unsentBytes === 0 && this.#requestBytes === 0) return
-    this.session.leave()
+    this.client.leave()
     this.#write(writeReply(outcomeUnknown, 2), true)
   }
 
-  /** Counts the memory that the connection takes now, and returns it. */
+  /** Accounts for the memory that the connection takes now, and returns it. */
   measure(): number {
-    const input = this.#reader.heldBytes + wordBytes * this.#reader.wordCount + this.#requestBytes
+    const input = this.#reader.heldBytes + argumentBytes * this.#reader.wordCount + this.#requestBytes
     const output = this.#unsentBytes + this.#connection.bufferedBytes
-    const heldBytes = this.#isClosed ? 0 : input + output + this.session.heldBytes
+    const heldBytes = this.#isClosed ? 0 : input + output + this.#session.heldBytes
     const isGrown = heldBytes > this.#heldBytes
     this.#counts.heldBytes += heldBytes - this.#heldBytes
     this.#heldBytes = heldBytes
@@ -132,7 +137,7 @@ export class ClientConnection {
 
   #received(bytes: Uint8Array): void {
     this.#counts.bytesReceived += bytes.length
-    if (this.session.isEnding || this.#isClosed) return
+    if (this.client.isEnding || this.#isClosed) return
     // A client that speaks TLS to a port without it would wait for ever.
     if (bytes[0] === tlsHandshake && this.#reader.heldBytes === 0) {
       this.close()
@@ -164,60 +169,61 @@ export class ClientConnection {
     }
   }
 
-  /** Runs the requests that have arrived, up to one that needs time or to the end of the turn. */
+  /** Runs the requests that have arrived, until one is pending or the time slice ends. */
   #run(): void {
-    this.#reader.limits = this.session.options.login.isMissing ? limitsBeforeLogin : limits
+    this.#reader.limits = this.client.login.isMissing ? limitsBeforeLogin : limits
     let text = ''
     for (let args = this.#next(); args !== undefined; args = this.#next()) {
-      if (isForeign(args)) {
+      const request = new Request(args)
+      if (request.command.kind === 'unknown' && isHttp(args)) {
         this.close()
         return
       }
       this.#counts.commands++
-      const answers = this.session.run(args)
-      if (!isReady(answers) || !isShortReply(answers)) {
+      const replies = this.#session.run(request)
+      if (!isReady(replies) || !isShortReply(replies)) {
         if (text !== '') this.#send(text)
         this.#isWaiting = true
-        this.#requestBytes = heldBytesOf(args)
-        this.#answerLater(answers).catch((error: unknown) => this.#fail(error))
+        this.#requestBytes = request.heldBytes
+        this.#replyLater(replies).catch((error: unknown) => this.#fail(error))
         return
       }
-      text += this.#textOf(answers)
-      if (this.session.isEnding || this.#isClosed) break
-      // After a request, and not before: so each client gets on while others change much.
-      if (this.#mustWait(text.length)) {
+      text += this.#textOf(replies)
+      if (this.client.isEnding || this.#isClosed) break
+      // The check follows the request, so that every client makes progress while others write heavily.
+      if (this.#mustWait(request, text.length)) {
         this.#send(text)
         this.#goOn()
         return
       }
     }
-    if (this.#reader.problem !== undefined && !this.session.isEnding) {
+    if (this.#reader.problem !== undefined && !this.client.isEnding) {
       text += writeReply({ error: `ERR Protocol error: ${this.#reader.problem}` }, 2)
-      this.session.isEnding = true
+      this.client.isEnding = true
     }
     if (text !== '') this.#send(text)
   }
 
   #next(): readonly string[] | undefined {
-    // Those after a login have other limits.
+    // No read-ahead before a login, because the login changes the limits.
     const coming = this.#reader.limits === limits ? this.#reader.readAhead(aheadCountMax) : []
-    if (coming.length > 1) this.#store.prefetch?.(coming)
+    if (coming.length > 1) this.#storage.prefetch(coming)
     return this.#reader.next()
   }
 
-  #mustWait(textSize: number): boolean {
-    if (this.#store.isDiskBehind || textSize + this.#unsentBytes > unsentBytesMax) return true
-    if (this.session.wasPlain && this.#counts.commands % plainPerLook !== 0) return false
-    // The end of the task looks at the clock anyway. A browser gets no answer to its first line.
-    return this.#reader.heldBytes > 0 && this.#turns.isOver && !isForeign(this.#reader.peek() ?? [])
+  #mustWait({ command }: Request, unsentSize: number): boolean {
+    if (this.#storage.isDiskBehind || unsentSize + this.#unsentBytes > unsentBytesMax) return true
+    if (this.#counts.commands % quickPerClockRead !== 0 && command.flags.has('quick')) return false
+    // The end of the task reads the clock anyway. An HTTP request must be closed before its first line gets a reply.
+    return this.#reader.heldBytes > 0 && this.#turns.isOver && !isHttp(this.#reader.peek() ?? [])
   }
 
   /** Runs the next requests when the disk, the client and the other clients allow it. */
   #goOn(): void {
     this.#isWaiting = true
     if (this.#isClosed) return
-    if (this.#store.isDiskBehind || this.#unsentBytes > unsentBytesMax)
-      this.#store.whenDurable(() => this.#goOnIfRead())
+    if (this.#storage.isDiskBehind || this.#unsentBytes > unsentBytesMax)
+      this.#storage.whenDurable(() => this.#goOnIfRead())
     else this.#goOnIfRead()
   }
 
@@ -226,18 +232,18 @@ export class ClientConnection {
     if (!this.#awaitsDrain) this.#takeTurn()
   }
 
-  /** For answers that need time, or are so long that they are written in steps. */
-  async #answerLater(answers: Replies): Promise<void> {
-    const ready = isReady(answers) ? answers : await answers.catch(errorReplies)
+  /** Sends replies that are pending, or so long that they are encoded in steps. */
+  async #replyLater(replies: Replies): Promise<void> {
+    const ready = isReady(replies) ? replies : await replies.catch(errorReplies)
     if (this.#isClosed) return
     if (isShortReply(ready)) this.#send(this.#textOf(ready))
     else await this.#turns.run(() => this.#sendInSteps(ready))
     this.#requestBytes = 0
-    if (!this.session.isEnding) this.#goOn()
+    if (!this.client.isEnding) this.#goOn()
   }
 
-  *#sendInSteps(answers: readonly Reply[]): Steps<void> {
-    const chunks = yield* writeInSteps(answers, this.session.version, replyBytesMax)
+  *#sendInSteps(replies: readonly Reply[]): Steps<void> {
+    const chunks = yield* writeInSteps(replies, this.client.version, replyBytesMax)
     if (chunks === undefined) this.close()
     // Without a pause, so that no message comes between them.
     else for (const [at, chunk] of chunks.entries()) this.#send(chunk, at === chunks.length - 1)
@@ -246,30 +252,30 @@ export class ClientConnection {
 
   #push(message: Reply): void {
     if (this.#isClosed) return
-    this.#send(writeReply(message, this.session.version), false)
+    this.#send(writeReply(message, this.client.version), false)
     if (this.#unsentBytes + this.#connection.bufferedBytes > replyBytesMax) this.close()
     else this.measure()
   }
 
-  /** A program that sends a few lines and ends, as with `nc`, still gets its answers. */
+  /** A program that sends a few lines and ends, as with `nc`, still gets its replies. */
   #endIfDone(): void {
-    if (!this.#hasAllRequests || this.#isWaiting || this.session.isEnding) return
-    this.session.isEnding = true
+    if (!this.#hasAllRequests || this.#isWaiting || this.client.isEnding) return
+    this.client.isEnding = true
     this.#send('')
   }
 
-  /** The same happens when a handler of the connection throws: all other clients are served on. */
+  /** Closes only this connection, as the network does when one of its handlers throws. */
   #fail(error: unknown): void {
     const fields = { remote: this.#connection.remote, handler: 'answer', error: String(error) }
     this.#logger.log('error', 'connection-handler-failed', fields)
     this.close()
   }
 
-  #textOf(answers: readonly Reply[]): string {
+  #textOf(replies: readonly Reply[]): string {
     let all = ''
-    for (const reply of answers) {
-      if (typeof reply === 'object' && reply !== null && 'error' in reply) this.#counts.errors++
-      all += writeReply(reply, this.session.version)
+    for (const reply of replies) {
+      if (isError(reply)) this.#counts.errors++
+      all += writeReply(reply, this.client.version)
     }
     return all
   }
@@ -278,15 +284,15 @@ export class ClientConnection {
     if (!this.#isBehind && !this.#isWaiting) this.#connection.resumeReading()
   }
 
-  /** Answers wait for the changes of all clients before them, because they may show one. */
+  /** A reply waits until the earlier changes of all clients are durable, because it may show one. */
   #send(text: string, mayEnd = true): void {
-    const isLast = mayEnd && this.session.isEnding
-    if (this.#store.isDurable || this.#store.isStalled === true) {
+    const isLast = mayEnd && this.client.isEnding
+    if (this.#storage.isDurable || this.#storage.isStalled) {
       this.#write(text, isLast)
       return
     }
     this.#unsentBytes += text.length
-    this.#store.whenDurable(() => {
+    this.#storage.whenDurable(() => {
       this.#unsentBytes -= text.length
       this.#write(text, isLast)
     })
@@ -313,8 +319,8 @@ function errorReplies(error: unknown): readonly Reply[] {
   return [{ error: `ERR ${error.message}` }]
 }
 
-/** A browser can be made to send such lines to any port. Redis closes the connection, too. */
-function isForeign(args: readonly string[]): boolean {
+/** A web page can make a browser send HTTP to any port. Redis closes such a connection too. */
+function isHttp(args: readonly string[]): boolean {
   const name = args[0] ?? ''
-  return (name.length === 4 || name.length === 5) && /^(post|host:)$/i.test(name)
+  return /^(post|host:)$/i.test(name)
 }

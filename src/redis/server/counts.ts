@@ -1,6 +1,6 @@
 import type { Steps } from '../../base/util/index.ts'
 
-/** What the server did since its start. All only grow, except `connections` and `heldBytes`. */
+/** Counters since the start of the server. `connections` and `heldBytes` are gauges. */
 export interface RedisCounts {
   /** Open connections. */
   connections: number
@@ -9,11 +9,11 @@ export interface RedisCounts {
   /** Connections that the server closed because they held too much memory. */
   connectionsOverfull: number
   commands: number
-  /** Answers that are errors. */
+  /** Error replies. */
   errors: number
   bytesReceived: number
   bytesSent: number
-  /** Memory for requests that are not complete, wait or are queued, unsent answers, watched keys and subscriptions. */
+  /** Memory for incomplete, waiting and queued requests, unsent replies, watched keys and subscriptions. */
   heldBytes: number
 }
 
@@ -34,7 +34,7 @@ export function createCounts(): RedisCounts {
 /** At most this part of the time goes into counting keys. */
 const countShare = 1 / 100
 
-/** Says how many keys there are. A number that took long to find is used for a while. */
+/** Counts the keys, and caches the result in proportion to the time that the count took. */
 export class KeyCount {
   /** The result of the last `read`. */
   latest = 0

@@ -1,33 +1,43 @@
 /**
- * redis-server: serves clients of Redis over connections.
+ * redis/server: serves Redis clients, from the connection to the execution of a command.
  *
- * Terms
- * - session: what a connection remembers: the version of the protocol, its name, an open transaction, subscriptions.
- * - channel: a name to which clients publish messages. Whoever has subscribed at that moment gets them.
+ * The path of a request: `ClientConnection` parses it into a `Request`. `Session` checks permissions and memory, queues it if a
+ * transaction is open, and calls `Store.execute`. The stores of a replication mode forward the batch or pass it on. The last one,
+ * `Executor`, runs it on the `Database` of this node. The connection sends the reply when `Storage` reports it durable.
  *
  * Invariants
- * 1. Requests of a connection are run in their order, and their answers leave in the same order.
- * 2. An answer leaves when all earlier changes are durable. While the disk stays full, it leaves if it shows none of them.
- * 3. The commands of a transaction run without others between them, and not at all if one is malformed or a watched key has
- *    changed.
- * 4. While a request needs time, the connection runs no further one and reads on only up to a limit. So it notices that the
- *    client has gone, and `Session.gone` tells the request.
- * 5. While access control is on, nobody reads or writes without permission. A command without a rule in `needs` is refused.
- * 6. What a request adds to a list or sorted set belongs first to those who wait for it, in the order of their waiting.
- * 7. The requests of a client that does not read its answers wait, and one that gets more messages than it reads is closed.
+ * 1. The requests of a connection run in order, and their replies leave in the same order.
+ * 2. A reply leaves when all earlier changes are durable. While the disk stays full, it leaves if it shows none of them.
+ * 3. A transaction is isolated. It does not run if a request is malformed or a watched key has changed.
+ * 4. While a request is pending, the connection runs no other, but reads on up to a limit. So it notices a disconnect, which
+ *    `Client.gone` reports to the request.
+ * 5. While access control is on, every read and write needs a permission. A command without a rule in `needs` needs root.
+ * 6. Elements that a request adds to a list or sorted set go first to the blocked clients, in FIFO order.
+ * 7. A client that does not read its replies gets backpressure. A subscriber that falls too far behind is closed.
  * 8. All work on the data and the channels runs in a task of `turns`. Long work pauses for the rest of the node, and never for
  *    other Redis clients.
- * 9. A permission is checked when data leaves or changes, also for a client that has waited or subscribed.
+ * 9. A permission is checked when data leaves or changes, also for a blocked client or a subscriber.
  *
- * Files in reading order: `contract`, `server`, `turns`, `connection`, `counts`, `session`, `transaction`, `login`, `needs`
- * (permissions), `command`, `connection-commands`, `client-command`, `information`, `channels`, `channel-commands`,
- * `script-commands`, `blocking-commands`, `stream-waits`, `blocking` with its rules in `waiting-clients`. `routing` is for keys
- * that other members keep.
+ * Files in reading order: `command-table`, `request`, `store`, `server`, `connection`, `client`, `session`, `executor`, `turns`.
+ * Permissions: `login`, `needs`. Commands: `session-commands`, `client-command`, `information`, `channel-commands` with
+ * `channels`, `script-commands`, `blocking-commands` with `blocking-pops`, `blocking` and `waiting-clients`.
  */
-export { requestsOfWish } from './blocking-commands.ts'
-export type { Replies, ServedStore } from './contract.ts'
+export { waitMsMax } from './blocking-commands.ts'
 export type { RedisCounts } from './counts.ts'
+export type { DryRun, Executor, StoreFactory } from './executor.ts'
 export type { RedisAccess } from './login.ts'
-export { type ForwardedRequests, type RoutedClient, type Routing, waitMsOf } from './routing.ts'
-export { isAllowedInScripts } from './script-commands.ts'
-export { RedisServer, type RedisServerOptions } from './server.ts'
+export { commonSlot, Request } from './request.ts'
+export { withScriptSource } from './script-commands.ts'
+export { type ForwardedRequests, RedisServer, type RedisServerOptions } from './server.ts'
+export {
+  type Backend,
+  type Batch,
+  type Database,
+  isError,
+  isReady,
+  ok,
+  type Replies,
+  type Store,
+  type Work,
+  watchBroken,
+} from './store.ts'

@@ -1,30 +1,20 @@
 import type { NodeBudget } from '../../base/io/index.ts'
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { RedisCounts } from './counts.ts'
-import type { Session } from './session.ts'
+import type { Client } from './client.ts'
+import { Request } from './request.ts'
 
-/** Clients look for features by the version of Redis. */
+/** Clients detect features by the version of Redis. */
 export const redisVersion = '7.0.0'
 
-/** What sessions know about the server. */
-export interface ServerFacts {
-  readonly startedMs: number
-  readonly counts: Readonly<RedisCounts>
-  keyCount(): Steps<number>
-  /** Of the whole process. */
-  memory(): { readonly usedBytes: number; readonly residentBytes: number }
-}
-
-/** Clients wait until `loading` is 0. What another command would refuse to tell this user is left out. */
-export function* information({ options }: Session, names: readonly string[]): Steps<readonly Reply[]> {
-  const { facts, nowMs, login, channels, budget, store } = options
+/** INFO. It omits the figures that another command would refuse to this user. Clients wait until `loading` is 0. */
+export function* information({ server, login }: Client, names: readonly string[]): Steps<readonly Reply[]> {
+  const { counts, channels, budget, peers } = server
   const wanted = new Set(names.map((name) => name.slice(0, 16).toLowerCase()))
   const isAll = wanted.size === 0 || ['all', 'default', 'everything'].some((name) => wanted.has(name))
-  const isAllowed = (...args: readonly string[]): boolean => login.refusalOf(args) === undefined
-  const keys = (isAll || wanted.has('keyspace')) && isAllowed('DBSIZE') ? yield* facts.keyCount() : 0
-  const { counts } = facts
-  const uptimeSeconds = Math.floor((nowMs() - facts.startedMs) / 1_000)
+  const isAllowed = (...args: readonly string[]): boolean => login.refusalOf(new Request(args)) === undefined
+  const keys = (isAll || wanted.has('keyspace')) && isAllowed('DBSIZE') ? yield* server.keyCount() : 0
+  const uptimeSeconds = Math.floor((server.nowMs() - server.startedMs) / 1_000)
   const sections: Readonly<Record<string, () => Readonly<Record<string, string | number>>>> = {
     Server: () => ({
       redis_version: redisVersion,
@@ -34,11 +24,11 @@ export function* information({ options }: Session, names: readonly string[]): St
     }),
     Clients: () => ({ connected_clients: counts.connections }),
     Memory: () => {
-      const { usedBytes, residentBytes } = facts.memory()
+      const { usedBytes, residentBytes } = server.memory()
       const policy = { maxmemory: memoryLimitOf(budget), maxmemory_policy: 'noeviction' }
       return { used_memory: usedBytes, used_memory_rss: residentBytes, ...policy }
     },
-    Persistence: () => ({ loading: Number(store.isLoading === true), aof_enabled: 1 }),
+    Persistence: () => ({ loading: Number(peers.isLoading()), aof_enabled: 1 }),
     Stats: () => ({
       total_connections_received: counts.connectionsAccepted,
       total_commands_processed: counts.commands,

@@ -16,7 +16,9 @@ import {
   memberUser,
 } from '../../cluster/auth/index.ts'
 import type { Reply } from '../codec/index.ts'
+import { notAllowed } from './errors.ts'
 import { type Need, needsOf } from './needs.ts'
+import type { Request } from './request.ts'
 
 /** The users of the cluster and their permissions. Clients of etcd and Kafka have the same ones. */
 export interface RedisAccess {
@@ -35,19 +37,19 @@ const noPassword: Reply = {
   ].join(' '),
 }
 
-/** Who a client is, and what it may do. */
+/** The identity of a client and its permissions. */
 export class Login {
   readonly #access: RedisAccess | undefined
   readonly #certificateName: string | undefined
   #proved: { readonly name: string; readonly credentials: Credentials } | undefined
 
-  /** Without `access`, everybody may do everything. */
+  /** Without `access`, all requests are allowed. */
   constructor(access: RedisAccess | undefined, certificateName: string | undefined) {
     this.#access = access
     this.#certificateName = certificateName
   }
 
-  /** Undefined: the client has not said who it is. A login ends when its user is deleted or gets another password. */
+  /** Undefined without a login. A login expires when its user is deleted or gets another password. */
   get user(): string | undefined {
     const control = this.#access?.control
     if (this.#proved === undefined) {
@@ -68,7 +70,7 @@ export class Login {
     return this.#access?.control.isEnabled === true && this.user === undefined
   }
 
-  /** The client had logged in, and that counts no more. */
+  /** The client had logged in, and its user was deleted or got another password. */
   get hasExpired(): boolean {
     return this.#proved !== undefined && this.isMissing
   }
@@ -79,16 +81,16 @@ export class Login {
     return control?.isEnabled !== true || (user !== undefined && control.isRoot(user))
   }
 
-  /** Undefined: the client has logged in. Takes some milliseconds. Only one password is checked at a time. */
+  /** Resolves with the error, or undefined on success. Passwords are verified one at a time, in some milliseconds each. */
   async prove(name: string | undefined, sentPassword: string): Promise<Reply | undefined> {
     const user = name === undefined ? defaultUser : utf8Decode(bytesFromLatin1(name))
     const password = utf8Decode(bytesFromLatin1(sentPassword))
     if (user === undefined || password === undefined) return wrongPassword
-    // No password leads to the user of the members.
+    // The user that nodes use among themselves has no password.
     const found = user === memberUser ? undefined : this.#access?.control.user(user)
     if (found === undefined && this.#access?.control.isEnabled !== true) {
       if (name === undefined) return noPassword
-      // As in Redis before it has passwords.
+      // As in a Redis without passwords.
       return user === defaultUser ? undefined : wrongPassword
     }
     try {
@@ -107,24 +109,21 @@ export class Login {
     this.#proved = undefined
   }
 
-  /** Why the client may not make this request. */
-  refusalOf(args: readonly string[]): Reply | undefined {
-    return finish(this.check(args))
+  /** The error if the client may not make this request. */
+  refusalOf(request: Request): Reply | undefined {
+    return finish(this.check(request))
   }
 
   /** The same, in steps where there can be many keys. */
-  check(args: readonly string[]): Reply | undefined | Steps<Reply | undefined> {
+  check(request: Request): Reply | undefined | Steps<Reply | undefined> {
     const control = this.#access?.control
     if (control?.isEnabled !== true) return undefined
-    const needs = needsOf(args)
+    const needs = needsOf(request)
     if (needs === 'nothing') return undefined
     const { user } = this
     if (user === undefined) return noLogin
     if (control.isRoot(user)) return undefined
-    if (needs === 'root') {
-      const name = (args[0] ?? '').toLowerCase()
-      return { error: `NOPERM this user has no permissions to run the '${name}' command` }
-    }
+    if (needs === 'root') return notAllowed((request.args[0] ?? '').toLowerCase())
     return this.#checkAll(user, needs)
   }
 

@@ -1,7 +1,6 @@
 import { bytesFromLatin1 } from '../../base/util/index.ts'
 import type { AccessKind } from '../../cluster/auth/index.ts'
-import { findCommand, requestKeys } from '../commands/index.ts'
-import { requestsOfWish } from './blocking-commands.ts'
+import type { Request } from './request.ts'
 
 /** A permission that a request needs. Channels count as keys of the same name. */
 export interface Need {
@@ -11,25 +10,16 @@ export interface Need {
   readonly interval: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array }
 }
 
-const beforeLogin = /^(AUTH|HELLO|QUIT|RESET)$/
-/** They touch no data. What only administrators may do is refused by the command itself. */
-const afterLogin =
-  /^(ACL|CLIENT|CLUSTER|COMMAND|CONFIG|DISCARD|ECHO|EXEC|INFO|MULTI|PING|PUNSUBSCRIBE|ROLE|SELECT|TIME|UNSUBSCRIBE|UNWATCH|WAIT)$/
-
-/** Each command of a script is checked when the script calls it. */
-const aboutScripts = /^(EVAL(SHA)?(_RO)?|SCRIPT)$/
-
 /**
- * What a client needs for a request. `nothing`: not even a login. `root`: the role root, also for all commands without a rule.
- *
- * Whoever changes a key can also read it: most commands that change something tell what was there.
+ * The permissions for a request. `nothing`: not even a login. `root`: the role root, which is the default for a command without
+ * a rule. A write needs the permission to read too, because most writes reveal the old value.
  */
-export function needsOf(args: readonly string[]): Iterable<Need> | 'nothing' | 'root' {
-  const [name = '', ...rest] = args
-  const command = name.toUpperCase()
-  if (beforeLogin.test(command)) return 'nothing'
-  if (afterLogin.test(command) || aboutScripts.test(command)) return []
-  switch (command) {
+export function needsOf(request: Request): Iterable<Need> | 'nothing' | 'root' {
+  const { name, flags, data, access } = request.command
+  if (flags.has('noLogin')) return 'nothing'
+  if (flags.has('anyUser')) return []
+  const rest = request.args.slice(1)
+  switch (name) {
     case 'WATCH':
       return needsFor(rest, (key) => [need('read', 'keys', key)])
     case 'SUBSCRIBE':
@@ -47,17 +37,15 @@ export function needsOf(args: readonly string[]): Iterable<Need> | 'nothing' | '
     case 'SCAN':
       return [needOfPattern('keys', patternOfScan(rest))]
   }
-  const waiting = requestsOfWish(args)
-  if (waiting !== undefined) return needsFor(waiting, (request) => needsOf(request) as Iterable<Need>)
-  const known = findCommand(name)
-  if (known === undefined) return 'root'
-  const kinds: readonly AccessKind[] = known.isWrite === true ? ['read', 'write'] : ['read']
-  const keys = requestKeys(args)
+  const { pops, keys } = request
+  if (pops !== undefined) return needsFor(pops, (pop) => needsOf(pop) as Iterable<Need>)
+  if (data === undefined) return 'root'
+  const kinds: readonly AccessKind[] = access === 'write' ? ['read', 'write'] : ['read']
   if (keys === undefined) return kinds.map((kind) => ({ kind, of: 'keys', interval: prefixInterval('') }))
   return needsFor(keys, (key) => kinds.map((kind) => need(kind, 'keys', key)))
 }
 
-/** One by one, because a request can name a million keys. */
+/** Lazy, because a request can name a million keys. */
 function* needsFor<Item>(items: readonly Item[], of: (item: Item) => Iterable<Need>): Iterable<Need> {
   for (const item of items) yield* of(item)
 }
@@ -74,7 +62,7 @@ function patternOfScan([, ...options]: readonly string[]): string {
   return pattern
 }
 
-/** Everything that begins with the text before the first special character. */
+/** A pattern needs its literal prefix: everything before the first special character. */
 function needOfPattern(of: Need['of'], pattern: string): Need {
   return { kind: 'read', of, interval: prefixInterval(/^[^*?[\\]*/.exec(pattern)?.[0] ?? '') }
 }

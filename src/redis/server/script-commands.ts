@@ -1,82 +1,82 @@
-import { isSteps, type Steps } from '../../base/util/index.ts'
+import { assert, finish, isSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { findCommand, readStreamsRequest, requestKeys, requestProblem } from '../commands/index.ts'
 import { slotOf } from '../crdt/index.ts'
-import type { Caller } from '../scripting/index.ts'
-import { type ConnectionCommand, notAllowed, ok } from './command.ts'
-import { isReady, type Replies, startOn } from './contract.ts'
-import type { Session } from './session.ts'
+import type { Caller, Scripts } from '../scripting/index.ts'
+import { publish } from './channel-commands.ts'
+import type { Message } from './channels.ts'
+import type { Call } from './client.ts'
+import { Request } from './request.ts'
+import { runSessionCommand } from './session-commands.ts'
+import { isReady, type Replies } from './store.ts'
 
-/** Commands about the connection or the server that scripts may call, too. */
-const allowedInScripts = /^(PING|ECHO|SELECT|TIME|PUBLISH|INFO|COMMAND)$/i
 const otherSlot: Reply = {
   error:
     'ERR Other members keep other keys, so a script can only use keys in the slot of those that it names',
 }
 
-export const scriptCommands: readonly (readonly [string, ConnectionCommand])[] = [
-  ['EVAL', { arity: -3, run: (session, args) => evaluate(session, args, 'evaluate', false) }],
-  ['EVAL_RO', { arity: -3, run: (session, args) => evaluate(session, args, 'evaluate', true) }],
-  ['EVALSHA', { arity: -3, run: (session, args) => evaluate(session, args, 'evaluateSha', false) }],
-  ['EVALSHA_RO', { arity: -3, run: (session, args) => evaluate(session, args, 'evaluateSha', true) }],
-  ['SCRIPT', { arity: -2, run: (session, args) => [manage(session, args)] }],
-]
-
-function evaluate(
-  session: Session,
-  args: readonly string[],
-  method: 'evaluate' | 'evaluateSha',
-  isReadOnly: boolean,
-): readonly Reply[] {
-  const { store, scripts, login } = session.options
-  const slot = Number(args[1]) > 0 ? slotOf(args[2] ?? '') : undefined
+/** Runs EVAL, EVALSHA or a read-only variant. Published messages leave when the script commits. */
+export function runScript(call: Call, { args, command }: Request): Reply {
+  const { client, database } = call
+  const { login, server } = client
+  const slot = Number(args[2]) > 0 ? slotOf(args[3] ?? '') : undefined
+  const outbox: Message[] = []
+  const inScript = { ...call, outbox }
   const caller: Caller = {
     user: login.user,
-    isAlone: store.isAlone !== false,
-    call: (request) =>
-      store.isSharded === true && isOutside(request, slot) ? otherSlot : call(session, request),
-    mayCall: (request) => mayCall(session, request),
-    shortageFor: (request) => session.shortageFor(request),
-    atOnce: (run) => session.holdMessages(() => store.atOnce(run)),
+    isAlone: server.peers.isAlone(),
+    call: (called) => {
+      const request = new Request(called)
+      return server.peers.isSharded() && isOutside(request, slot) ? otherSlot : runCommand(inScript, request)
+    },
+    mayCall: (called) => {
+      const request = new Request(called)
+      return request.command.kind === 'unknown' ? undefined : login.refusalOf(request) === undefined
+    },
+    shortageFor: (called) => client.shortageFor(called),
+    atOnce: (run) => {
+      const result = database.atOnce(run)
+      for (const message of outbox) finish(publish(call, message))
+      return result
+    },
   }
-  return [scripts[method](args, isReadOnly, caller)]
+  const method = command.name.startsWith('EVALSHA') ? 'evaluateSha' : 'evaluate'
+  return server.scripts[method](args.slice(1), command.access === 'read', caller)
 }
 
-function mayCall(session: Session, args: readonly string[]): boolean | undefined {
-  const [name = ''] = args
-  if (findCommand(name) === undefined && session.ownCommand(name) === undefined) return undefined
-  return session.options.login.refusalOf(args) === undefined
-}
-
-export function isAllowedInScripts(name: string): boolean {
-  return allowedInScripts.test(name)
+/** The request for a node that may not know the script. A source is cached here, because the client may send its hash next. */
+export function withScriptSource(scripts: Scripts, request: Request): Request {
+  if (request.command.kind !== 'script') return request
+  const [name = '', script = '', ...rest] = request.args
+  if (!request.command.name.startsWith('EVALSHA')) {
+    scripts.load(script)
+    return request
+  }
+  const source = scripts.sourceOf(script)
+  return source === undefined ? request : new Request([name.replace(/sha/i, ''), source, ...rest])
 }
 
 /** Whether a request can touch keys of other slots. */
-function isOutside(args: readonly string[], slot: number | undefined): boolean {
-  if (requestProblem(args) !== undefined) return false
-  return requestKeys(args)?.some((key) => slotOf(key) !== slot) ?? true
+function isOutside(request: Request, slot: number | undefined): boolean {
+  if (request.command.data === undefined || request.problem !== undefined) return false
+  return request.keys?.some((key) => slotOf(key) !== slot) ?? true
 }
 
-/** Runs a command for a script. */
-function call(session: Session, args: readonly string[]): Reply | Steps<Reply> {
-  const [name = ''] = args
-  const refusal = session.options.login.refusalOf(args)
+function runCommand(call: Call, request: Request): Reply | Steps<Reply> {
+  const { args, command } = request
+  const refusal = call.client.login.refusalOf(request)
   if (refusal !== undefined) return refusal
-  // Those of src/redis/commands answer XREAD without waiting.
-  const own = findCommand(name) === undefined ? session.ownCommand(name) : undefined
-  if (own !== undefined && !allowedInScripts.test(name))
+  if (command.kind === 'unknown') return { error: 'ERR Unknown Redis command called from script' }
+  if (command.data === undefined && !command.flags.has('inScripts'))
     return { error: 'ERR This Redis command is not allowed from script' }
-  const problem = requestProblem(args, own?.arity)?.[0] as { readonly error: string } | undefined
-  if (problem !== undefined)
-    return problem.error.startsWith('ERR unknown command') ? unknownCommand : wrongCount
-  if (/^xread(group)?$/i.test(name)) {
-    const request = readStreamsRequest(args)
-    if ('blockMs' in request && request.blockMs !== undefined) {
-      return { error: `ERR ${name.toLowerCase()} command is not allowed with BLOCK option from scripts` }
+  if (request.problem !== undefined)
+    return { error: 'ERR Wrong number of args calling Redis command from script' }
+  if (request.blockMs !== undefined)
+    return {
+      error: `ERR ${command.name.toLowerCase()} command is not allowed with BLOCK option from scripts`,
     }
-  }
-  const work = own === undefined ? startOn(session.options.store, args) : own.run(session, args.slice(1))
+  if (command.data !== undefined) return call.database.start(request)
+  if (command.kind === 'publish') return publish(call, { channel: args[1] ?? '', text: args[2] ?? '' })
+  const work = runSessionCommand(call.client, request)
   return isSteps(work) ? replyAfter(work) : replyIn(work)
 }
 
@@ -84,40 +84,7 @@ function* replyAfter(steps: Steps<Replies>): Steps<Reply> {
   return replyIn(yield* steps)
 }
 
-function replyIn(answers: Replies): Reply {
-  if (isReady(answers)) return answers[0] as Reply
-  // It goes on without the script, which cannot wait.
-  void Promise.allSettled([answers])
-  return { error: 'ERR This command needs time, so a script cannot call it' }
-}
-
-const unknownCommand: Reply = { error: 'ERR Unknown Redis command called from script' }
-const wrongCount: Reply = { error: 'ERR Wrong number of args calling Redis command from script' }
-
-function manage({ options }: Session, [action = '', ...args]: readonly string[]): Reply {
-  const { scripts, store, login } = options
-  const [first] = args
-  switch (action.toUpperCase()) {
-    case 'LOAD':
-      return first === undefined || args.length > 1
-        ? wrongWords('load')
-        : scripts.load(first, store.isAlone !== false)
-    case 'EXISTS':
-      return first === undefined ? wrongWords('exists') : args.map((sha) => Number(scripts.has(sha)))
-    case 'FLUSH':
-      // All users share the cache.
-      if (!login.isAdministrator) return notAllowed('script|flush')
-      if (args.length > 1 || (first !== undefined && !/^a?sync$/i.test(first)))
-        return { error: 'ERR SCRIPT FLUSH only support SYNC|ASYNC option' }
-      scripts.flush()
-      return ok
-    case 'KILL':
-      // Nobody can ask while a script runs.
-      return { error: 'NOTBUSY No scripts in execution right now.' }
-  }
-  return { error: `ERR unknown subcommand '${action}'. Try SCRIPT HELP.` }
-}
-
-function wrongWords(action: string): Reply {
-  return { error: `ERR wrong number of arguments for 'script|${action}' command` }
+function replyIn(replies: Replies): Reply {
+  assert(isReady(replies), 'the commands that scripts may call do not wait')
+  return replies[0] as Reply
 }

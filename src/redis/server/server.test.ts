@@ -51,10 +51,13 @@ test('scripts run commands, also in a transaction', async (t) => {
 test('a message leaves once, when a majority has decided about its request', async (t) => {
   let hasMajority = false
   const open = await serveRedis(t, {
-    decide: async (run) => {
-      await run()
-      const answers = await run()
-      return hasMajority ? answers : [{ error: 'NOQUORUM' }]
+    execute: async (batch, executor) => {
+      const { database } = executor.client.server
+      executor.dryRun(batch, database)
+      const chosen = executor.dryRun(batch, database)
+      if (!hasMajority) return [{ error: 'NOQUORUM' }]
+      await chosen.publish()
+      return chosen.replies
     },
   })
   const [reader, writer] = [await open(), await open()]
@@ -118,21 +121,25 @@ test('an answer that is longer than any text ends only its connection, also afte
 })
 
 test('while a request needs time, those after it wait, and other clients do not', async (t) => {
-  const slow = Promise.withResolvers<string>()
+  const slow = Promise.withResolvers<void>()
   const open = await serveRedis(t, {
-    change: (execute) => (args) => (args[1] === 'slow' ? slow.promise : execute(args)),
+    execute: (batch, executor) => {
+      if (!batch.requests.some(({ args }) => args[1] === 'slow')) return executor.execute(batch)
+      return slow.promise.then(() => executor.client.server.turns.run(() => executor.execute(batch)))
+    },
   })
   const [one, other] = [await open(), await open()]
   one.send('SET a 1\r\nGET slow\r\nINCR a\r\n')
   assert.equal(await one.read('\r\n'), '+OK')
-  one.send('MULTI\r\nINCR a\r\nGET slow\r\nEXEC\r\nQUIT\r\n')
+  one.send('MULTI\r\nINCR a\r\nWAIT 1 0\r\nGET slow\r\nEXEC\r\nQUIT\r\n')
   // More than the connection keeps: it reads on when the request has its answer.
   one.send('PING\r\n'.repeat(500_000))
   assert.equal(await other.run('GET a'), '$1 1')
-  slow.resolve('late')
+  await other.run('MSET other 1 slow late')
+  slow.resolve()
   assert.equal(
     (await one.closed()).replaceAll('\r\n', ' '),
-    '$4 late :2 +OK +QUEUED +QUEUED *2 :3 $4 late +OK ',
+    '$4 late :2 +OK +QUEUED +QUEUED +QUEUED *3 :3 :0 $4 late +OK ',
   )
 })
 
@@ -152,7 +159,7 @@ test('a client that ends after its requests gets all answers', async (t) => {
 
 test('a request that fails later is answered with an error', async (t) => {
   const open = await serveRedis(t, {
-    change: () => async () => {
+    execute: async () => {
       throw new QuorateError('timeout', 'no member has answered')
     },
   })

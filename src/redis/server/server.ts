@@ -15,22 +15,23 @@ import { type Reply, writeReply } from '../codec/index.ts'
 import { Scripts } from '../scripting/index.ts'
 import { Blocking } from './blocking.ts'
 import { Channels } from './channels.ts'
+import { Client, type ServerState } from './client.ts'
 import { ClientConnection } from './connection.ts'
-import { isReady, type ServedStore, startOn } from './contract.ts'
 import { createCounts, KeyCount, type RedisCounts } from './counts.ts'
-import type { ServerFacts } from './information.ts'
+import { Executor, type StoreFactory } from './executor.ts'
 import { Login, type RedisAccess } from './login.ts'
-import { type ForwardedRequests, runForwarded } from './routing.ts'
-import { Session, type SessionOptions } from './session.ts'
+import { Request } from './request.ts'
+import { Session } from './session.ts'
+import { type Backend, type Batch, isReady, type Replies, watchBroken } from './store.ts'
 import { Turns } from './turns.ts'
 
 export interface RedisServerOptions {
   readonly network: Network
   readonly time: Time
   readonly logger?: Logger
-  /** Default: it comes later, with `open`. */
-  readonly store?: ServedStore
-  /** Default: there are no users, and everybody may do everything. */
+  /** The SHA-1 of a byte string, in lowercase hexadecimal. */
+  readonly sha1?: (bytes: string) => string
+  /** Default: there are no users, and all requests are allowed. */
   readonly access?: RedisAccess
   /** Bytes of memory that the process can still use: a script that takes half of them is ended. */
   readonly freeBytes?: () => number
@@ -38,33 +39,41 @@ export interface RedisServerOptions {
   readonly cpuMs?: () => number
   /** The election timeout of the cluster: a script is ended before it. */
   readonly electionMs?: number
-  /** Of the whole process, for INFO. */
-  readonly memory?: ServerFacts['memory']
+  /** The memory of the whole process, for INFO. */
+  readonly memory?: ServerState['memory']
   /** Default: there is no limit on the data. */
   readonly budget?: NodeBudget
-  /** For the buffers of all clients together. The budget can lower it. */
+  /** The limit for the buffers of all clients together. The budget can lower it. */
   readonly heldBytesMax?: number
+}
+
+/** A batch for the client of any node. That node has checked the login. */
+export interface ForwardedRequests extends Batch {
+  readonly user: string | undefined
+  /** Whether a key that the client watches has changed. Then nothing runs. */
+  readonly isWatchBroken?: () => boolean
 }
 
 /** Fewer than the network accepts, so that further clients learn the reason. */
 const connectionCountMax = 4_000
 const heldBytesMaxDefault = 256 * 1024 * 1024
 /** A longer count of the keys ends in later turns. */
-const stepsAtOnceMax = 1_000
+const countMsMax = 5
+const stepsPerClockRead = 64
 const nothing = (): void => undefined
 const noMemory = { usedBytes: 0, residentBytes: 0 }
 
-/** Accepts the connections of clients. */
+/** Accepts the connections of clients, and holds the state that they share. */
 export class RedisServer {
   readonly counts: RedisCounts = createCounts()
   readonly #options: RedisServerOptions
   readonly #channels = new Channels()
   readonly scripts: Scripts
-  readonly #sessions = new Set<Session>()
+  readonly #clients = new Set<Client>()
   readonly #listener: ClientListener<ClientConnection>
-  /** What all sessions have in common. Undefined until the data is open. */
-  #data: Omit<SessionOptions, 'id' | 'remote' | 'push' | 'login' | 'close' | 'measure'> | undefined
-  readonly #facts: ServerFacts
+  /** Undefined until `open`. */
+  #data: { readonly server: ServerState; readonly storeFor: StoreFactory } | undefined
+  readonly #startedMs: number
   readonly #budget: NodeBudget
   readonly #turns: Turns
   readonly #keys: KeyCount
@@ -72,7 +81,7 @@ export class RedisServer {
 
   constructor(options: RedisServerOptions) {
     this.#options = options
-    const { time, store, memory = () => noMemory, freeBytes = () => Number.POSITIVE_INFINITY } = options
+    const { time, freeBytes = () => Number.POSITIVE_INFINITY } = options
     this.#budget = options.budget ?? unlimitedBudget
     this.#listener = new ClientListener(time, this.#budget, {
       connectionCountMax,
@@ -85,70 +94,89 @@ export class RedisServer {
       },
       close: (client) => client.close(),
     })
-    this.#turns = new Turns(time, () => this.#data?.store.hold?.() ?? nothing)
+    this.#turns = new Turns(time, () => this.#data?.server.storage.hold() ?? nothing)
     this.#keys = new KeyCount(
       () => this.#countKeys(),
       () => time.monotonicMs(),
     )
-    this.#facts = { startedMs: time.wallMs(), counts: this.counts, memory, keyCount: () => this.#keys.read() }
+    this.#startedMs = time.wallMs()
     const random = new SeededRandom(Math.floor(time.wallMs()))
     this.scripts = new Scripts({
       random: () => random.unit(),
       monotonicMs: () => time.monotonicMs(),
       freeBytes,
+      sha1: options.sha1,
       budget: this.#budget,
       cpuMs: options.cpuMs ?? (() => 0),
       electionMs: options.electionMs,
       log: () => undefined,
     })
-    if (store !== undefined) this.open(store)
   }
 
-  /** May be some seconds old if there are very many. */
+  /** The current number of keys, or the previous one if the count takes long. */
   keyCount(): number {
-    const steps = this.#keys.read()
-    for (let left = stepsAtOnceMax; left > 0; left--) if (steps.next().done === true) return this.#keys.latest
-    void this.#turns.run(() => steps)
+    const { time } = this.#options
+    const [steps, endMs] = [this.#keys.read(), time.monotonicMs() + countMsMax]
+    for (let count = 1; steps.next().done !== true; count++) {
+      if (count % stepsPerClockRead !== 0 || time.monotonicMs() < endMs) continue
+      void this.#turns.run(() => steps)
+      break
+    }
     return this.#keys.latest
   }
 
   *#countKeys(): Steps<number> {
-    const answers = this.#data === undefined ? [] : yield* stepsOf(startOn(this.#data.store, ['DBSIZE']))
-    const [count] = isReady(answers) ? answers : []
+    const count = yield* stepsOf(this.#data?.server.database.start(new Request(['DBSIZE'])) ?? 0)
     return typeof count === 'number' ? count : 0
   }
 
-  /** Serves this data from now on. */
-  open(store: ServedStore, routingFor?: SessionOptions['routingFor']): void {
-    const { time } = this.#options
-    store.followStalls?.(() => {
+  /** Serves this data from now on. Until then, clients get `LOADING`. */
+  open(backend: Backend, storeFor: StoreFactory = (executor) => executor): void {
+    const { time, memory = () => noMemory } = this.#options
+    backend.storage.followStalls(() => {
       for (const client of this.#listener.clients()) client.giveUpWaiting()
     })
-    this.#data = {
-      store,
-      routingFor,
+    const server: ServerState = {
+      ...backend,
       turns: this.#turns,
       budget: this.#budget,
-      blocking: new Blocking(time, store, this.#turns),
-      facts: this.#facts,
+      blocking: new Blocking(time, backend, this.#turns),
       channels: this.#channels,
       scripts: this.scripts,
-      sessions: this.#sessions,
+      clients: this.#clients,
+      counts: this.counts,
+      startedMs: this.#startedMs,
       nowMs: () => time.wallMs(),
+      keyCount: () => this.#keys.read(),
+      memory,
+    }
+    this.#data = { server, storeFor }
+  }
+
+  /** Runs a batch in a session of its own, with the permissions of its user. The reply may leave when it is durable. */
+  async runForwarded(forwarded: ForwardedRequests, storeFor: StoreFactory): Promise<Reply> {
+    const { user, requests, isTransaction, isWatchBroken } = forwarded
+    const link = { id: 0, remote: '', push: nothing, close: nothing, measure: () => true }
+    const { server } = present(this.#data, 'the data is open')
+    const client = new Client(server, link, new Login(this.#options.access, user))
+    const session = new Session(client, storeFor(new Executor(client)))
+    const all = isTransaction ? [new Request(['MULTI']), ...requests, new Request(['EXEC'])] : requests
+    try {
+      let replies: Replies = []
+      for (const [at, request] of all.entries()) {
+        const isLast = at === all.length - 1
+        replies = this.#turns.run<Replies>(() =>
+          isLast && isWatchBroken?.() ? [watchBroken] : session.run(request),
+        )
+        if (!isReady(replies)) replies = await replies
+      }
+      return replies[0] ?? null
+    } finally {
+      session.end()
     }
   }
 
-  /** Runs requests on the data of this member, for a client of any member. The reply may leave when it is durable. */
-  runForwarded(requests: ForwardedRequests): Promise<Reply> {
-    const session = new Session({
-      ...present(this.#data, 'the data is open'),
-      ...{ id: 0, remote: '', push: nothing, close: nothing, measure: () => true, routingFor: undefined },
-      login: new Login(this.#options.access, requests.user),
-    })
-    return runForwarded(session, this.#turns, requests)
-  }
-
-  /** Tells the clients here about a message of another member. */
+  /** Delivers a message from another node to the subscribers here. */
   deliver(channel: string, text: string): void {
     void this.#turns.run(() => this.#channels.publish({ channel, text }))
   }
@@ -173,27 +201,26 @@ export class RedisServer {
 
   #accept(connection: Connection, onClosed: () => void): ClientConnection {
     const { access, logger = silentLogger } = this.#options
-    const client: ClientConnection = new ClientConnection({
+    const accepted: ClientConnection = new ClientConnection({
       ...present(this.#data, 'the data is open'),
       connection,
       access,
       logger,
-      counts: this.counts,
       grown: () => {
-        this.#listener.noteBuffered(client)
+        this.#listener.noteBuffered(accepted)
         if (this.counts.heldBytes > this.#listener.bufferedBytesMax) this.#listener.enforceBudget()
       },
       id: ++this.#lastId,
       closed: () => {
         this.counts.connections--
-        this.#sessions.delete(client.session)
+        this.#clients.delete(accepted.client)
         onClosed()
       },
     })
     this.counts.connections++
     this.counts.connectionsAccepted++
-    this.#sessions.add(client.session)
-    return client
+    this.#clients.add(accepted.client)
+    return accepted
   }
 
   #refuse(connection: Connection, error: string): void {

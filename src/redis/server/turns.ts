@@ -1,10 +1,10 @@
 import { sleep, type Time } from '../../base/io/index.ts'
 import { isSteps, type Steps } from '../../base/util/index.ts'
 
-/** After so much work for Redis clients, all of them together, the rest of the node gets a turn of the event loop. */
+/** The time slice of all Redis clients together. After it, the rest of the node gets a turn of the event loop. */
 const sliceMs = 2
 /**
- * Work that could not pause for so long, such as a script, is followed by a rest of half its time. One turn would not do: a
+ * Work that could not pause for so long, such as a script, is followed by a pause of half its time. One turn would not do: a
  * heartbeat or a lease needs several, and the replies of other members.
  */
 const overrunMs = 25
@@ -25,7 +25,7 @@ export class Turns {
   /** Tasks of requests that have begun come first, because these requests hold memory. */
   readonly #begun = new Set<Task>()
   readonly #waiting = new Set<Task>()
-  /** Goes on with the work that has paused. */
+  /** Continues the paused steps. */
   #resume: Task | undefined
   #isInTask = false
   #isInSteps = false
@@ -35,7 +35,7 @@ export class Turns {
   /** When the slice of the running task ends. */
   #endMs = 0
 
-  /** `hold` makes what steps change one transaction, until its result is called. */
+  /** `hold` opens the transaction in which steps run, and returns the function that commits it. */
   constructor(time: Time, hold: () => () => void) {
     this.#time = time
     this.#hold = hold
@@ -70,7 +70,7 @@ export class Turns {
     else this.#runFirst(task)
   }
 
-  /** Nobody waits. Most tasks run here, and only the one that ends a slice pays for a turn. */
+  /** The queues are empty. Most tasks run here, and only the one that ends a slice pays for a turn. */
   #runFirst<Result>(task: () => Result): Result {
     try {
       return this.#measure(task)

@@ -1,35 +1,36 @@
 import { type Steps, StringMap, StringSet, stepsOf } from '../../base/util/index.ts'
-/** A client that waits until one of its keys has something to take. */
+
+/** A client that is blocked until one of its keys has an element. */
 export interface WaitingClient {
   readonly keys: readonly string[]
   /** The type that a key must have, as TYPE names it. */
   readonly type: string
-  /** Of all clients with the same one, none finds anything if one does not. */
+  /** Consumer group. If one of its blocked clients finds nothing, skip the others. */
   readonly group?: string
-  /** Takes from the key, which has that type. Returns whether there was something, which ends the waiting. */
+  /** Takes from the key, which has that type. Returns whether it got an element, which unblocks it. */
   serve(key: string): boolean | Steps<boolean>
-  /** Ends the waiting because a key has gone. Without it, the client waits for a new one. */
+  /** Unblocks the client because a key was deleted. Without it, the client stays blocked. */
   lose?(): void
 }
 
 /**
- * Who waits for which key. Who has waited for longest is served first. This is pure: it does not run commands by itself.
+ * The blocked clients of each key, in FIFO order. It runs no commands itself.
  *
  * As in Redis, clients are served after the command, transaction or script that has changed a key, and a client that waits for
  * several keys gets the one that was changed first.
  */
 export class WaitingClients {
   readonly #byKey = new StringMap<Set<WaitingClient>>()
-  /** Keys that were changed and may have something, in the order of their changes. */
+  /** Changed keys with blocked clients, in the order of their changes. */
   readonly #changed = new StringSet()
   #keyCount = 0
 
-  /** How many keys are waited for. A key counts once for each client. */
+  /** The number of keys on which clients are blocked. A key counts once for each client. */
   get keyCount(): number {
     return this.#keyCount
   }
 
-  /** Whether `serve` has something to look at. */
+  /** Whether `serve` has work. */
   get isDue(): boolean {
     return this.#changed.size > 0
   }
@@ -52,16 +53,16 @@ export class WaitingClients {
     }
   }
 
-  /** Somebody has changed the key. Returns whether anybody waits for it. */
+  /** Notes a change of the key. Returns whether a client is blocked on it. */
   changed(key: string): boolean {
     const isAwaited = this.#byKey.size > 0 && this.#byKey.has(key)
     if (isAwaited) this.#changed.add(key)
     return isAwaited
   }
 
-  /** Serves whom it can. `typeOf` returns undefined if there is no such key. */
+  /** Serves the clients of the changed keys. `typeOf` returns undefined if there is no such key. */
   *serve(typeOf: (key: string) => string | undefined): Steps<void> {
-    // Taking from a list can add to another one, which then comes last.
+    // BLMOVE can change another key, which joins the end of the queue.
     for (const key of this.#changed) {
       this.#changed.delete(key)
       const clients = this.#byKey.get(key) ?? new Set()

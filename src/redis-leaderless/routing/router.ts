@@ -1,0 +1,203 @@
+import { sleep, type Time } from '../../base/io/index.ts'
+import { type NodeId, StringMap, StringSet } from '../../base/util/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import { parseIndex } from '../../redis/commands/index.ts'
+import {
+  type Batch,
+  type Executor,
+  isError,
+  ok,
+  type Replies,
+  type Request,
+  type Store,
+  type Work,
+  waitMsMax,
+  watchBroken,
+  withScriptSource,
+} from '../../redis/server/index.ts'
+import { listOf, runOnAllKeys } from './all-keys.ts'
+import { isAboutSubscribers, queryAllSubscribers } from './all-subscribers.ts'
+import { forwardedRequest, type WatchedKey } from './forwarded-batch.ts'
+import { type Forwarder, problems } from './forwarder.ts'
+import { mayWrite, type Plan, planKeys, planRequest, planTransaction } from './plan.ts'
+
+export interface RouterOptions {
+  readonly forwarder: Forwarder
+  readonly time: Time
+  /** A number in [0, 1). */
+  readonly random: () => number
+}
+
+/** So many parts of one request are in flight at once. */
+const partsAtOnce = 64
+/** A blocked client polls the replica with exponential backoff. */
+const pollMsMin = 10
+const pollMsMax = 250
+/** The memory of a watched key, besides its name. */
+const watchedKeyBytes = 100
+const partlyDone: Reply = {
+  error: 'OUTCOMEUNKNOWN The request was done for some of its keys, or none: others have failed.',
+}
+
+/** Forwards the batches of one client to a replica of their slot. If this node is one, it passes them to the next store. */
+export class Router implements Store {
+  readonly #options: RouterOptions
+  readonly #executor: Pick<Executor, 'client' | 'isWatching'>
+  readonly #next: Store
+  /** The keys that are watched while the data is sharded, with their digests. All are in one slot. */
+  #watched = new StringMap<number>()
+  #watchedBytes = 0
+  #hasWatchFailed = false
+  /** Other nodes that have written for this client. */
+  readonly #writers = new Set<NodeId>()
+
+  constructor(options: RouterOptions, executor: Executor, next: Store) {
+    this.#options = options
+    this.#executor = executor
+    this.#next = next
+  }
+
+  execute(batch: Batch): Replies {
+    const { requests, isTransaction } = batch
+    const routed = isTransaction ? this.#routeTransaction(requests) : this.#route(requests[0] as Request)
+    if (routed === undefined) return this.#next.execute(batch)
+    return routed instanceof Promise ? routed.then((reply) => [reply]) : [routed]
+  }
+
+  watch(keys: readonly string[]): Work {
+    if (!this.#options.forwarder.isSharded) return this.#next.watch(keys)
+    return this.#watchDigests(keys).then((reply) => [reply])
+  }
+
+  unwatch(): void {
+    this.#next.unwatch()
+    if (this.#watched.size > 0) this.#watched = new StringMap()
+    this.#watchedBytes = 0
+    this.#hasWatchFailed = false
+  }
+
+  get heldBytes(): number {
+    return this.#watchedBytes + this.#next.heldBytes
+  }
+
+  /** Undefined: the request runs on this node. */
+  #route(request: Request): Reply | Promise<Reply> | undefined {
+    const { forwarder, random } = this.#options
+    const { login } = this.#executor.client
+    if (isAboutSubscribers(request)) return queryAllSubscribers(forwarder, request, login.user)
+    if (!forwarder.isSharded) return undefined
+    if (request.command.kind === 'wait' && this.#writers.size > 0) return this.#waitForReplicas(request)
+    const plan = planRequest(request)
+    switch (plan.kind) {
+      case 'here':
+        return undefined
+      case 'refused':
+        return plan.reply
+      case 'allKeys':
+        return runOnAllKeys(forwarder, request, login.user, random)
+      case 'parts':
+        return this.#runParts(plan, mayWrite(request))
+    }
+    const { blockMs } = request
+    // A replica polls too, because the slot may move while the client is blocked.
+    if (blockMs !== undefined) return this.#poll(plan.slot, request, blockMs)
+    return forwarder.serves(plan.slot) ? undefined : this.#send(plan.slot, [request])
+  }
+
+  /** Undefined: the transaction runs on this node. */
+  #routeTransaction(requests: readonly Request[]): Reply | Promise<Reply> | undefined {
+    const { forwarder } = this.#options
+    const watched = [...this.#watched].map(([key, digest]) => ({ key, digest }))
+    // If sharding was turned on or off since WATCH, changes of the keys may have gone unnoticed.
+    const isWatchStale = forwarder.isSharded ? this.#executor.isWatching : watched.length > 0
+    if (this.#hasWatchFailed || isWatchStale) return watchBroken
+    if (!forwarder.isSharded) return undefined
+    const plan = planTransaction(requests, [...this.#watched.keys()])
+    if (plan.kind === 'refused') return plan.reply
+    if (plan.kind !== 'slot' || (watched.length === 0 && forwarder.serves(plan.slot))) return undefined
+    return this.#send(plan.slot, requests, { watched })
+  }
+
+  /** With `transaction`, the requests run as one, and the reply is an array. */
+  async #send(
+    slot: number,
+    requests: readonly Request[],
+    transaction?: { readonly watched: readonly WatchedKey[] },
+  ): Promise<Reply> {
+    const { forwarder } = this.#options
+    const { server, login } = this.#executor.client
+    const { reply, member } = await forwarder.toReplica(slot, {
+      kind: 'run',
+      requests: requests.map((request) => withScriptSource(server.scripts, request)),
+      isTransaction: transaction !== undefined,
+      user: login.user,
+      watched: transaction?.watched ?? [],
+    })
+    if (member !== forwarder.self && requests.some(mayWrite)) this.#writers.add(member)
+    return reply
+  }
+
+  async #runParts({ parts, join }: Extract<Plan, { kind: 'parts' }>, isWrite: boolean): Promise<Reply> {
+    const { time } = this.#options
+    const replies: Reply[] = []
+    for (let first = 0; first < parts.length; first += partsAtOnce) {
+      // Local parts never yield, and there can be thousands.
+      if (first > 0) await time.yieldTurn()
+      const some = parts.slice(first, first + partsAtOnce)
+      replies.push(...(await Promise.all(some.map(({ slot, request }) => this.#send(slot, [request])))))
+      const error = replies.slice(first).find(isError)
+      if (error !== undefined)
+        return isWrite && !replies.every((reply) => isError(reply) && reply.error === error.error)
+          ? partlyDone
+          : error
+    }
+    return join(replies)
+  }
+
+  async #watchDigests(keys: readonly string[]): Promise<Reply> {
+    const fresh = [...new StringSet(keys)].filter((key) => !this.#watched.has(key))
+    const [earlier] = this.#watched.keys()
+    const plan = planKeys(earlier === undefined ? keys : [earlier, ...keys])
+    const { reply } =
+      plan.kind === 'slot'
+        ? await this.#options.forwarder.toReplica(plan.slot, { kind: 'digests', keys: fresh })
+        : { reply: plan.kind === 'refused' ? plan.reply : problems.replica }
+    // Many clients send the transaction without checking this reply.
+    this.#hasWatchFailed ||= isError(reply)
+    if (isError(reply)) return reply
+    for (const [at, key] of fresh.entries()) {
+      this.#watched.set(key, Number(listOf(reply)[at]))
+      this.#watchedBytes += watchedKeyBytes + key.length
+    }
+    return ok
+  }
+
+  /** Each poll is a transaction, in which the command does not block. A `waitMs` of 0 is for ever. */
+  async #poll(slot: number, request: Request, waitMs: number): Promise<Reply> {
+    const { time } = this.#options
+    const endMs = time.monotonicMs() + (waitMs || Number.POSITIVE_INFINITY)
+    for (let pollMs = pollMsMin; ; pollMs = Math.min(2 * pollMs, pollMsMax)) {
+      const all = await this.#send(slot, [request], { watched: [] })
+      const reply = isError(all) ? all : (listOf(all)[0] ?? null)
+      const isEmpty = reply === null || (typeof reply === 'object' && 'noList' in reply)
+      const leftMs = endMs - time.monotonicMs()
+      if (!isEmpty || leftMs <= 0) return reply
+      await sleep(time, Math.min(pollMs, leftMs))
+      if (this.#executor.client.gone.aborted) return reply
+    }
+  }
+
+  /** WAIT. Each node that has written knows how many others have its writes, and the minimum counts. */
+  async #waitForReplicas(request: Request): Promise<Reply> {
+    const { forwarder } = this.#options
+    const forwarded = forwardedRequest(request, this.#executor.client.login.user)
+    const waitMs = Math.min(Math.max(parseIndex(request.args[2] ?? '') ?? 0, 0) || waitMsMax, waitMsMax)
+    for (const member of this.#writers) if (!forwarder.isMember(member)) this.#writers.delete(member)
+    const replies = await Promise.all(
+      [forwarder.self, ...this.#writers].map(
+        async (member) => (await forwarder.toMember(member, forwarded, waitMs)) ?? 0,
+      ),
+    )
+    return replies.find(isError) ?? Math.min(...replies.map(Number))
+  }
+}

@@ -1,0 +1,155 @@
+import { eachInSteps, finish, isSteps, type Steps, stepsOf } from '../../base/util/index.ts'
+import { type Reply, sizeOfReply } from '../codec/index.ts'
+import { replyTooLarge, type Watch } from '../commands/index.ts'
+import { runBlockingCommand, waitForReplicas } from './blocking-commands.ts'
+import { describeChannels, publish } from './channel-commands.ts'
+import type { Message } from './channels.ts'
+import type { Call, Client } from './client.ts'
+import type { Request } from './request.ts'
+import { runScript } from './script-commands.ts'
+import { runSessionCommand } from './session-commands.ts'
+import {
+  type Batch,
+  type Database,
+  inList,
+  isReady,
+  ok,
+  type Replies,
+  replyBytesMax,
+  type Store,
+  type Work,
+  watchBroken,
+} from './store.ts'
+
+/** Builds the chain of stores for one client. */
+export type StoreFactory = (executor: Executor) => Store
+
+/** The outcome of a batch on a scratch database. */
+export interface DryRun {
+  readonly replies: Replies
+  /** Delivers the messages that the batch has published. Call it when its writes are committed. */
+  publish(): Promise<void>
+}
+
+/** Executes the batches of one client on this node. It is the last store of every chain. */
+export class Executor implements Store {
+  readonly client: Client
+  readonly #call: Call
+  #watch: Watch | undefined
+
+  constructor(client: Client) {
+    const { database } = client.server
+    this.client = client
+    this.#call = { client, database, isInTransaction: false, isDryRun: false, outbox: undefined }
+  }
+
+  execute(batch: Batch): Replies {
+    const { blocking, turns } = this.client.server
+    const work = start(this.#call, batch, this.#watch)
+    return isSteps(work) || blocking.isDue ? turns.run(() => this.#thenUnblock(() => work)) : work
+  }
+
+  /** Like `execute`, for a store that must do more in the same turn. Nothing runs before the first step. */
+  prepare(batch: Batch): Steps<Replies> {
+    const watch = this.#watch
+    return this.#thenUnblock(() => start(this.#call, batch, watch))
+  }
+
+  /** Executes the batch on another database without a pause. It ignores the watch, which an earlier run could have broken. */
+  dryRun(batch: Batch, database: Database): DryRun {
+    const { scripts, turns } = this.client.server
+    const outbox: Message[] = []
+    const call = { ...this.#call, database, isDryRun: true, outbox }
+    return {
+      replies: scripts.together(() => finish(start(call, batch, undefined))),
+      publish: async () => {
+        for (const message of outbox) await turns.run(() => publish(this.#call, message))
+      },
+    }
+  }
+
+  /** Blocked clients get what a batch has added before the next batch can take it. */
+  *#thenUnblock(begin: () => Work): Steps<Replies> {
+    const { blocking } = this.client.server
+    const work = begin()
+    const replies = isSteps(work) ? yield* work : work
+    if (blocking.isDue) yield* blocking.serve()
+    return replies
+  }
+
+  *watch(keys: readonly string[]): Steps<Replies> {
+    this.#watch ??= this.client.server.storage.watch()
+    yield* eachInSteps(keys, (key) => this.#watch?.add(key))
+    return [ok]
+  }
+
+  unwatch(): void {
+    const steps = this.#watch?.end()
+    if (steps !== undefined) void this.client.server.turns.run(() => steps)
+    this.#watch = undefined
+  }
+
+  get isWatching(): boolean {
+    return this.#watch !== undefined
+  }
+
+  get isWatchBroken(): boolean {
+    return this.#watch?.isBroken === true
+  }
+
+  get heldBytes(): number {
+    return this.#watch?.heldBytes ?? 0
+  }
+}
+
+function start(call: Call, { requests, isTransaction }: Batch, watch: Watch | undefined): Work {
+  if (isTransaction) return runTransaction({ ...call, isInTransaction: true }, requests, watch)
+  return startRequest(call, requests[0] as Request)
+}
+
+function startRequest(call: Call, request: Request): Work {
+  const { command, args } = request
+  if (command.kind === 'data' || command.kind === 'unknown') {
+    const work = call.database.start(request)
+    return isSteps(work) ? inList(work) : [work]
+  }
+  const { problem } = request
+  if (problem !== undefined) return [problem]
+  switch (command.kind) {
+    case 'script':
+      return [runScript(call, request)]
+    case 'blocking':
+      return runBlockingCommand(call, request)
+    case 'wait':
+      return waitForReplicas(call, args.slice(1))
+    case 'publish':
+      return inList(publish(call, { channel: args[1] ?? '', text: args[2] ?? '' }))
+    case 'pubsub':
+      return inList(describeChannels(call.client, args.slice(1)))
+    case 'session':
+      return runSessionCommand(call.client, request)
+  }
+}
+
+/** As in Redis, permissions are checked again: they may have been revoked since a request was queued. */
+function* runTransaction(call: Call, requests: readonly Request[], watch: Watch | undefined): Steps<Replies> {
+  if (watch?.isBroken === true) return [watchBroken]
+  const all: Replies[] = []
+  let bytesLeft = replyBytesMax
+  for (const request of requests) {
+    const refusal = call.client.login.refusalOf(request)
+    const replies = refusal === undefined ? yield* stepsOf(startRequest(call, request)) : [refusal]
+    // Replies that are too large to be sent are not kept.
+    all.push(bytesLeft < 0 && isReady(replies) ? [replyTooLarge] : replies)
+    if (isReady(replies)) bytesLeft -= sizeOfReply(replies, bytesLeft)
+    yield
+  }
+  return all.every(isReady) ? [joined(all)] : Promise.all(all).then((ready) => [joined(ready)])
+}
+
+/** `flat` takes ten times as long. */
+function joined(all: readonly (readonly Reply[])[]): readonly Reply[] {
+  const flat: Reply[] = []
+  for (const replies of all) for (const reply of replies) flat.push(reply)
+  return flat
+}

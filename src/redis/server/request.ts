@@ -1,0 +1,79 @@
+import type { Reply } from '../codec/index.ts'
+import { readStreamsRequest, requestKeys, requestProblem } from '../commands/index.ts'
+import { slotOf } from '../crdt/index.ts'
+import { type BlockingOperation, parseBlockingPop } from './blocking-pops.ts'
+import { type CommandInfo, lookUpCommand } from './command-table.ts'
+
+/** The memory of a string in an array, besides its characters. */
+export const argumentBytes = 32
+
+/** A parsed request. Its keys are extracted on first use, because a node without peers and users never asks for them. */
+export class Request {
+  /** The first one is the name of the command, as the client sent it. */
+  readonly args: readonly string[]
+  readonly command: CommandInfo
+  #keys: readonly string[] | undefined | null = null
+
+  constructor(args: readonly string[]) {
+    this.args = args
+    this.command = lookUpCommand(args[0] ?? '')
+  }
+
+  /** The error for an unknown command or a wrong number of arguments. */
+  get problem(): Reply | undefined {
+    const { kind, arity } = this.command
+    return requestProblem(this.args, kind === 'unknown' ? undefined : arity)?.[0]
+  }
+
+  /** The keys that a data command or script names. Undefined if it names none, or can touch any key. */
+  get keys(): readonly string[] | undefined {
+    if (this.#keys === null) this.#keys = requestKeys(this.args)
+    return this.#keys
+  }
+
+  /** The operation of a well-formed blocking pop. */
+  get blockingPop(): BlockingOperation | undefined {
+    if (this.command.kind !== 'blocking') return undefined
+    const pop = parseBlockingPop(this.command.name, this.args)
+    return pop === undefined || 'error' in pop ? undefined : pop
+  }
+
+  /** The non-blocking requests that a blocking pop may execute, one for each key. */
+  get pops(): readonly Request[] | undefined {
+    const pop = this.blockingPop
+    return pop?.keys.map((key) => new Request(pop.take(key)))
+  }
+
+  /** The keys that decide where the request runs: its own, or those of its `pops`. */
+  get routingKeys(): readonly string[] {
+    return this.pops?.flatMap(({ keys }) => keys ?? []) ?? this.keys ?? []
+  }
+
+  /** How long it may block; 0 is for ever. Undefined if it never blocks. */
+  get blockMs(): number | undefined {
+    if (this.command.kind !== 'blocking') return undefined
+    if (this.command.data === undefined) return this.blockingPop?.timeoutMs
+    const read = readStreamsRequest(this.args)
+    return 'error' in read ? undefined : read.blockMs
+  }
+
+  /** It writes strings only if their keys are missing, or only if they exist. */
+  get isConditional(): boolean {
+    const { args, command } = this
+    if (command.flags.has('conditional')) return true
+    if (args.length <= 3 || !command.flags.has('takesCondition')) return false
+    return args.slice(3).some((option) => /^(nx|xx)$/i.test(option))
+  }
+
+  /** An estimate of its memory. */
+  get heldBytes(): number {
+    return this.args.reduce((sum, arg) => sum + arg.length + argumentBytes, argumentBytes)
+  }
+}
+
+/** The slot that all keys share. */
+export function commonSlot(keys: readonly string[]): number | 'none' | 'several' {
+  if (keys[0] === undefined) return 'none'
+  const slot = slotOf(keys[0])
+  return keys.every((key, at) => at === 0 || slotOf(key) === slot) ? slot : 'several'
+}

@@ -1,0 +1,250 @@
+import { present, type Steps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { Glob, listOf, mayGrow, parseIndex } from '../commands/index.ts'
+import { subscribe, unsubscribe } from './channel-commands.ts'
+import type { Client } from './client.ts'
+import { clientCommand, clientNameError, isClientName } from './client-command.ts'
+import { commandTable, lookUpCommand } from './command-table.ts'
+import { notAllowed, syntaxError, unknownSubcommand } from './errors.ts'
+import { information, memoryLimitOf, redisVersion } from './information.ts'
+import type { Request } from './request.ts'
+import { inList, ok, type Replies, type Work } from './store.ts'
+
+/** `args` are the arguments after the name. */
+type Handler = (client: Client, args: readonly string[]) => Work
+
+const noSave: Reply = {
+  error:
+    'ERR Quorate writes no RDB file: each write is durable before its reply. For a backup, run "quorate backup save DIRECTORY"',
+}
+
+/** `Client` has the commands that control transactions. */
+const handlers: Readonly<Record<string, Handler>> = {
+  PING: ping,
+  ECHO: (_, [text = '']) => [text],
+  AUTH: authenticate,
+  HELLO: hello,
+  ACL: describeAccess,
+  SELECT: select,
+  QUIT: quit,
+  CLIENT: clientCommand,
+  COMMAND: command,
+  CONFIG: (client, args) => inList(configuration(client, args)),
+  INFO: information,
+  CLUSTER: () => [{ error: 'ERR This instance has cluster support disabled' }],
+  ROLE: () => [['master', 0, []]],
+  // Other nodes and the clients of other protocols need this process.
+  SHUTDOWN: () => [{ error: 'ERR SHUTDOWN is refused: stop the process of the member' }],
+  // An OK would make an operator believe that there is a backup.
+  SAVE: () => [noSave],
+  BGSAVE: () => [noSave],
+  LASTSAVE: ({ server }) => [Math.floor(server.nowMs() / 1_000)],
+  TIME: time,
+  // Only a transaction gets here, and its watch ends with it.
+  UNWATCH: () => [ok],
+  SUBSCRIBE: (client, names) => subscribe(client, names, false),
+  PSUBSCRIBE: (client, names) => subscribe(client, names, true),
+  UNSUBSCRIBE: (client, names) => unsubscribe(client, names, false),
+  PUNSUBSCRIBE: (client, names) => unsubscribe(client, names, true),
+  SCRIPT: (client, args) => [manageScripts(client, args)],
+}
+
+/** Runs a well-formed request of kind `client`. */
+export function runSessionCommand(client: Client, { command, args }: Request): Work {
+  return present(handlers[command.name], 'a client command has a handler')(client, args.slice(1))
+}
+
+function ping(client: Client, [text]: readonly string[]): readonly Reply[] {
+  if (client.version === 2 && client.subscriptions.count > 0) return [['pong', text ?? '']]
+  return [text ?? { status: 'PONG' }]
+}
+
+function authenticate(client: Client, args: readonly string[]): Replies {
+  const [first = '', second] = args
+  if (args.length > 2) return [syntaxError]
+  const { login } = client
+  const proved = second === undefined ? login.prove(undefined, first) : login.prove(first, second)
+  return proved.then((refusal) => [refusal ?? ok])
+}
+
+function describeAccess({ login }: Client, [action = '']: readonly string[]): readonly Reply[] {
+  if (action.toUpperCase() === 'WHOAMI') return [login.shownUser]
+  return [{ error: 'ERR Users and permissions are those of the cluster: see docs/operate/access.md' }]
+}
+
+function hello(client: Client, [version, ...options]: readonly string[]): Replies {
+  const number = version === undefined ? client.version : parseIndex(version)
+  if (number === undefined) return [{ error: 'ERR Protocol version is not an integer or out of range' }]
+  if (number !== 2 && number !== 3) return [{ error: 'NOPROTO unsupported protocol version' }]
+  let name: string | undefined
+  let account: readonly [user: string, password: string] | undefined
+  for (let i = 0; i < options.length; i++) {
+    const [option = '', first, second] = options.slice(i, i + 3)
+    if (/^auth$/i.test(option) && first !== undefined && second !== undefined) {
+      account = [first, second]
+      i += 2
+    } else if (/^setname$/i.test(option) && first !== undefined) {
+      name = first
+      i += 1
+    } else {
+      return [{ error: `ERR Syntax error in HELLO option '${option}'` }]
+    }
+  }
+  if (name !== undefined && !isClientName(name)) return [clientNameError]
+  const { login } = client
+  if (account !== undefined) {
+    return login.prove(...account).then((refusal) => [refusal ?? greet(client, number, name)])
+  }
+  if (login.isMissing) {
+    const parts = [
+      'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass>',
+      'option can be used to authenticate the client and select the RESP protocol version at the same time',
+    ]
+    return [{ error: parts.join(' ') }]
+  }
+  return [greet(client, number, name)]
+}
+
+function greet(client: Client, version: 2 | 3, name = client.name): Reply {
+  client.name = name
+  client.version = version
+  const facts = ['server', 'redis', 'version', redisVersion, 'proto', version, 'id', client.link.id]
+  return { map: [...facts, 'mode', 'standalone', 'role', 'master', 'modules', []] }
+}
+
+function select(_: Client, [index = '']: readonly string[]): readonly Reply[] {
+  const number = parseIndex(index)
+  if (number === undefined) return [{ error: 'ERR value is not an integer or out of range' }]
+  return [number === 0 ? ok : { error: 'ERR DB index is out of range' }]
+}
+
+function quit(client: Client): readonly Reply[] {
+  client.isEnding = true
+  return [ok]
+}
+
+/** Clients ask for `DOCS` for tab completion, and work without them. */
+function* command(_: Client, [action = 'INFO', ...args]: readonly string[]): Steps<readonly Reply[]> {
+  switch (action.toUpperCase()) {
+    case 'DOCS':
+      return [{ map: [] }]
+    case 'COUNT':
+      return [allNames().length]
+    case 'LIST': {
+      const isFiltered = args.length === 3 && /^filterby pattern$/i.test(`${args[0]} ${args[1]}`)
+      const glob = args.length === 0 || isFiltered ? Glob.parse(args[2]?.toLowerCase() ?? '*') : syntaxError
+      return ['error' in glob ? glob : allNames().filter((name) => glob.matches(name))]
+    }
+    case 'INFO':
+      return [yield* listOf(args.length === 0 ? allNames() : args, describeCommand)]
+  }
+  return [unknownSubcommand('command', action)]
+}
+
+/** Name, arity, flags and positions of the keys. The lists that follow them in Redis 7 are empty. */
+function describeCommand(arg: string): Reply {
+  const { kind, arity, data } = lookUpCommand(arg)
+  if (kind === 'unknown') return null
+  const flags = data === undefined ? [] : [data.isWrite ? 'write' : 'readonly']
+  if (mayGrow([arg])) flags.push('denyoom')
+  const [first, last, step] = data?.keys ?? [0, 0, 0]
+  const positions = /^s(union|inter|diff)store$/i.test(arg) ? [1, last, step] : [first, last, step]
+  return [
+    arg.toLowerCase(),
+    arity,
+    { set: flags.map((status) => ({ status })) },
+    ...positions,
+    [],
+    [],
+    [],
+    [],
+  ]
+}
+
+function allNames(): readonly string[] {
+  return commandTable.map(({ name }) => name.toLowerCase())
+}
+
+/** Settings that clients ask for when they connect. */
+function settingsOf({ server }: Client): ReadonlyMap<string, string> {
+  return new Map([
+    ['appendonly', 'yes'],
+    ['appendfsync', 'always'],
+    ['save', ''],
+    ['maxmemory', `${memoryLimitOf(server.budget)}`],
+    ['maxmemory-policy', 'noeviction'],
+    ['databases', '1'],
+    ['notify-keyspace-events', ''],
+  ])
+}
+
+function* configuration(client: Client, [action = '', ...args]: readonly string[]): Steps<Reply> {
+  const settings = settingsOf(client)
+  switch (action.toUpperCase()) {
+    case 'GET': {
+      const found = new Map<string, string>()
+      for (const arg of args) {
+        const glob = Glob.parse(arg.toLowerCase())
+        if ('error' in glob) return glob
+        for (const [name, value] of settings) if (glob.matches(name)) found.set(name, value)
+        yield
+      }
+      return { map: [...found].flat() }
+    }
+    case 'SET':
+      return client.login.isAdministrator ? set(settings, args) : notAllowed('config|set')
+  }
+  return unknownSubcommand('config', action)
+}
+
+/** Settings are immutable. Some libraries set one to its current value, which succeeds. */
+function set(settings: ReadonlyMap<string, string>, args: readonly string[]): Reply {
+  if (args.length === 0 || args.length % 2 === 1)
+    return { error: "ERR wrong number of arguments for 'config|set' command" }
+  for (let i = 0; i < args.length; i += 2) {
+    const [name = '', value = ''] = args.slice(i, i + 2)
+    const known = settings.get(name.toLowerCase())
+    if (known === undefined)
+      return { error: `ERR Unknown option or number of arguments for CONFIG SET - '${name}'` }
+    // There is no limit for Redis data alone, which is what 0 asks for.
+    if (/^maxmemory$/i.test(name) && value === '0') continue
+    if (known.toLowerCase() !== value.toLowerCase())
+      return {
+        error: `ERR CONFIG SET failed (possibly related to argument '${name}') - can't set immutable config`,
+      }
+  }
+  return ok
+}
+
+function time({ server }: Client): readonly Reply[] {
+  const nowMs = server.nowMs()
+  return [[`${Math.floor(nowMs / 1_000)}`, `${Math.floor((nowMs % 1_000) * 1_000)}`]]
+}
+
+function manageScripts({ server, login }: Client, [action = '', ...args]: readonly string[]): Reply {
+  const { scripts, peers } = server
+  const [first] = args
+  switch (action.toUpperCase()) {
+    case 'LOAD':
+      return first === undefined || args.length > 1
+        ? wrongScriptArity('load')
+        : scripts.load(first, peers.isAlone())
+    case 'EXISTS':
+      return first === undefined ? wrongScriptArity('exists') : args.map((sha) => Number(scripts.has(sha)))
+    case 'FLUSH':
+      // All users share the cache.
+      if (!login.isAdministrator) return notAllowed('script|flush')
+      if (args.length > 1 || (first !== undefined && !/^a?sync$/i.test(first)))
+        return { error: 'ERR SCRIPT FLUSH only support SYNC|ASYNC option' }
+      scripts.flush()
+      return ok
+    case 'KILL':
+      // No other request runs while a script does.
+      return { error: 'NOTBUSY No scripts in execution right now.' }
+  }
+  return { error: `ERR unknown subcommand '${action}'. Try SCRIPT HELP.` }
+}
+
+function wrongScriptArity(action: string): Reply {
+  return { error: `ERR wrong number of arguments for 'script|${action}' command` }
+}

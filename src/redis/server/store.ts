@@ -1,0 +1,97 @@
+import type { Steps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import type { Watch } from '../commands/index.ts'
+import type { Message } from './channels.ts'
+import type { Request } from './request.ts'
+
+/** The replies to one request. Only subscriptions have more than one. */
+export type Replies = readonly Reply[] | Promise<readonly Reply[]>
+
+/** Replies, or the steps that compute them. */
+export type Work = Replies | Steps<Replies>
+
+/** The unit that a store routes, replicates and executes. */
+export interface Batch {
+  readonly requests: readonly Request[]
+  /** True: MULTI to EXEC, with one array as the reply. False: a single request. */
+  readonly isTransaction: boolean
+}
+
+/**
+ * The data as the session of one client sees it. Stores form a chain that ends in an `Executor`: each one answers a batch
+ * elsewhere, or passes it to the next.
+ */
+export interface Store {
+  /** Call it in a task of `Turns`, and only after the previous batch has settled. It may reject with a QuorateError. */
+  execute(batch: Batch): Replies
+  /** Makes the next transaction abort if one of these keys changes before it. */
+  watch(keys: readonly string[]): Work
+  unwatch(): void
+  /** An estimate of the memory of the watched keys. */
+  readonly heldBytes: number
+}
+
+/** A keyspace on which data commands run. */
+export interface Database {
+  /** The reply, or steps if the work is long. They must run inside `atOnce` or `Storage.hold`. */
+  start(request: Request): Reply | Steps<Reply>
+  /** Runs a transaction. If `run` throws, its changes are undone. */
+  atOnce<Result>(run: () => Result): Result
+}
+
+/** The storage engine of this node. Changes are visible at once and become durable later. */
+export interface Storage {
+  /** Opens a transaction that spans several turns of the event loop, and returns the function that commits it. */
+  hold(): () => void
+  watch(): Watch
+  followKeys(changed: (key: string) => void): void
+  /** A hint that these requests come next. */
+  prefetch(requests: readonly (readonly string[])[]): void
+  /** All changes so far are durable. */
+  readonly isDurable: boolean
+  whenDurable(callback: () => void): void
+  /** Backpressure: many changes wait for the disk. */
+  readonly isDiskBehind: boolean
+  /** The disk has been full for a while. New requests see only durable data, so their replies need not wait. */
+  readonly isStalled: boolean
+  followStalls(stalled: () => void): void
+}
+
+/** The other nodes, as far as commands show them. */
+export interface Peers {
+  isAlone(): boolean
+  /** This node holds only some of the slots. */
+  isSharded(): boolean
+  /** This node is new and still copies the data. */
+  isLoading(): boolean
+  /** Sends a message to the subscribers on other nodes. */
+  broadcast(message: Message): void
+  /** Resolves with the number of other nodes that have all writes so far, when it reaches `count` or after `timeoutMs`. */
+  waitForReplicas(count: number, timeoutMs: number): Promise<number>
+}
+
+/** The data of this node, shared by all clients. */
+export interface Backend {
+  readonly database: Database
+  readonly storage: Storage
+  readonly peers: Peers
+}
+
+/** The limit for the replies to one request, and for the messages that a subscriber has not read. */
+export const replyBytesMax: number = 32 * 1024 * 1024
+
+export const ok: Reply = { status: 'OK' }
+/** The reply to EXEC after a watched key has changed. */
+export const watchBroken: Reply = { noList: true }
+
+export function isReady(replies: Replies): replies is readonly Reply[] {
+  return !(replies instanceof Promise)
+}
+
+export function isError(reply: Reply): reply is { readonly error: string } {
+  return typeof reply === 'object' && reply !== null && 'error' in reply
+}
+
+export function* inList(steps: Steps<Reply>): Steps<readonly Reply[]> {
+  return [yield* steps]
+}
