@@ -9,7 +9,7 @@ import {
   encodeAuthUserAddRequest,
   encodeAuthUserGrantRoleRequest,
 } from '../etcd/codec/index.ts'
-import type { EtcdClient } from './etcd-client.ts'
+import type { MemberClient } from '../sdk/client/index.ts'
 import type { ImportSource } from './import-source.ts'
 
 /** Its permissions are fixed, and it needs no entry. */
@@ -20,7 +20,7 @@ const namesMax = 10
 /**
  * Copies roles and users. What the target has already stays, also its passwords. Returns what the operator has to know, as lines.
  */
-export async function copyAccess(source: ImportSource, target: EtcdClient): Promise<readonly string[]> {
+export async function copyAccess(source: ImportSource, target: MemberClient): Promise<readonly string[]> {
   try {
     return await copyUsersAndRoles(source, target)
   } catch (error) {
@@ -32,7 +32,7 @@ export async function copyAccess(source: ImportSource, target: EtcdClient): Prom
   }
 }
 
-async function copyUsersAndRoles(source: ImportSource, target: EtcdClient): Promise<readonly string[]> {
+async function copyUsersAndRoles(source: ImportSource, target: MemberClient): Promise<readonly string[]> {
   const { users, roles } = await source.access()
   if (users.length + roles.length === 0) return []
   const call = (name: string, request: Uint8Array): Promise<Uint8Array> =>

@@ -1,7 +1,7 @@
 /** The part of a backup with keys, leases and users. It is a snapshot of etcd. */
 import { type Backup, backupStatus, backupUsers } from '../etcd/backup/index.ts'
+import type { MemberClient } from '../sdk/client/index.ts'
 import { type BackupFile, withBackup } from './backup-file.ts'
-import type { EtcdClient } from './etcd-client.ts'
 import { shownText } from './key-arguments.ts'
 import { saveSnapshot } from './snapshot-save.ts'
 
@@ -23,7 +23,7 @@ function describeKeys(backup: Backup, { sha256 }: BackupFile): KeysPart {
 }
 
 /** Errors: those of `saveSnapshot`. */
-export async function saveKeys(client: EtcdClient, path: string): Promise<KeysPart> {
+export async function saveKeys(client: MemberClient, path: string): Promise<KeysPart> {
   await saveSnapshot(client, path, () => Promise.resolve())
   return await withBackup(path, 'required', describeKeys)
 }

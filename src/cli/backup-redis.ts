@@ -5,7 +5,7 @@ import { open } from 'node:fs/promises'
 import { QuorateError } from '../base/util/index.ts'
 import { decodeRedisBackupResponse, encodeRedisBackupRequest } from '../etcd/codec/index.ts'
 import { hasListOrStream, type RedisSummary } from '../redis-leaderless/backup/index.ts'
-import type { EtcdClient } from './etcd-client.ts'
+import type { MemberClient } from '../sdk/client/index.ts'
 import { Progress } from './output.ts'
 
 export interface RedisPart extends RedisSummary {
@@ -20,7 +20,7 @@ const sizeBytes = 4
 const pieceBytesMax = 16 * 1024 * 1024
 
 /** Resolves when the file is durable. Errors: `frame-malformed`, and those of the client. */
-export async function saveRedis(client: Pick<EtcdClient, 'responses'>, path: string): Promise<RedisPart> {
+export async function saveRedis(client: Pick<MemberClient, 'responses'>, path: string): Promise<RedisPart> {
   const hash = createHash('sha256')
   let [bytes, hasListsOrStreams, summary] = [0, false, '']
   const file = await open(path, 'w', 0o600)

@@ -4,6 +4,7 @@ import { createNodeDisk, lockDirectory } from '../base/platform/index.ts'
 import { formatId, isQuorateError, QuorateError } from '../base/util/index.ts'
 import { decodeRangeResponse, encodeRangeRequest, plainRangeRequest } from '../etcd/codec/index.ts'
 import { openTopicBackup, removeUnused } from '../kafka/backup/index.ts'
+import type { MemberClient } from '../sdk/client/index.ts'
 import { saveKeys } from './backup-keys.ts'
 import {
   format,
@@ -18,11 +19,11 @@ import {
 } from './backup-manifest.ts'
 import { saveRedis } from './backup-redis.ts'
 import type { ClientArguments } from './client-arguments.ts'
-import { EtcdClient } from './etcd-client.ts'
+import { connectMember } from './member-flags.ts'
 import { addTopicsPart } from './topic-backup.ts'
 
 /** Runs `work` with a new connection and a new token: a part can take longer than a token lives. */
-type WithClient = <Result>(work: (client: EtcdClient) => Promise<Result>) => Promise<Result>
+type WithClient = <Result>(work: (client: MemberClient) => Promise<Result>) => Promise<Result>
 
 const defaultEndpoint = 'http://127.0.0.1:2379'
 
@@ -87,7 +88,7 @@ async function findMember(args: ClientArguments): Promise<{ withClient: WithClie
   const failures: string[] = []
   for (const endpoint of endpoints.split(',')) {
     const withClient: WithClient = (work) => {
-      const client = new EtcdClient(args, 'endpoints', '', endpoint.trim())
+      const client = connectMember(args, { address: endpoint.trim() })
       return work(client).finally(() => client.close())
     }
     try {

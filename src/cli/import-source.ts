@@ -19,7 +19,7 @@ import {
   type RangeResponse,
   type WatchResponse,
 } from '../etcd/codec/index.ts'
-import type { EtcdClient } from './etcd-client.ts'
+import type { MemberClient } from '../sdk/client/index.ts'
 
 const zero = Uint8Array.of(0)
 /** A page has about as many bytes as this. The size of its values is known only after the first one. */
@@ -47,9 +47,9 @@ export interface ImportedAccess {
 }
 
 export class RunningSource implements ImportSource {
-  readonly #client: EtcdClient
+  readonly #client: MemberClient
 
-  constructor(client: EtcdClient) {
+  constructor(client: MemberClient) {
     this.#client = client
   }
 
@@ -101,16 +101,16 @@ export class RunningSource implements ImportSource {
   }
 }
 
-export async function revisionOf(client: EtcdClient): Promise<number> {
+export async function revisionOf(client: MemberClient): Promise<number> {
   return (await readPage(client, { key: zero, revision: 0, limit: 1 })).header?.revision ?? 0
 }
 
-export async function hasKeys(client: EtcdClient): Promise<boolean> {
+export async function hasKeys(client: MemberClient): Promise<boolean> {
   return (await readPage(client, { key: zero, revision: 0, limit: 1 })).kvs.length > 0
 }
 
 /** All pairs of a running cluster as of a revision, in the order of their keys. */
-export async function* pairsOf(client: EtcdClient, revision: number): AsyncGenerator<KeyValue, void, void> {
+export async function* pairsOf(client: MemberClient, revision: number): AsyncGenerator<KeyValue, void, void> {
   let limit = firstPageKeys
   for (let key: Uint8Array | undefined = zero; key !== undefined; ) {
     const { kvs, more }: RangeResponse = await readPage(client, { key, revision, limit })
@@ -124,7 +124,7 @@ export async function* pairsOf(client: EtcdClient, revision: number): AsyncGener
 
 /** The first `limit` pairs from `key` on. */
 async function readPage(
-  client: EtcdClient,
+  client: MemberClient,
   { key, revision, limit }: { key: Uint8Array; revision: number; limit: number },
 ): Promise<RangeResponse> {
   const request = encodeRangeRequest({ ...plainRangeRequest, key, rangeEnd: zero, limit, revision })

@@ -4,10 +4,10 @@ import { isQuorateError, QuorateError } from '../base/util/index.ts'
 import { copyAccess } from './access-copy.ts'
 import { type BackupFile, withBackup } from './backup-file.ts'
 import { ClientArguments, type Flags } from './client-arguments.ts'
-import { EtcdClient, etcdClientFlags } from './etcd-client.ts'
 import { BackupSource } from './import-backup.ts'
 import { type ImportSource, RunningSource } from './import-source.ts'
 import { KeyCopy } from './key-copy.ts'
+import { connectMember, etcdClientFlags } from './member-flags.ts'
 import { onStop, Progress } from './output.ts'
 
 const text = { type: 'string' } as const
@@ -31,7 +31,11 @@ export async function runImport(values: readonly string[]): Promise<void> {
   if (!existsSync(from)) {
     if (from.includes('/') && !from.includes('://'))
       throw new QuorateError('file-not-found', `--from: there is no file or directory ${from}`)
-    await copyFrom(new RunningSource(new EtcdClient(args, 'from', 'from-')), args, followChanges)
+    await copyFrom(
+      new RunningSource(connectMember(args, { server: 'from', prefix: 'from-' })),
+      args,
+      followChanges,
+    )
     return
   }
   const check = args.has('skip-hash-check') ? 'never' : 'required'
@@ -48,7 +52,7 @@ async function copyFrom(
   args: ClientArguments,
   copyKeys: (copy: KeyCopy) => Promise<void>,
 ): Promise<void> {
-  const target = new EtcdClient(args)
+  const target = connectMember(args)
   const copy = new KeyCopy(source, target)
   let isStopping = false
   onStop(() => {

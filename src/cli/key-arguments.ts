@@ -2,7 +2,7 @@ import { QuorateError, utf8Decode } from '../base/util/index.ts'
 import { connect } from '../sdk/client/index.ts'
 import type { Client } from '../sdk/recipes/index.ts'
 import { ClientArguments, type Flags } from './client-arguments.ts'
-import { etcdClientFlags, loginOf } from './etcd-client.ts'
+import { etcdClientFlags, loginOf } from './member-flags.ts'
 
 const defaultEndpoints = '127.0.0.1:2379'
 const defaultTimeoutSeconds = 10

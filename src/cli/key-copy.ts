@@ -1,6 +1,6 @@
 import { compareBytes, emptyBytes, equalBytes, latin1FromBytes, QuorateError } from '../base/util/index.ts'
 import { encodeTxnRequest, type KeyValue, type RequestOp, type WatchResponse } from '../etcd/codec/index.ts'
-import type { EtcdClient } from './etcd-client.ts'
+import type { MemberClient } from '../sdk/client/index.ts'
 import { hasKeys, type ImportSource, pairsOf, revisionOf } from './import-source.ts'
 import { LeaseCopy } from './lease-copy.ts'
 
@@ -29,12 +29,12 @@ export class KeyCopy {
   /** `follow` has ended because of `stop`. */
   isFinished = false
   readonly #source: ImportSource
-  readonly #target: EtcdClient
+  readonly #target: MemberClient
   readonly #leases: LeaseCopy
   /** The last revision to copy. Undefined until `stop` is called. */
   #lastRevision: number | undefined
 
-  constructor(source: ImportSource, target: EtcdClient) {
+  constructor(source: ImportSource, target: MemberClient) {
     this.#source = source
     this.#target = target
     this.#leases = new LeaseCopy(source, target)

@@ -2,8 +2,8 @@ import { QuorateError } from '../base/util/index.ts'
 import { decodeLeaseLeasesResponse } from '../etcd/codec/index.ts'
 import type { CallOptions } from '../sdk/api/index.ts'
 import type { Client } from '../sdk/recipes/index.ts'
-import { EtcdClient } from './etcd-client.ts'
 import { hexId, type KeyArguments, shownText } from './key-arguments.ts'
+import { connectMember } from './member-flags.ts'
 import { onStop, printJson, printTable } from './output.ts'
 
 /** A lease is renewed this many times while it lives. */
@@ -69,7 +69,7 @@ export async function runShow(client: Client, args: KeyArguments): Promise<void>
 }
 
 export async function runList(client: Client, args: KeyArguments): Promise<void> {
-  const server = new EtcdClient(args, 'endpoints', '', args.endpoints[0])
+  const server = connectMember(args, { address: args.endpoints[0] })
   try {
     const answer = await server.call('/etcdserverpb.Lease/LeaseLeases', new Uint8Array(0))
     const leases = await Promise.all(

@@ -1,6 +1,6 @@
 import type { LeaseId } from '../base/util/index.ts'
 import { encodeLeaseGrantRequest, encodeLeaseIdRequest } from '../etcd/codec/index.ts'
-import type { EtcdClient } from './etcd-client.ts'
+import type { MemberClient } from '../sdk/client/index.ts'
 import type { ImportSource } from './import-source.ts'
 
 const checkMs = 1_000
@@ -12,13 +12,13 @@ const renewalsPerTtl = 3
  */
 export class LeaseCopy {
   readonly #source: ImportSource
-  readonly #target: EtcdClient
+  readonly #target: MemberClient
   /** When each lease is renewed next. */
   readonly #dueMs = new Map<LeaseId, number>()
   readonly #timer: NodeJS.Timeout
   #isRenewing = false
 
-  constructor(source: ImportSource, target: EtcdClient) {
+  constructor(source: ImportSource, target: MemberClient) {
     this.#source = source
     this.#target = target
     this.#timer = setInterval(() => this.#renewDue(), checkMs)

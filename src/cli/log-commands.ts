@@ -5,10 +5,11 @@ import {
   type LogRequest,
   type LogResponse,
 } from '../etcd/codec/index.ts'
-import { EtcdClient } from './etcd-client.ts'
+import type { MemberClient } from '../sdk/client/index.ts'
 import type { KeyArguments } from './key-arguments.ts'
 import { printLogOf } from './log-directory.ts'
 import { LogPrinter } from './log-printer.ts'
+import { connectMember } from './member-flags.ts'
 import { onStop } from './output.ts'
 
 const countDefault = 20
@@ -69,7 +70,7 @@ class LogMember {
   readonly #args: KeyArguments
   readonly #isFollowing: boolean
   #place = 0
-  #client: EtcdClient | undefined
+  #client: MemberClient | undefined
   #isStopped = false
 
   constructor(args: KeyArguments, isFollowing: boolean) {
@@ -91,7 +92,7 @@ class LogMember {
     let deadlineMs: number | undefined
     for (let failures = 1; !this.#isStopped; failures++) {
       try {
-        this.#client ??= new EtcdClient(this.#args, 'endpoints', '', endpoints[this.#place])
+        this.#client ??= connectMember(this.#args, { address: endpoints[this.#place] })
         return decodeLogResponse(await this.#client.call('/quorate.Log/Read', encodeLogRequest(request)))
       } catch (error) {
         if (this.#isStopped) break

@@ -9,8 +9,8 @@ import {
   type MembersViewResponse,
   type StatusResponse,
 } from '../etcd/codec/index.ts'
-import { EtcdClient } from './etcd-client.ts'
 import { hexId, type KeyArguments } from './key-arguments.ts'
+import { connectMember } from './member-flags.ts'
 import { standingCells, standingOf } from './member-standing.ts'
 import { printJson, printTable } from './output.ts'
 
@@ -160,7 +160,7 @@ async function call(
   path: string,
   request: Uint8Array = new Uint8Array(0),
 ): Promise<Uint8Array> {
-  const server = new EtcdClient(args, 'endpoints', '', address)
+  const server = connectMember(args, { address })
   try {
     return await server.call(path, request)
   } finally {

@@ -3,7 +3,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { emptyBytes, QuorateError } from '../base/util/index.ts'
 import { decodeSnapshotResponse } from '../etcd/codec/index.ts'
-import type { EtcdClient } from './etcd-client.ts'
+import type { MemberClient } from '../sdk/client/index.ts'
 import { Progress } from './output.ts'
 
 const path = '/etcdserverpb.Maintenance/Snapshot'
@@ -15,7 +15,7 @@ const checksumBytes = 32
  * the client and of `complete`.
  */
 export async function saveSnapshot(
-  client: Pick<EtcdClient, 'responses'>,
+  client: Pick<MemberClient, 'responses'>,
   file: string,
   complete: (partPath: string) => Promise<void>,
 ): Promise<void> {
@@ -37,7 +37,7 @@ export async function saveSnapshot(
 }
 
 /** Writes all parts of the snapshot to the file, and verifies the checksum, which is the last part. */
-async function receive(client: Pick<EtcdClient, 'responses'>, file: FileHandle): Promise<void> {
+async function receive(client: Pick<MemberClient, 'responses'>, file: FileHandle): Promise<void> {
   let received = 0
   const progress = new Progress(() => `${(received / 1e6).toFixed(0)} MB received`)
   const hash = createHash('sha256')

@@ -7,7 +7,7 @@ import { withBackup } from './backup-file.ts'
 import { passwordWarning } from './backup-keys.ts'
 import { hasManifest } from './backup-manifest.ts'
 import { ClientArguments } from './client-arguments.ts'
-import { EtcdClient, etcdClientFlags } from './etcd-client.ts'
+import { connectMember, etcdClientFlags } from './member-flags.ts'
 import { printJson, printTable } from './output.ts'
 import { memberArguments, restoreFlags, restoreMember } from './restore-member.ts'
 import { saveSnapshot } from './snapshot-save.ts'
@@ -35,12 +35,9 @@ export async function runSnapshot([verb = '', ...args]: readonly string[]): Prom
 async function runSave(args: ClientArguments): Promise<void> {
   const path = args.name('the file')
   const topics = args.text('topics')
-  const client = new EtcdClient(
-    args,
-    'endpoints',
-    '',
-    args.text('endpoints') ?? (process.env.QUORATE_ENDPOINTS?.split(',')[0] || undefined),
-  )
+  const client = connectMember(args, {
+    address: args.text('endpoints') ?? (process.env.QUORATE_ENDPOINTS?.split(',')[0] || undefined),
+  })
   try {
     const lines: string[] = []
     await saveSnapshot(client, path, async (partPath) => {

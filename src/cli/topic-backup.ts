@@ -21,7 +21,7 @@ import {
   type TopicBackupStatus,
   topicBackupStatus,
 } from '../kafka/backup/index.ts'
-import type { EtcdClient } from './etcd-client.ts'
+import type { MemberClient } from '../sdk/client/index.ts'
 import { Progress } from './output.ts'
 
 export interface TopicsPart extends TopicBackupStatus {
@@ -37,7 +37,7 @@ export interface TopicsPart extends TopicBackupStatus {
  * empty state would replace the only copy of the lost one.
  */
 export async function addTopicsPart(
-  client: EtcdClient,
+  client: MemberClient,
   { directory, list }: { readonly directory: string; readonly list: string },
   { revision, before }: { readonly revision: number; readonly before: TopicsPart | undefined },
 ): Promise<TopicsPart> {
@@ -59,7 +59,7 @@ export async function addTopicsPart(
 
 /** Saves the topics of the member. Its keys were saved before, at `revision`. Returns what was saved, for the user. */
 export async function saveTopicDirectory(
-  client: EtcdClient,
+  client: MemberClient,
   directory: string,
   revision: number,
 ): Promise<string> {
@@ -120,7 +120,7 @@ export async function* restoredGroups(
   }
 }
 
-function sourceOf(client: EtcdClient): BackupSource {
+function sourceOf(client: MemberClient): BackupSource {
   return {
     async *open() {
       for await (const state of client.responses('/quorate.Backup/Open', encodeOpenBackupRequest({}), true))

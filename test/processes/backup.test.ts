@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { createCertificate } from '../../src/base/platform/index.ts'
 import { ClientArguments } from '../../src/cli/client-arguments.ts'
-import { EtcdClient, etcdClientFlags } from '../../src/cli/etcd-client.ts'
+import { connectMember, etcdClientFlags } from '../../src/cli/member-flags.ts'
 import { encodeAuthUserAddRequest, encodeAuthUserGrantRoleRequest } from '../../src/etcd/codec/index.ts'
 import { connectKafkajs } from '../clients/kafka/kafkajs.ts'
 import { freePorts } from '../support/ports.ts'
@@ -171,7 +171,7 @@ test('only root saves a member with TLS and users, and a restore refuses all but
   const login = (user: string): string[] => [...secured, '--user', user, '--password-file', path('word')]
   for (const flags of [secured, login('ann')]) {
     assert.equal((await attempt('backup', 'save', backup, ...flags)).code, 1)
-    const client = new EtcdClient(new ClientArguments(flags, etcdClientFlags, {}))
+    const client = connectMember(new ClientArguments(flags, etcdClientFlags, {}))
     await assert.rejects(
       client.call('/quorate.Backup/Redis', new Uint8Array()),
       /user name is empty|permission denied/,
@@ -250,7 +250,7 @@ test('one command restores the nodes of quorate cluster from members that have n
 })
 
 async function enableUsers(flags: readonly string[], names: readonly string[]): Promise<void> {
-  const client = new EtcdClient(new ClientArguments(flags, etcdClientFlags, {}))
+  const client = connectMember(new ClientArguments(flags, etcdClientFlags, {}))
   const call = (name: string, request: Uint8Array): Promise<unknown> =>
     client.call(`/etcdserverpb.Auth/${name}`, request)
   for (const name of names)

@@ -6,7 +6,7 @@ import test, { type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { utf8Encode } from '../../src/base/util/index.ts'
 import { ClientArguments } from '../../src/cli/client-arguments.ts'
-import { EtcdClient, etcdClientFlags } from '../../src/cli/etcd-client.ts'
+import { connectMember, etcdClientFlags } from '../../src/cli/member-flags.ts'
 import { encodeTransactRequest } from '../../src/etcd/codec/index.ts'
 import { connectKafkajs, createTopic, kafkajsClient } from '../clients/kafka/kafkajs.ts'
 import { allKeys, messagesOf } from '../support/keys.ts'
@@ -65,7 +65,7 @@ async function transact(brokers: readonly string[], name: string, isOver: () => 
 
 /** Each call sets a key and publishes its name. */
 async function publish(endpoint: string, isOver: () => boolean): Promise<void> {
-  const client = new EtcdClient(new ClientArguments(['--endpoints', endpoint], etcdClientFlags, {}))
+  const client = connectMember(new ClientArguments(['--endpoints', endpoint], etcdClientFlags, {}))
   for (let i = 0; !isOver(); i++) {
     const key = utf8Encode(`event ${i}`)
     const put = { key, value: key, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false }

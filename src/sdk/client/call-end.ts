@@ -25,12 +25,12 @@ export function lost(text: string, mayHaveRun: boolean): CallEnd {
   return { kind: 'lost', text, mayHaveRun }
 }
 
-/** The end that the last headers of an answer report. `httpStatus` is that of the first ones, if there were two. */
-export function endOfTrailers(list: HeaderList, httpStatus: string | undefined): CallEnd {
+/** Returns the end that the trailers report. `headers` is undefined if the response consists only of trailers. */
+export function endOfTrailers(list: HeaderList, headers?: HeaderList): CallEnd {
   const status = fieldOf(list, 'grpc-status')
   if (status === undefined) {
     // A proxy without a server behind it answers like this.
-    const code = httpStatus ?? fieldOf(list, ':status') ?? 'missing'
+    const code = fieldOf(headers ?? list, ':status') ?? 'missing'
     return lost(`the answer has HTTP status ${code} and is not one of gRPC`, true)
   }
   if (status === '0') return success
@@ -41,6 +41,14 @@ export function endOfTrailers(list: HeaderList, httpStatus: string | undefined):
     detail: fieldOf(list, 'quorate-detail'),
     outcome: fieldOf(list, 'quorate-outcome'),
   }
+}
+
+/** Some servers put an error status into the headers, and end the stream with an empty DATA frame. Success needs trailers. */
+export function endWithoutTrailers(headers: HeaderList | undefined): CallEnd {
+  const end = headers && endOfTrailers(headers)
+  return end?.kind === 'status' && end.status !== 0
+    ? end
+    : lost('the answer of the server has no status', true)
 }
 
 const success: CallEnd = { kind: 'status', status: 0, text: '', detail: undefined, outcome: undefined }

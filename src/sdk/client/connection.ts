@@ -1,12 +1,11 @@
 import type { Socket } from 'node:net'
-import { assert, ErrorWithoutStack, utf8Decode } from '../../base/util/index.ts'
+import { ErrorWithoutStack, utf8Decode } from '../../base/util/index.ts'
 import { frameMessage, grpcStatus, MessageDecoder } from '../../net/grpc/index.ts'
 import {
   ConnectionError,
   clientPreface,
   FrameReader,
   FrameWriter,
-  fieldOf,
   frameBytesMax,
   frameFlag,
   frameType,
@@ -22,8 +21,8 @@ import {
   settingsAck,
   windowBytesMax,
 } from '../../net/http2/index.ts'
-import { type CallEnd, endOfTrailers, lost } from './call-end.ts'
-import { Liveness } from './liveness.ts'
+import { type CallEnd, endOfTrailers, endWithoutTrailers, lost } from './call-end.ts'
+import { Liveness, type PingPace } from './liveness.ts'
 
 /** Bytes that the server may send ahead for one call. */
 const streamWindowBytes = 1024 * 1024
@@ -62,7 +61,7 @@ export interface CallRequest {
 export interface Call {
   /** Ends the call without another event. */
   cancel(): void
-  /** While an endless call is paused, the server may send only the rest of its window. */
+  /** While a call is paused, the server may send only the rest of its window. */
   setPaused(isPaused: boolean): void
 }
 
@@ -97,7 +96,7 @@ export class Connection {
   #isClosed = false
 
   /** `socket` is connected. `closed` is called once, when no call can be started any more. */
-  constructor(socket: Socket, closed: () => void) {
+  constructor(socket: Socket, closed: () => void, pace?: PingPace) {
     this.#socket = socket
     this.#closed = closed
     this.#liveness = new Liveness(
@@ -106,6 +105,7 @@ export class Connection {
         this.#flushLater()
       },
       (text) => this.#close(text),
+      pace,
     )
     this.#output.constant(clientPreface)
     this.#output.settings([
@@ -364,7 +364,7 @@ export class Connection {
     stream.consumedBytes += size
     stream.receive(this.#reader.unpaddedPayload())
     if ((flags & frameFlag.endStream) === 0) this.#grant(stream)
-    else this.#end(stream, lost('the answer of the server has no status', true))
+    else this.#end(stream, endWithoutTrailers(stream.responseHeaders))
   }
 
   /** Lets the server send more, unless the reader of the call is behind. */
@@ -386,8 +386,8 @@ export class Connection {
         this.#output.rstStream(streamId, http2Error.cancel)
         this.#flushLater()
       }
-      this.#end(stream, endOfTrailers(list, stream.httpStatus))
-    } else stream.httpStatus = fieldOf(list, ':status')
+      this.#end(stream, endOfTrailers(list, stream.responseHeaders))
+    } else stream.responseHeaders = list
   }
 
   #settings(payload: Uint8Array): void {
@@ -437,7 +437,7 @@ class Stream implements Call {
   /** Received since the last WINDOW_UPDATE of this stream. */
   consumedBytes = 0
   isPaused = false
-  httpStatus: string | undefined
+  responseHeaders: HeaderList | undefined
   readonly request: CallRequest
   readonly #handlers: CallHandlers
   readonly #actions: StreamActions
@@ -479,7 +479,6 @@ class Stream implements Call {
   }
 
   setPaused(isPaused: boolean): void {
-    assert(this.request.isEndless, 'only an endless call can be paused')
     if (isPaused === this.isPaused) return
     this.isPaused = isPaused
     if (!isPaused) this.#actions.resume()

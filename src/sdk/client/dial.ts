@@ -24,6 +24,7 @@ export function dial(
   tls: ClientTlsOptions,
   timeoutMs: number,
   opened: (socket: Socket) => void,
+  timeoutText = `no answer within ${timeoutMs} ms`,
 ): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const common = { ...at, noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs }
@@ -40,7 +41,7 @@ export function dial(
         })
       : connect(common)
     opened(socket.unref())
-    const timer = setTimeout(() => fail(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs).unref()
+    const timer = setTimeout(() => fail(new Error(timeoutText)), timeoutMs).unref()
     const fail = (error: Error): void => {
       clearTimeout(timer)
       socket.destroy()

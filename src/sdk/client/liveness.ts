@@ -1,14 +1,25 @@
-const tickMs = 1_000
-/** Without a sign of the server for this many ticks, it gets a PING. */
-const answerTicks = 2
-const idleTicks = 10
+export interface PingPace {
+  readonly tickMs: number
+  /** Ticks of silence before a PING, while a call awaits its response. */
+  readonly callTicks: number
+  /** The same while only endless calls are open. */
+  readonly idleTicks: number
+  /** A PING that follows another within this many ticks is early. */
+  readonly pingDistanceTicks: number
+  /** The reason that the calls of a failed connection report. */
+  readonly timeoutText: string
+}
+
+/** etcd closes a connection after the third PING within five seconds of its predecessor. Every response resets the count. */
+const defaultPace: PingPace = {
+  tickMs: 1_000,
+  callTicks: 2,
+  idleTicks: 10,
+  pingDistanceTicks: 6,
+  timeoutText: 'the server does not answer',
+}
 /** The connection has failed if nothing arrives for this many ticks after a PING. */
 const pingTicks = 3
-/**
- * etcd closes a connection after the third PING that comes less than five seconds after the one before it. Every answer in
- * between starts a new count.
- */
-const pingDistanceTicks = 6
 const earlyPingsMax = 2
 const pingPayload = Uint8Array.of(0x71, 0x75, 0x6f, 0x72, 0x61, 0x74, 0x65, 0x3f)
 
@@ -19,18 +30,24 @@ const pingPayload = Uint8Array.of(0x71, 0x75, 0x6f, 0x72, 0x61, 0x74, 0x65, 0x3f
 export class Liveness {
   readonly #ping: (payload: Uint8Array) => void
   readonly #failed: (text: string) => void
+  readonly #pace: PingPace
   readonly #timer: NodeJS.Timeout
   #callCount = 0
   #endlessCount = 0
   #silentTicks = 0
-  #ticksSincePing = pingDistanceTicks
+  #ticksSincePing = Number.POSITIVE_INFINITY
   #earlyPings = 0
   #isPinging = false
 
-  constructor(ping: (payload: Uint8Array) => void, failed: (text: string) => void) {
+  constructor(
+    ping: (payload: Uint8Array) => void,
+    failed: (text: string) => void,
+    pace: PingPace = defaultPace,
+  ) {
+    this.#pace = pace
     this.#ping = ping
     this.#failed = failed
-    this.#timer = setInterval(() => this.#tick(), tickMs).unref()
+    this.#timer = setInterval(() => this.#tick(), pace.tickMs).unref()
   }
 
   started(isEndless: boolean): void {
@@ -55,6 +72,7 @@ export class Liveness {
   }
 
   #tick(): void {
+    const { callTicks, idleTicks, pingDistanceTicks, timeoutText } = this.#pace
     this.#ticksSincePing++
     if (this.#callCount + this.#endlessCount === 0) {
       this.#isPinging = false
@@ -62,10 +80,10 @@ export class Liveness {
     }
     this.#silentTicks++
     if (this.#isPinging) {
-      if (this.#ticksSincePing >= pingTicks) this.#failed('the server does not answer')
+      if (this.#ticksSincePing >= pingTicks) this.#failed(timeoutText)
       return
     }
-    if (this.#silentTicks < (this.#callCount > 0 ? answerTicks : idleTicks)) return
+    if (this.#silentTicks < (this.#callCount > 0 ? callTicks : idleTicks)) return
     if (this.#ticksSincePing < pingDistanceTicks && this.#earlyPings++ >= earlyPingsMax) return
     this.#ticksSincePing = 0
     this.#isPinging = true
