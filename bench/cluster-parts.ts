@@ -2,11 +2,16 @@
 // function measures one server once, on a new cluster with default timers.
 import { spawnSync } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
+import {
+  type ProcessCluster,
+  type ProcessNode,
+  splitCommand,
+  startCluster,
+} from '../test/processes/harness.ts'
 import { GrpcClient } from '../test/support/grpc-client.ts'
 import { revisionOf } from '../test/support/keys.ts'
 import { processorMs } from '../test/support/processes.ts'
 import type { Message } from '../test/support/protobuf.ts'
-import { type ServerCluster, type ServerNode, splitCommand, startCluster } from '../test/support/servers.ts'
 import { Generator, targetOf } from './generator.ts'
 import type { ProbeReport } from './load/probe.ts'
 import { loadKey } from './load/requests.ts'
@@ -55,7 +60,7 @@ const mebibyte = 1024 * 1024
 export async function measureCatchUp(command: string, sizes: CatchUpSizes): Promise<Sample> {
   return await withThree(command, 'bench-catch-up', async (cluster) => {
     const leader = await leaderOf(cluster)
-    const follower = cluster.nodes.find((node) => node !== leader) as ServerNode
+    const follower = cluster.nodes.find((node) => node !== leader) as ProcessNode
     const ofAll = await putsOn(leader, sizes, sizes.countedMs).report()
     requireOnlySuccess(ofAll.statuses)
     const terms = new Terms(cluster.nodes)
@@ -108,7 +113,7 @@ export async function measureStability(command: string, sizes: StabilitySizes): 
  * Sends puts, paced small requests and many other kinds of requests to the leader, and asks each node for its term every second.
  * Refusals are counted and do not end the run, because an election may cause some.
  */
-export async function keepBusy(cluster: ServerCluster, sizes: StabilitySizes): Promise<Sample> {
+export async function keepBusy(cluster: ProcessCluster, sizes: StabilitySizes): Promise<Sample> {
   const leader = await leaderOf(cluster)
   const { keyCount, ms, warmUpMs, compactEveryMs } = sizes
   await fill(leader.endpoint, keyCount)
@@ -155,7 +160,7 @@ export async function keepBusy(cluster: ServerCluster, sizes: StabilitySizes): P
 async function withThree(
   command: string,
   label: string,
-  measure: (cluster: ServerCluster) => Promise<Sample>,
+  measure: (cluster: ProcessCluster) => Promise<Sample>,
 ): Promise<Sample> {
   const cluster = await startCluster(command, { label, size: 3, extraFlags: quotaFlags(command) })
   try {
@@ -173,14 +178,14 @@ function quotaFlags(command: string): string[] {
   return stdout.includes('--quota-backend-bytes') ? [`--quota-backend-bytes=${8 * 1024 * mebibyte}`] : []
 }
 
-function putsOn(node: ServerNode, shape: LoadShape, countedMs: number): Generator<'load'> {
+function putsOn(node: ProcessNode, shape: LoadShape, countedMs: number): Generator<'load'> {
   const { keyCount, connections, streams, warmUpMs } = shape
   const plan = { keyCount, connections, streams, warmUpMs, countedMs, valueBytes, seed: 1 }
   return new Generator('load', { ...targetOf(node), ...plan, operation: 'put' })
 }
 
 /** Returns the bytes of the values that were written. Keeps few requests in flight, so that queues stay short. */
-async function writeBigValues(leader: ServerNode, { behindMib, keyCount }: CatchUpSizes): Promise<number> {
+async function writeBigValues(leader: ProcessNode, { behindMib, keyCount }: CatchUpSizes): Promise<number> {
   const wanted = Math.ceil((behindMib * mebibyte) / bigValueBytes)
   const client = new NodeClient(leader)
   const before = await client.revision()
@@ -211,7 +216,7 @@ interface Watched {
 
 /** Polls the leader's revision and sends small paced puts until `until` resolves. `until` gets the growing history. */
 async function watchLeader(
-  leader: ServerNode,
+  leader: ProcessNode,
   until: (history: readonly Moment[]) => Promise<unknown>,
 ): Promise<Watched> {
   const probe = new Generator('probe', { ...targetOf(leader), perSecond: probesPerSecond, puts: true })
@@ -259,7 +264,7 @@ function slowestSecondOf(history: readonly Moment[]): number {
 }
 
 /** Resolves with 0 once the follower has caught up, or at the deadline with the number of revisions that it lacks. */
-async function caughtUp(follower: ServerNode, history: readonly Moment[]): Promise<number> {
+async function caughtUp(follower: ProcessNode, history: readonly Moment[]): Promise<number> {
   const client = new NodeClient(follower)
   const untilMs = performance.now() + catchUpDeadlineMs
   for (;;) {
@@ -276,7 +281,7 @@ async function caughtUp(follower: ServerNode, history: readonly Moment[]): Promi
 }
 
 /** Call it when nothing is written any more. */
-async function requireSame(leader: ServerNode, follower: ServerNode): Promise<void> {
+async function requireSame(leader: ProcessNode, follower: ProcessNode): Promise<void> {
   const clients = [leader, follower].map((node) => new NodeClient(node)) as [NodeClient, NodeClient]
   const [ofLeader, ofFollower] = clients
   const revision = await ofLeader.revision()
@@ -309,7 +314,7 @@ export class Terms {
   /** Status requests without an answer in time. */
   unanswered = 0
 
-  constructor(nodes: readonly ServerNode[]) {
+  constructor(nodes: readonly ProcessNode[]) {
     this.#clients = nodes.map((node) => new NodeClient(node))
   }
 
@@ -351,10 +356,10 @@ export class Terms {
 
 /** Calls one node and reconnects after a lost connection. */
 class NodeClient {
-  readonly #node: ServerNode
+  readonly #node: ProcessNode
   #client: GrpcClient
 
-  constructor(node: ServerNode) {
+  constructor(node: ProcessNode) {
     this.#node = node
     this.#client = new GrpcClient(node.endpoint)
   }

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import type { ServerNode } from '../test/support/servers.ts'
+import type { ProcessNode } from '../test/processes/harness.ts'
 import { withDeadline } from './load/control.ts'
 import type { Target } from './load/meter.ts'
 import type { ScenarioName, Scenarios } from './load/scenarios.ts'
@@ -73,7 +73,7 @@ export class Generator<Name extends ScenarioName> {
 }
 
 /** Uses TLS if the node has an endpoint for it. */
-export function targetOf(node: ServerNode): Target & { readonly serverPid: number } {
+export function targetOf(node: ProcessNode): Target & { readonly serverPid: number } {
   const { endpoint, secureEndpoint } = node
   const [host = '', port = ''] = (secureEndpoint ?? endpoint).split(/:(?=\d+$)/)
   const ca = secureEndpoint === undefined ? undefined : certificates().authority

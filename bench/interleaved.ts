@@ -1,8 +1,9 @@
 // Compares servers in short alternating windows, so that changes of the machine's speed affect all of them. Reports processor
 // time by thread. See README.md.
+
+import { type ProcessCluster, startCluster } from '../test/processes/harness.ts'
 import { Arguments } from '../test/support/arguments.ts'
 import { processorMs, processorMsByThread } from '../test/support/processes.ts'
-import { type ServerCluster, startCluster } from '../test/support/servers.ts'
 import { Generator } from './generator.ts'
 import { type KeyOperationName, keyOperationNames } from './load/requests.ts'
 import type { Sample } from './many-clients.ts'
@@ -41,7 +42,7 @@ type Plan = {
 
 async function main(): Promise<void> {
   const { sides, rounds, size, isSecure, operation, load } = planOf(new Arguments(usage))
-  const clusters = new Map<Side, ServerCluster>()
+  const clusters = new Map<Side, ProcessCluster>()
   try {
     for (const side of sides) {
       const start = isSecure ? startSecureCluster : startCluster
@@ -90,7 +91,7 @@ function planOf(options: Arguments): Plan {
 }
 
 async function measureWindow(
-  cluster: ServerCluster,
+  cluster: ProcessCluster,
   operation: KeyOperationName,
   load: RandomLoad,
 ): Promise<Sample> {
@@ -106,7 +107,7 @@ async function measureWindow(
 }
 
 /** Milliseconds of processor time so far, of all nodes together. */
-function processorTimes(cluster: ServerCluster): Sample {
+function processorTimes(cluster: ProcessCluster): Sample {
   const times: Sample = {}
   for (const node of cluster.nodes) {
     const pid = node.servingPid()

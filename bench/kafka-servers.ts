@@ -11,9 +11,9 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { nodeOfCommand, ProcessCluster, splitCommand } from '../test/processes/harness.ts'
 import { freePorts } from '../test/support/ports.ts'
 import { processorMs, residentBytes } from '../test/support/processes.ts'
-import { ServerCluster, ServerNode, splitCommand } from '../test/support/servers.ts'
 import { runJava } from './kafka-java.ts'
 import { withAdmin } from './kafka-topics.ts'
 
@@ -28,10 +28,10 @@ const settleStepMs = 250
 const idleShareMax = 0.08
 
 export class Brokers {
-  readonly #cluster: ServerCluster
+  readonly #cluster: ProcessCluster
   readonly size: number
 
-  constructor(cluster: ServerCluster) {
+  constructor(cluster: ProcessCluster) {
     this.#cluster = cluster
     this.size = cluster.nodes.length
   }
@@ -42,7 +42,7 @@ export class Brokers {
   }
 
   start(): void {
-    this.#cluster.start()
+    this.#cluster.launch()
   }
 
   /** Resolves when all nodes know each other and a topic can be created. */
@@ -112,7 +112,7 @@ export class Brokers {
   }
 
   #pids(): number[] {
-    return this.#cluster.nodes.filter((node) => node.pid !== undefined).map((node) => node.servingPid())
+    return this.#cluster.nodes.filter((node) => node.isRunning).map((node) => node.servingPid())
   }
 }
 
@@ -129,9 +129,9 @@ export async function planBrokers(command: string, size: number, classPath: stri
   }))
   const plan = command === kafkaWord ? await planKafka(places, classPath) : planQuorate(places, command)
   const nodes = places.map((place, i) => {
-    return new ServerNode(`${command} ${place.id}`, place.client, place.directory, plan[i] ?? [])
+    return nodeOfCommand(`${command} ${place.id}`, place.client, place.directory, plan[i] ?? [])
   })
-  return new Brokers(new ServerCluster(nodes, directory))
+  return new Brokers(new ProcessCluster(nodes, directory))
 }
 
 export async function startBrokers(command: string, size: number, classPath: string): Promise<Brokers> {

@@ -1,7 +1,8 @@
 // Compares two servers, usually Quorate and etcd, on one machine with the same load. They alternate. See README.md.
+
+import { type ProcessCluster, startCluster } from '../test/processes/harness.ts'
 import { Arguments } from '../test/support/arguments.ts'
 import { GrpcClient } from '../test/support/grpc-client.ts'
-import { type ServerCluster, startCluster } from '../test/support/servers.ts'
 import { measureCatchUp, measureStability } from './cluster-parts.ts'
 import type { Load } from './h2load.ts'
 import { type KeyOperationName, keyOperationNames } from './load/requests.ts'
@@ -123,8 +124,8 @@ async function main(): Promise<void> {
     chosenLoads.map(({ name, load }) => ({
       name: `${operation} ${name}`,
       // Lets compilers and caches settle; not counted.
-      warmUp: (cluster: ServerCluster) => measureLoad(cluster, operation, partOf(load, 0.25)),
-      measure: (cluster: ServerCluster) => measureLoad(cluster, operation, load),
+      warmUp: (cluster: ProcessCluster) => measureLoad(cluster, operation, partOf(load, 0.25)),
+      measure: (cluster: ProcessCluster) => measureLoad(cluster, operation, load),
     })),
   )
   const random = wantedRandomOperations.flatMap((operation) =>
@@ -132,7 +133,7 @@ async function main(): Promise<void> {
       const load = { connections, streams, keyCount: keys, countedMs }
       return {
         name: `${operation} of ${keys} keys ${name}`,
-        measure: (cluster: ServerCluster) => measureRandomLoad(cluster, operation, load),
+        measure: (cluster: ProcessCluster) => measureRandomLoad(cluster, operation, load),
       }
     }),
   )
@@ -142,12 +143,12 @@ async function main(): Promise<void> {
     if (!parts.includes(`${nodes}-random`)) continue
     await bench.throughput(size, random, async (cluster) => fill((await leaderOf(cluster)).endpoint, keys))
   }
-  const fillLists = (cluster: ServerCluster): Promise<void> => prepareLists(cluster, objects)
+  const fillLists = (cluster: ProcessCluster): Promise<void> => prepareLists(cluster, objects)
   if (parts.includes('lists')) {
     await bench.throughput(1, listMeasurements(objects), fillLists)
   }
   if (parts.includes('tls')) {
-    const prepare = ({ endpoints: [endpoint = ''] }: ServerCluster): Promise<void> =>
+    const prepare = ({ endpoints: [endpoint = ''] }: ProcessCluster): Promise<void> =>
       fill(endpoint, secureKeyCount)
     await bench.throughput(1, secureMeasurements(countedMs), prepare, startSecureCluster)
   }
@@ -206,10 +207,10 @@ class Bench {
   async throughput(
     size: number,
     measurements: readonly Measurement[],
-    prepare: (cluster: ServerCluster) => Promise<void> = async () => undefined,
+    prepare: (cluster: ProcessCluster) => Promise<void> = async () => undefined,
     start: typeof startSecureCluster = startCluster,
   ): Promise<void> {
-    const clusters: { a?: ServerCluster; b?: ServerCluster } = {}
+    const clusters: { a?: ProcessCluster; b?: ProcessCluster } = {}
     try {
       for (const side of this.#sides) {
         clusters[side] = await start(this.#commands[side], { label: `bench-${side}`, size })
@@ -279,7 +280,7 @@ class Bench {
   }
 }
 
-function started(clusters: { a?: ServerCluster; b?: ServerCluster }, side: Side): ServerCluster {
+function started(clusters: { a?: ProcessCluster; b?: ProcessCluster }, side: Side): ProcessCluster {
   const cluster = clusters[side]
   if (cluster === undefined) throw new Error(`side ${side} is not started`)
   return cluster

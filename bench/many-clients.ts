@@ -1,11 +1,11 @@
 // Parts with many clients, or with one that asks for much. Each function measures one server once, on a new node. The loads in
 // bench/load check every answer.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { type ProcessNode, startCluster } from '../test/processes/harness.ts'
 import { methods } from '../test/support/etcd-messages.ts'
 import { GrpcClient } from '../test/support/grpc-client.ts'
 import { messagesOf, numberOf } from '../test/support/keys.ts'
 import { encode } from '../test/support/protobuf.ts'
-import { type ServerNode, startCluster } from '../test/support/servers.ts'
 import { Generator, targetOf } from './generator.ts'
 import type { ProbeReport } from './load/probe.ts'
 import { loadKeys } from './load/requests.ts'
@@ -164,7 +164,7 @@ export async function measureConnections(command: string, sizes: ManyClientsSize
 async function withNode(
   command: string,
   label: string,
-  measure: (node: ServerNode) => Promise<Sample>,
+  measure: (node: ProcessNode) => Promise<Sample>,
 ): Promise<Sample> {
   const cluster = await startCluster(command, { label, size: 1 })
   try {
@@ -175,7 +175,7 @@ async function withNode(
   }
 }
 
-async function probeFor(node: ServerNode, ms: number, puts: boolean): Promise<ProbeReport> {
+async function probeFor(node: ProcessNode, ms: number, puts: boolean): Promise<ProbeReport> {
   const probe = new Generator('probe', { ...targetOf(node), perSecond: probesPerSecond, puts })
   await probe.begun
   await sleep(ms)
@@ -189,7 +189,7 @@ function probeSample({ gets, puts, statuses, lateMaxMs }: ProbeReport): Sample {
   return { ...getSample, ...putSample, otherLateMaxMs: lateMaxMs }
 }
 
-function watchersPlan(node: ServerNode, sizes: ManyClientsSizes) {
+function watchersPlan(node: ProcessNode, sizes: ManyClientsSizes) {
   const { connections, watchesPerConnection, countedMs } = sizes
   return { ...targetOf(node), connections, watchesPerConnection, valueBytes, warmUpMs, countedMs }
 }

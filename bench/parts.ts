@@ -1,17 +1,17 @@
 // The basic parts of the benchmark. Each function measures one server once; main.ts alternates between the two servers.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SeededRandom } from '../src/base/util/index.ts'
+import {
+  type ProcessCluster,
+  type ProcessNode,
+  planServers,
+  startCluster,
+  waitReady,
+} from '../test/processes/harness.ts'
 import { GrpcClient } from '../test/support/grpc-client.ts'
 import { allKeys, bytes, messageOf, numberOf, revisionOf } from '../test/support/keys.ts'
 import { processorMs } from '../test/support/processes.ts'
 import type { Message } from '../test/support/protobuf.ts'
-import {
-  planCluster,
-  type ServerCluster,
-  type ServerNode,
-  startCluster,
-  waitReady,
-} from '../test/support/servers.ts'
 import { Generator, targetOf } from './generator.ts'
 import { type Load, type LoadResult, runLoad } from './h2load.ts'
 import { type KeyOperationName, loadKey, transactionOf } from './load/requests.ts'
@@ -55,13 +55,13 @@ export type Measurement = {
   readonly name: string
   /** A metric with a row in the table of the documentation, and how many times as good as etcd it should be. */
   readonly shown?: { readonly metric: string; readonly ratio: number }
-  readonly warmUp?: (cluster: ServerCluster) => Promise<unknown>
-  readonly measure: (cluster: ServerCluster) => Promise<Sample>
+  readonly warmUp?: (cluster: ProcessCluster) => Promise<unknown>
+  readonly measure: (cluster: ProcessCluster) => Promise<Sample>
 }
 
 /** Runs the load on the leader and checks by the revisions that every request was done. */
 export async function measureLoad(
-  cluster: ServerCluster,
+  cluster: ProcessCluster,
   operation: OperationName,
   load: Load,
 ): Promise<LoadResult> {
@@ -88,7 +88,7 @@ export type RandomLoad = { connections: number; streams: number; keyCount: numbe
 
 /** Runs the load of `npm run load` on the leader of a filled cluster and checks by the revisions that every put was done. */
 export async function runRandomLoad(
-  cluster: ServerCluster,
+  cluster: ProcessCluster,
   operation: KeyOperationName,
   load: RandomLoad,
 ): Promise<LoadReport> {
@@ -110,7 +110,7 @@ export async function runRandomLoad(
 }
 
 export async function measureRandomLoad(
-  cluster: ServerCluster,
+  cluster: ProcessCluster,
   operation: KeyOperationName,
   load: RandomLoad,
 ): Promise<RandomLoadResult> {
@@ -121,9 +121,9 @@ export async function measureRandomLoad(
 
 /** Milliseconds from the start of the process, on an empty directory, to the first acknowledged write. */
 export async function measureFirstWrite(command: string): Promise<number> {
-  const cluster = await planCluster(command, { label: 'bench-first', size: 1 })
+  const cluster = await planServers(command, { label: 'bench-first', size: 1 })
   const start = performance.now()
-  cluster.start()
+  cluster.launch()
   try {
     await firstWrite(cluster.endpoints, start + restartDeadlineMs)
     return performance.now() - start
@@ -183,7 +183,7 @@ export async function measureLoaded(command: string, keyCount: number): Promise<
 
 /** Time from the start of the process to its first linearizable answer. */
 async function restart(
-  node: ServerNode,
+  node: ProcessNode,
   signal: 'SIGTERM' | 'SIGKILL',
   keyCount: number,
 ): Promise<{ ms: number; processorMs: number }> {
@@ -225,7 +225,7 @@ export async function measureLeaderKill(command: string): Promise<number> {
   }
 }
 
-export async function leaderOf(cluster: ServerCluster): Promise<ServerNode> {
+export async function leaderOf(cluster: ProcessCluster): Promise<ProcessNode> {
   for (const node of cluster.nodes) {
     const client = new GrpcClient(node.endpoint)
     const { header, leader } = await client.must('status', {})
@@ -290,7 +290,7 @@ async function requireCount(endpoint: string, keyCount: number): Promise<void> {
   if (numberOf(count) !== keyCount) throw new Error(`${numberOf(count)} keys, ${keyCount} expected`)
 }
 
-export function onlyNode(cluster: ServerCluster): ServerNode {
+export function onlyNode(cluster: ProcessCluster): ProcessNode {
   const [node] = cluster.nodes
   if (node === undefined || cluster.nodes.length !== 1) throw new Error('expected one node')
   return node

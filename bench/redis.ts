@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { nodeOfCommand, type ProcessNode, splitCommand } from '../test/processes/harness.ts'
 import { Arguments } from '../test/support/arguments.ts'
 import { freePorts } from '../test/support/ports.ts'
 import { processorMs, processorMsByThread, residentBytes } from '../test/support/processes.ts'
-import { ServerNode, splitCommand } from '../test/support/servers.ts'
 import { median } from './median.ts'
 import { serveWithoutWork } from './redis-no-work.ts'
 
@@ -40,7 +40,7 @@ type Side = {
   readonly name: string
   readonly command: (directory: string, port: number) => Promise<string[]>
 }
-type Running = { readonly name: string; readonly port: number; readonly node: ServerNode }
+type Running = { readonly name: string; readonly port: number; readonly node: ProcessNode }
 /** Processor time is in microseconds for each request: of all threads, and of the event loop alone. */
 type Sample = { readonly perSecond: number; readonly all: number; readonly main: number }
 /** A line of the table, with a figure for each side. */
@@ -156,7 +156,7 @@ async function withServers(
       const directory = join(root, name.replace(' ', '-'))
       mkdirSync(directory, { recursive: true })
       const [port = 0] = await freePorts(1)
-      const node = new ServerNode(name, `${host}:${port}`, directory, await command(directory, port))
+      const node = nodeOfCommand(name, `${host}:${port}`, directory, await command(directory, port))
       servers.push({ name, port, node })
       node.start()
       await answers(port, node)
@@ -168,7 +168,7 @@ async function withServers(
   }
 }
 
-async function answers(port: number, node: ServerNode): Promise<void> {
+async function answers(port: number, node: ProcessNode): Promise<void> {
   const until = performance.now() + startDeadlineMs
   while (performance.now() < until && !node.endedByItself) {
     const isReady = await new Promise<boolean>((resolve) => {

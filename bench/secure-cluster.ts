@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createCertificate } from '../src/base/platform/index.ts'
+import { type ProcessCluster, startCluster } from '../test/processes/harness.ts'
 import { freePorts } from '../test/support/ports.ts'
-import { type ServerCluster, startCluster } from '../test/support/servers.ts'
 
 const host = '127.0.0.1'
 const dayMs = 86_400_000
@@ -50,7 +50,7 @@ function createCertificates(): Certificates {
 export async function startSecureCluster(
   command: string,
   options: { readonly label: string; readonly size: number },
-): Promise<ServerCluster> {
+): Promise<ProcessCluster> {
   const ports = await freePorts(3 * options.size)
   const place = (port: number | undefined): string => `${host}:${port ?? 0}`
   const places = Array.from({ length: options.size }, (_, i) => ({

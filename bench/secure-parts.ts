@@ -1,7 +1,8 @@
 // Lists of Kubernetes-like objects, and what runs with TLS. main.ts alternates between the two servers.
+
+import type { ProcessCluster } from '../test/processes/harness.ts'
 import { GrpcClient } from '../test/support/grpc-client.ts'
 import { bytes } from '../test/support/keys.ts'
-import type { ServerCluster } from '../test/support/servers.ts'
 import { Generator, targetOf } from './generator.ts'
 import type { ListsPlan } from './load/lists.ts'
 import type { Sample } from './many-clients.ts'
@@ -13,7 +14,7 @@ export const secureKeyCount = 100_000
 const listsPerSample = 2
 const unimplemented = 12
 
-export async function prepareLists(cluster: ServerCluster, objects: number): Promise<void> {
+export async function prepareLists(cluster: ProcessCluster, objects: number): Promise<void> {
   await fillObjects(onlyNode(cluster).endpoint, objects)
 }
 
@@ -50,13 +51,13 @@ export function secureMeasurements(countedMs: number): readonly Measurement[] {
   ]
 }
 
-async function measureLists(cluster: ServerCluster, objects: number, by: ListsPlan['by']): Promise<Sample> {
+async function measureLists(cluster: ProcessCluster, objects: number, by: ListsPlan['by']): Promise<Sample> {
   const plan = { ...targetOf(onlyNode(cluster)), by, prefix: objectPrefix, objects, lists: listsPerSample }
   return { ...(await new Generator('lists', plan).report()) }
 }
 
 /** Only Quorate and etcd 3.7 have it. */
-async function hasRangeStream(cluster: ServerCluster): Promise<boolean> {
+async function hasRangeStream(cluster: ProcessCluster): Promise<boolean> {
   const client = new GrpcClient(onlyNode(cluster).endpoint)
   const { code } = await client.call('rangeStream', { key: bytes('none') })
   client.close()

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { resolve } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { openQuorate, type Quorate } from '../src/index.ts'
-import { Program } from './processes/harness.ts'
+import { type Program, startProgram } from './processes/harness.ts'
 import { isLeftOut } from './support/slow.ts'
 
 /** Programs import the package `quorate`; this gives them the sources. */
@@ -22,7 +22,7 @@ function start(
   ...args: readonly string[]
 ): Program {
   const environment = { QUORATE_ENDPOINTS: quorate?.clientUrl ?? '', NODE_OPTIONS: nodeOptions }
-  const program = new Program(args, environment, [], resolve(`examples/${name}.ts`))
+  const program = startProgram(args, environment, [], resolve(`examples/${name}.ts`))
   t.after(() => program.send('SIGKILL'))
   return program
 }

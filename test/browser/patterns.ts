@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import test, { after } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { SceneRun, scenes } from '../../src/testing/playground/index.ts'
+import { startCluster } from '../processes/harness.ts'
 import { command } from '../support/program.ts'
-import { startCluster } from '../support/servers.ts'
 import { BrowserTab, chromium } from './browser.ts'
 
 const loadedBytesMax = 200_000

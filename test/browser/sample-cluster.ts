@@ -1,10 +1,10 @@
 // A cluster with keys and topics as people have them, for the page.
 import { spawnSync } from 'node:child_process'
+import { type ProcessCluster, startCluster } from '../processes/harness.ts'
 import { command, program } from '../support/program.ts'
-import { type ServerCluster, startCluster } from '../support/servers.ts'
 
 export interface SampleCluster {
-  readonly cluster: ServerCluster
+  readonly cluster: ProcessCluster
   /** Of the first member. */
   readonly url: string
   /** Calls a method of the JSON API. */
@@ -49,7 +49,7 @@ export async function startSampleCluster(): Promise<SampleCluster> {
 }
 
 /** 300 orders in three partitions. The group `billing` has read all, and then came 20 more. */
-function fillTopic(cluster: ServerCluster): void {
+function fillTopic(cluster: ProcessCluster): void {
   const port = /"serving-kafka".*"port":(\d+)/.exec(cluster.nodes[0]?.lastLogLines(100) ?? '')?.[1]
   const run = (args: readonly string[], input = ''): void => {
     const options = { input, encoding: 'utf8', timeout: 30_000 } as const

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import test, { after, describe, type TestContext } from 'node:test'
 import { connect } from '../../src/sdk/client/index.ts'
 import type { Client } from '../../src/sdk/recipes/index.ts'
+import { type ProcessCluster, startCluster } from '../processes/harness.ts'
 import { storeClaims } from '../support/key-store-claims.ts'
 import { program } from '../support/program.ts'
-import { type ServerCluster, startCluster } from '../support/servers.ts'
 
 const commands: Record<string, string | undefined> = {
   quorate: `${process.execPath} ${program} --listen-kafka-urls=`,
@@ -14,7 +14,7 @@ const commands: Record<string, string | undefined> = {
   'newer etcd': process.env.ETCD_NEWER,
 }
 const clients: Client[] = []
-const clusters: ServerCluster[] = []
+const clusters: ProcessCluster[] = []
 after(async () => {
   await Promise.all(clients.map((client) => client.close()))
   await Promise.all(clusters.map((cluster) => cluster.stop()))
@@ -28,7 +28,7 @@ function open(...given: Parameters<typeof connect>): Client {
 
 /** Calls a method for administrators through the JSON gateway, which both servers have. */
 async function administer(
-  cluster: ServerCluster,
+  cluster: ProcessCluster,
   method: string,
   request: object,
   token = '',

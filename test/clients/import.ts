@@ -6,25 +6,25 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import test from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { GrpcClient } from '../support/grpc-client.ts'
-import { allKeys, bytes, bytesOf, messagesOf } from '../support/keys.ts'
-import { command } from '../support/program.ts'
 import {
-  type ServerCluster,
-  type ServerNode,
+  type ProcessCluster,
+  type ProcessNode,
   splitCommand,
   startCluster,
   waitReady,
-} from '../support/servers.ts'
+} from '../processes/harness.ts'
+import { GrpcClient } from '../support/grpc-client.ts'
+import { allKeys, bytes, bytesOf, messagesOf } from '../support/keys.ts'
+import { command } from '../support/program.ts'
 
 const lease = 77n
-const clusters: ServerCluster[] = []
+const clusters: ProcessCluster[] = []
 test.after(() => Promise.all(clusters.map((cluster) => cluster.stop())))
 
-async function startNode(program: string, label: string, extraFlags: string[] = []): Promise<ServerNode> {
+async function startNode(program: string, label: string, extraFlags: string[] = []): Promise<ProcessNode> {
   const cluster = await startCluster(program, { label, size: 1, extraFlags })
   clusters.push(cluster)
-  return cluster.nodes[0] as ServerNode
+  return cluster.nodes[0] as ProcessNode
 }
 
 async function start(program: string, label: string): Promise<GrpcClient> {

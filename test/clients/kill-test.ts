@@ -4,12 +4,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Etcd3 } from 'etcd3'
 import { SeededRandom } from '../../src/base/util/index.ts'
+import { type ProcessNode, planServers, SupervisedCluster, waitReady } from '../processes/harness.ts'
 import { Arguments } from '../support/arguments.ts'
 import { GrpcClient } from '../support/grpc-client.ts'
 import { bytes, bytesOf, messageOf, messagesOf, numberOf, prefixRange, revisionOf } from '../support/keys.ts'
-import { freePorts } from '../support/ports.ts'
-import { pidListeningAt } from '../support/processes.ts'
-import { planCluster, ServerCluster, ServerNode, splitCommand, waitReady } from '../support/servers.ts'
 import {
   type Attempt,
   findViolations,
@@ -71,17 +69,16 @@ async function main(): Promise<number> {
 }
 
 async function ownNodes(command: string): Promise<Nodes> {
-  const cluster = await planCluster(command, { label: 'kill-test', size: 3 })
-  cluster.start()
-  await cluster.ready()
-  const nodeAt = (endpoint: string): ServerNode => {
+  const cluster = await planServers(command, { label: 'kill-test', size: 3 })
+  await cluster.start()
+  const nodeAt = (endpoint: string): ProcessNode => {
     const node = cluster.nodes.find((other) => other.endpoint === endpoint)
     if (node === undefined) throw new Error(`no node at ${endpoint}`)
     return node
   }
   return {
     endpoints: cluster.endpoints,
-    kill: (endpoint) => nodeAt(endpoint).end('SIGKILL'),
+    kill: async (endpoint) => void (await nodeAt(endpoint).end('SIGKILL')),
     restart: async (endpoint) => nodeAt(endpoint).start(),
     stop: (keepData) => cluster.stop(keepData),
     whereLogsAre: cluster.directory,
@@ -89,33 +86,13 @@ async function ownNodes(command: string): Promise<Nodes> {
 }
 
 async function supervisedNodes(command: string, endpoints: string[]): Promise<Nodes> {
-  const [port = 0] = await freePorts(1)
-  const planned = await planCluster('true', { label: 'kill-test', size: 1 })
-  const node = new ServerNode(
-    'supervisor',
-    `127.0.0.1:${port}`,
-    `${planned.directory}/supervisor`,
-    splitCommand(command),
-  )
-  const supervisor = new ServerCluster([node], planned.directory)
-  supervisor.start()
-  try {
-    await Promise.all(endpoints.map((endpoint) => waitReady(endpoint, returnDeadlineMs, node)))
-  } catch (error) {
-    await supervisor.stop(true)
-    throw error
-  }
+  const cluster = await SupervisedCluster.start(command, endpoints)
   return {
     endpoints,
-    kill: async (endpoint) => {
-      const pid = pidListeningAt(endpoint)
-      if (pid === undefined) throw new Error(`no process listens at ${endpoint}`)
-      if (pid === node.pid) throw new Error('the supervisor itself listens there')
-      process.kill(pid, 'SIGKILL')
-    },
+    kill: async (endpoint) => cluster.killAt(endpoint),
     restart: async () => undefined,
-    stop: (keepData) => supervisor.stop(keepData),
-    whereLogsAre: planned.directory,
+    stop: (keepData) => cluster.stop(keepData),
+    whereLogsAre: cluster.directory,
   }
 }
 

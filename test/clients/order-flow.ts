@@ -8,11 +8,10 @@ import test, { type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SeededRandom } from '../../src/base/util/index.ts'
 import { connect } from '../../src/sdk/client/index.ts'
-import { Program } from '../processes/harness.ts'
+import { type Program, SupervisedCluster, startProgram } from '../processes/harness.ts'
 import { freePorts } from '../support/ports.ts'
 import { Arrivals } from './kafka/arrivals.ts'
 import { createTopic } from './kafka/kafkajs.ts'
-import { LocalCluster } from './kafka/local-cluster.ts'
 
 const customerCount = 2
 const pauseMsMax = 100
@@ -41,7 +40,7 @@ class Service {
   }
 
   start(): void {
-    this.#program = new Program([], this.#environment, [], resolve(`examples/order-flow/${this.name}.ts`))
+    this.#program = startProgram([], this.#environment, [], resolve(`examples/order-flow/${this.name}.ts`))
   }
 
   /** The end of what it has printed since its last start. */
@@ -99,7 +98,7 @@ test('every accepted order is paid once and shipped once, whatever is killed', {
   const seed = Number(process.env.SEED ?? Date.now() % 1_000_000)
   console.log(`SEED=${seed}`)
   const random = new SeededRandom(seed)
-  const cluster = await LocalCluster.start('bin/quorate cluster')
+  const cluster = await SupervisedCluster.start('bin/quorate cluster')
   t.after(() => cluster.stop(false))
   for (const topic of ['placed-orders', 'paid-orders']) await createTopic(cluster.brokers, topic, 3)
 

@@ -8,11 +8,17 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import {
+  type ProcessCluster,
+  placesAt,
+  planServers,
+  splitCommand,
+  startCluster,
+} from '../processes/harness.ts'
 import { GrpcClient } from '../support/grpc-client.ts'
 import { allKeys, bytes, messagesOf, revisionOf } from '../support/keys.ts'
 import { command } from '../support/program.ts'
 import type { Message } from '../support/protobuf.ts'
-import { placesAt, planCluster, type ServerCluster, splitCommand, startCluster } from '../support/servers.ts'
 
 const readyDeadlineMs = 60_000
 const directory = mkdtempSync(join(tmpdir(), 'snapshots-'))
@@ -111,10 +117,10 @@ async function startRestored(
   file: string,
   size: number,
   flags: string[] = [],
-): Promise<ServerCluster> {
+): Promise<ProcessCluster> {
   const label = 'restored'
   const places = await placesAt('127.0.0.1', size)
-  const cluster = await planCluster(server, { label, size, places })
+  const cluster = await planServers(server, { label, size, places })
   const members = places.map(({ peer }, at) => `n${at + 1}=http://${peer}`)
   for (const [at, { name, directory: dataDirectory }] of cluster.nodes.entries()) {
     const member = [
@@ -126,12 +132,12 @@ async function startRestored(
     ]
     run(tool, 'restore', file, ...member, ...flags)
   }
-  cluster.start()
+  cluster.launch()
   await Promise.all(cluster.endpoints.map(answers))
   return cluster
 }
 
-function endpointOf(cluster: ServerCluster): string {
+function endpointOf(cluster: ProcessCluster): string {
   return cluster.endpoints[0] ?? ''
 }
 
@@ -207,7 +213,7 @@ for (const server of [command, 'etcd']) {
     const source = await startCluster(server, { label: 'users', size: 1 })
     const [file, password] = [join(directory, 'users.db'), join(directory, 'password')]
     writeFileSync(password, 'secret\n')
-    const etcdctl = (cluster: ServerCluster, ...args: string[]): string =>
+    const etcdctl = (cluster: ProcessCluster, ...args: string[]): string =>
       run('etcdctl', `--endpoints=${endpointOf(cluster)}`, ...args)
     try {
       etcdctl(source, 'put', 'a', '1')

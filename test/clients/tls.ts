@@ -13,9 +13,9 @@ import { text } from 'node:stream/consumers'
 import test from 'node:test'
 import { Etcd3 } from 'etcd3'
 import { createCertificate } from '../../src/base/platform/index.ts'
+import { nodeOfCommand, waitReady } from '../processes/harness.ts'
 import { freePorts } from '../support/ports.ts'
 import { program } from '../support/program.ts'
-import { ServerNode, waitReady } from '../support/servers.ts'
 
 const deadlineMs = 20_000
 const directory = mkdtempSync(join(tmpdir(), 'tls-'))
@@ -39,7 +39,7 @@ const [ca, cert, key] = [
   file('client.crt', client.certificate),
   file('client.key', client.key),
 ]
-const node = new ServerNode('n1', `${host}:${plain}`, join(directory, 'data'), [
+const node = nodeOfCommand('n1', `${host}:${plain}`, join(directory, 'data'), [
   process.execPath,
   program,
   `--data-dir=${join(directory, 'data')}`,

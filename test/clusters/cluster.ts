@@ -1,13 +1,18 @@
-// Three real nodes of Quorate or etcd in a laboratory, and the faults of their processes.
+// Faults for a cluster of the process harness: three nodes of Quorate or etcd, each in a network namespace of a laboratory.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import {
+  compileCache,
+  eventually,
+  type ProcessCluster,
+  type ProcessNode,
+  planServers,
+} from '../processes/harness.ts'
 import { GrpcClient } from '../support/grpc-client.ts'
 import { messageOf } from '../support/keys.ts'
 import { type Laboratory, linksAround } from '../support/laboratory.ts'
-import { planCluster, type ServerCluster, type ServerNode, waitReady } from '../support/servers.ts'
 import { fakeTimeEnvironment } from './fake-time.ts'
 import { NodeDisk } from './node-disk.ts'
 
@@ -34,11 +39,9 @@ export const defaultSettings: Omit<ClusterSettings, 'system' | 'tree'> = {
   losesPower: false,
 }
 
-const readyDeadlineMs = 60_000
 const kafkaPort = 9092
 const redisPort = 6379
 const busyLoop = new URL('busy-loop.ts', import.meta.url).href
-const compileCache = join(tmpdir(), 'quorate-test-compile-cache')
 const statusDeadlineMs = 500
 /** Must equal `busyMs` in busy-loop.ts. */
 const busyMs = 4_000
@@ -46,7 +49,7 @@ const busyMs = 4_000
 /** One node of the cluster. Its process may be restarted. */
 export class Node {
   readonly place: number
-  readonly server: ServerNode
+  readonly server: ProcessNode
   readonly clockFile: string
   readonly kafkaPort: number = kafkaPort
   readonly redisPort: number = redisPort
@@ -54,7 +57,7 @@ export class Node {
   isDown = true
   isPaused = false
 
-  constructor(place: number, server: ServerNode, clockFile: string) {
+  constructor(place: number, server: ProcessNode, clockFile: string) {
     this.place = place
     this.server = server
     this.clockFile = clockFile
@@ -65,7 +68,7 @@ export class Node {
   }
 
   get host(): string {
-    return this.server.endpoint.replace(/:\d+$/, '')
+    return this.server.host
   }
 
   get directory(): string {
@@ -77,7 +80,7 @@ export class Node {
     return `${this.host}:${kafkaPort}`
   }
 
-  /** Names the current process. Answers of one process must never go back. */
+  /** Names the current process. Responses of one process must never go back. */
   get life(): string {
     return `${this.name}.${this.lives}`
   }
@@ -95,11 +98,11 @@ export class Cluster {
   readonly settings: ClusterSettings
   readonly nodes: readonly Node[]
   readonly laboratory: Laboratory
-  readonly #servers: ServerCluster
+  readonly #servers: ProcessCluster
   /** One for each node, or none. */
   readonly #disks: readonly NodeDisk[]
 
-  constructor(settings: ClusterSettings, laboratory: Laboratory, servers: ServerCluster) {
+  constructor(settings: ClusterSettings, laboratory: Laboratory, servers: ProcessCluster) {
     this.settings = settings
     this.laboratory = laboratory
     this.#servers = servers
@@ -117,8 +120,8 @@ export class Cluster {
     return this.nodes.filter((other) => other !== node)
   }
 
-  async ready(): Promise<void> {
-    await Promise.all(this.nodes.map((node) => waitReady(node.server.endpoint, readyDeadlineMs, node.server)))
+  ready(): Promise<void> {
+    return this.#servers.ready()
   }
 
   start(node: Node): void {
@@ -209,7 +212,7 @@ export class Cluster {
     // Quorate writes its log with O_DSYNC, so the writes themselves are durable.
     const calls = this.settings.system === 'etcd' ? 'fsync,fdatasync' : 'fsync,fdatasync,pwrite64,pwritev'
     const inject = ['-e', `trace=${calls}`, '-e', `inject=${calls}:delay_enter=${delayMs * 1_000}`]
-    const pid = node.server.pid ?? 0
+    const pid = node.server.pid
     const tracer = spawn('strace', ['-f', '-qq', '-o', '/dev/null', ...inject, '-p', String(pid)], {
       stdio: 'ignore',
     })
@@ -237,14 +240,8 @@ export class Cluster {
     return leaders.sort((left, right) => right.term - left.term)[0]
   }
 
-  async leader(deadlineMs = 30_000): Promise<NodeStatus> {
-    const until = performance.now() + deadlineMs
-    for (;;) {
-      const found = await this.findLeader()
-      if (found !== undefined) return found
-      if (performance.now() > until) throw new Error(`no leader within ${deadlineMs} ms`)
-      await sleep(20)
-    }
+  leader(deadlineMs = 30_000): Promise<NodeStatus> {
+    return eventually('leader', () => this.findLeader(), deadlineMs)
   }
 
   /** Nodes whose process ended by itself. */
@@ -267,9 +264,9 @@ export class Cluster {
   }
 }
 
-/** Starts a cluster. Resolves when every node answers a linearizable read. */
+/** Starts a cluster. Resolves when every node serves a linearizable read. */
 export async function startCluster(settings: ClusterSettings, laboratory: Laboratory): Promise<Cluster> {
-  const servers = await planCluster(commandOf(settings), {
+  const servers = await planServers(commandOf(settings), {
     label: `cluster-${settings.system}`,
     size: laboratory.places.length,
     extraFlags: flagsOf(settings),
@@ -280,13 +277,10 @@ export async function startCluster(settings: ClusterSettings, laboratory: Labora
   })
   const cluster = new Cluster(settings, laboratory, servers)
   for (const node of cluster.nodes) cluster.start(node)
-  try {
-    await cluster.ready()
-  } catch (error) {
-    const logs = servers.nodes.map((node) => `--- ${node.name}\n${node.lastLogLines(15)}`).join('\n')
+  await cluster.ready().catch(async (error: unknown) => {
     await cluster.stop(false)
-    throw new Error(`${settings.system} did not become ready: ${String(error)}\n${logs}`)
-  }
+    throw error
+  })
   return cluster
 }
 
@@ -315,7 +309,7 @@ function flagsOf(settings: ClusterSettings): string[] {
   return [...common, ...logBytes]
 }
 
-// Cleans up after an aborted run. The servers themselves are ended by the helpers that start them.
+// Cleans up after an aborted run. The harness ends the servers.
 const tracers = new Set<ChildProcess>()
 const abandoned = new Set<string>()
 process.on('exit', () => {
@@ -340,10 +334,9 @@ function clockFileOf(laboratory: Laboratory, place: number): string {
 }
 
 function signal(node: Node, name: 'SIGSTOP' | 'SIGCONT' | 'SIGUSR2'): boolean {
-  const { pid } = node.server
-  if (pid === undefined || node.server.endedByItself) return false
+  if (!node.server.isRunning) return false
   try {
-    return process.kill(pid, name)
+    return process.kill(node.server.pid, name)
   } catch {
     // The process has just ended. `crashed` finds it later.
     return false

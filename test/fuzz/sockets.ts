@@ -1,7 +1,6 @@
 // Fuzzes the etcd, Redis and peer ports of two real processes. `npm run fuzz:sockets -- --help` lists the options.
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -10,11 +9,11 @@ import { encodeHello, encodeWhoAmI } from '../../src/replication/groups/handshak
 import { clusterIdOf, memberIdOf } from '../../src/replication/groups/members.ts'
 import { decodePeerMessage } from '../../src/replication/groups/peer-codec.ts'
 import { frameClass, framesOf } from '../../src/replication/groups/peer-frame.ts'
+import { type ProcessNode, planServers } from '../processes/harness.ts'
 import { GrpcClient } from '../support/grpc-client.ts'
 import { bytes } from '../support/keys.ts'
 import { freePorts } from '../support/ports.ts'
 import { type RedisClient, withRedis } from '../support/redis-client.ts'
-import { ServerNode, waitReady } from '../support/servers.ts'
 import { countRun } from '../support/totals.ts'
 import { mutateConversation } from './http2-frames.ts'
 import { mutate } from './mutate.ts'
@@ -61,7 +60,7 @@ interface Place {
 
 class Fuzzing {
   readonly #random: SeededRandom
-  readonly #nodes: readonly ServerNode[]
+  readonly #nodes: readonly ProcessNode[]
   readonly #places: readonly Place[]
   readonly #good: GrpcClient
   readonly #redisSeeds = redisConversations()
@@ -69,7 +68,7 @@ class Fuzzing {
   conversations = 0
   probes = 0
 
-  constructor(seed: number, nodes: readonly ServerNode[], places: readonly Place[]) {
+  constructor(seed: number, nodes: readonly ProcessNode[], places: readonly Place[]) {
     this.#random = new SeededRandom(seed)
     this.#nodes = nodes
     this.#places = places
@@ -205,14 +204,14 @@ class Fuzzing {
     if (Number(message.count) !== this.probes) this.#fail(`${message.count} of ${this.probes} keys exist`)
   }
 
-  #footprint(node: ServerNode): { files: number; resident: number } {
+  #footprint(node: ProcessNode): { files: number; resident: number } {
     const files = readdirSync(`/proc/${node.pid}/fd`).length
     return { files, resident: node.residentBytes() }
   }
 
   /** Checks that open files and memory return to their earlier values. */
   async #checkQuiet(
-    node: ServerNode,
+    node: ProcessNode,
     before: { files: number; resident: number } | undefined,
   ): Promise<void> {
     if (before === undefined) return
@@ -311,7 +310,6 @@ async function recordConversation(endpoint: string): Promise<Uint8Array> {
 async function main(): Promise<void> {
   const seed = Number(values.seed)
   const minutes = Number(values.minutes)
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-fuzz-'))
   const ports = await freePorts(9)
   const places: Place[] = ['n1', 'n2', 'n3'].map((name, i) => ({
     name,
@@ -320,30 +318,19 @@ async function main(): Promise<void> {
     host: '127.0.0.1',
     redisPort: ports[3 * i + 2] ?? 0,
   }))
-  const initialCluster = places.map(({ name, peer }) => `${name}=http://${peer}`).join(',')
-  const nodes = places.slice(0, 2).map(
-    ({ name, client, peer, host, redisPort }) =>
-      new ServerNode(name, client, join(directory, name), [
-        process.execPath,
-        program,
-        `--name=${name}`,
-        `--data-dir=${join(directory, name)}`,
-        `--listen-client-urls=http://${client}`,
-        `--advertise-client-urls=http://${client}`,
-        `--listen-peer-urls=http://${peer}`,
-        `--initial-advertise-peer-urls=http://${peer}`,
-        `--listen-redis-urls=redis://${host}:${redisPort}`,
-        `--initial-cluster=${initialCluster}`,
-        `--initial-cluster-token=${token}`,
-        // Long timeouts, so that a busy machine causes no election.
-        '--heartbeat-interval=500',
-        '--election-timeout=5000',
-      ]),
-  )
+  const cluster = await planServers(`${process.execPath} ${program}`, {
+    label: token,
+    size: places.length,
+    places: places.map((place) => ({ ...place, launcher: [] })),
+    // Long timeouts, so that a busy machine causes no election.
+    extraFlags: ['--heartbeat-interval=500', '--election-timeout=5000'],
+  })
+  const nodes = cluster.nodes.slice(0, 2)
+  for (const [i, node] of nodes.entries())
+    node.flags = [...node.flags, `--listen-redis-urls=redis://${node.host}:${places[i]?.redisPort}`]
   const startedAt = performance.now()
   try {
-    for (const node of nodes) node.start()
-    await Promise.all(nodes.map((node) => waitReady(node.endpoint, 60_000, node)))
+    await Promise.all(nodes.map((node) => node.startReady()))
     const fuzzing = new Fuzzing(seed, nodes, places)
     await fuzzing.run(performance.now() + minutes * 60_000)
     for (const finding of fuzzing.findings) console.log(`FOUND ${finding}`)
@@ -359,8 +346,7 @@ async function main(): Promise<void> {
     )
     if (findings.length > 0) process.exitCode = 1
   } finally {
-    await Promise.all(nodes.map((node) => node.end('SIGTERM')))
-    rmSync(directory, { recursive: true, force: true })
+    await cluster.stop()
   }
 }
 

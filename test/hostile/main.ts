@@ -1,11 +1,11 @@
 // Attacks a server of its own while good clients use it, one attack after the other. See `--help`.
 import { Generator } from '../../bench/generator.ts'
 import { median } from '../../bench/median.ts'
+import type { ProcessCluster, ProcessNode } from '../processes/harness.ts'
 import { Arguments } from '../support/arguments.ts'
 import { GrpcClient } from '../support/grpc-client.ts'
 import { Laboratory } from '../support/laboratory.ts'
 import { missingTools } from '../support/missing.ts'
-import type { ServerCluster, ServerNode } from '../support/servers.ts'
 import { type AttackName, attackNames } from './attacks.ts'
 import {
   fillBigKeys,
@@ -78,7 +78,7 @@ const sizes: HostileOptions = {
   bigKeys: 256,
 }
 const cluster = await start('hostile', nodes)
-let other: ServerCluster | undefined
+let other: ProcessCluster | undefined
 const failed = new Set<AttackName>()
 const results: Round[] = []
 try {
@@ -110,11 +110,11 @@ try {
 console.log(failed.size === 0 ? 'all checks passed' : `failed attacks: ${[...failed].join(', ')}`)
 process.exit(failed.size === 0 ? 0 : 1)
 
-async function start(label: string, size: number): Promise<ServerCluster> {
+async function start(label: string, size: number): Promise<ProcessCluster> {
   return await startServers(server, { label, size, host: laboratory?.outside ?? '127.0.0.1' })
 }
 
-async function leaderOf(all: readonly ServerNode[]): Promise<ServerNode> {
+async function leaderOf(all: readonly ProcessNode[]): Promise<ProcessNode> {
   for (const node of all) {
     const client = new GrpcClient(node.endpoint)
     const { leader, header } = await client.must('status', {})

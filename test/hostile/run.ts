@@ -6,12 +6,12 @@ import { fileURLToPath } from 'node:url'
 import { Generator, targetOf } from '../../bench/generator.ts'
 import type { ProbeReport } from '../../bench/load/probe.ts'
 import { present } from '../../src/base/util/index.ts'
+import { type ProcessCluster, type ProcessNode, placesAt, startCluster } from '../processes/harness.ts'
 import { GrpcClient } from '../support/grpc-client.ts'
 import { bytes } from '../support/keys.ts'
 import { freePorts } from '../support/ports.ts'
 import { bytesRead, processorMs, processorWaitMs, residentBytes } from '../support/processes.ts'
 import { RedisClient, type RedisPlace } from '../support/redis-client.ts'
-import { placesAt, type ServerCluster, type ServerNode, startCluster } from '../support/servers.ts'
 import type { AttackPlan, AttackReport } from './attack.ts'
 import { type AttackName, bigPrefix } from './attacks.ts'
 
@@ -71,15 +71,15 @@ const clientDeadlineMs = 10_000
 const sampleEveryMs = 100
 const bigValueBytes = 4_096
 
-const redisPlaces = new WeakMap<ServerNode, RedisPlace>()
-const redisPlaceOf = (node: ServerNode): RedisPlace =>
+const redisPlaces = new WeakMap<ProcessNode, RedisPlace>()
+const redisPlaceOf = (node: ProcessNode): RedisPlace =>
   present(redisPlaces.get(node), 'the node is one of startServers')
 
 /** Starts a cluster whose nodes also serve Redis clients. */
 export async function startServers(
   command: string,
   { label, size, host }: { label: string; size: number; host: string },
-): Promise<ServerCluster> {
+): Promise<ProcessCluster> {
   const ports = await freePorts(size)
   const places = (await placesAt(host, size)).map((place, i) => ({
     ...place,
@@ -90,7 +90,7 @@ export async function startServers(
   return cluster
 }
 
-export async function fillBigKeys(node: ServerNode, count: number): Promise<void> {
+export async function fillBigKeys(node: ProcessNode, count: number): Promise<void> {
   const client = new GrpcClient(node.endpoint)
   for (let i = 0; i < count; i++) {
     await client.must('put', { key: bytes(`${bigPrefix}${i}`), value: Buffer.alloc(bigValueBytes, 'b') })
@@ -98,7 +98,7 @@ export async function fillBigKeys(node: ServerNode, count: number): Promise<void
   client.close()
 }
 
-export async function termOf(node: ServerNode): Promise<string> {
+export async function termOf(node: ProcessNode): Promise<string> {
   const client = new GrpcClient(node.endpoint)
   const { raft_term, leader } = await client.must('status', {})
   client.close()
@@ -107,10 +107,10 @@ export async function termOf(node: ServerNode): Promise<string> {
 
 /** Measures good clients of `node`, alone or during attacks on `attacked`, and checks the promises. */
 export async function measure(
-  node: ServerNode,
+  node: ProcessNode,
   names: readonly AttackName[],
   options: HostileOptions,
-  attacked: ServerNode = node,
+  attacked: ProcessNode = node,
 ): Promise<Measurement> {
   const problems: string[] = []
   const before = await termOf(node)
@@ -168,7 +168,7 @@ export async function measure(
 /** Connects new clients, counts with a good Redis client, and samples the server's memory until `end` is called. */
 class Observer {
   readonly problems: string[] = []
-  readonly #node: ServerNode
+  readonly #node: ProcessNode
   readonly #pid: number
   readonly #loops: Promise<unknown>
   #newClients = 0
@@ -176,7 +176,7 @@ class Observer {
   #residentBytesMax = 0
   #isOver = false
 
-  constructor(node: ServerNode, pid: number) {
+  constructor(node: ProcessNode, pid: number) {
     this.#node = node
     this.#pid = pid
     this.#loops = Promise.all([this.#connect(), this.#count(), this.#sample()])
@@ -253,7 +253,7 @@ function startUsage(pid: number): () => ProcessUsage {
 }
 
 /** The maximum since the last call. */
-async function loopDelayMaxMs(node: ServerNode): Promise<number | undefined> {
+async function loopDelayMaxMs(node: ProcessNode): Promise<number | undefined> {
   const text = await fetch(`http://${node.endpoint}/metrics`)
     .then((response) => response.text())
     .catch(() => '')

@@ -11,7 +11,7 @@ import { connectKafkajs } from '../clients/kafka/kafkajs.ts'
 import { freePorts } from '../support/ports.ts'
 import { connectLines } from '../support/redis-lines.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { eventually, type ProcessCluster, type ProcessNode, Program, planCluster } from './harness.ts'
+import { eventually, type ProcessCluster, type ProcessNode, planCluster, startProgram } from './harness.ts'
 
 interface Planned {
   readonly cluster: ProcessCluster
@@ -44,7 +44,7 @@ async function plan(t: TestContext, size: number, flags: readonly string[] = [])
 }
 
 async function attempt(...args: string[]): Promise<{ code: number | null; text: string }> {
-  const program = new Program(args)
+  const program = startProgram(args)
   const { code } = await program.ended(commandMs)
   return { code, text: program.stdout + program.stderr }
 }
@@ -239,7 +239,7 @@ test('one command restores the nodes of quorate cluster from members that have n
   const flags = ['--data-dir', data, '--listen-peer-urls', `${peers}`]
   await quorate('backup', 'restore', backup, '--cluster', ...flags)
   const unused = ['--listen-kafka-urls', ',,', '--listen-redis-urls', ',,']
-  const cluster = new Program(['cluster', ...flags, '--listen-client-urls', `${clients}`, ...unused])
+  const cluster = startProgram(['cluster', ...flags, '--listen-client-urls', `${clients}`, ...unused])
   t.after(() => cluster.send('SIGTERM'))
   assert.match(
     await eventually('key', () => quorate('get', 'setting', '--endpoints', `${clients}`), commandMs),

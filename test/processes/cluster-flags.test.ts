@@ -5,7 +5,7 @@ import test from 'node:test'
 import { messagesOf } from '../support/keys.ts'
 import { freePorts } from '../support/ports.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { ProcessNode, Program, runToEnd, temporaryDirectory } from './harness.ts'
+import { ProcessNode, type Program, runToEnd, startProgram, temporaryDirectory } from './harness.ts'
 
 test('quorate cluster starts despite variables for a single node, and after its supervisor was killed', async (t) => {
   if (isLeftOut(t)) return
@@ -18,7 +18,7 @@ test('quorate cluster starts despite variables for a single node, and after its 
       ...['--listen-client-urls', urls.slice(0, 3).join(', ')],
       ...['--listen-peer-urls', urls.slice(3).join()],
     ]
-    const cluster = new Program(args, {
+    const cluster = startProgram(args, {
       ETCD_NAME: 'etcd-1',
       ETCD_INITIAL_CLUSTER_STATE: 'existing',
       ETCD_ADVERTISE_CLIENT_URLS: 'http://10.0.0.1:2379',
@@ -50,7 +50,7 @@ test('quorate cluster does not announce the port of a node that could not start'
   const urls = ports.map((port) => `http://127.0.0.1:${port}`)
   const other = createServer((socket) => socket.destroy()).listen(ports[0], '127.0.0.1')
   t.after(() => other.close())
-  const cluster = new Program([
+  const cluster = startProgram([
     ...['cluster', '--data-dir', temporaryDirectory(t)],
     ...['--listen-client-urls', urls.slice(0, 3).join(), '--listen-peer-urls', urls.slice(3).join()],
   ])

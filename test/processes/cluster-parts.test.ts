@@ -6,8 +6,8 @@ import { leaderOf } from '../../bench/parts.ts'
 import { GrpcClient } from '../support/grpc-client.ts'
 import { messagesOf } from '../support/keys.ts'
 import { command } from '../support/program.ts'
-import { startCluster } from '../support/servers.ts'
 import { isLeftOut } from '../support/slow.ts'
+import { startCluster } from './harness.ts'
 
 const shape = { keyCount: 2_000, warmUpMs: 100 }
 

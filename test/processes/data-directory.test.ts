@@ -9,7 +9,7 @@ import { openQuorate } from '../../src/index.ts'
 import { bytes, bytesOf, messagesOf } from '../support/keys.ts'
 import { freePorts } from '../support/ports.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { eventually, type ProcessNode, Program, planCluster, runToEnd } from './harness.ts'
+import { eventually, type ProcessNode, planCluster, runToEnd, startProgram } from './harness.ts'
 
 const valueAt = async (node: ProcessNode, key: string): Promise<string> => {
   const { kvs } = await node.must('range', { key: bytes(key) })
@@ -82,7 +82,7 @@ test('a second container with the same volume fails with code 4', {
   const container = ['unshare', '--pid', '--fork', '--kill-child', '--mount-proc']
   node.wrapper = container
   await node.startReady()
-  const second = new Program([...node.arguments], {}, container)
+  const second = startProgram([...node.arguments], {}, container)
   assert.equal((await second.ended()).code, 4)
   assert.match(second.stderr, /is in use by process 1 on /)
   await node.end('SIGKILL')

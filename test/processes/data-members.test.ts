@@ -5,7 +5,7 @@ import test from 'node:test'
 import { freePorts } from '../support/ports.ts'
 import { connectLines } from '../support/redis-lines.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { eventually, ProcessNode, Program, planCluster, runToEnd } from './harness.ts'
+import { eventually, ProcessNode, planCluster, runToEnd, startProgram } from './harness.ts'
 
 const equalMs = 90_000
 const commandMs = 60_000
@@ -53,7 +53,7 @@ test('data members take writes without any voter, and all members have the same 
 
   await Promise.all(voters.map((node) => node.startReady()))
   const quorate = async (...words: string[]): Promise<string> => {
-    const command = new Program([...words, '--endpoints', cluster.node(0).endpoint, '--timeout', '30'])
+    const command = startProgram([...words, '--endpoints', cluster.node(0).endpoint, '--timeout', '30'])
     assert.equal((await command.ended(commandMs)).code, 0, command.stderr)
     return command.stdout
   }

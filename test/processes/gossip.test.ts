@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { freePorts } from '../support/ports.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { eventually, type ProcessNode, Program, planCluster } from './harness.ts'
+import { eventually, type ProcessNode, planCluster, startProgram } from './harness.ts'
 import { linkByProxies } from './links.ts'
 
 interface SeenMember {
@@ -54,7 +54,7 @@ test('members notice who is killed, paused or stopped, and who is back', async (
   await third.end('SIGKILL')
   await becomes('failed')
   assert.ok((await seen(first)).suspicionHundredths > 300)
-  const table = new Program(['members', '--endpoints', first.endpoint])
+  const table = startProgram(['members', '--endpoints', first.endpoint])
   await table.ended()
   assert.match(table.stdout, /^ID +NAME +VOTES +CLIENT URLS +PEER URLS +STATE +SUSPICION +ZONE\n/)
   assert.match(table.stdout, /n3 .* failed \d+ s ago /)

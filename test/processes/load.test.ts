@@ -18,7 +18,6 @@ import { methods } from '../support/etcd-messages.ts'
 import { messagesOf, prefixRange, revisionOf } from '../support/keys.ts'
 import { command } from '../support/program.ts'
 import { encode } from '../support/protobuf.ts'
-import type { ServerNode } from '../support/servers.ts'
 import { isLeftOut } from '../support/slow.ts'
 import { type ProcessNode, planCluster } from './harness.ts'
 
@@ -177,7 +176,7 @@ test('a list has every object, by pages and as a stream, with and without TLS', 
   t.after(() => cluster.stop())
   const objects = 1_200
   await fillObjects(cluster.endpoints[0] ?? '', objects)
-  const secure = targetOf(cluster.nodes[0] as ServerNode)
+  const secure = targetOf(cluster.nodes[0] as ProcessNode)
   const [host = '', port = ''] = (cluster.endpoints[0] ?? '').split(':')
   const common = { prefix: objectPrefix, objects, lists: 1 }
   for (const target of [secure, { host, port: Number(port) }]) {

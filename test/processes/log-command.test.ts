@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 import test from 'node:test'
 import { SilentProxy } from '../support/silent-proxy.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { Program, planCluster, runToEnd } from './harness.ts'
+import { planCluster, runToEnd, startProgram } from './harness.ts'
 
 test('who follows the log sees each entry once, and who is elected, also when the leader dies', async (t) => {
   if (isLeftOut(t)) return
@@ -21,7 +21,7 @@ test('who follows the log sees each entry once, and who is elected, also when th
     assert.equal(code, 0, stderr)
   }
   await put('first')
-  const follower = new Program(['log', '--follow', '--json', '-n', '1'], environment)
+  const follower = startProgram(['log', '--follow', '--json', '-n', '1'], environment)
   t.after(() => follower.send('SIGKILL'))
   await follower.printed(`"name":"${leader.name}"`)
   await follower.printed('"key":"first"')
@@ -66,7 +66,7 @@ test('who follows the log goes on with another member when one falls silent', as
   const proxy = await SilentProxy.open(node.endpoint)
   t.after(() => proxy.close())
   const endpoints = `${proxy.endpoint},${node.endpoint}`
-  const follower = new Program(['log', '--follow', '--timeout', '1', '--endpoints', endpoints])
+  const follower = startProgram(['log', '--follow', '--timeout', '1', '--endpoints', endpoints])
   t.after(() => follower.send('SIGKILL'))
   await follower.printed('leads in term')
   // Meanwhile the call that waits for the next entry gets older than the timeout of one second.

@@ -6,7 +6,7 @@ import test, { type TestContext } from 'node:test'
 import { freePorts } from '../support/ports.ts'
 import { connectLines } from '../support/redis-lines.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { eventually, ProcessNode, Program, planCluster, runToEnd } from './harness.ts'
+import { eventually, ProcessNode, planCluster, runToEnd, startProgram } from './harness.ts'
 
 const settleMs = 90_000
 const commandMs = 60_000
@@ -42,7 +42,7 @@ test('members keep two copies of each key, also after members have joined, died 
     eventually(
       words.join(' '),
       async () => {
-        const command = new Program([...words, '--endpoints', cluster.node(0).endpoint, '--timeout', '30'])
+        const command = startProgram([...words, '--endpoints', cluster.node(0).endpoint, '--timeout', '30'])
         assert.equal((await command.ended(commandMs)).code, 0, command.stderr)
         return true
       },

@@ -5,7 +5,14 @@ import { join } from 'node:path'
 import test from 'node:test'
 import { bytes, messagesOf, prefixRange } from '../support/keys.ts'
 import { freePorts } from '../support/ports.ts'
-import { eventually, ProcessNode, Program, runToEnd, temporaryDirectory } from './harness.ts'
+import {
+  eventually,
+  ProcessNode,
+  type Program,
+  runToEnd,
+  startProgram,
+  temporaryDirectory,
+} from './harness.ts'
 
 test('quorate cluster restarts a killed node, stops all nodes together, and keeps their data', async (t) => {
   const directory = temporaryDirectory(t)
@@ -89,7 +96,7 @@ test('quorate cluster rejects flags for a single node', async () => {
 })
 
 function start(args: readonly string[]): Program {
-  return new Program(args)
+  return startProgram(args)
 }
 
 /** The process id in the latest line about this node. */

@@ -5,7 +5,7 @@ import test from 'node:test'
 import { freePorts } from '../support/ports.ts'
 import { command } from '../support/program.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { Program, planCluster } from './harness.ts'
+import { planCluster, startProgram } from './harness.ts'
 
 const commandMs = 30_000
 
@@ -83,7 +83,7 @@ PARTITION  LEADER  START  END  REPLICAS  IN SYNC
 
   // The reader of a pipe may go away, and the command ends although the topic does not.
   assert.deepEqual(run('quorate consume copy | head -1'), ok('1\n'))
-  const waiting = new Program(['consume', 'copy', '--from', '2'], environment)
+  const waiting = startProgram(['consume', 'copy', '--from', '2'], environment)
   await waiting.printed(/^2|3$/m)
   waiting.send('SIGINT')
   assert.deepEqual(await waiting.ended(), { code: 0, signal: null })

@@ -1,7 +1,8 @@
 // Sends the same requests to etcd and to Quorate, and compares the responses. See README.md.
+
+import { type ProcessCluster, startCluster } from '../processes/harness.ts'
 import { Arguments } from '../support/arguments.ts'
 import { allKeys, revisionOf } from '../support/keys.ts'
-import { type ServerCluster, startCluster } from '../support/servers.ts'
 import { knownDifferences } from './known-differences.ts'
 import { changePackages, loadPackages } from './load.ts'
 import { Pair } from './pair.ts'
@@ -25,7 +26,7 @@ Both servers must be fresh. Exit 1: a difference that test/real-input/known-diff
 
 async function main(): Promise<number> {
   const options = new Arguments(usage)
-  const started: ServerCluster[] = []
+  const started: ProcessCluster[] = []
   const start = options.flag('start')
   const commands = [options.text('command-a', 'etcd'), options.text('command-b', 'bin/quorate')]
   const packages = options.maybe('packages')

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { connectKafkajs, createTopic } from '../clients/kafka/kafkajs.ts'
-import { eventually, type ProcessNode, Program, planCluster } from '../processes/harness.ts'
+import { eventually, type ProcessNode, planCluster, startProgram } from '../processes/harness.ts'
 import {
   presentTree,
   type Release,
@@ -158,7 +158,7 @@ async function flagsOf(tree: string): Promise<Facts> {
 }
 
 async function help(build: string | undefined, ...command: string[]): Promise<string> {
-  const program = new Program([...command, '--help'], {}, [], build)
+  const program = startProgram([...command, '--help'], {}, [], build)
   await program.ended(60_000)
   return program.stdout
 }

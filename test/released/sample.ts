@@ -1,6 +1,6 @@
 // Sample data of one kind: how a release writes it, and how any build shows it.
 import assert from 'node:assert/strict'
-import { type ProcessNode, Program } from '../processes/harness.ts'
+import { type ProcessNode, startProgram } from '../processes/harness.ts'
 import type { OtherPorts } from '../processes/released.ts'
 
 export interface Server extends OtherPorts {
@@ -18,7 +18,7 @@ export interface Sample {
 /** Runs a command of the build that the server runs, and returns its output. */
 export async function runCommand({ node, broker }: Server, ...args: string[]): Promise<string> {
   const environment = { QUORATE_BROKERS: broker, QUORATE_ENDPOINTS: `http://${node.endpoint}` }
-  const command = new Program(args, environment, [], node.build)
+  const command = startProgram(args, environment, [], node.build)
   const { code } = await command.ended(60_000)
   assert.equal(code, 0, `quorate ${args.join(' ')}: ${command.stderr}`)
   return command.stdout

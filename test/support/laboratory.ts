@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import type { NodePlace } from './servers.ts'
+import { exitOnSignals, type NodePlace } from '../processes/harness.ts'
 
 const run = promisify(execFile)
 const clientPort = 2379
@@ -32,6 +32,7 @@ export class Laboratory {
     const { pid } = process
     this.#subnet = `10.${64 + (Math.floor(pid / 250) % 64)}.${pid % 250}`
     process.on('exit', this.#onExit)
+    exitOnSignals()
     this.directory = mkdtempSync(join(tmpdir(), `${namePrefix}-`))
     ip('link', 'add', this.#name, 'type', 'bridge')
     ip('addr', 'add', `${this.outside}/24`, 'dev', this.#name)

@@ -3,13 +3,13 @@
 // The clients have to continue by themselves. At the end, kill-check.ts checks the topic and what each group has received.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SeededRandom } from '../../../src/base/util/index.ts'
+import { SupervisedCluster } from '../../processes/harness.ts'
 import { Arguments } from '../../support/arguments.ts'
 import { connectKafkajs, createTopic } from './kafkajs.ts'
 import { readWithKcat } from './kcat.ts'
 import { findViolations, type ReadRecord } from './kill-check.ts'
 import { kafkajsGroup, kcatGroup, platformaticGroup } from './kill-consumers.ts'
 import { kafkajsProducer, kcatProducer, platformaticProducer, type TestProducer } from './kill-producers.ts'
-import { LocalCluster } from './local-cluster.ts'
 import type { StoredRecord } from './records.ts'
 
 const usage = `npm run kafka:kill-test -- [--command "bin/quorate cluster"]
@@ -31,7 +31,7 @@ async function main(): Promise<number> {
   const seed = options.number('seed', Date.now() % 1_000_000)
   options.refuseUnknown()
   console.log(`seed ${seed}`)
-  const cluster = await LocalCluster.start(command)
+  const cluster = await SupervisedCluster.start(command)
   let violations = ['the run did not end']
   try {
     violations = await run(cluster, new SeededRandom(seed), { seconds, intervalMs, gapMaxMs })
@@ -49,7 +49,7 @@ interface RunOptions {
   gapMaxMs: number
 }
 
-async function run(cluster: LocalCluster, random: SeededRandom, options: RunOptions): Promise<string[]> {
+async function run(cluster: SupervisedCluster, random: SeededRandom, options: RunOptions): Promise<string[]> {
   const { brokers } = cluster
   await createTopic(brokers, topic, partitions)
   const groups = [

@@ -10,9 +10,9 @@ import test from 'node:test'
 import { Producer, stringSerializers } from '@platformatic/kafka'
 import { Etcd3 } from 'etcd3'
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs'
+import { nodeOfCommand, waitReady } from '../../processes/harness.ts'
 import { freePorts } from '../../support/ports.ts'
 import { program } from '../../support/program.ts'
-import { ServerNode, waitReady } from '../../support/servers.ts'
 import { javaTool } from './java-claims.ts'
 import { runKcat } from './kcat.ts'
 
@@ -21,7 +21,7 @@ const host = '127.0.0.1'
 const directory = mkdtempSync(join(tmpdir(), 'logins-'))
 const [etcd = 0, kafka = 0, peers = 0] = await freePorts(3)
 const broker = `${host}:${kafka}`
-const node = new ServerNode('n1', `${host}:${etcd}`, join(directory, 'data'), [
+const node = nodeOfCommand('n1', `${host}:${etcd}`, join(directory, 'data'), [
   process.execPath,
   program,
   `--data-dir=${join(directory, 'data')}`,

@@ -1,48 +1,29 @@
 // Nodes of this build, and what a run reads from them: memory, metrics and elections.
-import { mkdtempSync, readFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { type ProcessCluster, planServers } from '../../processes/harness.ts'
 import { freePorts } from '../../support/ports.ts'
 import { processorWaitMs, residentBytes } from '../../support/processes.ts'
-import { ServerCluster, ServerNode } from '../../support/servers.ts'
 
 export class OverloadNodes {
   readonly brokers: readonly string[]
-  readonly #cluster: ServerCluster
+  readonly #cluster: ProcessCluster
   readonly #pids: readonly number[]
 
-  private constructor(brokers: readonly string[], cluster: ServerCluster) {
+  private constructor(brokers: readonly string[], cluster: ProcessCluster) {
     this.brokers = brokers
     this.#cluster = cluster
     this.#pids = cluster.nodes.map((node) => node.servingPid())
   }
 
   static async start(size: number): Promise<OverloadNodes> {
-    const directory = mkdtempSync(join(tmpdir(), 'kafka-overload-'))
-    const addresses = (await freePorts(size * 3)).map((port) => `127.0.0.1:${port}`)
-    const places = Array.from({ length: size }, (_, i) => {
-      const [client = '', peer = '', broker = ''] = addresses.slice(3 * i)
-      return { name: `n${i + 1}`, client, peer, broker }
-    })
-    const members = places.map(({ name, peer }) => `${name}=http://${peer}`).join()
-    const nodes = places.map(({ name, client, peer, broker }) => {
-      const dataDirectory = join(directory, name)
-      return new ServerNode(name, client, dataDirectory, [
-        ...['bin/quorate', `--name=${name}`, `--data-dir=${dataDirectory}`],
-        ...[`--listen-client-urls=http://${client}`, `--advertise-client-urls=http://${client}`],
-        ...[`--listen-peer-urls=http://${peer}`, `--initial-advertise-peer-urls=http://${peer}`],
-        ...[`--initial-cluster=${members}`, `--listen-kafka-urls=kafka://${broker}`],
-      ])
-    })
-    const cluster = new ServerCluster(nodes, directory)
-    cluster.start()
-    try {
-      await cluster.ready()
-    } catch (error) {
+    const brokers = (await freePorts(size)).map((port) => `127.0.0.1:${port}`)
+    const cluster = await planServers('bin/quorate', { label: 'kafka-overload', size })
+    for (const [i, node] of cluster.nodes.entries())
+      node.flags = [...node.flags, `--listen-kafka-urls=kafka://${brokers[i]}`]
+    await cluster.start().catch(async (error: unknown) => {
       await cluster.stop(true)
-      throw new Error(`${error}\nlogs and data: ${directory}`)
-    }
-    const brokers = places.map(({ broker }) => broker)
+      throw new Error(`${error}\nlogs and data: ${cluster.directory}`)
+    })
     return new OverloadNodes(brokers, cluster)
   }
 

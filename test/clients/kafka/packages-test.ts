@@ -4,11 +4,11 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { SupervisedCluster } from '../../processes/harness.ts'
 import { readPackages } from '../../real-input/packages.ts'
 import { Arguments } from '../../support/arguments.ts'
 import { createTopic } from './kafkajs.ts'
 import { KcatMember } from './kcat.ts'
-import { LocalCluster } from './local-cluster.ts'
 import { PackageStream, type SourcePackage, StreamCheck } from './packages-check.ts'
 import { newName } from './records.ts'
 
@@ -31,7 +31,7 @@ async function main(): Promise<number> {
   const deadlineMs = options.number('deadline', 600) * 1_000
   options.refuseUnknown()
   const stream = await loadStream(bytes, packagesMax)
-  const cluster = given.length === 0 ? await LocalCluster.start('bin/quorate cluster') : undefined
+  const cluster = given.length === 0 ? await SupervisedCluster.start('bin/quorate cluster') : undefined
   let problems: readonly string[] = ['the run did not end']
   try {
     const check = new StreamCheck(stream)

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type ServerCluster, startCluster, waitReady } from '../../support/servers.ts'
+import { type ProcessCluster, startCluster, waitReady } from '../../processes/harness.ts'
 import type { KubernetesApi, KubernetesList } from './api.ts'
 import { ControlPlane } from './control-plane.ts'
 import { applyFile, configIn, type Pod, templateWith } from './members.ts'
@@ -15,7 +15,7 @@ const returnDeadlineMs = 60_000
 const kills = 6
 const betweenKillsMs = 2_500
 
-async function start(t: TestContext, size: number): Promise<{ cluster: ServerCluster; api: KubernetesApi }> {
+async function start(t: TestContext, size: number): Promise<{ cluster: ProcessCluster; api: KubernetesApi }> {
   const flags = ['--listen-kafka-urls=']
   const cluster = await startCluster('bin/quorate', { label: 'kubernetes', size, extraFlags: flags })
   t.after(() => cluster.stop())

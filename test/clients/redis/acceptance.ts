@@ -11,9 +11,9 @@ import test, { after } from 'node:test'
 import { promisify } from 'node:util'
 import { Etcd3 } from 'etcd3'
 import { createCertificate } from '../../../src/base/platform/index.ts'
+import { nodeOfCommand, type ProcessNode, waitReady } from '../../processes/harness.ts'
 import { freePorts } from '../../support/ports.ts'
 import { program } from '../../support/program.ts'
-import { ServerNode, waitReady } from '../../support/servers.ts'
 import { installClients } from './install.ts'
 
 const programs = [
@@ -34,7 +34,7 @@ const loaded = Promise.withResolvers<void>()
 test('all programs can be loaded', () => loaded.promise)
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-redis-clients-'))
-const nodes: ServerNode[] = []
+const nodes: ProcessNode[] = []
 after(async () => {
   for (const node of nodes) await node.end('SIGTERM')
   rmSync(directory, { recursive: true, force: true })
@@ -81,7 +81,7 @@ async function startNode(
   flags: readonly string[] = [],
 ): Promise<{ readonly endpoint: string; readonly redis: string }> {
   const [endpoint = '', peer, redis = ''] = (await freePorts(3)).map((port) => `${host}:${port}`)
-  const node = new ServerNode(name, endpoint, join(directory, name), [
+  const node = nodeOfCommand(name, endpoint, join(directory, name), [
     ...[
       process.execPath,
       program,
