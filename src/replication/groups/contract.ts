@@ -7,8 +7,19 @@ export interface CallOptions {
 }
 
 export interface AskOptions extends CallOptions {
-  /** The question is not repeated, so a lost one has no answer. */
+  /** No retries, so a lost request ends with `timeout`. */
   readonly isSentOnce?: boolean
+}
+
+/** May get a request more than once. Its QuorateErrors are sent to the caller. */
+export type RpcHandler = (request: Uint8Array) => Promise<Uint8Array>
+
+/** RPCs to any node that this one has a peer connection with, whatever groups the two run. */
+export interface PeerRpc {
+  readonly nodeId: NodeId
+  /** Errors: those of the handler, `no-leader` if the node cannot be reached, `overloaded`, `stopped`, `timeout`. */
+  call(to: NodeId, request: Uint8Array, options: AskOptions): Promise<Uint8Array>
+  setHandler(handler: RpcHandler): void
 }
 
 export interface ProposeOptions extends CallOptions {
@@ -104,21 +115,12 @@ export interface Group<Result> {
   confirmLeadership(options: CallOptions): Promise<void>
   /** Resolves when `isReached` returns true. It is called after each slice of applied entries. Error: `revision-wait-timeout`. */
   waitApplied(isReached: () => boolean, options: CallOptions): Promise<void>
-  /**
-   * Returns the leader's answer to a question that needs no log entry, such as the renewal of a lease. The question is repeated
-   * until an answer arrives, so the leader may handle it more than once.
-   */
-  askLeader(question: Uint8Array, options: CallOptions): Promise<Uint8Array>
-  /**
-   * Returns the answer of this group on another node, whether that leads or not. The question may be repeated.
-   * Errors: `no-leader` if the node cannot be reached, and those of `askLeader`.
-   */
-  askReplica(replica: NodeId, question: Uint8Array, options: AskOptions): Promise<Uint8Array>
-  /**
-   * `handler` answers the questions of `askLeader` while this node leads, and those of `askReplica`. Its QuorateErrors are sent
-   * to the caller.
-   */
-  setQuestionHandler(handler: (question: Uint8Array) => Promise<Uint8Array>): void
+  /** An RPC to the leader that needs no log entry, such as a lease renewal. Errors: `leader-changed`, those of `PeerRpc.call`. */
+  askLeader(request: Uint8Array, options: CallOptions): Promise<Uint8Array>
+  /** An RPC to another replica of this group, leader or not. Errors: those of `PeerRpc.call`. */
+  askReplica(replica: NodeId, request: Uint8Array, options: AskOptions): Promise<Uint8Array>
+  /** `handler` serves `askLeader` while this node leads, and `askReplica`. */
+  setQuestionHandler(handler: RpcHandler): void
 
   members(): readonly Member[]
   /** The changes resolve with the new members when the change is committed. Errors: the membership codes, those of `propose`. */

@@ -10,6 +10,7 @@ import type { Participants } from './participants.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import type { Peers } from './peers.ts'
 import type { Incarnation } from './proposals.ts'
+import type { RpcEndpoint } from './rpc-endpoint.ts'
 import type { StateCondition } from './state-condition.ts'
 import type { GroupFiles, StateBackend, StateMachine } from './state-machine.ts'
 
@@ -26,6 +27,8 @@ export interface GroupBasics {
   readonly limits: GroupLimits
   readonly host: Pick<GroupHost, 'add' | 'remove' | 'schedule' | 'disk' | 'pauses' | 'appliedBytes'>
   readonly peers: Pick<Peers, 'send' | 'hasChannel' | 'messagesVersion'>
+  /** Group 0 borrows the endpoint of the node, because their RPCs have the same group number in frames. */
+  readonly sharedRpc?: RpcEndpoint | undefined
   /** The command version that all members of the cluster understand, as of the last applied entry of group 0. */
   clusterVersion(): number
 }

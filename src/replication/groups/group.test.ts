@@ -470,7 +470,7 @@ test('refusals and answers for an earlier run of the process are ignored', async
     await time.settle()
     const note = (what: string) => () => settled.push(what)
     propose(fixture, put('k')).then(note('put'), note('put'))
-    group.askLeader(emptyBytes, { timeoutMs: 5_000 }).then(note('question'), note('question'))
+    group.askLeader(emptyBytes, { timeoutMs: 5_000 }).then(note('rpc'), note('rpc'))
     await time.settle()
     asked.push(sent.map(({ message }) => message))
   }
@@ -485,7 +485,7 @@ test('refusals and answers for an earlier run of the process are ignored', async
     if (answer !== undefined) thisRun.group.receive(2n, answer)
   }
   await thisRun.time.settle()
-  assert.deepEqual(settled.sort(), ['put', 'question'])
+  assert.deepEqual(settled.sort(), ['put', 'rpc'])
 })
 
 function leaderHeartbeat(term: number): PeerMessage {
@@ -497,8 +497,8 @@ function lateAnswer(message: PeerMessage): PeerMessage | undefined {
     const sequences = message.commands.map(({ sequence }) => sequence)
     return { kind: 'forwardRefused', code: 'overloaded', sequences }
   }
-  if (message.kind !== 'question') return undefined
-  return { kind: 'answer', id: message.id, code: undefined, text: '', bytes: emptyBytes }
+  if (message.kind !== 'rpcRequest') return undefined
+  return { kind: 'rpcResponse', id: message.id, code: undefined, text: '', bytes: emptyBytes }
 }
 
 test('a write during an election waits for the next leader or its deadline', async () => {
@@ -552,7 +552,7 @@ test('a question of an API is repeated with growing pauses, and a member change 
   const startMs = time.nowMs
   for (let tick = 0; tick < 45; tick++) {
     for (const { message } of sent.splice(0)) {
-      if (message.kind !== 'question') continue
+      if (message.kind !== 'rpcRequest') continue
       asked.push({ audience: message.audience, ms: time.nowMs - startMs })
       if (message.audience === 'api') ids.add(message.id)
     }
@@ -569,7 +569,7 @@ test('a question of an API is repeated with growing pauses, and a member change 
   ])
   const [id, ...others] = ids
   assert.deepEqual(others, [], 'all repetitions have the same id, so the first answer counts')
-  group.receive(2n, { kind: 'answer', id: id ?? 0, code: undefined, text: '', bytes: emptyBytes })
+  group.receive(2n, { kind: 'rpcResponse', id: id ?? 0, code: undefined, text: '', bytes: emptyBytes })
   await time.settle()
   assert.deepEqual(settled, ['answered'])
 })

@@ -1,6 +1,5 @@
 import {
   type ClusterId,
-  type ErrorCode,
   formatId,
   type NodeId,
   noNode,
@@ -26,6 +25,7 @@ import type {
   Member,
   Proposed,
   ProposeOptions,
+  RpcHandler,
 } from './contract.ts'
 import { DiskWatch } from './disk-watch.ts'
 import { type GroupContext, type GroupDependencies, newRaft } from './group-context.ts'
@@ -38,12 +38,13 @@ import { readLog } from './log-reader.ts'
 import { MemberChanges } from './member-changes.ts'
 import type { MemberList } from './members.ts'
 import type { PublishedFacts } from './membership.ts'
+import type { Audience } from './node-message-codec.ts'
 import { hasParticipants, nextChange, type Participants, participantsFor } from './participants.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import { Proposals } from './proposals.ts'
-import { Questions } from './questions.ts'
 import { AppliedWaiters, ReaderQueue } from './readers.ts'
 import { notLeaderError, stateLostText, stoppedError } from './refusals.ts'
+import { RpcEndpoint } from './rpc-endpoint.ts'
 import { StateCondition } from './state-condition.ts'
 import type { SnapshotSource } from './state-machine.ts'
 import { StorageQueue } from './storage-queue.ts'
@@ -73,7 +74,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   readonly #proposals: Proposals<Result>
   readonly #readers: ReaderQueue
   readonly #appliedWaiters: AppliedWaiters
-  readonly #questions: Questions
+  readonly #rpc: RpcEndpoint
   readonly #changes: MemberChanges
 
   readonly #storage: StorageQueue
@@ -110,16 +111,15 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#state = new GroupState({ ...context, storage, proposals, diskFull: () => this.#reportDisk() })
     this.#readers = new ReaderQueue(limits.readersMax, maybe)
     this.#appliedWaiters = new AppliedWaiters(limits.readersMax, time)
-    this.#questions = new Questions({
-      ...context,
-      answerNode: (question) => this.#changes.handleRequest(question),
-    })
+    this.#rpc = deps.sharedRpc ?? new RpcEndpoint({ ...context, seed: context.incarnation.low })
+    this.#handleAsLeader('node', (request) => this.#changes.handleRequest(request))
     this.#changes = new MemberChanges({
       ...context,
       applied: this.#state.members,
       waiters: this.#appliedWaiters,
       appliedIndex: () => this.#state.appliedEnd.index,
-      askLeader: (question, options) => this.#questions.ask('node', question, options),
+      // A retry could apply the change twice.
+      askLeader: (request, options) => this.#callLeader('node', request, { ...options, isSentOnce: true }),
       readBarrier: (options) => this.readBarrier(options),
       proposed: context.schedule,
     })
@@ -148,7 +148,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     if (!this.#isStopped) {
       const hasOthers = this.#raft.configuration.voters.length > 1
       if (this.#raft.role === 'leader' && hasOthers) await this.#leadership.handOver()
-      this.#end('stopped', 'this node is shutting down')
+      this.#end('this node is shutting down')
     }
     await this.#state.stop()
   }
@@ -156,7 +156,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   /** Ends the group at once and answers all waiting calls, because its data can no longer be relied on. */
   fail(error: unknown): void {
     if (this.#isStopped) return
-    this.#end('stopped', 'this node stopped because of a failure; its log has the cause')
+    this.#end('this node stopped because of a failure; its log has the cause')
     this.#context.ended(error)
   }
 
@@ -237,7 +237,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       readers: { size: this.#readers.size, bound: limits.readersMax },
       appliedWaiters: { size: this.#appliedWaiters.waiters.size, bound: limits.readersMax },
       inbox: { size: this.#inbox.size, bound: limits.inboxMax },
-      questions: { size: this.#questions.size, bound: limits.questionsMax },
+      questions: { size: this.#rpc.pendingCount, bound: limits.questionsMax },
     }
   }
 
@@ -285,16 +285,30 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     return this.#appliedWaiters.wait(isReached, options)
   }
 
-  askLeader(question: Uint8Array, options: CallOptions): Promise<Uint8Array> {
-    return this.#questions.ask('api', question, options)
+  askLeader(request: Uint8Array, options: CallOptions): Promise<Uint8Array> {
+    return this.#callLeader('api', request, options)
   }
 
-  askReplica(replica: NodeId, question: Uint8Array, options: AskOptions): Promise<Uint8Array> {
-    return this.#questions.askReplica(replica, question, options)
+  askReplica(replica: NodeId, request: Uint8Array, options: AskOptions): Promise<Uint8Array> {
+    return this.#rpc.call(replica, 'replica', request, options)
   }
 
-  setQuestionHandler(handler: (question: Uint8Array) => Promise<Uint8Array>): void {
-    this.#questions.setApiHandler(handler)
+  setQuestionHandler(handler: RpcHandler): void {
+    this.#handleAsLeader('api', handler)
+    this.#rpc.handle('replica', handler)
+  }
+
+  #callLeader(audience: Audience, request: Uint8Array, options: AskOptions): Promise<Uint8Array> {
+    const { role, leader } = this.#raft
+    return role === 'leader'
+      ? this.#rpc.callLocal(audience, request)
+      : this.#rpc.call(leader, audience, request, options)
+  }
+
+  #handleAsLeader(audience: Audience, handler: RpcHandler): void {
+    this.#rpc.handle(audience, (request) =>
+      this.#raft.role === 'leader' ? handler(request) : Promise.reject(notLeaderError(this.#raft.leader)),
+    )
   }
 
   members(): readonly Member[] {
@@ -424,11 +438,9 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       case 'forwardRefused':
         this.#proposals.refused(message.sequences, message.code)
         break
-      case 'question':
-        this.#questions.asked(from, message)
-        break
-      case 'answer':
-        this.#questions.answered(message)
+      case 'rpcRequest':
+      case 'rpcResponse':
+        this.#rpc.receive(from, message)
         break
       case 'snapshotRequest':
       case 'snapshotPart':
@@ -510,7 +522,6 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     const cause = this.#raft.leader === noNode ? 'there was no leader' : 'no majority confirmed the read'
     this.#readers.tick(nowMs, electionMs / 2, `${cause} in time`)
     this.#proposals.tick(nowMs)
-    this.#questions.tick(nowMs)
     this.#appliedWaiters.tick(nowMs)
     this.#storage.tick()
     this.#diskWatch.tick()
@@ -555,7 +566,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     if (role !== 'leader') this.#leaderTasks.deposed()
     this.#leadership.leaderChanged()
     this.#proposals.leaderChanged()
-    if (role !== 'leader') this.#questions.leaderChanged()
+    if (role !== 'leader') this.#rpc.leaderChanged()
   }
 
   /** This replica still votes and acknowledges entries, but serves no client until it has a new state. */
@@ -573,15 +584,15 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     host.disk.reportFull(group, this.#storage.isDiskFull || this.#state.flusher.isDiskFull)
   }
 
-  #end(code: ErrorCode, text: string): void {
+  #end(text: string): void {
     this.#isStopped = true
     this.#context.host.remove(this)
     this.#storage.stop()
     this.#leaderTasks.end()
     this.#proposals.end(text)
-    this.#readers.rejectAll(code, text)
-    this.#questions.rejectAll(code, text)
-    this.#appliedWaiters.stop(code, text)
+    this.#readers.rejectAll('stopped', text)
+    this.#rpc.stop(text)
+    this.#appliedWaiters.stop('stopped', text)
   }
 
   #newContext(deps: GroupDependencies<Result>): GroupContext<Result> {

@@ -54,6 +54,7 @@ export type {
   MemberIds,
   OutsideMember,
   OutsideMembers,
+  PeerRpc,
   Proposed,
 } from './contract.ts'
 export { groupProblems } from './group-status.ts'

@@ -7,7 +7,7 @@ import { readCode, readCount, readEntryId, readText, writeEntryId, writeText } f
  * - forwardInTerm: a follower sends commands to the leader, once. The leader may propose them only in this term.
  * - forward: the same for a peer with messages version 0, which does not compare terms.
  * - forwardRefused: the leader did not propose these commands, so they have no effect.
- * - question, answer: a request that only the leader can answer, or only this replica, without a log entry.
+ * - rpcRequest, rpcResponse: an RPC to the leader of the group or to one node, without a log entry.
  * - snapshotRequest, snapshotPart, snapshotGone: the receiver requests a snapshot file part by part, so it sets the pace.
  * - digest: a checksum of the state, to compare replicas.
  * - stateRequest: a member that lost its state asks the leader for a snapshot that ends at `leastIndex` or later.
@@ -29,13 +29,13 @@ export type NodeMessage =
     }
   | { readonly kind: 'forwardRefused'; readonly code: ErrorCode; readonly sequences: readonly number[] }
   | {
-      readonly kind: 'question'
+      readonly kind: 'rpcRequest'
       readonly id: number
       readonly audience: Audience
       readonly bytes: Uint8Array
     }
   | {
-      readonly kind: 'answer'
+      readonly kind: 'rpcResponse'
       readonly id: number
       readonly code: ErrorCode | undefined
       readonly text: string
@@ -66,8 +66,8 @@ export interface ForwardedCommand {
 }
 
 /**
- * Who answers a question: the leader itself (membership changes), its handler that the API registered, or that handler of any
- * replica. The order is that of the format.
+ * The handler of an RPC. `node`: the leader's, for member changes. `api`: the leader's, for the owner of the group. `replica`: that
+ * of the receiver, leader or not. The order is that of the format.
  */
 const audiences = ['node', 'api', 'replica'] as const
 export type Audience = (typeof audiences)[number]
@@ -87,12 +87,12 @@ export function writeNodeMessage(writer: ByteWriter, message: NodeMessage): void
       writer.varint(message.sequences.length)
       for (const sequence of message.sequences) writer.varint(sequence)
       break
-    case 'question':
+    case 'rpcRequest':
       writer.varint(message.id)
       writer.u8(audiences.indexOf(message.audience))
       writer.sized(message.bytes)
       break
-    case 'answer':
+    case 'rpcResponse':
       writer.varint(message.id)
       writeText(writer, message.code ?? '')
       writeText(writer, message.text)
@@ -137,14 +137,14 @@ export function readNodeMessage(reader: ByteReader, kind: NodeMessage['kind']): 
       for (let count = readCount(reader); count > 0; count--) sequences.push(reader.varint())
       return { kind, code, sequences }
     }
-    case 'question':
+    case 'rpcRequest':
       return {
         kind,
         id: reader.varint(),
         audience: audiences[reader.u8()] ?? 'api',
         bytes: reader.sized(),
       }
-    case 'answer':
+    case 'rpcResponse':
       return {
         kind,
         id: reader.varint(),

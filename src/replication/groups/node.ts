@@ -20,6 +20,7 @@ import type {
   JoinRequest,
   MemberIds,
   OutsideMembers,
+  PeerRpc,
 } from './contract.ts'
 import { checkDataOwner, newestMembers } from './data-owner.ts'
 import { clearMark, hasMark, setMark } from './directory-marks.ts'
@@ -53,6 +54,7 @@ const publishRetryMs = 500
 export interface QuorateNode<Result> {
   /** Group 0. */
   readonly group: Group<Result>
+  readonly rpc: PeerRpc
   /** The live state of raft in group 0, for metrics and tests. */
   readonly raft: RaftView
   /**
@@ -136,6 +138,7 @@ export interface GroupDefinition<Result, Changes = never> {
 }
 
 class RunningNode<Result> implements QuorateNode<Result> {
+  readonly rpc: PeerRpc
   readonly #options: NodeOptions<Result>
   readonly #identity: Identity
   readonly #random: SeededRandom
@@ -175,6 +178,12 @@ class RunningNode<Result> implements QuorateNode<Result> {
       members: firstMembers(identity),
       failed: (error) => this.#fail(error),
     })
+    const { rpc } = this.#peers
+    this.rpc = {
+      nodeId: identity.nodeId,
+      call: (to, request, callOptions) => rpc.call(to, 'replica', request, callOptions),
+      setHandler: (handler) => rpc.handle('replica', handler),
+    }
   }
 
   get name(): string {
@@ -318,6 +327,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     this.#machine = machine
     const group = new ReplicatedGroup<Result>({
       ...this.#groupBasics(groupZero, limits),
+      sharedRpc: this.#peers.rpc,
       log,
       snapshots,
       backend,

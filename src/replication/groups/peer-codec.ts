@@ -22,8 +22,8 @@ const raftTypes = {
 const nodeTypes = {
   forward: 20,
   forwardRefused: 21,
-  question: 22,
-  answer: 23,
+  rpcRequest: 22,
+  rpcResponse: 23,
   snapshotRequest: 24,
   snapshotPart: 25,
   snapshotGone: 26,
@@ -44,8 +44,8 @@ const bulkKinds: ReadonlySet<PeerMessage['kind']> = new Set([
   'appendRequest',
   'forward',
   'forwardInTerm',
-  'question',
-  'answer',
+  'rpcRequest',
+  'rpcResponse',
   'snapshotPart',
 ])
 

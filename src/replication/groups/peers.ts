@@ -20,7 +20,10 @@ import { PeerChannel } from './peer-channel.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import { listenForPeers, type PeerListener } from './peer-listener.ts'
 import { dialledAddresses, urlOf } from './peer-url.ts'
+import { RpcEndpoint } from './rpc-endpoint.ts'
 
+/** Node-to-node RPCs carry this group number in their frames, as all releases expect. They never enter that group. */
+const rpcGroup = 0
 const messageBytesMax = 64 * 1024 * 1024
 const queueBytesMax = 64 * 1024 * 1024
 const helloTimeoutMs = 5_000
@@ -61,8 +64,8 @@ export interface PeersOptions {
   readonly groups: GroupHost
   /** The list from the first start. It is used until group 0 has a newer one. */
   readonly members: MemberList
-  /** The cluster refuses this member for good, so the node must stop. */
-  failed(error: QuorateError): void
+  /** The node must stop: the cluster refuses it for good, or an RPC handler has a bug. */
+  failed(error: unknown): void
 }
 
 /**
@@ -72,6 +75,7 @@ export interface PeersOptions {
  * The member list says which peers exist, where they listen, and which data directory belongs to each of them.
  */
 export class Peers {
+  readonly rpc: RpcEndpoint
   readonly #options: PeersOptions
   readonly #channels = new Map<NodeId, PeerChannel>()
   readonly #knownDirectories = new KnownDirectories()
@@ -93,6 +97,12 @@ export class Peers {
     this.#options = options
     this.#members = options.members
     this.#quietLogger = withoutRepeats(options.node.logger, options.node.time)
+    this.rpc = new RpcEndpoint({
+      ...options.node,
+      seed: options.random.nextU32(),
+      send: (to, message) => this.send(to, rpcGroup, message),
+      failed: options.failed,
+    })
   }
 
   /** Accepts connections from now on. Errors: `address-in-use`, `address-invalid`. */
@@ -117,7 +127,11 @@ export class Peers {
       onAccepted: (hello) => this.#accepted(hello),
       onClosed: (from) => this.#connectionEnded(from),
       identify: (question) => this.#identify(question, source),
-      onMessage: (from, group, message) => groups.receive(from, group, message),
+      onMessage: (from, group, message) => {
+        const isRpc = message.kind === 'rpcRequest' || message.kind === 'rpcResponse'
+        if (isRpc && group === rpcGroup) this.rpc.receive(from, message)
+        else groups.receive(from, group, message)
+      },
     })
   }
 
@@ -215,6 +229,7 @@ export class Peers {
   /** Closes all outgoing connections. */
   disconnect(): void {
     this.#isClosed = true
+    this.rpc.stop('this node is stopped')
     for (const channel of this.#channels.values()) channel.close()
     this.#channels.clear()
   }
@@ -379,7 +394,7 @@ export class Peers {
     this.#channels.get(from)?.dialNow()
     if (peerUrls.length === 0) return
     if (this.#outsideMember(from) !== undefined) {
-      // Questions and answers use two connections.
+      // Responses need a connection in the other direction.
       if (!this.#channels.has(from)) this.#openOutside(from)
       return
     }
