@@ -35,10 +35,7 @@ const changesMax = 1_000
 const changeTimeoutMs = 5_000
 
 export interface CopyOptions {
-  readonly node: Pick<
-    QuorateNode<unknown>,
-    'group' | 'memberIds' | 'outside' | 'reportedPeers' | 'seekMembers' | 'fail'
-  >
+  readonly node: Pick<QuorateNode<unknown>, 'group' | 'memberIds' | 'peers' | 'fail'>
   readonly catalog: Catalog
   /** The state machine of group 0. */
   readonly applied: { readonly appliedTerm: number; readonly appliedIndex: number }
@@ -144,9 +141,9 @@ export class CatalogFollower {
   async #run(): Promise<void> {
     const { node, time, logger } = this.#options
     for (let turn = 0; !this.#isStopped; ) {
-      const core = node.outside.members.filter(({ isInCore }) => isInCore).map(({ id }) => id)
+      const core = node.peers.outside.members.filter(({ isInCore }) => isInCore).map(({ id }) => id)
       // Data members among the reported peers refuse the request.
-      const sources = this.#isLost ? [...core, ...node.reportedPeers] : core
+      const sources = this.#isLost ? [...core, ...node.peers.reportedPeers] : core
       const source = sources[turn % sources.length]
       try {
         if (source !== undefined && (await this.#copyFrom(source))) {
@@ -174,7 +171,7 @@ export class CatalogFollower {
   async #seekWhileLost(): Promise<void> {
     const { node, time } = this.#options
     while (!this.#isStopped) {
-      if (this.#isLost) await node.seekMembers()
+      if (this.#isLost) await node.peers.seekMembers()
       await sleep(time, pollMs)
     }
   }

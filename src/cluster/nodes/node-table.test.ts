@@ -147,7 +147,7 @@ test('data members join through any member, know the same members and users, and
     machines.done(from.rpc.call(to.node.group.nodeId, request, { timeoutMs }))
   // The first request opens the connection, and its caller retries.
   await assert.rejects(ask(one, two), { code: 'no-leader' })
-  await machines.until('they are connected', () => one.node.outside.members.length === 3)
+  await machines.until('they are connected', () => one.node.peers.outside.members.length === 3)
   assert.deepEqual(await ask(two, core), utf8Encode('core'))
 })
 
@@ -187,7 +187,7 @@ test('a data member whose voters were all replaced finds the new ones where it i
   const foreign = await machines.start('foreign')
   await machines.done(foreign.nodes.expect(urlOf('one')))
   const misled = await machines.start('one', 'foreign')
-  const isInTouch = (): boolean => misled.node.reportedPeers.length + dataMembersOf(foreign).length > 0
+  const isInTouch = (): boolean => misled.node.peers.reportedPeers.length + dataMembersOf(foreign).length > 0
   assert.equal(await machines.reaches(isInTouch), false)
   assert.deepEqual(misled.failures, [])
   machines.kill('one')

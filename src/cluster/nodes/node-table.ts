@@ -32,7 +32,7 @@ export interface ClusterNode {
 }
 
 interface NodeTableOptions {
-  readonly node: Pick<QuorateNode<unknown>, 'group' | 'memberIds' | 'reach' | 'admitWith'>
+  readonly node: Pick<QuorateNode<unknown>, 'group' | 'memberIds' | 'peers'>
   /** On a data member, the local copy. */
   readonly catalog: Catalog
   readonly gossip: Pick<GossipMember, 'report'>
@@ -60,7 +60,7 @@ export class NodeTable {
     this.#stopListening = options.catalog.onChange((names) => {
       if (names === undefined || names.has(dataMembersName) || names.has(coreMembersName)) this.#current()
     })
-    if (!options.isDataMember) options.node.admitWith((request) => this.admit(request))
+    if (!options.isDataMember) options.node.peers.admitWith((request) => this.admit(request))
   }
 
   /** The core, then the data members. */
@@ -166,7 +166,7 @@ export class NodeTable {
       ...data.members.map(({ id, peerUrls }) => ({ id, peerUrls, isInCore: false })),
     ]
     // On a core node, group 0 refuses its own removed members.
-    if (core !== unknownCore) node.reach({ members, removed: isDataMember ? removed : data.removed })
+    if (core !== unknownCore) node.peers.reach({ members, removed: isDataMember ? removed : data.removed })
     const ids = [...core.ids, ...data.members.map(({ id }) => id)]
     return { core, entry, dataMembers: data.members, ids: { ids, removed } }
   }

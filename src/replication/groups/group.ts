@@ -28,6 +28,7 @@ import type {
   RpcHandler,
 } from './contract.ts'
 import { DiskWatch } from './disk-watch.ts'
+import { followParticipants } from './follow-participants.ts'
 import { type GroupContext, type GroupDependencies, newRaft } from './group-context.ts'
 import type { HostedGroup } from './group-host.ts'
 import { GroupState } from './group-state.ts'
@@ -39,7 +40,7 @@ import { MemberChanges } from './member-changes.ts'
 import type { MemberList } from './members.ts'
 import type { PublishedFacts } from './membership.ts'
 import type { Audience } from './node-message-codec.ts'
-import { hasParticipants, nextChange, type Participants, participantsFor } from './participants.ts'
+import { type Participants, participantsFor } from './participants.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import { Proposals } from './proposals.ts'
 import { AppliedWaiters, ReaderQueue } from './readers.ts'
@@ -532,7 +533,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     if (!this.isSettledLeader) return
     this.#changes.promoteReadyLearner()
     this.#changes.cancelAbandonedRemoval()
-    this.#followGroupZero()
+    followParticipants(this.#context, this.#changes, this.#leadership)
   }
 
   /** A new group has no other leader, so the preferred one need not wait for an election timeout to find that out. */
@@ -541,20 +542,6 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#raft.tick({ isPatient: host.pauses.isPatient })
     const isFirst = (): boolean => this.#raft.term === 0 && preferredLeader() === this.nodeId
     for (let i = 1; i < limits.electionTicks && isFirst(); i++) this.#raft.tick()
-  }
-
-  /** Takes over the members of group 0, one change at a time. Then moves the leadership to the preferred leader. */
-  #followGroupZero(): void {
-    const { participants, preferredLeader } = this.#context
-    const wanted = participants?.()
-    if (wanted === undefined) return
-    const { configuration } = this.#raft
-    const change = nextChange(configuration, wanted, this.nodeId, this.#changes.view)
-    if (change !== undefined) {
-      const isLeaving = !change.voters.includes(this.nodeId)
-      if (isLeaving && this.#leadership.tickLeaving(preferredLeader())) return
-      this.#raft.proposeConfiguration(change)
-    } else if (hasParticipants(configuration, wanted)) this.#leadership.tickTowards(preferredLeader())
   }
 
   // ---- what changes the whole group -----------------------------------------------------------------------------

@@ -10,7 +10,8 @@ import { TallyMachine } from '../../testing/simulator/tally-machine.ts'
 import { createMemoryBackend, createStore } from '../tables/index.ts'
 import type { Group } from './contract.ts'
 import { ReplicatedGroup } from './group.ts'
-import { localGroupFirst, openNode, type QuorateNode } from './node.ts'
+import { openNode } from './node.ts'
+import { localGroupFirst, type QuorateNode } from './node-contract.ts'
 import { defaultGroupLimits, type GroupLimits } from './options.ts'
 
 const names = ['n1', 'n2', 'n3'] as const

@@ -66,8 +66,8 @@ export interface ForwardedCommand {
 }
 
 /**
- * The handler of an RPC. `node`: the leader's, for member changes. `api`: the leader's, for the owner of the group. `replica`: that
- * of the receiver, leader or not. The order is that of the format.
+ * The handler of an RPC. `node`: the leader's, for member changes. `api`: the leader's, for the owner of the group. `replica`:
+ * that of the receiver, leader or not. The order is that of the format.
  */
 const audiences = ['node', 'api', 'replica'] as const
 export type Audience = (typeof audiences)[number]

@@ -4,7 +4,6 @@ import {
   emptyBytes,
   isQuorateError,
   type NodeId,
-  noNode,
   present,
   QuorateError,
   SeededRandom,
@@ -17,7 +16,6 @@ import type {
   Group,
   GroupMarks,
   GroupQueues,
-  JoinRequest,
   MemberIds,
   OutsideMembers,
   PeerRpc,
@@ -34,75 +32,18 @@ import type { GroupVotes } from './member-changes.ts'
 import { idsWithData } from './member-ids.ts'
 import { configurationOf, decodeMemberList, encodeMemberList, type MemberList } from './members.ts'
 import { findMember } from './membership.ts'
+import { type GroupDefinition, localGroupFirst, type QuorateNode } from './node-contract.ts'
 import type { NodeOptions } from './node-options.ts'
 import { openNodeStore, recordCleanClose } from './open-store.ts'
 import { commandBytesLimit, type GroupLimits } from './options.ts'
-import { normalizeUrl } from './peer-url.ts'
 import { Peers } from './peers.ts'
+import { publishMember } from './publish-member.ts'
 import { recoverGroup } from './recovery.ts'
 import { stoppedError } from './refusals.ts'
-import type { GroupFiles, SnapshotSource, StateMachine, StoredStateMachine } from './state-machine.ts'
+import type { GroupFiles, SnapshotSource, StoredStateMachine } from './state-machine.ts'
 
 /** The group that replicates the member list. */
 const groupZero = 0
-/** From this number on, each member has groups of its own. They take no part in changes of the members. */
-export const localGroupFirst = 0x7fff_fff0
-const publishTimeoutMs = 5_000
-const publishRetryMs = 500
-
-/** A running member of a cluster. */
-export interface QuorateNode<Result> {
-  /** Group 0. */
-  readonly group: Group<Result>
-  readonly rpc: PeerRpc
-  /** The live state of raft in group 0, for metrics and tests. */
-  readonly raft: RaftView
-  /**
-   * The voters of group 0 without those that are about to be removed. They also vote in all other groups. Undefined while the
-   * member list changes.
-   */
-  readonly lastingVoters: readonly NodeId[] | undefined
-  readonly memberIds: MemberIds
-  /** The data directory was created for a member of a running cluster. */
-  readonly hasJoined: boolean
-  /** Parts of the status of group 0 that are cheap to read. */
-  readonly marks: GroupMarks
-  readonly queues: GroupQueues
-  readonly log: WriteAheadLog
-  readonly name: string
-  /**
-   * Starts another group on this node. Its log is in the same files, and its state is in memory. Unless it is local, every
-   * member of the cluster must start it with the same definition. It stops with the node. Errors: the data codes, `stopped`.
-   */
-  startGroup<Answer, Changes>(definition: GroupDefinition<Answer, Changes>): Promise<Group<Answer>>
-  /** Returns the state of group 0 as of now. Waits until no other snapshot is open. The caller must call `done`. */
-  openSnapshot(): Promise<SnapshotSource>
-  /**
-   * Resolves when the member list contains the id of this data directory. From then on, the cluster notices if the directory is
-   * lost.
-   * Errors: `revision-wait-timeout`, `stopped`.
-   */
-  published(options: CallOptions): Promise<void>
-  /** The members of the last `reach`. Before that, those that a data member knew when it joined. */
-  readonly outside: OutsideMembers
-  /** Connects to these members when there is something to send, and accepts no more connections from the removed ones. */
-  reach(outside: OutsideMembers): void
-  /** Peers of this cluster that were not in the last `reach`. They have connected to this node, or `seekMembers` found them. */
-  readonly reportedPeers: readonly NodeId[]
-  /** How long this node has had no connection to a member of group 0. 0 while it has one, and for itself. */
-  unreachableMs(member: NodeId): number
-  /** Asks once at each of `joinAddresses` for the members of group 0. Failures and other clusters are only logged. */
-  seekMembers(): Promise<void>
-  /** `admit` decides about nodes that want to join as data members. Its error `handshake-refused` is sent to them. */
-  admitWith(admit: (request: JoinRequest) => Promise<void>): void
-  /** Publishes other client URLs than those in the options. */
-  advertise(clientUrls: readonly string[]): void
-  /** Asks all groups for snapshots, which release their log. A log that no longer grows would keep its files for ever. */
-  shortenLog(): void
-  /** Ends the node at once, like a failure: it answers no more calls and writes nothing. */
-  fail(error: unknown): void
-  stop(): Promise<void>
-}
 
 /**
  * Opens or creates the data directory, recovers group 0, listens for peers and starts the group. The caller holds the lock of the
@@ -116,34 +57,13 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Qu
   return running
 }
 
-/** A group other than group 0. Its participants follow the members of group 0. */
-export interface GroupDefinition<Result, Changes = never> {
-  /** 1 or more. From `localGroupFirst` on, only this member has the group, whoever joins or leaves the cluster. */
-  readonly group: number
-  /** The voters of the new group. Later changes are in its log. */
-  readonly voters: readonly NodeId[]
-  /** Returns an empty state. */
-  createMachine(): StateMachine<Result, Changes>
-  /**
-   * The voter that should lead the group, so that the leaders of many groups are spread over the nodes. The leadership moves
-   * there when that voter is ready. Without it, whoever is elected goes on.
-   */
-  preferredLeader?(): NodeId | undefined
-  /** Undefined if snapshots contain the whole state. */
-  readonly files?: GroupFiles<Changes>
-  /** Differences from the limits of the node. */
-  readonly limits?: Partial<GroupLimits>
-  /** The group has failed and does nothing any more. The node and its other groups continue. */
-  failed(error: unknown): void
-}
-
 class RunningNode<Result> implements QuorateNode<Result> {
   readonly rpc: PeerRpc
   readonly #options: NodeOptions<Result>
   readonly #identity: Identity
   readonly #random: SeededRandom
   readonly #host: GroupHost
-  readonly #peers: Peers
+  readonly peers: Peers
   #clientUrls: readonly string[]
   #log: WriteAheadLog | undefined
   #backend: StoreBackend | undefined
@@ -170,7 +90,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     this.#clientUrls = clientUrls
     this.#random = new SeededRandom(randomU32(entropy))
     this.#host = new GroupHost({ time, logger, maybe, ...limits })
-    this.#peers = new Peers({
+    this.peers = new Peers({
       node: options,
       identity,
       random: this.#random,
@@ -178,7 +98,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       members: firstMembers(identity),
       failed: (error) => this.#fail(error),
     })
-    const { rpc } = this.#peers
+    const { rpc } = this.peers
     this.rpc = {
       nodeId: identity.nodeId,
       call: (to, request, callOptions) => rpc.call(to, 'replica', request, callOptions),
@@ -246,31 +166,11 @@ class RunningNode<Result> implements QuorateNode<Result> {
 
   advertise(clientUrls: readonly string[]): void {
     this.#clientUrls = clientUrls
-    this.#publishLater(0)
-  }
-
-  get outside(): OutsideMembers {
-    return this.#peers.outside
-  }
-
-  reach(outside: OutsideMembers): void {
-    this.#peers.reach(outside)
-  }
-
-  get reportedPeers(): readonly NodeId[] {
-    return this.#peers.reportedPeers
+    this.#publish()
   }
 
   unreachableMs(member: NodeId): number {
-    return this.#peers.unreachableMs(member)
-  }
-
-  seekMembers(): Promise<void> {
-    return this.#peers.seekMembers()
-  }
-
-  admitWith(admit: (request: JoinRequest) => Promise<void>): void {
-    this.#peers.admitWith(admit)
+    return this.peers.unreachableMs(member)
   }
 
   shortenLog(): void {
@@ -327,7 +227,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     this.#machine = machine
     const group = new ReplicatedGroup<Result>({
       ...this.#groupBasics(groupZero, limits),
-      sharedRpc: this.#peers.rpc,
+      sharedRpc: this.peers.rpc,
       log,
       snapshots,
       backend,
@@ -348,15 +248,15 @@ class RunningNode<Result> implements QuorateNode<Result> {
       membersChanged: (list) => {
         if (list.clusterVersion > machine.commandVersion) {
           this.#fail(tooOldError(list.clusterVersion, machine.commandVersion))
-        } else this.#peers.update(list)
+        } else this.peers.update(list)
       },
       ended: (error) => this.#fail(error),
     })
     this.#group = group
-    if (this.#identity.isDataMember === true) this.#peers.reach(coreMembers(this.#identity))
-    await this.#peers.listen(group)
+    if (this.#identity.isDataMember === true) this.peers.reach(coreMembers(this.#identity))
+    await this.peers.listen(group)
     group.start()
-    this.#publishLater(0)
+    this.#publish()
     logger.log('info', 'node-open', {
       name,
       cluster: clusterId,
@@ -489,7 +389,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       maybe,
       limits: limitsOf(group, limits),
       host: this.#host,
-      peers: this.#peers,
+      peers: this.peers,
       clusterVersion: () => this.group.appliedMembers.clusterVersion,
     }
   }
@@ -510,35 +410,14 @@ class RunningNode<Result> implements QuorateNode<Result> {
     return undefined
   }
 
-  // ---- this member in the member list -----------------------------------------------------------------------------
-
-  #publishLater(delayMs: number): void {
-    this.#options.time.startTimer(delayMs, () => {
-      if (this.#isStopped) return
-      this.#publish().then(
-        () => undefined,
-        (error: unknown) => {
-          if (this.#stopping !== undefined) return
-          if (isQuorateError(error, 'data-wiped')) this.#fail(error)
-          else if (isQuorateError(error)) this.#publishLater(publishRetryMs)
-          else this.#fail(error)
-        },
-      )
+  #publish(): void {
+    publishMember(this.group, {
+      ...this.#options,
+      directoryId: this.#identity.directoryId,
+      clientUrls: () => this.#clientUrls,
+      isStopping: () => this.#isStopped || this.#stopping !== undefined,
+      failed: (error) => this.#fail(error),
     })
-  }
-
-  async #publish(): Promise<void> {
-    const { name, peerUrls } = this.#options
-    const { nodeId, directoryId } = this.#identity
-    const { group } = this
-    await group.waitApplied(() => group.leader !== noNode, { timeoutMs: publishTimeoutMs })
-    await group.publish({ name, clientUrls: this.#clientUrls, directoryId }, { timeoutMs: publishTimeoutMs })
-    // The only member of a cluster must report a new address itself, because no other member can.
-    const isAlone = group.members().every(({ id }) => id === nodeId)
-    if (isAlone && peerUrls.length > 0) {
-      await group.updateMember(nodeId, peerUrls.map(normalizeUrl), { timeoutMs: publishTimeoutMs })
-    }
-    this.#options.logger.log('info', 'member-published', { name })
   }
 
   // ---- the end ------------------------------------------------------------------------------------------------
@@ -554,7 +433,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     const machine = this.#hasFailed ? undefined : this.#machine
     let state: Uint8Array | undefined
     try {
-      await this.#peers.close()
+      await this.peers.close()
       await this.#log?.close()
       state = machine?.storedState
       await Promise.all(this.#files.map((files) => files.close()))
@@ -582,7 +461,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     this.#hasFailed = true
     this.#options.logger.log('error', 'node-failed', causeOf(error))
     for (const group of [this.#group, ...this.#others.values()]) group?.fail(error)
-    this.#peers.disconnect()
+    this.peers.disconnect()
     // During `openNode`, the caller gets the error from that call.
     if (this.#isOpen) this.#options.failed(error)
     else this.#failure = error

@@ -88,6 +88,7 @@ export class Peers {
   #source: MemberSource | undefined
   #listener: PeerListener | undefined
   #isClosed = false
+  /** The members of the last `reach`. Before that, those that a data member knew when it joined. */
   outside: OutsideMembers = { members: [], removed: [] }
   #admit: ((request: JoinRequest) => Promise<void>) | undefined
   /** When other members first called this one removed while it had no leader. */
@@ -142,7 +143,7 @@ export class Peers {
     this.#keepChannels()
   }
 
-  /** Connects to these members outside group 0 when there is something to send. */
+  /** Connects to these members outside group 0 when there is something to send, and refuses the removed ones. */
   reach(outside: OutsideMembers): void {
     this.outside = outside
     for (const id of [...outside.removed, ...outside.members.map((member) => member.id)])

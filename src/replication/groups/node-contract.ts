@@ -1,0 +1,77 @@
+import type { NodeId } from '../../base/util/index.ts'
+import type { RaftView } from '../raft/index.ts'
+import type { WriteAheadLog } from '../wal/index.ts'
+import type { CallOptions, Group, GroupMarks, GroupQueues, MemberIds, PeerRpc } from './contract.ts'
+import type { GroupLimits } from './options.ts'
+import type { Peers } from './peers.ts'
+import type { GroupFiles, SnapshotSource, StateMachine } from './state-machine.ts'
+
+/** From this number on, each member has groups of its own. They take no part in changes of the members. */
+export const localGroupFirst = 0x7fff_fff0
+
+/** A running member of a cluster. */
+export interface QuorateNode<Result> {
+  /** Group 0. */
+  readonly group: Group<Result>
+  readonly rpc: PeerRpc
+  /** For the connections to nodes outside group 0. */
+  readonly peers: Pick<Peers, 'outside' | 'reach' | 'reportedPeers' | 'seekMembers' | 'admitWith'>
+  /** The live state of raft in group 0, for metrics and tests. */
+  readonly raft: RaftView
+  /**
+   * The voters of group 0 without those that are about to be removed. They also vote in all other groups. Undefined while the
+   * member list changes.
+   */
+  readonly lastingVoters: readonly NodeId[] | undefined
+  readonly memberIds: MemberIds
+  /** The data directory was created for a member of a running cluster. */
+  readonly hasJoined: boolean
+  /** Parts of the status of group 0 that are cheap to read. */
+  readonly marks: GroupMarks
+  readonly queues: GroupQueues
+  readonly log: WriteAheadLog
+  readonly name: string
+  /**
+   * Starts another group on this node. Its log is in the same files, and its state is in memory. Unless it is local, every
+   * member of the cluster must start it with the same definition. It stops with the node. Errors: the data codes, `stopped`.
+   */
+  startGroup<Answer, Changes>(definition: GroupDefinition<Answer, Changes>): Promise<Group<Answer>>
+  /** Returns the state of group 0 as of now. Waits until no other snapshot is open. The caller must call `done`. */
+  openSnapshot(): Promise<SnapshotSource>
+  /**
+   * Resolves when the member list contains the id of this data directory. From then on, the cluster notices if the directory is
+   * lost.
+   * Errors: `revision-wait-timeout`, `stopped`.
+   */
+  published(options: CallOptions): Promise<void>
+  /** How long this node has had no connection to a member of group 0. 0 while it has one, and for itself. */
+  unreachableMs(member: NodeId): number
+  /** Publishes other client URLs than those in the options. */
+  advertise(clientUrls: readonly string[]): void
+  /** Asks all groups for snapshots, which release their log. A log that no longer grows would keep its files for ever. */
+  shortenLog(): void
+  /** Ends the node at once, like a failure: it answers no more calls and writes nothing. */
+  fail(error: unknown): void
+  stop(): Promise<void>
+}
+
+/** A group other than group 0. Its participants follow the members of group 0. */
+export interface GroupDefinition<Result, Changes = never> {
+  /** 1 or more. From `localGroupFirst` on, only this member has the group, whoever joins or leaves the cluster. */
+  readonly group: number
+  /** The voters of the new group. Later changes are in its log. */
+  readonly voters: readonly NodeId[]
+  /** Returns an empty state. */
+  createMachine(): StateMachine<Result, Changes>
+  /**
+   * The voter that should lead the group, so that the leaders of many groups are spread over the nodes. The leadership moves
+   * there when that voter is ready. Without it, whoever is elected goes on.
+   */
+  preferredLeader?(): NodeId | undefined
+  /** Undefined if snapshots contain the whole state. */
+  readonly files?: GroupFiles<Changes>
+  /** Differences from the limits of the node. */
+  readonly limits?: Partial<GroupLimits>
+  /** The group has failed and does nothing any more. The node and its other groups continue. */
+  failed(error: unknown): void
+}

@@ -1,0 +1,45 @@
+import type { Logger, Time } from '../../base/io/index.ts'
+import { isQuorateError, noNode } from '../../base/util/index.ts'
+import type { ReplicatedGroup } from './group.ts'
+import { normalizeUrl } from './peer-url.ts'
+
+const callOptions = { timeoutMs: 5_000 }
+const retryMs = 500
+
+interface PublishOptions {
+  readonly time: Time
+  readonly logger: Logger
+  readonly name: string
+  readonly peerUrls: readonly string[]
+  readonly directoryId: bigint
+  clientUrls(): readonly string[]
+  isStopping(): boolean
+  failed(error: unknown): void
+}
+
+/** Writes this node's name, client URLs and data directory into the member list of group 0. Retries until that is done. */
+export function publishMember<Result>(
+  group: ReplicatedGroup<Result>,
+  options: PublishOptions,
+  delayMs = 0,
+): void {
+  options.time.startTimer(delayMs, () => {
+    if (options.isStopping()) return
+    publishOnce(group, options).catch((error: unknown) => {
+      if (options.isStopping()) return
+      if (isQuorateError(error) && error.code !== 'data-wiped') publishMember(group, options, retryMs)
+      else options.failed(error)
+    })
+  })
+}
+
+async function publishOnce<Result>(group: ReplicatedGroup<Result>, options: PublishOptions): Promise<void> {
+  const { name, peerUrls, directoryId, logger } = options
+  await group.waitApplied(() => group.leader !== noNode, callOptions)
+  await group.publish({ name, clientUrls: options.clientUrls(), directoryId }, callOptions)
+  // The only member of a cluster must report a new address itself, because no other member can.
+  const isAlone = group.members().every(({ id }) => id === group.nodeId)
+  if (isAlone && peerUrls.length > 0)
+    await group.updateMember(group.nodeId, peerUrls.map(normalizeUrl), callOptions)
+  logger.log('info', 'member-published', { name })
+}
