@@ -1,6 +1,7 @@
 import type { NetworkInterfaceInfo } from 'node:os'
 import type { Address } from '../../base/io/index.ts'
 import { parseAddress, urlOf } from '../../replication/groups/index.ts'
+import { isWildcard } from '../wiring/index.ts'
 
 type Interfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[] | undefined>>
 
@@ -15,11 +16,6 @@ export function parseClientUrl(url: string): ClientAddress {
   const [, secure, socketPath] = /^unix(s?):(?:\/\/)?(.+)$/i.exec(url) ?? []
   if (socketPath === undefined) return parseAddress(url)
   return { host: '', port: 0, socketPath, ...(secure !== '' && { isSecure: true }) }
-}
-
-/** Whether the host stands for all addresses of the machine. A server can listen on it, but clients cannot connect to it. */
-export function isWildcard({ host }: Address): boolean {
-  return host === '0.0.0.0' || host === '::'
 }
 
 /**

@@ -1,15 +1,12 @@
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { QuorateError } from '../../base/util/index.ts'
-import { AccessControl, type Authenticator, verifierChanges } from '../../cluster/auth/index.ts'
 import {
   type AuthenticatorOptions,
-  createAuthenticator,
   type WebTokenKeys,
   type WebTokenMethod,
   webTokenMethods,
 } from '../../cluster/authenticator/index.ts'
-import type { Catalog } from '../../cluster/catalog/index.ts'
 import { type FlagValues, invalid } from './flags.ts'
 import { readDurationMs, readWhole } from './go-values.ts'
 
@@ -30,7 +27,6 @@ interface WebTokenConfig {
 
 const ttlSecondsDefault = 300
 const bcryptCostDefault = 10
-const changeTimeoutMs = 5_000
 const webTokenOptions = ['sign-method', 'pub-key', 'priv-key', 'ttl']
 
 /** Error `flag-invalid`. */
@@ -95,25 +91,6 @@ function webTokenConfig(
   if (privateKey === undefined && (publicKey === undefined || method.keyType === 'secret'))
     throw invalid(values, 'auth-token', `${name} needs priv-key=PATH`)
   return { tokenTtlMs, tokens: { method, publicKey, privateKey } }
-}
-
-/** What this member knows about users, and how they prove who they are. */
-export function createAccess(
-  catalog: Catalog,
-  options: Omit<AuthenticatorOptions, 'users' | 'keepVerifiers'>,
-): { readonly control: AccessControl; readonly authenticator: Authenticator } {
-  const control = new AccessControl(catalog)
-  const authenticator = createAuthenticator({
-    ...options,
-    users: control,
-    hashesForEtcd: true,
-    async keepVerifiers(user, credentials) {
-      const accessVersion = control.version
-      const changes = verifierChanges(catalog, user, credentials)
-      if (changes.length > 0) await catalog.commit(changes, { timeoutMs: changeTimeoutMs, accessVersion })
-    },
-  })
-  return { control, authenticator }
 }
 
 /** Reads the key files. Error `flag-invalid`: a file cannot be used. The message names it and the cause. */

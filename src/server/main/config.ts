@@ -1,7 +1,6 @@
 import { networkInterfaces } from 'node:os'
 import type { Address, LogLevel } from '../../base/io/index.ts'
 import { utf8Encode } from '../../base/util/index.ts'
-import type { GossipMemberOptions } from '../../cluster/liveness/index.ts'
 import type { BrowserRules } from '../../etcd/gateway/index.ts'
 import type { BrokerSettings } from '../../kafka/server/index.ts'
 import { type IpNetwork, parseIpNetwork } from '../../kafka/webhook-rules/index.ts'
@@ -13,13 +12,8 @@ import {
   parseAddress,
   urlOf,
 } from '../../replication/groups/index.ts'
-import {
-  advertisedClientUrls,
-  type ClientAddress,
-  isWildcard,
-  parseClientUrl,
-  placeOf,
-} from './advertised-urls.ts'
+import { type CompactionPolicy, isWildcard, type KafkaAddress, type NodeConfig } from '../wiring/index.ts'
+import { advertisedClientUrls, type ClientAddress, parseClientUrl, placeOf } from './advertised-urls.ts'
 import { type AuthenticationConfig, authenticationConfigOf } from './authentication.ts'
 import { type BudgetConfig, budgetConfigOf } from './budget-config.ts'
 import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
@@ -27,79 +21,31 @@ import { readDurationMs, readWhole } from './go-values.ts'
 import { peerTlsConfigOf, type TlsConfig, tlsConfigOf } from './tls-config.ts'
 
 /** The configuration of one server: checked, and with all defaults filled in. */
-export interface ServerConfig extends BudgetConfig {
-  readonly name: string
-  readonly dataDirectory: string
-  /** What fails together, such as a data center. '' if unknown. */
-  readonly zone: string
+export interface ServerConfig extends NodeConfig, BudgetConfig {
   readonly clientAddresses: readonly ClientAddress[]
-  readonly advertisedClientUrls: readonly string[]
-  readonly peerAddresses: readonly Address[]
-  readonly peerUrls: readonly string[]
-  readonly initialCluster: readonly InitialMember[]
-  readonly initialToken: string
-  readonly initialState: 'new' | 'existing'
-  readonly forceNewCluster: boolean
-  /** Members of a cluster to which this one belongs as a data member. Empty: it has a copy of the log. */
-  readonly joinAddresses: readonly Address[]
-  readonly dialAddresses: ReadonlyMap<string, Address>
   readonly metricsAddresses: readonly ClientAddress[]
   /** For HTTP clients: what the metrics addresses serve, and the JSON gateway. */
   readonly httpAddresses: readonly ClientAddress[]
-  /** For the page alone, which only reads. */
+  /** For a read-only web console. */
   readonly webAddresses: readonly ClientAddress[]
   /** Undefined if no address uses TLS. */
   readonly tls: TlsConfig | undefined
   /** Between members. Undefined if this member has no certificate for that. */
   readonly peerTls: TlsConfig | undefined
   readonly authentication: AuthenticationConfig
-  readonly kafkaAddresses: readonly KafkaAddress[]
-  /** The start fails if one of these addresses is in use. */
-  readonly isKafkaRequired: boolean
-  /** Where Kafka clients reach this member. Undefined if it serves none. */
-  readonly advertisedKafka: Address | undefined
   readonly kafkaSettings: BrokerSettings
-  readonly redisAddresses: readonly ClientAddress[]
-  readonly redisCopies: RedisCopies
-  readonly redisSplitRule: GossipMemberOptions['splitRule']
-  /** The start fails if one of these addresses is in use. */
-  readonly isRedisRequired: boolean
-  /** What webhooks may reach besides public addresses. */
-  readonly webhookNetworks: readonly IpNetwork[]
   readonly logLevel: LogLevel
   /** `stderr`, `stdout` or paths of files. */
   readonly logOutputs: readonly string[]
-  readonly compaction: CompactionPolicy
-  readonly snapshotCount: number
-  readonly snapshotLogBytesMin: number
-  readonly heartbeatMs: number
-  readonly electionMs: number
-  /** 0: no quota. */
-  readonly quotaBytes: number
-  readonly requestBytesMax: number
   readonly http2Library: 'own' | 'node'
   readonly streamCountMax: number
   /** Calls that take longer are logged. Undefined: none. */
   readonly slowCallMs: number | undefined
   readonly hasGateway: boolean
   readonly browserRules: BrowserRules
-  readonly transactionOperationsMax: number
-  readonly learnersMax: number
-  readonly progressNotifyMs: number
-  readonly segmentBytesMax: number
   /** Warnings about these settings for the operator, one sentence each. */
   readonly notes: readonly string[]
 }
-
-export interface KafkaAddress extends ClientAddress {
-  /** Clients must authenticate there, even while there is no access control. */
-  readonly isLoginRequired?: true
-}
-
-export type CompactionPolicy =
-  | { readonly kind: 'off' }
-  | { readonly kind: 'periodic'; readonly retentionMs: number }
-  | { readonly kind: 'revision'; readonly retention: number }
 
 const progressNotifyMsDefault = 600_000
 const progressNotifyMsMin = 100

@@ -8,7 +8,7 @@ import {
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
 import { isIP, isIPv6, type LookupFunction } from 'node:net'
 import type { EndpointAnswer, EndpointClient, EndpointRequest } from '../../kafka/webhooks/index.ts'
-import { quorateVersion } from './version.ts'
+import { quorateVersion } from '../wiring/index.ts'
 
 /** An answer is discarded. The connection of one that is longer or slower cannot be used again. */
 const answerBytesMax = 64 * 1024

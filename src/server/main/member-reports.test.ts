@@ -27,7 +27,9 @@ test('members report about themselves, and one that is silent or old is named as
       nodeId: 1n,
       clusterId: 9n,
       members: () => [1n, 2n, 3n, 4n].map((id) => ({ ...member, id })),
-      askReplica: async (id, question) => {
+    },
+    rpc: {
+      call: async (id, question) => {
         asked.push(`${id} ${Buffer.from(question).toString('hex')}`)
         if (id === 3n) throw new QuorateError('timeout', 'late')
         if (id === 4n) throw new QuorateError('frame-malformed', 'an unknown question')

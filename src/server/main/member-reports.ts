@@ -1,13 +1,14 @@
 import { statfs } from 'node:fs/promises'
 import type { Time } from '../../base/io/index.ts'
 import { formatId, isQuorateError, type NodeId } from '../../base/util/index.ts'
-import { rpcKinds } from '../../cluster/rpc/index.ts'
+import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Group, Member } from '../../replication/groups/index.ts'
 import type { ClusterReport, MemberReport, ReportedMember } from '../console/index.ts'
 import type { ServerMonitor } from './monitor.ts'
 
 export interface MemberReportsOptions {
-  readonly group: Pick<Group<unknown>, 'nodeId' | 'clusterId' | 'members' | 'askReplica'>
+  readonly group: Pick<Group<unknown>, 'nodeId' | 'clusterId' | 'members'>
+  readonly rpc: Pick<NodeRpc, 'call'>
   readonly monitor: Pick<ServerMonitor, 'status' | 'keyCount'>
   readonly time: Pick<Time, 'monotonicMs'>
   readonly dataDirectory: string
@@ -76,7 +77,7 @@ export class MemberReports {
   }
 
   async #ask(id: NodeId): Promise<MemberReport> {
-    const answer = await this.#options.group.askReplica(id, reportQuestion, { timeoutMs: answerMsMax })
+    const answer = await this.#options.rpc.call(id, reportQuestion, { timeoutMs: answerMsMax })
     return JSON.parse(new TextDecoder().decode(answer))
   }
 

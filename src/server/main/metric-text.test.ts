@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { Histogram } from './environment.ts'
+import { Histogram } from './instruments.ts'
 import { type Family, metricText, withoutNames } from './metric-text.ts'
 
 test('a family has help, type and samples, with special characters escaped', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { CallCounts, grpcStatus } from '../../net/grpc/index.ts'
-import { Instruments } from './environment.ts'
+import { Instruments } from './instruments.ts'
 import { type Measured, metricsText } from './metrics.ts'
 import { ProbeCounts } from './probes.ts'
 import type { ServerStatus } from './status.ts'

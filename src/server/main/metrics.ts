@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import type { NodeId } from '../../base/util/index.ts'
 import { type CallCounts, callMsBounds, type GrpcStatus, grpcStatus } from '../../net/grpc/index.ts'
-import type { Instruments } from './environment.ts'
+import type { Instruments } from './instruments.ts'
 import {
   doublingBounds,
   type Family,

@@ -1,14 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import type { Condition } from './condition.ts'
-import {
-  chosenChecks,
-  ProbeCounts,
-  type ProbedMember,
-  type ProbeType,
-  runChecks,
-  unhealthyReason,
-} from './probes.ts'
+import type { Condition, ProbedMember } from '../wiring/index.ts'
+import { chosenChecks, ProbeCounts, type ProbeType, runChecks, unhealthyReason } from './probes.ts'
 
 const healthy: Condition = { hasLeader: true, isLearner: false, alarms: [], diskProblem: undefined }
 const timedOut = 'etcdserver: request timed out'

@@ -1,23 +1,10 @@
 import type { Alarm } from '../../etcd/server/index.ts'
-import type { Condition } from './condition.ts'
-
-/**
- * The checks behind /health, /livez and /readyz. Names and texts equal those of etcd 3.6
- * (server/etcdserver/api/etcdhttp/health.go). A check returns undefined if it succeeds, else the reason of the failure.
- */
-export interface ProbedMember {
-  condition(): Condition
-  /** The member is new, and answers Redis clients with `LOADING`. */
-  isRedisLoading?(): boolean
-  /** Reads the local state. */
-  checkSerializableRead(): string | undefined
-  /** Reads after a quorum has confirmed that the local state is up to date. */
-  checkLinearizableRead(): Promise<string | undefined>
-}
+import type { Condition, ProbedMember } from '../wiring/index.ts'
 
 type Check = (member: ProbedMember, condition: Condition) => string | undefined | Promise<string | undefined>
 export type ProbeType = 'livez' | 'readyz'
 
+/** The checks behind /livez and /readyz. Names and texts equal those of etcd 3.6 (server/etcdserver/api/etcdhttp/health.go). */
 const checks: Readonly<Record<ProbeType, Readonly<Record<string, Check>>>> = {
   livez: {
     // Always succeeds: an answer proves that the process is alive. Supervisors restart a process that fails /livez. While the

@@ -2,18 +2,17 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { Address } from '../../base/io/index.ts'
 import { listenAt, type TlsServer } from '../../base/platform/index.ts'
 import { assert, formatId } from '../../base/util/index.ts'
+import { etcdVersion, type ProbedMember } from '../wiring/index.ts'
 import { metricTextType } from './metric-text.ts'
 import {
   chosenChecks,
   hasCheck,
   type ProbeCounts,
-  type ProbedMember,
   type ProbeType,
   runChecks,
   unhealthyReason,
 } from './probes.ts'
 import type { ServerStatus } from './status.ts'
-import { etcdVersion } from './version.ts'
 
 /** The data for the HTTP routes. */
 export interface StatusSource {

@@ -1,5 +1,6 @@
 import type { Address } from '../../base/io/index.ts'
-import { isWildcard, parseClientUrl } from './advertised-urls.ts'
+import { isWildcard } from '../wiring/index.ts'
+import { parseClientUrl } from './advertised-urls.ts'
 import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
 import { readWhole } from './go-values.ts'
 

@@ -6,8 +6,8 @@ import {
   type TopicBroker,
   type TrafficCounts,
 } from '../../kafka/broker/index.ts'
-import type { KafkaCounts, MeasuredShares, ShareWork } from '../../kafka/server/index.ts'
-import type { WebhookCounts } from '../../kafka/webhooks/index.ts'
+import type { KafkaCounts, ShareWork } from '../../kafka/server/index.ts'
+import type { ServedKafka } from '../wiring/index.ts'
 
 export interface PartitionOffsets {
   readonly topic: string
@@ -61,11 +61,11 @@ const sliceSize = 500
 export class TopicMeasures {
   readonly #broker: TopicBroker
   readonly #time: Time
-  kafka: Readonly<KafkaCounts> | undefined
-  measureShares: () => Promise<MeasuredShares> = async () => ({ lags: [], work: [] })
-  webhooks: ReadonlyMap<string, Readonly<WebhookCounts>> = new Map()
+  readonly #kafka: () => ServedKafka | undefined
 
-  constructor(broker: TopicBroker, time: Time) {
+  /** `kafka` returns undefined during the start. */
+  constructor(broker: TopicBroker, time: Time, kafka: () => ServedKafka | undefined) {
+    this.#kafka = kafka
     this.#broker = broker
     this.#time = time
   }
@@ -82,7 +82,7 @@ export class TopicMeasures {
       for (const _ of log.groupsWithOffsets()) consumerGroups++
       duplicateBatches += log.duplicateBatches
     }
-    const kafkaConnections = this.kafka?.connections ?? 0
+    const kafkaConnections = this.#kafka()?.counts?.connections ?? 0
     const counted = { consumerGroups, kafkaConnections, duplicateBatches, damagedSegments }
     return { topics: topics.length, partitions, ...counted }
   }
@@ -93,9 +93,9 @@ export class TopicMeasures {
     const { traffic } = this.#broker
     traffic.keep(topics)
     const offsets = await this.#readOffsets(topics)
-    const shares = await this.measureShares()
+    const shares = (await this.#kafka()?.measureShares()) ?? { lags: [], work: [] }
     const lags = [...(await this.#readLags(topics)), ...shares.lags]
-    const { kafka } = this
+    const kafka = this.#kafka()?.counts
     return { traffic: traffic.topics, counts: this.counts(), offsets, lags, shareWork: shares.work, kafka }
   }
 

@@ -1,6 +1,7 @@
 import type { TrafficCounts } from '../../kafka/broker/index.ts'
 import { errorCodes } from '../../kafka/codec/index.ts'
 import type { ShareWork } from '../../kafka/server/index.ts'
+import type { WebhookCounts } from '../../kafka/webhooks/index.ts'
 import type { Family, Labels, Sample } from './metric-text.ts'
 import type { ConsumerLag, MeasuredTopics, PartitionOffsets } from './topic-measures.ts'
 
@@ -194,4 +195,24 @@ function gauge(name: string, help: string, samples: readonly Sample[]): Family {
 
 function counter(name: string, help: string, samples: readonly Sample[]): Family {
   return { name, help, type: 'counter', samples }
+}
+
+/** The lag of a webhook is that of its consumer group. */
+export function webhookFamilies(counts: ReadonlyMap<string, Readonly<WebhookCounts>>): readonly Family[] {
+  if (counts.size === 0) return []
+  const family = (
+    name: string,
+    help: string,
+    countOf: (each: Readonly<WebhookCounts>) => number,
+  ): Family => ({
+    name: `quorate_webhook_${name}_total`,
+    help,
+    type: 'counter',
+    samples: [...counts].map(([webhook, each]) => ({ labels: { webhook }, value: countOf(each) })),
+  })
+  return [
+    family('deliveries', 'Events that this member has delivered.', ({ delivered }) => delivered),
+    family('failures', 'Failed attempts of this member to deliver an event.', ({ failed }) => failed),
+    family('dead_letters', 'Events that this member has given up.', ({ deadLetters }) => deadLetters),
+  ]
 }

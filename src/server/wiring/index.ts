@@ -1,7 +1,32 @@
 /**
- * wiring: connects the protocols of a node with each other.
+ * wiring: assembles one node from all layers. It does no I/O of its own, so the executable, embedded nodes, test clusters and the
+ * simulator run the same node. They differ in their `NodePlatform`, and in the transport of the etcd services.
  *
- * Files: `record-transactions`, `topic-backups`.
+ * Invariants:
+ * 1. Parts stop in the reverse order of their start: clients first, the write-ahead log last.
+ * 2. Protocols meet only here. `record-transactions` joins keys and topics; `etcd` gives the backup service all three.
+ *
+ * Files in reading order:
+ * - `contract`, `node`, `parts`: the inputs of a node, the steps of its start, and its stop.
+ * - `group-zero`, `etcd`, `kafka`, `webhooks`: one layer each. `own-broker` connects Kafka clients inside the node.
+ * - `member-health`, `condition`, `store-quota`: alarms and health.
+ * - `auto-compaction`, `token-key`: background work of the leader.
  */
+export type { Condition } from './condition.ts'
+export type {
+  CompactionPolicy,
+  GroupZeroConfig,
+  KafkaAddress,
+  NodeConfig,
+  NodeOverrides,
+  NodePlatform,
+} from './contract.ts'
+export { etcdServicesOf, type SnapshotDownloads } from './etcd.ts'
+export { openGroupZero } from './group-zero.ts'
+export type { ServedKafka } from './kafka.ts'
+export type { ProbedMember } from './member-health.ts'
+export { WiredNode } from './node.ts'
+export { isWildcard, type OwnBroker } from './own-broker.ts'
+export { Parts } from './parts.ts'
 export { recordTransactions } from './record-transactions.ts'
-export { topicBackupsOf } from './topic-backups.ts'
+export { etcdVersion, quorateVersion, storageVersion } from './version.ts'

@@ -1,10 +1,24 @@
 import { QuorateError } from '../../base/util/index.ts'
+import type { GroupZero } from './group-zero.ts'
 
 export interface MeasuredStore {
   readonly revision: number
   readonly compactRevision: number
   /** Bytes in use on disk, plus changes that are not written yet. Free pages do not count. */
   usedBytes(): number
+}
+
+/** The quota for the store of group 0. */
+export function quotaOf({ core, backend }: GroupZero, bytes: number): StoreQuota {
+  return new StoreQuota(bytes, {
+    get revision() {
+      return core.revision
+    },
+    get compactRevision() {
+      return core.compactRevision
+    },
+    usedBytes: () => backend.sizeBytes().used + core.pending.bytes,
+  })
 }
 
 /**

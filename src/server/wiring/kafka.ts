@@ -1,30 +1,23 @@
 import type { Address } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
-import {
-  type AccessControl,
-  AclDirectory,
-  type Authenticator,
-  memberUser,
-  planAccessChange,
-} from '../../cluster/auth/index.ts'
+import { AclDirectory, planAccessChange } from '../../cluster/auth/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { NodeAccess } from '../../etcd/server/index.ts'
 import type { TopicBroker } from '../../kafka/broker/index.ts'
-import { type ClientLogin, tokenLogin } from '../../kafka/client/index.ts'
 import {
-  type BrokerSettings,
   createKafkaServer,
   type KafkaAccess,
   type KafkaCounts,
   type KafkaServer,
 } from '../../kafka/server/index.ts'
-import type { ServerConfig } from './config.ts'
-import type { ServerEnvironment } from './environment.ts'
-import { recordCompression } from './record-compression.ts'
+import type { NodeConfig, NodePlatform } from './contract.ts'
+import { type OwnBroker, ownBroker } from './own-broker.ts'
 
-interface ServedKafka extends Pick<KafkaServer, 'measureShares' | 'stop'> {
+export interface ServedKafka extends Pick<KafkaServer, 'measureShares' | 'stop'> {
   readonly addresses: readonly Address[]
-  /** Undefined if this member serves no Kafka clients. */
+  /** Both are undefined if this node serves no Kafka clients. */
   readonly counts: Readonly<KafkaCounts> | undefined
+  readonly own: OwnBroker | undefined
 }
 
 /**
@@ -32,20 +25,19 @@ interface ServedKafka extends Pick<KafkaServer, 'measureShares' | 'stop'> {
  * without it. Errors: `address-in-use`, `address-invalid`.
  */
 export async function serveKafka(
-  config: Pick<ServerConfig, 'kafkaAddresses' | 'isKafkaRequired' | 'advertisedKafka'> & {
-    readonly kafkaSettings?: BrokerSettings
-  },
-  environment: ServerEnvironment,
-  broker: TopicBroker,
-  access: KafkaAccess,
+  config: NodeConfig,
+  platform: NodePlatform,
+  { broker, access }: { readonly broker: TopicBroker; readonly access: KafkaAccess },
 ): Promise<ServedKafka> {
-  const { logger } = environment
+  const { logger, kafkaNetwork: network, overrides } = platform
   const server = createKafkaServer({
-    ...environment,
+    ...platform,
+    ...platform.compression,
+    network,
     broker,
     access,
     settings: config.kafkaSettings,
-    ...recordCompression,
+    limits: overrides?.kafkaLimits ?? {},
   })
   const addresses: Address[] = []
   for (const wanted of config.kafkaAddresses) {
@@ -62,37 +54,28 @@ export async function serveKafka(
     }
   }
   const [first] = addresses
-  if (first !== undefined) {
-    const { host, port } = config.advertisedKafka ?? first
-    broker.register({ host, port: port === 0 ? first.port : port })
-  }
-  const counts = addresses.length === 0 ? undefined : server.counts
-  return { ...server, addresses, counts }
+  if (first === undefined) return { ...server, addresses, counts: undefined, own: undefined }
+  const { host, port } = config.advertisedKafka ?? first
+  broker.register({ host, port: port === 0 ? first.port : port })
+  return { ...server, addresses, own: ownBroker(config, network, broker, first) }
 }
 
 const tokenKeyBytes = 32
 const changeTimeoutMs = 30_000
 
 /** The users and rules of the cluster, as clients of Kafka need them. */
-export function kafkaAccess({
-  control,
-  authenticator,
-  catalog,
-  entropy,
-  scramIterations,
-}: {
-  readonly control: AccessControl
-  readonly authenticator: Authenticator
-  readonly catalog: Catalog
-  readonly entropy: ServerEnvironment['entropy']
-  readonly scramIterations: number
-}): KafkaAccess {
+export function kafkaAccess(
+  { control, authenticator }: NodeAccess,
+  catalog: Catalog,
+  { authentication }: NodeConfig,
+  { entropy }: NodePlatform,
+): KafkaAccess {
   const acls = new AclDirectory(catalog)
   return {
     users: control,
     authenticator,
     catalog,
-    scramIterations,
+    scramIterations: authentication.iterations,
     rules: () => acls.at(control.version),
     async change(planOthers) {
       const tokenKey = new Uint8Array(tokenKeyBytes)
@@ -107,10 +90,4 @@ export function kafkaAccess({
       })
     },
   }
-}
-
-/** How this member's own clients prove to others that they belong to the cluster. Before there are users, nobody has to. */
-export function memberLogin({ users, authenticator }: KafkaAccess): ClientLogin | undefined {
-  if (users.tokenKey === undefined) return undefined
-  return tokenLogin(async () => await authenticator.issueToken(memberUser, {}))
 }

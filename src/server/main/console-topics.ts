@@ -3,14 +3,14 @@ import type { AccessControl } from '../../cluster/auth/index.ts'
 import { KafkaClient, tokenLogin } from '../../kafka/client/index.ts'
 import { GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import type { TopicSource } from '../console/index.ts'
-import type { ownBroker } from './own-broker.ts'
+import type { OwnBroker } from '../wiring/index.ts'
 import { recordCompression } from './record-compression.ts'
 
 const timeoutMs = 5_000
 
-/** Topics for the page. It reads them as a Kafka client with the token of its user, so access rules apply as to any client. */
-export function topicsForPage(
-  broker: ReturnType<typeof ownBroker>,
+/** Topics for the web console. It reads them as a Kafka client with its user's token, so the usual access rules apply. */
+export function topicsForConsole(
+  broker: OwnBroker,
   time: Time,
   { control }: { readonly control: Pick<AccessControl, 'isEnabled'> },
 ): TopicSource {

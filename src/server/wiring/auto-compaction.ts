@@ -1,6 +1,8 @@
 import type { Logger, Time, Timer } from '../../base/io/index.ts'
-import { isQuorateError } from '../../base/util/index.ts'
-import type { CompactionPolicy } from './config.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { currentAccessVersion, encodeCommand } from '../../etcd/mvcc/index.ts'
+import type { CompactionPolicy } from './contract.ts'
+import type { GroupZero } from './group-zero.ts'
 
 export interface AutoCompactionOptions {
   readonly policy: CompactionPolicy
@@ -17,6 +19,33 @@ const samplesPerRetention = 10
 const intervalMsMax = 3_600_000 / samplesPerRetention
 /** Lower limit for very short retentions. */
 const intervalMsMin = 100
+const compactTimeoutMs = 5_000
+
+/** Starts `AutoCompaction` for the keys of group 0. */
+export function compactAutomatically(
+  policy: CompactionPolicy,
+  { node, core }: GroupZero,
+  { time, logger }: Pick<AutoCompactionOptions, 'time' | 'logger'>,
+): AutoCompaction {
+  return new AutoCompaction({
+    policy,
+    time,
+    logger,
+    isLeader: () => node.group.isSettledLeader,
+    revision: () => core.revision,
+    compactRevision: () => core.compactRevision,
+    compact: async (revision) => {
+      const accessVersion = currentAccessVersion(core.catalog)
+      const command = encodeCommand({
+        session: undefined,
+        accessVersion,
+        write: { kind: 'compact', revision },
+      })
+      const { result } = await node.group.propose(command, { timeoutMs: compactTimeoutMs })
+      if (result.result.kind === 'refused') throw new QuorateError(result.result.code, result.result.detail)
+    },
+  })
+}
 
 /**
  * Compacts the history by policy while this node is the leader. Revision mode keeps the newest `retention` revisions and runs

@@ -1,15 +1,19 @@
 import type { Address, Network } from '../../base/io/index.ts'
 import type { TopicBroker } from '../../kafka/broker/index.ts'
-import { isWildcard } from './advertised-urls.ts'
-import type { ServerConfig } from './config.ts'
+import type { NodeConfig } from './contract.ts'
 
-/** How a Kafka client in this process reaches the server that listens at `listening`. */
+/** The way from a Kafka client inside a node to the brokers, the node's own first. */
+export interface OwnBroker {
+  readonly network: Network
+  readonly brokers: readonly Address[]
+}
+
 export function ownBroker(
-  config: Pick<ServerConfig, 'advertisedKafka'>,
+  config: Pick<NodeConfig, 'advertisedKafka'>,
   network: Network,
   broker: TopicBroker,
   listening: Address,
-): { readonly network: Network; readonly brokers: readonly Address[] } {
+): OwnBroker {
   const loopback = listening.host === '::' ? '::1' : '127.0.0.1'
   const own = {
     ...(isWildcard(listening) ? { ...listening, host: loopback } : listening),
@@ -30,4 +34,9 @@ function withShortCut(network: Network, broker: TopicBroker, own: Address): Netw
       return network.connect(isOwn ? own : address, timeoutMs)
     },
   }
+}
+
+/** Whether the host stands for all addresses of the machine. A server can listen on it, but clients cannot connect to it. */
+export function isWildcard({ host }: Address): boolean {
+  return host === '0.0.0.0' || host === '::'
 }

@@ -3,7 +3,7 @@ import test from 'node:test'
 import { ManualTime } from '../../../test/support/etcd-api.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { AutoCompaction } from './auto-compaction.ts'
-import type { CompactionPolicy } from './config.ts'
+import type { CompactionPolicy } from './contract.ts'
 
 const minuteMs = 60_000
 

@@ -5,7 +5,6 @@ import { type Alarm, alarmsOfProblems, ClusterAlarms, toGrpcError } from '../../
 import { HealthState } from '../../net/grpc/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import { type Condition, conditionOf } from './condition.ts'
-import type { ProbedMember } from './probes.ts'
 import type { StoreQuota } from './store-quota.ts'
 
 const readTimeoutMs = 2_000
@@ -17,13 +16,24 @@ const settleMs = 2_000
 /** Reads a single key, which normally does not exist. Its only purpose is to find out whether reads work. */
 const probeRange = { ...plainRange({ key: Uint8Array.of(0), rangeEnd: emptyBytes }), keysOnly: true }
 
+/** The input of the HTTP probes. A check returns undefined if it succeeds, else the reason of the failure. */
+export interface ProbedMember {
+  condition(): Condition
+  /** The member is new, and replies to Redis clients with `LOADING`. */
+  isRedisLoading?(): boolean
+  /** Reads the local state. */
+  checkSerializableRead(): string | undefined
+  /** Reads after a quorum has confirmed that the local state is up to date. */
+  checkLinearizableRead(): Promise<string | undefined>
+}
+
 export interface MemberHealthOptions {
   readonly group: Group<Applied>
   readonly core: Pick<ConsistentCore, 'range'>
   readonly time: Time
   readonly quota: StoreQuota
-  /** Records how long the leader took to answer. */
-  roundTrip(leader: NodeId, seconds: number): void
+  /** Records the time in which the leader responded. */
+  roundTrip?(leader: NodeId, seconds: number): void
 }
 
 /** The health of this member for HTTP probes, alarms and gRPC health checks. Queries do not change it. */
@@ -121,7 +131,7 @@ export class MemberHealth implements ProbedMember {
     const { group, time, roundTrip } = this.#options
     const { leader } = group
     const startedMs = time.monotonicMs()
-    if (await this.alarms.exchange(refreshMs)) roundTrip(leader, (time.monotonicMs() - startedMs) / 1_000)
+    if (await this.alarms.exchange(refreshMs)) roundTrip?.(leader, (time.monotonicMs() - startedMs) / 1_000)
   }
 
   #updateGrpc(): void {

@@ -1,0 +1,77 @@
+import { createHash, createHmac } from 'node:crypto'
+import { getHeapStatistics } from 'node:v8'
+import type { TlsServer } from '../../base/platform/index.ts'
+import { createAuthenticator } from '../../cluster/authenticator/index.ts'
+import type { NodePlatform } from '../wiring/index.ts'
+import { readTokenKeys } from './authentication.ts'
+import type { ServerConfig } from './config.ts'
+import { NodeEndpointClient } from './endpoint-client.ts'
+import type { ServerEnvironment } from './environment.ts'
+import { type Instruments, instrumented } from './instruments.ts'
+import { recordCompression } from './record-compression.ts'
+import type { ReservedPorts } from './reserved-ports.ts'
+import { createTlsServer } from './tls.ts'
+import { peerNetwork, secureNetwork } from './tls-networks.ts'
+
+interface PlatformParts {
+  /** For clients. */
+  readonly tls: TlsServer | undefined
+  readonly ports: ReservedPorts
+  readonly instruments: Instruments
+}
+
+/** The platform of a node in a Node process: TLS, cryptography, compression and measurements. Error `flag-invalid`. */
+export async function createPlatform(
+  config: ServerConfig,
+  environment: ServerEnvironment & Pick<NodePlatform, 'failed'>,
+  { tls, ports, instruments }: PlatformParts,
+): Promise<NodePlatform> {
+  const { network, redisNetwork = network, time, entropy, logger, budget } = environment
+  const peerTls = config.peerTls && (await createTlsServer(config.peerTls, logger))
+  const tokens = await readTokenKeys(config.authentication)
+  const secured = tls && secureNetwork(tls, logger)
+  // All Kafka addresses of a node have TLS, or none.
+  const isKafkaSecure = config.kafkaAddresses.some(({ isSecure }) => isSecure)
+  const peers = ports.forPeers(peerNetwork(network, peerTls, logger))
+  return {
+    ...instrumented({ ...environment, network: peers }, instruments),
+    arePeersChecked: arePeersChecked(config),
+    beforeJoining: () => ports.reserve(config),
+    kafkaNetwork: (isKafkaSecure && secured) || network,
+    compression: recordCompression,
+    redis: {
+      ...{ network: redisNetwork, secureNetwork: secured, time, entropy, logger, memory, freeBytes, cpuMs },
+      ...{ sha1: (bytes: string) => createHash('sha1').update(bytes, 'latin1').digest('hex') },
+      ...(budget && { budget }),
+    },
+    webhooks: {
+      hmac: (key, message) => createHmac('sha256', key).update(message).digest(),
+      openEndpoints: () => new NodeEndpointClient(),
+    },
+    createAuthenticator: (cluster) =>
+      createAuthenticator({ ...config.authentication, ...cluster, time, tokens, hashesForEtcd: true }),
+    roundTrip: (leader, seconds) => instruments.roundTrip(leader, seconds),
+  }
+}
+
+function arePeersChecked({ peerAddresses, peerTls }: ServerConfig): boolean {
+  const areSecure = peerAddresses.every(({ isSecure, isTlsOptional }) => isSecure && !isTlsOptional)
+  return areSecure && peerTls?.authorities !== undefined
+}
+
+function memory(): { readonly usedBytes: number; readonly residentBytes: number } {
+  const { heapUsed, external, rss } = process.memoryUsage()
+  return { usedBytes: heapUsed + external, residentBytes: rss }
+}
+
+/** CPU time of the event loop's thread, if Node can tell it from the threads for the disk and the garbage collector. */
+function cpuMs(): number {
+  const { threadCpuUsage = process.cpuUsage } = process as { threadCpuUsage?: typeof process.cpuUsage }
+  const { user, system } = threadCpuUsage()
+  return (user + system) / 1_000
+}
+
+function freeBytes(): number {
+  const { heap_size_limit: limit, used_heap_size: used } = getHeapStatistics()
+  return limit - used
+}

@@ -1,0 +1,116 @@
+import type { Address, Disk, Entropy, Logger, Maybe, Network, NodeBudget, Time } from '../../base/io/index.ts'
+import type { Authenticator } from '../../cluster/auth/index.ts'
+import type { AuthenticatorOptions } from '../../cluster/authenticator/index.ts'
+import type { ClusterOptions } from '../../cluster/nodes/index.ts'
+import type { ConsistentCore } from '../../etcd/mvcc/index.ts'
+import type { BrokerOptions } from '../../kafka/broker/index.ts'
+import type { BrokerSettings, KafkaServerOptions } from '../../kafka/server/index.ts'
+import type { Hmac, IpNetwork } from '../../kafka/webhook-rules/index.ts'
+import type { EndpointClient } from '../../kafka/webhooks/index.ts'
+import type { RedisCopies, RedisEnvironment } from '../../redis-leaderless/service/index.ts'
+import type { GroupLimits, InitialMember, QuorateNode } from '../../replication/groups/index.ts'
+import type { StoreBackend } from '../../replication/tables/index.ts'
+
+/** The settings of group 0 and the peer connections. */
+export interface GroupZeroConfig {
+  readonly name: string
+  readonly dataDirectory: string
+  readonly advertisedClientUrls: readonly string[]
+  readonly peerAddresses: readonly Address[]
+  readonly peerUrls: readonly string[]
+  readonly initialCluster: readonly InitialMember[]
+  readonly initialToken: string
+  readonly initialState: 'new' | 'existing'
+  readonly forceNewCluster: boolean
+  /** Members of the cluster that this node joins as a data member. Empty: it has a replica of group 0. */
+  readonly joinAddresses: readonly Address[]
+  readonly dialAddresses: ReadonlyMap<string, Address>
+  readonly snapshotCount: number
+  readonly snapshotLogBytesMin: number
+  readonly heartbeatMs: number
+  readonly electionMs: number
+  readonly learnersMax: number
+  readonly segmentBytesMax: number
+}
+
+/** The settings of a node that do not depend on its platform. */
+export interface NodeConfig extends GroupZeroConfig {
+  /** A failure domain, such as a data center. '' if unknown. */
+  readonly zone: string
+  readonly compaction: CompactionPolicy
+  /** 0: no quota. */
+  readonly quotaBytes: number
+  readonly requestBytesMax: number
+  readonly transactionOperationsMax: number
+  readonly progressNotifyMs: number
+  /** `iterations`: of the function that hashes passwords. */
+  readonly authentication: { readonly iterations: number }
+  readonly kafkaAddresses: readonly KafkaAddress[]
+  /** The start fails if one of these addresses is in use. */
+  readonly isKafkaRequired: boolean
+  /** The address that Kafka clients get for this node. Default: the first that it listens on. */
+  readonly advertisedKafka: Address | undefined
+  /** Default: those of Kafka. */
+  readonly kafkaSettings?: BrokerSettings
+  /** Networks that webhooks may reach besides public addresses. */
+  readonly webhookNetworks: readonly IpNetwork[]
+  readonly redisAddresses: readonly Address[]
+  /** The start fails if one of these addresses is in use. */
+  readonly isRedisRequired: boolean
+  readonly redisCopies: RedisCopies
+  readonly redisSplitRule: ClusterOptions['splitRule']
+}
+
+export interface KafkaAddress extends Address {
+  /** Clients must authenticate there, even while there is no access control. */
+  readonly isLoginRequired?: true
+}
+
+export type CompactionPolicy =
+  | { readonly kind: 'off' }
+  | { readonly kind: 'periodic'; readonly retentionMs: number }
+  | { readonly kind: 'revision'; readonly retention: number }
+
+/** The I/O of group 0. */
+export interface GroupZeroPlatform {
+  readonly disk: Disk
+  /** For connections between members. */
+  readonly network: Network
+  /** `network` accepts only peers with a certificate from known authorities. Default: false. */
+  readonly arePeersChecked?: boolean
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly logger: Logger
+  /** Default: never. */
+  readonly maybe?: Maybe | undefined
+  /** Default: the limits and state machines of a server. */
+  readonly overrides?: NodeOverrides
+  openBackend(directory: string, wasClosedCleanly: boolean): Promise<StoreBackend>
+  /** Called before a new data member asks to join. If it rejects, the cluster learns nothing of this node. */
+  beforeJoining?(): Promise<void>
+  /** The node has failed permanently. The caller must stop its parts. */
+  failed(error: unknown): void
+}
+
+/** Everything that differs between a process and the simulator. */
+export interface NodePlatform extends GroupZeroPlatform {
+  /** Default: no limits. */
+  readonly budget?: NodeBudget | undefined
+  /** For Kafka clients, and for this node as a client of the brokers. */
+  readonly kafkaNetwork: Network
+  readonly compression: NonNullable<BrokerOptions['compression']>
+  readonly redis: RedisEnvironment
+  /** Undefined: this node delivers no webhooks. */
+  readonly webhooks?: { readonly hmac: Hmac; openEndpoints(): EndpointClient & { close(): void } }
+  createAuthenticator(cluster: Pick<AuthenticatorOptions, 'users' | 'keepVerifiers'>): Authenticator
+  /** Records the time in which the leader responded to an RPC. */
+  roundTrip?(leader: bigint, seconds: number): void
+}
+
+/** Changes for simulations: small limits that a short run reaches, and state machines that a checker observes. */
+export interface NodeOverrides {
+  readonly groupLimits?: Partial<GroupLimits>
+  readonly kafkaLimits?: KafkaServerOptions['limits']
+  createCore?(backend: StoreBackend): ConsistentCore
+  broker?(node: QuorateNode<unknown>): Partial<BrokerOptions>
+}

@@ -1,0 +1,106 @@
+import { QuorateError } from '../../base/util/index.ts'
+import { membersViewOf } from '../../cluster/nodes/index.ts'
+import {
+  createEtcdServices,
+  defaultEtcdOptions,
+  type EtcdNode,
+  type MaintenanceHooks,
+  toGrpcError,
+} from '../../etcd/server/index.ts'
+import { encodeRows } from '../../kafka/backup/index.ts'
+import type { GrpcError, GrpcMethod, GrpcServices } from '../../net/grpc/index.ts'
+import { drain, redisBackup } from '../../redis-leaderless/service/index.ts'
+import { loggedEntry } from '../../replication/groups/index.ts'
+import type { WiredNode } from './node.ts'
+import { etcdVersion, storageVersion } from './version.ts'
+
+/** The platform's part of `etcdctl snapshot save`. */
+export type SnapshotDownloads = Pick<MaintenanceHooks, 'openSnapshot' | 'createSha256'>
+
+/** The gRPC services of the etcd API, without a transport. Call it once. A data member has no keys, and refuses every call. */
+export function etcdServicesOf(wired: WiredNode, downloads: SnapshotDownloads): GrpcServices {
+  const services = createEtcdServices(etcdNodeOf(wired, downloads))
+  if (!wired.isDataMember) return services
+  return new Map([...services].map(([path, method]) => [path, refused(method)]))
+}
+
+function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
+  const { config, platform, node, core, backend, access, quota, health, transact } = wired
+  const { rpc, nodes, gossip } = wired.cluster
+  const { backups } = wired.broker
+  return {
+    group: node.group,
+    rpc,
+    viewMembers: () => membersViewOf(gossip, nodes),
+    dataMembers: nodes,
+    drain: (id) => drain(rpc, id),
+    core,
+    time: platform.time,
+    entropy: platform.entropy,
+    access,
+    ...(quota.bytes > 0 && { quota }),
+    proposalFailed: () => void wired.failedProposals++,
+    transact,
+    topicBackups: {
+      async open(timeoutMs) {
+        const { rows, close } = await backups.open(timeoutMs)
+        return { lines: encodeRows(rows), close }
+      },
+      read: (partition, range) => backups.read(partition, range),
+    },
+    redisBackup: () => redisBackup({ node, rpc, members: nodes }, platform),
+    readLog: async (first, end, bytesMax) =>
+      (await node.log.read(0, first, end, bytesMax)).entries.map(loggedEntry),
+    maintenance: {
+      ...downloads,
+      sizes: () => {
+        const { total, used } = backend.sizeBytes()
+        return { total, inUse: used, quota: quota.bytes }
+      },
+      alarms: () => health.alarms.list(),
+      settleAlarms: () => health.settleAlarms(),
+      answerAlarms: (request) => health.alarms.answer(request),
+      // Nothing to do: the store reuses its free pages. Returning them to the file system is not worth a pause.
+      defragment: () => undefined,
+      compacted: (timeoutMs) => {
+        // Read the revision now, so that this call does not wait for later compactions.
+        const revision = core.compactRevision
+        return node.group.waitApplied(() => core.compactionFinishedRevision >= revision, { timeoutMs })
+      },
+    },
+    options: {
+      ...defaultEtcdOptions,
+      version: etcdVersion,
+      storageVersion,
+      requestBytesMax: config.requestBytesMax,
+      transactionOperationsMax: config.transactionOperationsMax,
+      electionTimeoutMs: config.electionMs,
+      progressNotifyIntervalMs: config.progressNotifyMs,
+    },
+  }
+}
+
+/** The method fails with the status that learners have for it in etcd. */
+function refused({ kind }: GrpcMethod): GrpcMethod {
+  if (kind === 'unary') {
+    return {
+      kind,
+      handle: () => {
+        throw refusal()
+      },
+    }
+  }
+  return {
+    kind,
+    handle(stream) {
+      stream.setHandlers({ onMessage() {}, onHalfClose() {}, onDrain() {}, onClose() {} })
+      stream.fail(refusal())
+    },
+  }
+}
+
+function refusal(): GrpcError {
+  const text =
+    'this member serves only Redis clients: connect to one that "quorate members" shows with a vote'
+  return toGrpcError(new QuorateError('learner-unsupported', text), 'write')
+}

@@ -1,0 +1,43 @@
+import { assert } from '../../base/util/index.ts'
+import { type Applied, type ConsistentCore, createConsistentCore } from '../../etcd/mvcc/index.ts'
+import { defaultGroupLimits, openNode, type QuorateNode } from '../../replication/groups/index.ts'
+import { createStore, type StoreBackend } from '../../replication/tables/index.ts'
+import type { GroupZeroConfig, GroupZeroPlatform } from './contract.ts'
+
+/** The host of a node's Raft groups, and the state machine of group 0 with its store. */
+export interface GroupZero {
+  readonly node: QuorateNode<Applied>
+  readonly core: ConsistentCore
+  readonly backend: StoreBackend
+}
+
+/** Recovers group 0 from the data directory, and connects to the peers. Errors: those of `openNode`. */
+export async function openGroupZero(
+  config: GroupZeroConfig,
+  platform: GroupZeroPlatform,
+): Promise<GroupZero> {
+  const { overrides } = platform
+  let state: Omit<GroupZero, 'node'> | undefined
+  const node = await openNode<Applied>({
+    ...config,
+    ...platform,
+    clientUrls: config.advertisedClientUrls,
+    listenPeerAddresses: config.peerAddresses,
+    limits: {
+      ...defaultGroupLimits,
+      tickMs: config.heartbeatMs,
+      electionTicks: Math.round(config.electionMs / config.heartbeatMs),
+      snapshotCount: config.snapshotCount,
+      snapshotLogBytesMin: config.snapshotLogBytesMin,
+      learnersMax: config.learnersMax,
+      ...overrides?.groupLimits,
+    },
+    createMachine: (backend) => {
+      const core = overrides?.createCore?.(backend) ?? createConsistentCore({ store: createStore(backend) })
+      state = { core, backend }
+      return core
+    },
+  })
+  assert(state !== undefined, 'an open node has a state machine')
+  return { node, ...state }
+}

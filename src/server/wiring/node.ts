@@ -1,0 +1,167 @@
+import { isQuorateError } from '../../base/util/index.ts'
+import { AccessControl, verifierChanges } from '../../cluster/auth/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
+import { type Cluster, openCluster } from '../../cluster/nodes/index.ts'
+import { catalogOf, type NodeAccess, type TransactRecords } from '../../etcd/server/index.ts'
+import { TopicBroker } from '../../kafka/broker/index.ts'
+import { placementName } from '../../redis-leaderless/rebalance/index.ts'
+import { serveRedis } from '../../redis-leaderless/service/index.ts'
+import { compactAutomatically } from './auto-compaction.ts'
+import type { NodeConfig, NodePlatform } from './contract.ts'
+import { type GroupZero, openGroupZero } from './group-zero.ts'
+import { kafkaAccess, type ServedKafka, serveKafka } from './kafka.ts'
+import { MemberHealth } from './member-health.ts'
+import type { Parts } from './parts.ts'
+import { recordTransactions } from './record-transactions.ts'
+import { quotaOf, type StoreQuota } from './store-quota.ts'
+import { TokenKeyCreation } from './token-key.ts'
+import { quorateVersion } from './version.ts'
+import { type ServedWebhooks, serveWebhooks } from './webhooks.ts'
+
+const readyTimeoutMs = 10_000
+const verifiersTimeoutMs = 5_000
+
+/** The listeners and clients of a node, besides those of the etcd API. */
+interface ServedProtocols {
+  readonly kafka: ServedKafka
+  /** Undefined without an address for Kafka clients. */
+  readonly webhooks: ServedWebhooks | undefined
+  readonly redis: Awaited<ReturnType<typeof serveRedis>>
+}
+
+/**
+ * One node with all its layers. It starts in three steps, `open`, `ready` and `serve`, and the platform opens its own listeners
+ * between them. Each step adds what it starts to `parts`; the caller stops these, also after an error.
+ */
+export class WiredNode implements GroupZero {
+  readonly config: NodeConfig
+  readonly platform: NodePlatform
+  readonly node: GroupZero['node']
+  readonly core: GroupZero['core']
+  readonly backend: GroupZero['backend']
+  readonly catalog: Catalog
+  readonly cluster: Cluster
+  readonly access: NodeAccess
+  readonly broker: TopicBroker
+  readonly quota: StoreQuota
+  readonly health: MemberHealth
+  /** Changes keys and appends records to topics: both or neither. The caller has checked the operations. */
+  readonly transact: TransactRecords
+  readonly isDataMember: boolean
+  /** Undefined until `serve` resolves. */
+  served: ServedProtocols | undefined
+  /** Problems of the Redis data, for operators. */
+  dataProblems: () => readonly string[] = () => []
+  /** Commands of etcd clients that were not confirmed, since the start. */
+  failedProposals = 0
+  readonly #parts: Parts
+
+  /** Recovers the node, which then takes part in its Raft groups. Errors: those of `openNode`. */
+  static async open(config: NodeConfig, platform: NodePlatform, parts: Parts): Promise<WiredNode> {
+    const groupZero = await openGroupZero(config, platform)
+    parts.add(groupZero.node)
+    return new WiredNode(config, platform, groupZero, parts)
+  }
+
+  private constructor(config: NodeConfig, platform: NodePlatform, groupZero: GroupZero, parts: Parts) {
+    const { node, core, backend } = groupZero
+    const { group } = node
+    const catalog = catalogOf(group, core, platform.time)
+    const shared = { ...config, ...platform, node, group, core, catalog }
+    this.config = config
+    this.platform = platform
+    this.node = node
+    this.core = core
+    this.backend = backend
+    this.catalog = catalog
+    this.isDataMember = config.joinAddresses.length > 0
+    this.#parts = parts
+    this.cluster = parts.add(
+      openCluster({
+        ...shared,
+        applied: core,
+        version: quorateVersion,
+        splitRule: config.redisSplitRule,
+        isDataMember: this.isDataMember,
+        copiedEntries: [placementName],
+      }),
+    )
+    this.access = accessOf(catalog, platform)
+    // Every member has all partitions, even one that serves no Kafka clients.
+    this.broker = parts.add(new TopicBroker({ ...shared, ...platform.overrides?.broker?.(node) }))
+    this.quota = quotaOf(groupZero, config.quotaBytes)
+    this.health = parts.add(new MemberHealth({ ...shared, quota: this.quota }))
+    this.transact = recordTransactions({ ...shared, outbox: this.broker.outbox, quota: this.quota })
+    parts.add(compactAutomatically(config.compaction, groupZero, platform))
+    parts.add(new TokenKeyCreation(shared))
+  }
+
+  /**
+   * Resolves when the node is up to date and the cluster knows its data directory. From then on, the cluster notices if this node
+   * loses an acknowledged write. After ten seconds without a leader it resolves anyway, and the node serves what it can.
+   * Errors: `stopped`; `no-leader` for a new data member.
+   */
+  async ready(): Promise<void> {
+    const { time, logger } = this.platform
+    const deadlineMs = time.monotonicMs() + readyTimeoutMs
+    try {
+      await this.node.group.readBarrier({ timeoutMs: readyTimeoutMs })
+      await this.node.published({ timeoutMs: deadlineMs - time.monotonicMs() })
+    } catch (error) {
+      if (
+        !isQuorateError(
+          error,
+          'no-leader',
+          'timeout',
+          'leader-changed',
+          'revision-wait-timeout',
+          'overloaded',
+        )
+      )
+        throw error
+      logger.log('warn', 'serving-without-leader', { cause: error.message })
+    }
+    await this.cluster.ready()
+  }
+
+  /**
+   * Listens for Kafka and Redis clients, delivers webhooks, and starts to gossip. Errors: `address-in-use`, `address-invalid`.
+   */
+  async serve(): Promise<ServedProtocols> {
+    const { config, platform, node, catalog, cluster, access, broker, health } = this
+    const parts = this.#parts
+    const topics = { broker, access: kafkaAccess(access, catalog, config, platform) }
+    const kafka = parts.add(await serveKafka(config, platform, topics))
+    const redis = parts.add(
+      await serveRedis(config, platform.redis, {
+        ...cluster,
+        node,
+        catalog,
+        members: cluster.nodes,
+        access,
+        monitor: this,
+      }),
+    )
+    const webhooks = kafka.own && serveWebhooks(config, platform, { ...topics, own: kafka.own })
+    if (webhooks !== undefined) parts.add(webhooks)
+    this.served = { kafka, webhooks, redis }
+    health.serve()
+    cluster.gossip.start()
+    // The health also stops first, to notify the clients that watch it while they are connected.
+    parts.add(health)
+    return this.served
+  }
+}
+
+function accessOf(catalog: Catalog, platform: NodePlatform): NodeAccess {
+  const control = new AccessControl(catalog)
+  const authenticator = platform.createAuthenticator({
+    users: control,
+    async keepVerifiers(user, credentials) {
+      const accessVersion = control.version
+      const changes = verifierChanges(catalog, user, credentials)
+      if (changes.length > 0) await catalog.commit(changes, { timeoutMs: verifiersTimeoutMs, accessVersion })
+    },
+  })
+  return { control, authenticator }
+}
