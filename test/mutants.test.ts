@@ -76,7 +76,7 @@ test('the report names the check that noticed each bug, and the reason for a mis
   const known = { id, text: 'a mistake', reason: undefined }
   const record = { [mutant.name]: { tests: 'f: a | b', simulator: { simulatedSeconds: 12, noticed } } }
   const text = fullReport([known, { id: 'x', text: 'another', reason: 'no such code' }], [mutant], record)
-  assert.match(text, /^1 of 1 planted bugs are noticed/)
+  assert.match(text, /^1 of 1 mutants are noticed/)
   const row = `| ${id} | a mistake | ${mutant.name} | f: a \\| b | reads are not stale: seed 7, 12 s |`
   assert.ok(text.includes(row), text)
   assert.ok(text.endsWith('| x | another | none: no such code | | |'), text)

@@ -1,4 +1,4 @@
-// Reads the planted bugs (mutants). Each entry of the *.txt files beside this file replaces one text in one file of `src/`:
+// Reads the mutants. Each entry of the *.txt files beside this file replaces one text in one file of `src/`:
 //
 //   mutant NAME
 //   rows ROW, ROW          the known mistakes that the bug stands for: see rows.txt

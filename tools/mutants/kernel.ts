@@ -1,4 +1,4 @@
-// Checks the planted bugs that only show on a real kernel. A sweep of `npm run kernel` has to pass without the bug and to fail
+// Checks the mutants that only show on a real kernel. A sweep of `npm run kernel` has to pass without the bug and to fail
 // with it.
 import { join } from 'node:path'
 import type { Outcome } from './checks.ts'

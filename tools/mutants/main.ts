@@ -39,7 +39,7 @@ given.refuseUnknown()
 
 const all = readMutants()
 for (const name of [...(names ?? []), ...(from === undefined ? [] : [from])]) {
-  if (all.every((mutant) => mutant.name !== name)) given.fail(`there is no planted bug ${name}`)
+  if (all.every((mutant) => mutant.name !== name)) given.fail(`there is no mutant ${name}`)
 }
 const chosen = all
   .slice(from === undefined ? 0 : all.findIndex(({ name }) => name === from))

@@ -1,10 +1,10 @@
-// The order of the checks for one planted bug, and the record of the last run (noticed.json). The check that failed in the last
+// The order of the checks for one mutant, and the record of the last run (noticed.json). The check that failed in the last
 // run goes first. This only saves time: a bug counts as not noticed only after all standard checks have passed.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Mutant } from './catalogue.ts'
 
-/** The checks that noticed a planted bug in the last run. */
+/** The checks that noticed a mutant in the last run. */
 export interface Noticed {
   /** The test that failed: `file: name`. */
   readonly tests?: string | undefined
@@ -21,7 +21,7 @@ export interface SimulatorVerdict {
   readonly noticed?: { readonly seed: number; readonly promise: string } | undefined
 }
 
-/** The key is the name of the planted bug. */
+/** The key is the name of the mutant. */
 export type NoticedRecord = Readonly<Record<string, Noticed>>
 
 export type Step =

@@ -1,9 +1,9 @@
-// The texts of the mutation suite: one line for each outcome, and the report of all planted bugs.
+// The texts of the mutation suite: one line for each outcome, and the report of all mutants.
 import type { Mutant, Row } from './catalogue.ts'
 import type { Outcome } from './checks.ts'
 import type { Noticed, NoticedRecord, SimulatorVerdict } from './order.ts'
 
-/** The `expect` of a planted bug that no check notices yet. */
+/** The `expect` of a mutant that no check notices yet. */
 const nothingYet = 'nothing has noticed it yet'
 
 export function isExpectedToBeNoticed({ expect }: Mutant): boolean {
@@ -24,22 +24,6 @@ export function describe(mutant: Mutant, outcome: Outcome): string {
   return `${line}\n    expected: ${expect}\n    ${facts.split('\n').slice(0, 3).join('\n    ')}`
 }
 
-/** The change of a planted bug, as lines of a diff without their common indentation. */
-export function describeChange({ search, replace }: Pick<Mutant, 'search' | 'replace'>): string {
-  const before = search.split('\n')
-  const after = replace === '' ? [] : replace.split('\n')
-  let kept = 0
-  while (kept < after.length && before[kept] === after[kept]) kept++
-  const indentation = Math.min(...[...before, ...after].map((line) => line.search(/\S/)))
-  const marked = (lines: readonly string[], mark: string): string[] =>
-    lines.map((line) => `${mark}${line.slice(indentation)}`)
-  return [
-    ...marked(before.slice(0, kept), ' '),
-    ...marked(before.slice(kept), '-'),
-    ...marked(after.slice(kept), '+'),
-  ].join('\n')
-}
-
 /** Sums up the bugs on which all standard seeds were run. */
 export function describeSimulator(mutants: readonly Mutant[], record: NoticedRecord): string {
   const tried = mutants.flatMap(({ name }) => record[name]?.simulator ?? [])
@@ -55,7 +39,7 @@ export function medianOf(values: readonly number[]): number {
   return sorted[sorted.length >> 1] ?? 0
 }
 
-/** A Markdown table of all known mistakes, the bugs planted for them, and the checks that noticed these in the last run. */
+/** A Markdown table of all known mistakes, their mutants, and the checks that noticed these in the last run. */
 export function fullReport(rows: readonly Row[], mutants: readonly Mutant[], record: NoticedRecord): string {
   const noticedBy = (mutant: Mutant): Noticed => record[mutant.name] ?? {}
   const isNoticed = ({ tests, simulator, kernel }: Noticed): boolean =>
@@ -74,9 +58,9 @@ export function fullReport(rows: readonly Row[], mutants: readonly Mutant[], rec
   }
   const noticedCount = mutants.filter((mutant) => isNoticed(noticedBy(mutant))).length
   return [
-    `${noticedCount} of ${mutants.length} planted bugs are noticed; ${describeSimulator(mutants, record)}.`,
+    `${noticedCount} of ${mutants.length} mutants are noticed; ${describeSimulator(mutants, record)}.`,
     '',
-    '| Row | Known mistake | Planted bug | Noticed by the test or sweep | By the standard seeds |',
+    '| Row | Known mistake | Mutant | Noticed by the test or sweep | By the standard seeds |',
     '| --- | --- | --- | --- | --- |',
     ...rows.flatMap(describeRow),
   ].join('\n')
