@@ -1,5 +1,13 @@
-// A gRPC client for the etcd API on node:http2. Tests see every status, text and byte as it was sent.
-import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2'
+// The gRPC client of the tests. It is built on node:http2 and shares no code with the product, so it sees every status, text and
+// byte as it was sent. `GrpcClient` calls the etcd API; the functions below it serve tests that control every frame.
+import assert from 'node:assert/strict'
+import {
+  type ClientHttp2Session,
+  type ClientHttp2Stream,
+  connect,
+  constants,
+  type IncomingHttpHeaders,
+} from 'node:http2'
 import { type MethodName, methods } from './etcd-messages.ts'
 import { decode, encode, type Message } from './protobuf.ts'
 
@@ -110,40 +118,21 @@ export class GrpcClient {
       setImmediate(end, grpcCode.unavailable, `not connected: ${this.#failure?.message ?? 'closed'}`, true)
       return undefined
     }
-    const http = this.#session.request({
-      ':method': 'POST',
-      ':path': path,
-      ...metadata,
-      'content-type': 'application/grpc',
-      te: 'trailers',
-    })
+    const http = openCall(this.#session, path, metadata)
     if (deadlineMs > 0) {
       timer = setTimeout(() => {
         end(grpcCode.deadlineExceeded, `no answer within ${deadlineMs} ms`, true)
         http.close(constants.NGHTTP2_CANCEL)
       }, deadlineMs)
     }
-    let status: [number, string] | undefined
-    const readStatus = (headers: Record<string, unknown>): void => {
-      const code = headers['grpc-status']
-      if (code === undefined) return
-      status = [Number(code), decodeText(String(headers['grpc-message'] ?? ''))]
-      outcome = String(headers['quorate-outcome'] ?? '')
-    }
-    const splitter = new FrameSplitter((bytes) => {
-      if (onMessage === undefined) parts.push(bytes)
-      else onMessage(bytes)
-    })
     http.on('response', (headers) => {
       if (headers[':status'] !== 200) end(2, `HTTP status ${headers[':status']}`, false)
-      readStatus(headers)
     })
-    http.on('trailers', readStatus)
-    http.on('data', (chunk: Uint8Array) => splitter.push(chunk))
     http.on('error', (error: Error) => end(grpcCode.unavailable, `connection: ${error.message}`, true))
-    http.on('close', () => {
-      if (status === undefined) end(grpcCode.unavailable, 'the stream ended without a status', true)
-      else end(status[0], status[1], false)
+    readResponse(http, onMessage ?? ((bytes) => parts.push(bytes)), ({ status, message, trailers }) => {
+      outcome = String(trailers['quorate-outcome'] ?? '')
+      if (status < 0) end(grpcCode.unavailable, 'the stream ended without a status', true)
+      else end(status, message, false)
     })
     return http
   }
@@ -218,6 +207,71 @@ export class GrpcStream {
   }
 }
 
+export interface RawResponse {
+  headers: IncomingHttpHeaders
+  /** The trailers, or the headers of a response that has nothing else. */
+  trailers: IncomingHttpHeaders
+  /** -1 if there is none. */
+  status: number
+  message: string
+  messages: Uint8Array[]
+}
+
+export function openCall(
+  session: ClientHttp2Session,
+  path: string,
+  headers: Readonly<Record<string, string>> = {},
+): ClientHttp2Stream {
+  const fields = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', te: 'trailers' }
+  return session.request({ ...fields, ...headers }).on('error', () => undefined)
+}
+
+/** Waits for the whole response of a call. A stream that was reset may still have a complete one. */
+export async function responseOf(stream: ClientHttp2Stream): Promise<RawResponse> {
+  const messages: Uint8Array[] = []
+  const { isComplete, ...end } = await new Promise<ResponseEnd>((resolve) => {
+    readResponse(stream, (bytes) => messages.push(new Uint8Array(bytes)), resolve)
+  })
+  assert.ok(isComplete, 'the response ends inside a message')
+  return { ...end, messages }
+}
+
+export function callUnary(
+  session: ClientHttp2Session,
+  path: string,
+  message: Uint8Array,
+  headers: Readonly<Record<string, string>> = {},
+): Promise<RawResponse> {
+  return responseOf(openCall(session, path, headers).end(frame(message)))
+}
+
+type ResponseEnd = Omit<RawResponse, 'messages'> & { isComplete: boolean }
+
+function readResponse(
+  stream: ClientHttp2Stream,
+  onMessage: (bytes: Uint8Array) => void,
+  onEnd: (end: ResponseEnd) => void,
+): void {
+  let headers: IncomingHttpHeaders = {}
+  let trailers: IncomingHttpHeaders = {}
+  const splitter = new FrameSplitter(onMessage)
+  stream.on('response', (received) => {
+    headers = received
+    trailers = received
+  })
+  stream.on('trailers', (received) => {
+    trailers = received
+  })
+  stream.on('data', (chunk: Uint8Array) => splitter.push(chunk))
+  const end = (): void => {
+    const status = Number(trailers['grpc-status'] ?? -1)
+    const message = decodeText(String(trailers['grpc-message'] ?? ''))
+    onEnd({ headers, trailers, status, message, isComplete: splitter.isEmpty })
+  }
+  if (stream.closed) end()
+  else stream.on('close', end)
+}
+
 const queueHigh = 512
 const queueLow = 128
 
@@ -237,6 +291,10 @@ class FrameSplitter {
 
   constructor(onMessage: (bytes: Uint8Array) => void) {
     this.#onMessage = onMessage
+  }
+
+  get isEmpty(): boolean {
+    return this.#size === 0
   }
 
   push(chunk: Uint8Array): void {

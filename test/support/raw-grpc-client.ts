@@ -1,11 +1,8 @@
-// A small gRPC client on node:http2, for tests that control every frame.
-import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import http2, { type ClientHttp2Session, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2'
+import http2, { type ClientHttp2Session } from 'node:http2'
 import type { TestContext } from 'node:test'
 import type { Listener, LogFields, Logger } from '../../src/base/io/index.ts'
 import { createNodeTime } from '../../src/base/platform/index.ts'
-import { decodeGrpcMessage, frameMessage, MessageDecoder } from '../../src/net/grpc/index.ts'
 import {
   createGrpcServer,
   type GrpcLimits,
@@ -68,69 +65,4 @@ export async function startServer(
       return session
     },
   }
-}
-
-export interface Answer {
-  headers: IncomingHttpHeaders
-  /** The trailers, or the headers of a response that has nothing else. */
-  trailers: IncomingHttpHeaders
-  status: number
-  message: string
-  messages: Uint8Array[]
-}
-
-export function openCall(
-  session: ClientHttp2Session,
-  path: string,
-  headers: Record<string, string> = {},
-): ClientHttp2Stream {
-  const stream = session.request({
-    ':method': 'POST',
-    ':path': path,
-    'content-type': 'application/grpc',
-    te: 'trailers',
-    ...headers,
-  })
-  stream.on('error', () => undefined)
-  return stream
-}
-
-/** Waits for the whole response of a call. */
-export async function answerOf(stream: ClientHttp2Stream): Promise<Answer> {
-  let headers: IncomingHttpHeaders = {}
-  let trailers: IncomingHttpHeaders | undefined
-  const messages: Uint8Array[] = []
-  const decoder = new MessageDecoder({ messageBytesMax: 2 ** 32, decompress: undefined })
-  stream.on('response', (received) => {
-    headers = received
-  })
-  stream.on('trailers', (received) => {
-    trailers = received
-  })
-  stream.on('data', (chunk: Buffer) => {
-    decoder.push(chunk)
-    for (let message = decoder.next(); message !== undefined; message = decoder.next()) messages.push(message)
-  })
-  // Do not use once(): it would reject on the error event of a reset stream, which may still have a complete response.
-  if (!stream.closed) await new Promise((resolve) => stream.on('close', resolve))
-  assert.ok(decoder.isBetweenMessages, 'the response ends inside a message')
-  const last = trailers ?? headers
-  return {
-    headers,
-    trailers: last,
-    status: Number(last['grpc-status'] ?? -1),
-    message: decodeGrpcMessage(String(last['grpc-message'] ?? '')),
-    messages,
-  }
-}
-
-export function callUnary(
-  session: ClientHttp2Session,
-  path: string,
-  message: Uint8Array,
-  headers: Record<string, string> = {},
-): Promise<Answer> {
-  const stream = openCall(session, path, headers)
-  stream.end(frameMessage(message))
-  return answerOf(stream)
 }

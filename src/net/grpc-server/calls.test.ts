@@ -3,7 +3,8 @@ import { once } from 'node:events'
 import { type ClientHttp2Session, constants } from 'node:http2'
 import test from 'node:test'
 import { gzipSync } from 'node:zlib'
-import { answerOf, callUnary, openCall, startServer } from '../../../test/support/raw-grpc-client.ts'
+import { callUnary, openCall, responseOf } from '../../../test/support/grpc-client.ts'
+import { startServer } from '../../../test/support/raw-grpc-client.ts'
 import { concatBytes, utf8Encode } from '../../base/util/index.ts'
 import {
   frameMessage,
@@ -66,7 +67,7 @@ test('the response of a unary call has one message, status OK in the trailers an
 test('a request may arrive byte by byte', async (t) => {
   const session = await (await startServer(t, echo)).connect()
   const stream = openCall(session, '/test.Echo/Sync')
-  const answered = answerOf(stream)
+  const answered = responseOf(stream)
   for (const byte of frameMessage(bytes('piecewise'))) {
     await new Promise((resolve) => stream.write(Uint8Array.of(byte), resolve))
   }
@@ -86,7 +87,7 @@ test('a unary request without exactly one valid message is refused', async (t) =
   for (const [body, expected] of cases) {
     const stream = openCall(session, '/test.Echo/Sync')
     stream.end(body)
-    const answer = await answerOf(stream)
+    const answer = await responseOf(stream)
     assert.equal(answer.status, grpcStatus.internal)
     assert.match(answer.message, expected)
     assert.equal(answer.messages.length, 0)
@@ -103,7 +104,7 @@ test('unknown methods, wrong content types and malformed headers are refused wit
   const path = '/test.Echo/Sync'
   const json = await callUnary(session, path, bytes(''), { 'content-type': 'application/json' })
   assert.deepEqual([json.headers[':status'], json.status], [415, grpcStatus.invalidArgument])
-  const get = await answerOf(session.request({ ':path': path, 'content-type': 'application/grpc' }))
+  const get = await responseOf(session.request({ ':path': path, 'content-type': 'application/grpc' }))
   assert.deepEqual([get.headers[':status'], get.status], [405, grpcStatus.internal])
   const timeout = await callUnary(session, path, bytes(''), { 'grpc-timeout': 'soon' })
   assert.deepEqual([timeout.status, timeout.message], [13, 'malformed grpc-timeout: "soon"'])
@@ -119,7 +120,7 @@ test('a gzip request is decompressed, unless it is damaged or its content is too
     framed[0] = 1
     const stream = openCall(session, '/test.Echo/Sync', { 'grpc-encoding': 'gzip' })
     stream.end(framed)
-    return answerOf(stream)
+    return responseOf(stream)
   }
   assert.deepEqual((await call(gzipSync('packed'))).messages.map(text), ['packed'])
   assert.equal((await call(bytes('not gzip'))).status, grpcStatus.internal)
@@ -138,7 +139,7 @@ test('a message of the maximum size is accepted, and a larger one is refused by 
   assert.deepEqual(answer.messages, [largest])
   const stream = openCall(session, '/test.Echo/Sync')
   stream.write(Uint8Array.of(0, 0, 0x20, 0, 1))
-  const refused = await answerOf(stream)
+  const refused = await responseOf(stream)
   assert.deepEqual(
     [refused.status, refused.message],
     [grpcStatus.resourceExhausted, 'grpc: received message larger than max (2097153 vs. 2097152)'],
@@ -152,7 +153,7 @@ test('the call that exceeds the limit for unfinished messages is refused, and ot
   const most = message.subarray(0, 60_000)
   const open = async () => {
     const stream = openCall(session, '/test.Echo/Sync')
-    const answer = answerOf(stream)
+    const answer = responseOf(stream)
     // Wait until it is written, so that data of other streams arrives later.
     await new Promise((resolve) => stream.write(most, resolve))
     return { stream, answer }
@@ -356,7 +357,7 @@ test('a stream carries messages in both directions and ends with OK and trailers
     })),
   )
   const stream = openCall(await connect(), '/test.Stream/Call')
-  const answered = answerOf(stream)
+  const answered = responseOf(stream)
   stream.write(concatBytes(['a', 'b'].map((part) => frameMessage(bytes(part)))))
   await once(stream, 'data')
   stream.end(frameMessage(bytes('c')))
@@ -381,7 +382,7 @@ test('a service may fail a stream while the client still sends', async (t) => {
     )
     const stream = openCall(await connect(), '/test.Stream/Call')
     stream.write(frameMessage(bytes('x')))
-    const answer = await answerOf(stream)
+    const answer = await responseOf(stream)
     assert.deepEqual([answer.status, answer.message, answer.trailers.why], [10, 'enough', 'tired'])
     assert.deepEqual(answer.messages.map(text), isFirstSent ? ['last words'] : [])
     await closed.promise
@@ -401,7 +402,7 @@ test('an error thrown by a handler ends its stream with INTERNAL', async (t) => 
   )
   const stream = openCall(await connect(), '/test.Stream/Call')
   stream.write(frameMessage(bytes('x')))
-  assert.equal((await answerOf(stream)).status, grpcStatus.internal)
+  assert.equal((await responseOf(stream)).status, grpcStatus.internal)
   await closed.promise
   assert.equal(logger.lines[0]?.event, 'grpc-handler-failed')
 })
@@ -434,7 +435,7 @@ test('send returns false while the client does not read, and onDrain follows whe
   const count = await blocked.promise
   assert.ok(count >= 5 && count < 100, `${count} messages were accepted`)
   assert.equal(drains, 0)
-  const answer = await answerOf(stream.resume())
+  const answer = await responseOf(stream.resume())
   assert.equal(answer.messages.length, count)
   assert.deepEqual([answer.status, drains], [0, 1])
 })
@@ -482,9 +483,9 @@ test('a unary call has no send capacity until its client reads earlier responses
   assert.ok(await isSoon(session, () => resumed.has(2)), 'a cancelled call no longer waits')
   const states = [resumed.get(2), second?.hasSendCapacity, second?.isCancelled, third?.isCancelled]
   assert.deepEqual(states, [false, false, false, true])
-  assert.equal((await answerOf(large.resume())).messages[0]?.length, answered.length)
+  assert.equal((await responseOf(large.resume())).messages[0]?.length, answered.length)
   assert.ok(await isSoon(session, () => resumed.has(1)), 'a response that was read frees capacity')
-  assert.deepEqual([resumed.get(1), (await answerOf(next.resume())).messages], [true, [Uint8Array.of(1)]])
+  assert.deepEqual([resumed.get(1), (await responseOf(next.resume())).messages], [true, [Uint8Array.of(1)]])
 })
 
 test('a deadline ends a stream even if the client reads nothing', async (t) => {
@@ -525,7 +526,7 @@ test('a paused stream delivers messages and the half-close in order after it res
   )
   const session = await connect()
   const stream = openCall(session, '/test.Stream/Call')
-  const answered = answerOf(stream)
+  const answered = responseOf(stream)
   stream.end(concatBytes(['a', 'b', 'c'].map((part) => frameMessage(bytes(part)))))
   const served = await paused.promise
   // After a round trip on the same connection, everything sent before has arrived.
@@ -556,7 +557,7 @@ test('a paused stream makes the client wait instead of using memory', async (t) 
   )
   const session = await connect()
   const stream = openCall(session, '/test.Stream/Call')
-  const answered = answerOf(stream)
+  const answered = responseOf(stream)
   const total = 30
   for (let i = 0; i < total; i++) stream.write(frameMessage(new Uint8Array(50_000)))
   stream.end()
@@ -595,7 +596,7 @@ test('a closing server ends calls of endless methods, and their handlers see a c
   const answers = [...services.keys()].map((one) => {
     const call = openCall(session, one)
     call.end(frameMessage(bytes('go')))
-    return answerOf(call)
+    return responseOf(call)
   })
   await started.promise
   await listener.close()
@@ -612,7 +613,7 @@ test('a closing server ends streams that the client keeps open, and lets half-cl
   )
   const session = await connect()
   const [endless, finite] = [openCall(session, '/test.Stream/Call'), openCall(session, '/test.Stream/Call')]
-  const answers = [answerOf(endless), answerOf(finite)] as const
+  const answers = [responseOf(endless), responseOf(finite)] as const
   endless.write(frameMessage(bytes('go')))
   finite.end(frameMessage(bytes('go')))
   const served = await half.promise

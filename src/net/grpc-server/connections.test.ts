@@ -7,13 +7,8 @@ import { connect as connectSocket, type Socket } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
-import {
-  answerOf,
-  callUnary,
-  openCall,
-  startServer,
-  type TestServer,
-} from '../../../test/support/raw-grpc-client.ts'
+import { callUnary, openCall, responseOf } from '../../../test/support/grpc-client.ts'
+import { startServer, type TestServer } from '../../../test/support/raw-grpc-client.ts'
 import { createNodeTime } from '../../base/platform/index.ts'
 import { isQuorateError, SeededRandom } from '../../base/util/index.ts'
 import { frameMessage, type GrpcMethod, type GrpcServices } from '../grpc/index.ts'
@@ -382,7 +377,7 @@ test('close cancels calls that do not finish within the grace period', async (t)
   const server = await startServer(t, new Map([['/test.Echo/Wait', endless]]), { closeGraceMs: 30 })
   const session = await server.connect()
   const stream = openCall(session, '/test.Echo/Wait')
-  const answered = answerOf(stream)
+  const answered = responseOf(stream)
   stream.end(frameMessage(Uint8Array.of(1)))
   await started.promise
   await server.listener.close()

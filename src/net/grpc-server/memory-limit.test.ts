@@ -1,7 +1,8 @@
 // The own HTTP/2 limits the memory of all connections together, and closes the connection that holds most.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { callUnary, openCall, startServer } from '../../../test/support/raw-grpc-client.ts'
+import { callUnary, openCall } from '../../../test/support/grpc-client.ts'
+import { startServer } from '../../../test/support/raw-grpc-client.ts'
 import { frameMessage, type GrpcServices } from '../grpc/index.ts'
 
 const answerBytes = 1_000_000

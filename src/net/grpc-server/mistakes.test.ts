@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import http2, { type ClientHttp2Stream } from 'node:http2'
 import test from 'node:test'
-import { answerOf, openCall, startServer } from '../../../test/support/raw-grpc-client.ts'
+import { openCall, responseOf } from '../../../test/support/grpc-client.ts'
+import { startServer } from '../../../test/support/raw-grpc-client.ts'
 import {
   frameMessage,
   type GrpcMethod,
@@ -145,7 +146,7 @@ test('mistakes in some calls do not affect other calls of the connection', async
     await t.test(mistake.what, async () => {
       const stream = openCall(session, mistake.path ?? '/test.Echo/Get', mistake.headers)
       stream.end(mistake.body ?? hello)
-      const answer = await answerOf(stream)
+      const answer = await responseOf(stream)
       assert.deepEqual(
         [answer.status, answer.headers[':status']],
         [mistake.status, mistake.httpStatus ?? 200],

@@ -6,11 +6,8 @@ import https from 'node:https'
 import { connect as connectSocket } from 'node:net'
 import test, { type TestContext } from 'node:test'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
-import {
-  callUnary,
-  recordingLogger,
-  startServer as startRawServer,
-} from '../../../test/support/raw-grpc-client.ts'
+import { callUnary } from '../../../test/support/grpc-client.ts'
+import { recordingLogger, startServer as startRawServer } from '../../../test/support/raw-grpc-client.ts'
 import { createCertificate, createNodeTime, TlsServer } from '../../base/platform/index.ts'
 import type { GrpcMethod } from '../grpc/index.ts'
 import { createGrpcServer, type GrpcLimits } from './index.ts'
