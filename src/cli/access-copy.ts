@@ -18,7 +18,7 @@ const rootRole = 'root'
 const namesMax = 10
 
 /**
- * Copies roles and users. What the target has already stays, also its passwords. Returns what the operator has to know, as lines.
+ * Copies roles and users. Those that the target already has keep their settings and passwords. Returns notes for the operator.
  */
 export async function copyAccess(source: ImportSource, target: MemberClient): Promise<readonly string[]> {
   try {
@@ -64,7 +64,7 @@ function lostText(names: readonly string[]): string {
   return `, but not these passwords. Set them with "etcdctl user passwd NAME": ${text}`
 }
 
-/** A user who is created without a password can never get one. So where it is not known, nobody knows the new one. */
+/** A user who is created without a password can never get one. So an unknown password is replaced by a random one. */
 function addRequestOf({
   name,
   hasPassword,
@@ -80,9 +80,9 @@ function addRequestOf({
   }
 }
 
-async function unlessPresent(answer: Promise<unknown>): Promise<boolean> {
+async function unlessPresent(response: Promise<unknown>): Promise<boolean> {
   try {
-    await answer
+    await response
     return true
   } catch (error) {
     if (error instanceof Error && error.message.includes('already exists')) return false

@@ -19,12 +19,12 @@ import { Progress } from './output.ts'
 const blockBytes = 512
 const checksumBytes = 32
 const partBytes = 1024 * 1024
-/** Whoever waits longer sees how much is read. */
+/** Progress is shown after this time. */
 const quietMs = 1_000
 
 type Check = 'required' | 'if-present' | 'never'
 
-/** Where a data directory of etcd has its database and its log. */
+/** The paths of etcd's database and write-ahead log in its data directory. */
 const [databaseIn, logIn] = ['member/snap/db', 'member/wal']
 
 /**
@@ -44,7 +44,7 @@ export async function withBackup<T>(
     if (isDirectory && check !== 'never') requireWholeDatabase(path, backup.appliedIndex)
     return await use(backup, file)
   } catch (error) {
-    // Then the cause is not what it seems.
+    // A concurrent write may be the real cause of the error.
     file.requireUnchanged()
     throw error
   } finally {
@@ -73,7 +73,7 @@ function requireWholeDatabase(directory: string, appliedIndex: number): void {
   )
 }
 
-/** One file after the other, because each has 64 MB. */
+/** Reads one file at a time, because each has 64 MB. */
 function* readEach(directory: string, names: readonly string[]): Generator<Uint8Array, void, void> {
   for (const name of names) yield readFileSync(join(directory, name))
 }
@@ -135,7 +135,7 @@ export class BackupFile implements BoltSource {
     return bytes
   }
 
-  /** Error `data-damaged`: somebody has written to the file since it was opened. */
+  /** Error `data-damaged`: the file was modified since it was opened. */
   requireUnchanged(): void {
     if (fstatSync(this.#descriptor).mtimeMs === this.#changedMs) return
     const text = `${this.#path} was changed while it was read: stop the etcd that uses it`
@@ -149,7 +149,6 @@ export class BackupFile implements BoltSource {
     this.#progress?.tick()
   }
 
-  /** Shows nothing more about reading. */
   endProgress(): void {
     this.#isQuiet = true
     this.#progress?.end()

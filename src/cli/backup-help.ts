@@ -1,24 +1,32 @@
+/** The texts of `--help` for `quorate backup` and `quorate snapshot`. */
+const connectionFlags = `  --ca-file FILE, --cert-file FILE, --key-file FILE
+        For a server with TLS: the CA that signed its certificate, and the certificate and key of this client
+  --user NAME, --password-file FILE
+        For a cluster with access control: a user with the role root, and a file whose first line is the password
+  --timeout SECONDS
+        How long to wait for a server that does not respond (default: 30)`
+
+const restoreFlags = `  --bump-revision N --mark-compacted
+        Continue N revisions later, so that clients which saw later revisions than the saved one notice the restore
+  --root-password-file FILE
+        A new password for the user root, if the saved one is lost`
+
 export const backupHelp: string = `Saves everything in a cluster, and starts a new cluster from it:
 keys, leases, users, topics, offsets and Redis data.
 
 Usage:
   quorate backup save DIRECTORY [--endpoints URL]     while clients go on; it needs a majority of the members
-  quorate backup status DIRECTORY [--json]            reads all files, and shows what they have
+  quorate backup status DIRECTORY [--json]            reads all files, and summarizes them
   quorate backup restore DIRECTORY --data-dir PATH    creates the data directory of one member
   quorate backup restore DIRECTORY --cluster          creates those of the three nodes of "quorate cluster"
 
-The next save into the same directory replaces the backup when the new one is whole, and reads only the new records of topics.
+The next save into the same directory replaces the backup when the new one is complete, and reads only the new records of topics.
 Run restore once for each member of the new cluster, with the same backup. Then start the members with the same flags.
 
 save:
   --endpoints URL,URL
-        Members of the cluster; the first one that answers is used (default: QUORATE_ENDPOINTS, or http://127.0.0.1:2379)
-  --ca-file FILE, --cert-file FILE, --key-file FILE
-        For a server with TLS: the authority that signed its certificate, and the certificate and key of this client
-  --user NAME, --password-file FILE
-        For a cluster with access control: a user with the role root, and a file whose first line is the password
-  --timeout SECONDS
-        How long to wait for a server that does not answer (default: 30)
+        Members of the cluster; the first one that responds is used (default: QUORATE_ENDPOINTS, or http://127.0.0.1:2379)
+${connectionFlags}
   --json
         Print the manifest
 
@@ -27,8 +35,36 @@ restore:
         As for a node; see quorate --help
   --cluster
         Restore three nodes. --data-dir, --listen-peer-urls and --initial-cluster-token are then as for quorate cluster
-  --bump-revision N --mark-compacted
-        Continue N revisions later, so that clients which saw later revisions than the backup has notice the restore
-  --root-password-file FILE
-        A new password for the user root, if nobody knows the one in the backup
+${restoreFlags}
+`
+
+export const snapshotHelp: string = `Saves the keys and topics of a cluster, and starts a new cluster from them.
+The files with the keys are those of etcd's tools. Redis data is left out: quorate backup saves everything.
+
+Usage:
+  quorate snapshot save FILE [--endpoints URL]     works with Quorate and etcd
+  quorate snapshot status FILE [--json]            checks a file and summarizes it
+  quorate snapshot restore FILE --data-dir PATH    creates the data directory of one member
+
+FILE can also be the data directory of an etcd that is stopped, for status and restore.
+
+A snapshot has all keys with their revisions and leases, and all users and roles. It has no topics, unless each command also gets:
+
+  --topics DIRECTORY
+        Has the records, settings and consumer groups of all topics. The next save into the same directory adds what is new.
+        Transactions that are open are aborted, and their producers have to start again. Restore keys and topics of the same save.
+
+Run restore once for each member of the new cluster, with the same file. Then start the members with the same flags.
+
+save:
+  --endpoints URL
+        The member whose state is saved (default: the first of QUORATE_ENDPOINTS, or http://127.0.0.1:2379)
+${connectionFlags}
+
+restore:
+  --name, --data-dir, --initial-cluster, --initial-cluster-token, --initial-advertise-peer-urls
+        As for a node; see quorate --help
+${restoreFlags}
+  --skip-hash-check
+        Accept a file without a checksum, and the directory of an etcd that was killed and cannot start
 `

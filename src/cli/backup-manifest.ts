@@ -10,7 +10,9 @@ import type { TopicsPart } from './topic-backup.ts'
 
 export interface Manifest {
   readonly format: typeof format
-  /** Counts the saves into the directory. Each has files of its own, so the last one stays whole until this file is replaced. */
+  /**
+   * Counts the saves into the directory. Each has its own files, so the last backup stays intact until the manifest is replaced.
+   */
   readonly number: number
   /** Id of the saved cluster, in hex. */
   readonly cluster: string
@@ -73,7 +75,7 @@ export function readManifest(directory: string): Manifest {
   return manifest
 }
 
-/** Makes the parts the backup, in place of the one before. They must be durable. */
+/** Commits a save: its parts, which must be durable, replace the previous backup. */
 export async function writeManifest(disk: Disk, directory: string, manifest: Manifest): Promise<void> {
   const json = JSON.stringify(manifest)
   await writeDurably(disk, directory, manifestName, [utf8Encode(`${json}\n${sha256Of(json)}\n`)])

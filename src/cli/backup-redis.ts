@@ -16,7 +16,7 @@ export interface RedisPart extends RedisSummary {
 }
 
 const sizeBytes = 4
-/** That of a chunk of a snapshot. */
+/** The size limit of a snapshot chunk. */
 const pieceBytesMax = 16 * 1024 * 1024
 
 /** Resolves when the file is durable. Errors: `frame-malformed`, and those of the client. */
@@ -54,7 +54,7 @@ export function checkRedis(path: string, part: RedisPart): void {
   while (pieces.next().done !== true);
 }
 
-/** The pieces of the file. They count only if the caller reads to the end. `done` is for the progress. Error: `data-damaged`. */
+/** Yields the pieces of the file. They are verified only at its end. `done` labels the progress. Error: `data-damaged`. */
 export function* readRedis(path: string, part: RedisPart, done: string): Generator<Uint8Array, void, void> {
   const damaged = new QuorateError(
     'data-damaged',

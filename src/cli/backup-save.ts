@@ -22,14 +22,14 @@ import type { ClientArguments } from './client-arguments.ts'
 import { connectMember } from './member-flags.ts'
 import { addTopicsPart } from './topic-backup.ts'
 
-/** Runs `work` with a new connection and a new token: a part can take longer than a token lives. */
+/** Runs `work` with a new connection and a new token, because a part can take longer than the token's TTL. */
 type WithClient = <Result>(work: (client: MemberClient) => Promise<Result>) => Promise<Result>
 
 const defaultEndpoint = 'http://127.0.0.1:2379'
 
 /**
- * Saves everything into the directory. The backup that is there stays whole until the new one is. Errors: `data-wrong-cluster`,
- * `data-locked`, `flag-invalid`, and those of the client and the disk.
+ * Saves everything into the directory. The previous backup stays intact until the new one is complete. Errors:
+ * `data-wrong-cluster`, `data-locked`, `flag-invalid`, and those of the client and the disk.
  */
 export async function saveBackup(args: ClientArguments, directory: string): Promise<Manifest> {
   const savedAt = new Date().toISOString()
@@ -80,7 +80,7 @@ async function saveParts(
   return { keys, topics, redis }
 }
 
-/** The first of the endpoints that serves a linearizable read. So it has all keys that were acknowledged before. */
+/** Finds the first endpoint that serves a linearizable read, and therefore has all acknowledged keys. */
 async function findMember(args: ClientArguments): Promise<{ withClient: WithClient; cluster: string }> {
   const { QUORATE_ENDPOINTS, ETCDCTL_ENDPOINTS } = process.env
   const endpoints = args.text('endpoints') ?? (QUORATE_ENDPOINTS || ETCDCTL_ENDPOINTS || defaultEndpoint)
@@ -92,8 +92,8 @@ async function findMember(args: ClientArguments): Promise<{ withClient: WithClie
       return work(client).finally(() => client.close())
     }
     try {
-      const answer = await withClient((client) => client.call('/etcdserverpb.KV/Range', request))
-      return { withClient, cluster: formatId(decodeRangeResponse(answer).header?.clusterId ?? 0n) }
+      const response = await withClient((client) => client.call('/etcdserverpb.KV/Range', request))
+      return { withClient, cluster: formatId(decodeRangeResponse(response).header?.clusterId ?? 0n) }
     } catch (error) {
       if (!isQuorateError(error, 'connection-lost')) throw error
       failures.push(error.message)

@@ -58,7 +58,7 @@ async function runRestore(args: ClientArguments): Promise<void> {
     const group = restoredRedisGroup(readRedis(paths.redis, redis, 'restored'))
     const parts = { topics, redis: { sha256: redis.sha256, group } }
     await withBackup(paths.keys, 'required', (backup, file) => {
-      // Somebody may have saved into the directory since the check.
+      // Another save may have replaced the backup since the check.
       if (file.sha256 !== keys.sha256) throw foreignPartError(paths.keys)
       return restoreMember({ args, config }, { backup, file, ...parts })
     })

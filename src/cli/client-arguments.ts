@@ -12,7 +12,7 @@ import { scramLogin } from './scram-login.ts'
 type Flag = { readonly type: 'string' | 'boolean'; readonly multiple?: boolean; readonly short?: string }
 export type Flags = Readonly<Record<string, Flag>>
 
-/** What all commands for topics understand. */
+/** The flags of all commands for topics. */
 const commonFlags = {
   brokers: { type: 'string' },
   timeout: { type: 'string' },
@@ -25,7 +25,7 @@ const commonFlags = {
   'sasl-mechanism': { type: 'string' },
 } as const satisfies Flags
 
-/** What a client presents to a server with TLS, and whom it trusts. */
+/** The CA that a client trusts, and its own certificate and key. */
 interface TlsFiles {
   readonly ca?: Buffer
   readonly cert?: Buffer
@@ -81,7 +81,7 @@ export class ClientArguments {
     return Array.isArray(value) ? value.map(String) : []
   }
 
-  /** A whole number that is not below `min`. */
+  /** An integer of at least `min`. */
   count(flag: string, min: number): number | undefined {
     const text = this.text(flag)
     if (text === undefined) return undefined
@@ -107,7 +107,7 @@ export class ClientArguments {
     }
   }
 
-  /** Whether the client says who it is. */
+  /** Whether the client has credentials. */
   get hasLogin(): boolean {
     return this.#login() !== undefined || this.text('cert-file') !== undefined
   }
@@ -190,7 +190,7 @@ function parseBroker(text: string): Address {
   return { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || defaultPort) }
 }
 
-/** The pairs in texts of the form NAME=VALUE. Error: `flag-invalid`. */
+/** Parses arguments of the form NAME=VALUE. Error: `flag-invalid`. */
 export function namedValues(texts: readonly string[]): ReadonlyMap<string, string> {
   return new Map(
     texts.map((text) => {

@@ -6,7 +6,7 @@ import { isQuorateError, QuorateError } from '../base/util/index.ts'
 import type { KafkaClient } from '../kafka/client/index.ts'
 import * as acl from './acl.ts'
 import { runBackup } from './backup.ts'
-import { backupHelp } from './backup-help.ts'
+import { backupHelp, snapshotHelp } from './backup-help.ts'
 import { ClientArguments, type Flags } from './client-arguments.ts'
 import { aclHelp, consumeHelp, groupHelp, produceHelp, topicHelp, webhookHelp } from './client-help.ts'
 import { completionScript } from './completion.ts'
@@ -20,7 +20,6 @@ import { completionHelp, keysHelp, leaseHelp, lockHelp, logHelp, membersHelp } f
 import { runProduce } from './produce.ts'
 import { endWithError } from './report-error.ts'
 import { runSnapshot } from './snapshot.ts'
-import { snapshotHelp } from './snapshot-help.ts'
 import * as topic from './topic.ts'
 import * as webhook from './webhook.ts'
 
@@ -33,7 +32,7 @@ const text = { type: 'string' } as const
 const texts = { type: 'string', multiple: true } as const
 const isSet = { type: 'boolean' } as const
 
-/** By their words on the command line. */
+/** By command name. */
 const commands: ReadonlyMap<string, Command> = new Map<string, Command>([
   ['topic list', { flags: {}, run: topic.runList }],
   ['topic create', { flags: { partitions: text, replicas: text, config: texts }, run: topic.runCreate }],
@@ -81,7 +80,7 @@ const commands: ReadonlyMap<string, Command> = new Map<string, Command>([
   ],
 ])
 
-/** These read their own arguments. */
+/** These parse their own arguments. */
 const backupCommands: ReadonlyMap<string, (args: readonly string[]) => Promise<void>> = new Map([
   ['backup', runBackup],
   ['snapshot', runSnapshot],
@@ -113,21 +112,21 @@ const helpTexts: ReadonlyMap<string, string> = new Map([
 
 /** Runs one of the commands and ends the process. */
 export async function runClientCommand(args: readonly string[]): Promise<void> {
-  // An output that nobody reads any more ends the command, and is no failure.
+  // A closed output (EPIPE) ends the command, and is no failure.
   process.stdout.on('error', () => undefined)
   try {
     await run(args)
   } catch (error) {
     endWithError(error)
   }
-  // What was written last may still be on its way.
+  // Flush the output before the exit.
   process.stdout.write('', () => process.exit())
 }
 
 async function run(args: readonly string[]): Promise<void> {
   const [first = '', second = ''] = args
   const help = helpTexts.get(first) ?? ''
-  // What follows `--` belongs to the command that `quorate lock` runs.
+  // The arguments after `--` belong to the command that `quorate lock` runs.
   const own = args.includes('--') ? args.slice(0, args.indexOf('--')) : args
   if (own.some((arg) => arg === '--help' || arg === '-h')) {
     process.stdout.write(help)

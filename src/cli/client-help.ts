@@ -3,18 +3,18 @@ const common = `
   --brokers HOST:PORT,...
         Servers of the cluster; one is enough (default: 127.0.0.1:9092, or the environment variable QUORATE_BROKERS)
   --ca-file FILE, --cert-file FILE, --key-file FILE
-        For servers with TLS: the authority that signed their certificate, and the certificate and key of this client
+        For servers with TLS: the CA that signed their certificate, and the certificate and key of this client
   --user NAME
         The user of this client (or the environment variable QUORATE_USER)
   --password-file FILE
         Its password, or a token for OAUTHBEARER (or the environment variable QUORATE_PASSWORD)
   --sasl-mechanism SCRAM-SHA-256|SCRAM-SHA-512|PLAIN|OAUTHBEARER
-        How the client proves who it is (default: SCRAM-SHA-256). PLAIN sends the password, so use it only with TLS
+        The authentication mechanism (default: SCRAM-SHA-256). PLAIN sends the password, so use it only with TLS
   --timeout SECONDS
-        How long to repeat what fails, for example while a leader is elected (default: 30)
+        How long to retry failed requests, for example while a leader is elected (default: 30)
 `
 
-const place = `start, end, an offset, a date such as 2026-12-24T08:00Z, or a time ago such as 10m`
+const position = `start, end, an offset, a date such as 2026-12-24T08:00Z, or a time ago such as 10m`
 
 export const topicHelp: string = `Shows and changes topics. Works with Quorate and Kafka.
 
@@ -28,48 +28,48 @@ Usage:
   --partitions N
         Number of partitions. configure can only increase it, and then keys may change their partition
   --replicas N
-        Number of copies (default: that of the server)
+        Replication factor (default: that of the server)
   --config NAME=VALUE
         A setting with Kafka's name, such as retention.ms=86400000
   --default NAME
         Restores the default of this setting
   --json
-        Prints one JSON value a line
+        Prints one JSON value per line
 ${common}`
 
 export const groupHelp: string = `Shows and changes consumer groups and share groups. Works with Quorate and Kafka.
 
 Usage:
   quorate group list
-  quorate group describe NAME        what the group has read, and its lag in records and seconds; also share groups
-  quorate group reset NAME --topic TOPIC --to PLACE [--partition N]
+  quorate group describe NAME        its committed offsets, and its lag in records and seconds; also share groups
+  quorate group reset NAME --topic TOPIC --to POSITION [--partition N]
   quorate group configure NAME [NAME=VALUE]... [--default NAME]...
   quorate group delete NAME
 
 A group can be reset or deleted only while it has no members. It can be configured before it has any.
 
-  --to PLACE
-        Where the group continues: ${place}
+  --to POSITION
+        The new offset of the group: ${position}
   --default NAME
         Restores the default of a setting. Can be given several times
   --json
-        Prints one JSON value a line
+        Prints one JSON value per line
 ${common}`
 
 export const webhookHelp: string = `Delivers the records of a topic to an HTTP endpoint. Only Quorate has webhooks, not Kafka.
 
 Usage:
   quorate webhook list
-  quorate webhook create NAME --topic TOPIC --url URL [--from PLACE] [--secret-file FILE] [--config NAME=VALUE]...
-  quorate webhook describe NAME      what it has still to deliver, and why the last attempt failed
+  quorate webhook create NAME --topic TOPIC --url URL [--from POSITION] [--secret-file FILE] [--config NAME=VALUE]...
+  quorate webhook describe NAME      its backlog, and the error of the last attempt
   quorate webhook configure NAME [NAME=VALUE]... [--default NAME]... [--secret-file FILE]
   quorate webhook pause NAME
   quorate webhook resume NAME
   quorate webhook replay NAME        deliver the dead letters again
   quorate webhook delete NAME
 
-  --from PLACE
-        Where the webhook begins: ${place} (default: end)
+  --from POSITION
+        The first record to deliver: ${position} (default: end)
   --secret-file FILE
         The secret for the signatures: whsec_ and 24 to 64 bytes in base64. While a new secret replaces an old one, the file has
         both, one a line. create makes a secret if there is no file
@@ -78,10 +78,10 @@ Usage:
   --default NAME
         Restores the default of this setting
   --json
-        Prints one JSON value a line
+        Prints one JSON value per line
 ${common}`
 
-export const aclHelp: string = `Says who may use which topics and groups. The rules count while access control is on.
+export const aclHelp: string = `Manages the ACLs of topics and groups. They apply while access control is on.
 
 Usage:
   quorate acl list
@@ -100,7 +100,7 @@ Usage:
   --host ADDRESS
         For clients with this IP address only
   --json
-        Prints one JSON value a line
+        Prints one JSON value per line
 ${common}`
 
 export const produceHelp: string = `Sends each line of standard input as a record. Ends with code 0 when all are acknowledged.
@@ -110,7 +110,7 @@ Usage:
   quorate produce TOPIC [flags]
 
   --key-separator TEXT
-        The part of a line before this text is the key. Records with the same key are in the same partition
+        The part of a line before this separator is the key. Records with the same key are in the same partition
   --header NAME=VALUE
         Adds a header to each record. Can be given several times
   --json
@@ -123,12 +123,12 @@ export const consumeHelp: string = `Prints records, one a line, and then waits f
 Usage:
   quorate consume TOPIC [flags]
 
-  --from PLACE
-        Where to begin: ${place} (default: start)
+  --from POSITION
+        The first record to print: ${position} (default: start)
   --group NAME
-        Shares the topic with the other members of this consumer group, and continues where the group stopped
+        Joins this consumer group, and continues at its committed offsets
   --queue NAME
-        Takes records that no other member of this share group works on, and accepts them when they are printed
+        Joins this share group, and acknowledges each record when it is printed
   --partition N
         Reads only this partition
   --count N

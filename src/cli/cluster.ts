@@ -74,7 +74,7 @@ export async function runCluster(args: readonly string[]): Promise<void> {
   const defaults = new Map(urlFlags)
   // Kafka clients need all nodes. Redis clients use any of them.
   if ((await freePorts(kafkaPorts)).length < names.length) defaults.set('listen-kafka-urls', ['', '', ''])
-  // A node keeps the data of Redis clients also if its port is in use.
+  // A node stays a replica of the Redis data even if its Redis port is in use.
   const redisUrls = redisPorts.map((port) => `redis://127.0.0.1:${port}?optional`)
   defaults.set('listen-redis-urls', redisUrls)
   const freeRedisPorts = await freePorts(redisPorts)

@@ -13,7 +13,7 @@ const helpTexts = new Map([
   ],
 ])
 
-/** What bash offers for the last word of a line. */
+/** The completions that bash offers for the last word of a line. */
 function complete(...words: readonly string[]): string[] {
   const script = `${completionScript('bash', helpTexts)}
 COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _quorate; printf '%s\\n' "\${COMPREPLY[@]}"`

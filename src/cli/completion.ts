@@ -1,8 +1,8 @@
 import { QuorateError } from '../base/util/index.ts'
 
-/** What can follow the first word of a command. */
+/** The completions after the first word of a command. */
 interface Command {
-  /** The second words, such as `create` for `topic`. Empty if there are none. */
+  /** Subcommands, such as `create` for `topic`. */
   readonly words: readonly string[]
   /** With their dashes. */
   readonly flags: readonly string[]

@@ -15,7 +15,7 @@ export interface GroupConsumer {
   readonly client: KafkaClient
   readonly group: string
   readonly topic: string
-  /** For partitions of which the group has read nothing. */
+  /** For partitions without a committed offset. */
   readonly start: Start
   readonly printer: RecordPrinter
 }
@@ -23,8 +23,8 @@ export interface GroupConsumer {
 const commitIntervalMs = 1_000
 
 /**
- * Shares the partitions of a topic with the other members of the group. Offsets are committed after their records are printed,
- * so a record may be printed again after a failure, but none is left out.
+ * Consumes a topic as a member of a consumer group. Delivery is at least once: offsets are committed after their records are
+ * printed.
  */
 export async function consumeInGroup(consumer: GroupConsumer): Promise<void> {
   const { client, group, topic, start, printer } = consumer
@@ -58,7 +58,7 @@ async function printAndCommit(
 ): Promise<void> {
   /** Committed offsets by partition. */
   const committed = new Map<number, number>()
-  /** Where printing ended inside a batch. */
+  /** The position at which printing stopped inside a batch. */
   let cut: Position | undefined
   let dueMs = time.monotonicMs()
   const commitRead = async (): Promise<void> => {
@@ -82,7 +82,7 @@ async function printAndCommit(
     }
     await commitRead()
   } catch (error) {
-    // The group was divided anew meanwhile. The next reader of these partitions begins at the last commit.
+    // The group has rebalanced meanwhile. The next owner of these partitions begins at the last commit.
     if (!isQuorateError(error, 'invalid-argument')) throw error
   }
 }

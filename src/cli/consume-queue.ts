@@ -4,10 +4,7 @@ import { decompress } from './decompress.ts'
 import { onStop } from './output.ts'
 import type { RecordPrinter } from './record-printer.ts'
 
-/**
- * Takes records that no other member of the share group works on. They are accepted after they were printed, so a record may be
- * printed again after a failure, but none is left out.
- */
+/** Consumes a topic as a member of a share group. Delivery is at least once: records are acknowledged after they are printed. */
 export async function consumeQueue(
   client: KafkaClient,
   topic: string,

@@ -3,8 +3,8 @@ import { accessRules, type KafkaClient } from '../kafka/client/index.ts'
 import type { ClientArguments } from './client-arguments.ts'
 
 /**
- * Called when a list is empty. So is every list of a client that needs a login, but only such a client may not read the access
- * rules. Error: `permission-denied`, with the name of what is listed.
+ * Tells an empty list from a missing login: an anonymous client also gets empty lists, but may not read the ACLs. Error:
+ * `permission-denied`, with the name of the list.
  */
 export async function checkEmptyList(
   client: KafkaClient,

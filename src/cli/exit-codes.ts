@@ -41,7 +41,7 @@ export function exitCodeOf(error: unknown): ExitCode {
   return error.message.includes('has no build that runs here') ? exitCode.usage : exitCode.failed
 }
 
-/** Whether a restart can help although nobody has changed anything. */
+/** Whether a restart can help without a change by the operator. */
 export function isRestartable(code: number | null): boolean {
   return code === null || code === exitCode.failed
 }

@@ -26,7 +26,7 @@ export async function runList(client: KafkaClient, args: ClientArguments): Promi
   else printTable(['GROUP', 'STATE'], groups.map(Object.values))
 }
 
-/** Shows what the group has committed and what its members are reading, with the lag of each partition. */
+/** Shows the group's committed offsets and assignments, with the lag of each partition. */
 export async function runDescribe(client: KafkaClient, args: ClientArguments): Promise<void> {
   const name = args.name('the group')
   const group = await describeGroup(client, name)
@@ -42,7 +42,7 @@ export async function runDescribe(client: KafkaClient, args: ClientArguments): P
   const committed = await committedOffsets(client, name)
   const assigned = group.members.flatMap(({ partitions }) => partitions)
   const known = new Set([...committed, ...assigned].map(({ topic }) => topic))
-  // Without those that were deleted. A partition that was never read is shown, too.
+  // Deleted topics are left out. A partition without a committed offset is shown, too.
   const topics = (await client.topics()).filter((topic) => known.has(topic.name))
   const partitions = topics.flatMap((topic) =>
     topic.partitions.map((_, partition) => ({ topic: topic.name, partition })),
@@ -96,7 +96,7 @@ export async function runReset(client: KafkaClient, args: ClientArguments): Prom
   else printTable(['TOPIC', 'PARTITION', 'COMMITTED'], positions.map(Object.values))
 }
 
-/** The group need not exist yet. Shows what differs from the defaults. */
+/** The group need not exist yet. Shows the settings that differ from the defaults. */
 export async function runConfigure(client: KafkaClient, args: ClientArguments): Promise<void> {
   const [name = '', ...settings] = args.names
   const changes = new Map<string, string | undefined>(namedValues(settings))

@@ -6,14 +6,14 @@ export function helpText(): string {
 Usage:
   quorate [flags]            run one node; by default a cluster of one on 127.0.0.1:2379
   quorate cluster [flags]    run three nodes on this machine and restart them when they die; see quorate cluster --help
-  quorate status, members    show whether the members of a cluster are well; see quorate status --help
+  quorate status, members    show the health of the members of a cluster; see quorate status --help
   quorate get, put, del      read and change keys; see quorate get --help
   quorate watch              print changes as they happen; see quorate watch --help
   quorate lease              create and show leases; see quorate lease --help
   quorate lock, elect        run a command on one machine at a time; see quorate lock --help
   quorate topic, group       show and change topics and consumer groups of a cluster; see quorate topic --help
   quorate webhook            deliver the records of a topic to an HTTP endpoint; see quorate webhook --help
-  quorate acl                say who may use which topics; see quorate acl --help
+  quorate acl                manage the ACLs of topics and groups; see quorate acl --help
   quorate produce, consume   write and read the records of a topic; see quorate consume --help
   quorate log                show the entries of the replicated log; see quorate log --help
   quorate backup             save everything in a directory, and restore it; see quorate backup --help

@@ -37,6 +37,6 @@ export class BackupSource implements ImportSource {
   }
 
   close(): void {
-    // Who has opened the file closes it.
+    // The caller closes the file.
   }
 }

@@ -10,7 +10,7 @@ To keep revisions, start a new cluster with "quorate snapshot restore" instead, 
 To move without a long pause: start the import, wait until it follows the changes, stop the writers, press Ctrl-C, and start the
 writers with the addresses of Quorate.
 
-A running etcd does not give away passwords. Its users need new ones, and the import says which. Files have them.
+A running etcd does not export password hashes. Its users need new ones, and the import says which. Files have them.
 
   --from URL or PATH
         What to copy
@@ -23,5 +23,5 @@ A running etcd does not give away passwords. Its users need new ones, and the im
   --ca-file FILE, --cert-file FILE, --key-file FILE, --user NAME, --password-file FILE
         For a target with TLS or access control. The same flags with --from-, such as --from-ca-file, are for the source
   --timeout SECONDS
-        How long to wait for a server that does not answer (default: 30)
+        How long to wait for a server that does not respond (default: 30)
 `

@@ -22,12 +22,12 @@ import {
 import type { MemberClient } from '../sdk/client/index.ts'
 
 const zero = Uint8Array.of(0)
-/** A page has about as many bytes as this. The size of its values is known only after the first one. */
+/** Target size of a page. The size of the values is known only after the first page. */
 const pageBytes = 4 * 1024 * 1024
 const firstPageKeys = 100
 const pageKeysMax = 10_000
 
-/** Where an import copies from: a running cluster or a backup. */
+/** The source of an import: a running cluster or a backup. */
 export interface ImportSource {
   /** The newest revision. */
   revision(): Promise<number>
@@ -35,7 +35,7 @@ export interface ImportSource {
   pairs(revision: number): AsyncGenerator<KeyValue, void, void>
   /** Changes after a revision, as they happen. */
   changes(revision: number): AsyncGenerator<WatchResponse, void, void>
-  /** The granted time of a lease. 0 if it has ended. */
+  /** The granted TTL of a lease. 0 if it has expired or was revoked. */
   leaseSeconds(id: LeaseId): Promise<number>
   access(): Promise<ImportedAccess>
   close(): void
@@ -70,8 +70,8 @@ export class RunningSource implements ImportSource {
 
   async leaseSeconds(id: LeaseId): Promise<number> {
     const request = encodeLeaseTimeToLiveRequest({ id, keys: false })
-    const answer = await this.#client.call('/etcdserverpb.Lease/LeaseTimeToLive', request)
-    const { ttl, grantedTtl } = decodeLeaseTimeToLiveResponse(answer)
+    const response = await this.#client.call('/etcdserverpb.Lease/LeaseTimeToLive', request)
+    const { ttl, grantedTtl } = decodeLeaseTimeToLiveResponse(response)
     return ttl <= 0 ? 0 : grantedTtl
   }
 

@@ -38,7 +38,7 @@ export class KeyArguments extends ClientArguments {
     return key
   }
 
-  /** A whole number of the form that etcdctl prints, in hexadecimal digits. */
+  /** Parses a lease id in hexadecimal, as etcdctl prints it. */
   leaseId(text: string | undefined): bigint {
     if (text !== undefined && /^[0-9a-f]{1,16}$/i.test(text)) return BigInt(`0x${text}`)
     throw new QuorateError(
@@ -48,7 +48,7 @@ export class KeyArguments extends ClientArguments {
   }
 }
 
-/** Text for a terminal. Control characters and bytes that are no text cannot change what it shows. */
+/** Escapes control characters and invalid UTF-8, so that data cannot manipulate the terminal. */
 export function shownText(bytes: Uint8Array): string {
   const text = utf8Decode(bytes)
   if (text === undefined) return `0x${Buffer.from(bytes).toString('hex')}`
@@ -58,7 +58,7 @@ export function shownText(bytes: Uint8Array): string {
   })
 }
 
-/** The form of leases and members that etcdctl has, too. */
+/** Formats the id of a lease or member as etcdctl does. */
 export function hexId(id: bigint): string {
   return id.toString(16)
 }

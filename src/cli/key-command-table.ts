@@ -22,7 +22,7 @@ const logFlags: Flags = {
   values: isSet,
 }
 
-/** The commands for keys, leases, locks and members, by their words on the command line. */
+/** The commands for keys, leases, locks and members, by name. */
 export const keyCommands: ReadonlyMap<string, KeyCommand> = new Map<string, KeyCommand>([
   ['get', withClient({ prefix: isSet, revision: text, keys: isSet, limit: text }, keys.runGet)],
   ['put', withClient({ lease: text, 'if-absent': isSet }, keys.runPut)],
@@ -54,7 +54,7 @@ function withClient(flags: Flags, run: (client: Client, args: KeyArguments) => P
   }
 }
 
-/** Runs a command, whose words are not among `args`. */
+/** `args` are those after the command's name. */
 export async function runKeyCommand(command: KeyCommand, args: readonly string[]): Promise<void> {
   await command.run(new KeyArguments(args, command.flags))
 }

@@ -53,7 +53,7 @@ async function printPairs(
   }
 }
 
-/** Without a value on the command line, it is what standard input has. */
+/** Without a value on the command line, it reads standard input. */
 export async function runPut(client: Client, args: KeyArguments): Promise<void> {
   const [key, value, unexpected] = args.names
   if (unexpected !== undefined) {
@@ -117,7 +117,7 @@ function requireKey(key: string | undefined): string {
   throw new QuorateError('flag-invalid', 'the key is missing')
 }
 
-/** Lines stay lines, because a value may be a whole document. */
+/** Keeps line breaks, because a value may be a whole document. */
 function shownValue(value: Uint8Array): string {
   const text = utf8Decode(value)
   return text === undefined

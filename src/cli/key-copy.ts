@@ -115,12 +115,12 @@ export class KeyCopy {
     this.revision = revision
   }
 
-  /** Lets `follow` copy what the source has now, and end. */
+  /** Lets `follow` catch up with the source's current revision, and return. */
   stop(): void {
     this.#source.revision().then(
       (revision) => {
         this.#lastRevision = revision
-        // No response may follow that would notice it.
+        // No further response may arrive to wake `follow`.
         if (this.#isOver()) this.#source.close()
       },
       () => this.#source.close(),

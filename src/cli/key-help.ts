@@ -1,15 +1,15 @@
 /** The texts of `--help` for the commands for keys, leases, locks and members. */
 const common = `  --json
-        Prints one JSON value a line
+        Prints one JSON value per line
   --endpoints HOST:PORT,...
         Members of the cluster; one is enough (default: 127.0.0.1:2379, or the variable QUORATE_ENDPOINTS)
   --ca-file FILE, --cert-file FILE, --key-file FILE
-        For servers with TLS: the authority that signed their certificate, and the certificate and key of this client
+        For servers with TLS: the CA that signed their certificate, and the certificate and key of this client
   --user NAME, --password-file FILE
         For a cluster with access control: the user, and a file whose first line is the password (or the variables QUORATE_USER
         and QUORATE_PASSWORD)
   --timeout SECONDS
-        How long to wait for an answer (default: 10)
+        How long to wait for a response (default: 10)
 `
 
 export const keysHelp: string = `Reads and changes keys. Works with Quorate and etcd.
@@ -17,13 +17,13 @@ export const keysHelp: string = `Reads and changes keys. Works with Quorate and 
 Usage:
   quorate get KEY                    print the value
   quorate get --prefix [PREFIX]      print all keys with this prefix and their values, one pair a line
-  quorate put KEY [VALUE]            without VALUE, it is what standard input has
+  quorate put KEY [VALUE]            without VALUE, read it from standard input
   quorate del KEY [--prefix]
   quorate watch KEY [--prefix]       print changes as they happen
 
 get:
   --revision N
-        As it was at this revision
+        Read the state at this revision
   --keys
         Only keys, without their values
   --limit N
@@ -31,7 +31,7 @@ get:
 
 put:
   --lease ID
-        The key is deleted when this lease ends
+        The key is deleted when this lease expires or is revoked
   --if-absent
         Fails if the key exists
 
@@ -43,14 +43,14 @@ watch:
 
 ${common}`
 
-export const leaseHelp: string = `Creates and shows leases. The end of a lease deletes its keys. Works with Quorate and etcd.
+export const leaseHelp: string = `Creates and shows leases. A lease deletes its keys when it expires. Works with Quorate and etcd.
 
 Usage:
-  quorate lease grant SECONDS        print the id of a new lease, which ends after this time unless it is renewed
+  quorate lease grant SECONDS        print the id of a new lease, with this TTL
   quorate lease keep ID [--once]     renew it until Ctrl-C
   quorate lease show ID
   quorate lease list
-  quorate lease revoke ID            end it now
+  quorate lease revoke ID            delete it and its keys now
 
 ${common}`
 
@@ -65,7 +65,7 @@ Without a command, the lock is kept until Ctrl-C. The command finds the fencing 
 grows with each owner. It gets SIGTERM when the lock is lost. Its exit code is also that of quorate.
 
   --ttl SECONDS
-        How long others wait if this program dies or loses its connection (default: 10)
+        TTL of the lock's lease: how long others wait if this program dies or loses its connection (default: 10)
   --wait SECONDS
         How long to wait for the lock (default: without a limit)
 ${common}`
@@ -73,14 +73,14 @@ ${common}`
 export const membersHelp: string = `Shows the members of a cluster. Works with Quorate and etcd.
 
 Usage:
-  quorate status                     what each member says about itself; exit code 1 if one does not answer
-  quorate members                    who belongs to the cluster, under which addresses, and who is well
-  quorate members add URL            let a node with this peer URL join without a vote; see --join in quorate --help
+  quorate status                     each member's own status; exit code 1 if one does not respond
+  quorate members                    the members, with their addresses and liveness
+  quorate members add URL            let a node with this peer URL join as a learner; see --join in quorate --help
   quorate members remove ID          remove a member for good
 
-The members of Quorate watch each other, and "quorate members" shows what the one that answers has found out. SUSPICION is how
-unusual the silence of a member is: 1 means that its messages are as late in one of ten cases, 8 in one of a hundred million. One
-member coordinates the tasks that need one hand: the one that has run for the longest time. It leads nothing else.
+The members of Quorate monitor each other by gossip, and "quorate members" shows the view of the one that responds. SUSPICION is
+the phi of an accrual failure detector: 1 means that heartbeats are this late in one of ten cases, 8 in one of a hundred million.
+The member with the longest uptime coordinates the tasks that must run only once. That is independent of the Raft leader.
 
 ${common}`
 
@@ -89,7 +89,7 @@ Works only with Quorate. With access control, only users with the role root may 
 
 Usage:
   quorate log                        the last 20 entries, as one member has them
-  quorate log --follow               also every entry that comes, and who is elected, until Ctrl-C
+  quorate log --follow               also new entries and leader changes, until Ctrl-C
   quorate log DIRECTORY              the same from the data directory of a member that does not run
 
   -n N, --count N

@@ -6,7 +6,6 @@ import { hexId, type KeyArguments, shownText } from './key-arguments.ts'
 import { connectMember } from './member-flags.ts'
 import { onStop, printJson, printTable } from './output.ts'
 
-/** A lease is renewed this many times while it lives. */
 const renewalsPerTtl = 3
 
 const callOptions = ({ timeoutMs }: KeyArguments): CallOptions => ({ timeoutMs })
@@ -71,9 +70,9 @@ export async function runShow(client: Client, args: KeyArguments): Promise<void>
 export async function runList(client: Client, args: KeyArguments): Promise<void> {
   const server = connectMember(args, { address: args.endpoints[0] })
   try {
-    const answer = await server.call('/etcdserverpb.Lease/LeaseLeases', new Uint8Array(0))
+    const response = await server.call('/etcdserverpb.Lease/LeaseLeases', new Uint8Array(0))
     const leases = await Promise.all(
-      decodeLeaseLeasesResponse(answer).leases.map(({ id }) => client.getLease(id, callOptions(args))),
+      decodeLeaseLeasesResponse(response).leases.map(({ id }) => client.getLease(id, callOptions(args))),
     )
     const rows = leases.flatMap((lease) => {
       if (lease === undefined) return []

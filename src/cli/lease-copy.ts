@@ -7,8 +7,8 @@ const checkMs = 1_000
 const renewalsPerTtl = 3
 
 /**
- * The leases of the source that are needed in the target. There they have the same ids, and are renewed as long as they live in
- * the source. After the copy, their holders have the full time to renew them.
+ * Mirrors the source's leases in the target, with the same ids, and renews them while they live in the source. After the copy,
+ * their holders have a full TTL to renew them.
  */
 export class LeaseCopy {
   readonly #source: ImportSource
@@ -28,7 +28,7 @@ export class LeaseCopy {
     return this.#dueMs.has(id)
   }
 
-  /** Creates the lease in the target, unless it has ended in the source. */
+  /** Creates the lease in the target, unless it has expired in the source. */
   async ensure(id: LeaseId): Promise<void> {
     if (this.#dueMs.has(id)) return
     const seconds = await this.#source.leaseSeconds(id)

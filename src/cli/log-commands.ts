@@ -17,9 +17,9 @@ const entriesPerCall = 1_000
 const retryMs = 200
 
 /**
- * Prints entries of the replicated log of one member, or of its directory. With `--follow`, it prints an entry when it is
- * committed, because earlier it can still be replaced, and goes on with another member if this one ends. Errors:
- * `log-index-out-of-range`, `unimplemented`, and those of `printLogOf`.
+ * Prints entries of the replicated log of one member, or of its directory. With `--follow`, it prints only committed entries,
+ * because others can still be replaced, and fails over to another member. Errors: `log-index-out-of-range`, `unimplemented`, and
+ * those of `printLogOf`.
  */
 export async function runLog(args: KeyArguments): Promise<void> {
   const [from, count] = [args.count('from', 1), args.count('count', 1)]
@@ -37,7 +37,7 @@ export async function runLog(args: KeyArguments): Promise<void> {
   let next = from ?? 0
   let left = count ?? all
   let end: number | undefined
-  // Without an index, an answer has the last entries, but not so many.
+  // Without an index, a response has the last entries, but fewer than wanted.
   if (from === undefined && left > entriesPerCall) {
     const last = await member.read({ first: 0, limit: 1, values: false, wait: false })
     if (last === undefined) return
@@ -45,17 +45,17 @@ export async function runLog(args: KeyArguments): Promise<void> {
   }
   while (left > 0) {
     const request = { first: next, limit: Math.min(left, entriesPerCall), values: args.has('values') }
-    const answer = await member.read({ ...request, wait: isFollowing })
-    if (answer === undefined) return
-    const { firstIndex, lastIndex, commitIndex } = answer
-    if (isFollowing) printer.printLeader(answer)
+    const response = await member.read({ ...request, wait: isFollowing })
+    if (response === undefined) return
+    const { firstIndex, lastIndex, commitIndex } = response
+    if (isFollowing) printer.printLeader(response)
     else if (next > lastIndex)
       throw new QuorateError('log-index-out-of-range', `the log ends with entry ${lastIndex}`)
     if (next > 0 && next < firstIndex) printer.printGap(firstIndex)
-    const entries = answer.entries.filter(({ index }) => !isFollowing || index <= commitIndex)
-    printer.print(entries, answer)
+    const entries = response.entries.filter(({ index }) => !isFollowing || index <= commitIndex)
+    printer.print(entries, response)
     const last = entries.at(-1)?.index ?? (next === 0 ? commitIndex : Math.max(next, firstIndex) - 1)
-    // What comes after the last entries is not limited.
+    // The limit does not apply to entries that arrive while following.
     const isLimited = from !== undefined || !isFollowing
     left = isLimited ? left - entries.length : Number.POSITIVE_INFINITY
     next = last + 1
@@ -65,7 +65,7 @@ export async function runLog(args: KeyArguments): Promise<void> {
   member.stop()
 }
 
-/** The member that answers. */
+/** Reads the log from one member, and fails over to the next. */
 class LogMember {
   readonly #args: KeyArguments
   readonly #isFollowing: boolean
@@ -83,10 +83,7 @@ class LogMember {
     this.#client?.close()
   }
 
-  /**
-   * Asks one member after the other until one answers, or until the timeout after the first failure. Undefined: the user wants no
-   * more.
-   */
+  /** Tries the members in turn until one responds, or until the timeout after the first failure. Undefined after `stop`. */
   async read(request: LogRequest): Promise<LogResponse | undefined> {
     const { endpoints, timeoutMs } = this.#args
     let deadlineMs: number | undefined
@@ -98,7 +95,7 @@ class LogMember {
         if (this.#isStopped) break
         this.#client?.close()
         this.#client = undefined
-        // That a member hangs is only known after a while.
+        // The deadline starts at the first failure, because detecting a hung member takes time.
         deadlineMs ??= performance.now() + timeoutMs
         const isLast = this.#isFollowing ? performance.now() > deadlineMs : failures >= endpoints.length
         if (!isQuorateError(error, 'connection-lost') || isLast) throw explained(error)

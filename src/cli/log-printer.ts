@@ -9,13 +9,13 @@ const lettersShown = 100
 
 type Change = LogEntry['changes'][number]
 
-/** What is known of the last entries. In a directory, later entries may have been committed, too. */
+/** The known log indexes. In a data directory, later entries may have been committed, too. */
 interface Marks {
   readonly commitIndex: number
   readonly appliedIndex: number | undefined
 }
 
-/** Prints entries of the log as a table that can go on without an end, or as one JSON value a line. */
+/** Prints log entries as a streaming table, or as JSON Lines. */
 export class LogPrinter {
   readonly #isJson: boolean
   #hasTitles = false
@@ -41,7 +41,7 @@ export class LogPrinter {
     }
   }
 
-  /** Prints who leads, if that has changed. */
+  /** Prints the leader if it has changed. */
   printLeader({ leader, leaderName: name, header }: LogResponse): void {
     const term = header?.raftTerm ?? 0
     const state = `${leader} ${term}`
@@ -110,7 +110,7 @@ function isPrefixEnd(key: Uint8Array, rangeEnd: Uint8Array): boolean {
 }
 
 function shortText(bytes: Uint8Array): string {
-  // A letter has up to four bytes. The end must not lie within one.
+  // A UTF-8 character has up to four bytes. The cut must not split one.
   let end = 4 * lettersShown
   while (end > 0 && ((bytes[end] ?? 0) & 0xc0) === 0x80) end--
   const text = shownText(bytes.subarray(0, end))

@@ -11,12 +11,12 @@ import {
 } from '../etcd/codec/index.ts'
 import { hexId, type KeyArguments } from './key-arguments.ts'
 import { connectMember } from './member-flags.ts'
-import { standingCells, standingOf } from './member-standing.ts'
+import { livenessCells, livenessOf } from './member-standing.ts'
 import { printJson, printTable } from './output.ts'
 
 const mebibyte = 1024 * 1024
 
-/** Who belongs to the cluster, and who is well, as one member sees it. Members of etcd do not watch each other in this way. */
+/** Lists the members, with their liveness as one of them sees it. etcd has no such failure detector. */
 export async function runMembers(args: KeyArguments): Promise<void> {
   const [word, name, unexpected] = args.names
   if (word === undefined) {
@@ -29,7 +29,7 @@ export async function runMembers(args: KeyArguments): Promise<void> {
     word === 'add'
       ? (['/quorate.Members/Expect', encodeExpectMemberRequest({ peerUrl: name })] as const)
       : (['/etcdserverpb.Cluster/MemberRemove', encodeMemberIdRequest({ id: memberId(name) })] as const)
-  // One member gets the change once, because its outcome can be unknown.
+  // Send the change to one member, and never retry it: its outcome can be unknown.
   const { endpoint } = await listMembers(args)
   await call(args, endpoint, path, request)
 }
@@ -43,7 +43,7 @@ async function printMembers(args: KeyArguments): Promise<void> {
   const { members, endpoint } = await listMembers(args)
   const view = await viewFrom(args, endpoint)
   const seen = new Map(view?.members.map((member) => [member.id, member]))
-  // Members of etcd do not watch each other, and have no data members.
+  // etcd has neither a failure detector nor data members.
   const all = [...members, ...dataMembersIn(view)]
   const rows = all.map(({ id, name, isLearner, clientUrls, peerUrls }) => ({
     id: hexId(id),
@@ -51,7 +51,7 @@ async function printMembers(args: KeyArguments): Promise<void> {
     votes: !isLearner,
     clientUrls,
     peerUrls,
-    ...(view && { state: 'unknown', coordinates: id === view.coordinator, ...standingOf(seen.get(id)) }),
+    ...(view && { state: 'unknown', coordinates: id === view.coordinator, ...livenessOf(seen.get(id)) }),
   }))
   if (args.isJson) for (const row of rows) printJson(row)
   else
@@ -63,12 +63,12 @@ async function printMembers(args: KeyArguments): Promise<void> {
       rows.map((row, i) => [
         ...[row.id, row.name || undefined, row.votes ? 'yes' : 'no'],
         ...[row.clientUrls.join(), row.peerUrls.join()],
-        ...(view === undefined ? [] : standingCells(seen.get(all[i]?.id ?? 0n), view.coordinator)),
+        ...(view === undefined ? [] : livenessCells(seen.get(all[i]?.id ?? 0n), view.coordinator)),
       ]),
     )
 }
 
-/** What each member says about itself. Error `connection-lost` after the table if one does not answer. */
+/** Prints each member's own status. Error `connection-lost` after the table if one does not respond. */
 export async function runStatus(args: KeyArguments): Promise<void> {
   const { members } = await listMembers(args)
   const reports = await Promise.all(
@@ -110,15 +110,15 @@ async function statusOf(
   const [url] = member.clientUrls
   if (url === undefined) return { problem: 'has not started yet' }
   try {
-    const answer = await call(args, url, '/etcdserverpb.Maintenance/Status')
-    return { status: decodeStatusResponse(answer) }
+    const response = await call(args, url, '/etcdserverpb.Maintenance/Status')
+    return { status: decodeStatusResponse(response) }
   } catch (error) {
     if (!isQuorateError(error)) throw error
     return { problem: error.message }
   }
 }
 
-/** Those that have neither a vote nor the log, and are not in the list for clients of etcd. */
+/** Data members have neither a vote nor the log, so etcd's MemberList omits them. */
 function dataMembersIn(view: MembersViewResponse | undefined): readonly Member[] {
   return (view?.members ?? []).flatMap(({ id, entries }) => {
     const told = new Map(entries.map(({ name, value }) => [name, value]))
@@ -128,15 +128,15 @@ function dataMembersIn(view: MembersViewResponse | undefined): readonly Member[]
   })
 }
 
-/** Asks one member after the other until one answers. */
+/** Tries the endpoints in turn until one responds. */
 async function listMembers(
   args: KeyArguments,
 ): Promise<{ readonly members: readonly Member[]; readonly endpoint: string }> {
   let failure: unknown
   for (const endpoint of args.endpoints) {
     try {
-      const answer = await call(args, endpoint, '/etcdserverpb.Cluster/MemberList')
-      return { members: decodeMembersResponse(answer).members, endpoint }
+      const response = await call(args, endpoint, '/etcdserverpb.Cluster/MemberList')
+      return { members: decodeMembersResponse(response).members, endpoint }
     } catch (error) {
       failure = error
     }
@@ -144,7 +144,7 @@ async function listMembers(
   throw failure
 }
 
-/** Undefined if the member is of etcd or of an older version. */
+/** Undefined if the member runs etcd or an older version. */
 async function viewFrom(args: KeyArguments, endpoint: string): Promise<MembersViewResponse | undefined> {
   try {
     return decodeMembersViewResponse(await call(args, endpoint, '/quorate.Members/View'))

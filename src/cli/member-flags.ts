@@ -42,7 +42,7 @@ export function connectMember(
   })
 }
 
-/** The user and the password that the flags name, or the environment for those without a prefix. Error: `flag-invalid`. */
+/** Returns the credentials from the flags or, without a prefix, from the environment. Error: `flag-invalid`. */
 export function loginOf(
   args: ClientArguments,
   prefix: string,

@@ -1,7 +1,7 @@
 import type { MemberView } from '../etcd/codec/index.ts'
 
 /** For `--json`. */
-export function standingOf(seen: MemberView | undefined): object {
+export function livenessOf(seen: MemberView | undefined): object {
   if (seen === undefined) return {}
   const { state, stateSeconds, suspicionHundredths, startedMs, entries } = seen
   return {
@@ -14,7 +14,7 @@ export function standingOf(seen: MemberView | undefined): object {
 }
 
 /** The columns STATE, SUSPICION and ZONE. */
-export function standingCells(seen: MemberView | undefined, coordinator: bigint): (string | undefined)[] {
+export function livenessCells(seen: MemberView | undefined, coordinator: bigint): (string | undefined)[] {
   if (seen === undefined) return ['not seen yet', undefined, undefined]
   const { id, suspicionHundredths, entries } = seen
   return [

@@ -28,7 +28,7 @@ export function printTable(titles: readonly string[], rows: readonly (readonly C
 
 /** Prints one JSON value on a line of its own. */
 export function printJson(value: unknown): void {
-  // JSON allows control characters from 7f to 9f in its texts, and some terminals obey them.
+  // JSON allows control characters from 7f to 9f in its strings, and some terminals obey them.
   const text = JSON.stringify(value).replace(/\p{Cc}/gu, (sign) => `\\u00${sign.charCodeAt(0).toString(16)}`)
   process.stdout.write(`${text}\n`)
 }
@@ -41,7 +41,7 @@ export async function printBytes(bytes: Uint8Array): Promise<void> {
   })
 }
 
-/** Calls `stop` when the user or the reader of the output wants no more. A second Ctrl-C does not wait for it. */
+/** Calls `stop` on Ctrl-C, or when the output is closed. A second Ctrl-C exits at once. */
 export function onStop(stop: () => void): void {
   let isStopping = false
   onStopRequest(() => {
@@ -53,9 +53,9 @@ export function onStop(stop: () => void): void {
 }
 
 /**
- * Calls `closed` when nobody reads the output any more. A write fails then, but a command that waits for records may not write
- * for long, and Node cannot watch a pipe for that. GNU's `tail -f` does: it ends with SIGPIPE. Other ones end at once, which
- * means nothing. With `--pid` it never keeps the pipe open after the end of this process.
+ * Calls `closed` when the reader of the output has gone. A write would fail then, but a command that waits for records may not
+ * write for long, and Node cannot watch a pipe for that. GNU's `tail -f` can: it ends with SIGPIPE. Other implementations end at
+ * once, which is ignored. With `--pid` it never keeps the pipe open after the end of this process.
  */
 function onOutputClosed(closed: () => void): void {
   process.stdout.on('error', closed)
@@ -70,7 +70,7 @@ function onOutputClosed(closed: () => void): void {
   process.on('exit', () => watcher.kill())
 }
 
-/** A line on the terminal that says how far a long operation is. Prints nothing if standard error goes elsewhere. */
+/** A progress line on the terminal. Prints nothing if standard error goes elsewhere. */
 export class Progress {
   readonly #text: () => string
   readonly #timer: NodeJS.Timeout | undefined
@@ -81,7 +81,7 @@ export class Progress {
     this.#timer = process.stderr.isTTY ? setInterval(() => this.#show(), progressMs) : undefined
   }
 
-  /** Shows the state if it is time to. For work that leaves the timer no turn. */
+  /** Updates the line if that is due. For synchronous work, which blocks the timer. */
   tick(): void {
     if (this.#timer !== undefined && performance.now() - (this.#shownMs ?? 0) >= progressMs) this.#show()
   }

@@ -12,7 +12,7 @@ export async function runProduce(client: KafkaClient, args: ClientArguments): Pr
   const recordOf = recordParser(args)
   const producer = await Producer.open(client, args.name('the topic'))
   const progress = new Progress(() => `${producer.acknowledgedCount} records acknowledged`)
-  // What was read before is still sent.
+  // Lines that were already read are still sent.
   onStopRequest(() => process.stdin.destroy())
   let lineNumber = 0
   try {

@@ -16,7 +16,7 @@ export class RecordPrinter {
   constructor(args: ClientArguments) {
     this.#bytesOf = printer(args)
     this.#left = args.count('count', 1) ?? Number.POSITIVE_INFINITY
-    // Records on the terminal show by themselves how far it is.
+    // On a terminal, the records themselves show the progress.
     if (!process.stdout.isTTY) this.#progress = new Progress(() => `${this.#printedCount} records`)
   }
 

@@ -1,4 +1,4 @@
-/** What `quorate backup restore` and `quorate snapshot restore` share: the data directory of one member. */
+/** Creates the data directory of one member, for `quorate backup restore` and `quorate snapshot restore`. */
 
 import { silentLogger } from '../base/io/index.ts'
 import { createNodeDisk, createNodeEntropy, createNodeTime, lockDirectory } from '../base/platform/index.ts'
@@ -119,14 +119,14 @@ async function* otherGroups(
   if (redis !== undefined) yield redis.group
 }
 
-/** The last chunk comes only if nobody has written to the backup meanwhile. */
+/** Withholds the last chunk if the backup was modified meanwhile. */
 function* unchanged(chunks: Iterable<Uint8Array>, file: BackupFile): Generator<Uint8Array, void, void> {
   yield* chunks
   file.requireUnchanged()
   file.endProgress()
 }
 
-/** Refuses a cluster in which nobody could log in. */
+/** Refuses to restore a cluster with access control in which no user could log in. */
 function checkRootPassword({ isAccessControlled, hasRootPassword }: RestoredState, isGiven: boolean): void {
   if (isGiven && hasRootPassword === undefined) {
     throw new QuorateError('flag-invalid', '--root-password-file is given, but the backup has no user root')

@@ -17,7 +17,7 @@ test('a SCRAM login sends the messages of RFC 7677 and checks the server', async
 })
 
 test('a SCRAM login refuses another server', async () => {
-  for (const answers of [
+  for (const responses of [
     [challenge, 'v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95H4='],
     [challenge, 'v='],
     [challenge.replace('r=r', 'r=x')],
@@ -28,8 +28,8 @@ test('a SCRAM login refuses another server', async () => {
     const next = scramLogin('SCRAM-SHA-256', 'user', 'pencil', nonce).begin()
     await next(emptyBytes)
     const exchange = async (): Promise<void> => {
-      for (const answer of answers) await next(utf8Encode(answer))
+      for (const response of responses) await next(utf8Encode(response))
     }
-    await assert.rejects(exchange, (error) => isQuorateError(error, 'auth-failed'), answers.join(' '))
+    await assert.rejects(exchange, (error) => isQuorateError(error, 'auth-failed'), responses.join(' '))
   }
 })

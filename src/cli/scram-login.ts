@@ -5,8 +5,8 @@ import { isEqual, proveScram, saltPassword } from '../cluster/authenticator/inde
 import type { ClientLogin } from '../kafka/client/index.ts'
 
 /**
- * With fewer, whoever reads the exchange could try many passwords (RFC 7677, section 4). More would only keep this client busy:
- * Kafka's limit is 16,384.
+ * Fewer iterations would let an eavesdropper brute-force the password (RFC 7677, section 4). More would only keep this client
+ * busy: Kafka's limit is 16,384.
  */
 const [iterationsMin, iterationsMax] = [4_096, 1_000_000]
 

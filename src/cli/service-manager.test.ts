@@ -56,7 +56,7 @@ test('systemd hears when a node starts, serves, responds and stops', { timeout: 
   assert.equal(await gone, 0)
 })
 
-test('a node serves although nobody listens for its notifications', { timeout: 60_000 }, async (t) => {
+test('a node serves without a listener for its notifications', { timeout: 60_000 }, async (t) => {
   if (isLeftOut(t)) return
   const directory = directoryOf(t)
   const path = join(directory, 'nobody')

@@ -47,7 +47,7 @@ const extensionIntervalMs = 15_000
 const retryMs = 1_000
 
 export interface ServiceManager {
-  /** Why systemd gets no messages although it expects them; mostly empty. */
+  /** The reasons why systemd gets no messages although it expects them. Usually empty. */
   readonly problems: readonly string[]
   /** Must be called when the start begins: it may then take as long as it needs. */
   starting(): void

@@ -8,7 +8,7 @@ import {
   type TopicPartition,
 } from '../kafka/client/index.ts'
 
-/** A place in a topic: an offset, or a time in milliseconds since 1970 with the two special values of `offsetAt`. */
+/** A position in a topic: an offset, or a timestamp in milliseconds since 1970 with the two special values of `offsetAt`. */
 export type Start = { readonly offset: number } | { readonly timestamp: number }
 
 const unitMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
@@ -47,7 +47,7 @@ export async function positionsAt(
   })
 }
 
-/** Where a consumer group continues. Where it has committed nothing, it begins at `start`. */
+/** Returns the committed offsets of a consumer group. Partitions without one begin at `start`. */
 export async function groupPositions(
   client: KafkaClient,
   group: string,

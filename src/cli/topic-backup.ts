@@ -25,7 +25,7 @@ import type { MemberClient } from '../sdk/client/index.ts'
 import { Progress } from './output.ts'
 
 export interface TopicsPart extends TopicBackupStatus {
-  /** That of the list, which has those of all files. */
+  /** The checksum of the list, which contains those of all files. */
   readonly checksum: string
   readonly directories: NonNullable<HeadRow['directories']>
 }
@@ -57,7 +57,7 @@ export async function addTopicsPart(
   return { ...topicBackupStatus(backup), checksum: backup.checksum, directories }
 }
 
-/** Saves the topics of the member. Its keys were saved before, at `revision`. Returns what was saved, for the user. */
+/** Saves the topics of the member. Its keys were saved before, at `revision`. Returns a summary for the user. */
 export async function saveTopicDirectory(
   client: MemberClient,
   directory: string,

@@ -90,7 +90,7 @@ async function describe(client: KafkaClient, args: ClientArguments, name: string
 
 async function describePartitions(client: KafkaClient, { name, partitions }: ClusterTopic) {
   const all = partitions.map((_, partition) => ({ topic: name, partition }))
-  // The others can still be shown.
+  // A partition without a leader must not hide the others.
   const led = all.filter(({ partition }) => partitions[partition]?.leader !== undefined)
   const [starts, ends] = await Promise.all([
     findOffsets(client, led, offsetAt.start),

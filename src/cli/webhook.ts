@@ -32,7 +32,7 @@ const pollMs = 100
 
 type Settings = ReadonlyMap<string, string | undefined>
 
-/** What a webhook has still to deliver of a partition. */
+/** The delivery backlog of a webhook in one partition. */
 interface PartitionState {
   readonly topic: string
   readonly partition: number
@@ -42,11 +42,11 @@ interface PartitionState {
   readonly lag: number
   /** Failed attempts to deliver the next event. */
   readonly attempts: number
-  /** Why the last attempt failed. */
+  /** The error of the last attempt. */
   readonly problem: string | undefined
 }
 
-/** Ends when the servers have begun to deliver. If they do not, nothing remains. */
+/** Returns when the servers have begun to deliver. If they do not, the webhook is removed again. */
 export async function runCreate(client: KafkaClient, args: ClientArguments): Promise<void> {
   const name = args.name('the webhook')
   const [topic, url] = [args.text('topic'), args.text('url')]
@@ -142,7 +142,7 @@ export async function runResume(client: KafkaClient, args: ClientArguments): Pro
   printState(args, name, 'running')
 }
 
-/** Delivers the dead letters again that are there now. */
+/** Redelivers the current dead letters. */
 export async function runReplay(client: KafkaClient, args: ClientArguments): Promise<void> {
   const name = args.name('the webhook')
   const state = (await webhookSettings(client, name)).get('webhook.state') ?? 'running'
@@ -243,7 +243,7 @@ async function partitionStates(
   })
 }
 
-/** Waits until the servers have looked at the endpoint. Returns why they refuse it. */
+/** Waits until the servers have validated the endpoint. Returns their reason to refuse it. */
 async function firstProblem(
   client: KafkaClient,
   name: string,

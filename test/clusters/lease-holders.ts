@@ -12,7 +12,7 @@ const ttlSeconds = 4
 const idsFrom = 1_000_000
 const name = 'holder'
 const renewEveryMs = 500
-/** After this time without an answer, the next node is tried. */
+/** After this time without a response, the next node is tried. */
 const answerTimeoutMs = 700
 const setUpDeadlineMs = 10_000
 

@@ -59,7 +59,7 @@ export class Nemesis {
     random: SeededRandom
     kinds: readonly FaultKind[]
     cutClients: () => void
-    /** Returns the number of answered calls, which shows that the cluster works again. */
+    /** Returns the number of completed calls, which shows that the cluster works again. */
     answeredCount: () => number
   }) {
     this.#cluster = setup.cluster
@@ -76,7 +76,7 @@ export class Nemesis {
     while (performance.now() < until) {
       taking.push(this.#inject(this.#random.pick(this.#kinds)))
       await sleep(Math.max(0, Math.min(1_400 * this.#random.unit(), until - performance.now())))
-      // On a slow machine, faults in quick succession would leave no answered calls to check.
+      // On a slow machine, faults in quick succession would leave no completed calls to check.
       if (this.#random.chance(0.6)) await this.#progress()
     }
     this.#stopping.abort()
@@ -84,7 +84,7 @@ export class Nemesis {
     await this.#cluster.healAll()
   }
 
-  /** Waits until some calls were answered. The wait is limited, because active faults may prevent answers. */
+  /** Waits until some calls have completed. The wait is limited, because active faults may prevent responses. */
   async #progress(): Promise<void> {
     const before = this.#answeredCount()
     const until = performance.now() + progressDeadlineMs

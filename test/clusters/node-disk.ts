@@ -29,7 +29,7 @@ export class NodeDisk {
     symlinkSync(inside, dataDirectory)
   }
 
-  /** Loses what was not synced. The process must have ended. Nothing else happens meanwhile, so nobody starts the node. */
+  /** Loses what was not synced. The process must have ended. Nothing else happens meanwhile, so the node cannot be started. */
   cutPower(): void {
     const copy = `${this.#image.path}.copy`
     this.#image.copyTo(copy)

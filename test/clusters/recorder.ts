@@ -29,7 +29,7 @@ export class Recorder {
 
   answeredCount = 0
 
-  /** Records the answer to a renewal: the new time to live, or 0 if the lease does not exist. */
+  /** Records the response to a renewal: the new TTL, or 0 if the lease does not exist. */
   renewed(lease: LeaseRecord, calledAt: number, ttlSeconds: number): void {
     if (ttlSeconds === 0) {
       lease.goneAt.push(this.now)

@@ -60,7 +60,7 @@ async function writeAlone(session: Session, node: Node): Promise<void> {
   if (!errorOf(lock ?? null)?.startsWith('NOQUORUM')) report('a Redis lock needs a majority', lock)
 }
 
-/** What WAIT has confirmed is on the disks of the others, who need the writer no more. */
+/** Writes that WAIT has confirmed are on the disks of the other replicas, so they survive the writer. */
 async function waitForReplicas(session: Session, writer: Node): Promise<void> {
   const { cluster } = session
   const value = await withRedis(writer, async (redis) => {

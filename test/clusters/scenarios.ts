@@ -144,7 +144,7 @@ async function restartInTurn({ session, figure }: ScenarioContext): Promise<void
   figure('longest gap ms', Math.round(session.longestGapMs(from, performance.now())))
 }
 
-/** Pauses the leader with reads and renewals in its sockets. Its answers after the pause must be correct. */
+/** Pauses the leader with reads and renewals in its sockets. Its responses after the pause must be correct. */
 async function pauseLeader({ session, figure }: ScenarioContext): Promise<void> {
   const { cluster, recorder } = session
   const holders = new LeaseHolders(cluster.nodes, recorder)
@@ -223,7 +223,7 @@ async function endConnections({ session, figure }: ScenarioContext): Promise<voi
   const measure = async (name: string, hurt: (node: Node) => Promise<() => Promise<void>>): Promise<void> => {
     const leader = await cluster.leader()
     const heal = await hurt(leader.node)
-    // Writes that began earlier may still be answered, so they do not count.
+    // Writes that began earlier may still complete, so they do not count.
     const at = performance.now()
     figure(`${name}: next write ms`, Math.round(await session.nextWriteMs(at)))
     await sleep(1_000)

@@ -15,7 +15,7 @@ import { RecordedWatcher } from './watcher.ts'
 
 export interface SessionResult {
   readonly answered: number
-  /** Answered calls that are not reads. */
+  /** Completed calls that are not reads. */
   readonly acknowledgedWrites: number
   readonly failed: number
   readonly unknown: number

@@ -12,7 +12,7 @@ import { judgeTopics } from './judge.ts'
 
 const batches = { plain: ['a', 'b'], committed: ['c'], aborted: ['d'] } as const
 
-/** What each of the two partitions has. */
+/** The records of the two partitions. */
 function valuesOf(partition: number): string[] {
   const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((letter) => `${letter}${partition}`) as [
     string,

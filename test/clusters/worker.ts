@@ -1,4 +1,4 @@
-// A process with one laboratory. It receives one task at a time and answers with the result.
+// A process with one laboratory. It receives one task at a time and responds with the result.
 import { Laboratory } from '../support/laboratory.ts'
 import { runEpisode } from './episode.ts'
 import { runScenario } from './scenarios.ts'

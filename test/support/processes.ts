@@ -23,7 +23,7 @@ export function processorMs(pid: number): number {
   return processorMsAt(String(pid))
 }
 
-/** Processor time by thread name. Adds up threads with the same name and omits ended ones. The first thread is "main". */
+/** CPU time by thread name. Adds up threads with the same name and omits ended ones. The first thread is "main". */
 export function processorMsByThread(pid: number): Map<string, number> {
   const times = new Map<string, number>()
   for (const thread of readdirSync(`/proc/${pid}/task`)) {
@@ -38,7 +38,7 @@ export function processorMsByThread(pid: number): Map<string, number> {
   return times
 }
 
-/** Milliseconds that the first thread of a process was ready to run but had no processor. In Node it runs the event loop. */
+/** Milliseconds that the first thread of a process was ready to run but had no CPU. In Node it runs the event loop. */
 export function processorWaitMs(pid: number): number {
   return Number(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8').split(' ')[1]) / 1e6
 }

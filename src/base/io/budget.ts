@@ -1,4 +1,4 @@
-/** Who wants to add data. Writes of etcd clients are not asked about: the budget keeps room for them. */
+/** A protocol that asks before it adds data. etcd writes do not ask: the budget reserves room for them. */
 export type Writer = 'redis' | 'kafka'
 
 /** Why a write must wait or fail. */
@@ -9,7 +9,7 @@ export interface Shortage {
 }
 
 /**
- * The memory and the disk space of a node, shared by all protocols. Both are measured, so nobody reports what it allocates.
+ * The memory and the disk space of a node, shared by all protocols. Both are measured, so callers need not report allocations.
  * Every method is cheap enough for each request.
  */
 export interface NodeBudget {
@@ -20,7 +20,7 @@ export interface NodeBudget {
    * on a large node, and less on a small one or while memory is short. Ask at each check: the result changes.
    */
   bufferBytesMax(usualBytes: number): number
-  /** What the node may use in all. */
+  /** The memory limit of the whole node. */
   readonly memoryBytesMax: number
 }
 

@@ -1,5 +1,5 @@
 /**
- * io: interfaces for everything outside the process: disk, network, time, entropy, logging and budgets, with small helpers
+ * base/io: interfaces for everything outside the process: disk, network, time, entropy, logging and budgets, with small helpers
  * written against them. `platform` implements them for production. The simulator implements them on a seeded random
  * generator, so it runs the same product code.
  */

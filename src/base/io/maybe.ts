@@ -4,7 +4,7 @@
  * function. That of the simulator sometimes returns true, so the rest of the product meets in seconds what happens once
  * a year in production.
  *
- * The event must be legal at any moment. No guarantee may depend on the answer.
+ * The event must be legal at any moment. No guarantee may depend on the result.
  */
 export type Maybe = (place: MaybePlace) => boolean
 
@@ -45,7 +45,7 @@ export const maybePlaces = [
   'commands-full',
   /** The queue of reads is full. */
   'reads-full',
-  /** A round of reads is abandoned and repeated. */
+  /** A round of linearizable reads is abandoned and retried. */
   'read-round-lost',
 ] as const
 export type MaybePlace = (typeof maybePlaces)[number]

@@ -10,13 +10,12 @@ export interface Network {
    */
   listen(address: Address, onConnection: (connection: Connection) => void): Promise<Listener>
   /**
-   * Resolves once connected. Error: `connect-failed` when the peer refuses, is unreachable or does not answer within
+   * Resolves once connected. Error: `connect-failed` when the peer refuses, is unreachable or does not respond within
    * `timeoutMs`.
    */
   connect(address: Address, timeoutMs: number): Promise<Connection>
 }
 
-/** Where a node listens or connects. */
 export type Address = {
   host: string
   port: number
@@ -40,26 +39,23 @@ export interface Listener {
 export interface Connection {
   /** Address of the peer, for logs. */
   readonly remote: string
-  /** The user whom the verified certificate of a client names (--client-cert-auth). */
+  /** The user name in the client's verified certificate (--client-cert-auth). */
   readonly clientName?: string | undefined
   /** Must be called once, right after the connection is received. Incoming data waits until then. */
   setHandlers(handlers: ConnectionHandlers): void
   /**
-   * Queues bytes, which must not change afterwards. False: the buffer is over its limit, so wait for `onDrain`.
-   * `unused` is memory that nobody else refers to. It is freed when these bytes and all before them are sent.
+   * Queues bytes, which must not change afterwards. False: the buffer is over its limit, so wait for `onDrain`. The connection
+   * takes ownership of `unused`, and frees it when these bytes and all before them are sent.
    */
   write(bytes: Uint8Array, unused?: readonly Uint8Array[]): boolean
-  /** The same for a text of which each character is a byte. Short texts need no memory of their own then. */
+  /** The same for a Latin-1 string. It saves a buffer for each short string. */
   writeLatin1?(text: string): boolean
   /** Bytes queued and not yet accepted by the network. */
   readonly bufferedBytes: number
   /** Pauses and resumes `onData`, to apply back-pressure to the sender. */
   pauseReading(): void
   resumeReading(): void
-  /**
-   * Frees the memory of bytes that `onData` passed, because nobody refers to them any more. Otherwise the garbage collector has
-   * to, and runs more often.
-   */
+  /** Frees bytes from `onData` that have no references left, so that the garbage collector runs less often. */
   free?(bytes: Uint8Array): void
   /** Sends the queued bytes, then closes. */
   end(): void

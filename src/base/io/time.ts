@@ -1,6 +1,6 @@
 /** Clocks and timers. Measure durations with `monotonicMs`; `wallMs` is only for showing dates. */
 export interface Time {
-  /** Milliseconds since an arbitrary start, with fractions. Never goes back. */
+  /** Milliseconds since an arbitrary start, as a float. Never goes back. */
   monotonicMs(): number
   /** Milliseconds since 1970-01-01 UTC. May jump in either direction. */
   wallMs(): number

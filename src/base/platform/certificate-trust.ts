@@ -1,4 +1,4 @@
-// Which certificates of the other side count. etcd's users have what Go accepts, and OpenSSL is stricter in two ways.
+// Verifies peer certificates as Go does, because etcd's users have such certificates. OpenSSL is stricter in two ways.
 import { X509Certificate } from 'node:crypto'
 import type { Server, TLSSocket } from 'node:tls'
 import { type DerItem, derItemsOf } from './der.ts'

@@ -152,7 +152,7 @@ test('a write to a full device fails with disk-full', { skip: process.platform !
   await file.close()
 })
 
-test('directories are created with their parents and listed in order, and a removal can be repeated', async (t) => {
+test('directories are created with their parents and listed in order, and a removal is idempotent', async (t) => {
   const root = temporaryDirectory(t)
   const directory = join(root, 'a', 'b', 'c')
   await disk.makeDirectory(directory)

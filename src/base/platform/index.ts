@@ -1,11 +1,11 @@
 /**
- * platform: the interfaces of `io` on a real machine, and the lock of the data directory.
+ * base/platform: the interfaces of `io` on a real machine, and the lock of the data directory.
  *
  * Terms. A *durable write* is on the disk when its promise resolves. A *turn* is one callback of the event loop.
  *
  * Invariants
  * 1. A durable write needs one task in the thread pool (O_DSYNC on Linux). A short write is continued, not reported.
- * 2. A failed disk operation rejects with an error code. This module never repeats it.
+ * 2. A failed disk operation rejects with an error code. This module never retries it.
  * 3. No peer, full pipe or full disk causes an uncaught exception: each socket, server and stream has an error handler from its
  *    first turn to its last.
  * 4. A handler that throws closes its own connection and affects no other.

@@ -162,7 +162,7 @@ async function createLock(directory: string, number: number, owner: Owner): Prom
   }
 }
 
-/** The next process may run as the user of the directory. It must be able to read what a command of root has left there. */
+/** The next process may run as the directory's owner, and must be able to read files that a command of root has left there. */
 async function giveToOwnerOf(directory: string, path: string): Promise<void> {
   const { uid, gid } = await stat(directory)
   // In some containers, and on some volumes, root may not do this.

@@ -33,10 +33,7 @@ const firstRenewal = 1e9
 /** Whether an owner is alive. `unknown`: this process cannot tell, but a living owner renews its lock file. */
 export type OwnerState = 'gone' | 'running' | 'unknown'
 
-/**
- * What the process table has for the process id of an owner: no process, the owner, another process, or one that cannot be
- * identified.
- */
+/** The process table's entry for an owner's pid: no process, the owner, another process, or one that cannot be identified. */
 export type ProcessStatus = 'none' | 'owner' | 'other' | 'unknown'
 
 /**
@@ -99,7 +96,7 @@ export function describeOwner({ pid, host, since }: Owner): string {
   return host === undefined ? `process ${pid}` : `process ${pid} on ${host}, which opened it at ${since}`
 }
 
-/** Returns undefined for an invalid text. Only a power cut can leave one, so its owner is gone. */
+/** Returns undefined for invalid content. Only a power cut can cause that, so its owner is gone. */
 export function parseOwner(text: string): Owner | undefined {
   try {
     const owner = JSON.parse(text) as Partial<Owner>

@@ -1,7 +1,7 @@
 import type { Disk, DiskFile, OpenOptions } from '../io/index.ts'
 import { QuorateError } from '../util/index.ts'
 
-/** What a disk still has after a power cut. */
+/** The content of a disk that survives a power cut. */
 export interface DiskImage {
   readonly files: ReadonlyMap<string, Uint8Array>
   readonly directories: ReadonlySet<string>
@@ -10,7 +10,7 @@ export interface DiskImage {
 interface Content {
   bytes: Uint8Array
   size: number
-  /** What the changes since the last sync have replaced, oldest first. */
+  /** The undo log of the changes since the last sync, oldest first. */
   replaced: Replaced[]
 }
 

@@ -272,7 +272,7 @@ test('errors of listen and connect name the address', async (t) => {
   )
 })
 
-/** A process that listens and then stops itself. Its accept queue fills, and later connections get no answer. */
+/** A process that listens and then stops itself. Its accept queue fills, and later connections get no response. */
 const frozenListener = `
   const server = require('node:net').createServer().listen({ host: '127.0.0.1', port: 0, backlog: 1 }, () => {
     process.stdout.write(server.address().port + '\\n', () => process.kill(process.pid, 'SIGSTOP'))

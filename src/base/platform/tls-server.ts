@@ -19,18 +19,18 @@ const protocols = ['http/1.1', 'h2']
 const handshakeType = 22
 
 export interface TlsSettings {
-  /** The certificate of this server, with those of intermediate authorities after it. All of these texts are in PEM. */
+  /** The certificate of this server, followed by those of intermediate CAs. All certificates and keys here are in PEM. */
   readonly certificate: Buffer
   readonly key: Buffer
-  /** Clients must have a certificate from one of these authorities. Undefined: they need none. */
+  /** Clients must have a certificate from one of these CAs. Undefined: they need none. */
   readonly clientAuthorities: Buffer | undefined
-  /** Why a client with a certificate from an authority is refused all the same. Undefined: it is not. */
+  /** Returns the reason to refuse a certificate although a trusted CA signed it, or undefined. */
   readonly refusalOf: (certificate: X509Certificate) => string | undefined
   /** The common name of a client's certificate is the name of a user. */
   readonly usesClientNames: boolean
-  /** Why a client may not connect from this IP address with this certificate. Never rejects. Default: it may. */
+  /** Returns the reason to refuse this certificate from this IP address. Never rejects. Default: all are accepted. */
   readonly addressRefusalOf?: (certificate: X509Certificate, address: string) => Promise<string | undefined>
-  /** What `connect` shows to servers. Default: `certificate` and `key`. */
+  /** The client certificate for `connect`. Default: `certificate` and `key`. */
   readonly clientPair?: { readonly certificate: Buffer; readonly key: Buffer } | undefined
   /** How `connect` verifies servers. Default: it does not. */
   readonly servers?: ServerCheck | undefined
@@ -41,7 +41,7 @@ export interface TlsSettings {
 }
 
 export interface ServerCheck {
-  /** Undefined: the authorities that the system trusts. */
+  /** Undefined: the CAs that the system trusts. */
   readonly authorities: Buffer | undefined
   /** As for clients. */
   readonly refusalOf: TlsSettings['refusalOf']
@@ -66,9 +66,11 @@ export class TlsServer {
   #settings: TlsSettings
   /** For `connect`, from the same settings. */
   #clientContext: SecureContext | undefined
-  /** What follows a successful handshake, by the addresses of the socket. */
+  /** The callbacks of pending handshakes, by the addresses of the socket. */
   readonly #handshakes = new Map<string, (secure: Socket) => void>()
-  /** The latest look at the files. A handshake waits for it, so that it never uses an old certificate after a long pause. */
+  /**
+   * The latest check for renewed files. A handshake waits for it, so that it never uses an old certificate after a long pause.
+   */
   #renewal: Promise<void> = Promise.resolve()
   #renewalMs: number
   #lastLogMs = Number.NEGATIVE_INFINITY
@@ -86,7 +88,7 @@ export class TlsServer {
     })
   }
 
-  /** `takeCallback` returns what follows the handshake of this socket. Undefined: it has closed. */
+  /** `takeCallback` returns the callback for the handshake of this socket, or undefined if it has closed. */
   #createServer(takeCallback: (secure: TLSSocket) => ((secure: Socket) => void) | undefined): Server {
     // Load it only when used: most servers have no TLS.
     const server = process.getBuiltinModule('node:tls').createServer({
@@ -112,8 +114,8 @@ export class TlsServer {
   }
 
   /**
-   * Starts a handshake. Bytes that were read from `socket` must be back in it, and nobody else may use it from then on. The
-   * socket closes if the handshake fails or takes more than ten seconds.
+   * Starts a handshake, and takes ownership of `socket`. Bytes that were read from it must have been put back. The socket closes
+   * if the handshake fails or takes more than ten seconds.
    */
   accept(socket: Socket, onSecure: (secure: Socket) => void): void {
     this.#renewWhenDue()
@@ -209,7 +211,7 @@ export class TlsServer {
     else void addressRefusalOf(certificate, secure.remoteAddress ?? '').then(finish)
   }
 
-  /** Why the client may not connect. */
+  /** Returns the reason to refuse the client, or undefined. */
   #refusalOf(secure: TLSSocket): string | undefined {
     const { clientAuthorities, refusalOf } = this.#settings
     if (clientAuthorities === undefined) return undefined
@@ -230,7 +232,7 @@ export class TlsServer {
 
 const clientNames = new WeakMap<Socket, string>()
 
-/** The user whom the verified certificate of a client names. Undefined: none, or the server does not use these names. */
+/** Returns the user name in a client's verified certificate. Undefined if it has none, or the server does not use these names. */
 export function clientNameOf(socket: Socket): string | undefined {
   return clientNames.get(socket)
 }
@@ -246,7 +248,7 @@ function notTls(reason: string | undefined): string | undefined {
   return reason === 'wrong version number' ? `${reason}: the client uses no TLS` : reason
 }
 
-/** Why this certificate is not accepted, as the end of a sentence. */
+/** Returns the reason to refuse this certificate, as the end of a sentence. */
 function refusalOfServer(secure: TLSSocket, host: string, servers: ServerCheck): string | undefined {
   const certificate = secure.getPeerX509Certificate()
   if (certificate === undefined) return 'is missing'

@@ -1,7 +1,4 @@
-/**
- * Everything about byte arrays: comparison, conversion to text, the numbers of our binary formats, and shared memory for
- * short messages.
- */
+/** Byte arrays: comparison, conversion to strings, the integers of our binary formats, and slab allocation for short messages. */
 import { assert } from './assert.ts'
 import { QuorateError } from './errors.ts'
 
@@ -62,7 +59,7 @@ export function utf8Encode(text: string): Uint8Array {
   return encoder.encode(text)
 }
 
-/** The text, or undefined when the bytes are not valid UTF-8. */
+/** Returns undefined when the bytes are not valid UTF-8. */
 export function utf8Decode(bytes: Uint8Array): string | undefined {
   try {
     return decoder.decode(bytes)
@@ -71,14 +68,14 @@ export function utf8Decode(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Up to this length, a loop converts a text sooner than a native function begins. */
+/** Up to this length, a loop converts a string faster than a call of a native function. */
 const shortTextSizeMax = 64
-/** A list for the characters of each length. A text that is joined from pieces needs more memory and a later copy. */
+/** A reusable array of character codes for each length. A concatenated string would need more memory and a later copy. */
 const shortTextCodes = Array.from({ length: shortTextSizeMax + 1 }, (_, size) =>
   new Array<number>(size).fill(0),
 )
 
-/** Bytes that convert from and to a text with one character for each. */
+/** Bytes that convert from and to a Latin-1 string. */
 export interface Latin1Bytes {
   toString(encoding: 'latin1'): string
   write(text: string, encoding: 'latin1'): void
@@ -89,7 +86,7 @@ export function latin1FromBytes(bytes: Uint8Array): string {
   return latin1FromRange(bytes, 0, bytes.length)
 }
 
-/** The same for the bytes in [first, end). A view of them would take longer than a short text. */
+/** The same for the bytes in [first, end). Creating a view would take longer than converting a short string. */
 export function latin1FromRange(bytes: Uint8Array, first: number, end: number): string {
   if (end - first > shortTextSizeMax) return bufferOf(bytes, first, end).toString('latin1')
   const codes = shortTextCodes[end - first] as number[]
@@ -97,7 +94,7 @@ export function latin1FromRange(bytes: Uint8Array, first: number, end: number): 
   return String.fromCharCode(...codes)
 }
 
-/** Writes a text of which each character is a byte, from `first` on. */
+/** Writes a Latin-1 string at offset `first`. */
 export function putLatin1(bytes: Uint8Array, first: number, text: string): void {
   if (text.length > shortTextSizeMax) bufferOf(bytes, first, first + text.length).write(text, 'latin1')
   else for (let i = 0; i < text.length; i++) bytes[first + i] = text.charCodeAt(i)
@@ -225,7 +222,7 @@ export class ByteWriter {
     this.raw(bytes)
   }
 
-  /** The same for a text of which each character is a byte. */
+  /** The same for a Latin-1 string. */
   sizedLatin1(text: string): void {
     this.varint(text.length)
     const at = this.#take(text.length)

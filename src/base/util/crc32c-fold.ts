@@ -14,7 +14,7 @@ import { instantiate, noResult, op, varint } from './wasm-code.ts'
 const blockBytes = 16
 /** How many blocks after a removed block the others are: 79 minus each smaller exponent. */
 const distances = [4, 8, 21, 61, 67, 78, 79]
-/** What is left of the input. */
+/** Size of the folded input. */
 export const foldedBytes: number = 79 * blockBytes
 const inputBytesMax = 64 * 1024
 const removedStart = inputBytesMax + foldedBytes
@@ -31,7 +31,7 @@ export interface Folding {
   fold(size: number): Uint8Array
 }
 
-/** Undefined if the processor has no instructions for 16 bytes at a time. */
+/** Undefined if the CPU has no 128-bit SIMD instructions. */
 export function createFolding(): Folding | undefined {
   const loopTo = (name: string, target: number) => ({
     name,

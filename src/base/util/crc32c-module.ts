@@ -8,8 +8,8 @@ import { instantiate, noResult, op, varint } from './wasm-code.ts'
  * Memory: 16 tables of 256 checksums (16 KiB), then the input.
  * Function `run(crc, at, end)`: the checksum after the bytes [at, end), a positive multiple of 16.
  *
- * Each step takes four words of four bytes. The checksum so far changes only the first word. Its tables are read last, so the
- * processor reads the others while it waits for the step before.
+ * Each step takes four words of four bytes. The checksum so far changes only the first word. Its tables are read last, so the CPU
+ * reads the others while it waits for the step before.
  */
 const aligned = 2
 
@@ -35,7 +35,7 @@ export interface LongChecksum {
 export function createLongChecksum(tables: Int32Array): LongChecksum {
   const code = [...loop(), op.get, crc]
   const run = { name: 'run', parameterCount: 3, hasResult: true, localCount: words.length, code }
-  const module = present(instantiate(memoryPages, [run]), 'every processor has these instructions')
+  const module = present(instantiate(memoryPages, [run]), 'every CPU has these instructions')
   const { memory, run: checksum } = module as {
     readonly memory: { readonly buffer: ArrayBuffer }
     readonly run: LongChecksum['run']
@@ -68,7 +68,7 @@ function loop(): number[] {
   return [op.loop, noResult, ...read, ...checksum, ...next, op.end]
 }
 
-/** What the four bytes of a word add to the checksum. */
+/** The contribution of a word's four bytes to the checksum. */
 function lookUpWord(word: number): number[] {
   const [a, b, c, d] = [0, 1, 2, 3].map((byte) => lookUpByte(word, byte)) as [
     number[],

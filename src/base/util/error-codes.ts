@@ -28,7 +28,7 @@ export const codes = {
   'topic-exists': { retry: false, deterministic: true },
   'topic-not-found': { retry: false, deterministic: true },
   'offset-out-of-range': { retry: false, deterministic: true },
-  /** The transaction has happened. Its records follow. */
+  /** The transaction has committed, and its records are not yet in their topics. */
   'records-pending': { retry: false, deterministic: false },
   // Users, roles and permissions.
   'permission-denied': { retry: false, deterministic: true },
@@ -51,7 +51,7 @@ export const codes = {
   'auth-management-invalid': { retry: false, deterministic: true },
   /** Users, roles or permissions have changed since the request was checked. */
   'access-changed': { retry: true, deterministic: true },
-  /** Others kept changing the keys that a transaction had read. */
+  /** Concurrent writers kept changing the keys that a transaction had read. */
   conflict: { retry: true, deterministic: false },
   // Membership.
   'member-not-found': { retry: false, deterministic: true },

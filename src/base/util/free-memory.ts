@@ -1,6 +1,6 @@
 /**
  * Frees the buffer of these bytes at once. Every view of it is empty afterwards, so a mistake shows as missing bytes, and
- * never as those of somebody else. Nobody else may refer to the buffer, and no read or write may use it.
+ * never as those of another owner. The caller must hold the only reference, and no read or write may use it.
  *
  * V8 collects its whole heap after every few megabytes of new arrays. So large arrays that are used once are not left to it.
  * Node 20 has no way to free a buffer, so there this does nothing.

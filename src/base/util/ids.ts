@@ -1,6 +1,6 @@
 /**
- * Opaque 64-bit ids. The brands keep one kind of id from being passed as another.
- * Counters (index, term, revision) are plain numbers; docs/internals/decisions/0002-counters-and-ids.md has the reasons.
+ * Opaque 64-bit ids. The brands keep one kind of id from being passed as another. Counters (index, term, revision) are plain
+ * numbers: they stay below 2^53, and arithmetic on bigints allocates.
  */
 export type ClusterId = bigint & { readonly brand?: 'ClusterId' }
 export type NodeId = bigint & { readonly brand?: 'NodeId' }

@@ -21,14 +21,14 @@ export const op = {
 const i32 = 0x7f
 export const noResult = 0x40
 
-/** A function whose parameters and result are numbers with 32 bits. */
+/** A function whose parameters and result have the type i32. */
 export interface WasmFunction {
   readonly name: string
   readonly parameterCount: number
   readonly hasResult: boolean
   /** Further variables, numbered after the parameters. */
   readonly localCount: number
-  /** Without its end. */
+  /** Without the final `end` opcode. */
   readonly code: readonly number[]
 }
 
@@ -39,7 +39,7 @@ declare const WebAssembly: {
   readonly Instance: new (module: object) => { readonly exports: object }
 }
 
-/** Returns the functions by name, and `memory`. Undefined if the processor lacks instructions for them. */
+/** Returns the functions by name, and `memory`. Undefined if the CPU lacks instructions for them. */
 export function instantiate(memoryPages: number, functions: readonly WasmFunction[]): object | undefined {
   const types = functions.map(({ parameterCount, hasResult }) => [
     ...[0x60, parameterCount, ...Array<number>(parameterCount).fill(i32)],

@@ -9,7 +9,7 @@ const readDelayMsPerError = 100
 const lingerMsPerError = 1_000
 
 interface ErrorCount {
-  /** Errors that were not forgiven at `atMs`, with fractions. */
+  /** Errors that were not forgiven at `atMs`, as a float. */
   readonly count: number
   readonly atMs: number
 }

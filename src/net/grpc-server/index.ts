@@ -1,5 +1,5 @@
 /**
- * grpc-server: serves gRPC on sockets, and HTTP/1 on the same port.
+ * net/grpc-server: serves gRPC on sockets, and HTTP/1 on the same port.
  *
  * The first 24 bytes of a connection, after its handshake if it has TLS, decide its protocol: after the HTTP/2 preface it is
  * gRPC, anything else goes to the HTTP/1 handler. HTTP/2 is handled by the http2 module (own-session) or by Node's library

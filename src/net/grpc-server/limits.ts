@@ -3,7 +3,7 @@ export interface GrpcLimits {
   /** Largest request message. */
   readonly messageBytesMax: number
   /**
-   * Open connections of all listeners. A further one replaces the oldest connection without a call or with a protocol error.
+   * Open connections of all ports. A further one replaces the oldest connection without a call or with a protocol error.
    * If there is none, it is closed at once.
    */
   readonly connectionCountMax: number

@@ -5,11 +5,11 @@ import { callUnary, openCall } from '../../../test/support/grpc-client.ts'
 import { startServer } from '../../../test/support/raw-grpc-client.ts'
 import { frameMessage, type GrpcServices } from '../grpc/index.ts'
 
-const answerBytes = 1_000_000
+const responseBytes = 1_000_000
 const totalBufferedBytesMax = 8_000_000
 
 const services: GrpcServices = new Map([
-  ['/test.Big/Get', { kind: 'unary', handle: async () => new Uint8Array(answerBytes) } as const],
+  ['/test.Big/Get', { kind: 'unary', handle: async () => new Uint8Array(responseBytes) } as const],
   ['/test.Echo/Get', { kind: 'unary', handle: (request: Uint8Array) => request } as const],
 ])
 
@@ -24,7 +24,7 @@ for (const kind of ['unread responses', 'unfinished requests'] as const) {
         // The test does not read the stream, so its window stays closed.
         const stream = openCall(session, isAsking ? '/test.Big/Get' : '/test.Echo/Get')
         if (isAsking) stream.end(frameMessage(new Uint8Array(1)))
-        else stream.write(frameMessage(new Uint8Array(answerBytes)).subarray(0, answerBytes))
+        else stream.write(frameMessage(new Uint8Array(responseBytes)).subarray(0, responseBytes))
       }
     }
     hold(smaller, 3)

@@ -44,7 +44,7 @@ export interface GrpcServerOptions {
   readonly limits?: Partial<GrpcLimits>
   /** Lowers `totalBufferedBytesMax` while the node has little memory. */
   readonly budget?: NodeBudget | undefined
-  /** Gives listeners their ports. Default: from the system. */
+  /** Binds the ports. Default: `listenAt` of base/platform. */
   readonly listenAt?: ListenAt | undefined
   /** Handles HTTP/1 requests on the same port. Without it, such connections are closed. */
   readonly onHttp1Request?: (request: IncomingMessage, response: ServerResponse) => void
@@ -66,7 +66,7 @@ export interface GrpcServer {
   readonly gauges: GrpcGauges
 }
 
-/** Figures of all listeners, for status and metrics. */
+/** Totals of all ports, for status and metrics. */
 export interface GrpcGauges {
   readonly connectionCount: number
   readonly openCallCount: number

@@ -120,7 +120,7 @@ test('with an authority for clients, only its certificates are accepted', async 
   ])
 })
 
-test('a client without TLS is told to use it, and one with TLS on a plain port gets an answer', async (t) => {
+test('a client without TLS is told to use it, and one with TLS on a plain port gets a response', async (t) => {
   const secure = await startServer(t)
   const request = http.get(`http://127.0.0.1:${secure.port}/health`, { agent: false })
   const [response] = await once(request, 'response')

@@ -1,6 +1,6 @@
 /**
- * One call, from its headers to its status: what calls share and are made of, then `Call`, which sends every response, and
- * `UnaryCall`, which reads the request of a unary method. stream-call.ts reads those of streaming methods.
+ * One call, from its headers to its status. `Call` sends every response, and `UnaryCall` reads the request of a unary method.
+ * stream-call.ts reads those of streaming methods.
  */
 
 import type { Logger, Time, Timer } from '../../base/io/index.ts'
@@ -123,7 +123,7 @@ interface UnreadResponses {
   readonly waiting: Set<Call>
 }
 
-/** Upper bounds of the counts of calls by duration, in milliseconds. They are those of etcd. */
+/** Upper bounds of the buckets of the latency histogram, in milliseconds. They are those of etcd. */
 export const callMsBounds: readonly number[] = [5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000]
 
 /** Counts calls and message bytes for the metrics. */

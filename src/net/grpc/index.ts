@@ -1,5 +1,5 @@
 /**
- * grpc: runs gRPC calls on HTTP/2 streams. Services implement methods over message bytes (service.ts). Transports own the
+ * net/grpc: runs gRPC calls on HTTP/2 streams. Services implement methods over message bytes (service.ts). Transports own the
  * connections and pass in each stream (`CallStream`), so the same calls run on the http2 module and on node:http2.
  *
  * Terms

@@ -55,7 +55,7 @@ async function readAll(call: LocalCall): Promise<string[]> {
   return messages
 }
 
-test('a local unary call has metadata, an answer of one or several pieces, and trailers', async () => {
+test('a local unary call has metadata, a response of one or several pieces, and trailers', async () => {
   const { start, calls } = startServer({
     '/test.Echo/Get': {
       kind: 'unary',
@@ -165,7 +165,7 @@ test('a caller that does not read stops the service, and a paused service stops 
   assert.equal(call.ending?.status, grpcStatus.ok)
 })
 
-test('a large answer that is not read holds back the next one of its connection', async () => {
+test('a large response that is not read holds back the next one of its connection', async () => {
   const capacity: boolean[] = []
   const { start } = startServer({
     '/test.Large/Get': {

@@ -50,7 +50,7 @@ export interface GrpcCall {
   readonly metadata: CallMetadata
   /** Address of the client, for log lines. */
   readonly peer: string
-  /** The user whom the verified certificate of the client names (--client-cert-auth). */
+  /** The user name in the client's verified certificate (--client-cert-auth). */
   readonly clientName?: string | undefined
   /** The client's timeout in milliseconds, measured from the start of the call. Undefined without a deadline. */
   readonly timeoutMs: number | undefined
@@ -75,7 +75,7 @@ export interface GrpcUnaryCall extends GrpcCall {
 /** One message, whole or as consecutive pieces. The bytes must not change afterwards. */
 export type UnaryResponse = Uint8Array | readonly Uint8Array[]
 
-/** Handles one request message. Throw a GrpcError to refuse it. Any other error is logged and answered with INTERNAL. */
+/** Handles one request message. Throw a GrpcError to refuse it. Any other error is logged, and the client gets INTERNAL. */
 export type UnaryHandler = (
   request: Uint8Array,
   call: GrpcUnaryCall,

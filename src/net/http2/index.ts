@@ -1,5 +1,5 @@
 /**
- * http2: the server side of an HTTP/2 connection. It turns received bytes into requests, and responses into bytes. It does no
+ * net/http2: the server side of an HTTP/2 connection. It turns received bytes into requests, and responses into bytes. It does no
  * I/O and knows nothing about gRPC.
  *
  * Terms
@@ -23,7 +23,7 @@
  * Source: RFC 9113; section numbers in the code refer to it. CVE-2023-44487 (rapid reset), CVE-2024-27983 (CONTINUATION).
  *
  * Not implemented: server push (gRPC clients refuse it), priorities (deprecated by RFC 9113, section 5.3). The client
- * side is in the module `client`, which shares the frames and HPACK.
+ * side is in sdk/client, which shares the frames and HPACK.
  */
 
 export { type ConnectionListener, ServerConnection } from './connection.ts'

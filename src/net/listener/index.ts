@@ -1,5 +1,5 @@
 /**
- * listener: the client connections of one protocol, on any number of ports. The etcd, Kafka and Redis servers each have one.
+ * net/listener: the client connections of one protocol, on any number of ports. The etcd, Kafka and Redis servers each have one.
  *
  * The listener owns the mechanisms: admission, the account of buffered bytes, and the graceful stop. The protocol supplies a
  * `ListenerPolicy` with its numbers and with everything that a client can observe, such as the form of a refusal.

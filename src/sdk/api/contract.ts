@@ -31,7 +31,7 @@ export interface KeyOptions {
 }
 
 export interface PutOptions extends CallOptions {
-  /** The key is deleted when this lease ends. */
+  /** The key is deleted when this lease expires or is revoked. */
   readonly lease?: LeaseReference | undefined
   /** Keep the present lease of the key. */
   readonly ignoreLease?: boolean | undefined
@@ -154,17 +154,17 @@ export interface RecordInput {
   /** Default: chosen by the key, as Kafka clients do. Without a key, each transaction takes the next partition. */
   readonly partition?: number | undefined
   readonly key?: Key | undefined
-  /** Without a value, the record says that its key was deleted. */
+  /** Without a value, the record is a tombstone for its key. */
   readonly value?: Key | undefined
   readonly headers?: Readonly<Record<string, Key>> | undefined
 }
 
 export interface RecordTransactionResult extends TransactionResult {
-  /** Where the records are, in the order of the input. Empty if a condition did not hold. */
+  /** The positions of the records, in the order of the input. Empty if a condition did not hold. */
   readonly records: readonly StoredRecord[]
 }
 
-/** Where a record of a transaction is. */
+/** The position of a transaction's record. */
 export interface StoredRecord {
   readonly topic: string
   readonly partition: number
@@ -180,7 +180,7 @@ export interface Lease extends AsyncDisposable {
   readonly ttlSeconds: number
   /** Aborted when the lease is released or lost. The reason is a `QuorateError`. */
   readonly signal: AbortSignal
-  /** Ends the lease and deletes its keys. Succeeds if the lease has already ended. */
+  /** Revokes the lease, which deletes its keys. Succeeds if the lease has already expired. */
   release(options?: CallOptions): Promise<void>
 }
 
@@ -188,7 +188,7 @@ export interface LeaseStatus {
   readonly id: LeaseId
   readonly ttlSeconds: number
   readonly remainingSeconds: number
-  /** The keys that are deleted when the lease ends. */
+  /** The keys that are attached to the lease. */
   readonly keys: readonly Uint8Array[]
 }
 
@@ -213,11 +213,11 @@ export interface KeyStore extends AsyncDisposable {
   /** Removes values that were replaced or deleted before `revision`. They can no longer be read or watched. */
   compact(revision: number, options?: CallOptions): Promise<void>
 
-  /** Creates a lease that ends after `ttlSeconds` unless `renewLease` is called in time. */
+  /** Creates a lease that expires after `ttlSeconds` unless `renewLease` is called in time. */
   grantLease(ttlSeconds: number, options?: CallOptions): Promise<LeaseId>
   /** Creates a lease that is renewed automatically. */
   holdLease(ttlSeconds: number, options?: CallOptions): Promise<Lease>
-  /** Resets the remaining time of a lease to its full time. Error `lease-not-found`. */
+  /** Resets the remaining time of a lease to its full TTL. Error `lease-not-found`. */
   renewLease(lease: LeaseReference, options?: CallOptions): Promise<{ ttlSeconds: number }>
   revokeLease(lease: LeaseReference, options?: CallOptions): Promise<void>
   getLease(lease: LeaseReference, options?: CallOptions): Promise<LeaseStatus | undefined>

@@ -1,6 +1,6 @@
 /**
- * key-store: the interface for programs that use keys, leases and watches. An embedded node and a client of a cluster implement
- * it, and everything in `coordination` is built on it. It has types only.
+ * sdk/api: `KeyStore`, the interface for programs that use keys, leases and watches. sdk/embedded and sdk/client implement it,
+ * and sdk/recipes is built on it. It has types only.
  */
 export type {
   CallOptions,

@@ -1,7 +1,7 @@
 import { decodeGrpcMessage } from '../../net/grpc/index.ts'
 import { fieldOf, type HeaderList } from '../../net/http2/index.ts'
 
-/** How a call has ended: with the status that the server sent, or without one. */
+/** The end of a call: the status that the server sent, or a loss without one. */
 export type CallEnd =
   | {
       readonly kind: 'status'
@@ -29,7 +29,7 @@ export function lost(text: string, mayHaveRun: boolean): CallEnd {
 export function endOfTrailers(list: HeaderList, headers?: HeaderList): CallEnd {
   const status = fieldOf(list, 'grpc-status')
   if (status === undefined) {
-    // A proxy without a server behind it answers like this.
+    // A proxy without a backend responds like this.
     const code = fieldOf(headers ?? list, ':status') ?? 'missing'
     return lost(`the answer has HTTP status ${code} and is not one of gRPC`, true)
   }

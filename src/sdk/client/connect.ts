@@ -11,7 +11,7 @@ export interface ClientOptions {
   /** The user and the password, if the cluster has users. */
   readonly user?: string | undefined
   readonly password?: string | undefined
-  /** Turns TLS on, as an address with `https:` does. `true`: with the authorities that Node trusts. */
+  /** Turns TLS on, as an address with `https:` does. `true`: with the CAs that Node trusts. */
   readonly tls?: boolean | ClientTlsOptions | undefined
 }
 

@@ -451,7 +451,7 @@ class Stream implements Call {
   }
 
   receive(bytes: Uint8Array): void {
-    // Most answers are one message in one frame.
+    // Most responses are one message in one frame.
     if (this.#decoder === undefined && bytes.length >= messagePrefixBytes && bytes[0] === 0) {
       if (readU32(bytes, 1) === bytes.length - messagePrefixBytes) {
         if (!this.#isOver) this.#handlers.onMessage(bytes.subarray(messagePrefixBytes))

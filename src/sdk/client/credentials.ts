@@ -40,7 +40,7 @@ export class Credentials {
     return true
   }
 
-  /** Logs in. Everybody who waits for the token shares one call. */
+  /** Logs in. Concurrent callers share one RPC. */
   renew(wait: WaitOptions): Promise<void> {
     this.#renewing ??= this.#renew(wait)
     return this.#renewing
@@ -69,7 +69,7 @@ export class Credentials {
       ...[':authority', 'host' in endpoint.at ? endpoint.text : 'localhost'],
       ...['content-type', 'application/grpc', 'te', 'trailers'],
       ...(timeoutMs > 0 ? ['grpc-timeout', `${Math.min(Math.ceil(timeoutMs), timeoutMsMax)}m`] : []),
-      // A member that has lost the others says so at once.
+      // A member without a leader then fails the call at once.
       ...(needsLeader ? ['hasleader', 'true'] : []),
       ...(this.#token ? ['token', this.#token] : []),
     ])

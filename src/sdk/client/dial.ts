@@ -3,11 +3,11 @@ import { connect, type Socket } from 'node:net'
 import type { Endpoint } from './endpoints.ts'
 
 /**
- * Each is a PEM text, or the path of a file. Files are read again for each connection, so that a new certificate needs no
+ * Each is a PEM string, or the path of a file. Files are read again for each connection, so that a new certificate needs no
  * restart.
  */
 export interface ClientTlsOptions {
-  /** Who may have signed the certificates of the servers. Default: the authorities that Node trusts. */
+  /** The CAs for the certificates of the servers. Default: those that Node trusts. */
   readonly ca?: string | Uint8Array | URL | undefined
   /** The certificate of the client, if the servers ask for one. */
   readonly cert?: string | Uint8Array | URL | undefined

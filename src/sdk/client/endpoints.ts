@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/util/index.ts'
 
-/** Where a member listens. */
+/** The client address of a member. */
 export interface Endpoint {
   /** As in errors: "host:port", or the path of a Unix socket. */
   readonly text: string

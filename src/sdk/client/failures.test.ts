@@ -1,4 +1,4 @@
-// What programs notice when connections and members fail: as little as possible, and never something wrong.
+// Programs notice as little as possible when connections and members fail, and never get a wrong result.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import test, { type TestContext } from 'node:test'
@@ -33,7 +33,7 @@ async function open(t: TestContext, proxyCount: number, flags: QuorateOptions['f
 
 const numberOf = (value: Uint8Array | undefined): number => Number(new TextDecoder().decode(value))
 
-test('reads go on while members fail, and each write is done once or says that nobody knows', async (t) => {
+test('reads go on while members fail, and each write is done once or reports an unknown outcome', async (t) => {
   if (isLeftOut(t)) return
   const { node, proxies, client } = await open(t, 2)
   let isOver = false

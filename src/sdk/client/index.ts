@@ -1,5 +1,5 @@
 /**
- * client: the API of an embedded node (`KeyStore`) for a cluster that runs elsewhere, of Quorate or etcd.
+ * sdk/client: the API of an embedded node (`KeyStore`) for a cluster that runs elsewhere, of Quorate or etcd.
  *
  * Terms
  * - A *member* is a server of the cluster. The client talks to one at a time.
@@ -7,16 +7,16 @@
  * - A *lane* is a connection that is replaced when it fails.
  *
  * Invariants
- * 1. A call ends with an answer, when its time has passed, by its signal, or when the client is closed.
- * 2. A write is repeated only if it has certainly not happened. Otherwise its error is `outcome-unknown`.
+ * 1. A call ends with a response, at its deadline, by its signal, or when the client is closed.
+ * 2. A write is retried only if it has certainly not happened. Otherwise its error is `outcome-unknown`.
  * 3. A watch sees every change that the program makes after `watch` was called, and every change once and in order, over any
  *    number of connections. If the history that it needs was compacted, it ends with `revision-compacted`.
  * 4. The holder of a lease considers it lost no later than the cluster does, also after a pause of the program.
- * 5. A server that no longer answers is noticed within seconds, although its connection is open.
+ * 5. An unresponsive server is detected within seconds, although its connection is open.
  * 6. Sockets and timers do not keep the program alive, but a pending call or watch does. After `close` nothing is left.
  *
  * Files in reading order: `connect`, `remote-store` (the calls of `KeyStore`), `long-list`, `messages`, `methods`;
- * `unary-call`, `refusals` (what follows from an error), `watch`; `credentials`, `members` (which member is used), `endpoints`,
+ * `unary-call`, `refusals` (the retry policy), `watch`; `credentials`, `members` (failover), `endpoints`,
  * `dial`; `connection` (HTTP/2 and gRPC), `call-end`, `liveness`. `member-client` gives the command line raw calls on the
  * same connection.
  *

@@ -2,7 +2,7 @@ import type { Time } from '../../base/io/index.ts'
 import { type LeaseId, QuorateError } from '../../base/util/index.ts'
 import { type CallOptions, HeldLease, type Lease } from '../embedded/index.ts'
 
-/** A renewal may take this share of the time that is left. Then it is repeated, at another member if this one was silent. */
+/** A renewal may take this share of the remaining TTL. Then it is retried, at another member if this one was silent. */
 const attemptShare = 1 / 3
 const attemptMsMin = 500
 
@@ -19,8 +19,8 @@ export interface ClientLeaseOptions {
 }
 
 /**
- * A lease that is renewed until it is released or lost. It is lost when its time has passed since the last renewal was sent. That
- * is also checked whenever the program asks for `signal`: after a pause of the program, no timer may have run yet.
+ * A lease that is renewed until it is released or lost. It is lost when its TTL has passed since the last renewal was sent. That
+ * is also checked whenever the program reads `signal`: after a pause of the program, no timer may have run yet.
  */
 export class ClientLease implements Lease {
   readonly id: LeaseId

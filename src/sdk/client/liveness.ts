@@ -24,8 +24,8 @@ const earlyPingsMax = 2
 const pingPayload = Uint8Array.of(0x71, 0x75, 0x6f, 0x72, 0x61, 0x74, 0x65, 0x3f)
 
 /**
- * Finds out that a server no longer answers although its connection is open: after a pulled cable, for example, or if its process
- * is stopped. It counts ticks and reads no clock, so that the pause of this program itself counts as one tick.
+ * Keepalive pings: detects an unresponsive server on an open connection, for example in a network partition or while its process
+ * is stopped. It counts ticks and reads no clock, so that a pause of this program itself counts as one tick.
  */
 export class Liveness {
   readonly #ping: (payload: Uint8Array) => void

@@ -8,7 +8,7 @@ import { readLongList } from './long-list.ts'
 const keyCount = 12_000
 const keys = Array.from({ length: keyCount }, (_, i) => `k${String(i).padStart(5, '0')}`)
 
-/** A server whose revision grows with each answer. `asked` gets the revision and the limit of each request. */
+/** A server whose revision grows with each response. `asked` gets the revision and the limit of each request. */
 function server(asked: [number, number][], fail?: (page: number) => string | undefined) {
   return async ({ range }: Reading): Promise<RangeResponse> => {
     asked.push([range.revision, range.limit])

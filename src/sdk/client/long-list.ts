@@ -4,12 +4,12 @@ import type { KeyValue } from '../../etcd/mvcc/index.ts'
 import { nextKey, type Reading } from '../embedded/index.ts'
 import { pairOf, revisionOf } from './messages.ts'
 
-/** A list with more keys arrives in several answers. */
+/** A list with more keys is paginated. */
 const firstPageKeys = 5_000
-/** Later answers have about this size, so that the program does other work in between. */
+/** Later pages have about this size, so that the program does other work in between. */
 const pageBytes = 4 * 1024 * 1024
 const pageKeysMax = 50_000
-/** A compaction between two pages of the present keys makes the list begin anew. */
+/** A compaction between two pages of the current revision restarts the list. */
 const attemptsMax = 5
 
 export interface FoundKeys {

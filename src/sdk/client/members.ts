@@ -6,15 +6,15 @@ import type { Endpoint } from './endpoints.ts'
 
 /** Time for one member to accept a connection. */
 const dialTimeoutMs = 1_500
-/** Pause after no member was reachable. It doubles with each round. */
-const pauseMs = 50
-const pauseMsMax = 1_000
+/** Backoff after no member was reachable. It doubles with each round. */
+const backoffMs = 50
+const backoffMsMax = 1_000
 /** Watches per connection. A server allows a few thousand calls on each, and other calls need some of them. */
 const watchesPerLane = 1_000
 
 /**
- * The connections to a cluster. All calls use one connection to one member, and move to the next member when it fails. Only a
- * program with more than a thousand watches has further connections, its *lanes*.
+ * The connections to a cluster. All calls use one connection to one member, and fail over to the next member. Only a program with
+ * more than a thousand watches has further connections, its *lanes*.
  */
 export class Members {
   readonly #endpoints: readonly Endpoint[]
@@ -29,7 +29,7 @@ export class Members {
   constructor(endpoints: readonly Endpoint[], tls: ClientTlsOptions) {
     this.#endpoints = endpoints
     this.#tls = tls
-    // Not everybody starts with the first one.
+    // A random start spreads the clients over the members.
     this.#preferred = Math.floor(Math.random() * endpoints.length)
     this.main = new Lane((failedRounds) => this.#open(failedRounds))
     this.#lanes.push(this.main)
@@ -42,7 +42,7 @@ export class Members {
     return this.#endpoints.length
   }
 
-  /** Whether a member has ever answered. If none has, the addresses may be wrong. */
+  /** Whether a member has ever responded. If none has, the addresses may be wrong. */
   get hasConnected(): boolean {
     return this.#hasConnected
   }
@@ -74,7 +74,7 @@ export class Members {
 
   /** Tries each member once. Error `connect-failed` with all reasons. */
   async #open(failedRounds: number): Promise<Link> {
-    if (failedRounds > 0) await pause(Math.min(pauseMs * 2 ** (failedRounds - 1), pauseMsMax))
+    if (failedRounds > 0) await pause(Math.min(backoffMs * 2 ** (failedRounds - 1), backoffMsMax))
     const reasons: string[] = []
     for (let tries = 0; tries < this.#endpoints.length && !this.#isClosed; tries++) {
       const endpoint = this.#endpoints[this.#preferred] as Endpoint
@@ -115,7 +115,7 @@ export interface Link {
   readonly endpoint: Endpoint
 }
 
-/** A connection that is replaced when it fails. Everybody who waits for it shares one attempt. */
+/** A connection that is replaced when it fails. Concurrent callers share one attempt. */
 export class Lane {
   watchCount = 0
   #link: Link | undefined
@@ -152,7 +152,7 @@ export class Lane {
   }
 }
 
-/** Clients that lost the same server do not come back at the same time. */
+/** Jitter keeps clients that lost the same server from reconnecting at the same time. */
 function pause(ms: number): Promise<void> {
   return new Promise((resolve) => {
     setTimeout(resolve, ms * (0.5 + Math.random())).unref()

@@ -1,5 +1,5 @@
 /**
- * Operations as messages of the etcd API, and its answers as results. The reverse is in the module `etcd`. Results own their
+ * Converts operations to requests of the etcd API, and its responses to results. The reverse is in etcd/server. Results own their
  * bytes: those of a message are part of a larger read.
  */
 import { copyBytes, emptyBytes, type LeaseId, QuorateError } from '../../base/util/index.ts'
@@ -146,7 +146,7 @@ export function transactionResult(response: TxnResponse, revision: number): Tran
   return { kind: 'transaction', succeeded: response.succeeded, results, revision }
 }
 
-/** `revision` is that of the transaction. A nested one has none in etcd's answer. */
+/** `revision` is that of the transaction. A nested one has none in etcd's response. */
 function operationResult(response: ResponseOp, revision: number): OperationResult {
   switch (response.kind) {
     case 'responseRange': {

@@ -37,22 +37,21 @@ import {
   type TxnResponse,
 } from '../../etcd/codec/index.ts'
 
-/** A method with one request and one answer. */
-export interface Method<Request, Answer> {
+/** A unary method. */
+export interface Method<Request, Response> {
   readonly path: string
   readonly encode: (request: Request) => Uint8Array
-  readonly decode: (bytes: Uint8Array) => Answer
+  readonly decode: (bytes: Uint8Array) => Response
 }
 
-function method<Request, Answer>(
+function method<Request, Response>(
   path: string,
   encode: (request: Request) => Uint8Array,
-  decode: (bytes: Uint8Array) => Answer,
-): Method<Request, Answer> {
+  decode: (bytes: Uint8Array) => Response,
+): Method<Request, Response> {
   return { path: `/${path}`, encode, decode }
 }
 
-/** The methods that the client calls. */
 export const methods: {
   readonly range: Method<RangeRequest, RangeResponse>
   readonly put: Method<PutRequest, PutResponse>
@@ -63,7 +62,7 @@ export const methods: {
   readonly compact: Method<CompactionRequest, HeaderResponse>
   readonly grantLease: Method<LeaseGrantRequest, LeaseGrantResponse>
   readonly revokeLease: Method<{ readonly id: bigint }, HeaderResponse>
-  /** A stream of requests and answers. The client sends one request, and the server ends the call after its answer. */
+  /** A bidirectional stream. The client sends one request, and the server ends the call after its response. */
   readonly renewLease: Method<{ readonly id: bigint }, { readonly ttl: number }>
   readonly getLease: Method<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>
   readonly authenticate: Method<

@@ -13,7 +13,7 @@ const refused = (status: keyof typeof grpcStatus, text: string, outcome?: string
   outcome,
 })
 
-test('a write is repeated only if it has certainly not happened, and a read if another member may answer', () => {
+test('a write is retried only if it has certainly not happened, and a read if another member may serve it', () => {
   const cases: readonly [CallEnd, read: string, write: string][] = [
     [lost('cut', true), 'elsewhere', 'fail outcome-unknown'],
     [lost('refused', false), 'elsewhere', 'elsewhere'],

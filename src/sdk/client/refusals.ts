@@ -1,17 +1,14 @@
-/**
- * What follows from the end of a call: whether to try again, and the error for the caller. A write is repeated only if the server
- * has certainly not done it.
- */
+/** The retry policy, and the error for the caller. A write is retried only if the server has certainly not applied it. */
 import { type ErrorCode, QuorateError } from '../../base/util/index.ts'
 import { codeOfText } from '../../etcd/server/index.ts'
 import { grpcStatus } from '../../net/grpc/index.ts'
 import type { CallEnd, Refusal } from './call-end.ts'
 
-/** `elsewhere`: repeat the call, preferably at another member. `login`: repeat it with a new token. */
+/** `elsewhere`: retry the call, preferably at another member. `login`: retry it with a new token. */
 export type NextStep = 'elsewhere' | 'login' | 'fail'
 
-/** Another member can answer, or the same one a little later. */
-const passing: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+/** Transient errors: another member can serve the call, or the same one a little later. */
+const transient: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'no-leader',
   'not-leader',
   'leader-changed',
@@ -36,7 +33,7 @@ export function nextStep(end: CallEnd, isWrite: boolean): NextStep {
   if (end.kind === 'lost') return isWrite && end.mayHaveRun ? 'fail' : 'elsewhere'
   const code = codeOf(end)
   if (needsLogin.has(code)) return 'login'
-  return passing.has(code) && !(isWrite && mayBeApplied(end)) ? 'elsewhere' : 'fail'
+  return transient.has(code) && !(isWrite && mayBeApplied(end)) ? 'elsewhere' : 'fail'
 }
 
 /** `member` is the address of the server, for the text. */

@@ -81,12 +81,12 @@ export class RemoteStore implements Omit<Client, keyof Coordination> {
     })
   }
 
-  #call<Request, Answer>(
-    method: Method<Request, Answer>,
+  #call<Request, Response>(
+    method: Method<Request, Response>,
     request: Request,
     kind: CallKind,
     wait: WaitOptions,
-  ): Promise<Answer> {
+  ): Promise<Response> {
     this.#calls.assertOpen()
     if (wait.signal?.aborted === true) throw cancelled(wait.signal)
     // Other calls show no change and cause none.
@@ -132,8 +132,8 @@ export class RemoteStore implements Omit<Client, keyof Coordination> {
     options?: DeleteOptions,
   ): Promise<{ deleted: number; revision: number; previous?: readonly KeyValue[] }> {
     const { wait, deletion } = readDelete(key, options)
-    const answer = await this.#call(methods.deleteRange, deleteRequest(deletion), 'write', wait)
-    const [revision, { deleted, prevKvs }] = [revisionOf(answer.header), answer]
+    const response = await this.#call(methods.deleteRange, deleteRequest(deletion), 'write', wait)
+    const [revision, { deleted, prevKvs }] = [revisionOf(response.header), response]
     return deletion.previous ? { deleted, revision, previous: prevKvs.map(pairOf) } : { deleted, revision }
   }
 
@@ -147,8 +147,8 @@ export class RemoteStore implements Omit<Client, keyof Coordination> {
     const { transaction, records } = transactionOperation(given)
     if (records.length > 0) return this.#transact(wait, transaction, records)
     const kind = isReadOnly(transaction) ? 'read' : 'write'
-    const answer = await this.#call(methods.transaction, transactionRequest(transaction), kind, wait)
-    const result = transactionResult(answer, revisionOf(answer.header))
+    const response = await this.#call(methods.transaction, transactionRequest(transaction), kind, wait)
+    const result = transactionResult(response, revisionOf(response.header))
     return 'records' in given ? { ...result, records: [] } : result
   }
 
@@ -157,8 +157,8 @@ export class RemoteStore implements Omit<Client, keyof Coordination> {
     transaction: TransactionOperation,
     records: readonly TopicRecord[],
   ): Promise<RecordTransactionResult> {
-    const answer = await this.#call(methods.transact, transactRequest(transaction, records), 'write', wait)
-    const { txn, records: stored } = answer
+    const response = await this.#call(methods.transact, transactRequest(transaction, records), 'write', wait)
+    const { txn, records: stored } = response
     if (txn === undefined) throw new QuorateError('frame-malformed', 'the answer has no transaction')
     return {
       ...transactionResult(txn, revisionOf(txn.header)),
@@ -220,11 +220,11 @@ export class RemoteStore implements Omit<Client, keyof Coordination> {
     return { id, ttlSeconds: grantedTtl, remainingSeconds: ttl, keys: keys.map(copyBytes) }
   }
 
-  /** The client chooses the id. So it can repeat the request: a lease with this id can only be its own. */
+  /** The client chooses the id, so it can retry the request: a lease with this id can only be its own. */
   async #grant(wait: WaitOptions, ttlSeconds: number): Promise<{ id: LeaseId; ttlSeconds: number }> {
     const id = BigInt.asUintN(62, randomU64(entropy)) + 1n
     try {
-      const { ttl } = await this.#call(methods.grantLease, { id, ttl: ttlSeconds }, 'repeatable', wait)
+      const { ttl } = await this.#call(methods.grantLease, { id, ttl: ttlSeconds }, 'idempotent', wait)
       return { id, ttlSeconds: ttl }
     } catch (error) {
       if (!isQuorateError(error, 'lease-exists')) throw error
@@ -233,7 +233,7 @@ export class RemoteStore implements Omit<Client, keyof Coordination> {
   }
 
   async #renew(id: LeaseId, wait: WaitOptions): Promise<number> {
-    const { ttl } = await this.#call(methods.renewLease, { id: signedId(id) }, 'repeatable', wait)
+    const { ttl } = await this.#call(methods.renewLease, { id: signedId(id) }, 'idempotent', wait)
     if (ttl <= 0) throw new QuorateError('lease-not-found', `there is no lease ${id}`)
     return ttl
   }

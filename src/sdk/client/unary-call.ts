@@ -8,10 +8,10 @@ import type { Method } from './methods.ts'
 import { errorOf, nextStep } from './refusals.ts'
 
 /**
- * `read`: changes nothing, so it can be repeated. `localRead`: also works at a member without a leader. `write`: is repeated only
- * if it has certainly not happened. `repeatable`: a write that has the same effect if it happens twice.
+ * `read`: changes nothing, so it can be retried. `localRead`: also works at a member without a leader. `write`: is retried only
+ * if it has certainly not happened. `idempotent`: a write that can always be retried.
  */
-export type CallKind = 'read' | 'localRead' | 'write' | 'repeatable'
+export type CallKind = 'read' | 'localRead' | 'write' | 'idempotent'
 
 export interface CallContext {
   readonly members: Members
@@ -20,22 +20,22 @@ export interface CallContext {
   readonly earlierWatches: Promise<void> | undefined
 }
 
-/** Members are tried at once, then after this time. It doubles with each round. */
-const pauseMs = 25
-const pauseMsMax = 500
+/** Members are tried at once, then after this backoff. It doubles with each round. */
+const backoffMs = 25
+const backoffMsMax = 500
 /** With a longer delay, a timer of Node fires at once. */
 const timerMsMax = 2 ** 31 - 1
 /** A server that refuses new tokens as well will not change its mind. */
 const loginsMax = 2
 
-/** Runs a call, at several members if necessary, until it has an answer, its time has passed or its signal is aborted. */
-export function callMethod<Request, Answer>(
+/** Runs a call, at several members if necessary, until it has a response, its deadline has passed or its signal is aborted. */
+export function callMethod<Request, Response>(
   context: CallContext,
-  method: Method<Request, Answer>,
+  method: Method<Request, Response>,
   request: Request,
   kind: CallKind,
   wait: WaitOptions,
-): Promise<Answer> {
+): Promise<Response> {
   return new Promise((resolve, reject) => {
     const call = new UnaryCall(context, method, method.encode(request), kind, wait, { resolve, reject })
     if (context.earlierWatches === undefined) call.start()
@@ -43,37 +43,37 @@ export function callMethod<Request, Answer>(
   })
 }
 
-interface Settle<Answer> {
-  resolve(answer: Answer): void
+interface Settle<Response> {
+  resolve(response: Response): void
   reject(error: unknown): void
 }
 
-class UnaryCall<Answer> implements CallHandlers {
+class UnaryCall<Response> implements CallHandlers {
   readonly #context: CallContext
-  readonly #method: Method<never, Answer>
+  readonly #method: Method<never, Response>
   readonly #message: Uint8Array
   readonly #kind: CallKind
   readonly #wait: WaitOptions
-  readonly #settle: Settle<Answer>
+  readonly #settle: Settle<Response>
   readonly #timer: NodeJS.Timeout
   #link: Link | undefined
   #call: Call | undefined
-  #answer: Answer | undefined
+  #response: Response | undefined
   #attempts = 0
   #attemptedMs = 0
   #token: string | undefined
   #logins = 0
-  /** Why the last attempt had no answer. */
+  /** The error of the last attempt. */
   #lastError: QuorateError | undefined
   #isOver = false
 
   constructor(
     context: CallContext,
-    method: Method<never, Answer>,
+    method: Method<never, Response>,
     message: Uint8Array,
     kind: CallKind,
     wait: WaitOptions,
-    settle: Settle<Answer>,
+    settle: Settle<Response>,
   ) {
     this.#context = context
     this.#method = method
@@ -104,7 +104,7 @@ class UnaryCall<Answer> implements CallHandlers {
 
   onMessage(message: Uint8Array): void {
     try {
-      this.#answer = this.#method.decode(message)
+      this.#response = this.#method.decode(message)
     } catch (error) {
       this.#fail(error)
     }
@@ -113,10 +113,10 @@ class UnaryCall<Answer> implements CallHandlers {
   onEnd(end: CallEnd): void {
     this.#call = undefined
     if (this.#isOver) return
-    // Only a call that has succeeded has an answer. So the status after it may be lost.
-    if (this.#answer !== undefined && (end.kind === 'lost' || end.status === 0)) {
+    // Only a successful call has a response, so the status after it may be lost.
+    if (this.#response !== undefined && (end.kind === 'lost' || end.status === 0)) {
       this.#finish()
-      this.#settle.resolve(this.#answer)
+      this.#settle.resolve(this.#response)
       return
     }
     if (end.kind === 'status' && end.status === 0) {
@@ -139,7 +139,7 @@ class UnaryCall<Answer> implements CallHandlers {
     this.#startLater()
   }
 
-  /** Waits for what an attempt needs. */
+  /** Waits for the connection, the token and earlier watches. */
   async #prepare(): Promise<void> {
     const { members, credentials } = this.#context
     try {
@@ -160,7 +160,7 @@ class UnaryCall<Answer> implements CallHandlers {
 
   #startLater(): void {
     const rounds = Math.floor(this.#attempts / this.#context.members.count)
-    const delayMs = rounds === 0 ? 0 : Math.min(pauseMs * 2 ** (rounds - 1), pauseMsMax)
+    const delayMs = rounds === 0 ? 0 : Math.min(backoffMs * 2 ** (rounds - 1), backoffMsMax)
     if (delayMs === 0) this.start()
     else setTimeout(() => this.start(), delayMs).unref()
   }

@@ -18,9 +18,9 @@ import { errorOf, needsLogin, nextStep } from './refusals.ts'
 const path = '/etcdserverpb.Watch/Watch'
 /** Bytes of events that wait for the reader. Above it, the server has to wait, and reads on from its history later. */
 const queueBytesMax = 1024 * 1024
-/** Pause before a watch is opened again, after its second failure in a row. It doubles with each further one. */
-const pauseMs = 25
-const pauseMsMax = 1_000
+/** Backoff before a watch is reopened, after its second failure in a row. It doubles with each further one. */
+const backoffMs = 25
+const backoffMsMax = 1_000
 const waitForLogin = { signal: undefined, timeoutMs: 7_000 }
 
 export interface WatchRequest extends KeyInterval {
@@ -38,8 +38,8 @@ export interface WatchContext {
 }
 
 /**
- * A watch that survives its connections. It knows the next revision that it needs, from its events and from the reports of the
- * server, and begins there after each loss. So its reader sees each event once, in order and without gaps.
+ * A watch that survives its connections. It tracks the next revision that it needs, from its events and from progress
+ * notifications, and resumes there after each loss. So its reader sees each event once, in order and without gaps.
  */
 export class Watch implements AsyncIterableIterator<WatchEvent>, CallHandlers {
   /** Resolves when the server has begun the watch, or when it has ended. */
@@ -53,7 +53,7 @@ export class Watch implements AsyncIterableIterator<WatchEvent>, CallHandlers {
   #nextRevision: number
   /** Events of the next revision that have already arrived: the server sends a large revision in parts. */
   #partCount = 0
-  /** Where the present call begins, and how many events it has brought for the revision of its last one. */
+  /** The first revision of the current call, and the number of events that it has delivered for its last revision. */
   #firstRevision = 0
   #lastRevision = 0
   #lastCount = 0
@@ -166,7 +166,7 @@ export class Watch implements AsyncIterableIterator<WatchEvent>, CallHandlers {
       key,
       rangeEnd,
       startRevision: this.#nextRevision,
-      // Reports of the server move the next revision on, so that a later compaction does no harm.
+      // Progress notifications advance the next revision, so that a later compaction does no harm.
       progressNotify: true,
       filters: [],
       prevKv: previous,
@@ -207,7 +207,7 @@ export class Watch implements AsyncIterableIterator<WatchEvent>, CallHandlers {
     this.#call = undefined
     if (this.#isOver) return
     const step = nextStep(end, false)
-    // A stream without an end was ended by the server in an orderly way: it stops.
+    // The server ends a stream without an error when it shuts down.
     const isRefused = end.kind === 'status' && end.status !== 0 && step === 'fail'
     if (isRefused || (step === 'login' && !this.#mayLogIn())) {
       this.#fail(errorOf(end, false, this.#link?.endpoint.text ?? ''))
@@ -228,7 +228,7 @@ export class Watch implements AsyncIterableIterator<WatchEvent>, CallHandlers {
   #take({ events, fragment }: WatchResponse, size: number): void {
     for (const event of events) {
       const revision = event.kv?.modRevision ?? 0
-      // A member that was behind may send what the reader already has.
+      // A lagging member may send events that the reader already has.
       if (revision < this.#firstRevision) continue
       this.#lastCount = revision === this.#lastRevision ? this.#lastCount + 1 : 1
       this.#lastRevision = revision
@@ -276,7 +276,7 @@ export class Watch implements AsyncIterableIterator<WatchEvent>, CallHandlers {
   }
 
   #openLater(): void {
-    const delayMs = Math.min(pauseMs * 2 ** this.#failures, pauseMsMax) * Math.random()
+    const delayMs = Math.min(backoffMs * 2 ** this.#failures, backoffMsMax) * Math.random()
     if (this.#failures++ === 0) this.#open()
     else setTimeout(() => this.#open(), delayMs).unref()
   }

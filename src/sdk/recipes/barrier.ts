@@ -8,8 +8,8 @@ import { checkOptions, invalid, ttlSecondsDefault, type WaitOptions, waitMsOf } 
 const openSeconds = 3_600
 
 /**
- * Resolves when `count` programs wait at the barrier. Each has a key NAME/here/LEASE. Who makes the count complete puts
- * NAME/open, the only key that the others watch.
+ * Resolves when `count` programs wait at the barrier. Each has a key NAME/here/LEASE. The last to arrive puts NAME/open, the only
+ * key that the others watch.
  */
 export async function barrier(
   environment: CoordinationEnvironment,

@@ -36,7 +36,7 @@ export interface ContendOptions {
   readonly isShared?: boolean
 }
 
-/** What the owner of a line does before its wait ends. */
+/** Hooks for the owner of a line, which run before its wait ends. */
 export interface Turn {
   readonly own: Contender
   readonly signal: AbortSignal
@@ -68,7 +68,7 @@ export async function becomeOwner(
     if (!first.isFirst) await waitForTurn(environment, first, isShared, { signal: wait.signal, waiting })
     const own = await proceed({ own: first, signal: wait.signal, waiting })
     lease.guard(own.key, own.createRevision)
-    // The program may have been paused since the answer was sent.
+    // The program may have been paused since the response was sent.
     if (!lease.isAlive) throw lease.signal.reason
     return own
   } catch (error) {
@@ -96,7 +96,7 @@ export function isInLine({ key, createRevision }: Pick<Contender, 'key' | 'creat
   return { key, target: 'create', number: createRevision }
 }
 
-/** Adds the lease to the line. It can be repeated, because no other lease has this key. */
+/** Adds the lease to the line. It is idempotent, because no other lease has this key. */
 async function enter(
   environment: CoordinationEnvironment,
   lease: KeptLease,
@@ -174,7 +174,7 @@ export function pairsOf({ results }: TransactionResult, i: number): readonly Key
 
 /**
  * Takes a contender out of its line and gives its lease the key `to`, with other changes, if the conditions hold. Returns
- * undefined if they do not. It can be repeated, because no other lease makes this key.
+ * undefined if they do not. It is idempotent, because no other lease makes this key.
  */
 export async function moveTo(
   environment: CoordinationEnvironment,

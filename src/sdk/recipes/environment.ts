@@ -2,7 +2,7 @@ import { type Entropy, randomU32, type Time, type Timer } from '../../base/io/in
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { KeyStore } from '../api/index.ts'
 
-/** What the recipes run on. */
+/** The dependencies of the recipes. */
 export interface CoordinationEnvironment {
   readonly store: KeyStore
   /** Clocks, and timers for calls that a program waits for. */
@@ -14,21 +14,18 @@ export interface CoordinationEnvironment {
   readonly closing: AbortSignal
 }
 
-/** First and longest delay before a failed call is repeated. */
-const repeatMsMin = 50
-const repeatMsMax = 1_000
-/** Time for the cluster to answer, until a wait gets another deadline. */
-const answerMsMax = 7_000
+/** First and longest backoff before a retry. */
+const backoffMsMin = 50
+const backoffMsMax = 1_000
+/** Time for the cluster to respond, until a wait gets another deadline. */
+const responseMsMax = 7_000
 
 /** A number in [0, 1). */
 export function randomUnit(entropy: Entropy): number {
   return randomU32(entropy) / 0x1_0000_0000
 }
 
-/**
- * Repeats a call while it fails for a reason that passes, such as an election, until `signal` is aborted. Only for calls that do
- * no harm when they are done twice.
- */
+/** Retries an idempotent call after transient errors, such as an election, until `signal` is aborted. */
 export async function persist<T>(
   environment: CoordinationEnvironment,
   signal: AbortSignal,
@@ -36,14 +33,14 @@ export async function persist<T>(
 ): Promise<T> {
   let failure: unknown
   try {
-    for (let delayMs = repeatMsMin; ; delayMs = Math.min(2 * delayMs, repeatMsMax)) {
+    for (let delayMs = backoffMsMin; ; delayMs = Math.min(2 * delayMs, backoffMsMax)) {
       signal.throwIfAborted()
       try {
         return await call()
       } catch (error) {
         // The call was cancelled by `signal`, which has the better reason.
         signal.throwIfAborted()
-        if (!isPassing(error)) throw error
+        if (!isTransient(error)) throw error
         failure = error
       }
       await pause(environment, delayMs * (0.5 + randomUnit(environment.entropy) / 2), signal)
@@ -55,7 +52,7 @@ export async function persist<T>(
 }
 
 /** Whether the same call can succeed later. A closed node stays closed, and a client that never had a connection gets none. */
-function isPassing(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   if (!isQuorateError(error) || error.code === 'stopped' || error.code === 'connect-failed') return false
   return error.retriable || error.code === 'outcome-unknown'
 }
@@ -91,7 +88,7 @@ export class Wait {
   constructor(time: Time, signal: AbortSignal | undefined) {
     this.#time = time
     this.#startMs = time.monotonicMs()
-    this.endAfter(answerMsMax, 'the cluster did not answer')
+    this.endAfter(responseMsMax, 'the cluster did not answer')
     if (signal === undefined) return
     const text = 'the call was aborted by its signal'
     this.endWith(signal, () => new QuorateError('cancelled', text, { cause: signal.reason }))

@@ -1,18 +1,20 @@
 /**
- * coordination: what programs need to work together, built from the keys, leases and watches of any `KeyStore`.
+ * sdk/recipes: locks, elections, queues and other coordination primitives, built from the keys, leases and watches of any
+ * `KeyStore`.
  *
  * Invariants:
  * 1. A program learns that it has lost something before the cluster gives it to another one, as far as its clock runs evenly. The
  *    fencing token is for the rest.
- * 2. Whatever a program owns is attached to a lease of its own. So a call that fails, or a program that dies, leaves no key.
- * 3. Who waits for an owner watches one key, and a change wakes one program.
- * 4. Every wait has a deadline or ends with a signal. Calls that may be done twice are repeated through elections.
+ * 2. Everything that a program owns is attached to a lease of its own. So a call that fails, or a program that dies, leaves no
+ *    key.
+ * 3. A waiter watches one key, so a change wakes one program and no herd.
+ * 4. Every wait has a deadline or ends with a signal. Idempotent calls are retried through elections.
  *
  * Files in reading order:
- * - `recipes`: the functions that programs use. `environment`: what they run on, and how they wait.
+ * - `recipes`: the functions that programs use. `environment`: their dependencies, retries and waits.
  * - `kept-lease`: a lease with a deadline. `contender`: the line for a lock. `lock`: locks and elections.
  * - `semaphore`, `queue`: a line whose first one waits for something else. `barrier`, `once`.
- * - `values`: text and JSON. `transaction`: functions that are repeated after a conflict.
+ * - `values`: text and JSON. `transaction`: functions that are retried after a conflict.
  * - `live-map`: keys that follow every change. `settings` and `services` use it.
  *
  * Sources: etcd's package `concurrency` (the keys of locks and elections).

@@ -2,19 +2,19 @@ import type { Timer } from '../../base/io/index.ts'
 import { concatBytes, isQuorateError, type LeaseId, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { type CoordinationEnvironment, persist } from './environment.ts'
 
-/** A lease is renewed after this share of its time. One attempt has another share to succeed, so several fit in. */
+/** A lease is renewed after this share of its TTL. One attempt has another share to succeed, so several fit in. */
 const renewalShare = 1 / 3
 const attemptShare = 1 / 4
 /** Delay after a failed renewal. */
 const retryShare = 1 / 40
-/** This share of the time is left unused: the clocks of two machines run at different speeds, and timers fire late. */
+/** A safety margin, as a share of the TTL: clocks drift, and timers fire late. */
 const unusedShare = 1 / 20
 const releaseTimeoutMs = 2_000
 
 /**
- * A lease that this program renews until it releases or loses it. It ends here before it ends in the cluster: its time
+ * A lease that this program renews until it releases or loses it. It expires here before it expires in the cluster: its TTL
  * counts from the moment before a renewal was sent, and the cluster counts from a later one. A program that was paused for too
- * long finds it ended as soon as it runs again.
+ * long finds it expired as soon as it runs again.
  */
 export class KeptLease {
   readonly id: LeaseId
@@ -45,7 +45,7 @@ export class KeptLease {
     ttlSeconds: number,
     signal: AbortSignal,
   ): Promise<KeptLease> {
-    // A lease that was granted without an answer has no keys and ends by itself.
+    // If the response to a grant is lost, that lease has no keys and expires.
     return persist(environment, signal, async () => {
       const requestedMs = environment.time.monotonicMs()
       const id = await environment.store.grantLease(ttlSeconds, { signal })
@@ -79,12 +79,12 @@ export class KeptLease {
     return !this.signal.aborted
   }
 
-  /** The lease also ends if somebody deletes this key. It is noticed with the next renewal. */
+  /** The lease also counts as lost if this key is deleted. The next renewal checks that. */
   guard(key: Uint8Array, createRevision: number): void {
     this.#guarded = { key, createRevision }
   }
 
-  /** Ends the lease and deletes its keys. If the cluster cannot be reached, they are deleted when its time has passed. */
+  /** Revokes the lease, which deletes its keys. If the cluster cannot be reached, they are deleted when the lease expires. */
   async release(): Promise<void> {
     this.#end(new QuorateError('cancelled', 'it was released by its owner'))
     await this.#environment.store.revokeLease(this.id, { timeoutMs: releaseTimeoutMs }).catch(() => undefined)

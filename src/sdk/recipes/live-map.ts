@@ -36,7 +36,7 @@ export interface LiveMap<Value> extends ReadonlyMap<string, Value>, AsyncDisposa
 
 const pageLength = 1_000
 
-/** What a map follows: all keys with the prefix `key`, or only this key. */
+/** The keys that a map follows: all with the prefix `key`, or only this key. */
 interface Range {
   readonly key: Key
   readonly prefix: boolean

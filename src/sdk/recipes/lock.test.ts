@@ -107,7 +107,7 @@ test('an owner without a connection loses the lock before the next one gets it',
     await next
   }))
 
-test('a cluster that does not answer is named as the reason', () =>
+test('an unresponsive cluster is named as the reason', () =>
   run(async ({ lock }, program) => {
     program.lossRate = 2
     await assert.rejects(lock('jobs'), /the cluster did not answer for 7000 ms/)
@@ -117,7 +117,7 @@ test('the time of a lease counts from before a renewal was sent', () =>
   run(async ({ lock }, program, { scheduler }) => {
     const startMs = scheduler.now
     const held = await lock('jobs', { ttlSeconds: 12 })
-    // The renewal after four seconds is answered after seven.
+    // The renewal after four seconds gets its response after seven.
     program.answerMs = 2_900
     await scheduler.wait(7_200)
     program.isCut = true

@@ -19,7 +19,7 @@ import { textOf } from './values.ts'
 export interface LockOptions extends WaitOptions {
   /** Seconds until others can have it if this program dies or loses its connection. Default: 10. */
   readonly ttlSeconds?: number | undefined
-  /** Share the lock with others that ask for a shared one. Who asks for it alone waits for all of them. */
+  /** Share the lock with others that ask for a shared one. An exclusive contender waits for all of them. */
   readonly shared?: boolean | undefined
 }
 
@@ -37,7 +37,7 @@ export interface Lock extends AsyncDisposable {
   readonly isHeld: boolean
   /** For the `compare` of a transaction that must only happen while the lock is held. */
   readonly condition: CompareInput
-  /** Deletes the key of the lock. Succeeds if the lock was lost, or if the cluster cannot be reached: then its lease ends it. */
+  /** Deletes the key of the lock. Succeeds if the lock was lost, or if the cluster cannot be reached: then its lease expires. */
   release(): Promise<void>
 }
 

@@ -6,7 +6,7 @@ import { checkOptions, type WaitOptions } from './options.ts'
 import { jsonBytes, jsonOf } from './values.ts'
 
 export interface OnceOptions extends WaitOptions {
-  /** Seconds after which the result is forgotten. Default: never. */
+  /** TTL of the stored result, in seconds. Default: it never expires. */
   readonly keepSeconds?: number | undefined
 }
 

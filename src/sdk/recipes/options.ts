@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/util/index.ts'
 
-/** Lifetime of the lease of everything that a program owns, and its longest wait for a lock, unless it asks for others. */
+/** The default TTL of a program's leases, and its default wait for a lock. */
 export const ttlSecondsDefault = 10
 export const lockWaitMsDefault = 60_000
 

@@ -85,7 +85,7 @@ test('every item is finished once while programs are paused and cut off', async 
       300_000,
     )
     assert.equal(new Set(finished).size, finished.length, `seed ${seed}: an item was finished twice`)
-    // An answer to `done` can be lost.
+    // The response to `done` can be lost.
     assert.ok(finished.length > 50, `seed ${seed}: only ${finished.length} items were finished`)
     assert.ok(lostCount > 0, `seed ${seed}: no item was lost`)
     const { count } = await scheduler.complete(programs[0]?.list('jobs/') ?? Promise.reject())

@@ -21,7 +21,7 @@ import { jsonBytes, jsonOf } from './values.ts'
 /** Work for several programs. Items are taken in the order in which they were added. */
 export interface Queue<Item> {
   add(item: Item): Promise<void>
-  /** Waits for an item that nobody has. By default it waits without a limit. */
+  /** Waits for an unclaimed item. By default it waits without a limit. */
   take(options?: Omit<LockOptions, 'shared'>): Promise<QueueJob<Item>>
 }
 
@@ -35,8 +35,8 @@ export interface QueueJob<Item> extends Lock {
 }
 
 /**
- * An item is the key NAME/items/ID, and whoever works on it has NAME/claims/ID with a lease. Programs without an item stand in
- * the line NAME/line/, and only the first of it may make a claim. So no two look for the same item.
+ * An item is the key NAME/items/ID, and its worker holds NAME/claims/ID with a lease. Idle workers stand in the line NAME/line/,
+ * and only the first may make a claim. So no two compete for the same item.
  */
 export function openQueue<Item>(environment: CoordinationEnvironment, name: Key): Queue<Item> {
   const prefix = linePrefix(name)
@@ -45,7 +45,7 @@ export function openQueue<Item>(environment: CoordinationEnvironment, name: Key)
   return {
     async add(item) {
       const key = concatBytes([keys.items, utf8Encode(randomU64(environment.entropy).toString(16))])
-      // Not repeated after a lost answer: by then, somebody may have finished the item.
+      // Not retried after a lost response: a worker may have finished the item by then.
       await environment.store.put(key, jsonBytes(item))
     },
     async take(options = {}) {

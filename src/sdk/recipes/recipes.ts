@@ -32,7 +32,7 @@ import { followSettings, type LiveSettings } from './settings.ts'
 import { runTransaction, type TransactionKeys } from './transaction.ts'
 import { jsonBytes, jsonOf, putIf, textOf } from './values.ts'
 
-/** What programs need to work together, on the keys of one cluster. */
+/** Coordination primitives on the keys of one cluster. */
 export interface Coordination {
   getText(key: Key, options?: ReadOptions): Promise<string | undefined>
   /** The type is what the caller expects; it is not checked. */
@@ -51,15 +51,16 @@ export interface Coordination {
     options?: Omit<PutOptions, 'ignoreLease' | 'previous'>,
   ): Promise<boolean>
   /**
-   * Runs `work`, and commits its changes if nobody has changed meanwhile what it has read. Otherwise it runs again. So it must
-   * change nothing but keys. Errors: `conflict` after the last attempt, and whatever `work` throws; then nothing was changed.
+   * Runs `work` as an optimistic transaction: its changes commit if the keys that it has read are unchanged. Otherwise it is
+   * retried, so it must change nothing but keys. Errors: `conflict` after the last attempt, and whatever `work` throws; then
+   * nothing was changed.
    */
   runTransaction<T>(
     work: (keys: TransactionKeys) => Promise<T>,
     options?: Pick<CallOptions, 'signal'>,
   ): Promise<T>
 
-  /** Waits until nobody else has the lock. Release it, or declare it with `await using`. */
+  /** Waits until the lock is free. Release it, or declare it with `await using`. */
   lock(name: Key, options?: LockOptions): Promise<Lock>
   /**
    * Runs `work` while this program has the lock, and returns its result. Rejects if the lock was lost meanwhile, even if `work`

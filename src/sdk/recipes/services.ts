@@ -23,7 +23,7 @@ export interface Registration extends AsyncDisposable {
   release(): Promise<void>
 }
 
-/** Resolves when the entry exists. If its lease is lost, for example by a long interruption, it is made again. */
+/** Resolves when the entry exists. If its lease expires, for example in a network partition, the entry is created again. */
 export async function register(
   environment: CoordinationEnvironment,
   name: Key,
@@ -102,7 +102,7 @@ class Entry implements Registration {
         this.#environment.closing.throwIfAborted()
         await this.enter(signal)
       } catch (error) {
-        // The new lease has ended before it had the key.
+        // The new lease expired before it had the key.
         if (isQuorateError(error, 'lease-not-found')) continue
         this.#over.abort(
           isQuorateError(error) ? error : new QuorateError('stopped', 'the connection was closed'),

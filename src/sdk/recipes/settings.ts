@@ -6,7 +6,7 @@ import { follow, type LiveMap } from './live-map.ts'
 export interface LiveSettings<Fields extends object> extends AsyncDisposable {
   /** The newest valid object, with the defaults for fields that it lacks. */
   readonly current: Readonly<Fields>
-  /** Why the newest value of the key is not used; undefined if it is. */
+  /** The reason why the newest value of the key is not used; undefined if it is. */
   readonly problem: unknown
   /** Aborted when the settings no longer follow their key. */
   readonly signal: AbortSignal

@@ -57,7 +57,7 @@ test('a barrier opens when all have come, and not before', () =>
     await scheduler.wait(30_000)
     assert.equal(passedCount, 0)
     await Promise.all([...early, pass()])
-    // Who comes too late passes, too.
+    // A latecomer passes, too.
     await pass()
     assert.equal(await program.count('start/here/'), 0)
   }))

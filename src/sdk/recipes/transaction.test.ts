@@ -29,7 +29,7 @@ test('a value is put only if the key is absent, or unchanged since it was read',
     assert.equal(await getText('first'), 'x')
   }))
 
-test('transactions that conflict are repeated until each has happened once', () =>
+test('transactions that conflict are retried until each has happened once', () =>
   run(async ({ getJson, runTransaction }) => {
     let attempts = 0
     const count = async (keys: TransactionKeys): Promise<void> => {

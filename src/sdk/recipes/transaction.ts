@@ -32,7 +32,7 @@ export interface TransactionKeys {
 }
 
 const attemptsMax = 30
-/** Longest delay before the second attempt. It doubles with each further one. */
+/** Longest backoff before the second attempt. It doubles with each further one. */
 const firstDelayMsMax = 4
 const delayMsMax = 500
 
@@ -82,7 +82,7 @@ class Attempt implements TransactionKeys {
   /** Revision of the first read. All others see the same state. */
   #revision = 0
   #firstRead: Promise<unknown> | undefined
-  /** What the commit must find unchanged: keys, and prefixes. */
+  /** The read set, which the commit must find unchanged: keys, and prefixes. */
   readonly #keysRead = new Map<string, CompareInput>()
   readonly #prefixesRead = new Map<string, CompareInput>()
   /** By key. */
@@ -157,7 +157,7 @@ class Attempt implements TransactionKeys {
     })
   }
 
-  /** Returns false if others have changed what was read. What was only read is from one revision and needs no check. */
+  /** Returns false if the read set has changed. A read-only transaction saw one revision and needs no check. */
   async commit(): Promise<boolean> {
     this.#signal.throwIfAborted()
     if (this.#changes.size === 0) return true
