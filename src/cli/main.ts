@@ -1,10 +1,10 @@
 /** Entry point of the executable. Each command has its own file. */
 
 import { clientCommands } from '../server/main/index.ts'
-import { runCluster } from './cluster.ts'
 import { clusterHelpText, helpText, versionText } from './help.ts'
+import { runCluster } from './node/cluster.ts'
+import { runServe } from './node/serve.ts'
 import { endWithError } from './report-error.ts'
-import { runServe } from './serve.ts'
 
 async function run(args: readonly string[]): Promise<void> {
   const [first = '', ...rest] = args

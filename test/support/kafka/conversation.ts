@@ -12,7 +12,7 @@ import {
   printableBytes,
   QuorateError,
 } from '../../../src/base/util/index.ts'
-import { scramLogin } from '../../../src/cli/scram-login.ts'
+import { scramLogin } from '../../../src/cli/shared/scram-login.ts'
 import { type ClientLogin, passwordLogin, tokenLogin } from '../../../src/kafka/client/index.ts'
 import * as codec from '../../../src/kafka/codec/index.ts'
 import { createKafkaServer, type KafkaServer } from '../../../src/kafka/server/index.ts'

@@ -1,0 +1,114 @@
+/** `quorate backup`: saves, checks and restores everything. docs/operate/recovery.md explains it to operators. */
+import { existsSync } from 'node:fs'
+import { QuorateError } from '../../base/util/index.ts'
+import type { TopicBackup } from '../../kafka/backup/index.ts'
+import { restoredRedisGroup } from '../../redis-leaderless/backup/index.ts'
+import { configFromFlags, parseFlags } from '../../server/main/index.ts'
+import { nodeArguments } from '../node/cluster.ts'
+import { ClientArguments } from '../shared/client-arguments.ts'
+import { etcdClientFlags } from '../shared/member-flags.ts'
+import { printJson } from '../shared/output.ts'
+import { type Manifest, partPaths, readManifest } from './manifest.ts'
+import { checkRedis, readRedis } from './redis-part.ts'
+import { memberArguments, reserveDirectory, restoreFlags, restoreMember } from './restore-member.ts'
+import { saveBackup } from './save.ts'
+import { withBackup } from './snapshot-file.ts'
+import { checkTopicDirectory } from './topics-part.ts'
+
+const isSet = { type: 'boolean' } as const
+
+export async function runBackup([verb = '', ...args]: readonly string[]): Promise<void> {
+  if (verb === 'save') await runSave(new ClientArguments(args, { ...etcdClientFlags, json: isSet }, {}))
+  else if (verb === 'status') await runStatus(new ClientArguments(args, { json: isSet }, {}))
+  else if (verb === 'restore') {
+    const flags = { ...restoreFlags, cluster: isSet, 'listen-peer-urls': { type: 'string' } } as const
+    await runRestore(new ClientArguments(args, flags, {}))
+  } else {
+    const problem = verb === '' ? 'quorate backup needs one more word' : `unknown command "backup ${verb}"`
+    throw new QuorateError('flag-invalid', `${problem}; there are: save, status, restore`)
+  }
+}
+
+async function runSave(args: ClientArguments): Promise<void> {
+  const directory = args.name('the directory')
+  const manifest = await saveBackup(args, directory)
+  if (args.isJson) printJson(manifest)
+  else print([`saved cluster ${manifest.cluster} in ${directory}`, ...contentLines(manifest)])
+}
+
+async function runStatus(args: ClientArguments): Promise<void> {
+  const directory = args.name('the directory')
+  const { manifest } = await checkBackup(directory)
+  const title = `${directory} is a whole backup of cluster ${manifest.cluster} from ${manifest.savedAt}`
+  if (args.isJson) printJson(manifest)
+  else print([title, ...contentLines(manifest)])
+}
+
+async function runRestore(args: ClientArguments): Promise<void> {
+  const directory = args.name('the directory')
+  const own = memberArguments(args, ['listen-peer-urls'])
+  const members = args.has('cluster') ? nodeArguments(own) : [own]
+  const configs = members.map((flags) => configFromFlags(parseFlags(flags, process.env)))
+  const { manifest, topics } = await checkBackup(directory)
+  const { keys, redis } = manifest.parts
+  const paths = partPaths(directory, manifest.number)
+  // After an interruption, two empty members would be a majority.
+  if (configs.length > 1) for (const config of configs) await reserveDirectory(config)
+  for (const config of configs) {
+    const group = restoredRedisGroup(readRedis(paths.redis, redis, 'restored'))
+    const parts = { topics, redis: { sha256: redis.sha256, group } }
+    await withBackup(paths.keys, 'required', (backup, file) => {
+      // Another save may have replaced the backup since the check.
+      if (file.sha256 !== keys.sha256) throw foreignPartError(paths.keys)
+      return restoreMember({ args, config }, { backup, file, ...parts })
+    })
+  }
+  print([`restored cluster ${manifest.cluster} as of ${manifest.savedAt}`, ...contentLines(manifest)])
+  if (redis.hasListsOrStreams && configs.some(({ initialCluster }) => initialCluster.length > 1))
+    print([
+      'The Redis data has lists or streams. A cluster of several members can read them, but not change them.',
+    ])
+}
+
+/** Reads all files. Errors: those of `readManifest`; `data-damaged` if a part is damaged, missing, or of another save. */
+async function checkBackup(directory: string): Promise<{ manifest: Manifest; topics: TopicBackup }> {
+  const manifest = readManifest(directory)
+  const { parts } = manifest
+  const paths = partPaths(directory, manifest.number)
+  const listPath = `${paths.topics.directory}/${paths.topics.list}`
+  const missing = [paths.keys, listPath, paths.redis].find((path) => !existsSync(path))
+  if (missing !== undefined)
+    throw new QuorateError('data-damaged', `the backup is incomplete: ${missing} is missing`)
+  const sha256 = await withBackup(paths.keys, 'required', (_, file) => file.sha256)
+  if (sha256 !== parts.keys.sha256) throw foreignPartError(paths.keys)
+  const { backup: topics } = await checkTopicDirectory(paths.topics.directory, paths.topics.list)
+  if (topics.checksum !== parts.topics.checksum) throw foreignPartError(listPath)
+  checkRedis(paths.redis, parts.redis)
+  return { manifest, topics }
+}
+
+function foreignPartError(path: string): QuorateError {
+  return new QuorateError('data-damaged', `${path} does not match the manifest: it is of another backup`)
+}
+
+function contentLines({ parts: { keys, topics, redis } }: Manifest): readonly string[] {
+  const absent = redis.absentMembers.join(', ')
+  return [
+    `  keys    ${counted(keys.keyCount, 'key')} at revision ${keys.revision}, ` +
+      `${counted(keys.userCount, 'user')}, ${keys.bytes} bytes`,
+    `  topics  ${counted(topics.topics, 'topic')}, ${counted(topics.partitions, 'partition')}, ` +
+      `offsets of ${counted(topics.groups, 'group')}, ${topics.bytes} bytes`,
+    `  Redis   ${counted(redis.keyCount, 'key')}, ${redis.bytes} bytes`,
+    ...(absent === ''
+      ? []
+      : [`Redis writes that only these members had are left out, because they did not answer: ${absent}`]),
+  ]
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
+
+function print(lines: readonly string[]): void {
+  process.stdout.write(`${lines.join('\n')}\n`)
+}

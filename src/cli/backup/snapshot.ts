@@ -1,0 +1,106 @@
+/** `quorate snapshot`: saves, checks and restores keys in etcd's format, and topics. See docs/operate/recovery.md. */
+
+import { QuorateError } from '../../base/util/index.ts'
+import { backupStatus } from '../../etcd/backup/index.ts'
+import { configFromFlags, parseFlags } from '../../server/main/index.ts'
+import { ClientArguments } from '../shared/client-arguments.ts'
+import { connectMember, etcdClientFlags } from '../shared/member-flags.ts'
+import { printJson, printTable } from '../shared/output.ts'
+import { passwordWarning } from './keys-part.ts'
+import { hasManifest } from './manifest.ts'
+import { memberArguments, restoreFlags, restoreMember } from './restore-member.ts'
+import { withBackup } from './snapshot-file.ts'
+import { saveSnapshot } from './snapshot-save.ts'
+import { checkTopicDirectory, saveTopicDirectory } from './topics-part.ts'
+
+const text = { type: 'string' } as const
+const isSet = { type: 'boolean' } as const
+const noRedis = 'Redis data is not in it. "quorate backup save DIRECTORY" saves everything.'
+const noTopics = 'Topics are not in it: no records, groups or webhooks.'
+
+export async function runSnapshot([verb = '', ...args]: readonly string[]): Promise<void> {
+  if (verb === 'save') await runSave(new ClientArguments(args, { ...etcdClientFlags, topics: text }, {}))
+  else if (verb === 'status') await runStatus(new ClientArguments(args, { json: isSet, topics: text }, {}))
+  else if (verb === 'restore')
+    await runRestore(
+      new ClientArguments(args, { ...restoreFlags, 'skip-hash-check': isSet, topics: text }, {}),
+    )
+  else {
+    const problem =
+      verb === '' ? 'quorate snapshot needs one more word' : `unknown command "snapshot ${verb}"`
+    throw new QuorateError('flag-invalid', `${problem}; there are: save, status, restore`)
+  }
+}
+
+async function runSave(args: ClientArguments): Promise<void> {
+  const path = args.name('the file')
+  const topics = args.text('topics')
+  const client = connectMember(args, {
+    address: args.text('endpoints') ?? (process.env.QUORATE_ENDPOINTS?.split(',')[0] || undefined),
+  })
+  try {
+    const lines: string[] = []
+    await saveSnapshot(client, path, async (partPath) => {
+      const { revision, totalSize, warning } = await withBackup(partPath, 'required', (backup) => ({
+        ...backupStatus(backup),
+        warning: passwordWarning(backup),
+      }))
+      // The topics come later than the keys. So they have all records that were published together with these keys.
+      const saved = topics === undefined ? noTopics : await saveTopicDirectory(client, topics, revision)
+      lines.push(`saved ${path}: revision ${revision}, ${totalSize} bytes`, saved, noRedis)
+      if (warning !== undefined) lines.push(warning)
+    })
+    process.stdout.write(`${lines.join('\n')}\n`)
+  } finally {
+    client.close()
+  }
+}
+
+async function runStatus(args: ClientArguments): Promise<void> {
+  const status = await withBackup(fileOf(args), 'if-present', backupStatus)
+  const directory = args.text('topics')
+  const topics = directory === undefined ? undefined : (await checkTopicDirectory(directory)).status
+  if (args.isJson) {
+    printJson(topics === undefined ? status : { ...status, topics })
+    return
+  }
+  const { hash, revision, totalKey, totalSize, version } = status
+  const titles = ['HASH', 'REVISION', 'TOTAL KEYS', 'TOTAL SIZE', 'VERSION']
+  printTable(titles, [
+    [hash?.toString(16), String(revision), String(totalKey), String(totalSize), version || undefined],
+  ])
+  if (topics === undefined) return
+  const { groups, partitions, bytes } = topics
+  printTable(
+    ['TOPICS', 'PARTITIONS', 'GROUPS', 'RECORD BYTES', 'KEYS REVISION'],
+    [[topics.topics, partitions, groups, bytes, topics.revision]],
+  )
+}
+
+async function runRestore(args: ClientArguments): Promise<void> {
+  const path = fileOf(args)
+  const config = configFromFlags(parseFlags(memberArguments(args), process.env))
+  const directory = args.text('topics')
+  const topics = directory === undefined ? undefined : (await checkTopicDirectory(directory)).backup
+  await withBackup(path, args.has('skip-hash-check') ? 'never' : 'required', async (backup, file) => {
+    await restoreMember({ args, config }, { backup, file, topics })
+    if (args.has('skip-hash-check') && !file.hasChecksum && backup.appliedIndex > 0)
+      process.stdout.write(`${withoutLogText(backup.appliedIndex)}\n`)
+  })
+  process.stdout.write(
+    `A snapshot has no ${topics === undefined ? 'topics and no ' : ''}Redis data, so none was restored.\n`,
+  )
+}
+
+function fileOf(args: ClientArguments): string {
+  const path = args.name('the file')
+  if (!hasManifest(path)) return path
+  throw new QuorateError('flag-invalid', `${path} is a backup of everything: use "quorate backup" for it`)
+}
+
+function withoutLogText(appliedIndex: number): string {
+  return (
+    `The file is a copy of an etcd database, which may lack the latest writes: all after entry ${appliedIndex} of etcd's log. ` +
+    'If etcd still runs, use "quorate snapshot save" instead.'
+  )
+}

@@ -1,0 +1,119 @@
+/** `quorate import`: copies keys, leases, users and roles into a running cluster of Quorate. */
+import { existsSync } from 'node:fs'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { type BackupFile, withBackup } from '../backup/snapshot-file.ts'
+import { ClientArguments, type Flags } from '../shared/client-arguments.ts'
+import { connectMember, etcdClientFlags } from '../shared/member-flags.ts'
+import { onStop, Progress } from '../shared/output.ts'
+import { copyAccess } from './access-copy.ts'
+import { BackupSource } from './backup-source.ts'
+import { KeyCopy } from './key-copy.ts'
+import { type ImportSource, RunningSource } from './source.ts'
+
+const text = { type: 'string' } as const
+const isSet = { type: 'boolean' } as const
+const flags: Flags = {
+  from: text,
+  continue: isSet,
+  'skip-hash-check': isSet,
+  'from-ca-file': text,
+  'from-cert-file': text,
+  'from-key-file': text,
+  'from-user': text,
+  'from-password-file': text,
+}
+
+export async function runImport(values: readonly string[]): Promise<void> {
+  const args = new ClientArguments(values, flags, etcdClientFlags)
+  const from = args.text('from')
+  if (from === undefined)
+    throw new QuorateError('flag-invalid', '--from is missing: the URL of an etcd, or the path of a backup')
+  if (!existsSync(from)) {
+    if (from.includes('/') && !from.includes('://'))
+      throw new QuorateError('file-not-found', `--from: there is no file or directory ${from}`)
+    await copyFrom(
+      new RunningSource(connectMember(args, { server: 'from', prefix: 'from-' })),
+      args,
+      followChanges,
+    )
+    return
+  }
+  const check = args.has('skip-hash-check') ? 'never' : 'required'
+  await withBackup(from, check, async (backup, file) => {
+    const source = new BackupSource(backup)
+    file.endProgress()
+    await copyFrom(source, args, (copy) => copyOnce(copy, file))
+  })
+}
+
+/** `copyKeys` returns when everything is copied. */
+async function copyFrom(
+  source: ImportSource,
+  args: ClientArguments,
+  copyKeys: (copy: KeyCopy) => Promise<void>,
+): Promise<void> {
+  const target = connectMember(args)
+  const copy = new KeyCopy(source, target)
+  let isStopping = false
+  onStop(() => {
+    isStopping = true
+    // Writers of a running source have stopped, so its last changes are copied first.
+    if (source instanceof RunningSource) copy.stop()
+    else target.close()
+  })
+  try {
+    if (!args.has('continue')) await copy.requireEmptyTarget()
+    for (const line of await copyAccess(source, target)) process.stdout.write(`${line}\n`)
+    await copyKeys(copy)
+  } catch (error) {
+    if (!isStopping) throw error
+    throw new QuorateError('cancelled', 'stopped before everything was copied: run it again with --continue')
+  } finally {
+    copy.close()
+    source.close()
+    target.close()
+  }
+}
+
+async function copyOnce(copy: KeyCopy, file: BackupFile): Promise<void> {
+  const revision = await copyAll(copy)
+  file.requireUnchanged()
+  process.stdout.write(
+    `All ${copy.comparedKeys} keys are copied, as at revision ${revision} of the backup.\n`,
+  )
+}
+
+async function copyAll(copy: KeyCopy): Promise<number> {
+  const progress = new Progress(() => `${copy.comparedKeys} keys compared, ${copy.writtenKeys} copied`)
+  try {
+    return await copy.copyAll()
+  } finally {
+    progress.end()
+  }
+}
+
+async function followChanges(copy: KeyCopy): Promise<void> {
+  while (!copy.isFinished) {
+    try {
+      const revision = await copyAll(copy)
+      process.stdout.write(
+        `The keys are as at revision ${revision} of the source, and changes are copied as they happen.\n` +
+          'To move: stop all writers of the source, press Ctrl-C, and start them with the addresses of the target.\n',
+      )
+      await copy.follow(revision)
+      process.stdout.write(`Everything up to revision ${copy.revision} is copied.\n`)
+    } catch (error) {
+      if (!isCompacted(error)) throw error
+      process.stderr.write(
+        'The source has compacted what was still to be copied: comparing all keys again.\n',
+      )
+    }
+  }
+}
+
+function isCompacted(error: unknown): boolean {
+  return (
+    isQuorateError(error, 'revision-compacted') ||
+    (error instanceof Error && /has been compacted/.test(error.message))
+  )
+}

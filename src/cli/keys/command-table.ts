@@ -1,0 +1,60 @@
+import type { Client } from '../../sdk/recipes/index.ts'
+import { runLog } from '../inspect/log-commands.ts'
+import { runMembers, runStatus } from '../inspect/member-commands.ts'
+import type { Flags } from '../shared/client-arguments.ts'
+import { KeyArguments } from '../shared/key-arguments.ts'
+import * as keys from './key-commands.ts'
+import * as leases from './lease-commands.ts'
+import { runElect, runLock } from './lock-commands.ts'
+
+export interface KeyCommand {
+  readonly flags: Flags
+  run(args: KeyArguments): Promise<void>
+}
+
+const text = { type: 'string' } as const
+const isSet = { type: 'boolean' } as const
+const ownerFlags: Flags = { ttl: text, wait: text }
+const logFlags: Flags = {
+  count: { ...text, short: 'n' },
+  follow: { ...isSet, short: 'f' },
+  from: text,
+  values: isSet,
+}
+
+/** The commands for keys, leases, locks and members, by name. */
+export const keyCommands: ReadonlyMap<string, KeyCommand> = new Map<string, KeyCommand>([
+  ['get', withClient({ prefix: isSet, revision: text, keys: isSet, limit: text }, keys.runGet)],
+  ['put', withClient({ lease: text, 'if-absent': isSet }, keys.runPut)],
+  ['del', withClient({ prefix: isSet }, keys.runDelete)],
+  ['watch', withClient({ prefix: isSet, 'from-revision': text, count: text }, keys.runWatch)],
+  ['lease grant', withClient({}, leases.runGrant)],
+  ['lease keep', withClient({ once: isSet }, leases.runKeep)],
+  ['lease show', withClient({}, leases.runShow)],
+  ['lease list', withClient({}, leases.runList)],
+  ['lease revoke', withClient({}, leases.runRevoke)],
+  ['lock', withClient(ownerFlags, runLock)],
+  ['elect', withClient(ownerFlags, runElect)],
+  ['status', { flags: {}, run: runStatus }],
+  ['members', { flags: {}, run: runMembers }],
+  ['log', { flags: logFlags, run: runLog }],
+])
+
+function withClient(flags: Flags, run: (client: Client, args: KeyArguments) => Promise<void>): KeyCommand {
+  return {
+    flags,
+    run: async (args) => {
+      const client = args.openStore()
+      try {
+        await run(client, args)
+      } finally {
+        await client.close()
+      }
+    },
+  }
+}
+
+/** `args` are those after the command's name. */
+export async function runKeyCommand(command: KeyCommand, args: readonly string[]): Promise<void> {
+  await command.run(new KeyArguments(args, command.flags))
+}

@@ -1,0 +1,87 @@
+import { QuorateError } from '../../base/util/index.ts'
+import { decodeLeaseLeasesResponse } from '../../etcd/codec/index.ts'
+import type { CallOptions } from '../../sdk/api/index.ts'
+import type { Client } from '../../sdk/recipes/index.ts'
+import { hexId, type KeyArguments, shownText } from '../shared/key-arguments.ts'
+import { connectMember } from '../shared/member-flags.ts'
+import { onStop, printJson, printTable } from '../shared/output.ts'
+
+const renewalsPerTtl = 3
+
+const callOptions = ({ timeoutMs }: KeyArguments): CallOptions => ({ timeoutMs })
+
+export async function runGrant(client: Client, args: KeyArguments): Promise<void> {
+  const [text, unexpected] = args.names
+  const ttlSeconds = Number(text)
+  if (!Number.isSafeInteger(ttlSeconds) || ttlSeconds < 1 || unexpected !== undefined)
+    throw new QuorateError(
+      'flag-invalid',
+      `give the lifetime of the lease in whole seconds, not "${text ?? ''}"`,
+    )
+  const id = hexId(await client.grantLease(ttlSeconds, callOptions(args)))
+  if (args.isJson) printJson({ id, ttlSeconds })
+  else process.stdout.write(`${id}\n`)
+}
+
+export async function runRevoke(client: Client, args: KeyArguments): Promise<void> {
+  const id = args.leaseId(args.key)
+  await client.revokeLease(id, callOptions(args))
+  if (args.isJson) printJson({ id: hexId(id) })
+}
+
+/** Renews the lease until the user stops it. */
+export async function runKeep(client: Client, args: KeyArguments): Promise<void> {
+  const id = args.leaseId(args.key)
+  const stop = new AbortController()
+  onStop(() => stop.abort())
+  while (!stop.signal.aborted) {
+    const { ttlSeconds } = await client.renewLease(id, callOptions(args))
+    if (args.isJson) printJson({ id: hexId(id), ttlSeconds })
+    else process.stdout.write(`${hexId(id)} renewed for ${ttlSeconds} s\n`)
+    if (args.has('once')) return
+    await wait((ttlSeconds * 1_000) / renewalsPerTtl, stop.signal)
+  }
+}
+
+async function wait(delayMs: number, signal: AbortSignal): Promise<void> {
+  await new Promise<void>((resolve) => {
+    const timer = setTimeout(resolve, delayMs)
+    signal.addEventListener('abort', () => {
+      clearTimeout(timer)
+      resolve()
+    })
+  })
+}
+
+export async function runShow(client: Client, args: KeyArguments): Promise<void> {
+  const id = args.leaseId(args.key)
+  const lease = await client.getLease(id, callOptions(args))
+  if (lease === undefined) throw new QuorateError('lease-not-found', `there is no lease ${hexId(id)}`)
+  const { ttlSeconds, remainingSeconds } = lease
+  const keys = lease.keys.map(shownText)
+  if (args.isJson) {
+    printJson({ id: hexId(id), ttlSeconds, remainingSeconds, keys })
+    return
+  }
+  process.stdout.write(`lease ${hexId(id)}: ends in ${remainingSeconds} of ${ttlSeconds} s\n`)
+  for (const key of keys) process.stdout.write(`  ${key}\n`)
+}
+
+export async function runList(client: Client, args: KeyArguments): Promise<void> {
+  const server = connectMember(args, { address: args.endpoints[0] })
+  try {
+    const response = await server.call('/etcdserverpb.Lease/LeaseLeases', new Uint8Array(0))
+    const leases = await Promise.all(
+      decodeLeaseLeasesResponse(response).leases.map(({ id }) => client.getLease(id, callOptions(args))),
+    )
+    const rows = leases.flatMap((lease) => {
+      if (lease === undefined) return []
+      const { ttlSeconds, remainingSeconds, keys } = lease
+      return [{ id: hexId(lease.id), ttlSeconds, remainingSeconds, keys: keys.length }]
+    })
+    if (args.isJson) for (const row of rows) printJson(row)
+    else printTable(['ID', 'TTL', 'LEFT', 'KEYS'], rows.map(Object.values))
+  } finally {
+    server.close()
+  }
+}

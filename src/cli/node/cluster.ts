@@ -1,0 +1,354 @@
+import type { ChildProcess } from 'node:child_process'
+import { closeSync, existsSync, mkdirSync, openSync, renameSync, statSync, writeSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { join } from 'node:path'
+import { listenAt, refuseForeignDirectory } from '../../base/platform/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { configFromFlags, type FlagName, type FlagValues, parseFlags } from '../../server/main/index.ts'
+import { exitCode, isRestartable } from '../exit-codes.ts'
+import { onStopRequest } from '../shared/stop-requests.ts'
+
+/** One node of the cluster. */
+interface NodePlan {
+  readonly name: string
+  readonly clientUrl: string
+  /** Empty if the node serves no Kafka clients. */
+  readonly kafkaUrl: string
+  /** The same for Redis clients. */
+  readonly redisUrl: string
+  /** The arguments of its process. */
+  readonly args: readonly string[]
+}
+
+const names: readonly string[] = ['n1', 'n2', 'n3']
+const kafkaPorts = [9092, 19092, 29092]
+const kafkaUrls = kafkaPorts.map((port) => `kafka://127.0.0.1:${port}?optional`)
+const redisPorts = [6379, 16379, 26379]
+/** Flags that take one URL per node, with their defaults. */
+const urlFlags: ReadonlyMap<FlagName, readonly string[]> = new Map([
+  ['listen-client-urls', localUrls(2379, 22379, 32379)],
+  ['listen-peer-urls', localUrls(2380, 22380, 32380)],
+  ['listen-metrics-urls', ['', '', '']],
+  ['listen-client-http-urls', ['', '', '']],
+  ['listen-web-urls', ['', '', '']],
+  ['listen-kafka-urls', kafkaUrls],
+  ['listen-redis-urls', ['', '', '']],
+])
+/** Flags that `quorate cluster` sets for each node. Users cannot set them. */
+const reservedFlags: readonly FlagName[] = [
+  'name',
+  'initial-cluster',
+  'advertise-client-urls',
+  'initial-advertise-peer-urls',
+  'advertise-kafka-urls',
+  'force-new-cluster',
+  'join',
+]
+/** Every node gets these arguments, to override environment variables that were meant for a single node. */
+const overrides: readonly string[] = [
+  ...[
+    '--advertise-client-urls=',
+    '--initial-advertise-peer-urls=',
+    '--advertise-kafka-urls=',
+    '--peer-dial=',
+    '--join=',
+  ],
+  ...['--initial-cluster-state=new', '--force-new-cluster=false'],
+]
+const backoffMsMin = 200
+const backoffMsMax = 10_000
+/** A node that ran this long counts as healthy, and its back-off starts again at the minimum. */
+const healthyMs = 10_000
+const logBytesMax = 16 * 1024 * 1024
+const stopTimeoutMs = 10_000
+
+/**
+ * Runs three nodes on this machine, each in its own process (`quorate cluster`, `npm start`). Restarts a node that dies, with
+ * back-off. A node that cannot start is not restarted, and its error is printed: damaged data, a wrong cluster, a wrong flag, or
+ * an address in use.
+ */
+export async function runCluster(args: readonly string[]): Promise<void> {
+  const values = parseFlags(args, process.env)
+  const dataDirectory = values['data-dir']
+  const given = parseFlags(args, {})
+  const defaults = new Map(urlFlags)
+  // Kafka clients need all nodes. Redis clients use any of them.
+  if ((await freePorts(kafkaPorts)).length < names.length) defaults.set('listen-kafka-urls', ['', '', ''])
+  // A node stays a replica of the Redis data even if its Redis port is in use.
+  const redisUrls = redisPorts.map((port) => `redis://127.0.0.1:${port}?optional`)
+  defaults.set('listen-redis-urls', redisUrls)
+  const freeRedisPorts = await freePorts(redisPorts)
+  const silentUrls = redisUrls.filter((_, i) => !freeRedisPorts.includes(redisPorts[i] as number))
+  const plans = planNodes(given, dataDirectory, defaults)
+  // Check all flags before any node starts, so that an error appears once and not three times.
+  for (const plan of plans) configFromFlags(parseFlags(plan.args, process.env))
+  mkdirSync(dataDirectory, { recursive: true, mode: 0o700 })
+  await refuseForeignDirectory(dataDirectory, 'cluster')
+  const nodes = plans.map((plan) => new SupervisedNode(plan, dataDirectory, exitIfAllFailed))
+  let isStopping = false
+  function exitIfAllFailed(): void {
+    if (nodes.every((node) => node.hasFailed)) process.exit(nodes[0]?.exitCode ?? exitCode.failed)
+  }
+  onStopRequest(() => {
+    if (isStopping) return
+    isStopping = true
+    print('stopping ...')
+    Promise.all(nodes.map((node) => node.stop())).then(
+      () => process.exit(exitCode.ok),
+      () => process.exit(exitCode.failed),
+    )
+  })
+  print(`starting three nodes, data in ${dataDirectory}, logs in ${join(dataDirectory, '*.log')}`)
+  for (const node of nodes) node.start()
+  await Promise.all(nodes.map((node) => node.ready))
+  if (isStopping) return
+  const serving = plans.filter((_, i) => !nodes[i]?.hasFailed)
+  print(welcome(serving, silentUrls))
+}
+
+/** The arguments of each node of `quorate cluster` with these arguments. Error `flag-invalid`. */
+export function nodeArguments(args: readonly string[]): readonly (readonly string[])[] {
+  const dataDirectory = parseFlags(args, process.env)['data-dir']
+  return planNodes(parseFlags(args, {}), dataDirectory, urlFlags).map((plan) => plan.args)
+}
+
+/** Another program may use some, such as a real Kafka. That must not keep the cluster from starting. */
+async function freePorts(ports: readonly number[]): Promise<readonly number[]> {
+  const free: number[] = []
+  for (const port of ports) {
+    try {
+      ;(await listenAt(createServer(), { host: '127.0.0.1', port }, {})).close()
+      free.push(port)
+    } catch (error) {
+      if (!isQuorateError(error, 'address-in-use')) throw error
+    }
+  }
+  return free
+}
+
+/** Derives the arguments of each node from the arguments of `quorate cluster`. Error `flag-invalid`. */
+function planNodes(
+  values: FlagValues,
+  dataDirectory: string,
+  defaults: ReadonlyMap<FlagName, readonly string[]>,
+): readonly NodePlan[] {
+  for (const flag of reservedFlags) {
+    if (!values.given.has(flag)) continue
+    throw new QuorateError('flag-invalid', `--${flag} is not allowed: quorate cluster sets it for each node`)
+  }
+  const urls = new Map(
+    [...defaults].map(([flag, fallback]) => [flag, values.given.has(flag) ? urlsOf(values, flag) : fallback]),
+  )
+  const common = [...values.given.keys()]
+    .filter((flag) => !urlFlags.has(flag) && flag !== 'data-dir')
+    .map((flag) => `--${flag}=${values[flag]}`)
+  // The nodes share this machine.
+  if (!values.given.has('memory-budget') && !process.env.QUORATE_MEMORY_BUDGET)
+    common.push('--memory-budget=25%')
+  const urlOf = (flag: FlagName, i: number): string => urls.get(flag)?.[i] ?? ''
+  const initialCluster = names.map((name, i) => `${name}=${urlOf('listen-peer-urls', i)}`).join()
+  return names.map((name, i) => {
+    const own: [FlagName, string][] = [
+      ['name', name],
+      ['data-dir', join(dataDirectory, name)],
+      ...[...urls.keys()].map((flag): [FlagName, string] => [flag, urlOf(flag, i)]),
+      ['initial-cluster', initialCluster],
+    ]
+    const args = [...own.flatMap(([flag, value]) => [`--${flag}`, value]), ...overrides, ...common]
+    const [kafkaUrl, redisUrl] = [urlOf('listen-kafka-urls', i), urlOf('listen-redis-urls', i)]
+    return { name, clientUrl: urlOf('listen-client-urls', i), kafkaUrl, redisUrl, args }
+  })
+}
+
+function urlsOf(values: FlagValues, flag: FlagName): readonly string[] {
+  const urls = values[flag].split(',').map((url) => url.trim())
+  if (urls.length === names.length) return urls
+  throw new QuorateError('flag-invalid', `--${flag}: quorate cluster needs three URLs, one for each node`)
+}
+
+function localUrls(...ports: readonly number[]): string[] {
+  return ports.map((port) => `http://127.0.0.1:${port}`)
+}
+
+/** "host:port" of each URL. */
+function placesOf(urls: readonly string[]): string {
+  return urls.map((url) => url.replace(/^[a-z]+:\/\/|\/?(?:\?optional)?$/gi, '')).join(',')
+}
+
+/** `plans`: the nodes that serve. At `silentUrls`, another program listens. */
+function welcome(plans: readonly NodePlan[], silentUrls: readonly string[]): string {
+  const endpoints = plans.map((plan) => plan.clientUrl.replace(/^http:\/\/|\/$/gi, '')).join(',')
+  const brokers = placesOf(plans.map((plan) => plan.kafkaUrl))
+  const redis = placesOf(
+    plans.map((plan) => plan.redisUrl).filter((url) => url !== '' && !silentUrls.includes(url)),
+  )
+  const [, redisPort] = /:(\d+)(?:,|$)/.exec(redis) ?? []
+  const redisText = redis || `not served, because the ports ${redisPorts.join(', ')} are in use`
+  const redisExample =
+    redisPort === undefined
+      ? ''
+      : `  And with any Redis client, for example redis-cli:
+    redis-cli -p ${redisPort} set greeting hello
+
+`
+  const [broker = ''] = brokers.split(',')
+  const isKafkaServed = /\d/.test(brokers)
+  const kafkaText = isKafkaServed
+    ? brokers
+    : `not served, because one of the ports ${kafkaPorts.join(', ')} is in use`
+  const kafkaExample = isKafkaServed
+    ? `  And with any Kafka client, for example kcat:
+    echo hello | kcat -b ${broker} -P -t greetings
+    kcat -b ${broker} -C -t greetings -e
+
+`
+    : ''
+  const failed = names.filter((name) => !plans.some((plan) => plan.name === name))
+  // Scripts wait for these words.
+  const ready = 'ready to serve client requests'
+  const state =
+    failed.length === 0
+      ? ready
+      : `only ${plans.length} of ${names.length} nodes are ${ready}: ${failed.join(' and ')} could not start, see above`
+  const advice =
+    failed.length === 0
+      ? 'Kill a node (kill -9) and keep writing: it restarts and catches up. Ctrl-C stops all three.'
+      : 'The cluster cannot lose another node. Stop it with Ctrl-C, remove the cause, and start it again.'
+  return `${state}
+
+  etcd API:  ${endpoints}
+  Kafka:     ${kafkaText}
+  Redis:     ${redisText}
+
+  Try it with any etcd client, for example Debian's etcd-client:
+    export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=${endpoints}
+    etcdctl put /services/web/10.0.0.7 '{"port":8080}'
+    etcdctl get --prefix /services/
+    etcdctl endpoint status -w table
+
+${kafkaExample}${redisExample}  ${advice}`
+}
+
+function print(text: string): void {
+  process.stdout.write(`quorate cluster: ${text}\n`)
+}
+
+class SupervisedNode {
+  readonly #plan: NodePlan
+  readonly #dataDirectory: string
+  readonly #onFailed: () => void
+  /** Resolves when the node serves for the first time or has failed. */
+  readonly ready: Promise<void>
+  #settle: () => void = () => undefined
+  #child: ChildProcess | undefined
+  #log: number | undefined
+  #logBytes = 0
+  #lastLines: string[] = []
+  #backoffMs = backoffMsMin
+  #isStopping = false
+  #isReadyShown = false
+  /** The node has exited with an error that a restart cannot fix. */
+  hasFailed = false
+  exitCode: number | undefined
+
+  /** `onFailed` is called after `hasFailed` was set. */
+  constructor(plan: NodePlan, dataDirectory: string, onFailed: () => void) {
+    this.#plan = plan
+    this.#dataDirectory = dataDirectory
+    this.#onFailed = onFailed
+    this.ready = new Promise((resolve) => {
+      this.#settle = resolve
+    })
+  }
+
+  start(): void {
+    const { name, args } = this.#plan
+    const startedMs = performance.now()
+    // Not a static import: all commands are bundled into one file, and a single node would start slower with this module.
+    const { spawn } = process.getBuiltinModule('node:child_process')
+    const child = spawn(
+      process.execPath,
+      [...process.execArgv, process.argv[1] as string, ...args],
+      // `detached` creates a process group, so that Ctrl-C reaches only the supervisor, which then stops the nodes. The `ipc`
+      // channel closes when the supervisor ends for any reason, and then the node stops, too.
+      { stdio: ['ignore', 'pipe', 'pipe', 'ipc'], detached: true },
+    )
+    this.#child = child
+    this.#openLog()
+    for (const stream of [child.stdout, child.stderr]) {
+      stream?.setEncoding('utf8')
+      stream?.on('data', (text: string) => this.#write(text))
+    }
+    child.on('error', (error) => print(`${name} could not be started: ${error.message}`))
+    // Use `close`, not `exit`: it comes after the last output of the node.
+    child.on('close', (code, signal) => this.#exited(code, signal, performance.now() - startedMs))
+    // The node sends this message when it serves. A successful connection would prove nothing: another process may own the port.
+    child.once('message', () => this.#serves(child.pid))
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopping = true
+    const child = this.#child
+    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return
+    const exited = new Promise<void>((resolve) => {
+      child.on('close', () => resolve())
+    })
+    child.kill('SIGTERM')
+    const killer = setTimeout(() => child.kill('SIGKILL'), stopTimeoutMs)
+    await exited
+    clearTimeout(killer)
+  }
+
+  #exited(code: number | null, signal: NodeJS.Signals | null, ranMs: number): void {
+    const { name } = this.#plan
+    if (this.#isStopping) return
+    const how = signal === null ? `exited with code ${code}` : `was killed by ${signal}`
+    const lastLine = this.#lastLines.at(-1) ?? 'see its log'
+    if (signal === null && !isRestartable(code)) {
+      this.hasFailed = true
+      this.exitCode = code ?? undefined
+      print(`${name} ${how} and will not be restarted: ${lastLine}`)
+      this.#settle()
+      this.#onFailed()
+      return
+    }
+    if (ranMs > healthyMs) this.#backoffMs = backoffMsMin
+    const why = signal === null ? ` (${lastLine})` : ''
+    print(`${name} ${how}${why}; restarting it in ${this.#backoffMs} ms`)
+    setTimeout(() => {
+      if (!this.#isStopping) this.start()
+    }, this.#backoffMs)
+    this.#backoffMs = Math.min(this.#backoffMs * 2, backoffMsMax)
+  }
+
+  #serves(pid: number | undefined): void {
+    const { name, clientUrl } = this.#plan
+    print(`${name} ${this.#isReadyShown ? 'is back' : 'serves'} on ${clientUrl} (pid ${pid})`)
+    this.#isReadyShown = true
+    this.#settle()
+  }
+
+  #openLog(): void {
+    const path = join(this.#dataDirectory, `${this.#plan.name}.log`)
+    if (this.#log !== undefined) closeSync(this.#log)
+    this.#log = openSync(path, 'a', 0o600)
+    this.#logBytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0
+  }
+
+  #write(text: string): void {
+    this.#lastLines = [...this.#lastLines, ...text.split('\n').filter((line) => line !== '')].slice(-5)
+    this.#logBytes += text.length
+    try {
+      if (this.#logBytes > logBytesMax) {
+        const path = join(this.#dataDirectory, `${this.#plan.name}.log`)
+        // The user may have deleted it.
+        if (existsSync(path)) renameSync(path, `${path}.old`)
+        this.#openLog()
+      }
+      // Synchronous, so that the log is complete when the supervisor reports an exit, and when it exits itself.
+      if (this.#log !== undefined) writeSync(this.#log, text)
+    } catch {
+      // Probably a full disk. The supervisor keeps running, and the nodes report the problem themselves.
+    }
+  }
+}

@@ -1,0 +1,91 @@
+// Text that users pass in files and on standard input, as editors and shells of all systems save it.
+import { QuorateError } from '../../base/util/index.ts'
+
+const lineBytesMax = 128 * 1024 * 1024
+const lineFeed = 10
+const carriageReturn = 13
+const utf8Mark = Buffer.of(0xef, 0xbb, 0xbf)
+
+type Chunks = AsyncIterable<Buffer>
+
+/** The text without its byte order mark. Undefined: it is neither UTF-8, nor UTF-16 with a mark. */
+export function textOf(bytes: Uint8Array): string | undefined {
+  try {
+    return new TextDecoder(utf16Of(bytes) ?? 'utf-8', { fatal: true }).decode(bytes)
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * The lines without their LF or CRLF, and without a byte order mark. UTF-16 with a mark becomes UTF-8; all other bytes stay as
+ * they are. Ends also when the input is destroyed. Errors: `request-too-large`, `invalid-argument`.
+ */
+export async function* linesOf(input: Chunks): AsyncGenerator<Buffer, void, undefined> {
+  let parts: Buffer[] = []
+  let bytes = 0
+  for await (const chunk of withoutMark(untilClosed(input))) {
+    let start = 0
+    for (let end = chunk.indexOf(lineFeed); end >= 0; end = chunk.indexOf(lineFeed, start)) {
+      const rest = chunk.subarray(start, end)
+      const line = parts.length === 0 ? rest : Buffer.concat([...parts, rest])
+      yield line.at(-1) === carriageReturn ? line.subarray(0, -1) : line
+      parts = []
+      bytes = 0
+      start = end + 1
+    }
+    if (start === chunk.length) continue
+    parts.push(chunk.subarray(start))
+    bytes += chunk.length - start
+    if (bytes > lineBytesMax)
+      throw new QuorateError('request-too-large', `a line is longer than ${lineBytesMax} bytes`)
+  }
+  if (parts.length > 0) yield Buffer.concat(parts)
+}
+
+async function* withoutMark(input: Chunks): Chunks {
+  /** The first bytes, while they are too few to tell. A complete line never waits. */
+  let head: Buffer | undefined = Buffer.alloc(0)
+  let convert = (bytes: Buffer | undefined): Buffer => bytes ?? Buffer.alloc(0)
+  for await (let chunk of input) {
+    if (head !== undefined) {
+      head = Buffer.concat([head, chunk])
+      if (head.length < utf8Mark.length && !head.includes(lineFeed)) continue
+      const encoding = utf16Of(head)
+      if (encoding !== undefined) convert = converterFrom(encoding)
+      chunk = utf8Mark.equals(head.subarray(0, utf8Mark.length)) ? head.subarray(utf8Mark.length) : head
+      head = undefined
+    }
+    yield convert(chunk)
+  }
+  yield convert(head)
+}
+
+/** Returns a function that converts the next bytes to UTF-8. Undefined is the end of the text. */
+function converterFrom(encoding: string): (bytes: Buffer | undefined) => Buffer {
+  const decoder = new TextDecoder(encoding, { fatal: true })
+  return (bytes) => {
+    try {
+      return Buffer.from(decoder.decode(bytes, { stream: bytes !== undefined }))
+    } catch {
+      throw new QuorateError(
+        'invalid-argument',
+        'the input begins with the mark of UTF-16, but is not UTF-16',
+      )
+    }
+  }
+}
+
+function utf16Of([first, second]: Uint8Array): 'utf-16le' | 'utf-16be' | undefined {
+  if (first === 0xff && second === 0xfe) return 'utf-16le'
+  return first === 0xfe && second === 0xff ? 'utf-16be' : undefined
+}
+
+async function* untilClosed(input: Chunks): Chunks {
+  try {
+    yield* input
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error && error.code === 'ERR_STREAM_PREMATURE_CLOSE'))
+      throw error
+  }
+}

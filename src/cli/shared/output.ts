@@ -1,0 +1,101 @@
+import { spawn } from 'node:child_process'
+import { fstatSync } from 'node:fs'
+import { exitCode } from '../exit-codes.ts'
+import { shownText } from './key-arguments.ts'
+import { onStopRequest } from './stop-requests.ts'
+
+const progressMs = 200
+
+type Cell = string | number | undefined
+
+/**
+ * Prints a table with a title for each column. Numbers are aligned at the right, and undefined is a dash. Names come from other
+ * clients, so control characters are written out.
+ */
+export function printTable(titles: readonly string[], rows: readonly (readonly Cell[])[]): void {
+  const textOf = (cell: Cell): string => (cell === undefined ? '-' : shownText(Buffer.from(String(cell))))
+  const texts = [titles, ...rows.map((row) => row.map(textOf))]
+  const widths = titles.map((_, column) => Math.max(...texts.map((row) => row[column]?.length ?? 0)))
+  const isNumber = titles.map((_, column) => rows.some((row) => typeof row[column] === 'number'))
+  for (const row of texts) {
+    const cells = row.map((text, column) => {
+      const width = widths[column] ?? 0
+      return isNumber[column] === true ? text.padStart(width) : text.padEnd(width)
+    })
+    process.stdout.write(`${cells.join('  ').trimEnd()}\n`)
+  }
+}
+
+/** Prints one JSON value on a line of its own. */
+export function printJson(value: unknown): void {
+  // JSON allows control characters from 7f to 9f in its strings, and some terminals obey them.
+  const text = JSON.stringify(value).replace(/\p{Cc}/gu, (sign) => `\\u00${sign.charCodeAt(0).toString(16)}`)
+  process.stdout.write(`${text}\n`)
+}
+
+/** Resolves when the reader of the output has taken the bytes, or when it has gone. */
+export async function printBytes(bytes: Uint8Array): Promise<void> {
+  if (bytes.length === 0) return
+  await new Promise<void>((resolve) => {
+    process.stdout.write(bytes, () => resolve())
+  })
+}
+
+/** Calls `stop` on Ctrl-C, or when the output is closed. A second Ctrl-C exits at once. */
+export function onStop(stop: () => void): void {
+  let isStopping = false
+  onStopRequest(() => {
+    if (isStopping) process.exit(exitCode.failed)
+    isStopping = true
+    stop()
+  })
+  onOutputClosed(stop)
+}
+
+/**
+ * Calls `closed` when the reader of the output has gone. A write would fail then, but a command that waits for records may not
+ * write for long, and Node cannot watch a pipe for that. GNU's `tail -f` can: it ends with SIGPIPE. Other implementations end at
+ * once, which is ignored. With `--pid` it never keeps the pipe open after the end of this process.
+ */
+function onOutputClosed(closed: () => void): void {
+  process.stdout.on('error', closed)
+  if (!fstatSync(1).isFIFO()) return
+  const args = ['-f', '--sleep-interval=0.1', `--pid=${process.pid}`, '/dev/null']
+  const watcher = spawn('tail', args, { stdio: ['ignore', 'inherit', 'ignore'] })
+  watcher.on('error', () => undefined)
+  watcher.on('exit', (_, signal) => {
+    if (signal === 'SIGPIPE') closed()
+  })
+  watcher.unref()
+  process.on('exit', () => watcher.kill())
+}
+
+/** A progress line on the terminal. Prints nothing if standard error goes elsewhere. */
+export class Progress {
+  readonly #text: () => string
+  readonly #timer: NodeJS.Timeout | undefined
+  #shownMs: number | undefined
+
+  constructor(text: () => string) {
+    this.#text = text
+    this.#timer = process.stderr.isTTY ? setInterval(() => this.#show(), progressMs) : undefined
+  }
+
+  /** Updates the line if that is due. For synchronous work, which blocks the timer. */
+  tick(): void {
+    if (this.#timer !== undefined && performance.now() - (this.#shownMs ?? 0) >= progressMs) this.#show()
+  }
+
+  /** Leaves the last state on the terminal. */
+  end(): void {
+    clearInterval(this.#timer)
+    if (this.#timer === undefined) return
+    this.#show()
+    process.stderr.write('\n')
+  }
+
+  #show(): void {
+    process.stderr.write(`${this.#shownMs === undefined ? '' : '\r\x1b[K'}${this.#text()}`)
+    this.#shownMs = performance.now()
+  }
+}

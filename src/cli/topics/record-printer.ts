@@ -1,0 +1,52 @@
+import type { ReceivedRecord } from '../../kafka/client/index.ts'
+import type { ClientArguments } from '../shared/client-arguments.ts'
+import { Progress, printBytes } from '../shared/output.ts'
+import { recordJson } from '../shared/record-json.ts'
+
+const lineFeed = Buffer.from('\n')
+const tab = Buffer.from('\t')
+
+/** Prints as many records as wanted. */
+export class RecordPrinter {
+  readonly #bytesOf: (record: ReceivedRecord) => readonly Uint8Array[]
+  readonly #progress: Progress | undefined
+  #left: number
+  #printedCount = 0
+
+  constructor(args: ClientArguments) {
+    this.#bytesOf = printer(args)
+    this.#left = args.count('count', 1) ?? Number.POSITIVE_INFINITY
+    // On a terminal, the records themselves show the progress.
+    if (!process.stdout.isTTY) this.#progress = new Progress(() => `${this.#printedCount} records`)
+  }
+
+  /** How many records are still wanted. */
+  get left(): number {
+    return this.#left
+  }
+
+  get isFull(): boolean {
+    return this.#left === 0
+  }
+
+  /** Returns the last record that was printed. */
+  async print(records: readonly ReceivedRecord[]): Promise<ReceivedRecord | undefined> {
+    const wanted = records.slice(0, this.#left)
+    this.#left -= wanted.length
+    await printBytes(Buffer.concat(wanted.flatMap(this.#bytesOf)))
+    this.#printedCount += wanted.length
+    return wanted.at(-1)
+  }
+
+  end(): void {
+    this.#progress?.end()
+  }
+}
+
+/** Values, or keys and values, as they are; or JSON. */
+function printer(args: ClientArguments): (record: ReceivedRecord) => readonly Uint8Array[] {
+  if (args.isJson) return (record) => [Buffer.from(JSON.stringify(recordJson(record))), lineFeed]
+  const none = new Uint8Array(0)
+  if (args.has('keys')) return ({ key = none, value = none }) => [key, tab, value, lineFeed]
+  return ({ value = none }) => [value, lineFeed]
+}
