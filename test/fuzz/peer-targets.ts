@@ -1,11 +1,11 @@
 import { concatBytes, crc32c, type ErrorCode, isQuorateError, utf8Encode } from '../../src/base/util/index.ts'
 import {
   decodeHello,
-  decodeHelloAnswer,
+  decodeHelloResponse,
   decodeWhoAmI,
   decodeYouAre,
   encodeHello,
-  encodeHelloAnswer,
+  encodeHelloResponse,
   encodeWhoAmI,
   encodeYouAre,
 } from '../../src/replication/groups/handshake.ts'
@@ -16,9 +16,9 @@ import {
   type MemberRecord,
 } from '../../src/replication/groups/members.ts'
 import {
-  decodeChangeAnswer,
+  decodeChangeResponse,
   decodeMembershipRequest,
-  encodeChangeAnswer,
+  encodeChangeResponse,
   encodeMembershipRequest,
 } from '../../src/replication/groups/membership.ts'
 import {
@@ -104,11 +104,11 @@ export function peerTargets(): FuzzTarget[] {
     {
       name: 'peer.hello-answer',
       seeds: [
-        encodeHelloAnswer({ kind: 'welcome', directoryId: 4n }),
-        encodeHelloAnswer({ kind: 'refused', reason: 'wiped', text: 'another directory' }),
+        encodeHelloResponse({ kind: 'welcome', directoryId: 4n }),
+        encodeHelloResponse({ kind: 'refused', reason: 'wiped', text: 'another directory' }),
       ],
-      read: decodeHelloAnswer,
-      write: encodeHelloAnswer,
+      read: decodeHelloResponse,
+      write: encodeHelloResponse,
       refusals: ['frame-malformed'],
     },
     {
@@ -122,7 +122,7 @@ export function peerTargets(): FuzzTarget[] {
       name: 'peer.you-are',
       seeds: [
         encodeYouAre({ clusterId: 1n, nodeId: 2n, members: encodeMemberList(members) }),
-        encodeHelloAnswer({ kind: 'refused', reason: 'identity', text: 'no such member' }),
+        encodeHelloResponse({ kind: 'refused', reason: 'identity', text: 'no such member' }),
       ],
       read: decodeYouAre,
       write: encodeYouAre,
@@ -156,9 +156,9 @@ export function peerTargets(): FuzzTarget[] {
     },
     {
       name: 'peer.change-answer',
-      seeds: [encodeChangeAnswer(0), encodeChangeAnswer(2 ** 40)],
-      read: decodeChangeAnswer,
-      write: encodeChangeAnswer,
+      seeds: [encodeChangeResponse(0), encodeChangeResponse(2 ** 40)],
+      read: decodeChangeResponse,
+      write: encodeChangeResponse,
       refusals: ['frame-malformed'],
     },
     {

@@ -33,11 +33,11 @@ interface KnownUser {
 }
 
 const neverHadUsers: AccessEntry = { isEnabled: false, revision: 1, tokenKey: undefined }
-/** A cluster whose entry cannot be read may have access control. Without the key, no token is valid. */
+/** An unreadable entry may have had access control on. Without the key, no token is valid. */
 const unreadable: AccessEntry = { isEnabled: true, revision: Number.MAX_SAFE_INTEGER, tokenKey: undefined }
 
 /**
- * Who may do what, as the catalog of this member says. A user is a name; undefined means that nobody has authenticated.
+ * Checks permissions against the local catalog. A user is a name; undefined means an unauthenticated client.
  *
  * The checks throw `permission-denied`, or `user-name-empty` without a user. While access control is off they do nothing.
  */
@@ -45,7 +45,7 @@ export class AccessControl {
   readonly #catalog: CatalogReads
   #version = 0
   #access = neverHadUsers
-  /** Users who have been asked for since the last change. */
+  /** Cache of the users that were looked up since the last change. */
   readonly #users = new Map<string, KnownUser>()
 
   constructor(catalog: CatalogReads) {
@@ -174,7 +174,7 @@ function requireOperation(user: KnownUser, operation: KeyOperation, keysOf: Leas
       const interval = { key, rangeEnd: noEnd }
       requireInterval(user, 'write', interval)
       if (previous) requireInterval(user, 'read', interval)
-      // Who attaches a key decides when the others end: the lease can be revoked, or not renewed.
+      // A user who attaches a key can also let the lease's other keys expire, by revoking or not renewing it.
       if (lease !== 0n) requireLease(user, 'write', lease, keysOf)
       return
     }

@@ -46,7 +46,7 @@ function byPattern(acls: readonly Acl[]): ReadonlyMap<string, string> {
   return new Map(Array.from(entries, ([name, texts]) => [name, `{"entries":[${[...texts].sort().join()}]}`]))
 }
 
-/** The rules in the catalog, arranged again after each change. */
+/** The rules in the catalog, indexed anew after each change. */
 export class AclDirectory {
   readonly #catalog: CatalogReads
   #version: number | undefined

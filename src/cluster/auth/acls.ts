@@ -1,8 +1,8 @@
 /**
- * Access rules for topics and what belongs to them, with the meaning that they have in Kafka. The default is to refuse.
+ * Kafka ACLs. The default is to deny.
  *
- * An allowed client has an entry that allows the operation, and none that denies it. The order of the entries does not matter.
- * Source: the section on authorisation in the documentation of Kafka 4.x.
+ * A client is allowed if an entry allows the operation and none denies it, in any order. Source: the section on authorisation in
+ * the documentation of Kafka 4.x.
  */
 
 export const resourceTypes = ['topic', 'group', 'cluster', 'transactional-id'] as const
@@ -22,7 +22,7 @@ export const aclOperations = [
 ] as const
 export type AclOperation = (typeof aclOperations)[number]
 
-/** What a rule is about. */
+/** The resources that a rule applies to. */
 export interface AclPattern {
   readonly resource: ResourceType
   /** `prefixed`: all names that begin with `name`. The literal name `*` means all names. */
@@ -30,7 +30,7 @@ export interface AclPattern {
   readonly name: string
 }
 
-/** Who is allowed or denied to do what. */
+/** Allows or denies one operation for a principal and a host. */
 export interface AclEntry {
   /** `User:NAME`, or `User:*` for all users. */
   readonly principal: string
@@ -42,9 +42,8 @@ export interface AclEntry {
 
 export interface Acl extends AclPattern, AclEntry {}
 
-/** Who asks. */
 export interface AclClient {
-  /** Undefined: nobody has authenticated. Rules for all users are not for such clients. */
+  /** Undefined for an unauthenticated client. Rules for `User:*` do not apply to it. */
   readonly user: string | undefined
   readonly host: string
 }
@@ -54,10 +53,10 @@ export const clusterName = 'kafka-cluster'
 const anything = '*'
 /** Rules for this principal are for clients without a user, as in Kafka. */
 const anonymous = 'ANONYMOUS'
-/** No rule is about exactly this name. */
+/** No rule has exactly this name. */
 const unusedName = '\0'
 
-/** Operations that include another one when they are allowed. To deny them leaves the other one as it is. */
+/** Allowing one of these operations also allows the key. Denying one does not deny it. */
 const implying: Partial<Record<AclOperation, ReadonlySet<string>>> = {
   describe: new Set(['read', 'write', 'delete', 'alter']),
   'describe-configs': new Set(['alter-configs']),
@@ -65,7 +64,7 @@ const implying: Partial<Record<AclOperation, ReadonlySet<string>>> = {
 
 // ---- decisions ----------------------------------------------------------------------------------------------
 
-/** All rules, arranged by what they are about. */
+/** All rules, indexed by resource. */
 export class AclRules {
   readonly #literal = new Map<string, AclEntry[]>()
   readonly #prefixed = new Map<string, AclEntry[]>()

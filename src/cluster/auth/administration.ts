@@ -47,10 +47,10 @@ export interface AccessPlan {
 const usersPerPlanMax = 900
 
 /**
- * Returns how the catalog must change for a request. Errors are those of etcd, and of several the one that etcd reports.
+ * Returns how the catalog must change for a request. The errors, and their precedence, are those of etcd.
  *
- * `newTokenKey` signs tokens from the first user on, or since access control was enabled. The changes are refused if another one
- * was faster: they expect the version of the entry `access`, which is part of every change.
+ * `newTokenKey` signs tokens from the first user on, or since access control was enabled. Every plan expects the current version
+ * of the entry `access`, so a concurrent change makes it fail.
  */
 export function planAccessChange(
   catalog: CatalogReads,
@@ -87,8 +87,8 @@ export function planAccessChange(
 }
 
 /**
- * Adds verifiers to the hash of a user from etcd. Nothing to do if the user has another password by now, or verifiers. The
- * revision of users stays the same, because it ends logins.
+ * Adds verifiers to the bcrypt hash of a user from etcd, unless the user has verifiers or another password by now. The auth
+ * revision stays, because a new one would invalidate tokens.
  */
 export function verifierChanges(
   catalog: Pick<CatalogReads, 'get'>,
@@ -282,7 +282,7 @@ class Directory {
   }
 }
 
-/** A change would overwrite what the entry has. */
+/** A change would overwrite the entry's content. */
 function unreadable(name: string): never {
   throw new QuorateError('format-unsupported', `this version cannot read the catalog entry ${name}`)
 }

@@ -1,7 +1,7 @@
 import { bytesFromLatin1, equalBytes, latin1FromBytes, QuorateError } from '../../base/util/index.ts'
 
 /**
- * What the cluster stores instead of a password: SCRAM verifiers (RFC 5802, section 3). They serve clients that send their
+ * Stored in place of a password: SCRAM verifiers (RFC 5802, section 3). They serve clients that send their
  * password, and Kafka clients that prove with SCRAM that they know it.
  *
  * A user who comes from etcd has only a hash. The first login with the password adds the verifiers.
@@ -28,13 +28,13 @@ export type ScramMechanism = 'SCRAM-SHA-256' | 'SCRAM-SHA-512'
  */
 export const memberUser = '\0member'
 
-/** Hashes and checks passwords, and issues and checks tokens. `platform` implements it with Node's cryptography. */
+/** Hashes and checks passwords, and issues and checks tokens. `authenticator` implements it with Node's cryptography. */
 export interface Authenticator {
   /** Takes up to a second outside the event loop. Error: `overloaded` if too many passwords wait. */
   hashPassword(password: string): Promise<Credentials>
   /**
-   * Resolves with false for a wrong password. Without credentials the answer is always false and takes as long as with verifiers,
-   * so that nobody learns from the time whether a user exists. With only a hash of etcd it takes longer. Error: `overloaded`.
+   * Resolves with false for a wrong password. Without credentials the result is false and takes as long as with verifiers, so the
+   * time does not reveal whether a user exists. With only a bcrypt hash it takes longer. Error: `overloaded`.
    */
   verifyPassword(credentials: Credentials | undefined, login: PasswordLogin): Promise<boolean>
   /** Returns the signature of the server if the proof of a SCRAM client is right (RFC 5802, section 3), else undefined. */
@@ -42,13 +42,13 @@ export interface Authenticator {
   /** Returns the verifier for a password that a client has salted and hashed. */
   scramVerifier(mechanism: ScramMechanism, salted: SaltedPassword): ScramVerifier
   /**
-   * Returns a token that every member accepts until it ends. `credentials` are those that were verified. If the user has others
-   * by now, the token is worthless. Error: `auth-failed` if this member issues no tokens.
+   * Returns a token that every member accepts until it expires. `credentials` are those that were verified. If the user has
+   * others by now, the token is invalid. Error: `auth-failed` if this member issues no tokens.
    */
   issueToken(user: string, credentials: Credentials): string | Promise<string>
-  /** Returns the user of a token. Error: `auth-token-invalid`. It runs for each request, so it remembers valid tokens. */
+  /** Returns the user of a token. Error: `auth-token-invalid`. It runs for each request, so it caches valid tokens. */
   userOfToken(token: string): string
-  /** How long a valid token can still be used, if that does not extend its life. Infinity: it never ends by itself. */
+  /** The remaining TTL of a valid token, without extending it. Infinity: it never expires. */
   tokenLifeMs(token: string): number
 }
 
@@ -70,10 +70,10 @@ export interface SaltedPassword {
 
 // ---- hashes of etcd ---------------------------------------------------------------------------------------
 
-/** etcd uses 10 if nobody has changed it. Each step doubles the work, and this one takes about a second. */
+/** etcd's default is 10. Each step doubles the work, and this cost takes about a second. */
 const bcryptCostMax = 14
 
-/** Returns undefined for anything else than a hash of bcrypt, and for one that takes too long to check. */
+/** Returns undefined for anything but a bcrypt hash, and for one that takes too long to check. */
 export function credentialsOfHash(hash: string): Credentials | undefined {
   const [, cost = ''] = /^\$2[aby]\$(\d\d)\$[./A-Za-z0-9]{53}$/.exec(hash) ?? []
   return Number(cost) >= 4 && Number(cost) <= bcryptCostMax ? { bcrypt: hash } : undefined

@@ -1,25 +1,25 @@
 /**
- * access: who may do what. Users have roles, roles have permissions on ranges of keys, and the role root may do everything. The
- * catalog of group 0 stores them, so all members have the same ones. The module is pure.
+ * auth: users and permissions. Users have roles, roles have permissions on ranges of keys, and the role root may do everything.
+ * The catalog of group 0 stores them, so all members have the same ones. The module is pure.
  *
  * Terms:
- * - *Access control*: what etcd calls authentication. While it is off, everybody may do everything.
+ * - *Access control*: what etcd calls authentication. While it is off, every client may do everything.
  * - *User*: a name. Clients prove who they are with a password, a token that was issued for a password, or a certificate.
  * - *Permission*: read, write or both, for one key or a range.
- * - *Credentials*: what is stored instead of a password.
+ * - *Credentials*: the verifiers that are stored in place of a password.
  *
  * Invariants:
- * 1. What no permission allows is refused. An entry that cannot be read gives nobody access.
+ * 1. The default is to deny. An unreadable entry grants no access.
  * 2. An operation needs permission for all its parts, also for those that will not run: the compares and both branches of a
  *    transaction, at every depth.
  * 3. Every change of users, roles or permissions changes the catalog entry `access`. So its version tells whether an earlier
  *    check still holds, and of two changes at once only one succeeds.
- * 4. While access control is on, somebody has the role root: the user root keeps it.
+ * 4. While access control is on, the user root keeps the role root.
  *
  * Files in reading order: entries (the values in the catalog), key-ranges (unions of permissions), access-control (the checks),
- * administration (changes), credentials.
+ * administration (changes), credentials, acls and acls-catalog (Kafka's ACLs).
  *
- * Not included: hashing and tokens (platform), and the question which check a request needs (etcd/access.ts, kafka).
+ * Not included: hashing and tokens (`authenticator`), and the choice of checks for a request (`etcd/server`, `kafka/server`).
  *
  * Sources: etcd 3.6, server/auth/store.go, range_perm_cache.go, and server/etcdserver/apply/apply_auth.go.
  */

@@ -15,19 +15,19 @@ import { Passwords } from './passwords.ts'
 import { isEqual, scramVerifier, verifyScram } from './scram.ts'
 import { readWebToken, signWebToken, type WebTokenClaims, type WebTokenKeys } from './web-tokens.ts'
 
-/** Valid tokens that a member remembers. Others are verified again, which takes some microseconds. */
+/** Size of the cache of valid tokens. A miss costs one verification, which takes some microseconds. */
 const knownTokensMax = 10_000
 const bcryptBytes = 72
 
-/** What the claim `login` of a JSON Web Token signs. No token of a member has this content. */
+/** The input that the claim `login` of a JSON Web Token signs. No token of a member has this content. */
 const loginContent = 'login'
 
 export interface AuthenticatorOptions {
   readonly users: TokenUsers
   readonly time: Pick<Time, 'monotonicMs' | 'wallMs'>
-  /** Of the function that hashes passwords. */
+  /** Iteration count of the password hash. */
   readonly iterations: number
-  /** A new password also gets a hash of bcrypt, so that etcd can check it after a restore. Default: false. */
+  /** A new password also gets a bcrypt hash, so that etcd can check it after a restore. Default: false. */
   readonly hashesForEtcd?: boolean
   readonly tokenTtlMs: number
   /**
@@ -35,11 +35,11 @@ export interface AuthenticatorOptions {
    * JSON Web Tokens.
    */
   readonly tokens: 'own' | 'none' | WebTokenKeys
-  /** Stores verifiers for a user who has only a hash of etcd, unless the user has another password by now. */
+  /** Stores verifiers for a user who has only etcd's bcrypt hash, unless the user has another password by now. */
   keepVerifiers(user: string, credentials: Credentials): Promise<void>
 }
 
-/** What this member knows about users. `AccessControl` of the module `access` has it. */
+/** The part of `AccessControl` that tokens depend on. */
 interface TokenUsers {
   /** Grows with each change of users and permissions. */
   readonly version: number
@@ -51,8 +51,8 @@ interface TokenUsers {
 
 interface KnownToken {
   readonly user: string
-  /** On the monotonic clock. */
-  endMs: number
+  /** The expiry, on the monotonic clock. */
+  expiryMs: number
   /** The version of the users at which it was last verified. */
   version: number
 }
@@ -60,7 +60,7 @@ interface KnownToken {
 /**
  * Creates the authenticator of a member. Its tokens need no log entry, because all members can verify them:
  * `user in base64url | "." | seconds since 1970 | "." | HMAC-SHA-256 in base64url`. The signature covers the verifiers of the
- * password, so a token ends when the password changes or the user is deleted.
+ * password, so a token becomes invalid when the password changes or the user is deleted.
  *
  * As in etcd, each use extends the life of a token, on the member that it was sent to.
  */
@@ -73,7 +73,7 @@ class NodeAuthenticator implements Authenticator {
   readonly #passwords: Passwords
   /** The oldest token comes first. */
   readonly #known = new Map<string, KnownToken>()
-  /** Hashes of etcd to which verifiers are being added. */
+  /** The bcrypt hashes to which verifiers are being added. */
   readonly #converted = new Set<string>()
 
   constructor(options: AuthenticatorOptions) {
@@ -95,7 +95,7 @@ class NodeAuthenticator implements Authenticator {
     return isRight
   }
 
-  /** The client does not wait for it. If it fails, the next login repeats it. */
+  /** The client does not wait for it. If it fails, the next login retries. */
   #addVerifiers({ user, password }: PasswordLogin, bcrypt: string): void {
     if (this.#converted.has(bcrypt)) return
     this.#converted.add(bcrypt)
@@ -139,20 +139,20 @@ class NodeAuthenticator implements Authenticator {
     const known = this.#knownToken(token, nowMs)
     // Members have tokens of the same kind for their own clients, also when those of users are JSON Web Tokens.
     if (this.#options.tokens === 'own' || known.user === memberUser)
-      known.endMs = nowMs + this.#options.tokenTtlMs
+      known.expiryMs = nowMs + this.#options.tokenTtlMs
     return known.user
   }
 
   tokenLifeMs(token: string): number {
     const nowMs = this.#options.time.monotonicMs()
-    return this.#knownToken(token, nowMs).endMs - nowMs
+    return this.#knownToken(token, nowMs).expiryMs - nowMs
   }
 
   /** Error: `auth-token-invalid`. */
   #knownToken(token: string, nowMs: number): KnownToken {
     const { users } = this.#options
     let known = this.#known.get(token)
-    if (known !== undefined && known.endMs <= nowMs) {
+    if (known !== undefined && known.expiryMs <= nowMs) {
       this.#known.delete(token)
       known = undefined
     }
@@ -160,7 +160,7 @@ class NodeAuthenticator implements Authenticator {
       const verified = this.#verify(token, nowMs, known)
       this.#known.delete(token)
       if (verified === undefined)
-        throw new QuorateError('auth-token-invalid', 'the token has ended or is not valid')
+        throw new QuorateError('auth-token-invalid', 'the token has expired or is not valid')
       known = verified
       this.#remember(token, known)
     }
@@ -175,29 +175,29 @@ class NodeAuthenticator implements Authenticator {
     this.#known.set(token, known)
   }
 
-  /** `known`: what this member knows of the token since an earlier use. */
+  /** `known`: the cached result of an earlier verification. */
   #verify(token: string, nowMs: number, known: KnownToken | undefined): KnownToken | undefined {
     const { users, time, tokens, tokenTtlMs } = this.#options
     const { version } = users
     const startMs = nowMs - time.wallMs()
     const member = this.#readOwnToken(token)
     if (member !== undefined && (tokens === 'own' || member.user === memberUser)) {
-      const endMs = known?.endMs ?? startMs + member.seconds * 1_000 + tokenTtlMs
-      return endMs > nowMs ? { user: member.user, endMs, version } : undefined
+      const expiryMs = known?.expiryMs ?? startMs + member.seconds * 1_000 + tokenTtlMs
+      return expiryMs > nowMs ? { user: member.user, expiryMs, version } : undefined
     }
     if (typeof tokens === 'string') return undefined
     const claims = readWebToken(tokens, token)
     if (claims === undefined || claims.username === memberUser || !this.#isCurrent(claims)) return undefined
     const { exp = Number.POSITIVE_INFINITY, nbf = 0 } = claims
-    const endMs = startMs + exp * 1_000
-    return endMs > nowMs && startMs + nbf * 1_000 <= nowMs
-      ? { user: claims.username, endMs, version }
+    const expiryMs = startMs + exp * 1_000
+    return expiryMs > nowMs && startMs + nbf * 1_000 <= nowMs
+      ? { user: claims.username, expiryMs, version }
       : undefined
   }
 
   /**
-   * Whether the claims of a JSON Web Token still hold. One that was issued elsewhere ends with each change of users, as in etcd,
-   * and others with their password.
+   * Whether the claims of a JSON Web Token still hold. As in etcd, any change of users invalidates a token from another issuer.
+   * Only a new password invalidates one of ours.
    */
   #isCurrent({ username, revision, login }: WebTokenClaims): boolean {
     const { users } = this.#options
@@ -230,7 +230,7 @@ class NodeAuthenticator implements Authenticator {
 }
 
 /**
- * Whether no other password has the same hash of bcrypt, which uses 72 bytes and repeats shorter ones with a zero between them.
+ * Whether no other password has the same hash in bcrypt, which uses 72 bytes and repeats shorter ones with a zero between them.
  * Verifiers of one of the others would lock the user out.
  */
 function isUnique(password: string): boolean {
@@ -244,7 +244,7 @@ function isMember(user: string, credentials: Credentials): boolean {
 
 /**
  * Differs for any two passwords, and for any two users, because their salts differ. It stays the same when verifiers are added to
- * a hash of etcd.
+ * a bcrypt hash.
  */
 function keysOf({ bcrypt, scramSha256, scramSha512 }: Credentials): Uint8Array {
   if (bcrypt !== undefined) return Buffer.from(bcrypt)

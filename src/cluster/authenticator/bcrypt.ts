@@ -2,7 +2,7 @@ import type { Worker } from 'node:worker_threads'
 import { QuorateError } from '../../base/util/index.ts'
 
 /**
- * Makes and checks hashes of bcrypt, which etcd stores. The library is JavaScript and takes a tenth of a second or more.
+ * Makes and checks bcrypt hashes, which etcd stores. The library is JavaScript and takes a tenth of a second or more.
  * So it runs in a thread of its own, which ends with the work: each password needs it about once.
  */
 const worker = `

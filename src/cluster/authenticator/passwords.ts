@@ -3,11 +3,11 @@ import { isQuorateError } from '../../base/util/index.ts'
 import type { Credentials, ScramMechanism, ScramVerifier } from '../auth/index.ts'
 import { createHash, verifyHash } from './bcrypt.ts'
 import { isEqual, saltPassword, scramVerifier } from './scram.ts'
-import { WorkLine } from './work-line.ts'
+import { WorkQueue } from './work-queue.ts'
 
 /** SCRAM's functions run in Node's thread pool, which also writes the log, and has four threads by default. */
 const waitingMax = 200
-/** For hashes of etcd, in iterations of bcrypt: 128 with the usual cost of 10, which take about ten seconds. */
+/** Limit of queued bcrypt iterations: 128 checks at the usual cost of 10, which take about ten seconds. */
 const waitingIterationsMax = 2 ** 17
 /** The usual cost of etcd. Its hashes are harder to guess than the verifiers beside them. */
 const newHashCost = 10
@@ -18,10 +18,10 @@ const saltBytes = 16
 /** Hashes and checks passwords, one at a time for each function. */
 export class Passwords {
   readonly #iterations: number
-  readonly #scram = new WorkLine(waitingMax)
-  readonly #bcrypt = new WorkLine(waitingIterationsMax)
-  readonly #newHashes = new WorkLine(newHashesMax)
-  /** Checks of hashes that have not ended. After a move from etcd, many clients of one user log in at once. */
+  readonly #scram = new WorkQueue(waitingMax)
+  readonly #bcrypt = new WorkQueue(waitingIterationsMax)
+  readonly #newHashes = new WorkQueue(newHashesMax)
+  /** Running bcrypt checks, to be shared. After a migration from etcd, many clients of one user log in at once. */
   readonly #checks = new Map<string, Promise<boolean>>()
 
   constructor(iterations: number) {

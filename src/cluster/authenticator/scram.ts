@@ -23,7 +23,7 @@ export async function saltPassword(
   return { saltedPassword: await derive(password, salt, iterations, bytes, hash), salt, iterations }
 }
 
-/** What a server stores. */
+/** Returns the verifier that a server stores. */
 export function scramVerifier(
   mechanism: ScramMechanism,
   { saltedPassword, salt, iterations }: SaltedPassword,
@@ -33,7 +33,7 @@ export function scramVerifier(
   return { salt, iterations, storedKey: hashOf(mechanism, clientKey), serverKey }
 }
 
-/** Returns the proof of a client, and the signature with which the server must answer. */
+/** Returns the proof of a client, and the signature with which the server must respond. */
 export function proveScram(
   mechanism: ScramMechanism,
   salted: SaltedPassword,

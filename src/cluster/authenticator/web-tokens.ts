@@ -1,3 +1,5 @@
+// JSON Web Tokens on node:crypto. The library `jose` does not fit: it verifies only asynchronously, while every permission check
+// is synchronous, and it refuses RSA keys below 2,048 bits, which released builds accept.
 import { constants, createHmac, type KeyObject, sign, verify } from 'node:crypto'
 import { isEqual } from './scram.ts'
 
@@ -47,7 +49,7 @@ export interface WebTokenClaims {
   readonly revision: number
   /** Tells whether the user still has the same password. Only tokens of this program have it. */
   readonly login?: string | undefined
-  /** Seconds since 1970. Undefined: the token never ends. */
+  /** Seconds since 1970. Undefined: the token never expires. */
   readonly exp?: number | undefined
   readonly nbf?: number | undefined
 }

@@ -8,7 +8,7 @@ export interface CommitOptions {
   readonly accessVersion?: number | undefined
 }
 
-/** What the catalog needs of group 0. */
+/** The part of group 0 that the catalog needs. */
 export interface CatalogLog {
   readonly applied: CatalogReads
   readBarrier(options: { readonly timeoutMs: number }): Promise<unknown>

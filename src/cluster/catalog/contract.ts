@@ -31,7 +31,7 @@ export interface CatalogChange {
   readonly expected: number | undefined
 }
 
-/** Adds an entry whose name is `prefix` and the place of the command in the log. */
+/** Adds an entry whose name is `prefix` and the position of the command in the log. */
 export interface CatalogAddition {
   readonly prefix: string
   readonly value: Uint8Array

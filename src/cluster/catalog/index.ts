@@ -1,5 +1,5 @@
 /**
- * catalog: the metadata of the cluster, as small named entries with versions: topics, users, data nodes, placement.
+ * catalog: the metadata of the cluster, as small named entries with versions: topics, users, data members, placement.
  *
  * Group 0 replicates the catalog, and every voter has all entries in memory. Reads are local. Every change is a compare-and-swap
  * through the log. The entries are stored beside the keys (`etcd/mvcc`), but etcd clients do not see them.

@@ -56,7 +56,7 @@ test('a member that does not know the others at its start looks again', async ()
   await cluster.until('all know each other', 10_000, () => cluster.allAreRight)
 })
 
-test('who disappears from the agreed list is removed for good', async () => {
+test('a member that disappears from the node table is removed for good', async () => {
   const cluster = new GossipMachines(1)
   cluster.listed = [1n, 2n, 3n]
   for (const name of names(3)) cluster.start(name)

@@ -34,25 +34,24 @@ export interface GossipMemberOptions {
   readonly time: Time
   readonly entropy: Entropy
   readonly logger: Logger
-  /** Keeps the generation. */
+  /** Stores the generation. */
   readonly dataDirectory: string
   readonly cluster: ClusterId
   readonly id: NodeId
-  /** Where `ask` of the others reaches this member. */
+  /** Where `call` of the others reaches this member. */
   readonly address: string
   readonly splitRule: SplitRule
   readonly membersMax: number
-  /** Addresses of members, to begin with. The own one may be among them. */
+  /** The first addresses to contact. The own one may be among them. */
   seeds(): readonly string[]
   /**
-   * Members of a list that others agree on. Who disappears from it was removed for good, and the gossip says so to all.
+   * The ids in the node table. A member that disappears from it was removed for good, and gossip spreads that.
    */
   listed(): readonly NodeId[]
   /**
-   * Takes a message to the member at `address`, once, and returns what `answer` gave there. Rejects with a QuorateError when
-   * there is nothing within `timeoutMs`.
+   * An RPC without retries to `respond` of the member at `address`. Rejects with a QuorateError after `timeoutMs`.
    */
-  ask(address: string, message: Uint8Array, timeoutMs: number): Promise<Uint8Array>
+  call(address: string, message: Uint8Array, timeoutMs: number): Promise<Uint8Array>
 }
 
 /** A member as this one sees it. */
@@ -65,40 +64,40 @@ export interface KnownMember {
   readonly startedMs: number | undefined
   /** 0: it was heard just now. 1 means that such a silence has a chance of one in ten, 8 one in a hundred million. */
   readonly phi: number
-  /** What it tells about itself. */
+  /** The values that it has published. */
   readonly entries: ReadonlyMap<string, string>
 }
 
 export interface GossipReport {
-  /** `noNode`: unknown, or this side of a split cluster does not go on. */
+  /** `noNode`: unknown, or the split rule stops this side of a network partition. */
   readonly coordinator: NodeId
-  /** All that are known, also this member and those that ended. */
+  /** All known members, also this member and those that ended. */
   readonly members: readonly KnownMember[]
 }
 
 const decoder = new TextDecoder()
-/** The longest time that the rules wait for an answer: a healthy member waits 300 ms, a slow one up to nine times as long. */
-const answerMsMax = 9 * usualTimings.pingTimeoutMs
-/** Questions without an answer. Further messages are lost. */
-const questionsMax = 64
+/** The longest wait of `swim` for an ack: a healthy member waits 300 ms, a slow one up to nine times as long. */
+const responseMsMax = 9 * usualTimings.pingTimeoutMs
+/** Limit of pending RPCs. Further messages are dropped. */
+const pendingMax = 64
 const startDelayMs = 500
-/** How long a stop waits for the other members, and for the disk. */
+/** A stop waits this long for the other members, and for the disk. */
 const stopMsMax = 100
 
 export class GossipMember {
   readonly #options: GossipMemberOptions
   readonly #startedMs: number
   readonly #entries = new Map<string, string>()
-  /** All that were on the agreed list since the start of this member. A cluster has few changes of it. */
+  /** All ids that the node table had since the start of this member. It changes rarely. */
   readonly #everListed = new Set<NodeId>()
   #gossip: Gossip | undefined
-  /** Known until the rules get their next input. */
+  /** Cached until the next input. */
   #goesOn: boolean | undefined
   #begun: Promise<void> = Promise.resolve()
   #timer: Timer | undefined
   #state: 'alone' | 'beginning' | 'running' | 'stopped' = 'alone'
-  /** Questions that wait for their answers. */
-  readonly #asked = new Set<Promise<void>>()
+
+  readonly #pending = new Set<Promise<void>>()
 
   constructor(options: GossipMemberOptions) {
     this.#options = options
@@ -118,7 +117,7 @@ export class GossipMember {
     })
   }
 
-  /** Tells all members something about this one. Errors: `invalid-argument` beyond the limits of `Gossip.setEntry`. */
+  /** Publishes an entry of this member. Errors: `invalid-argument` beyond the limits of `Gossip.setEntry`. */
   tell(key: string, value: string): void {
     if (this.#entries.get(key) === value) return
     this.#do((gossip, nowMs) => gossip.setEntry(key, utf8Encode(value), nowMs))
@@ -126,7 +125,7 @@ export class GossipMember {
   }
 
   /** Takes the message of another member, and returns the replies. Errors: those of `decodeMessage`. */
-  async answer(bytes: Uint8Array): Promise<Uint8Array> {
+  async respond(bytes: Uint8Array): Promise<Uint8Array> {
     const message = decodeMessage(bytes)
     // A new member has found the only one.
     if (this.#state === 'alone') await this.#begin(0)
@@ -134,7 +133,7 @@ export class GossipMember {
     return encodeReplies(replies.map((reply) => reply.message))
   }
 
-  /** False while this member is on a side of a split cluster that the rule stops. */
+  /** False while this member is on a side of a network partition that the split rule stops. */
   get goesOn(): boolean {
     this.#goesOn ??= this.#gossip?.goesOn ?? true
     return this.#goesOn
@@ -163,12 +162,12 @@ export class GossipMember {
     return { coordinator: this.#gossip.coordinator, members }
   }
 
-  /** Tells the others that this member stops, so that nobody takes it for failed. */
+  /** Announces that this member leaves, so that it is not declared dead. */
   async stop(): Promise<void> {
     if (this.#state === 'running') {
-      this.#asked.clear()
+      this.#pending.clear()
       this.#do((gossip, nowMs) => gossip.leave(nowMs))
-      if (this.#asked.size > 0) await this.#waitShortly(Promise.allSettled(this.#asked))
+      if (this.#pending.size > 0) await this.#waitShortly(Promise.allSettled(this.#pending))
     }
     const wasBeginning = this.#state === 'beginning'
     this.#state = 'stopped'
@@ -236,7 +235,7 @@ export class GossipMember {
     this.#do((gossip, nowMs) => gossip.tick(nowMs))
   }
 
-  /** Also those of whom this member hears only after their removal, from one that was paused. */
+  /** Also removes members that this one first hears of after their removal, from a peer that was paused. */
   #removeUnlisted(): void {
     const listed = new Set(this.#options.listed())
     // A list without this member is not known yet, or this member is the one that was removed.
@@ -250,7 +249,7 @@ export class GossipMember {
     }
   }
 
-  /** Gives the rules an input, and does what they want. Returns the messages to `sender`, for an answer to it. */
+  /** Gives `swim` an input and carries out its effects. Returns the messages to `sender`, for the response. */
   #do(input: (gossip: Gossip, nowMs: number) => GossipOutput, sender?: string): OutgoingMessage[] {
     const { time } = this.#options
     if (this.#gossip === undefined || this.#state !== 'running') return []
@@ -272,17 +271,17 @@ export class GossipMember {
   }
 
   #send(outgoing: OutgoingMessage): void {
-    if (this.#asked.size >= questionsMax) return
-    const asked = this.#ask(outgoing).finally(() => this.#asked.delete(asked))
-    this.#asked.add(asked)
+    if (this.#pending.size >= pendingMax) return
+    const pending = this.#call(outgoing).finally(() => this.#pending.delete(pending))
+    this.#pending.add(pending)
   }
 
-  async #ask({ address, message }: OutgoingMessage): Promise<void> {
+  async #call({ address, message }: OutgoingMessage): Promise<void> {
     try {
-      const answer = await this.#options.ask(address, encodeMessage(message), answerMsMax)
-      for (const reply of decodeReplies(answer)) this.#do((gossip, nowMs) => gossip.receive(reply, nowMs))
+      const response = await this.#options.call(address, encodeMessage(message), responseMsMax)
+      for (const reply of decodeReplies(response)) this.#do((gossip, nowMs) => gossip.receive(reply, nowMs))
     } catch (error) {
-      // The message or its answer is lost, or this member is of an older build. The rules notice the silence.
+      // The request or its response is lost, or the peer runs an older build. `swim` sees a missing ack.
       if (!isQuorateError(error)) throw error
     }
   }

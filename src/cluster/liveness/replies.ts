@@ -2,10 +2,9 @@ import { ByteReader, ByteWriter } from '../../base/util/index.ts'
 import { decodeMessage, encodeMessage, type Message, messageBytesMax } from '../swim/index.ts'
 
 /**
- * What a member sends back at once to the sender of a message, such as the answer to a ping. So an exchange of two messages needs
- * one question and its answer.
+ * The messages that go straight back to the sender, such as the ack of a ping. So a round trip needs one RPC.
  *
- *   replies  (varint length | gossip message)*, at most `repliesMax`
+ * Shape: `(varint length | gossip message)*`, at most `repliesMax`.
  */
 const repliesMax = 4
 

@@ -100,14 +100,14 @@ function gossipOver(rpc: NodeRpc, options: ClusterOptions, listed: () => readonl
     membersMax: gossipMembersMax,
     seeds: () => listed().map(formatId),
     listed,
-    ask: async (address, message, timeoutMs) => {
+    call: async (address, message, timeoutMs) => {
       const [to] = idsOf([address])
       if (to === undefined) throw new QuorateError('address-invalid', 'this is not the id of a member')
       // A retry would hide a lost ping.
       return await rpc.call(to, requestOf(rpcKinds.gossip, message), { timeoutMs, isSentOnce: true })
     },
   })
-  rpc.handle(rpcKinds.gossip, (request) => gossip.answer(request.subarray(rpcHeaderBytes)))
+  rpc.handle(rpcKinds.gossip, (request) => gossip.respond(request.subarray(rpcHeaderBytes)))
   gossip.tell('version', version)
   if (zone !== '') gossip.tell('zone', zone)
   return gossip

@@ -28,9 +28,9 @@ class Machines {
   readonly #network = new SimulatedNetwork({ scheduler: this.#scheduler, random: this.#random.fork() })
   readonly #machines = new Map<string, SimulatedMachine>()
 
-  /** `asked`: the member that a data member asks. Without it, the node is a cluster of its own. */
-  start(name: string, asked?: string, port = 2380): Promise<Running> {
-    return this.done(this.#start(name, asked, port))
+  /** `via`: the member that a data member asks. Without it, the node is a cluster of its own. */
+  start(name: string, via?: string, port = 2380): Promise<Running> {
+    return this.done(this.#start(name, via, port))
   }
 
   /** `name` takes the place of the only member of group 0, which is killed. */
@@ -45,7 +45,7 @@ class Machines {
   }
 
   /** `voter`: the member of an existing cluster, to which this node was added. */
-  async #start(name: string, asked: string | undefined, port: number, voter?: string): Promise<Running> {
+  async #start(name: string, via: string | undefined, port: number, voter?: string): Promise<Running> {
     const others = voter === undefined ? [] : [{ name: voter, peerUrls: [urlOf(voter)] }]
     const peerUrls = [`http://${name}:${port}`]
     const world = this.#machineOf(name).boot()
@@ -63,7 +63,7 @@ class Machines {
       initialToken: 'test',
       initialState: voter === undefined ? 'new' : 'existing',
       dialAddresses: new Map(),
-      joinAddresses: asked === undefined ? [] : [{ host: asked, port: 2380 }],
+      joinAddresses: via === undefined ? [] : [{ host: via, port: 2380 }],
       limits: defaultGroupLimits,
       segmentBytesMax: 65_536,
       openBackend: async () =>
@@ -81,7 +81,7 @@ class Machines {
     const cluster = openCluster({
       ...{ ...world, logger: silentLogger, node, catalog, applied, name, peerUrls },
       ...{ dataDirectory: '/data', zone: `${name}-zone`, version: '1', splitRule: 'keep-all' },
-      ...{ isDataMember: asked !== undefined, copiedEntries: ['placement'] },
+      ...{ isDataMember: via !== undefined, copiedEntries: ['placement'] },
     })
     cluster.rpc.handle(rpcKinds.sharedData, () => utf8Encode(name))
     await cluster.ready()
@@ -143,12 +143,12 @@ test('data members join through any member, know the same members and users, and
   )
 
   const request = Uint8Array.of(1, rpcKinds.sharedData)
-  const ask = (from: Running, to: Running): Promise<Uint8Array> =>
+  const call = (from: Running, to: Running): Promise<Uint8Array> =>
     machines.done(from.rpc.call(to.node.group.nodeId, request, { timeoutMs }))
   // The first request opens the connection, and its caller retries.
-  await assert.rejects(ask(one, two), { code: 'no-leader' })
+  await assert.rejects(call(one, two), { code: 'no-leader' })
   await machines.until('they are connected', () => one.node.peers.outside.members.length === 3)
-  assert.deepEqual(await ask(two, core), utf8Encode('core'))
+  assert.deepEqual(await call(two, core), utf8Encode('core'))
 })
 
 test('a data member starts while it is alone, and one that was removed cannot return', async () => {

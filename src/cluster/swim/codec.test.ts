@@ -64,27 +64,27 @@ test('a ping has the documented bytes', () => {
     from: sender,
     to: 3n,
     sequence: 258,
-    rumours: [
+    piggybacks: [
       { kind: 'entry', owner: 2n, generation: 300, entry: { key: 'k', version: 4, value: utf8Encode('v') } },
     ],
   }
   const record = '0200000000000000' + 'ac02' + '01' + '00' + '03623a31'
-  const rumour = '01' + '0200000000000000' + 'ac02' + '016b' + '04' + '0176'
-  const parts = ['01', '00', '0100000000000000', record, '0300000000000000', '02010000', '01', rumour]
+  const piggyback = '01' + '0200000000000000' + 'ac02' + '016b' + '04' + '0176'
+  const parts = ['01', '00', '0100000000000000', record, '0300000000000000', '02010000', '01', piggyback]
   assert.equal(hexFromBytes(encodeMessage(ping)), parts.join(''))
 })
 
 test('bad input is refused with its reason', () => {
   const bytesOf = (change: object): Uint8Array => {
-    const sent = { kind: 'ping', cluster: 1n, from: sender, to: 3n, sequence: 1, rumours: [], ...change }
+    const sent = { kind: 'ping', cluster: 1n, from: sender, to: 3n, sequence: 1, piggybacks: [], ...change }
     return encodeMessage(sent as unknown as Message)
   }
-  const rumourOf = (change: object): object => ({
-    rumours: [{ kind: 'record', record: { ...sender, ...change } }],
+  const piggybackOf = (change: object): object => ({
+    piggybacks: [{ kind: 'record', record: { ...sender, ...change } }],
   })
   const entry = { key: 'k', version: 1, value: new Uint8Array(0) }
   const entryOf = (change: object): object => ({
-    rumours: [{ kind: 'entry', owner: 2n, generation: 1, entry: { ...entry, ...change } }],
+    piggybacks: [{ kind: 'entry', owner: 2n, generation: 1, entry: { ...entry, ...change } }],
   })
   const update = { kind: 'update', next: 0n, wanted: [] }
   const cases: [string, Uint8Array, RegExp][] = [
@@ -95,11 +95,15 @@ test('bad input is refused with its reason', () => {
     ['frame-malformed', Uint8Array.from([...bytesOf({}), 0]), /1 bytes after its end/],
     ['frame-malformed', bytesOf({ from: { ...sender, status: 'failed' } }), /sender .* is alive or leaves/],
     ['frame-malformed', bytesOf({ from: { ...sender, id: 0n } }), /id 0/],
-    ['frame-malformed', bytesOf(rumourOf({ generation: 2 ** 52 })), /generation is 4503599627370496/],
-    ['frame-malformed', bytesOf(rumourOf({ incarnation: 2 ** 32 })), /incarnation is 4294967296/],
-    ['frame-malformed', bytesOf(rumourOf({ address: '' })), /address has 0 bytes/],
-    ['frame-malformed', bytesOf(rumourOf({ address: 'x'.repeat(201) })), /address has 201 bytes/],
-    ['frame-malformed', bytesOf(rumourOf({ status: 'suspected', accusers: [1n, 2n, 3n, 4n] })), /4 accusers/],
+    ['frame-malformed', bytesOf(piggybackOf({ generation: 2 ** 52 })), /generation is 4503599627370496/],
+    ['frame-malformed', bytesOf(piggybackOf({ incarnation: 2 ** 32 })), /incarnation is 4294967296/],
+    ['frame-malformed', bytesOf(piggybackOf({ address: '' })), /address has 0 bytes/],
+    ['frame-malformed', bytesOf(piggybackOf({ address: 'x'.repeat(201) })), /address has 201 bytes/],
+    [
+      'frame-malformed',
+      bytesOf(piggybackOf({ status: 'suspected', accusers: [1n, 2n, 3n, 4n] })),
+      /4 accusers/,
+    ],
     ['frame-malformed', bytesOf(entryOf({ version: 0 })), /version 0/],
     ['frame-malformed', bytesOf(entryOf({ key: 'k'.repeat(33) })), /key has 33 bytes/],
     [

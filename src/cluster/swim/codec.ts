@@ -2,11 +2,11 @@
  * The messages between members as bytes (docs/internals/formats/gossip-message.md). Numbers are little-endian; `varint` is in
  * base 128; `text` and `bytes` begin with their length as varint.
  *
- *   message     = u8 version | u8 kind | u64 cluster | record from | u64 to | body | varint count | rumour*
+ *   message     = u8 version | u8 kind | u64 cluster | record from | u64 to | body | varint count | piggyback*
  *   record      = u64 id | varint generation | varint incarnation | u8 status | text address
  *                 | suspected: u8 count | u64 accuser*
  *                 | failed, left, removed: varint endedSeconds
- *   rumour      = u8 0 | record
+ *   piggyback   = u8 0 | record
  *               | u8 1 | u64 owner | varint generation | entry
  *   entry       = text key | varint version | bytes value
  *   ping, ack, nack = u32 sequence
@@ -37,7 +37,7 @@ import {
   type MemberState,
   type Message,
   memberStatuses,
-  type Rumour,
+  type Piggyback,
 } from './contract.ts'
 
 const formatVersion = 1
@@ -81,9 +81,9 @@ export function decodeMessage(bytes: Uint8Array): Message {
   if (from.status !== 'alive' && from.status !== 'left') refuse('the sender of a message is alive or leaves')
   const to = reader.u64()
   const body = readBody(reader, kind)
-  const rumours = readList(reader, readRumour)
+  const piggybacks = readList(reader, readPiggyback)
   reader.finish('a gossip message')
-  return { cluster, from, to, rumours, ...body }
+  return { cluster, from, to, piggybacks, ...body }
 }
 
 // ---- sizes, for packing ------------------------------------------------------------------------------------
@@ -97,7 +97,7 @@ function sizeOf<Value>(write: (writer: ByteWriter, value: Value) => void, value:
 }
 
 export const sizeOfMessage = (message: Message): number => sizeOf(writeMessage, message)
-export const sizeOfRumour = (rumour: Rumour): number => sizeOf(writeRumour, rumour)
+export const sizeOfPiggyback = (piggyback: Piggyback): number => sizeOf(writePiggyback, piggyback)
 export const sizeOfDigest = (digest: Digest): number => sizeOf(writeDigest, digest)
 export const sizeOfState = (state: MemberState): number => sizeOf(writeState, state)
 export const sizeOfEntry = (entry: Entry): number => sizeOf(writeEntry, entry)
@@ -111,7 +111,7 @@ function writeMessage(writer: ByteWriter, message: Message): void {
   writeRecord(writer, message.from)
   writer.u64(message.to)
   writeBody(writer, message)
-  writeList(writer, message.rumours, writeRumour)
+  writeList(writer, message.piggybacks, writePiggyback)
 }
 
 function writeBody(writer: ByteWriter, message: Message): void {
@@ -146,7 +146,7 @@ function writeRecord(writer: ByteWriter, record: MemberRecord): void {
   writer.varint(record.generation)
   writer.varint(record.incarnation)
   writer.u8(memberStatuses.indexOf(record.status))
-  writeText(writer, record.address)
+  writeString(writer, record.address)
   if (record.status === 'alive') return
   if (record.status !== 'suspected') writer.varint(record.endedSeconds)
   else {
@@ -155,20 +155,20 @@ function writeRecord(writer: ByteWriter, record: MemberRecord): void {
   }
 }
 
-function writeRumour(writer: ByteWriter, rumour: Rumour): void {
-  if (rumour.kind === 'record') {
+function writePiggyback(writer: ByteWriter, piggyback: Piggyback): void {
+  if (piggyback.kind === 'record') {
     writer.u8(0)
-    writeRecord(writer, rumour.record)
+    writeRecord(writer, piggyback.record)
   } else {
     writer.u8(1)
-    writer.u64(rumour.owner)
-    writer.varint(rumour.generation)
-    writeEntry(writer, rumour.entry)
+    writer.u64(piggyback.owner)
+    writer.varint(piggyback.generation)
+    writeEntry(writer, piggyback.entry)
   }
 }
 
 function writeEntry(writer: ByteWriter, entry: Entry): void {
-  writeText(writer, entry.key)
+  writeString(writer, entry.key)
   writer.varint(entry.version)
   writer.sized(entry.value)
 }
@@ -188,8 +188,8 @@ function writeState(writer: ByteWriter, state: MemberState): void {
   writeList(writer, state.entries, writeEntry)
 }
 
-/** Addresses and keys are nearly always ASCII. For such short texts a loop takes a fraction of the time of the encoder. */
-function writeText(writer: ByteWriter, text: string): void {
+/** Addresses and keys are nearly always ASCII. For such short strings a loop takes a fraction of the time of the encoder. */
+function writeString(writer: ByteWriter, text: string): void {
   for (let i = 0; i < text.length; i++) {
     if (text.charCodeAt(i) >= 0x80) {
       writer.sized(utf8Encode(text))
@@ -211,7 +211,7 @@ function writeList<Value>(
 
 // ---- reading -----------------------------------------------------------------------------------------------
 
-type BodyOf<M> = M extends Message ? Omit<M, 'cluster' | 'from' | 'to' | 'rumours'> : never
+type BodyOf<M> = M extends Message ? Omit<M, 'cluster' | 'from' | 'to' | 'piggybacks'> : never
 
 function readBody(reader: ByteReader, kind: (typeof kinds)[number]): BodyOf<Message> {
   switch (kind) {
@@ -243,7 +243,7 @@ function readRecord(reader: ByteReader): MemberRecord {
   const generation = readGeneration(reader)
   const incarnation = readCount(reader, 'an incarnation')
   const status = memberStatuses[reader.u8()] ?? refuse('a member has an unknown status')
-  const address = readText(reader, 'an address', addressBytesMax)
+  const address = readString(reader, 'an address', addressBytesMax)
   const record = { id, generation, incarnation, status, address, accusers: [], endedSeconds: 0 }
   if (status === 'alive') return record
   if (status !== 'suspected') return { ...record, endedSeconds: readCount(reader, 'the time since an end') }
@@ -252,16 +252,16 @@ function readRecord(reader: ByteReader): MemberRecord {
   return { ...record, accusers: Array.from({ length: count }, () => readId(reader)) }
 }
 
-function readRumour(reader: ByteReader): Rumour {
+function readPiggyback(reader: ByteReader): Piggyback {
   const kind = reader.u8()
   if (kind === 0) return { kind: 'record', record: readRecord(reader) }
-  if (kind !== 1) refuse('a rumour has an unknown kind')
+  if (kind !== 1) refuse('a piggybacked update has an unknown kind')
   const owner = readId(reader)
   return { kind: 'entry', owner, generation: readGeneration(reader), entry: readEntry(reader) }
 }
 
 function readEntry(reader: ByteReader): Entry {
-  const key = readText(reader, 'a key', keyBytesMax)
+  const key = readString(reader, 'a key', keyBytesMax)
   const version = reader.varint()
   if (version === 0) refuse('an entry has version 0')
   const value = reader.sized()
@@ -309,7 +309,7 @@ function readCount(reader: ByteReader, what: string): number {
   return count <= 0xffff_ffff ? count : refuse(`${what} is ${count}`)
 }
 
-function readText(reader: ByteReader, what: string, bytesMax: number): string {
+function readString(reader: ByteReader, what: string, bytesMax: number): string {
   const bytes = reader.sized()
   if (bytes.length === 0 || bytes.length > bytesMax) {
     refuse(`${what} has ${bytes.length} bytes, allowed are 1 to ${bytesMax}`)

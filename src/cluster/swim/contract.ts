@@ -1,11 +1,11 @@
 import type { ClusterId, NodeId, SeededRandom } from '../../base/util/index.ts'
 
-/** What is known of a member. The order matters: with equal numbers, a later status supersedes an earlier one. */
+/** The order matters: with equal generation and incarnation, a later status supersedes an earlier one. */
 export const memberStatuses = ['alive', 'suspected', 'failed', 'left', 'removed'] as const
 export type MemberStatus = (typeof memberStatuses)[number]
 
 /**
- * What one member says about another, or about itself. Address and status belong to generation and incarnation, so two
+ * The state of one member, as gossip spreads it. Address and status belong to generation and incarnation, so two
  * records with the same numbers and status are equal but for `accusers` and `endedSeconds`.
  */
 export interface MemberRecord {
@@ -15,9 +15,9 @@ export interface MemberRecord {
   /** Grows when the member refutes a suspicion. Only the member itself raises it. */
   readonly incarnation: number
   readonly status: MemberStatus
-  /** Where the member receives messages; text for the network, nothing here reads it. */
+  /** Where the member receives messages. Opaque to this module. */
   readonly address: string
-  /** Members that got no answer from a suspected one, at most `accusersMax`. Empty for any other status. */
+  /** Members that got no ack from a suspect, at most `accusersMax`. Empty for any other status. */
   readonly accusers: readonly NodeId[]
   /** Seconds since the member failed, left or was removed. 0 for any other status. */
   readonly endedSeconds: number
@@ -48,8 +48,8 @@ export interface MemberState {
   readonly entries: readonly Entry[]
 }
 
-/** News that ride on other messages. */
-export type Rumour =
+/** An update that travels on other messages. */
+export type Piggyback =
   | { readonly kind: 'record'; readonly record: MemberRecord }
   | { readonly kind: 'entry'; readonly owner: NodeId; readonly generation: number; readonly entry: Entry }
 
@@ -57,38 +57,38 @@ export type Rumour =
 
 export interface MessageBase {
   readonly cluster: ClusterId
-  /** The sender's own record, so that any receiver can answer, also one that meets it for the first time. */
+  /** The sender's own record, so that any receiver can respond, also one that meets it for the first time. */
   readonly from: MemberRecord
-  /** `noNode` when the sender only knows an address. A member ignores messages to somebody else. */
+  /** `noNode` when the sender only knows an address. A member ignores messages to another member. */
   readonly to: NodeId
-  readonly rumours: readonly Rumour[]
+  readonly piggybacks: readonly Piggyback[]
 }
 export interface Ping extends MessageBase {
   readonly kind: 'ping'
   readonly sequence: number
 }
-/** Answers a ping, or a ping request whose target has answered. */
+/** The response to a ping, or to a ping request whose target has acked. */
 export interface Ack extends MessageBase {
   readonly kind: 'ack'
   readonly sequence: number
 }
 /**
- * Asks the receiver to ping `target`, because the sender got no answer. The receiver uses the address that it knows, so nobody
- * can make it send to any other.
+ * Asks the receiver to ping `target`, because the sender got no ack. The receiver uses the address that it knows, so no sender
+ * can direct it to another one.
  */
 export interface PingRequest extends MessageBase {
   readonly kind: 'pingRequest'
   readonly sequence: number
   readonly target: NodeId
 }
-/** The target of a ping request did not answer either. It shows the requester that its own network works. */
+/** The target of a ping request did not ack either. It shows the requester that its own network works. */
 export interface Nack extends MessageBase {
   readonly kind: 'nack'
   readonly sequence: number
 }
 /**
- * Everything that the sender knows about members with ids in [first, end). `end` is `noNode` when there is no upper bound.
- * The receiver answers with what is newer on either side. It does not answer when nothing is, and both know the same members.
+ * Anti-entropy: the sender's digests of the members with ids in [first, end). `end` is `noNode` when there is no upper bound.
+ * The receiver responds with the differences, or not at all if there are none and the checksums match.
  */
 export interface Compare extends MessageBase {
   readonly kind: 'compare'
@@ -98,7 +98,7 @@ export interface Compare extends MessageBase {
   /** Checksum of the standings of all members, so that a difference anywhere is noticed at once. */
   readonly checksum: number
 }
-/** What the receiver lacks, and what the sender lacks. */
+/** The states that the receiver lacks, and a request for those that the sender lacks. */
 export interface Update extends MessageBase {
   readonly kind: 'update'
   readonly states: readonly MemberState[]
@@ -137,7 +137,7 @@ export interface OutgoingMessage {
   readonly message: Message
 }
 
-/** What the caller has to do after an input. */
+/** The effects of an input, which the caller carries out. */
 export interface GossipOutput {
   readonly messages: readonly OutgoingMessage[]
   readonly events: readonly GossipEvent[]
@@ -151,7 +151,7 @@ export interface GossipOutput {
 // ---- the member --------------------------------------------------------------------------------------------
 
 /**
- * Which side of a split cluster goes on:
+ * The split-brain rule. It selects the side of a network partition that stays active:
  * - `keep-all`: every side.
  * - `keep-majority`: the side with more than half of the members; of two halves, the one with the oldest member.
  * - `keep-oldest`: the side with the oldest member, unless that member is alone there and others are left.
@@ -161,9 +161,9 @@ export type SplitRule = 'keep-all' | 'keep-majority' | 'keep-oldest'
 export interface GossipTimings {
   /** One member is pinged in each period. */
   readonly periodMs: number
-  /** Time for an answer before others are asked to ping. Less than half a period. */
+  /** Time for an ack before indirect probes start. Less than half a period. */
   readonly pingTimeoutMs: number
-  /** Time between two comparisons with another member. */
+  /** Time between two anti-entropy exchanges. */
   readonly compareMs: number
   /**
    * How long members that failed, left or were removed are remembered. It is more than twice the longest pause of a
@@ -172,7 +172,7 @@ export interface GossipTimings {
   readonly forgetMs: number
 }
 
-/** For members in one region. Between distant ones, a ping and its answer must fit into `pingTimeoutMs`. */
+/** For members in one region. Between distant ones, a ping and its ack must fit into `pingTimeoutMs`. */
 export const usualTimings: GossipTimings = {
   periodMs: 1000,
   pingTimeoutMs: 300,
@@ -186,7 +186,7 @@ export interface GossipOptions {
   readonly id: NodeId
   /**
    * Greater than at any earlier start: the wall clock at the start in milliseconds, or the last generation + 1 when that
-   * is more. The smallest generation is the oldest member, so clocks decide who that is, but not whether all agree.
+   * is more. The smallest generation is the oldest member, so clocks decide which one that is, but not whether all agree.
    */
   readonly generation: number
   /** Where others reach this member, 1 to 200 bytes. */
@@ -226,16 +226,19 @@ export interface Gossip {
    * Errors: `invalid-argument` for a key or value beyond the limits of the format, or too many keys.
    */
   setEntry(key: string, value: Uint8Array, nowMs: number): GossipOutput
-  /** Tells others that this member goes. Go on with `tick` and `receive` for a few periods, so that all learn of it. */
+  /** Announces that this member leaves. Continue with `tick` and `receive` for a few periods, so that all learn of it. */
   leave(nowMs: number): GossipOutput
   /** Removes another member for good. Its identity cannot come back. Errors: `member-not-found`. */
   remove(id: NodeId, nowMs: number): GossipOutput
   /** All known members in the order of their ids, also this one and those that ended. */
   members(nowMs: number): MemberView[]
-  /** The oldest member that is alive in this view. `noNode` while alone at the start, or when this side does not go on. */
+  /** The oldest member that is alive in this view. `noNode` while alone at the start, or when the split rule stops this side. */
   readonly coordinator: NodeId
-  /** Whether this side goes on by the split rule. */
+  /** Whether the split rule keeps this side active. */
   readonly goesOn: boolean
-  /** From 0 (healthy) to 8: how much this member stretches its own time-outs, because it seems to be the slow one. */
+  /**
+   * Lifeguard's local health multiplier, from 0 (healthy) to 8: this member stretches its timeouts because it seems to be the
+   * slow one.
+   */
   readonly slowness: number
 }

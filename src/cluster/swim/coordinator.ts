@@ -5,7 +5,7 @@ import { isEnded } from './records.ts'
 type Standing = Pick<Digest, 'id' | 'generation' | 'status'>
 
 /**
- * The oldest member that has not ended, `noNode` when there is none. There is no vote: two sides of a split cluster have two
+ * The oldest member that has not ended, `noNode` when there is none. There is no vote: two sides of a network partition have two
  * coordinators, so nothing that must be unique may depend on it.
  */
 export function oldestAlive(members: Iterable<Standing>): NodeId {
@@ -13,9 +13,10 @@ export function oldestAlive(members: Iterable<Standing>): NodeId {
 }
 
 /**
- * Whether this side of a split cluster goes on. Members that failed count as the other side; members that left or were
- * removed do not count. Each side decides for itself, so for a while after a split both may go on: until the members of the
- * other side have failed here. New members count for the side that they join, so a small side that keeps growing can go on too.
+ * Whether this side of a network partition stays active. Members that failed count as the other side; members that left or were
+ * removed do not count. Each side decides for itself, so both may be active until the members of the
+ * other side have failed here. New members count for the side that they join, so a small side that keeps growing can become
+ * active too.
  */
 export function sideGoesOn(rule: SplitRule, members: Iterable<Standing>): boolean {
   const alive: Standing[] = []

@@ -1,5 +1,5 @@
 import { assert, type NodeId, noNode, present, QuorateError, utf8Encode } from '../../base/util/index.ts'
-import { addressBytesMax, messageBytesMax, sizeOfMessage, sizeOfRumour } from './codec.ts'
+import { addressBytesMax, messageBytesMax, sizeOfMessage, sizeOfPiggyback } from './codec.ts'
 import type {
   Ack,
   Compare,
@@ -10,17 +10,17 @@ import type {
   MessageBase,
   Nack,
   OutgoingMessage,
+  Piggyback,
   Ping,
   PingRequest,
-  Rumour,
   Update,
 } from './contract.ts'
 import { EntryTable } from './entries.ts'
 import { GapHistory } from './gaps.ts'
+import { PiggybackQueue, type Subject } from './piggyback.ts'
 import { isEnded } from './records.ts'
-import { RumourQueue, type Subject } from './rumours.ts'
 
-/** The most that a member stretches its own time-outs, as a factor minus one (Lifeguard, section IV.A). */
+/** The most that a member stretches its own timeouts, as a factor minus one (Lifeguard, section IV.A). */
 const slownessMax = 8
 
 export interface Member {
@@ -40,20 +40,20 @@ export interface Suspicion {
   deadlineMs: number
   /** Others have already declared it failed, so there is nothing more to confirm. */
   isConfirmed: boolean
-  /** Its time is over but for the answer to a last ping. */
+  /** The suspicion timeout has passed, and a last ping is pending. */
   isLast: boolean
 }
 
 /** The ping of this period. */
 export interface Probe {
   readonly target: NodeId
-  /** Of the target. A later one has another address, so its silence proves nothing. */
+  /** The target's generation. A later one may have another address, so its silence proves nothing. */
   readonly generation: number
   readonly sequence: number
-  /** Without an answer by then, others are asked to ping. Infinity once they were. */
-  askMs: number
-  isAnswered: boolean
-  /** Members that were asked and have neither passed on an answer nor reported that there is none. */
+  /** Without an ack by then, indirect probes start. Infinity once they have. */
+  indirectMs: number
+  isAcked: boolean
+  /** Helpers of the indirect probe that have sent neither an ack nor a nack. */
   silentHelpers: number
 }
 
@@ -81,7 +81,7 @@ export interface Core {
   /** Members that have not ended, with this one. */
   aliveCount: number
   readonly suspicions: Map<NodeId, Suspicion>
-  readonly rumours: RumourQueue
+  readonly piggybacks: PiggybackQueue
   /** Addresses where other members may be found: the seeds, and those that were known before a long pause. */
   contacts: readonly string[]
   slowness: number
@@ -94,7 +94,7 @@ export interface Core {
   /** Members that are still to be pinged in this round, last one first. */
   round: NodeId[]
   probe: Probe | undefined
-  /** Pings in a row that nobody has answered. Targets are random, so this is a sample of how many can be reached. */
+  /** Consecutive pings without an ack. Targets are random, so this is a sample of how many can be reached. */
   missedPings: number
   readonly relays: Map<number, Relay>
   nextSequence: number
@@ -105,8 +105,8 @@ export interface Core {
   compareCount: number
   /** Where the next comparison begins. */
   compareFrom: NodeId
-  /** Answers to comparisons that may still be sent in this period. */
-  answersLeft: number
+  /** Responses to comparisons that may still be sent in this period. */
+  responsesLeft: number
 
   // ---- outputs of the present input
   messages: OutgoingMessage[]
@@ -144,7 +144,7 @@ export function createCore(options: GossipOptions, nowMs: number): Core {
     ids: [id],
     aliveCount: 1,
     suspicions: new Map(),
-    rumours: new RumourQueue(),
+    piggybacks: new PiggybackQueue(),
     contacts: options.seeds,
     slowness: 0,
     hasMet: false,
@@ -153,13 +153,13 @@ export function createCore(options: GossipOptions, nowMs: number): Core {
     probe: undefined,
     missedPings: 0,
     relays: new Map(),
-    // An answer to a ping of an earlier start is not taken for one of this start.
+    // Random, so that an ack for an earlier run matches no ping of this one.
     nextSequence: options.random.nextU32(),
     nextPeriodMs: nowMs,
     nextCompareMs: nowMs,
     compareCount: 0,
     compareFrom: noNode,
-    answersLeft: 0,
+    responsesLeft: 0,
     messages: [],
     events: [],
   }
@@ -174,7 +174,7 @@ export function emit(core: Core, kind: GossipEvent['kind'], record: MemberRecord
   core.events.push({ kind, id: record.id, generation: record.generation })
 }
 
-/** A missed answer makes this member more careful with its judgement, an answer less so. */
+/** A missed ack makes this member slower to suspect others, and an ack faster. */
 export function changeSlowness(core: Core, by: number): void {
   core.slowness = Math.min(slownessMax, Math.max(0, core.slowness + by))
 }
@@ -200,7 +200,7 @@ export function sample<Value>(core: Core, values: readonly Value[], count: numbe
   return chosen
 }
 
-/** The record as it is told now. */
+/** The record in the form in which it is sent now. */
 export function recordOf(core: Core, member: Member): MemberRecord {
   if (member.endedMs === undefined) return member.record
   // Rounded down, so that a record does not grow older each time it is passed on.
@@ -218,49 +218,49 @@ export function bodyBytesMax(core: Core): number {
   return messageBytesMax - sizeOfMessage(address(core, noNode, { kind: 'ping', sequence: 0 }))
 }
 
-/** Sends a message, and fills it with rumours. */
+/** Sends a message, and fills it with piggybacked updates. */
 export function send(core: Core, to: { readonly id: NodeId; readonly address: string }, body: Body): void {
   const message = address(core, to.id, body)
-  const rumours = rumoursFor(core, to.id, message)
+  const piggybacks = piggybacksFor(core, to.id, message)
   core.messages.push({
     address: to.address,
-    message: rumours.length === 0 ? message : { ...message, rumours },
+    message: piggybacks.length === 0 ? message : { ...message, piggybacks },
   })
 }
 
-/** Pings a suspected member, and only tells it that it is suspected. Its answer refutes that. */
+/** Pings a suspected member, and only tells it that it is suspected. Its ack refutes that. */
 export function confront(core: Core, member: Member): void {
   const { id, address: to } = member.record
-  const rumours: Rumour[] = [{ kind: 'record', record: member.record }]
+  const piggybacks: Piggyback[] = [{ kind: 'record', record: member.record }]
   const ping = address(core, id, { kind: 'ping', sequence: takeSequence(core) })
-  core.messages.push({ address: to, message: { ...ping, rumours } })
+  core.messages.push({ address: to, message: { ...ping, piggybacks } })
 }
 
 function address(core: Core, to: NodeId, body: Body): Message {
-  return { cluster: core.options.cluster, from: recordOf(core, core.own), to, rumours: [], ...body }
+  return { cluster: core.options.cluster, from: recordOf(core, core.own), to, piggybacks: [], ...body }
 }
 
-/** Whoever is suspected or given up here is told so first, because only it can refute that. */
-function rumoursFor(core: Core, to: NodeId, message: Message): Rumour[] {
+/** A receiver that is suspected or declared dead gets that update first, because only it can refute it. */
+function piggybacksFor(core: Core, to: NodeId, message: Message): Piggyback[] {
   const addressee = core.members.get(to)
   const mustKnow = addressee !== undefined && addressee.record.status !== 'alive'
-  if (!mustKnow && core.rumours.size === 0) return []
-  const rumours: Rumour[] = []
-  // The count of rumours takes another byte from 128 on.
+  if (!mustKnow && core.piggybacks.size === 0) return []
+  const piggybacks: Piggyback[] = []
+  // The count of updates takes another byte from 128 on.
   let bytesMax = messageBytesMax - sizeOfMessage(message) - 1
   if (mustKnow) {
-    const accusation: Rumour = { kind: 'record', record: recordOf(core, addressee) }
-    const size = sizeOfRumour(accusation)
+    const accusation: Piggyback = { kind: 'record', record: recordOf(core, addressee) }
+    const size = sizeOfPiggyback(accusation)
     if (size > bytesMax) return []
-    rumours.push(accusation)
+    piggybacks.push(accusation)
     bytesMax -= size
   }
-  const toldMax = 2 * Math.ceil(Math.log2(core.aliveCount + 1))
-  rumours.push(...core.rumours.take({ bytesMax, toldMax }, (subject) => lookUp(core, subject)))
-  return rumours
+  const sentCountMax = 2 * Math.ceil(Math.log2(core.aliveCount + 1))
+  piggybacks.push(...core.piggybacks.take({ bytesMax, sentCountMax }, (subject) => lookUp(core, subject)))
+  return piggybacks
 }
 
-function lookUp(core: Core, { id, key }: Subject): Rumour | undefined {
+function lookUp(core: Core, { id, key }: Subject): Piggyback | undefined {
   const member = core.members.get(id)
   if (member === undefined) return undefined
   if (key === undefined) return { kind: 'record', record: recordOf(core, member) }

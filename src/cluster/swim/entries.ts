@@ -4,7 +4,7 @@ import type { Entry, MemberState } from './contract.ts'
 export const entriesMax = 16
 
 /**
- * The entries of one member in one generation. They arrive one by one with rumours, in any order, or as the whole
+ * The entries of one member in one generation. They arrive one by one as piggybacked updates, in any order, or as the whole
  * difference between two versions. Everything up to `version` is known here; beyond it there may be gaps.
  */
 export class EntryTable {
@@ -19,7 +19,7 @@ export class EntryTable {
     return this.#entries.get(key)
   }
 
-  /** Whether the entry was news. */
+  /** Returns whether the entry was new. */
   take(entry: Entry): boolean {
     const known = this.#entries.get(entry.key)
     if (known === undefined ? this.#entries.size >= entriesMax : known.version >= entry.version) return false
@@ -28,12 +28,12 @@ export class EntryTable {
     return true
   }
 
-  /** Whether any entry was news. */
+  /** Returns whether any entry was new. */
   takeAll(state: Pick<MemberState, 'since' | 'version' | 'entries'>): boolean {
-    let isNews = false
-    for (const entry of state.entries) if (this.take(entry)) isNews = true
+    let isNew = false
+    for (const entry of state.entries) if (this.take(entry)) isNew = true
     if (state.since <= this.#version) this.#version = Math.max(this.#version, state.version)
-    return isNews
+    return isNew
   }
 
   /** Entries after `version`, in the order of their versions. */

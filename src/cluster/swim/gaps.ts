@@ -44,7 +44,7 @@ export class GapHistory {
     const y = (nowMs - this.#lastMs - mean) / deviation
     // The tail of the normal distribution is close to 1 / (1 + e^z), with an error below 0.0002.
     const z = y * (1.5976 + 0.070566 * y * y)
-    // For a large z, e^z has no number any more, and log10(1 + e^z) is z / ln 10.
+    // For a large z, e^z overflows, and log10(1 + e^z) is z / ln 10.
     return z > 30 ? z / Math.LN10 : Math.log10(1 + Math.exp(z))
   }
 

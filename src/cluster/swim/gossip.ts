@@ -7,12 +7,13 @@ import {
   unreachable,
   utf8Encode,
 } from '../../base/util/index.ts'
+import { handleCompare, handleUpdate, tickAntiEntropy } from './anti-entropy.ts'
 import { keyBytesMax, sizeOfEntry, valueBytesMax } from './codec.ts'
-import { handleCompare, handleUpdate, tickComparing } from './comparing.ts'
 import type { Gossip, GossipOptions, GossipOutput, MemberRecord, MemberView, Message } from './contract.ts'
 import { oldestAlive, sideGoesOn } from './coordinator.ts'
 import { type Core, changeSlowness, createCore, othersAlive, sample, send, takeSequence } from './core.ts'
 import { entriesMax } from './entries.ts'
+import { urgency } from './piggyback.ts'
 import {
   excuseProbing,
   handleAck,
@@ -23,7 +24,6 @@ import {
   tickProbing,
 } from './probing.ts'
 import { isEnded } from './records.ts'
-import { urgency } from './rumours.ts'
 import { endSuspicions, forget, learn, learnEntry, setRecord } from './view.ts'
 
 /** Members that are told directly that this one leaves. */
@@ -33,8 +33,8 @@ const contactsMax = 16
 /** All entries of a member together, so that its state fits into one message. */
 const entriesBytesMax = 800
 /**
- * A member that has missed so many pings in a row, or one for each member, reaches nobody. With more than half of the members
- * in reach, less than one in sixty rows of six pings is missed.
+ * A member that has missed so many pings in a row, or one for each member, is isolated. With more than half of the members
+ * in reach, six misses in a row have a chance below one in sixty.
  */
 const missedPingsMax = 6
 /** A member without contact takes itself for the only one after so many periods. */
@@ -81,8 +81,8 @@ function perform(core: Core, nowMs: number, input: () => void): GossipOutput {
 }
 
 /**
- * When this member was late itself, others have had no chance to be heard: the lost time does not count for anyone, and nobody
- * is judged in this period.
+ * If this member was paused, it could not hear the others: the lost time counts against none of them, and the probe of this
+ * period is dropped.
  */
 function advanceClock(core: Core, nowMs: number): void {
   core.nowMs = Math.max(core.nowMs, nowMs)
@@ -99,7 +99,7 @@ function advanceClock(core: Core, nowMs: number): void {
   if (lateMs > forgetMs / 2) beginAnew(core)
 }
 
-/** After a very long pause: what others have forgotten meanwhile must not come back from here. */
+/** Drops the view after a very long pause, so that it cannot resurrect members whose tombstones the others have dropped. */
 function beginAnew(core: Core): void {
   const addresses = sample(core, othersAlive(core), contactsMax).map((member) => member.record.address)
   core.contacts = [...new Set([...core.options.seeds, ...addresses])]
@@ -118,15 +118,14 @@ function deadlineOf(core: Core): number {
 function tick(core: Core): void {
   if (core.nextCompareMs <= core.nowMs) forgetEnded(core)
   tickProbing(core)
-  // After the judgement of a ping: one more accuser can mean that the time to refute is already over.
+  // After the probe: with one more accuser, the suspicion timeout may have passed already.
   endSuspicions(core)
-  tickComparing(core)
+  tickAntiEntropy(core)
 }
 
 /**
- * Forgets members that ended long ago. The failed ones are what tells a side that it does not go on, so such a side keeps them:
- * a minority would otherwise become a whole cluster by waiting. They count as failed later than they did, so that new members
- * learn of them too.
+ * Garbage-collects old tombstones. A side that the split rule stops keeps those of failed members: a minority would otherwise
+ * become a whole cluster by waiting. They count as failed later than they did, so that new members learn of them too.
  */
 function forgetEnded(core: Core): void {
   const { forgetMs } = core.options.timings
@@ -147,9 +146,9 @@ function receive(core: Core, message: Message): void {
   if (core.isSilent || message.from.id === core.options.id) return
   core.hasMet = true
   core.members.get(message.from.id)?.gaps.heard(core.nowMs)
-  for (const rumour of message.rumours) {
-    if (rumour.kind === 'record') learn(core, rumour.record)
-    else learnEntry(core, rumour.owner, rumour.generation, rumour.entry)
+  for (const piggyback of message.piggybacks) {
+    if (piggyback.kind === 'record') learn(core, piggyback.record)
+    else learnEntry(core, piggyback.owner, piggyback.generation, piggyback.entry)
   }
   dispatch(core, message)
 }
@@ -204,15 +203,15 @@ function setEntry(core: Core, key: string, value: Uint8Array): void {
       `the entries would have ${bytes} bytes, the limit is ${entriesBytesMax}`,
     )
   }
-  assert(entries.take(entry), 'a new version is news')
-  core.rumours.add({ id: record.id, key }, urgency.entry)
+  assert(entries.take(entry), 'a new version is accepted')
+  core.piggybacks.add({ id: record.id, key }, urgency.entry)
 }
 
 function leave(core: Core): void {
   const { own } = core
   if (own.record.status === 'left') return
   setRecord(core, own, { ...own.record, status: 'left' })
-  core.rumours.add({ id: own.record.id, key: undefined }, urgency.end)
+  core.piggybacks.add({ id: own.record.id, key: undefined }, urgency.end)
   for (const member of sample(core, othersAlive(core), farewellCount)) {
     send(core, member.record, { kind: 'ping', sequence: takeSequence(core) })
   }
@@ -244,8 +243,8 @@ function recordsOf(core: Core): MemberRecord[] {
 }
 
 /**
- * A member that reaches nobody takes all others for failed here. It suspects them only one by one and slowly, because the fault
- * is probably its own, but it must not go on meanwhile as if it had them.
+ * An isolated member counts all others as failed here. It suspects them only one by one and slowly, because the fault
+ * is probably its own, but it must not stay active meanwhile.
  */
 function goesOn(core: Core): boolean {
   const records = recordsOf(core)

@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { testTimings } from '../../../test/support/gossip/cluster.ts'
 import { anyMessage } from '../../../test/support/gossip/messages.ts'
 import { SeededRandom } from '../../base/util/index.ts'
-import { encodeMessage, messageBytesMax, sizeOfRumour } from './codec.ts'
+import { encodeMessage, messageBytesMax, sizeOfPiggyback } from './codec.ts'
 import type {
   Gossip,
   GossipOptions,
@@ -13,10 +13,10 @@ import type {
   MemberRecord,
   Message,
   OutgoingMessage,
-  Rumour,
+  Piggyback,
 } from './contract.ts'
 import { createGossip } from './gossip.ts'
-import { RumourQueue, type Subject, urgency } from './rumours.ts'
+import { PiggybackQueue, type Subject, urgency } from './piggyback.ts'
 
 const options: GossipOptions = {
   cluster: 7n,
@@ -36,8 +36,8 @@ function recordOf(id: bigint, change: Partial<MemberRecord> = {}): MemberRecord 
 }
 
 function pingFrom(id: bigint, records: readonly MemberRecord[] = []): Message {
-  const rumours = records.map((record): Rumour => ({ kind: 'record', record }))
-  return { kind: 'ping', sequence: 9, cluster: 7n, from: recordOf(id), to: 1n, rumours }
+  const piggybacks = records.map((record): Piggyback => ({ kind: 'record', record }))
+  return { kind: 'ping', sequence: 9, cluster: 7n, from: recordOf(id), to: 1n, piggybacks }
 }
 
 /** Member 1 at 0 ms, which knows the others. */
@@ -101,20 +101,20 @@ test('a comparison that finds nothing goes on while the checksums differ, and en
   const digests = own.digests.filter(({ id }) => id < 3n)
   const compare = { ...pingFrom(2n), kind: 'compare' as const, first: 0n, end: 3n, digests }
   assert.deepEqual(gossip.receive({ ...compare, checksum: own.checksum }, 1).messages, [])
-  const [answer] = gossip.receive({ ...compare, checksum: own.checksum + 1 }, 1).messages
-  assert.ok(answer?.message.kind === 'update')
-  assert.deepEqual([answer.message.states, answer.message.wanted, answer.message.next], [[], [], 3n])
+  const [response] = gossip.receive({ ...compare, checksum: own.checksum + 1 }, 1).messages
+  assert.ok(response?.message.kind === 'update')
+  assert.deepEqual([response.message.states, response.message.wanted, response.message.next], [[], [], 3n])
 })
 
 test('a member answers a limited number of comparisons in a period', () => {
   const gossip = memberWith(2n, 3n)
   gossip.tick(0)
   const compare: Message = { ...pingFrom(2n), kind: 'compare', first: 0n, end: 0n, digests: [], checksum: 0 }
-  const answer = (nowMs: number): number => gossip.receive(compare, nowMs).messages.length
-  const answers = Array.from({ length: 20 }, () => answer(10)).filter((count) => count > 0)
+  const respond = (nowMs: number): number => gossip.receive(compare, nowMs).messages.length
+  const answers = Array.from({ length: 20 }, () => respond(10)).filter((count) => count > 0)
   assert.equal(answers.length, 8)
   gossip.tick(1000)
-  assert.equal(answer(1001), 1)
+  assert.equal(respond(1001), 1)
 })
 
 test('every message to a suspected member begins with the suspicion', () => {
@@ -122,10 +122,10 @@ test('every message to a suspected member begins with the suspicion', () => {
   gossip.receive(pingFrom(3n, [recordOf(2n, { status: 'suspected', accusers: [3n] })]), 0)
   // Others have heard it often enough.
   for (let i = 0; i < 10; i++) gossip.receive(pingFrom(3n), 5)
-  assert.deepEqual(gossip.receive(pingFrom(3n), 5).messages[0]?.message.rumours, [])
+  assert.deepEqual(gossip.receive(pingFrom(3n), 5).messages[0]?.message.piggybacks, [])
   const { messages } = gossip.receive(pingFrom(2n), 10)
   assert.equal(messages[0]?.message.kind, 'ack')
-  const first = messages[0]?.message.rumours[0]
+  const first = messages[0]?.message.piggybacks[0]
   assert.deepEqual(first, { kind: 'record', record: recordOf(2n, { status: 'suspected', accusers: [3n] }) })
 })
 
@@ -175,9 +175,9 @@ test('a member that others have given up gets a last ping, and its answer saves 
   const last = pass(gossip, given, 4100)
   assert.ok(!kindsOf(last).includes('2 failed'))
   const lastPing = pingsTo(last.messages, 2n).at(-1)
-  assert.equal(lastPing?.message.rumours[0]?.kind, 'record')
-  const answer: Message = { ...pingFrom(2n), from: recordOf(2n, { incarnation: 1 }) }
-  assert.deepEqual(kindsOf(gossip.receive(answer, 4200)), ['2 recovered'])
+  assert.equal(lastPing?.message.piggybacks[0]?.kind, 'record')
+  const response: Message = { ...pingFrom(2n), from: recordOf(2n, { incarnation: 1 }) }
+  assert.deepEqual(kindsOf(gossip.receive(response, 4200)), ['2 recovered'])
 })
 
 test('a tick leaves nothing due, also when its own judgement ends the time to refute of a member', () => {
@@ -195,7 +195,7 @@ test('a tick leaves nothing due, also when its own judgement ends the time to re
   }
 })
 
-test('a ping for a member that does not answer is reported, so that the one who asked trusts its own network', () => {
+test('a ping for a member that does not ack gets a nack, so that the requester trusts its own network', () => {
   const gossip = memberWith(2n, 3n)
   const request: Message = { ...pingFrom(2n), kind: 'pingRequest', sequence: 77, target: 3n }
   const asked = gossip.receive(request, 10)
@@ -229,23 +229,23 @@ test('who ended long ago is not learnt any more, because all are about to forget
   )
 })
 
-test('a message to another identity at this address is not answered', () => {
+test('a message to another identity at this address gets no response', () => {
   const gossip = memberWith(2n)
   const { messages, events } = gossip.receive({ ...pingFrom(3n), to: 50n }, 10)
   assert.deepEqual([messages, events], [[], []])
 })
 
 test('rumours are told by urgency, then the least told first, and never beyond the room that there is', () => {
-  const queue = new RumourQueue()
-  const lookUp = ({ id }: Subject): Rumour => ({
+  const queue = new PiggybackQueue()
+  const lookUp = ({ id }: Subject): Piggyback => ({
     kind: 'record',
     record: recordOf(id, { address: 'a'.repeat(40) }),
   })
-  const size = sizeOfRumour(lookUp({ id: 2n, key: undefined }))
+  const size = sizeOfPiggyback(lookUp({ id: 2n, key: undefined }))
   const tell = (count: number): string =>
     queue
-      .take({ bytesMax: size * (count + 0.9), toldMax: 2 }, lookUp)
-      .map((rumour) => (rumour.kind === 'record' ? rumour.record.id : ''))
+      .take({ bytesMax: size * (count + 0.9), sentCountMax: 2 }, lookUp)
+      .map((piggyback) => (piggyback.kind === 'record' ? piggyback.record.id : ''))
       .join(' ')
   queue.add({ id: 2n, key: undefined }, urgency.arrival)
   queue.add({ id: 3n, key: undefined }, urgency.arrival)
@@ -283,7 +283,7 @@ test('a member that has failed is told so, however long ago that was news', () =
   const gossip = memberWith(3n)
   gossip.receive(pingFrom(3n, [recordOf(2n, { status: 'failed' })]), 0)
   const { messages } = gossip.receive(pingFrom(2n), 10)
-  assert.deepEqual(messages[0]?.message.rumours[0], {
+  assert.deepEqual(messages[0]?.message.piggybacks[0], {
     kind: 'record',
     record: recordOf(2n, { status: 'failed' }),
   })
@@ -294,7 +294,7 @@ test('nobody else sets the entries of a member, and no other member has more tha
   for (const owner of [1n, 2n]) {
     for (let version = 1; version <= 20; version++) {
       const entry = { key: `key ${version}`, version, value: Uint8Array.of(version) }
-      gossip.receive({ ...pingFrom(2n), rumours: [{ kind: 'entry', owner, generation: 5, entry }] }, 10)
+      gossip.receive({ ...pingFrom(2n), piggybacks: [{ kind: 'entry', owner, generation: 5, entry }] }, 10)
     }
   }
   assert.deepEqual(

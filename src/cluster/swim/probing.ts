@@ -1,19 +1,18 @@
 /**
- * The pings by which members find out who has failed (SWIM). In each period a member pings one other, in a random order that
- * reaches everyone once in a round. Without an answer it asks others to ping. Without any answer until the end of the period it
- * suspects the member.
+ * SWIM's failure detector. In each period a member pings one other, in a random order that reaches all once in a round. Without
+ * an ack it probes indirectly, through other members. Without any ack until the end of the period it suspects the member.
  */
 import type { Ack, MemberRecord, Nack, Ping, PingRequest } from './contract.ts'
 import { type Core, changeSlowness, confront, othersAlive, sample, send, takeSequence } from './core.ts'
 import { isEnded } from './records.ts'
 import { accuse } from './view.ts'
 
-/** Members that are asked to ping one that does not answer. */
+/** Members that take part in an indirect probe. */
 const helperCount = 3
-/** Pings on behalf of others at the same time. Further requests get no answer, as from a member that is down. */
+/** Pings on behalf of others at the same time. Further requests get no response, as from a member that is down. */
 const relaysMax = 32
-/** Comparisons that are answered in a period. */
-const answersMax = 8
+/** Limit of responses to comparisons in a period. */
+const responsesMax = 8
 
 export function tickProbing(core: Core): void {
   for (const [sequence, relay] of core.relays) {
@@ -21,21 +20,21 @@ export function tickProbing(core: Core): void {
     core.relays.delete(sequence)
     send(core, relay.requester, { kind: 'nack', sequence: relay.requestSequence })
   }
-  if (core.probe !== undefined && core.probe.askMs <= core.nowMs) askOthers(core, core.probe)
+  if (core.probe !== undefined && core.probe.indirectMs <= core.nowMs) probeIndirectly(core, core.probe)
   if (core.nextPeriodMs > core.nowMs) return
   judge(core)
-  core.answersLeft = answersMax
+  core.responsesLeft = responsesMax
   core.nextPeriodMs = core.nowMs + core.options.timings.periodMs * (core.slowness + 1)
   startProbe(core)
 }
 
 export function probingDeadline(core: Core): number {
-  let deadlineMs = Math.min(core.nextPeriodMs, core.probe?.askMs ?? core.nextPeriodMs)
+  let deadlineMs = Math.min(core.nextPeriodMs, core.probe?.indirectMs ?? core.nextPeriodMs)
   for (const relay of core.relays.values()) deadlineMs = Math.min(deadlineMs, relay.deadlineMs)
   return deadlineMs
 }
 
-/** After a pause nobody knows whose silence it was: there is no judgement in this period. */
+/** After a pause of this member, a missing ack proves nothing, so the probe of this period is dropped. */
 export function excuseProbing(core: Core): void {
   core.probe = undefined
   core.nextPeriodMs = core.nowMs
@@ -53,10 +52,10 @@ export function handleAck(core: Core, message: Ack): void {
     return
   }
   const { probe } = core
-  if (probe === undefined || probe.sequence !== message.sequence || probe.isAnswered) return
-  probe.isAnswered = true
+  if (probe === undefined || probe.sequence !== message.sequence || probe.isAcked) return
+  probe.isAcked = true
   core.missedPings = 0
-  probe.askMs = Number.POSITIVE_INFINITY
+  probe.indirectMs = Number.POSITIVE_INFINITY
   changeSlowness(core, -1)
 }
 
@@ -92,8 +91,8 @@ function startProbe(core: Core): void {
     target: target.id,
     generation: target.generation,
     sequence,
-    askMs: core.nowMs + core.options.timings.pingTimeoutMs * (core.slowness + 1),
-    isAnswered: false,
+    indirectMs: core.nowMs + core.options.timings.pingTimeoutMs * (core.slowness + 1),
+    isAcked: false,
     silentHelpers: 0,
   }
   send(core, target, { kind: 'ping', sequence })
@@ -111,11 +110,11 @@ function nextTarget(core: Core): MemberRecord | undefined {
   }
 }
 
-function askOthers(core: Core, probe: NonNullable<Core['probe']>): void {
-  probe.askMs = Number.POSITIVE_INFINITY
+function probeIndirectly(core: Core, probe: NonNullable<Core['probe']>): void {
+  probe.indirectMs = Number.POSITIVE_INFINITY
   const target = core.members.get(probe.target)?.record
   if (target === undefined || isEnded(target.status)) return
-  // The first ping, or its answer, may only have been lost.
+  // The first ping, or its ack, may only have been lost.
   send(core, target, { kind: 'ping', sequence: probe.sequence })
   const able = othersAlive(core).filter(({ record }) => record.id !== target.id && record.status === 'alive')
   const helpers = sample(core, able, helperCount)
@@ -127,12 +126,12 @@ function askOthers(core: Core, probe: NonNullable<Core['probe']>): void {
 
 function judge(core: Core): void {
   const { probe } = core
-  if (probe === undefined || probe.isAnswered) return
+  if (probe === undefined || probe.isAcked) return
   const member = core.members.get(probe.target)
   if (member === undefined || isEnded(member.record.status)) return
   if (member.record.generation !== probe.generation) return
   core.missedPings++
-  // Helpers that report nothing either are a sign that the fault is here. Without helpers there is no telling.
+  // Helpers that send no nack suggest a local fault. Without helpers, it counts as local.
   const hadHelpers = core.aliveCount > 2
   changeSlowness(core, hadHelpers ? probe.silentHelpers : 1)
   accuse(core, member, core.options.id)

@@ -82,7 +82,7 @@ test('two halves of 40 members that meet again give up none of their own', () =>
   assert.deepEqual(failed, [])
 })
 
-test('two of 30 members that are cut off stop within 50 periods, although they give up the others only one by one', () => {
+test('two of 30 members that are cut off stop within 50 periods, although they declare the others dead only one by one', () => {
   const cluster = new TestCluster(1)
   cluster.splitRule = 'keep-majority'
   cluster.startAll(30)

@@ -1,6 +1,5 @@
 /**
- * How records and entries of members change the view of this member. Every message, whatever its kind, brings such news, and
- * only `learn` decides what they change.
+ * Merges records and entries into this member's view. Every kind of message carries them, and only `learn` decides their effect.
  */
 import { assert, compareIds, type NodeId, noNode } from '../../base/util/index.ts'
 import { accusersMax } from './codec.ts'
@@ -8,8 +7,8 @@ import type { Entry, MemberRecord, MemberState } from './contract.ts'
 import { type Core, changeSlowness, confront, emit, type Member, memberOf, type Suspicion } from './core.ts'
 import { EntryTable } from './entries.ts'
 import { GapHistory } from './gaps.ts'
+import { urgency } from './piggyback.ts'
 import { compareStandings, isEnded } from './records.ts'
-import { urgency } from './rumours.ts'
 
 /** Beyond this, a member takes a new generation. No member refutes so often. */
 const incarnationMax = 0xffff_ffff
@@ -32,20 +31,20 @@ export function learn(core: Core, record: MemberRecord): void {
   else if (record.status !== 'failed') end(core, member, record)
   else if (isEnded(member.record.status)) end(core, member, record)
   else {
-    // Nobody is given up on hearsay: it first gets the time to refute. Members that were cut off from each other would
-    // otherwise give each other up again when they meet.
+    // A member is declared dead only after its suspicion timeout has passed here. Otherwise the sides of a healed network
+    // partition would declare each other dead again.
     const accusation: MemberRecord = { ...record, status: 'suspected', endedSeconds: 0 }
     if (compareStandings(accusation, member.record) > 0) suspect(core, member, accusation)
     confirm(core, member)
   }
 }
 
-/** News of one entry. Without its member, it waits for the next comparison. */
+/** An update of one entry. If its member is unknown, anti-entropy delivers it later. */
 export function learnEntry(core: Core, owner: NodeId, generation: number, entry: Entry): void {
   const member = core.members.get(owner)
   if (member === undefined || member === core.own || member.record.generation !== generation) return
   if (!member.entries.take(entry)) return
-  core.rumours.add({ id: owner, key: entry.key }, urgency.entry)
+  core.piggybacks.add({ id: owner, key: entry.key }, urgency.entry)
   emit(core, 'entriesChanged', member.record)
 }
 
@@ -57,7 +56,7 @@ export function learnState(core: Core, state: MemberState): void {
   if (member.entries.takeAll(state)) emit(core, 'entriesChanged', member.record)
 }
 
-/** `accuser` got no answer from the member. Several accusers shorten the time that it has to refute. */
+/** `accuser` got no ack from the member. Further accusers shorten its suspicion timeout. */
 export function accuse(core: Core, member: Member, accuser: NodeId): void {
   const { record } = member
   assert(!isEnded(record.status), 'only a member that has not ended is accused')
@@ -66,8 +65,8 @@ export function accuse(core: Core, member: Member, accuser: NodeId): void {
 }
 
 /**
- * Members whose time to refute is over have failed, unless they answer a last ping. After a large upheaval the refutation may
- * still be on its way, because messages have no room for all news at once.
+ * Declares suspects dead after their timeout, unless they ack a last ping. After many changes the refutation may still be in
+ * transit, because a message has no room for all updates.
  */
 export function endSuspicions(core: Core): void {
   for (const [id, suspicion] of core.suspicions) {
@@ -106,8 +105,8 @@ export function positionOf(core: Core, id: NodeId): number {
 }
 
 /**
- * Records of ended members are passed on only in the first part of their life. A member that has just forgotten one would
- * otherwise learn it again from one that is about to forget it, without end.
+ * The record of an ended member is a tombstone, and is spread only in the first part of its life. A member that has just
+ * forgotten one would otherwise learn it again from one that is about to forget it, without end.
  */
 export function isFading(core: Core, endedMs: number | undefined): boolean {
   return endedMs !== undefined && core.nowMs - endedMs > core.options.timings.forgetMs * (7 / 8)
@@ -134,12 +133,12 @@ function admit(core: Core, record: MemberRecord): void {
     return
   }
   emit(core, 'joined', record)
-  core.rumours.add({ id, key: undefined }, urgency.arrival)
+  core.piggybacks.add({ id, key: undefined }, urgency.arrival)
   joinRound(core, id)
   if (record.status === 'suspected') suspect(core, member, record)
 }
 
-/** Room for one more member. Of those that ended, the last ones are kept. */
+/** Makes room for one more member by dropping the oldest tombstone. */
 function makeRoom(core: Core, endedMs: number | undefined): boolean {
   if (core.members.size < core.options.membersMax) return true
   let first = noNode
@@ -169,10 +168,10 @@ function newGaps(core: Core): GapHistory {
 function merge(core: Core, member: Member, record: MemberRecord): void {
   const { id, accusers } = member.record
   if (record.status === 'suspected') {
-    const news = record.accusers.filter((accuser) => !accusers.includes(accuser))
-    if (news.length === 0 || accusers.length >= accusersMax) return
-    member.record = { ...member.record, accusers: [...accusers, ...news].slice(0, accusersMax) }
-    core.rumours.add({ id, key: undefined }, urgency.suspicion)
+    const added = record.accusers.filter((accuser) => !accusers.includes(accuser))
+    if (added.length === 0 || accusers.length >= accusersMax) return
+    member.record = { ...member.record, accusers: [...accusers, ...added].slice(0, accusersMax) }
+    core.piggybacks.add({ id, key: undefined }, urgency.suspicion)
     setDeadline(core, member)
   } else if (member.endedMs !== undefined) {
     // The earliest time is the closest to the truth: each step from member to member adds its delay.
@@ -184,7 +183,7 @@ function revive(core: Core, member: Member, record: MemberRecord): void {
   const before = member.record
   const isRestart = record.generation !== before.generation
   setRecord(core, member, record)
-  // Who was silent is heard again, so this member is no longer cut off.
+  // A silent member is back, so this one is no longer isolated.
   if (before.status !== 'alive') core.missedPings = 0
   if (isEnded(before.status)) {
     emit(core, 'joined', record)
@@ -192,7 +191,7 @@ function revive(core: Core, member: Member, record: MemberRecord): void {
   } else if (isRestart) emit(core, 'restarted', record)
   else if (before.status === 'suspected') emit(core, 'recovered', record)
   // Only a refutation is urgent: it races against the suspicion.
-  core.rumours.add(
+  core.piggybacks.add(
     { id: record.id, key: undefined },
     before.status === 'alive' ? urgency.arrival : urgency.suspicion,
   )
@@ -212,7 +211,7 @@ function suspect(core: Core, member: Member, record: MemberRecord): void {
   })
   setDeadline(core, member)
   if (!wasSuspected) emit(core, 'suspected', record)
-  core.rumours.add({ id: record.id, key: undefined }, urgency.suspicion)
+  core.piggybacks.add({ id: record.id, key: undefined }, urgency.suspicion)
 }
 
 function confirm(core: Core, member: Member): void {
@@ -225,7 +224,7 @@ function confirm(core: Core, member: Member): void {
 function end(core: Core, member: Member, record: MemberRecord): void {
   const before = member.record.status
   setRecord(core, member, record)
-  core.rumours.add({ id: record.id, key: undefined }, urgency.end)
+  core.piggybacks.add({ id: record.id, key: undefined }, urgency.end)
   if (record.status === before) return
   assert(record.status === 'failed' || record.status === 'left' || record.status === 'removed', 'it ended')
   emit(core, record.status, record)
@@ -252,7 +251,7 @@ export function setRecord(core: Core, member: Member, record: MemberRecord): voi
 // ---- suspicion ---------------------------------------------------------------------------------------------
 
 /**
- * The time to refute, from the start of the suspicion. One accuser may itself be the one with a bad network, so it must wait
+ * The suspicion timeout, from the start of the suspicion. One accuser may itself be the one with a bad network, so it must wait
  * long. Each further one shortens the time, by less and less (Lifeguard, section IV.B).
  */
 export function suspicionMs(of: { accusers: number; alive: number; periodMs: number }): number {
@@ -293,5 +292,5 @@ function learnOfSelf(core: Core, record: MemberRecord): void {
   // Others took this member for silent, so perhaps it was.
   changeSlowness(core, 1)
   core.own.record = { ...own, incarnation: record.incarnation + 1 }
-  core.rumours.add({ id: own.id, key: undefined }, urgency.suspicion)
+  core.piggybacks.add({ id: own.id, key: undefined }, urgency.suspicion)
 }

@@ -1,7 +1,7 @@
 import type { ClusterId, NodeId } from '../../base/util/index.ts'
 import type { PeerProgress, Role } from '../raft/index.ts'
 
-/** Each call has a deadline. A call without an answer by then is rejected. */
+/** Each call has a deadline. A call that is pending by then is rejected. */
 export interface CallOptions {
   readonly timeoutMs: number
 }
@@ -24,7 +24,7 @@ export interface PeerRpc {
 
 export interface ProposeOptions extends CallOptions {
   /**
-   * The buffer of the command has `entryHeadBytes` unused bytes before it, and nobody else uses or changes it any more. Then the
+   * The buffer of the command has `entryHeadBytes` unused bytes before it, and the caller no longer uses it. Then the
    * log entry is made there, without a copy of the command.
    */
   readonly hasHeadSpace?: boolean
@@ -49,7 +49,7 @@ export interface Member {
   readonly promoteWhenReady: boolean
 }
 
-/** Who belongs to the cluster. Another object after each change. */
+/** The ids of the cluster's members. Each change replaces the object. */
 export interface MemberIds {
   /** Also those whose removal is not complete. */
   readonly ids: readonly NodeId[]
@@ -57,7 +57,7 @@ export interface MemberIds {
   readonly removed: readonly NodeId[]
 }
 
-/** Members that do not belong to group 0 of this node, and that it exchanges questions with. */
+/** RPC peers that are not members of this node's group 0. */
 export interface OutsideMembers {
   readonly members: readonly OutsideMember[]
   /** They never return. */

@@ -12,7 +12,7 @@ export interface DiskWatchOptions {
 }
 
 /**
- * Reports a disk that does not answer for an election timeout while another member has already stored the same entries. Such a
+ * Reports a disk that hangs for an election timeout while another member has already stored the same entries. Such a
  * node cannot acknowledge anything, and as leader it would delay every client. If the other disks are as slow, a new leader would
  * not help, so nothing is reported.
  */

@@ -98,14 +98,14 @@ async function joinCluster<Result>(options: NodeOptions<Result>): Promise<Identi
     network,
     time,
     addresses,
-    question: { peerUrls },
+    request: { peerUrls },
     timeoutMs: joinTimeoutMs,
   })
   const directoryId = randomU64(entropy) || 1n
   return { clusterId, nodeId, directoryId, isReady: false, isJoined: true, members: members.slice() }
 }
 
-/** Asks a running cluster to take this node in without a vote. Its id is that of its data directory. */
+/** Asks a running cluster to admit this node as a data member. Its id is that of its data directory. */
 async function joinAsDataMember<Result>(
   { network, time, entropy, logger, peerUrls, name }: NodeOptions<Result>,
   addresses: readonly Address[],
@@ -113,16 +113,16 @@ async function joinAsDataMember<Result>(
   const id = randomU64(entropy) || 1n
   const asked = addresses.map(({ host, port }) => `${host}:${port}`).join()
   logger.log('info', 'joining', { asked, peerUrls: peerUrls.join(), forAtMostMs: joinTimeoutMs })
-  const question = { peerUrls, joining: { id, name, isChecked: true } }
-  const answer = await askWhoIAm({ network, time, addresses, question, timeoutMs: joinTimeoutMs })
-  if (answer.nodeId !== id) {
-    const other = `an older version runs there, and takes this node for member ${formatId(answer.nodeId)}`
+  const request = { peerUrls, joining: { id, name, isChecked: true } }
+  const response = await askWhoIAm({ network, time, addresses, request, timeoutMs: joinTimeoutMs })
+  if (response.nodeId !== id) {
+    const other = `an older version runs there, and takes this node for member ${formatId(response.nodeId)}`
     const advice = 'upgrade all members first, and start this one with a peer URL of its own'
     throw new QuorateError('handshake-refused', `${other}: ${advice}`)
   }
   const self = { ...newMember(peerUrls), id, directoryId: id }
-  const members = encodeMemberList(withMember(decodeMemberList(answer.members), self))
-  const { clusterId } = answer
+  const members = encodeMemberList(withMember(decodeMemberList(response.members), self))
+  const { clusterId } = response
   return {
     clusterId,
     nodeId: id,

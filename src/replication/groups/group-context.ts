@@ -14,7 +14,7 @@ import type { RpcEndpoint } from './rpc-endpoint.ts'
 import type { StateCondition } from './state-condition.ts'
 import type { GroupFiles, StateBackend, StateMachine } from './state-machine.ts'
 
-/** What every group gets from its node. */
+/** The services that every group gets from its node. */
 export interface GroupBasics {
   readonly group: number
   readonly clusterId: ClusterId
@@ -49,7 +49,7 @@ export interface GroupDependencies<Result> extends GroupBasics {
   readonly isForced: boolean
   /** The participants that group 0 wants for this group. Undefined in group 0, whose members change by request. */
   readonly participants: (() => Participants | undefined) | undefined
-  /** The voter that should lead this group. Undefined: whoever is elected. */
+  /** The voter that should lead this group. Undefined: no preference. */
   readonly preferredLeader: () => NodeId | undefined
   /** In group 0: the other groups of this node. */
   readonly otherGroups: () => readonly GroupVotes[]

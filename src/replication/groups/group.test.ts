@@ -206,8 +206,8 @@ async function agree({ group, time, sent }: Fixture, which: readonly NodeId[] = 
   await time.settle()
   for (let messages = sent.splice(0); messages.length > 0; messages = sent.splice(0)) {
     for (const { to, message } of messages) {
-      const answer = which.includes(to) ? agreement(to, message) : undefined
-      if (answer !== undefined) group.receive(to, answer)
+      const response = which.includes(to) ? agreement(to, message) : undefined
+      if (response !== undefined) group.receive(to, response)
     }
     await time.settle()
   }
@@ -304,9 +304,9 @@ test('a leader whose state differs from the majority stops serving and hands ove
   const fixture = await openLeader()
   const { group, core, sent, time, marks } = fixture
   const range = (): unknown => core.range(plainRange(everyKey)).next()
-  const answers = Promise.all(Array.from({ length: 1_100 }, (_, i) => propose(fixture, put(`${i}`))))
+  const responses = Promise.all(Array.from({ length: 1_100 }, (_, i) => propose(fixture, put(`${i}`))))
   await agree(fixture)
-  await answers
+  await responses
   assert.doesNotThrow(range)
   for (const peer of peers) group.receive(peer, { kind: 'digest', index: 1_024, digest: 1 })
   await time.settle()
@@ -325,11 +325,11 @@ test('a message that was sent before a connection ended does not show that the l
   const { group, time, sent } = await openGroup()
   const heartbeat = { kind: 'heartbeat', term: 3, commit: 0, round: 1, context: emptyBytes } as const
   const end = { index: 0, term: 0, chain: 0 }
-  const question = { kind: 'voteRequest', term: 4, pre: true, transfer: false, end } as const
+  const request = { kind: 'voteRequest', term: 4, pre: true, transfer: false, end } as const
   const ask = async (): Promise<PeerMessage[]> => {
     await time.settle()
     sent.splice(0)
-    group.receive(3n, { ...question, from: 3n, to: self })
+    group.receive(3n, { ...request, from: 3n, to: self })
     await time.settle()
     return sent.splice(0).map(({ message }) => message)
   }
@@ -338,8 +338,8 @@ test('a message that was sent before a connection ended does not show that the l
   group.receive(2n, { ...heartbeat, from: 2n, to: self })
   group.peerDisconnected(2n)
   assert.equal(group.leader, 2n)
-  const [answer] = await ask()
-  assert.ok(answer?.kind === 'voteResponse' && answer.granted)
+  const [response] = await ask()
+  assert.ok(response?.kind === 'voteResponse' && response.granted)
   group.receive(2n, { ...heartbeat, from: 2n, to: self })
   group.peerDown(2n)
   await time.settle()
@@ -396,8 +396,8 @@ test('after a pause, a lease is not renewed before a revoke in the log is applie
   const answerHeartbeats = async (): Promise<void> => {
     await time.settle()
     for (const { to, message } of sent.splice(0)) {
-      const answer = message.kind === 'heartbeat' ? agreement(to, message) : undefined
-      if (answer !== undefined) group.receive(to, answer)
+      const response = message.kind === 'heartbeat' ? agreement(to, message) : undefined
+      if (response !== undefined) group.receive(to, response)
     }
     await time.settle()
   }
@@ -459,7 +459,7 @@ test('a snapshot contains the configuration of its state, and the index of that 
   assert.deepEqual(mark.configuration.learners, [id])
 })
 
-test('refusals and answers for an earlier run of the process are ignored', async () => {
+test('refusals and responses for an earlier run of the process are ignored', async () => {
   const lastRun = await openGroup({}, { high: 1, low: 4_000 })
   const thisRun = await openGroup({}, { high: 2, low: 8_000 })
   const asked: PeerMessage[][] = []
@@ -475,14 +475,14 @@ test('refusals and answers for an earlier run of the process are ignored', async
     asked.push(sent.map(({ message }) => message))
   }
   for (const message of asked[0] ?? []) {
-    const late = lateAnswer(message)
+    const late = lateResponse(message)
     if (late !== undefined) thisRun.group.receive(2n, late)
   }
   await thisRun.time.settle()
   assert.deepEqual(settled, [])
   for (const message of asked[1] ?? []) {
-    const answer = lateAnswer(message)
-    if (answer !== undefined) thisRun.group.receive(2n, answer)
+    const response = lateResponse(message)
+    if (response !== undefined) thisRun.group.receive(2n, response)
   }
   await thisRun.time.settle()
   assert.deepEqual(settled.sort(), ['put', 'rpc'])
@@ -492,7 +492,7 @@ function leaderHeartbeat(term: number): PeerMessage {
   return { kind: 'heartbeat', from: 2n, to: self, term, commit: 0, round: 1, context: emptyBytes }
 }
 
-function lateAnswer(message: PeerMessage): PeerMessage | undefined {
+function lateResponse(message: PeerMessage): PeerMessage | undefined {
   if (message.kind === 'forwardInTerm') {
     const sequences = message.commands.map(({ sequence }) => sequence)
     return { kind: 'forwardRefused', code: 'overloaded', sequences }
@@ -539,7 +539,7 @@ test('a leader accepts a forwarded command only in the term in which it was sent
   }
 })
 
-test('a question of an API is repeated with growing pauses, and a member change is sent once', async () => {
+test('an RPC of an API is retried with backoff, and a member change is sent once', async () => {
   const { group, time, sent } = await openGroup({ tickMs: 100, electionTicks: 10 })
   const settled: string[] = []
   const note = (text: string) => () => settled.push(text)
@@ -589,8 +589,8 @@ test('a member change waits until the previous one is committed', async () => {
   const early = await Promise.race([again, Promise.resolve('waits')])
   assert.equal(early, 'waits')
   for (const { to, message } of withheld) {
-    const answer = agreement(to, message)
-    if (answer !== undefined) group.receive(to, answer)
+    const response = agreement(to, message)
+    if (response !== undefined) group.receive(to, response)
   }
   await agree(fixture)
   await removed

@@ -144,7 +144,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#schedule()
   }
 
-  /** Hands over the leadership if possible, answers all waiting calls, and makes the state durable. */
+  /** Transfers the leadership if possible, rejects all pending calls, and makes the state durable. */
   async stop(): Promise<void> {
     if (!this.#isStopped) {
       const hasOthers = this.#raft.configuration.voters.length > 1
@@ -154,7 +154,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     await this.#state.stop()
   }
 
-  /** Ends the group at once and answers all waiting calls, because its data can no longer be relied on. */
+  /** Ends the group at once and rejects all pending calls, because its data can no longer be relied on. */
   fail(error: unknown): void {
     if (this.#isStopped) return
     this.#end('this node stopped because of a failure; its log has the cause')
@@ -348,7 +348,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
 
   // ---- called by the host ---------------------------------------------------------------------------------------
 
-  /** A message of a peer. It is dropped if the inbox is full, because raft repeats what matters. */
+  /** A message of a peer. It is dropped if the inbox is full, because raft retransmits. */
   receive(from: NodeId, message: PeerMessage): void {
     if (this.#isStopped || this.#context.maybe?.('inbox-full')) return
     if (this.#inbox.push({ from, message })) this.#schedule()
@@ -460,7 +460,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     }
   }
 
-  /** Does what raft wants done. */
+  /** Carries out the effects of raft. */
   #carryOut(ready: Ready): void {
     const { applier, comparison, members, offers, writer } = this.#state
     for (const change of ready.roleChanges) this.#roleChanged(change)
@@ -491,7 +491,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#sendTo(message.to, message)
   }
 
-  /** Returns false if the message was dropped. Raft is notified if it would otherwise wait for an answer. */
+  /** Returns false if the message was dropped. Raft is notified if it would otherwise wait for a response. */
   #sendTo(to: NodeId, message: PeerMessage): boolean {
     const { group, peers } = this.#context
     if (peers.send(to, group, message)) return true
@@ -565,7 +565,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#schedule()
   }
 
-  /** Log and store notice a full disk separately. While either does, the next ticks hand over the leadership. */
+  /** Log and store notice a full disk separately. While either does, the next ticks transfer the leadership. */
   #reportDisk(): void {
     const { host, group } = this.#context
     host.disk.reportFull(group, this.#storage.isDiskFull || this.#state.flusher.isDiskFull)

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, type ClusterId, type NodeId, QuorateError } from '../../base/util/index.ts'
-import { readText, readTexts, writeText, writeTexts } from './wire-fields.ts'
+import { readString, readStrings, writeString, writeStrings } from './wire-fields.ts'
 
 /**
  * The first message in each direction of a peer connection. A hello names the cluster, both members, the data directory and
@@ -25,7 +25,7 @@ export interface Hello {
 /** Version of the messages that this build understands. Version 1 adds `forwardInTerm`. */
 export const peerMessagesVersion = 1
 
-export type HelloAnswer =
+export type HelloResponse =
   | { readonly kind: 'welcome'; readonly directoryId: bigint; readonly messagesVersion?: number }
   | ({ readonly kind: 'refused' } & Refusal)
 
@@ -47,7 +47,7 @@ export interface WhoAmI {
 export interface Joining {
   readonly id: NodeId
   readonly name: string
-  /** Every member on the way of this request has checked the certificate of who sent it. */
+  /** Every member on the way of this request has checked the certificate of its sender. */
   readonly isChecked: boolean
 }
 export interface YouAre {
@@ -71,7 +71,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   writer.u64(hello.from)
   writer.u64(hello.to)
   writer.u64(hello.directoryId)
-  writeTexts(writer, hello.peerUrls)
+  writeStrings(writer, hello.peerUrls)
   return writer.copy()
 }
 
@@ -92,27 +92,27 @@ export function decodeHello(payload: Uint8Array): Hello {
     from: reader.u64(),
     to: reader.u64(),
     directoryId: reader.u64(),
-    peerUrls: readTexts(reader),
+    peerUrls: readStrings(reader),
   }
   reader.finish('a hello')
   return hello
 }
 
-export function encodeHelloAnswer(answer: HelloAnswer): Uint8Array {
+export function encodeHelloResponse(response: HelloResponse): Uint8Array {
   const writer = new ByteWriter(64)
-  if (answer.kind === 'welcome') {
+  if (response.kind === 'welcome') {
     writer.u8(typeWelcome)
-    writer.u64(answer.directoryId)
-    if (answer.messagesVersion !== undefined) writer.u8(answer.messagesVersion)
+    writer.u64(response.directoryId)
+    if (response.messagesVersion !== undefined) writer.u8(response.messagesVersion)
   } else {
     writer.u8(typeRefused)
-    writer.u8(refusalReasons.indexOf(answer.reason))
-    writeText(writer, answer.text)
+    writer.u8(refusalReasons.indexOf(response.reason))
+    writeString(writer, response.text)
   }
   return writer.copy()
 }
 
-export function decodeHelloAnswer(payload: Uint8Array): HelloAnswer {
+export function decodeHelloResponse(payload: Uint8Array): HelloResponse {
   const reader = new ByteReader(payload)
   const type = reader.u8()
   if (type === typeWelcome) {
@@ -124,19 +124,19 @@ export function decodeHelloAnswer(payload: Uint8Array): HelloAnswer {
   if (type !== typeRefused)
     throw new QuorateError('frame-malformed', 'the answer to a hello is neither a welcome nor a refusal')
   const reason = refusalReasons[reader.u8()] ?? 'identity'
-  return { kind: 'refused', reason, text: readText(reader) }
+  return { kind: 'refused', reason, text: readString(reader) }
 }
 
-export function encodeWhoAmI(question: WhoAmI): Uint8Array {
+export function encodeWhoAmI(request: WhoAmI): Uint8Array {
   const writer = new ByteWriter(64)
   writer.u8(typeWhoAmI)
   writer.u16(peerProtocolVersion)
-  writeTexts(writer, question.peerUrls)
-  if (question.joining !== undefined) {
-    const { id, name, isChecked } = question.joining
+  writeStrings(writer, request.peerUrls)
+  if (request.joining !== undefined) {
+    const { id, name, isChecked } = request.joining
     writer.u64(id)
     writer.u8(isChecked ? 1 : 0)
-    writeText(writer, name)
+    writeString(writer, name)
   }
   return writer.copy()
 }
@@ -146,18 +146,18 @@ export function decodeWhoAmI(payload: Uint8Array): WhoAmI | undefined {
   const reader = new ByteReader(payload)
   if (reader.u8() !== typeWhoAmI) return undefined
   reader.u16()
-  const peerUrls = readTexts(reader)
+  const peerUrls = readStrings(reader)
   if (reader.remaining === 0) return { peerUrls }
   const [id, isChecked] = [reader.u64(), reader.u8() === 1]
-  return { peerUrls, joining: { id, isChecked, name: readText(reader) } }
+  return { peerUrls, joining: { id, isChecked, name: readString(reader) } }
 }
 
-export function encodeYouAre(answer: YouAre): Uint8Array {
-  const writer = new ByteWriter(64 + answer.members.length)
+export function encodeYouAre(response: YouAre): Uint8Array {
+  const writer = new ByteWriter(64 + response.members.length)
   writer.u8(typeYouAre)
-  writer.u64(answer.clusterId)
-  writer.u64(answer.nodeId)
-  writer.sized(answer.members)
+  writer.u64(response.clusterId)
+  writer.u64(response.nodeId)
+  writer.sized(response.members)
   return writer.copy()
 }
 
@@ -165,10 +165,10 @@ export function encodeYouAre(answer: YouAre): Uint8Array {
 export function decodeYouAre(payload: Uint8Array): YouAre {
   const reader = new ByteReader(payload)
   if (reader.u8() !== typeYouAre) {
-    const answer = decodeHelloAnswer(payload)
+    const response = decodeHelloResponse(payload)
     throw new QuorateError(
       'handshake-refused',
-      answer.kind === 'refused' ? `a member refused: ${answer.text}` : 'an unexpected answer',
+      response.kind === 'refused' ? `a member refused: ${response.text}` : 'an unexpected answer',
     )
   }
   return { clusterId: reader.u64(), nodeId: reader.u64(), members: reader.sized() }

@@ -25,7 +25,7 @@ export interface Identity {
   readonly isReady: boolean
   /** The member joined a running cluster. Then `members` only has the addresses to connect to, and the log says who votes. */
   readonly isJoined: boolean
-  /** The node belongs to the cluster without a vote, and its group 0 is only its own. `members` has whom it knew first. */
+  /** The node belongs to the cluster without a vote, and its group 0 is local. `members` has the core as of its join. */
   readonly isDataMember?: boolean
   /** The encoded member list at the first start. */
   readonly members: Uint8Array

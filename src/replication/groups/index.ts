@@ -1,6 +1,6 @@
 /**
- * replication: the groups of a node. A group is a Raft log with the state machine that applies it. This module connects the pure
- * rules of `raft` with disk, network, time and clients.
+ * groups: the Raft groups of a node (multi-Raft). A group is a Raft log with the state machine that applies it. This module
+ * connects the pure rules of `raft` with disk, network, time and clients.
  *
  * A node runs group 0 and any number of others. Group 0 replicates the member list and the state behind the etcd API. All groups
  * share the log files, the connections to the peers, and one scheduler.
@@ -10,7 +10,7 @@
  * - participants: the voters and learners of a group. Those of group 0 are the members of the cluster; the other groups follow
  *   them.
  * - proposal: a command with its waiting caller. Its origin in the log entry finds the caller when the entry is applied.
- * - question: a request that only the leader can answer and that needs no log entry, such as the renewal of a lease.
+ * - local group: a group with one replica, which a node uses as a log of its own.
  * - low-water mark: the log on disk begins after this index.
  * - cut: the state as of one index, read while further entries are applied. A snapshot is a cut in a file.
  * - lost state: a state that differed from that of a majority, and was discarded. A snapshot from the leader replaces it.
@@ -19,28 +19,28 @@
  * 1. Raft and the state machine of a group change only in its turn. There are two exceptions: member changes are proposed between
  *    turns, and a snapshot is installed while the turns apply nothing.
  * 2. A command is acknowledged only when it is durable on a majority and applied on this node.
- * 3. Every call is answered once: with a result, with an error after which nothing was done, or with `outcome-unknown`.
+ * 3. Every call ends once: with a result, with an error after which nothing was done, or with `outcome-unknown`.
  * 4. The log keeps every entry that is not yet in a durable snapshot and in the durable store.
  * 5. Every queue that clients or peers can fill has a limit in `options`.
  * 6. The voters of group 0 change only when all other groups have taken over the previous change.
  * 7. A failure of group 0 or of the disk ends the node. Any other failure ends only its group.
  *
  * Files in reading order
- * - `contract`, `state-machine`, `options`, `node-options`: what callers see, and what they provide.
+ * - `contract`, `node-contract`, `state-machine`, `options`, `node-options`: what callers see, and what they provide.
  * - `node` opens a data directory and starts the groups. `group-host` gives them ticks, turns and messages, and has the
  *   condition of their disk.
  * - `group` has the turn. `group-context` is what it shares with its parts. No part knows the group.
  * - Calls of clients: `proposals` (writes, and the payload of a log entry), `readers` (linearizable reads, and calls that wait
- *   for the applied state), `questions` with `waiting-list`, `member-questions` (who answers which question in group 0),
- *   `refusals` (errors), `group-status`.
+ *   for the applied state), `refusals` (errors), `group-status`.
  * - Disk: `storage-queue` (log), `log-reader`, `logged-entry` (for people), `disk-watch`.
  * - State: `group-state` connects `applier` (also `StoreFlusher`), `snapshot-writer`, `snapshot-offers`, `snapshot-transfer`,
  *   `snapshot-install` with `load-snapshot`, `replica-comparison`, and `state-condition`.
  * - Leadership: `leader-tasks`, `leadership-transfer`, `apply-pauses` (patience with peers after a heavy entry).
  * - Members: `members` (the list), `membership` (its changes), `member-changes`, `needed-majority`, `applied-members`,
- *   `participants`.
- * - Peers: `peers`, `peer-channel` (sends), `peer-listener` (receives), `peer-url`, `handshake`, `known-directories`, and the
- *   codecs `peer-frame`, `peer-codec`, `raft-message-codec`, `node-message-codec`, `wire-fields`.
+ *   `participants` with `follow-participants`, `member-ids`, `publish-member`.
+ * - Peers: `peers`, `peer-channel` (sends), `peer-listener` (receives), `rpc-endpoint` with `waiting-list`, `peer-url`,
+ *   `handshake`, `known-directories`, and the codecs `peer-frame`, `peer-codec`, `raft-message-codec`, `node-message-codec`,
+ *   `wire-fields`.
  * - Start: `establish-identity`, `identity`, `join`, `data-owner`, `directory-marks`, `open-store`, `recovery`,
  *   `force-new-cluster`, and `restore-directory` for a start from a backup. `stopped-log` only reads a directory.
  */

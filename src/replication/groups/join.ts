@@ -3,21 +3,21 @@ import { QuorateError } from '../../base/util/index.ts'
 import { decodeYouAre, encodeWhoAmI, type WhoAmI, type YouAre } from './handshake.ts'
 import { FrameReader, frameClass, framesOf } from './peer-frame.ts'
 
-const answerBytesMax = 4 * 1024 * 1024
+const responseBytesMax = 4 * 1024 * 1024
 const connectTimeoutMs = 1_000
-const answerTimeoutMs = 2_000
+const responseTimeoutMs = 2_000
 const retryMs = 200
 
 /**
- * Asks a running cluster for the member with these peer URLs. The answer has its id, the id of the cluster, and the member
- * list. The addresses are tried one after the other until a member answers. Errors: `handshake-refused` if no member was
- * added with these URLs; `no-leader` if no member answers in time.
+ * Asks a running cluster for the member with these peer URLs. The response has its id, the id of the cluster, and the member
+ * list. The addresses are tried one after the other until a member responds. Errors: `handshake-refused` if no member was
+ * added with these URLs; `no-leader` if no member responds in time.
  */
 export async function askWhoIAm(options: {
   network: Network
   time: Time
   addresses: readonly Address[]
-  question: WhoAmI
+  request: WhoAmI
   timeoutMs: number
 }): Promise<YouAre> {
   const { time, addresses, timeoutMs } = options
@@ -42,14 +42,14 @@ export async function askWhoIAm(options: {
 }
 
 async function askOne(
-  { network, time, question }: { network: Network; time: Time; question: WhoAmI },
+  { network, time, request }: { network: Network; time: Time; request: WhoAmI },
   address: Address,
 ): Promise<YouAre> {
   const connection = await network.connect(address, connectTimeoutMs)
   try {
     const payload = await new Promise<Uint8Array>((resolve, reject) => {
-      const reader = new FrameReader(answerBytesMax)
-      const timer = time.startTimer(answerTimeoutMs, () =>
+      const reader = new FrameReader(responseBytesMax)
+      const timer = time.startTimer(responseTimeoutMs, () =>
         reject(new QuorateError('timeout', 'no answer in time')),
       )
       connection.setHandlers({
@@ -69,7 +69,7 @@ async function askOne(
           reject(new QuorateError('connection-lost', reason))
         },
       })
-      const payload = encodeWhoAmI(question)
+      const payload = encodeWhoAmI(request)
       for (const frame of framesOf({ frameClass: frameClass.bulk, group: 0, payload }))
         connection.write(frame)
     })

@@ -9,7 +9,7 @@ class Fixture {
   readonly runner: LeaderTaskRunner
   appliedIndex = 7
   isSettled = true
-  #answer: { resolve(): void; reject(error: Error): void } | undefined
+  #response: { resolve(): void; reject(error: Error): void } | undefined
 
   constructor() {
     const time: Pick<Time, 'monotonicMs' | 'wallMs'> = { monotonicMs: () => 1_000, wallMs: () => 0 }
@@ -31,7 +31,7 @@ class Fixture {
       propose: () => undefined,
       confirmLeadership: () =>
         new Promise((resolve, reject) => {
-          this.#answer = { resolve, reject }
+          this.#response = { resolve, reject }
         }),
       event: (action) => action(),
     })
@@ -43,10 +43,10 @@ class Fixture {
 
   /** Ends the quorum round that the runner has requested. */
   async endRound(isConfirmed: boolean): Promise<void> {
-    assert.ok(this.#answer, 'a round was requested')
-    if (isConfirmed) this.#answer.resolve()
-    else this.#answer.reject(new Error('not confirmed'))
-    this.#answer = undefined
+    assert.ok(this.#response, 'a round was requested')
+    if (isConfirmed) this.#response.resolve()
+    else this.#response.reject(new Error('not confirmed'))
+    this.#response = undefined
     await new Promise(setImmediate)
   }
 }

@@ -82,7 +82,7 @@ export class LeaderTaskRunner {
     const finish = (isConfirmed: boolean): void => {
       this.#options.event(() => {
         this.#isConfirming = false
-        // After another pause, the answer is too old.
+        // After another pause, the confirmation is stale.
         if (isConfirmed && this.#pauses === pauses) this.#pauses = 0
       })
     }

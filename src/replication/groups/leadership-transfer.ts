@@ -19,7 +19,7 @@ export interface LeadershipTransferOptions {
 /** Pause between two attempts to reach the preferred leader, in election timeouts: the first and the longest one. */
 const pauseMin = 2
 const pauseMax = 64
-/** So many election timeouts a leader that leaves the group waits for its successor. */
+/** A leader that leaves the group waits this many election timeouts for its successor. */
 const leavingTimeouts = 2
 
 /**
@@ -96,7 +96,7 @@ export class LeadershipTransfer {
     return true
   }
 
-  /** Under load, a few entries are always on their way. They reach the node before it is asked to take over. */
+  /** Under load, a few entries are always in flight. They reach the node before it is asked to take over. */
   #isReady(id: NodeId): boolean {
     const { raft } = this.#options
     const progress = raft.progress().get(id)

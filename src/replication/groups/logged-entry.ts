@@ -3,7 +3,7 @@ import type { Member } from './contract.ts'
 import { publicMembers } from './members.ts'
 import { decodeEnvelope } from './proposals.ts'
 
-/** An entry of a log for those who look at it, without what only its group needs. */
+/** A log entry as inspection tools show it, without its envelope. */
 export interface LoggedEntry {
   readonly index: number
   readonly term: number

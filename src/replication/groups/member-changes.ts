@@ -23,9 +23,9 @@ import {
   beforePromotion,
   beforeRemoval,
   changeMemberList,
-  decodeChangeAnswer,
+  decodeChangeResponse,
   decodeMembershipRequest,
-  encodeChangeAnswer,
+  encodeChangeResponse,
   encodeMembershipRequest,
   includesChange,
   type MembershipRequest,
@@ -47,7 +47,7 @@ export interface MemberChangesOptions {
   readonly applied: AppliedMembers
   readonly waiters: AppliedWaiters
   appliedIndex(): number
-  askLeader(question: Uint8Array, options: CallOptions): Promise<Uint8Array>
+  askLeader(request: Uint8Array, options: CallOptions): Promise<Uint8Array>
   readBarrier(options: CallOptions): Promise<void>
   /** This leader has a new entry, so the group needs a turn. */
   proposed(): void
@@ -59,10 +59,10 @@ export interface MemberChangesOptions {
 
 /** Time to store the entry that proves a majority, in election timeouts. A voter with a stuck disk does not make it. */
 const storingTimeoutsMax = 3
-/** Election timeouts without another request after which a prepared removal is given up. */
+/** Election timeouts without another request after which a prepared removal is cancelled. */
 const abandonedTimeouts = 10
 
-/** Who votes in another group, as far as the log of this node shows it, applied or not. */
+/** The voters of another group, as far as the log of this node shows it, applied or not. */
 export interface GroupVotes {
   /** The member votes, and no change of the participants is under way. */
   isVoter(id: NodeId): boolean
@@ -83,8 +83,8 @@ const temporaryErrors = [
 
 /**
  * Changes of the member list. This class has both sides of a change:
- * - The node that a client asks sends a request to the leader. It repeats the request while there is no leader or another
- *   change is under way. Then it waits until the change is complete and applied here.
+ * - The node that a client asks sends a request to the leader. It retries while there is no leader or another
+ *   change is in progress. Then it waits until the change is complete and applied here.
  * - The leader checks the request, proves that a majority will remain (`needed-majority.ts`), and proposes a configuration.
  *
  * There is one change at a time. It starts only from an applied member list, because an uncommitted one may be discarded.
@@ -94,7 +94,7 @@ export class MemberChanges {
   /** This leader is promoting a learner that has caught up. */
   #isPromoting = false
   /** The last request to remove a member that has votes in other groups, and the term in which this node led then. */
-  #removal: { readonly term: number; readonly askedMs: number } | undefined
+  #removal: { readonly term: number; readonly requestedMs: number } | undefined
 
   constructor(options: MemberChangesOptions) {
     this.#options = options
@@ -150,10 +150,10 @@ export class MemberChanges {
   }
 
   /**
-   * Repeats the request until a leader answers, and returns the index from which the change can be complete.
+   * Retries the request until a leader responds, and returns the index from which the change can be complete.
    *
    * A lost leader may have started the change. The next leader then finds it in effect, or starts it again. It can also
-   * refuse the repeated request because of the change itself, such as the removal of a member that is already removed.
+   * refuse the retry because of the change itself, such as the removal of a member that is already removed.
    */
   async #sendToLeader(request: MembershipRequest, deadlineMs: number): Promise<number> {
     const { time, limits, applied } = this.#options
@@ -162,7 +162,7 @@ export class MemberChanges {
     for (;;) {
       const timeoutMs = Math.max(1, deadlineMs - time.monotonicMs())
       try {
-        return decodeChangeAnswer(await this.#options.askLeader(bytes, { timeoutMs }))
+        return decodeChangeResponse(await this.#options.askLeader(bytes, { timeoutMs }))
       } catch (error) {
         if (!isQuorateError(error)) throw error
         if (isQuorateError(error, 'stopped')) throw unknownOutcome(error)
@@ -194,12 +194,12 @@ export class MemberChanges {
   // ---- on the leader --------------------------------------------------------------------------------------------
 
   /**
-   * Checks and proposes a change. The answer has the last index of the log. The asking node must apply the log up to there
+   * Checks and proposes a change. The response has the last index of the log. The caller must apply the log up to there
    * before it checks whether the change is complete: an older member list may show the same result by chance.
    */
-  async handleRequest(question: Uint8Array): Promise<Uint8Array> {
-    await this.#startChange(decodeMembershipRequest(question))
-    return encodeChangeAnswer(this.#options.raft.lastIndex)
+  async handleRequest(request: Uint8Array): Promise<Uint8Array> {
+    await this.#startChange(decodeMembershipRequest(request))
+    return encodeChangeResponse(this.#options.raft.lastIndex)
   }
 
   /** Called at each tick. Promotes a learner that was added as a voter and has caught up. */
@@ -238,7 +238,7 @@ export class MemberChanges {
     }
     if (request.kind === 'remove' && (hadVoteElsewhere || hasVoteElsewhere())) {
       // A removed member may stop at once, but the other groups may still need its vote to change their own voters.
-      this.#removal = { term: raft.term, askedMs: this.#options.time.monotonicMs() }
+      this.#removal = { term: raft.term, requestedMs: this.#options.time.monotonicMs() }
       this.#prepare(list, beforeRemoval(list, request.id))
     }
     this.#propose(changeMemberList(list, request, this.view))
@@ -259,22 +259,22 @@ export class MemberChanges {
     }
   }
 
-  /** Tells the other groups to change first. The asking node repeats its request until they have. */
+  /** Tells the other groups to change first. The caller retries until they have. */
   #prepare(list: MemberList, prepared: MemberList): never {
     if (!equalBytes(encodeMemberList(prepared), encodeMemberList(list))) this.#propose(prepared)
     throw new QuorateError('change-in-progress', 'the other groups have to change their participants first')
   }
 
-  /** Called at each tick. Gives a member its votes back if nobody asks for its removal any more. */
+  /** Called at each tick. Gives a member its votes back if its removal is no longer requested. */
   cancelAbandonedRemoval(): void {
     const { raft, time, limits, otherGroups } = this.#options
     if (otherGroups().length === 0) return
     const list = decodeMemberList(raft.configuration.context)
     if (list.members.every(({ isBeingRemoved }) => isBeingRemoved !== true)) return
     const nowMs = time.monotonicMs()
-    if (this.#removal?.term !== raft.term) this.#removal = { term: raft.term, askedMs: nowMs }
+    if (this.#removal?.term !== raft.term) this.#removal = { term: raft.term, requestedMs: nowMs }
     const isAbandoned =
-      nowMs - this.#removal.askedMs > abandonedTimeouts * limits.tickMs * limits.electionTicks
+      nowMs - this.#removal.requestedMs > abandonedTimeouts * limits.tickMs * limits.electionTicks
     if (isAbandoned && raft.configuration.outgoing.length === 0) this.#propose(withoutRemoval(list))
   }
 

@@ -9,7 +9,7 @@ import {
 } from '../../base/util/index.ts'
 import type { Configuration } from '../raft/index.ts'
 import type { Member } from './contract.ts'
-import { readText, readTexts, writeText, writeTexts } from './wire-fields.ts'
+import { readString, readStrings, writeString, writeStrings } from './wire-fields.ts'
 
 /**
  * The member list: names, addresses and roles for the ids in a raft configuration. It is the `context` of each configuration,
@@ -173,9 +173,9 @@ function writeRecords(writer: ByteWriter, records: readonly MemberRecord[]): voi
     const { isLearner, promoteWhenReady, isBeingRemoved } = member
     writer.u8((isLearner ? 1 : 0) | (promoteWhenReady ? 2 : 0) | (isBeingRemoved === true ? 4 : 0))
     writer.u16(member.commandVersion)
-    writeText(writer, member.name)
-    writeTexts(writer, member.peerUrls)
-    writeTexts(writer, member.clientUrls)
+    writeString(writer, member.name)
+    writeStrings(writer, member.peerUrls)
+    writeStrings(writer, member.clientUrls)
   }
 }
 
@@ -192,9 +192,9 @@ function readRecords(reader: ByteReader, version: number): MemberRecord[] {
       promoteWhenReady: (flags & 2) !== 0,
       ...((flags & 4) !== 0 ? { isBeingRemoved: true } : {}),
       commandVersion: version < 2 ? 0 : reader.u16(),
-      name: readText(reader),
-      peerUrls: readTexts(reader),
-      clientUrls: readTexts(reader),
+      name: readString(reader),
+      peerUrls: readStrings(reader),
+      clientUrls: readStrings(reader),
     })
   }
   return records

@@ -170,7 +170,7 @@ test('the last voter cannot be removed, but a learner can', () => {
   assert.equal(changeMemberList(alone, { kind: 'remove', id: 4n }, healthy).members.length, 1)
 })
 
-test('a repeated request adds a member only once', () => {
+test('a retried request adds a member only once', () => {
   const request = { kind: 'add', peerUrls: ['http://127.0.0.1:9'], isLearner: true, salt: 's' } as const
   const added = changeMemberList(list, request, healthy)
   assert.equal(changeMemberList(added, request, healthy), added)

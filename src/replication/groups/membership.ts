@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, formatId, type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { PeerProgress } from '../raft/index.ts'
 import { type MemberList, type MemberRecord, memberIdOf, withMember, withoutMember } from './members.ts'
-import { readTexts, writeTexts } from './wire-fields.ts'
+import { readStrings, writeStrings } from './wire-fields.ts'
 
 /**
  * The rules for changes of the member list, as pure functions, and the encoding of a request. `member-changes.ts` sends the
@@ -128,7 +128,7 @@ function addMember(
   checkUrls(request.peerUrls, list)
   const id = memberIdOf(request.peerUrls, request.salt)
   const holder = findByUrls(list, request.peerUrls)
-  // The sender repeats the request if the answer was lost.
+  // The sender retries if the response was lost.
   if (holder?.id === id) return list
   if (holder !== undefined) {
     const text = `member ${formatId(holder.id)} already has one of the peer URLs ${request.peerUrls.join(',')}`
@@ -233,7 +233,7 @@ function isPublished(member: MemberRecord, request: PublishedFacts): boolean {
   )
 }
 
-/** Whether the peer answers and has nearly all of the leader's log. */
+/** Whether the peer responds and has nearly all of the leader's log. */
 export function isCaughtUp(id: NodeId, view: MembershipView): boolean {
   const progress = view.progress.get(id)
   return (
@@ -273,17 +273,17 @@ export function encodeMembershipRequest(request: MembershipRequest): Uint8Array 
   writer.u8(operations.indexOf(request.kind))
   if (request.kind === 'add') {
     writer.u8(request.isLearner ? 1 : 0)
-    writeTexts(writer, [request.salt])
-    writeTexts(writer, request.peerUrls)
+    writeStrings(writer, [request.salt])
+    writeStrings(writer, request.peerUrls)
     return writer.copy()
   }
   writer.u64(request.id)
-  if (request.kind === 'update') writeTexts(writer, request.peerUrls)
+  if (request.kind === 'update') writeStrings(writer, request.peerUrls)
   if (request.kind === 'publish') {
     writer.u64(request.directoryId)
     writer.u16(request.commandVersion)
-    writeTexts(writer, [request.name])
-    writeTexts(writer, request.clientUrls)
+    writeStrings(writer, [request.name])
+    writeStrings(writer, request.clientUrls)
   }
   return writer.copy()
 }
@@ -294,34 +294,34 @@ export function decodeMembershipRequest(bytes: Uint8Array): MembershipRequest {
   switch (kind) {
     case 'add': {
       const isLearner = reader.u8() !== 0
-      const [salt = ''] = readTexts(reader)
-      return { kind, isLearner, salt, peerUrls: readTexts(reader) }
+      const [salt = ''] = readStrings(reader)
+      return { kind, isLearner, salt, peerUrls: readStrings(reader) }
     }
     case 'remove':
     case 'promote':
       return { kind, id: reader.u64() }
     case 'update':
-      return { kind, id: reader.u64(), peerUrls: readTexts(reader) }
+      return { kind, id: reader.u64(), peerUrls: readStrings(reader) }
     case 'publish': {
       const id = reader.u64()
       const directoryId = reader.u64()
       const commandVersion = reader.u16()
-      const [name = ''] = readTexts(reader)
-      return { kind, id, directoryId, commandVersion, name, clientUrls: readTexts(reader) }
+      const [name = ''] = readStrings(reader)
+      return { kind, id, directoryId, commandVersion, name, clientUrls: readStrings(reader) }
     }
     default:
       throw new QuorateError('frame-malformed', 'a membership request has an unknown kind')
   }
 }
 
-/** The leader's answer to a request: the last index of its log, which contains the change. */
-export function encodeChangeAnswer(lastIndex: number): Uint8Array {
+/** The leader's response to a request: the last index of its log, which contains the change. */
+export function encodeChangeResponse(lastIndex: number): Uint8Array {
   const writer = new ByteWriter()
   writer.varint(lastIndex)
   return writer.copy()
 }
 
-export function decodeChangeAnswer(bytes: Uint8Array): number {
+export function decodeChangeResponse(bytes: Uint8Array): number {
   const reader = new ByteReader(bytes)
   const lastIndex = reader.varint()
   reader.finish('an answer to a membership request')

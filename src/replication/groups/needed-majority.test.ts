@@ -84,7 +84,7 @@ test('a change is allowed only if a majority of the future voters stores an entr
   }
 })
 
-test('a refusal names the members that do not answer, and what to do', () => {
+test('a refusal names the members that do not respond, and what to do', () => {
   const list = clusterOf(1n, 2n, 3n)
   const needed = { voters: [1n, 3n], count: 2 }
   const { message } = noMajorityError(list, remove(2n), needed, [3n])

@@ -35,7 +35,9 @@ export interface QuorateNode<Result> {
    * Starts another group on this node. Its log is in the same files, and its state is in memory. Unless it is local, every
    * member of the cluster must start it with the same definition. It stops with the node. Errors: the data codes, `stopped`.
    */
-  startGroup<Answer, Changes>(definition: GroupDefinition<Answer, Changes>): Promise<Group<Answer>>
+  startGroup<GroupResult, Changes>(
+    definition: GroupDefinition<GroupResult, Changes>,
+  ): Promise<Group<GroupResult>>
   /** Returns the state of group 0 as of now. Waits until no other snapshot is open. The caller must call `done`. */
   openSnapshot(): Promise<SnapshotSource>
   /**
@@ -50,14 +52,14 @@ export interface QuorateNode<Result> {
   advertise(clientUrls: readonly string[]): void
   /** Asks all groups for snapshots, which release their log. A log that no longer grows would keep its files for ever. */
   shortenLog(): void
-  /** Ends the node at once, like a failure: it answers no more calls and writes nothing. */
+  /** Ends the node at once, like a failure: it serves no more calls and writes nothing. */
   fail(error: unknown): void
   stop(): Promise<void>
 }
 
 /** A group other than group 0. Its participants follow the members of group 0. */
 export interface GroupDefinition<Result, Changes = never> {
-  /** 1 or more. From `localGroupFirst` on, only this member has the group, whoever joins or leaves the cluster. */
+  /** 1 or more. From `localGroupFirst` on, only this member has the group, whatever the membership. */
   readonly group: number
   /** The voters of the new group. Later changes are in its log. */
   readonly voters: readonly NodeId[]
@@ -65,7 +67,7 @@ export interface GroupDefinition<Result, Changes = never> {
   createMachine(): StateMachine<Result, Changes>
   /**
    * The voter that should lead the group, so that the leaders of many groups are spread over the nodes. The leadership moves
-   * there when that voter is ready. Without it, whoever is elected goes on.
+   * there when that voter is ready. Without it, the elected leader stays.
    */
   preferredLeader?(): NodeId | undefined
   /** Undefined if snapshots contain the whole state. */

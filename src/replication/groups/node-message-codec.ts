@@ -1,6 +1,6 @@
 import type { ByteReader, ByteWriter, ErrorCode } from '../../base/util/index.ts'
 import type { EntryId } from '../raft/index.ts'
-import { readCode, readCount, readEntryId, readText, writeEntryId, writeText } from './wire-fields.ts'
+import { readCode, readCount, readEntryId, readString, writeEntryId, writeString } from './wire-fields.ts'
 
 /**
  * The messages between two nodes that do not belong to raft.
@@ -83,7 +83,7 @@ export function writeNodeMessage(writer: ByteWriter, message: NodeMessage): void
       writeCommands(writer, message)
       break
     case 'forwardRefused':
-      writeText(writer, message.code)
+      writeString(writer, message.code)
       writer.varint(message.sequences.length)
       for (const sequence of message.sequences) writer.varint(sequence)
       break
@@ -94,8 +94,8 @@ export function writeNodeMessage(writer: ByteWriter, message: NodeMessage): void
       break
     case 'rpcResponse':
       writer.varint(message.id)
-      writeText(writer, message.code ?? '')
-      writeText(writer, message.text)
+      writeString(writer, message.code ?? '')
+      writeString(writer, message.text)
       writer.sized(message.bytes)
       break
     case 'snapshotRequest':
@@ -149,7 +149,7 @@ export function readNodeMessage(reader: ByteReader, kind: NodeMessage['kind']): 
         kind,
         id: reader.varint(),
         code: readCode(reader),
-        text: readText(reader),
+        text: readString(reader),
         bytes: reader.sized(),
       }
     case 'snapshotRequest':

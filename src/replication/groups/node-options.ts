@@ -32,7 +32,7 @@ export interface NodeOptions<Result> {
   readonly forceNewCluster?: boolean
   /**
    * Members of a running cluster, which this node joins as a data member: without a vote and without the log. Then its group 0 is
-   * only its own. Default: none.
+   * local. Default: none.
    */
   readonly joinAddresses?: readonly Address[]
   /** Called before a new data member asks to join. If it rejects, the start ends and the cluster learns nothing of this node. */

@@ -267,7 +267,9 @@ class RunningNode<Result> implements QuorateNode<Result> {
     })
   }
 
-  async startGroup<Answer, Changes>(definition: GroupDefinition<Answer, Changes>): Promise<Group<Answer>> {
+  async startGroup<GroupResult, Changes>(
+    definition: GroupDefinition<GroupResult, Changes>,
+  ): Promise<Group<GroupResult>> {
     const { group: number, voters, createMachine, files } = definition
     assert(number > groupZero && !this.#others.has(number), 'each group starts once')
     const { disk, dataDirectory, logger: nodeLogger, forceNewCluster: isForceAsked } = this.#options
@@ -298,7 +300,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       isStateLost: await hasMark(disk, dataDirectory, mark),
       stateDamaged: async (cause) => {
         if (isLocal || isAlone(first.raftView.configuration, nodeId)) throw aloneError(cause)
-        // Log, term and vote are whole, and the other members have the state.
+        // Log, term and vote are intact, and the other members have the state.
         logger.log('error', 'state-damaged', { cause: cause.message })
         await setMark(disk, dataDirectory, mark)
       },
@@ -316,7 +318,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       isForceAsked === true &&
       isAlone(first.raftView.configuration, nodeId) &&
       !isAlone(present(restore.configurations.at(-1), 'a group has a configuration').configuration, nodeId)
-    const group = new ReplicatedGroup<Answer>({
+    const group = new ReplicatedGroup<GroupResult>({
       ...this.#groupBasics(number, limits),
       logger,
       log,
@@ -468,7 +470,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
   }
 }
 
-/** Votes that may be there or not. */
+/** The votes in a group that has not started. */
 const unknownVotes: GroupVotes = {
   isVoter: () => false,
   hasVote: () => true,
@@ -479,7 +481,7 @@ function isAlone({ voters, outgoing }: Configuration, nodeId: NodeId): boolean {
   return outgoing.length === 0 && voters.length === 1 && voters[0] === nodeId
 }
 
-/** The state of a group is damaged, and nobody else has it. */
+/** The state of a group is damaged, and no other replica exists. */
 function aloneError(cause: QuorateError): QuorateError {
   const text = `no other member could send the state again, so restore a backup of the data directory (${cause.message})`
   return new QuorateError('data-damaged', text, { cause })
@@ -496,13 +498,13 @@ function tooOldError(used: number, known: number): QuorateError {
   return new QuorateError('format-unsupported', text)
 }
 
-/** The group 0 of a data member is only its own. */
+/** The group 0 of a data member is local. */
 function firstMembers({ members, nodeId, isDataMember }: Identity): MemberList {
   const list = decodeMemberList(members)
   return isDataMember === true ? { ...list, members: list.members.filter(({ id }) => id === nodeId) } : list
 }
 
-/** Whom a data member knows from the time when it joined. */
+/** The core as of the time when a data member joined. */
 function coreMembers({ members, nodeId }: Identity): OutsideMembers {
   const others = decodeMemberList(members).members.filter(({ id }) => id !== nodeId)
   return { members: others.map(({ id, peerUrls }) => ({ id, peerUrls, isInCore: true })), removed: [] }

@@ -3,7 +3,7 @@ import type { StoreBackend } from '../tables/index.ts'
 import { type LiveKeysFile, readLiveKeys, writeLiveKeys } from '../wal/index.ts'
 import { clearMark, hasMark, setMark } from './directory-marks.ts'
 import type { NodeOptions } from './node-options.ts'
-import type { AppliedPlace } from './recovery.ts'
+import type { AppliedPosition } from './recovery.ts'
 import type { StoredStateMachine } from './state-machine.ts'
 
 /** Interval of the log lines about the progress of a long start. */
@@ -18,7 +18,7 @@ export interface OpenedStore<Result> {
   /** The state in the store. If it is lost, only its applied index is loaded. Undefined if the store has no usable state. */
   readonly machine: StoredStateMachine<Result> | undefined
   /** The last applied entry of a damaged store that was deleted. */
-  readonly discarded: AppliedPlace | undefined
+  readonly discarded: AppliedPosition | undefined
 }
 
 /** Opens the store and loads its state. A damaged store is deleted, because snapshots and log contain the same data. */
@@ -41,7 +41,7 @@ async function open<Result>(
   const wasClosedCleanly = await hasMark(disk, dataDirectory, 'store-closed')
   // The mark is removed before the store is opened. The next clean close sets it again.
   if (wasClosedCleanly) await clearMark(disk, dataDirectory, 'store-closed')
-  let discarded: AppliedPlace | undefined
+  let discarded: AppliedPosition | undefined
   try {
     const backend = await openBackend(directory, wasClosedCleanly)
     const machine = createMachine(options, backend)

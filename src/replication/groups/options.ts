@@ -8,13 +8,13 @@ export interface GroupLimits {
   readonly updateQueueMax: number
   /** The same limit in bytes. Full: `overloaded`. */
   readonly updateQueueBytesMax: number
-  /** Commands without an answer, queued or proposed. Full: `overloaded`. */
+  /** Pending commands, queued or proposed. Full: `overloaded`. */
   readonly waitingMax: number
   /** Linearizable reads that wait. Full: `overloaded`. */
   readonly readersMax: number
-  /** Messages of peers that wait for the next turn. Full: messages are dropped, and raft repeats them. */
+  /** Messages of peers that wait for the next turn. Full: messages are dropped, and raft retransmits them. */
   readonly inboxMax: number
-  /** Questions to the leader that wait for an answer. Full: `overloaded`. */
+  /** Pending RPCs. Full: `overloaded`. */
   readonly questionsMax: number
   readonly commandBytesMax: number
   /** Entries in one message to a peer. */
@@ -36,7 +36,9 @@ export interface GroupLimits {
   readonly snapshotCount: number
   /** Minimum size of the log since the last snapshot. */
   readonly snapshotLogBytesMin: number
-  /** Minimum size of the log since the last snapshot, as a multiple of the size of that snapshot (decision 24). */
+  /**
+   * Minimum size of the log since the last snapshot, as a multiple of the size of that snapshot. It bounds write amplification.
+   */
   readonly snapshotLogShare: number
   readonly learnersMax: number
 }

@@ -87,9 +87,9 @@ for (const [name, limits] of Object.entries(smallLimits)) {
     const { group } = node
     machine.disk.setLatency(() => 10)
     let longest = 0
-    const answers: Promise<unknown>[] = []
+    const responses: Promise<unknown>[] = []
     const ask = (call: Promise<unknown>): void => {
-      answers.push(
+      responses.push(
         call.then(
           () => 'answered',
           (error: unknown) => (isQuorateError(error) ? error.code : error),
@@ -107,7 +107,7 @@ for (const [name, limits] of Object.entries(smallLimits)) {
       ask(group.waitApplied(() => false, options))
       if (i % 8 === 7) await scheduler.run(1)
     }
-    const outcomes = new Set(await scheduler.complete(Promise.all(answers)))
+    const outcomes = new Set(await scheduler.complete(Promise.all(responses)))
 
     assert.equal(longest, 1, 'it was full')
     for (const one of outcomes) {

@@ -47,7 +47,7 @@ test('a node that left the cluster is removed from the group', () => {
   assert.deepEqual(next(configuration([1n, 2n, 3n]), wanted, { 2: 100, 3: -100 }), [[1n, 2n], []])
 })
 
-test('a change waits until a majority of the new voters answers', () => {
+test('a change waits until a majority of the new voters responds', () => {
   const wanted = { voters: [1n, 2n], learners: [] }
   assert.equal(next(configuration([1n, 2n, 3n]), wanted, { 2: -100, 3: 100 }), undefined)
 })

@@ -17,7 +17,7 @@ export interface Participants {
  * or must wait.
  *
  * New nodes start as learners and get their vote when they have caught up. A change waits until a majority of the new voters
- * answers.
+ * responds.
  */
 export function nextChange(
   current: Configuration,

@@ -8,7 +8,7 @@ import {
   RingQueue,
   type SeededRandom,
 } from '../../base/util/index.ts'
-import { decodeHelloAnswer, encodeHello, type Hello, type Refusal } from './handshake.ts'
+import { decodeHelloResponse, encodeHello, type Hello, type Refusal } from './handshake.ts'
 import { classOf, encodePeerMessage, type PeerMessage } from './peer-codec.ts'
 import { FrameReader, frameClass, framesOf } from './peer-frame.ts'
 
@@ -50,13 +50,13 @@ const freedBytesMin = 16 * 1024
 const joinedBytesMax = 8 * 1024
 const backoffMsMin = 50
 const backoffMsMax = 2_000
-const helloAnswerBytesMax = 64 * 1024
+const helloResponseBytesMax = 64 * 1024
 
 /**
- * The connection on which this node sends to one peer. A lost connection is dialled again, with exponential back-off.
+ * The connection on which this node sends to one peer. A lost connection is dialled again, with exponential backoff.
  *
- * Control frames go before bulk frames. `send` drops a message that cannot be queued and returns false; raft repeats what
- * matters. The queue ends with its connection, so a new connection never carries a message of an old one.
+ * Control frames go before bulk frames. `send` drops a message that cannot be queued and returns false; raft retransmits. The
+ * queue ends with its connection, so a new connection never carries a message of an old one.
  */
 export class PeerChannel {
   readonly #options: PeerChannelOptions
@@ -130,7 +130,7 @@ export class PeerChannel {
    * away would stay unreachable until the pause ends.
    */
   dialNow(): void {
-    // An attempt under way may have started before the peer did, and then it fails. The next one must follow soon.
+    // An attempt in progress may have started before the peer did, and then it fails. The next one must follow soon.
     this.#backoffMs = backoffMsMin
     if (this.#retry === undefined) return
     this.#retry.cancel()
@@ -161,7 +161,7 @@ export class PeerChannel {
       return
     }
     this.#connection = connection
-    const reader = new FrameReader(helloAnswerBytesMax)
+    const reader = new FrameReader(helloResponseBytesMax)
     connection.setHandlers({
       onData: (bytes) => this.#received(connection, reader, bytes),
       onDrain: () => {
@@ -197,17 +197,17 @@ export class PeerChannel {
   }
 
   #finishHandshake(payload: Uint8Array): void {
-    const answer = decodeHelloAnswer(payload)
-    if (answer.kind === 'refused') {
-      this.#options.onRefused(answer)
-      throw new QuorateError('handshake-refused', answer.text)
+    const response = decodeHelloResponse(payload)
+    if (response.kind === 'refused') {
+      this.#options.onRefused(response)
+      throw new QuorateError('handshake-refused', response.text)
     }
-    if (!this.#options.admits(answer.directoryId)) {
+    if (!this.#options.admits(response.directoryId)) {
       const text = `member ${formatId(this.#options.peer)} answered with another data directory than before`
       throw new QuorateError('data-wiped', text)
     }
     this.#isOpen = true
-    this.#messagesVersion = answer.messagesVersion ?? 0
+    this.#messagesVersion = response.messagesVersion ?? 0
     this.#backoffMs = backoffMsMin
     this.#options.onOpen()
   }

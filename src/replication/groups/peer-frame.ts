@@ -85,7 +85,7 @@ export class FrameReader {
     this.#messageBytesMax = messageBytesMax
   }
 
-  /** Whether a message of the last `push` is a view on its bytes. Otherwise nobody needs them any more. */
+  /** Whether a message of the last `push` is a view on its bytes. Otherwise they can be reused. */
   get hasView(): boolean {
     return this.#hasView
   }

@@ -3,7 +3,7 @@ import { type ClusterId, formatId, isQuorateError, type NodeId, QuorateError } f
 import {
   decodeHello,
   decodeWhoAmI,
-  encodeHelloAnswer,
+  encodeHelloResponse,
   encodeYouAre,
   type Hello,
   peerMessagesVersion,
@@ -36,7 +36,7 @@ export interface PeerListenerOptions {
    * The member with these peer URLs; undefined if there is none. Rejects with `handshake-refused` if the node may not join, and
    * with another error if this node cannot find out now.
    */
-  identify(question: WhoAmI): Promise<YouAre | undefined>
+  identify(request: WhoAmI): Promise<YouAre | undefined>
   onMessage(from: NodeId, group: number, message: PeerMessage): void
 }
 
@@ -100,7 +100,7 @@ class IncomingPeer {
   #silentChecks = 0
   #isClosed = false
   #silenceTimer: Timer | undefined
-  /** The peer does not read its answers, so no more pongs are sent until the connection drains. */
+  /** The peer does not read its pongs, so no more pongs are sent until the connection drains. */
   #isBlocked = false
 
   constructor(options: PeerListenerOptions, connection: Connection, all: Set<IncomingPeer>) {
@@ -170,10 +170,10 @@ class IncomingPeer {
 
   #handle(group: number, payload: Uint8Array): void {
     if (this.#hello === undefined) {
-      const question = decodeWhoAmI(payload)
-      if (question === undefined) this.#answerHello(decodeHello(payload))
+      const request = decodeWhoAmI(payload)
+      if (request === undefined) this.#respondToHello(decodeHello(payload))
       else {
-        this.#identify(question).catch((error: unknown) => {
+        this.#identify(request).catch((error: unknown) => {
           if (!isQuorateError(error)) throw error
           if (error.code !== 'handshake-refused') this.close(error.message)
           else if (!this.#isClosed) this.#endWith(refusalWith(error.message))
@@ -184,7 +184,7 @@ class IncomingPeer {
     const { from } = this.#hello
     const message = decodePeerMessage(payload, { from, to: this.#options.nodeId })
     if (message.kind === 'ping') {
-      // A member may be removed after its hello. When it dials again, the answer to its hello tells it the reason.
+      // A member may be removed after its hello. When it dials again, the response to its hello tells it the reason.
       const refusal = this.#options.refusalOf(this.#hello)
       if (refusal !== undefined) {
         this.close(refusal.text)
@@ -195,23 +195,23 @@ class IncomingPeer {
     } else this.#options.onMessage(from, group, message)
   }
 
-  async #identify(question: WhoAmI): Promise<void> {
-    const found = await this.#options.identify(question)
+  async #identify(request: WhoAmI): Promise<void> {
+    const found = await this.#options.identify(request)
     if (this.#isClosed) return
-    const text = `no member was added with the peer URLs ${question.peerUrls.join(',')}`
+    const text = `no member was added with the peer URLs ${request.peerUrls.join(',')}`
     this.#endWith(found === undefined ? refusalWith(text) : encodeYouAre(found))
   }
 
-  #answerHello(hello: Hello): void {
+  #respondToHello(hello: Hello): void {
     const { logger, directoryId, messageBytesMax, onAccepted } = this.#options
     const refusal = this.#refusalOf(hello)
     if (refusal !== undefined) {
       const peer = formatId(hello.from)
       logger.log('warn', 'peer-refused', { peer, remote: this.#connection.remote, cause: refusal.text })
-      this.#endWith(encodeHelloAnswer({ kind: 'refused', ...refusal }))
+      this.#endWith(encodeHelloResponse({ kind: 'refused', ...refusal }))
       return
     }
-    this.#send(encodeHelloAnswer({ kind: 'welcome', directoryId, messagesVersion: peerMessagesVersion }))
+    this.#send(encodeHelloResponse({ kind: 'welcome', directoryId, messagesVersion: peerMessagesVersion }))
     this.#hello = hello
     // Messages that are still on an older connection of this peer must not arrive after those of the new one.
     for (const other of this.#all)
@@ -250,7 +250,7 @@ class IncomingPeer {
 }
 
 function refusalWith(text: string): Uint8Array {
-  return encodeHelloAnswer({ kind: 'refused', reason: 'identity', text })
+  return encodeHelloResponse({ kind: 'refused', reason: 'identity', text })
 }
 
 function controlFrames(payload: Uint8Array): Uint8Array[] {

@@ -127,7 +127,7 @@ export class Peers {
       refusalOf: (hello) => this.#refusalOf(hello),
       onAccepted: (hello) => this.#accepted(hello),
       onClosed: (from) => this.#connectionEnded(from),
-      identify: (question) => this.#identify(question, source),
+      identify: (request) => this.#identify(request, source),
       onMessage: (from, group, message) => {
         const isRpc = message.kind === 'rpcRequest' || message.kind === 'rpcResponse'
         if (isRpc && group === rpcGroup) this.rpc.receive(from, message)
@@ -164,23 +164,23 @@ export class Peers {
       const asked = urlOf(address)
       try {
         // This asks who has that URL, which changes nothing there. Another cluster might grant a request to join.
-        const question = { peerUrls: [asked] }
-        const answer = await askWhoIAm({
+        const request = { peerUrls: [asked] }
+        const response = await askWhoIAm({
           network,
           time,
           addresses: [address],
-          question,
+          request,
           timeoutMs: oneAttemptMs,
         })
         if (this.#isClosed) return
-        if (answer.clusterId !== identity.clusterId) {
+        if (response.clusterId !== identity.clusterId) {
           this.#quietLogger.log('warn', 'join-address-of-other-cluster', {
             asked,
-            cluster: formatId(answer.clusterId),
+            cluster: formatId(response.clusterId),
           })
           continue
         }
-        for (const { id, peerUrls } of decodeMemberList(answer.members).members) {
+        for (const { id, peerUrls } of decodeMemberList(response.members).members) {
           if (!this.outside.removed.includes(id)) this.#report(id, peerUrls)
         }
       } catch (error) {
@@ -196,7 +196,7 @@ export class Peers {
     this.#admit = admit
   }
 
-  /** Returns false if the message was dropped. Raft repeats what matters. */
+  /** Returns false if the message was dropped. Raft retransmits. */
   send(to: NodeId, group: number, message: PeerMessage): boolean {
     return (this.#channels.get(to) ?? this.#openOutside(to))?.send(group, message) === true
   }
@@ -389,7 +389,7 @@ export class Peers {
 
   /**
    * Keeps the address of the peer and connects to it. The leader may be missing in the old member list of a node that is far
-   * behind. That node must answer the leader, or it would never receive the entries that update its list.
+   * behind. That node must respond to the leader, or it would never receive the entries that update its list.
    */
   #accepted({ from, peerUrls }: Hello): void {
     this.#channels.get(from)?.dialNow()
@@ -429,14 +429,14 @@ export class Peers {
    * Finds the member with the peer URLs of a new node. It reads the current member list, because the URLs may have belonged
    * to another member before.
    */
-  async #identify(question: WhoAmI, source: MemberSource): Promise<YouAre | undefined> {
-    const { joining, peerUrls } = question
+  async #identify(request: WhoAmI, source: MemberSource): Promise<YouAre | undefined> {
+    const { joining, peerUrls } = request
     if (joining !== undefined) return this.#takeIn({ ...joining, peerUrls }, source)
     if (this.#options.identity.isDataMember === true)
       throw new QuorateError('handshake-refused', 'this is a data member, which does not know the others')
     await source.readBarrier({ timeoutMs: this.#electionMs })
     const members = source.appliedMembers
-    const member = findByUrls(members, question.peerUrls)
+    const member = findByUrls(members, request.peerUrls)
     if (member === undefined) return undefined
     const { clusterId } = this.#options.identity
     return { clusterId, nodeId: member.id, members: encodeMemberList(members) }
@@ -453,7 +453,7 @@ export class Peers {
         network: node.network,
         time: node.time,
         addresses: core.flatMap((member) => dialledAddresses(member.peerUrls, undefined)),
-        question: { peerUrls, joining: { id, name, isChecked } },
+        request: { peerUrls, joining: { id, name, isChecked } },
         timeoutMs: forwardTimeoutMs,
       })
     }

@@ -32,7 +32,7 @@ class Environment {
     propose: (all: Uint8Array[]) => this.#propose(all),
   }
   /** The answers to each command. */
-  readonly answers = new Map<number, string[]>()
+  readonly responses = new Map<number, string[]>()
   readonly log: LogEntry[] = []
   committed = 0
   applied = 0
@@ -60,11 +60,11 @@ class Environment {
 
   readonly ask = (): void => {
     const command = this.commandCount++
-    const answers: string[] = []
-    this.answers.set(command, answers)
+    const responses: string[] = []
+    this.responses.set(command, responses)
     this.proposals.propose(Uint8Array.of(command), { timeoutMs }).then(
-      ({ result }) => answers.push(`result ${result}`),
-      (error: unknown) => answers.push(isQuorateError(error) ? error.code : String(error)),
+      ({ result }) => responses.push(`result ${result}`),
+      (error: unknown) => responses.push(isQuorateError(error) ? error.code : String(error)),
     )
   }
 
@@ -183,15 +183,15 @@ test('in any order of events, a command is in the log once at most, and its call
     environment.proposals.tick(environment.nowMs)
     while (environment.forwards.length > 0) arrive()
     await new Promise(setImmediate)
-    for (const [command, answers] of environment.answers) {
-      const about = `command ${command} of seed ${seed}: ${answers}`
-      const [answer = 'none'] = answers
+    for (const [command, responses] of environment.responses) {
+      const about = `command ${command} of seed ${seed}: ${responses}`
+      const [response = 'none'] = responses
       const count = environment.count(command)
-      assert.equal(answers.length, 1, about)
+      assert.equal(responses.length, 1, about)
       assert.ok(count <= 1, `${about}, ${count} times in the log`)
-      if (answer.startsWith('result')) assert.deepEqual([answer, count], [`result ${command}`, 1], about)
-      else if (answer !== 'outcome-unknown') assert.equal(count, 0, about)
-      const kind = answer.split(' ')[0] ?? ''
+      if (response.startsWith('result')) assert.deepEqual([response, count], [`result ${command}`, 1], about)
+      else if (response !== 'outcome-unknown') assert.equal(count, 0, about)
+      const kind = response.split(' ')[0] ?? ''
       seen.set(kind, (seen.get(kind) ?? 0) + 1)
     }
   }
@@ -229,7 +229,12 @@ test('commands of a lost leader are committed by the next one, or proposed to it
   environment.log.push({ term: 2, command: undefined })
   environment.proposals.leaderChanged()
   await settle(environment)
-  assert.deepEqual([...environment.answers.values()].flat(), ['result 0', 'result 1', 'result 2', 'result 3'])
+  assert.deepEqual([...environment.responses.values()].flat(), [
+    'result 0',
+    'result 1',
+    'result 2',
+    'result 3',
+  ])
   assert.deepEqual(
     environment.log.map(({ command }) => command?.number),
     [0, 1, undefined, 2, 3],
@@ -240,17 +245,17 @@ test('the queue is bounded in commands and bytes, and expired commands free thei
   const environment = new Environment(1, true, { updateQueueMax: 3, updateQueueBytesMax: 2 })
   for (let i = 0; i < 4; i++) environment.ask()
   await Promise.resolve()
-  assert.deepEqual([...environment.answers.values()].flat(), ['overloaded', 'overloaded'])
+  assert.deepEqual([...environment.responses.values()].flat(), ['overloaded', 'overloaded'])
   environment.nowMs += timeoutMs
   environment.proposals.tick(environment.nowMs)
   await Promise.resolve()
-  assert.deepEqual(environment.answers.get(0), ['leader-wait-timeout'])
+  assert.deepEqual(environment.responses.get(0), ['leader-wait-timeout'])
   assert.deepEqual([environment.proposals.queueSize, environment.proposals.waitingSize], [0, 0])
   environment.ask()
   Object.assign(environment.raft, { leader: other })
   environment.random.chance = (share) => share > 0.5
   await settle(environment)
-  assert.deepEqual(environment.answers.get(4), ['result 4'])
+  assert.deepEqual(environment.responses.get(4), ['result 4'])
 })
 
 test('a command that some members do not understand is never proposed', async () => {
@@ -262,7 +267,7 @@ test('a command that some members do not understand is never proposed', async ()
   assert.equal(environment.proposals.proposeOwn(Uint8Array.of(9)), 'cluster-version-too-low')
   environment.propose()
   await Promise.resolve()
-  assert.deepEqual(environment.answers.get(0), ['cluster-version-too-low'])
+  assert.deepEqual(environment.responses.get(0), ['cluster-version-too-low'])
   assert.equal(environment.log.length, 0)
   environment.neededVersion = 1
   environment.ask()

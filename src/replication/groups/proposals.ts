@@ -25,7 +25,7 @@ export interface ProposalsOptions {
   readonly maybe?: Maybe | undefined
   readonly disk: Pick<DiskCondition, 'isFull'>
   readonly condition: Pick<StateCondition, 'phase'>
-  /** Identifies this run of the process. Commands that have it in their envelope are answered here. */
+  /** Identifies this run of the process. Commands that have it in their envelope have their caller here. */
   readonly incarnation: Incarnation
   readonly machine: Pick<StateMachine<unknown>, 'clusterVersionFor'>
   clusterVersion(): number
@@ -41,7 +41,7 @@ interface Proposal<Result> {
   /** See `ProposeOptions`. False once an entry was made there, because entries never change. */
   hasHeadSpace: boolean
   readonly deadlineMs: number
-  resolve(answer: Proposed<Result>): void
+  resolve(response: Proposed<Result>): void
   reject(error: QuorateError): void
   /** The term in which it was proposed, or `inQueue`. */
   term: number
@@ -54,10 +54,10 @@ type Forward = Extract<NodeMessage, { kind: 'forward' | 'forwardInTerm' }>
 const inQueue = 0
 
 /**
- * The commands of this node from the call to the answer. A command waits until there is a leader. Then all waiting commands go
+ * The commands of this node from the call to the result. A command waits until there is a leader. Then all waiting commands go
  * into the log of this node, or to the leader in one message. The caller gets the result when the command is applied here.
  *
- * 1. Each command is answered once: with its result, with a refusal if nothing was done, or with `outcome-unknown`.
+ * 1. Each call ends once: with its result, with a refusal if nothing was done, or with `outcome-unknown`.
  * 2. A command is proposed again only if its first proposal can never be committed. That is so if the leader refused it, or if an
  *    entry of a later term is applied here. Everything that the earlier term committed precedes that entry and was applied here.
  *    A leader accepts a forwarded command only in the term in which it was sent, so the command cannot arrive later.
@@ -70,7 +70,7 @@ export class Proposals<Result> {
   readonly #options: ProposalsOptions
   readonly #queue: RingQueue<Proposal<Result>>
   #queuedBytes = 0
-  /** The commands without an answer, queued or proposed, by `sequence`. */
+  /** The pending commands, queued or proposed, by `sequence`. */
   readonly #open = new Map<number, Proposal<Result>>()
   /** Starts at another number in each run of the process, so that a late refusal to an earlier run matches no command. */
   #lastSequence: number
@@ -90,7 +90,7 @@ export class Proposals<Result> {
     return this.#queue.size
   }
 
-  /** Commands without an answer, queued or proposed. */
+  /** Pending commands, queued or proposed. */
   get waitingSize(): number {
     return this.#open.size
   }
@@ -147,7 +147,7 @@ export class Proposals<Result> {
     this.#handleRefusal(batch, code)
   }
 
-  /** A command was applied here. Answers its caller if that belongs to this process and still waits. */
+  /** A command was applied here. Resolves its call if that belongs to this process and still waits. */
   applied(
     origin: { incarnation: Incarnation; sequence: number },
     result: Result,
@@ -245,7 +245,7 @@ export class Proposals<Result> {
     return needed > 1 && needed > clusterVersion()
   }
 
-  /** Returns false if the queue is full. The command gets a new number, so that late answers to the old one are ignored. */
+  /** Returns false if the queue is full. The command gets a new number, so that late refusals to the old one are ignored. */
   #enqueue(proposal: Proposal<Result>): boolean {
     this.#lastSequence++
     proposal.sequence = this.#lastSequence
@@ -390,10 +390,10 @@ function unknownText(cause: string): string {
  * command uses it to find the waiting caller, whichever node led when the entry was committed.
  */
 const envelopeVersion = 1
-/** Size of what precedes the command in an entry. */
+/** Size of the envelope before the command in an entry. */
 export const entryHeadBytes = 25
 
-/** A random number for one run of a process. It keeps an answer for an earlier run from matching a later request. */
+/** A random number for one run of a process. It keeps a response to an earlier run from matching a later request. */
 export interface Incarnation {
   readonly high: number
   readonly low: number

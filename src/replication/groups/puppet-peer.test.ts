@@ -88,7 +88,7 @@ class Puppet {
   }
 
   /** The append responses from n1 since the last call. */
-  async answers(): Promise<{ term: number; accepted: boolean; index: number }[]> {
+  async responses(): Promise<{ term: number; accepted: boolean; index: number }[]> {
     await this.#lone.scheduler.run(50)
     return this.received
       .splice(0)
@@ -128,20 +128,20 @@ test('a repeated message of an old term is rejected with the current term, and t
   const early = old.append(5, start, [first])
   const late = old.append(5, first, [lost])
   old.send(early)
-  assert.deepEqual(await old.answers(), [{ term: 5, accepted: true, index: 1 }])
+  assert.deepEqual(await old.responses(), [{ term: 5, accepted: true, index: 1 }])
   current.send(current.append(6, first, [entryAfter(first, 6, 'second')]))
-  assert.deepEqual(await current.answers(), [{ term: 6, accepted: true, index: 2 }])
+  assert.deepEqual(await current.responses(), [{ term: 6, accepted: true, index: 2 }])
   const before = await log()
   // Each request fits the log of n1. Only its term is too old.
   for (const frames of [early, late, old.append(5, start, [])]) {
     old.send(frames)
-    const [answer, ...more] = await old.answers()
-    assert.deepEqual([answer?.term, answer?.accepted, more], [6, false, []])
+    const [response, ...more] = await old.responses()
+    assert.deepEqual([response?.term, response?.accepted, more], [6, false, []])
     assert.deepEqual(await log(), before)
   }
   current.send(current.append(6, start, []))
   assert.equal(
-    (await current.answers())[0]?.accepted,
+    (await current.responses())[0]?.accepted,
     true,
     'the leader of the current term can still append',
   )

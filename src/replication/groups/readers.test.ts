@@ -41,7 +41,7 @@ test('a read that arrives after a round has begun waits for the next one', () =>
   assert.equal(queue.startRound(1), 2)
 })
 
-test('a round without an answer is repeated under a new number, and its late answer is ignored', () => {
+test('a round without a response is retried under a new number, and its late response is ignored', () => {
   const { queue, log, add } = createQueue()
   add('a')
   queue.startRound(0)
@@ -140,7 +140,7 @@ test('in any order of events, each read ends once and sees everything that was c
     const begin = (): void => {
       if (queue.startRound(nowMs) !== undefined) rounds.push(committed)
     }
-    const answer = (): void => {
+    const response = (): void => {
       const request = random.between(0, rounds.length + 1)
       const index = rounds[request - 1]
       if (index === undefined || random.chance(0.2)) queue.failed(request)
@@ -155,7 +155,7 @@ test('in any order of events, each read ends once and sees everything that was c
       nowMs += random.between(0, 20)
       queue.tick(nowMs, 30, 'late')
     }
-    for (let step = 0; step < 100; step++) random.pick([add, begin, answer, apply, tick])()
+    for (let step = 0; step < 100; step++) random.pick([add, begin, response, apply, tick])()
     nowMs += 1_000
     for (let times = 0; times < 2; times++) queue.tick(nowMs, 30, 'late')
     assert.equal(queue.size, 0, `seed ${seed}`)

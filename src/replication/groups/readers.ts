@@ -20,8 +20,8 @@ interface Round {
  * Linearizable reads that wait. A read first waits for a quorum round that confirms the leader, and then until the index of that
  * round is applied here. All reads of one turn share a round.
  *
- * A round must begin after the read that it serves. So a round without an answer is repeated under a new number, and a late
- * answer to the old number is ignored.
+ * A round must begin after the read that it serves. So a round without a response is retried under a new number, and a late
+ * response to the old number is ignored.
  */
 export class ReaderQueue {
   readonly bound: number
@@ -30,11 +30,11 @@ export class ReaderQueue {
   #waiting: Reader[] = []
   /** Reads whose round failed. They join the next round as soon as a leader is known, at the latest with the next tick. */
   #retry: Reader[] = []
-  /** Rounds without an answer, by number. */
+  /** Pending rounds, by number. */
   readonly #rounds = new Map<number, Round>()
   /** Reads whose round has confirmed the leader. They wait until `index` is applied. */
   #confirmed: { index: number; readers: readonly Reader[] }[] = []
-  /** Reads without an answer. While it is 0, a turn of the group does nothing here. */
+  /** Pending reads. While it is 0, a turn of the group does nothing here. */
   size = 0
   #lastRequest = 0
 
@@ -67,7 +67,7 @@ export class ReaderQueue {
     this.#confirmed.push({ index, readers: round.readers })
   }
 
-  /** The round will get no answer. Its reads wait for `askAgain`. Those with `leaderOnly` are rejected. */
+  /** The round will get no response. Its reads wait for `askAgain`. Those with `leaderOnly` are rejected. */
   failed(request: number): void {
     const round = this.#rounds.get(request)
     if (round === undefined) return
@@ -95,7 +95,7 @@ export class ReaderQueue {
     })
   }
 
-  /** Rejects reads past their deadline with `timeout`. Repeats rounds that failed or have no answer after `retryMs`. */
+  /** Rejects reads past their deadline with `timeout`. Retries rounds that failed or have no response after `retryMs`. */
   tick(nowMs: number, retryMs: number, lateText: string): void {
     for (const [request, round] of this.#rounds) {
       if (nowMs - round.startedMs > retryMs || this.#maybe?.('read-round-lost')) this.failed(request)

@@ -7,7 +7,7 @@ import { createSimulatedDisk } from '../../testing/simulator/index.ts'
 import { createEntry, type Entry, entryKind, type SnapshotMetadata } from '../raft/index.ts'
 import { createMemoryBackend, createStore, type StoreBackend } from '../tables/index.ts'
 import { openSnapshotStore, openWriteAheadLog, type SnapshotStore, type WriteAheadLog } from '../wal/index.ts'
-import { type AppliedPlace, type Recovered, recoverGroup } from './recovery.ts'
+import { type AppliedPosition, type Recovered, recoverGroup } from './recovery.ts'
 
 const bootstrap = { voters: [1n, 2n, 3n], outgoing: [], learners: [], context: emptyBytes }
 const time: Time = {
@@ -80,7 +80,7 @@ async function createDirectory(count: number, released = 0) {
   const recover = async (
     backend: StoreBackend,
     isStateLost = false,
-    discarded: AppliedPlace | undefined = undefined,
+    discarded: AppliedPosition | undefined = undefined,
   ): Promise<Recovered<ConsistentCore> & { log: WriteAheadLog }> => {
     const opened = await openLog()
     const machine = createConsistentCore({ store: createStore(backend) })

@@ -27,7 +27,7 @@ export interface RecoveryOptions<Machine extends StateMachine<unknown>> {
    */
   readonly stateDamaged?: (cause: QuorateError) => Promise<void>
   /** The last applied entry of a damaged store that was deleted. The log must still contain it. */
-  readonly discarded: AppliedPlace | undefined
+  readonly discarded: AppliedPosition | undefined
   /** The configuration before the first entry of the log. */
   readonly bootstrap: Configuration
   /** An empty state. */
@@ -35,7 +35,7 @@ export interface RecoveryOptions<Machine extends StateMachine<unknown>> {
 }
 
 /** The last applied entry of a state. */
-export interface AppliedPlace {
+export interface AppliedPosition {
   readonly appliedIndex: number
   readonly appliedTerm: number
 }
@@ -147,7 +147,7 @@ async function newMachine<Machine extends StateMachine<unknown>>({
 async function appliedEnd<Machine extends StateMachine<unknown>>(
   { log, group }: RecoveryOptions<Machine>,
   onDisk: RecoveredGroup,
-  { appliedIndex, appliedTerm }: AppliedPlace,
+  { appliedIndex, appliedTerm }: AppliedPosition,
 ): Promise<EntryId | undefined> {
   if (appliedIndex === onDisk.base.index) return onDisk.base
   if (appliedIndex < onDisk.base.index || appliedIndex > onDisk.end.index) return undefined
@@ -164,7 +164,7 @@ async function appliedEnd<Machine extends StateMachine<unknown>>(
 function checkNothingLost<Machine extends StateMachine<unknown>>(
   { snapshots }: RecoveryOptions<Machine>,
   { base, end }: RecoveredGroup,
-  { appliedIndex, appliedTerm }: AppliedPlace,
+  { appliedIndex, appliedTerm }: AppliedPosition,
 ): void {
   if (appliedIndex < base.index) return
   if (snapshots.list().some(({ mark }) => mark.end.index === appliedIndex && mark.end.term === appliedTerm))

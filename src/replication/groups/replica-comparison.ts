@@ -63,7 +63,7 @@ export class ReplicaComparison {
     this.#sendLatest()
   }
 
-  /** Repeats the last digest. Without it, a lost message would leave the states uncompared for a thousand entries. */
+  /** Resends the last digest. Without it, a lost message would leave the states uncompared for a thousand entries. */
   tick(): void {
     this.#ticksSinceSent++
     if (this.#ticksSinceSent >= this.#options.limits.electionTicks) this.#sendLatest()
@@ -120,7 +120,7 @@ export class ReplicaComparison {
     }
   }
 
-  /** Stops the node after an election timeout: the others need its digest, which may still be on its way. */
+  /** Stops the node after an election timeout: the others need its digest, which may still be in flight. */
   #stopUndecided(index: number): void {
     if (this.#isUndecided) return
     this.#isUndecided = true
@@ -147,7 +147,7 @@ export interface Verdict {
 
 /**
  * Compares the digests of the replicas' states at fixed indices. A replica that differs from a majority of the voters is wrong,
- * because of a bug or a damaged store, and must not answer clients.
+ * because of a bug or a damaged store, and must not serve clients.
  */
 export class DigestComparison {
   readonly #byIndex = new Map<number, Map<NodeId | 'own', number>>()

@@ -42,7 +42,7 @@ interface RestoredGroup {
   readonly chunks: Iterable<Uint8Array>
 }
 
-/** What a restore creates. The owner of the lock of the directory may also have files there. */
+/** The names that a restore creates. The owner of the lock of the directory may also have files there. */
 const restoredNames = ['wal', 'snapshots', 'topics']
 const identityNames = ['identity', 'identity.new']
 const lockName = /^lock(\.\d+)?$/

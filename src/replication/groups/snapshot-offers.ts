@@ -88,7 +88,7 @@ export class SnapshotOffers {
     if (this.#options.snapshots.list().includes(file)) this.#options.raft.snapshotReceived(file.mark)
   }
 
-  /** Requests a state from the leader. Repeated with every tick, because the leader may still write one, or may change. */
+  /** Requests a state from the leader. Retried with every tick, because the leader may still write one, or may change. */
   requestState(): void {
     const { raft, nodeId, storage, transfer, condition } = this.#options
     const { leader, configuration } = raft

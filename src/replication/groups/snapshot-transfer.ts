@@ -21,9 +21,9 @@ export interface SnapshotTransferOptions {
 }
 
 const partBytesMax = 256 * 1024
-/** Parts that are requested ahead, as much as a few append messages contain. A busy leader answers late. */
+/** Parts that are requested ahead, as much as a few append messages contain. A busy leader responds late. */
 const windowParts = 16
-/** The receiver repeats a request that has no answer after this time. */
+/** The receiver retries a request that has no response after this time. */
 const stalledMs = 1_000
 /** The sender ends a transfer if the peer has requested nothing for this time. */
 const abandonedMs = 10_000
@@ -63,8 +63,8 @@ export class SnapshotTransfer {
   #writing: Promise<void> = Promise.resolve()
   /** Snapshots that were announced to peers, until their transfer ends. */
   readonly #offers = new Map<NodeId, { readonly end: EntryId; lastRequestMs: number }>()
-  /** The last answer to each peer. */
-  readonly #answers = new Map<NodeId, Promise<void>>()
+  /** The last response to each peer. */
+  readonly #responses = new Map<NodeId, Promise<void>>()
   /** The last snapshot that was sent completely to each peer. */
   readonly #delivered = new Map<NodeId, EntryId>()
   /** Peers that install a snapshot, or catch up after it. */
@@ -140,16 +140,16 @@ export class SnapshotTransfer {
   }
 
   /**
-   * On the sender: answers with the requested bytes, or that the snapshot no longer exists. Requests are read from disk in
-   * parallel and answered in order, because the peer accepts the parts only in order.
+   * On the sender: responds with the requested bytes, or that the snapshot no longer exists. Requests are read from disk in
+   * parallel and served in order, because the peer accepts the parts only in order.
    */
   async serve(to: NodeId, request: PartRequest): Promise<void> {
-    const answer = this.#answer(to, request, this.#answers.get(to))
-    this.#answers.set(to, answer)
-    await answer
+    const response = this.#response(to, request, this.#responses.get(to))
+    this.#responses.set(to, response)
+    await response
   }
 
-  async #answer(to: NodeId, request: PartRequest, before: Promise<void> | undefined): Promise<void> {
+  async #response(to: NodeId, request: PartRequest, before: Promise<void> | undefined): Promise<void> {
     const { snapshots, send, time, maybe } = this.#options
     const offer = this.#offers.get(to)
     if (offer !== undefined) offer.lastRequestMs = time.monotonicMs()
@@ -210,7 +210,7 @@ export class SnapshotTransfer {
     await this.#writing
   }
 
-  /** Repeats requests without an answer, and ends transfers to peers that have stopped requesting. */
+  /** Retries stalled requests, and ends transfers to peers that have stopped requesting. */
   tick(): void {
     const pull = this.#pull
     const { time } = this.#options

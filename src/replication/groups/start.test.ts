@@ -43,7 +43,7 @@ function optionsOf(names: readonly string[]): NodeOptions<Applied> {
   }
 }
 
-test('the only voter leads and answers an early read without waiting for a tick', async () => {
+test('the only voter leads and serves an early read without waiting for a tick', async () => {
   const time = createNodeTime()
   // Timers never fire, so there are no ticks.
   const stopped = { ...time, startTimer: () => ({ cancel: () => undefined }) }
@@ -78,7 +78,7 @@ test('a node whose peer address is in use does not connect to the other members'
   assert.deepEqual(steps, ['listen'])
 })
 
-test('a data member is not created by the answer of an older build, which looks up another member by the peer URL', async () => {
+test('a data member is not created by the response of an older build, which looks up the peer URL', async () => {
   const options = optionsOf(['n1'])
   const payload = encodeYouAre(newIdentity(options))
   const connect = async () => {

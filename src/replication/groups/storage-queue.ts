@@ -24,7 +24,7 @@ const installRetryTicks = 10
  * - An install of a snapshot runs alone: it waits for all earlier operations, and later ones wait for it.
  * - If the disk is full, refused operations are kept in order and retried with the ticks. They were not reported as durable, so
  *   nothing was acknowledged. Any other failure is final.
- * - A disk that does not answer is not a failure. `ticksUnderWay` shows how long that lasts.
+ * - A hung disk is not a failure. `ticksUnderWay` shows how long that lasts.
  */
 export class StorageQueue {
   readonly #options: StorageQueueOptions

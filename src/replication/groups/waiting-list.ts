@@ -1,8 +1,7 @@
 import { assert, type ErrorCode, QuorateError } from '../../base/util/index.ts'
 
 /**
- * Requests that wait for an answer, by number. Each is answered exactly once, at the latest at its deadline. Later answers are
- * ignored.
+ * Pending requests, by number. Each ends exactly once, at the latest at its deadline. Later responses are ignored.
  */
 export class WaitingList<Result> {
   readonly bound: number
@@ -20,7 +19,7 @@ export class WaitingList<Result> {
     return this.#waiters.size >= this.bound
   }
 
-  /** Returns the answer to request `sequence`. The caller must check `isFull` first. */
+  /** Returns the response to request `sequence`. The caller must check `isFull` first. */
   add(sequence: number, deadlineMs: number): Promise<Result> {
     assert(!this.isFull, 'the caller checks that the list is not full')
     assert(!this.#waiters.has(sequence), 'a request number is used once')

@@ -29,30 +29,30 @@ export function readCount(reader: ByteReader): number {
   return count
 }
 
-export function writeText(writer: ByteWriter, text: string): void {
+export function writeString(writer: ByteWriter, text: string): void {
   writer.sized(utf8Encode(text))
 }
 
-export function readText(reader: ByteReader): string {
+export function readString(reader: ByteReader): string {
   const text = utf8Decode(reader.sized())
   if (text === undefined) throw new QuorateError('frame-malformed', 'a text is not UTF-8')
   return text
 }
 
-export function writeTexts(writer: ByteWriter, texts: readonly string[]): void {
+export function writeStrings(writer: ByteWriter, texts: readonly string[]): void {
   writer.varint(texts.length)
-  for (const text of texts) writeText(writer, text)
+  for (const text of texts) writeString(writer, text)
 }
 
-export function readTexts(reader: ByteReader): string[] {
+export function readStrings(reader: ByteReader): string[] {
   const texts: string[] = []
-  for (let count = readCount(reader); count > 0; count--) texts.push(readText(reader))
+  for (let count = readCount(reader); count > 0; count--) texts.push(readString(reader))
   return texts
 }
 
 /** Undefined: no error. A code of a newer build is unknown here and becomes `outcome-unknown`: it is an error in any case. */
 export function readCode(reader: ByteReader): ErrorCode | undefined {
-  const text = readText(reader)
+  const text = readString(reader)
   if (text === '') return undefined
   return errorCodes.find((code) => code === text) ?? 'outcome-unknown'
 }

@@ -14,11 +14,11 @@ import {
 import { createEntry, entryKind } from '../raft/index.ts'
 import {
   decodeHello,
-  decodeHelloAnswer,
+  decodeHelloResponse,
   decodeWhoAmI,
   decodeYouAre,
   encodeHello,
-  encodeHelloAnswer,
+  encodeHelloResponse,
   encodeWhoAmI,
   encodeYouAre,
 } from './handshake.ts'
@@ -155,18 +155,18 @@ test('every message of the handshake is decoded unchanged, and another protocol 
   assert.deepEqual(decodeHello(encodeHello(hello)), hello)
   const welcome = { kind: 'welcome', directoryId: 5n } as const
   const versioned = { ...welcome, messagesVersion: 1 }
-  for (const answer of [welcome, versioned]) {
-    assert.deepEqual(decodeHelloAnswer(encodeHelloAnswer(answer)), answer)
+  for (const response of [welcome, versioned]) {
+    assert.deepEqual(decodeHelloResponse(encodeHelloResponse(response)), response)
   }
   const refused = { kind: 'refused', reason: 'wiped', text: 'another directory' } as const
-  assert.deepEqual(decodeHelloAnswer(encodeHelloAnswer(refused)), refused)
-  const question = { peerUrls: ['http://a:1', 'http://b:2'] }
-  assert.deepEqual(decodeWhoAmI(encodeWhoAmI(question)), question)
+  assert.deepEqual(decodeHelloResponse(encodeHelloResponse(refused)), refused)
+  const request = { peerUrls: ['http://a:1', 'http://b:2'] }
+  assert.deepEqual(decodeWhoAmI(encodeWhoAmI(request)), request)
   assert.equal(decodeWhoAmI(encodeHello(hello)), undefined)
   const youAre = { clusterId: 4n, nodeId: 6n, members: utf8Encode('members') }
   assert.deepEqual(decodeYouAre(encodeYouAre(youAre)), youAre)
   assert.throws(
-    () => decodeYouAre(encodeHelloAnswer(refused)),
+    () => decodeYouAre(encodeHelloResponse(refused)),
     (error) => isQuorateError(error, 'handshake-refused'),
   )
   const otherVersion = encodeHello(hello)

@@ -12,7 +12,7 @@ import { QuorateError } from '../../base/util/index.ts'
  * The next commit writes new zeros for the space that this one used.
  */
 
-/** What a commit writes besides the pages of its tables: the list of tables and the trees of free pages. */
+/** Pages that a commit writes besides the pages of its tables: the list of tables and the trees of free pages. */
 const overheadBytes = 1024 * 1024
 /** One entry of a free list, in the old record and in the one that replaces it. */
 const freeEntryBytes = 16
@@ -66,7 +66,7 @@ export function tableWriteBytesMax(size: TableSize, changes: TableChanges, pageS
   return (copiedLeaves + newLeaves + copiedBranches + newBranches) * pageSize
 }
 
-/** What a commit writes in addition to its tables, in a store with this many pages. */
+/** The overhead of a commit in addition to its tables, in a store with this many pages. */
 export function commitOverheadBytes(pages: number): number {
   return overheadBytes + pages * freeEntryBytes
 }

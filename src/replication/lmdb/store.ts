@@ -31,7 +31,7 @@ import {
 } from './space.ts'
 
 /**
- * The durable state store on LMDB. docs/internals/decisions/0003-lmdb.md has the reasons and the faults of the library.
+ * The durable state store on LMDB. docs/internals/design/storage.md has the reasons and the faults of the library.
  *
  * - A store is one environment in its own directory, with one named database for each table. Keys and values are stored
  *   unchanged.

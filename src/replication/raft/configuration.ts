@@ -138,9 +138,7 @@ export class ConfigurationHistory {
     return false
   }
 
-  /**
-   * Of the configurations up to `commitIndex`, a truncation can restore only the newest. The older ones are dropped.
-   */
+  /** A truncation can restore only the newest configuration up to `commitIndex`. The older ones are dropped. */
   append(index: number, configuration: Configuration, commitIndex: number): void {
     assert(index > this.index, 'a new configuration has a higher index')
     this.#all.push({ index, configuration })

@@ -226,7 +226,7 @@ export interface Ready {
   /** Leadership was confirmed after these requests arrived. Serve each read once `index` is applied. */
   readonly readStates: readonly ReadState[]
   /**
-   * These requests will not be answered, because leadership was lost or there is no leader. Reject the read or retry it
+   * These read requests have failed, because leadership was lost or there is no leader. Reject the read or retry it
    * with a new number.
    */
   readonly readFailures: readonly number[]
@@ -255,7 +255,7 @@ export interface RaftOptions {
    */
   readonly seed: number
   readonly appendBytesMax: number
-  /** Maximum number of unanswered append requests to one peer. */
+  /** Maximum number of append requests in flight to one peer. */
   readonly inflightMax: number
   /** Memory for recent entries, in bytes. Older ones are requested with a LogRead. */
   readonly windowBytesMax: number
@@ -377,7 +377,7 @@ export interface PeerProgress {
   readonly match: number
   readonly next: number
   readonly state: 'probe' | 'replicate' | 'snapshot'
-  /** Unanswered appends, at most `inflightMax`. */
+  /** Appends in flight, at most `inflightMax`. */
   readonly inflight: number
   /** Ticks since the last response. */
   readonly silentTicks: number

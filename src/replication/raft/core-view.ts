@@ -3,7 +3,7 @@ import type { Configuration, HardState, IndexedConfiguration, Role } from './con
 import type { Core } from './core.ts'
 import { isSettled } from './core.ts'
 
-/** What others may read of the state. It is a class, because V8 keeps a literal with getters as a slow dictionary. */
+/** A read-only view of the state. It is a class, because V8 keeps a literal with getters as a slow dictionary. */
 export class CoreView {
   readonly #core: Core
 

@@ -121,7 +121,7 @@ export function handleTimeoutNow(core: Core, message: TimeoutNow): void {
 
 /**
  * Whether vote requests are ignored, because this node leads or hears from its leader. This keeps removed nodes, and
- * nodes that return from a network split, from disrupting a working group.
+ * nodes that return from a network partition, from disrupting a working group.
  */
 export function isLeaderActive(core: Core): boolean {
   if (core.role === 'leader') return true

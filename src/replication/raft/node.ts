@@ -47,11 +47,11 @@ import {
   tickTransfer,
 } from './membership.ts'
 import {
-  answerConfirmedReads,
   canStartReads,
   flushReads,
   handleReadIndexRequest,
   handleReadIndexResponse,
+  releaseConfirmedReads,
   requestReadIndex,
   tickReads,
 } from './read-index.ts'
@@ -311,7 +311,7 @@ function advance(core: Core): void {
   if (core.leadership !== leadership) return
   if (leadership.transfer !== undefined) continueTransfer(core, leadership, leadership.transfer)
   // With fewer voters, the responses received so far may be a quorum, and no other response may ever come.
-  if (core.reads.batch !== undefined) answerConfirmedReads(core, leadership)
+  if (core.reads.batch !== undefined) releaseConfirmedReads(core, leadership)
 }
 
 function commitAsLeader(core: Core, leadership: Leadership, index: number): void {

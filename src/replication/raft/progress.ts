@@ -4,17 +4,17 @@ import { assert } from '../../base/util/index.ts'
  * The leader's view of one peer, which decides what to send next.
  *
  * - probe: the last matching index is unknown. One append at a time; the next one follows a response or a heartbeat.
- * - replicate: the logs match. Appends are pipelined, with at most `inflightMax` unanswered.
+ * - replicate: the logs match. Appends are pipelined, with at most `inflightMax` in flight.
  * - snapshot: the peer needs released entries. No appends until it has a snapshot.
  */
 export class Progress {
   readonly #inflightMax: number
-  /** The last index of each unanswered append, in ascending order. */
+  /** The last index of each append in flight, in ascending order. */
   #inflight: number[] = []
   #state: 'probe' | 'replicate' | 'snapshot' = 'probe'
   #match = 0
   #next: number
-  /** A probe is unanswered, so no other one is sent. */
+  /** A probe is in flight, so no other one is sent. */
   #isPaused = false
   /** How far the next refusal steps back when the log in memory cannot tell where the logs match. Doubles each time. */
   #stepBack = 1
@@ -25,7 +25,7 @@ export class Progress {
   isPingDue = false
   /** Commit index that was last sent to the peer. */
   commitSent = 0
-  /** Latest heartbeat round that the peer answered. */
+  /** Latest heartbeat round that the peer acknowledged. */
   ackedRound = 0
   silentTicks = 0
   /** Index of a delivered snapshot, until the peer reports that it is installed. */
@@ -109,7 +109,7 @@ export class Progress {
     this.#enter('snapshot')
   }
 
-  /** The peer responds, so unanswered appends may be lost. Allows another one. */
+  /** The peer responds, so the appends in flight may be lost. Allows another one. */
   resume(): void {
     this.#isPaused = false
     if (this.#inflight.length === this.#inflightMax) this.#inflight.shift()

@@ -32,7 +32,7 @@ export function handleReadIndexResponse(core: Core, response: ReadIndexResponse)
   }
 }
 
-/** Counts a tick of a follower. An unanswered request is sent again with a new number after an election timeout. */
+/** Counts a tick of a follower. A request without a response is retried with a new number after an election timeout. */
 export function tickReads(core: Core): void {
   const { forward } = core.reads
   if (forward === undefined || ++forward.elapsed < core.options.electionTicks) return
@@ -61,9 +61,9 @@ export function flushReads(core: Core): void {
 }
 
 /**
- * Answers the reads of the current round once a quorum has confirmed, after the round started, that this node leads.
+ * Releases the reads of the current round once a quorum has confirmed, after the round started, that this node leads.
  */
-export function answerConfirmedReads(core: Core, leadership: Leadership): void {
+export function releaseConfirmedReads(core: Core, leadership: Leadership): void {
   const batch = present(core.reads.batch, 'a round has reads')
   assert(isSettled(core), 'a round starts only when the leader knows every commit')
   const isConfirmed = hasQuorum(

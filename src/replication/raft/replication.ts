@@ -89,7 +89,7 @@ export function broadcastHeartbeats(core: Core, leadership: Leadership): number 
   return round
 }
 
-/** A peer answered a heartbeat. Unanswered appends may be lost, so sending resumes. */
+/** A peer acknowledged a heartbeat. Appends in flight may be lost, so sending resumes. */
 export function handleHeartbeatResponse(
   core: Core,
   leadership: Leadership,

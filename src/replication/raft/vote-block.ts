@@ -5,7 +5,7 @@
  * them: any entry that it helped to commit must be in one of those logs. When a whole cluster loses power, all nodes
  * show their log ends within two election timeouts.
  * The block has a time limit, because a node that has not shown its log may be gone for good. The tail is nearly always
- * one that was never acknowledged (docs/internals/decisions/0026-vote-after-a-cut-tail.md).
+ * one that was never acknowledged (docs/internals/design/consensus.md).
  */
 import type { NodeId } from '../../base/util/index.ts'
 import { hasQuorum, isOnlyVoter } from './configuration.ts'

@@ -2,8 +2,8 @@
  * The interfaces of the state store: `Store` for state machines, `StoreBackend` for the durable layer, and the reads that both
  * have.
  *
- * Keys are compared as unsigned bytes. A key has 1 to `keySizeMax` bytes, a value at most 2^31 - 1. index.ts tells who owns the
- * bytes.
+ * Keys are compared as unsigned bytes. A key has 1 to `keySizeMax` bytes, a value at most 2^31 - 1. index.ts has the rules for
+ * the ownership of bytes.
  */
 export type TableName = 'meta' | 'links' | 'history' | 'revisions' | 'leases' | 'sessions'
 export const tableNames: readonly TableName[] = [

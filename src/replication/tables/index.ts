@@ -1,8 +1,8 @@
 /**
- * state-store: an ordered key-value store for the state of a group. A state machine reads and writes it; a backend makes it
+ * tables: an ordered key-value store for the state of a group. A state machine reads and writes it; a backend makes it
  * durable.
  *
- * The store has two layers. The *backend* is durable and slow to commit. There is one on LMDB (in platform) and one in memory,
+ * The store has two layers. The *backend* is durable and slow to commit. There is one on LMDB (`lmdb`) and one in memory,
  * for simulation. The *overlay* (`createStore`) is a write buffer in front of it. It accepts every write immediately and gives
  * the collected writes to the backend as one batch. So applying an entry never waits for a disk.
  *
@@ -10,7 +10,7 @@
  * they are in the *active* layer, or in the *flushing* layer while their batch is being committed.
  *
  * Invariants
- * 1. A read returns the newest value: from the active layer, then the flushing layer, then the backend. A removal in a newer
+ * 1. A read returns the newest value: from the active layer, then the flushing layer, then the backend. A tombstone in a newer
  *    layer hides a pair in an older one.
  * 2. The backend shows only whole batches, in the order of their commits. After a crash it has a prefix of them.
  * 3. The overlay shows the flushing layer until `flushed`. So reads do not depend on the progress of the commit.

@@ -1,5 +1,5 @@
 /**
- * storage: the files in which a node keeps its log: the write-ahead log, the hard states and the snapshots.
+ * wal: the files in which a node keeps its log: the write-ahead log, the hard states and the snapshots.
  * An entry, a term or a vote is acknowledged only after it is durable here.
  *
  * Terms

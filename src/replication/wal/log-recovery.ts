@@ -256,7 +256,7 @@ function isConsistent(group: GroupLog, header: RecordHeader): boolean {
 
 // ---- the tail of the newest segment -----------------------------------------------------------------------
 
-/** What the newest segment holds after `end`, the first position without a valid record. */
+/** The content of the newest segment after `end`, the first position without a valid record. */
 interface Tail {
   /** The highest synced-through position in the records after `end`; 0 if there are none. */
   readonly syncedThrough: number

@@ -133,7 +133,7 @@ export class BatchEncoder {
   #bytes: Uint8Array = new Uint8Array(64 * 1024)
   #view: DataView = new DataView(this.#bytes.buffer)
   #size = 0
-  /** Where the current part starts in `#bytes`. */
+  /** The start of the current part in `#bytes`. */
   #partStart = 0
   #parts: Uint8Array[] = []
   #position = 0
@@ -169,7 +169,7 @@ export class BatchEncoder {
     this.#header({ ...fields, payloadBytes: 0, payloadChecksum: 0 })
   }
 
-  /** Where the next record starts in the segment. */
+  /** The start of the next record in the segment. */
   get position(): number {
     return this.#position
   }

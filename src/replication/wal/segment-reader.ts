@@ -9,7 +9,7 @@ export class SegmentReader {
   readonly header: RecordHeader = new RecordHeader()
   /** Start of the current record. After `next` returned false: the position without a valid record. */
   recordStart: number
-  /** Where `next` looks for a record. */
+  /** The position at which `next` looks for a record. */
   position: number
   readonly #file: DiskFile
   readonly #checksum: number

@@ -53,7 +53,7 @@ export async function openStoppedLog(options: StoppedLogOptions): Promise<Stoppe
   }
 }
 
-/** What an open does to tidy up is left undone. */
+/** The cleanup of a normal open is skipped. */
 function readOnly(disk: Disk): Disk {
   const refuse = (): Promise<never> =>
     Promise.reject(new QuorateError('disk-failed', 'this disk is only read'))

@@ -60,7 +60,7 @@ export class GossipMachines {
       membersMax: 1000,
       seeds: () => seeds ?? this.seeds,
       listed: () => this.listed,
-      ask: (to, message, timeoutMs) => this.#ask(host, to, { message, timeoutMs }),
+      call: (to, message, timeoutMs) => this.#call(host, to, { message, timeoutMs }),
     })
     host.member.start()
     return host
@@ -145,7 +145,7 @@ export class GossipMachines {
     return host
   }
 
-  #ask(
+  #call(
     from: GossipMachine,
     to: string,
     { message, timeoutMs }: { message: Uint8Array; timeoutMs: number },
@@ -159,14 +159,14 @@ export class GossipMachines {
       if (target?.member === undefined) return
       const { member, machine } = target
       machine.process.deliver(() => {
-        const answered = (answer: Uint8Array): void =>
+        const answered = (response: Uint8Array): void =>
           this.#carry(to, from.machine.name, () =>
             sender.deliver(() => {
               timer?.cancel()
-              resolve(answer)
+              resolve(response)
             }),
           )
-        void member.answer(message).then(answered)
+        void member.respond(message).then(answered)
       })
     })
     return promise

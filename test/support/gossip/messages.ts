@@ -8,7 +8,7 @@ import {
   type MemberState,
   type Message,
   memberStatuses,
-  type Rumour,
+  type Piggyback,
 } from '../../../src/cluster/swim/contract.ts'
 
 const plain = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>
@@ -68,7 +68,7 @@ export function anyMessage({
     version: fc.constant(9),
     entries: fc.array(entryOf(5, 9), { maxLength: 2 }),
   })
-  const rumour: fc.Arbitrary<Rumour> = fc.oneof(
+  const piggyback: fc.Arbitrary<Piggyback> = fc.oneof(
     plain({ kind: fc.constant('record' as const), record }),
     plain({ kind: fc.constant('entry' as const), owner: id, generation, entry: entryOf(1, 1000) }),
   )
@@ -76,7 +76,7 @@ export function anyMessage({
     cluster,
     from: alive,
     to: fc.oneof(fc.constant(0n), id),
-    rumours: fc.array(rumour, { maxLength: 3 }),
+    piggybacks: fc.array(piggyback, { maxLength: 3 }),
   }
   return fc.oneof(
     plain({

@@ -220,7 +220,7 @@ export class RandomRun {
         .filter(({ record }) => record.status === 'suspected')
         .map(({ record }) => record.id)
       assert.deepEqual([...core.suspicions.keys()].sort(compareIds), suspected.sort(compareIds), 'suspicions')
-      assert.ok(core.rumours.size <= members.length * (1 + entriesMax), `${core.rumours.size} rumours`)
+      assert.ok(core.piggybacks.size <= members.length * (1 + entriesMax), `${core.piggybacks.size} updates`)
       assert.ok(core.relays.size <= 32, `${core.relays.size} relays`)
       assert.ok(core.round.length <= this.cluster.members.size, `a round of ${core.round.length}`)
       assert.ok(members.length <= this.cluster.membersMax, `${members.length} members`)

@@ -1,7 +1,7 @@
 import { QuorateError } from '../../base/util/index.ts'
 
 /** Runs tasks one after the other, and bounds the work that waits. */
-export class WorkLine {
+export class WorkQueue {
   readonly #workMax: number
   #work = 0
   /** Resolves when the tasks before the next one are done. */

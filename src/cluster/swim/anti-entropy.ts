@@ -1,7 +1,7 @@
 /**
- * Comparisons of what two members know. Rumours are fast but can be missed; comparisons find everything that was. Each covers
- * the next few members in the order of their ids, so its size does not depend on the size of the cluster. A checksum covers all
- * of them. While it differs, the two go on at once.
+ * Anti-entropy. Piggybacked updates are fast but can be missed; a comparison of digests repairs that. Each covers the next few
+ * members in the order of their ids, so its size does not depend on the size of the cluster. A checksum covers all members. While
+ * it differs, the next comparison follows at once.
  */
 import { ByteWriter, crc32c, type NodeId, noNode } from '../../base/util/index.ts'
 import { sizeOfDigest, sizeOfEntry, sizeOfState } from './codec.ts'
@@ -12,14 +12,14 @@ import { isFading, learnState, positionOf } from './view.ts'
 
 /** Digests in a routine comparison, and in one that follows because something differs. */
 const digestsMax = { routine: 8, thorough: 40 }
-/** Every so many comparisons are with a seed or a failed member, so that separated parts find each other again. */
+/** Every so many comparisons are with a seed or a failed member, so that the sides of a healed network partition merge. */
 const reunionInterval = 4
 /** The rest of the bodies, apart from digests and states. */
 const compareHeadBytes = 24
 const updateHeadBytes = 16
 
-/** A member about which the other one knows less: all but the entries up to `since`. */
-interface News {
+/** A member whose state the partner lacks, except for the entries up to `since`. */
+interface Delta {
   readonly member: Member
   readonly since: number
 }
@@ -29,7 +29,7 @@ interface Partner {
   readonly address: string
 }
 
-export function tickComparing(core: Core): void {
+export function tickAntiEntropy(core: Core): void {
   if (core.nextCompareMs > core.nowMs) return
   const { periodMs, compareMs } = core.options.timings
   core.nextCompareMs = core.nowMs + (core.hasMet ? compareMs : Math.min(periodMs, compareMs))
@@ -40,9 +40,9 @@ export function tickComparing(core: Core): void {
 }
 
 export function handleCompare(core: Core, message: Compare): void {
-  if (core.answersLeft === 0) return
+  if (core.responsesLeft === 0) return
   const digests = new Map(message.digests.map((digest) => [digest.id, digest]))
-  const news: News[] = []
+  const deltas: Delta[] = []
   const wanted: Digest[] = []
   const end = message.end === noNode ? core.ids.length : positionOf(core, message.end)
   for (const id of core.ids.slice(positionOf(core, message.first), end)) {
@@ -51,10 +51,10 @@ export function handleCompare(core: Core, message: Compare): void {
     const theirs = digests.get(id)
     digests.delete(id)
     const ours = digestOf(member)
-    if (theirs === undefined) news.push({ member, since: 0 })
+    if (theirs === undefined) deltas.push({ member, since: 0 })
     else {
       if (isNewer(ours, theirs)) {
-        news.push({ member, since: ours.generation === theirs.generation ? theirs.version : 0 })
+        deltas.push({ member, since: ours.generation === theirs.generation ? theirs.version : 0 })
       }
       if (isNewer(theirs, ours)) wanted.push(ours)
     }
@@ -63,20 +63,20 @@ export function handleCompare(core: Core, message: Compare): void {
     if (!core.members.has(id)) wanted.push({ id, generation: 0, incarnation: 0, status: 'alive', version: 0 })
   }
   const rest = message.checksum === checksumOf(core) ? noNode : message.end
-  if (news.length === 0 && wanted.length === 0 && rest === noNode) return
-  core.answersLeft--
-  sendUpdate(core, message.from, { news, wanted, rest })
+  if (deltas.length === 0 && wanted.length === 0 && rest === noNode) return
+  core.responsesLeft--
+  sendUpdate(core, message.from, { deltas, wanted, rest })
 }
 
 export function handleUpdate(core: Core, message: Update): void {
   for (const state of message.states) learnState(core, state)
-  const news: News[] = []
+  const deltas: Delta[] = []
   for (const digest of message.wanted) {
     const member = core.members.get(digest.id)
     if (member === undefined || isFading(core, member.endedMs)) continue
-    news.push({ member, since: digest.generation === member.record.generation ? digest.version : 0 })
+    deltas.push({ member, since: digest.generation === member.record.generation ? digest.version : 0 })
   }
-  if (news.length > 0) sendUpdate(core, message.from, { news, wanted: [], rest: noNode })
+  if (deltas.length > 0) sendUpdate(core, message.from, { deltas, wanted: [], rest: noNode })
   if (message.next === noNode) return
   core.compareFrom = message.next
   sendCompare(core, message.from, digestsMax.thorough)
@@ -101,7 +101,7 @@ function choosePartner(core: Core): Partner | undefined {
   for (const { record } of core.members.values()) if (record.status === 'failed') strange.add(record.address)
   for (const { address } of [core.own.record, ...others]) strange.delete(address)
   const [address] = sample(core, [...strange], 1)
-  // Whoever is there is to answer: a member that lost its data has another identity at the same address.
+  // Any member at that address may respond: one that lost its data has another identity at the same address.
   return address === undefined ? sample(core, others, 1)[0] : { id: noNode, address }
 }
 
@@ -123,7 +123,7 @@ function sendCompare(core: Core, partner: Partner, countMax: number): void {
   send(core, partner, { kind: 'compare', first, end: core.compareFrom, digests, checksum: checksumOf(core) })
 }
 
-/** Covers who belongs to the cluster, but neither suspicions nor entries, which change all the time. */
+/** Covers the membership, but neither suspicions nor entries, which change all the time. */
 function checksumOf(core: Core): number {
   const writer = new ByteWriter(core.ids.length * 20)
   for (const id of core.ids) {
@@ -139,26 +139,26 @@ function checksumOf(core: Core): number {
 }
 
 /**
- * Sends as much of the news as fits, in the order of ids. The receiver asks for the others, or else for what comes after
+ * Sends as many states as fit, in the order of ids. The receiver asks for the others, or else for what comes after
  * `rest`.
  */
 function sendUpdate(
   core: Core,
   partner: Partner,
-  { news, wanted, rest }: { news: readonly News[]; wanted: readonly Digest[]; rest: NodeId },
+  { deltas, wanted, rest }: { deltas: readonly Delta[]; wanted: readonly Digest[]; rest: NodeId },
 ): void {
   let bytesLeft = bodyBytesMax(core) - updateHeadBytes
   const chosen: Digest[] = []
   for (const digest of wanted) {
     const size = sizeOfDigest(digest)
-    // Half of the message is for states, so that each answer makes progress.
+    // Half of the message is for states, so that each response makes progress.
     if (bytesLeft - size < bodyBytesMax(core) / 2) break
     bytesLeft -= size
     chosen.push(digest)
   }
   const states: MemberState[] = []
   let next = rest
-  for (const { member, since } of news) {
+  for (const { member, since } of deltas) {
     const whole = stateOf(core, member, since)
     // A state that fits into no message begins with its oldest entries. The next comparison finds that more are missing.
     const state = states.length === 0 ? shorten(whole, bytesLeft) : whole

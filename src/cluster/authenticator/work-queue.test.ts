@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { WorkLine } from './work-line.ts'
+import { WorkQueue } from './work-queue.ts'
 
 test('tasks run one after the other, also after an error, and work that is too much is refused', async () => {
-  const line = new WorkLine(10)
+  const line = new WorkQueue(10)
   const story: string[] = []
   const task = (name: string) => async (): Promise<void> => {
     story.push(`${name} begins`)
