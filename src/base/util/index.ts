@@ -33,6 +33,7 @@ export { type ClusterId, compareIds, formatId, type LeaseId, type NodeId, noNode
 export { SeededRandom } from './random.ts'
 export { RingQueue } from './ring-queue.ts'
 export {
+  afterSteps,
   countInSteps,
   eachInSteps,
   filterInSteps,

@@ -25,6 +25,18 @@ export function* stepsOf<Result>(work: Result | Steps<Result>): Steps<Result> {
   return isSteps(work) ? yield* work : work
 }
 
+/** Passes the result to `next`. Work without steps stays without them, and so costs no generator. */
+export function afterSteps<Result, Next>(
+  work: Result | Steps<Result>,
+  next: (result: Result) => Next,
+): Next | Steps<Next> {
+  return isSteps(work) ? continueWith(work, next) : next(work)
+}
+
+function* continueWith<Result, Next>(work: Steps<Result>, next: (result: Result) => Next): Steps<Next> {
+  return next(yield* work)
+}
+
 /** The result, without a pause. */
 export function finish<Result>(work: Result | Steps<Result>): Result {
   if (!isSteps(work)) return work

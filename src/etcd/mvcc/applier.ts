@@ -1,8 +1,10 @@
 import {
+  afterSteps,
   compareBytes,
   crc32c,
   type ErrorCode,
   present,
+  type Steps,
   unreachable,
   utf8Encode,
 } from '../../base/util/index.ts'
@@ -47,7 +49,6 @@ import {
 import { boundAfter, encodeKey } from './rows.ts'
 import type { Sessions } from './sessions.ts'
 import { chainCounter, chainDigest, prefixRange } from './tables.ts'
-import { runToEnd } from './view.ts'
 
 type Result = Applied['result']
 
@@ -70,6 +71,8 @@ const done: Result = { kind: 'done' }
 /**
  * Applies commands to the state. All checks of a command run before its first write. So a refused command changes
  * nothing, and every replica refuses it in the same way.
+ *
+ * A command whose work depends on the number of stored keys returns steps: a delete, a revoke, a transaction.
  */
 export class Applier {
   readonly #parts: ApplierParts
@@ -78,10 +81,13 @@ export class Applier {
     this.#parts = parts
   }
 
-  apply(command: Command): Applied {
-    const answer = this.#refuseOldAccess(command) ?? this.#performCommand(command)
-    this.#chain(hashOfResult(answer.result))
-    return answer
+  apply(command: Command): Applied | Steps<Applied> {
+    return afterSteps(this.#refuseOldAccess(command) ?? this.#performCommand(command), this.#chainResult)
+  }
+
+  readonly #chainResult = (applied: Applied): Applied => {
+    this.#chain(hashOfResult(applied.result))
+    return applied
   }
 
   /**
@@ -97,12 +103,12 @@ export class Applier {
     return { revision: keys.revision, result: refuse('access-changed', text) }
   }
 
-  #performCommand({ session, write }: Command): Applied {
+  #performCommand({ session, write }: Command): Applied | Steps<Applied> {
     return session === undefined ? this.#perform(write) : this.#performOnce(session, write)
   }
 
   /** Applies a numbered request of a session once. A retry gets the stored answer (pattern "Idempotent Receiver"). */
-  #performOnce(stamp: SessionStamp, write: WriteCommand): Applied {
+  #performOnce(stamp: SessionStamp, write: WriteCommand): Applied | Steps<Applied> {
     const { keys, leases, sessions } = this.#parts
     if (!leases.has(stamp.session)) {
       const result = refuse('session-expired', 'the lease of the session does not exist')
@@ -112,20 +118,24 @@ export class Applier {
     if (previous !== undefined) {
       return 'kind' in previous ? { revision: keys.revision, result: previous } : previous
     }
-    const answer = this.#perform(write)
-    // The request may have revoked the lease of its own session. Then there is no retry to keep an answer for.
-    if (leases.has(stamp.session)) this.#chain(sessions.keepAnswer(stamp, answer))
-    return answer
+    return afterSteps(this.#perform(write), (applied) => {
+      // The request may have revoked the lease of its own session. Then there is no retry to keep a response for.
+      if (leases.has(stamp.session)) this.#chain(sessions.keepAnswer(stamp, applied))
+      return applied
+    })
   }
 
-  #perform(write: WriteCommand): Applied {
+  #perform(write: WriteCommand): Applied | Steps<Applied> {
+    return afterSteps(this.#execute(write), this.#commit)
+  }
+
+  readonly #commit = (result: Result): Applied => {
     const { keys } = this.#parts
-    const result = this.#execute(write)
     keys.commit()
     return { revision: keys.revision, result }
   }
 
-  #execute(write: WriteCommand): Result {
+  #execute(write: WriteCommand): Result | Steps<Result> {
     const { keys, leases } = this.#parts
     switch (write.kind) {
       case 'put':
@@ -155,19 +165,21 @@ export class Applier {
     }
   }
 
-  #transaction(transaction: TransactionOperation): Result {
+  *#transaction(transaction: TransactionOperation): Steps<Result> {
     const { keys, leases } = this.#parts
-    const path = runToEnd(choosePath(currentView(keys), transaction))
-    return validatePath(keys, leases, transaction, path) ?? executeTransaction(keys, transaction, path)
+    const path = yield* choosePath(currentView(keys), transaction)
+    return (
+      validatePath(keys, leases, transaction, path) ?? (yield* executeTransaction(keys, transaction, path))
+    )
   }
 
   /** The additions are checked first. They depend only on the catalog, which the transaction does not change. */
-  #catalogTransaction({ transaction, additions }: CatalogTransactionCommand): Result {
+  *#catalogTransaction({ transaction, additions }: CatalogTransactionCommand): Steps<Result> {
     const { applied, catalog } = this.#parts
     const command = additionsAt(additions, applied)
     const refusal = catalog.check(command)
     if (refusal !== undefined) return refusal
-    const result = this.#transaction(transaction)
+    const result = yield* this.#transaction(transaction)
     if (result.kind === 'transaction' && result.succeeded) this.#chain(catalog.apply(command, applied.index))
     return result
   }
@@ -208,11 +220,14 @@ export class Applier {
   }
 
   /** Removes the lease, its keys in byte order and the answers of its session, all in one revision. */
-  #revoke(command: LeaseRevokeCommand): Result {
+  *#revoke(command: LeaseRevokeCommand): Steps<Result> {
     const { leases, deadlines, keys, sessions } = this.#parts
     const { id } = command
     if (!leases.has(id)) return refuse('lease-not-found', 'no lease with this id exists')
-    for (const key of this.#attachedInOrder(id)) keys.delete(key)
+    for (const key of this.#attachedInOrder(id)) {
+      keys.delete(key)
+      yield
+    }
     this.#chain(Number(id & 0xffff_ffffn))
     keys.tables.deletePresent('leases', leaseKey(id))
     leases.remove(id)

@@ -305,6 +305,8 @@ export interface LeaseInfo {
  * snapshot replaces the state, reads and new watchers fail with `leader-changed`.
  */
 export interface ConsistentCoreReads {
+  /** A long command is paused. Reads of keys see the revision before it, but the keys of a lease may show a part of it. */
+  readonly isApplying: boolean
   /** Revision of the store. It starts at 1 and grows by one with each command that changes a key. */
   readonly revision: number
   readonly compactRevision: number

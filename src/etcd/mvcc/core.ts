@@ -1,4 +1,13 @@
-import { assert, copyBytes, isQuorateError, type LeaseId, QuorateError } from '../../base/util/index.ts'
+import {
+  assert,
+  copyBytes,
+  finish,
+  isQuorateError,
+  isSteps,
+  type LeaseId,
+  QuorateError,
+  type Steps,
+} from '../../base/util/index.ts'
 import type { CatalogEntry } from '../../cluster/catalog/index.ts'
 import type { Batch, Store } from '../../replication/tables/index.ts'
 import { Applier } from './applier.ts'
@@ -56,6 +65,20 @@ export interface ConsistentCoreOptions {
   readonly leaseCheckpointMs?: number
 }
 
+interface CommandEntry {
+  readonly index: number
+  readonly term: number
+  readonly timeMs: number
+  readonly command: Uint8Array
+}
+
+/** The position that the state shows. */
+interface Shown {
+  readonly index: number
+  readonly term: number
+  readonly digest: number
+}
+
 /** How many rows of the store were read so far. */
 export interface LoadProgress {
   readonly read: number
@@ -74,7 +97,8 @@ export interface ConsistentCore extends ConsistentCoreReads {
   readonly appliedTerm: number
   readonly digest: number
   readonly pending: { operations: number; bytes: number }
-  apply(entry: { index: number; term: number; timeMs: number; command: Uint8Array }): Applied
+  apply(entry: CommandEntry): Applied
+  applyInSteps(entry: CommandEntry): Applied | Steps<Applied>
   applyNothing(entry: { index: number; term: number }): void
   takeBatch(): { batch: Batch; appliedIndex: number } | undefined
   flushed(): void
@@ -125,6 +149,8 @@ class Core implements ConsistentCore {
   readonly #applier: Applier
   readonly #hub: WatchHub
   readonly #applied: AppliedPosition = { index: 0, term: 0, isRestoring: false }
+  /** Defined while a command is paused between two steps: the position before it. Reads see the revision before it, too. */
+  #beforePaused: Shown | undefined
   /** The next batch has something to write, if only the applied index. */
   #isDirty = false
   /** True when the store was empty, or `load` has rebuilt the state in memory. */
@@ -184,24 +210,46 @@ class Core implements ConsistentCore {
   // ---- log ------------------------------------------------------------------------------------------------
 
   get appliedIndex(): number {
-    return this.#applied.index
+    return this.#beforePaused?.index ?? this.#applied.index
   }
 
   get appliedTerm(): number {
-    return this.#applied.term
+    return this.#beforePaused?.term ?? this.#applied.term
   }
 
   get digest(): number {
-    return this.#keys.digest
+    return this.#beforePaused?.digest ?? this.#keys.digest
   }
 
-  apply(entry: { index: number; term: number; timeMs: number; command: Uint8Array }): Applied {
+  get isApplying(): boolean {
+    return this.#beforePaused !== undefined
+  }
+
+  apply(entry: CommandEntry): Applied {
+    return finish(this.applyInSteps(entry))
+  }
+
+  applyInSteps(entry: CommandEntry): Applied | Steps<Applied> {
+    const { appliedIndex: index, appliedTerm: term, digest } = this
     this.#advance(entry)
-    const answer = this.#applier.apply(decodeCommand(entry.command))
-    if (this.#hub.streams.size > 0) this.#hub.commandApplied(this.#keys.revision)
+    const work = this.#applier.apply(decodeCommand(entry.command))
+    if (!isSteps(work)) return this.#publish(work)
+    this.#beforePaused = { index, term, digest }
+    this.#hub.isCommandPaused = true
+    return this.#resume(work)
+  }
+
+  *#resume(work: Steps<Applied>): Steps<Applied> {
+    const applied = yield* work
+    this.#beforePaused = undefined
+    return this.#publish(applied)
+  }
+
+  #publish(applied: Applied): Applied {
+    if (this.#hub.streams.size > 0 || this.#hub.isCommandPaused) this.#hub.commandApplied(this.#keys.revision)
     // `changed` is undefined if all entries may have changed.
     if (this.catalog.changed?.size !== 0) this.catalog.notify()
-    return answer
+    return applied
   }
 
   clusterVersionFor(command: Uint8Array): number {
@@ -215,6 +263,7 @@ class Core implements ConsistentCore {
   #advance(entry: { index: number; term: number }): void {
     assert(!this.#applied.isRestoring, 'nothing is applied during a restore')
     assert(this.#isLoaded, 'the state is loaded before anything is applied to it')
+    assert(!this.isApplying, 'a command ends before the next entry is applied')
     assert(entry.index === this.#applied.index + 1, 'entries are applied in order, each one once')
     this.#applied.index = entry.index
     this.#applied.term = entry.term
@@ -229,7 +278,7 @@ class Core implements ConsistentCore {
   }
 
   takeBatch(): { batch: Batch; appliedIndex: number } | undefined {
-    if (!this.#isDirty) return undefined
+    if (!this.#isDirty || this.isApplying) return undefined
     this.#store.put('meta', metaKey, encodeMeta(this.#applied, this.#keys, this.#tables, this.#compaction))
     const batch = this.#store.takeBatch()
     if (batch === undefined) return undefined
@@ -242,7 +291,7 @@ class Core implements ConsistentCore {
   }
 
   maintain(): boolean {
-    if (this.#applied.isRestoring) return false
+    if (this.#applied.isRestoring || this.isApplying) return false
     const isSearching = this.#hub.searching.size > 0 && this.#hub.search()
     const isCompacted = this.#compaction.finishedRevision === this.#keys.compactRevision
     // A snapshot must not contain a version of a key without the tombstone that ended it.
@@ -299,6 +348,7 @@ class Core implements ConsistentCore {
 
   openSnapshot(): ReturnType<ConsistentCore['openSnapshot']> {
     assert(!this.#applied.isRestoring, 'no snapshot is taken during a restore')
+    assert(!this.isApplying, 'no snapshot begins within a command')
     const { index: appliedIndex, term: appliedTerm } = this.#applied
     const { digest, revision, compactRevision } = this.#keys
     const head = { appliedIndex, appliedTerm, digest, revision, compactRevision }
@@ -327,6 +377,7 @@ class Core implements ConsistentCore {
 
   beginRestore(): { write(chunk: Uint8Array): void; finish(): void } {
     this.#generation++
+    this.#beforePaused = undefined
     this.#snapshots.clear()
     this.#tables.beforeWrite = undefined
     if (!this.#applied.isRestoring) this.#hub.beginRestore()

@@ -36,6 +36,7 @@
  * 12. A change of the catalog changes nothing that clients of etcd can see. Without entries, the bytes of the state and of
  *     its snapshots are the same as before there was a catalog.
  * 13. A command with an access version has no effect if permissions have changed since they were checked.
+ * 14. A long command may be paused between two steps. Until its end, reads and watchers see the revision before it.
  *
  * Files in reading order (docs/internals/formats/state.md describes the tables):
  * - `contract` is the interface, and `core` connects the parts.

@@ -1,7 +1,15 @@
 /**
  * What a put, a delete or a transaction does: the checks that need no state, those on the state, and the execution.
  */
-import { assert, compareBytes, latin1FromBytes, present, unreachable } from '../../base/util/index.ts'
+import {
+  assert,
+  compareBytes,
+  finish,
+  latin1FromBytes,
+  present,
+  type Steps,
+  unreachable,
+} from '../../base/util/index.ts'
 import { transactionDepthMax } from './command-codec.ts'
 import {
   type Compare,
@@ -23,7 +31,7 @@ import type { KeySpace } from './key-space.ts'
 import type { LeaseTable } from './lease-table.ts'
 import { checkRevision, rangeOf } from './range.ts'
 import { decodeKey, fetchWork, rowLease, sliceWork, workOfBytes } from './rows.ts'
-import { noMore, runToEnd, type View, visitInterval } from './view.ts'
+import { noMore, type View, visitInterval } from './view.ts'
 
 // ---- checks without the state -----------------------------------------------------------------------------
 
@@ -390,18 +398,18 @@ export function executePut(keys: KeySpace, operation: PutOperation): PutResult {
 /** Number of keys that a delete lists at once. A list of all keys could take more memory than the deletes themselves. */
 export const deletesPerSlice = 1024
 
-export function executeDelete(keys: KeySpace, operation: DeleteRangeOperation): DeleteRangeResult {
+export function* executeDelete(keys: KeySpace, operation: DeleteRangeOperation): Steps<DeleteRangeResult> {
   const previous: KeyValue[] = []
   let deleted = 0
   for (let isOver = false; !isOver; ) {
     const slice = firstLiveKeys(keys, operation, deletesPerSlice)
     for (const key of slice) {
+      if (deleted++ > 0) yield
       if (operation.previous) {
         previous.push(present(keys.pairAt(key, keys.newest), 'a deleted key existed'))
       }
       keys.delete(key)
     }
-    deleted += slice.length
     isOver = slice.length < deletesPerSlice
   }
   return { kind: 'deleteRange', deleted, previous, revision: keys.newest }
@@ -416,7 +424,7 @@ function firstLiveKeys(keys: KeySpace, interval: KeyInterval, countMax: number):
     found.push(decodeKey(encodedKey))
     return found.length < countMax ? 1 : noMore
   })
-  runToEnd(search)
+  finish(search)
   return found
 }
 
@@ -430,39 +438,39 @@ export function executeTransaction(
   keys: KeySpace,
   transaction: TransactionOperation,
   path: Path,
-): TransactionResult {
+): Steps<TransactionResult> {
   return executeBranch(keys, transaction, path.values())
 }
 
-function executeBranch(
+function* executeBranch(
   keys: KeySpace,
   transaction: TransactionOperation,
   path: Iterator<boolean>,
-): TransactionResult {
+): Steps<TransactionResult> {
   const succeeded = nextOf(path)
   const results: OperationResult[] = []
   for (const operation of branchOf(transaction, succeeded)) {
-    results.push(executeOperation(keys, operation, path))
+    switch (operation.kind) {
+      case 'range': {
+        const revision = operation.revision > 0 ? operation.revision : keys.newest
+        const view = { ...currentView(keys), revision }
+        results.push({ ...(yield* rangeOf(view, operation)), revision: keys.newest })
+        break
+      }
+      case 'put':
+        results.push(executePut(keys, operation))
+        break
+      case 'deleteRange':
+        results.push(yield* executeDelete(keys, operation))
+        break
+      case 'transaction':
+        results.push(yield* executeBranch(keys, operation, path))
+        break
+      default:
+        unreachable(operation, 'an operation has a kind')
+    }
   }
   return { kind: 'transaction', succeeded, results, revision: keys.newest }
-}
-
-function executeOperation(keys: KeySpace, operation: Operation, path: Iterator<boolean>): OperationResult {
-  switch (operation.kind) {
-    case 'range': {
-      const revision = operation.revision > 0 ? operation.revision : keys.newest
-      const view = { keys, revision, resumed: () => undefined }
-      return { ...runToEnd(rangeOf(view, operation)), revision: keys.newest }
-    }
-    case 'put':
-      return executePut(keys, operation)
-    case 'deleteRange':
-      return executeDelete(keys, operation)
-    case 'transaction':
-      return executeBranch(keys, operation, path)
-    default:
-      return unreachable(operation, 'an operation has a kind')
-  }
 }
 
 /** Executes a read-only transaction, whose path was validated. */

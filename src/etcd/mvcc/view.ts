@@ -91,7 +91,8 @@ export function* countWithin(view: View, bounds: KeyBounds): Generator<void, num
 /** Number of keys created minus keys deleted within the bounds since the view's revision. */
 function* createdSince(view: View, bounds: KeyBounds): Generator<void, number, void> {
   const { keys, revision } = view
-  const end = revisionKey(keys.newest + 1, 0)
+  // A paused command may add changes to its revision while this count is paused. The index did not have them either.
+  const end = revisionKey(keys.revision + 1, keys.changes)
   let created = 0
   for (let first = revisionKey(revision + 1, 0); ; ) {
     let work = sliceWork
@@ -116,12 +117,4 @@ function* createdSince(view: View, bounds: KeyBounds): Generator<void, number, v
 
 function isWithin({ first, end }: KeyBounds, encodedKey: Uint8Array): boolean {
   return compareBytes(encodedKey, first) >= 0 && (end === undefined || compareBytes(encodedKey, end) < 0)
-}
-
-/** Runs a generator to its end without a pause, for reads inside `apply`. */
-export function runToEnd<T>(steps: Generator<void, T, void>): T {
-  for (;;) {
-    const step = steps.next()
-    if (step.done === true) return step.value
-  }
 }

@@ -55,6 +55,8 @@ export class WatchHub {
   /** Streams with a progress request that cannot be answered yet. */
   readonly awaitingProgress: Set<WatcherStream> = new Set()
   isRestoring = false
+  /** The store may have a part of the next revision. Until it is whole, no watcher reads the store or becomes current. */
+  isCommandPaused = false
   readonly #registry: WatchRegistry<Watcher> = new WatchRegistry()
   /** Recent events by revision, oldest first. */
   readonly #tail = new Map<number, RevisionEvents>()
@@ -139,16 +141,23 @@ export class WatchHub {
 
   /** Called after each command with the revision of the store. */
   commandApplied(revision: number): void {
-    if (this.#asked.put.size > 0) this.#asked.put.clear()
-    if (this.#asked.delete.size > 0) this.#asked.delete.clear()
-    const open = this.#open
+    const open = this.#endCommand()
     if (open !== undefined) {
-      this.#open = undefined
       if (open.bytes <= this.limits.tailBytesMax) this.#remember(revision, open)
-      for (const watcher of open.watchers) watcher.stream.queueRevision(watcher, revision)
+      for (const watcher of open.watchers)
+        if (!watcher.isRemoved) watcher.stream.queueRevision(watcher, revision)
     }
     this.offerProgress()
     this.wake()
+  }
+
+  #endCommand(): OpenRevision | undefined {
+    if (this.#asked.put.size > 0) this.#asked.put.clear()
+    if (this.#asked.delete.size > 0) this.#asked.delete.clear()
+    this.isCommandPaused = false
+    const open = this.#open
+    this.#open = undefined
+    return open
   }
 
   #remember(revision: number, open: OpenRevision): void {
@@ -227,7 +236,7 @@ export class WatchHub {
     this.#tail.clear()
     this.#tailBytes.clear()
     this.#tailSize = 0
-    this.#open = undefined
+    this.#endCommand()
     this.searching.clear()
     for (const stream of this.streams) stream.fallBehind(this.keys.revision)
   }

@@ -96,6 +96,7 @@ export class ClientWatchStream implements WatchStream, WatcherStream {
       this.#hub.wake()
       return
     }
+    const cursor = startRevision === 0 ? keys.revision + 1 : startRevision
     const watcher: Watcher = {
       stream: this,
       id,
@@ -106,8 +107,9 @@ export class ClientWatchStream implements WatchStream, WatcherStream {
       progressNotify: request.progressNotify,
       fragment: request.fragment,
       startRevision,
-      isBehind: startRevision > 0 && startRevision <= keys.revision,
-      cursor: startRevision === 0 ? keys.revision + 1 : startRevision,
+      // A new watcher has missed the first changes of a paused command, so it reads that revision from the store.
+      isBehind: cursor <= keys.newest,
+      cursor,
       cursorSub: 0,
       pending: undefined,
       isRemoved: false,
@@ -282,7 +284,7 @@ export class ClientWatchStream implements WatchStream, WatcherStream {
       watcher.isQueued = false
       if (watcher.isRemoved) continue
       // Thousands of watchers can be behind without a single event. After one slice, the background search takes them.
-      if (watcher.isBehind && this.#pastRows >= pastRowsPerSlice) {
+      if (watcher.isBehind && (this.#pastRows >= pastRowsPerSlice || this.#hub.isCommandPaused)) {
         this.#hub.searching.add(watcher)
         continue
       }

@@ -94,6 +94,8 @@ async function leaseTimeToLive(node: EtcdNode, bytes: Uint8Array, call: GrpcCall
   if (node.core.leaseTimes(id, node.time.monotonicMs()) !== undefined) {
     ;[ttl] = await askAboutLeases(node, 'remaining', [id], options)
   }
+  while (request.keys && node.core.isApplying)
+    await node.group.waitApplied(() => !node.core.isApplying, options)
   const nowMs = node.time.monotonicMs()
   const view = node.core.leaseTimes(id, nowMs)
   checkUser(node, call, (control, user) => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { Time } from '../../base/io/index.ts'
+import type { Steps } from '../../base/util/index.ts'
 import { type Entry, type EntryId, entryKind } from '../raft/index.ts'
 import { Applier } from './applier.ts'
 import { ApplyPauses } from './apply-pauses.ts'
@@ -24,6 +25,8 @@ class Fixture {
   nowMs = 0
   /** Time that passes with each look at the clock. */
   msPerLook = 0
+  /** Steps of each command. Each adds an operation for the store. */
+  stepCount = 0
   #lastIndex = 0
 
   constructor() {
@@ -51,11 +54,8 @@ class Fixture {
           const { pendingOperations: operations, bytesPerOperation } = fixture
           return { operations, bytes: operations * bytesPerOperation }
         },
-        apply: ({ index }) => {
-          this.#moveTo(index)
-          this.pendingOperations++
-          return `result ${index}`
-        },
+        apply: () => assert.fail('applyInSteps replaces apply'),
+        applyInSteps: ({ index }) => (this.stepCount > 0 ? this.#steps(index) : this.#finish(index)),
         applyNothing: ({ index }) => this.#moveTo(index),
       },
       members: { apply: ({ index }) => this.calls.push(`members ${index}`) },
@@ -78,6 +78,20 @@ class Fixture {
       const payload = payloadOf(kind, index)
       this.applier.committed({ index, term: 1, chain: index, kind, payload, payloadChecksum: 0 })
     }
+  }
+
+  *#steps(index: number): Steps<string> {
+    for (let i = 0; i < this.stepCount; i++) {
+      this.pendingOperations++
+      yield
+    }
+    return this.#finish(index)
+  }
+
+  #finish(index: number): string {
+    this.#moveTo(index)
+    this.pendingOperations++
+    return `result ${index}`
   }
 
   #moveTo(index: number): void {
@@ -192,4 +206,33 @@ test('state machine and raft must have the same applied index, unless a snapshot
     () => fixture.applier.applySlice(),
     /the state machine and the applier have the same applied index/,
   )
+})
+
+test('a long command takes many slices, also with the store far behind, and counts as applied at its end', async () => {
+  const fixture = new Fixture()
+  Object.assign(fixture, { stepCount: 200, msPerLook: 1 })
+  fixture.commit(entryKind.command, entryKind.noop)
+  assert.equal(fixture.applier.applySlice(), false)
+  const ended = fixture.applier.pausedCommand()
+  assert.ok(ended !== undefined)
+  let slices = 1
+  for (; !fixture.applier.applySlice(); slices++)
+    assert.deepEqual([fixture.applier.hasWork, fixture.calls], [true, []])
+  assert.ok(slices > 20, `${slices} slices`)
+  assert.deepEqual([fixture.appliedIndex, fixture.raftIndex, fixture.calls.length], [1, 1, 2])
+  assert.ok(fixture.host.pauses.graceMs(fixture.nowMs) > 200, 'leases get the time of the whole command')
+  await ended
+})
+
+test('a snapshot abandons a paused command', async () => {
+  const fixture = new Fixture()
+  Object.assign(fixture, { stepCount: 200, msPerLook: 1 })
+  fixture.commit(entryKind.command, entryKind.command)
+  fixture.applier.applySlice()
+  const ended = fixture.applier.pausedCommand()
+  Object.assign(fixture, { stepCount: 0, appliedIndex: 1, raftIndex: 1, pendingOperations: 0 })
+  fixture.applier.replaced(endAt(1))
+  await ended
+  fixture.applier.applySlice()
+  assert.match(fixture.calls.join(), /^\w+ 20: result 2,raft 2$/)
 })

@@ -1,12 +1,12 @@
 /** Committed entries on their way into the state: `Applier` applies them, and `StoreFlusher` makes the result durable. */
 
 import { type Maybe, sleep, type Time } from '../../base/io/index.ts'
-import { assert, isQuorateError, present, RingQueue } from '../../base/util/index.ts'
+import { assert, isQuorateError, isSteps, present, RingQueue, type Steps } from '../../base/util/index.ts'
 import { type Entry, type EntryId, entryKind, type RaftNode } from '../raft/index.ts'
 import type { AppliedMembers } from './applied-members.ts'
 import type { GroupHost } from './group-host.ts'
 import type { FlushLimits, GroupLimits } from './options.ts'
-import { decodeEnvelope, type Proposals } from './proposals.ts'
+import { decodeEnvelope, type Envelope, type Proposals } from './proposals.ts'
 import { stoppedError } from './refusals.ts'
 import { comparedEvery, type ReplicaComparison } from './replica-comparison.ts'
 import type { StateBackend, StateMachine } from './state-machine.ts'
@@ -17,7 +17,10 @@ export interface ApplierOptions<Result> {
   readonly time: Time
   readonly limits: Pick<GroupLimits, 'pendingOperationsMax' | 'pendingBytesMax'>
   readonly maybe?: Maybe | undefined
-  readonly machine: Pick<StateMachine<Result>, 'appliedIndex' | 'pending' | 'apply' | 'applyNothing'>
+  readonly machine: Pick<
+    StateMachine<Result>,
+    'appliedIndex' | 'pending' | 'apply' | 'applyInSteps' | 'applyNothing'
+  >
   readonly members: Pick<AppliedMembers, 'apply'>
   readonly proposals: Pick<Proposals<Result>, 'applied'>
   readonly storage: Pick<StorageQueue, 'hasInstall'>
@@ -32,6 +35,15 @@ const sliceMs = 1
 const sliceEntriesMin = 32
 /** After this time it ends with any number of entries, so that the times of heavy ones do not add up. */
 const sliceMsMax = 10
+/** A command is paused after this time. */
+const commandSliceMs = 5
+
+/** A command that has begun and has steps left. */
+interface Running<Result> {
+  readonly envelope: Envelope
+  readonly steps: Steps<Result>
+  readonly sinceMs: number
+}
 
 /**
  * Applies committed entries to the state machine.
@@ -39,6 +51,8 @@ const sliceMsMax = 10
  * 1. Entries are applied in order, each once, and only when they are durable on this node.
  * 2. The state machine and raft have the same applied index, unless a snapshot is about to replace the state.
  * 3. No entries are applied while the store is too far behind (`pendingOperationsMax`, `pendingBytesMax`).
+ * 4. A long command, such as the delete of a large range, is paused at the end of a slice. It counts as applied after its last
+ *    step.
  *
  * All methods run in the group's turn, except for `replaced`. An install of a snapshot calls it, while nothing is applied.
  */
@@ -48,6 +62,9 @@ export class Applier<Result> {
   readonly #committed = new RingQueue<Entry>(Number.MAX_SAFE_INTEGER)
   #appliedEnd: EntryId
   #appliedBytes = 0
+  /** Its entry is the first of `#committed`. */
+  #running: Running<Result> | undefined
+  #afterRunning: (() => void)[] = []
 
   constructor(options: ApplierOptions<Result>) {
     this.#options = options
@@ -69,6 +86,11 @@ export class Applier<Result> {
     return this.#committed.size > 0 && !this.#isHeld
   }
 
+  /** Undefined unless a command is paused. Resolves when it has ended or was abandoned. */
+  pausedCommand(): Promise<void> | undefined {
+    return this.#running && new Promise((resolve) => this.#afterRunning.push(resolve))
+  }
+
   /** `entry` is committed and durable here. It follows the entry of the last call. */
   committed(entry: Entry): void {
     this.#committed.push(entry)
@@ -80,18 +102,23 @@ export class Applier<Result> {
     this.#checkIndexes()
     const { raft, time, maybe, machine, host } = this.#options
     const startMs = time.monotonicMs()
+    const { sinceMs = startMs } = this.#running ?? {}
+    const wasPaused = this.#running !== undefined
     let endMs = startMs
     let done = 0
     for (let entry = this.#committed.peek(); entry !== undefined; entry = this.#committed.peek()) {
       if (this.#isHeld) break
       if (done > 0 && maybe?.('apply-slice-short')) break
       if (endMs - startMs > (done < sliceEntriesMin ? sliceMsMax : sliceMs)) break
-      this.#apply(entry)
+      const isApplied = this.#apply(entry, endMs)
+      endMs = time.monotonicMs()
+      if (!isApplied) break
       this.#committed.shift()
       done++
-      endMs = time.monotonicMs()
+      // The store and snapshots have waited for this moment between two commands.
+      if (wasPaused) break
     }
-    host.pauses.applied(startMs, endMs)
+    host.pauses.applied(sinceMs, endMs)
     if (done > 0) raft.applied(machine.appliedIndex)
     return done > 0
   }
@@ -107,8 +134,14 @@ export class Applier<Result> {
     this.#dropUpTo(Number.POSITIVE_INFINITY)
   }
 
-  /** The store is too far behind. */
+  /** The group has stopped. */
+  stop(): void {
+    this.#endRunning()
+  }
+
+  /** The store is too far behind. It cannot take the changes of a paused command, so that one always goes on. */
   get #isHeld(): boolean {
+    if (this.#running !== undefined) return false
     const { machine, limits } = this.#options
     const { operations, bytes } = machine.pending
     return operations >= limits.pendingOperationsMax || bytes >= limits.pendingBytesMax
@@ -126,11 +159,13 @@ export class Applier<Result> {
     assert(appliedIndex <= raft.durableIndex, 'applied entries are durable on this node')
   }
 
-  #apply(entry: Entry): void {
+  /** Returns false if the entry is paused. */
+  #apply(entry: Entry, nowMs: number): boolean {
     const { machine, members, host, comparison } = this.#options
     assert(entry.index === machine.appliedIndex + 1, 'entries are applied in order, each once')
-    if (entry.kind === entryKind.command) this.#applyCommand(entry)
-    else {
+    if (entry.kind === entryKind.command) {
+      if (!this.#applyCommand(entry, nowMs)) return false
+    } else {
       machine.applyNothing(entry)
       if (entry.kind === entryKind.configuration) members.apply(entry)
     }
@@ -138,17 +173,44 @@ export class Applier<Result> {
     this.#appliedBytes += entry.payload.length
     host.appliedBytes += entry.payload.length
     if (entry.index % comparedEvery === 0) comparison.applied(entry.index)
+    return true
   }
 
-  #applyCommand(entry: Entry): void {
-    const { machine, proposals } = this.#options
-    const { index, term } = entry
-    const envelope = decodeEnvelope(entry.payload)
-    const result = machine.apply({ index, term, timeMs: envelope.timeMs, command: envelope.command })
-    proposals.applied(envelope, result, entry)
+  #applyCommand(entry: Entry, nowMs: number): boolean {
+    const { machine, proposals, time, maybe } = this.#options
+    if (this.#running === undefined) {
+      const envelope = decodeEnvelope(entry.payload)
+      const command = {
+        index: entry.index,
+        term: entry.term,
+        timeMs: envelope.timeMs,
+        command: envelope.command,
+      }
+      const work = machine.applyInSteps === undefined ? machine.apply(command) : machine.applyInSteps(command)
+      if (!isSteps(work)) {
+        proposals.applied(envelope, work, entry)
+        return true
+      }
+      this.#running = { envelope, steps: work, sinceMs: nowMs }
+    }
+    const { envelope, steps } = this.#running
+    for (let step = steps.next(); ; step = steps.next()) {
+      if (step.done === true) {
+        this.#endRunning()
+        proposals.applied(envelope, step.value, entry)
+        return true
+      }
+      if (time.monotonicMs() - nowMs > commandSliceMs || maybe?.('apply-slice-short')) return false
+    }
+  }
+
+  #endRunning(): void {
+    this.#running = undefined
+    if (this.#afterRunning.length > 0) for (const resolve of this.#afterRunning.splice(0)) resolve()
   }
 
   #dropUpTo(index: number): void {
+    this.#endRunning()
     for (let entry = this.#committed.peek(); entry !== undefined; entry = this.#committed.peek()) {
       if (entry.index > index) return
       this.#committed.shift()
@@ -210,7 +272,9 @@ export class StoreFlusher<Result> {
     if (this.#underWay !== undefined || this.#isStopped) return
     const { machine, time, limits, maybe } = this.#options
     const { operations, bytes } = machine.pending
-    if (operations === 0) return
+    // The machine had no batch for them, because a command was paused.
+    if (this.#waiting.length > 0) this.flush()
+    if (operations === 0 || this.#underWay !== undefined) return
     const sinceMs = time.monotonicMs() - this.#lastFlushMs
     const { flushOperations, flushBytes, flushIntervalMs } = limits
     const isDue = operations >= flushOperations || bytes >= flushBytes || sinceMs >= flushIntervalMs

@@ -8,9 +8,10 @@ const patienceTimeoutsMax = 30
 const graceTimeoutsMax = 10
 
 /**
- * Tracks entries that blocked the event loop for more than a tick, such as the delete of a large range. Every member applies such
- * an entry, but not at the same speed. So for a while after it, this node is _patient_: it does not count the silence of its
- * peers, in any group, and gives their clients time to renew leases.
+ * Tracks entries that took more than a tick to apply, such as the delete of a large range. Lease renewals wait for such an entry,
+ * and handing its rows to the store blocks the event loop. Every member applies it, but not at the same speed. So for a while
+ * after it, this node is _patient_: it does not count the silence of its peers, in any group, and gives their clients time to
+ * renew leases.
  *
  * Patience only delays the detection of a failure. No safety property of Raft or of leases depends on that time.
  */

@@ -153,6 +153,7 @@ export class GroupState<Result> {
 
   /** Resolves when nothing uses the store or writes to the disk any more, and the state is durable if possible. */
   async stop(): Promise<void> {
+    this.applier.stop()
     this.flusher.rejectWaiting()
     // A mark that a full disk refuses is no longer repeated, so an installation that waits for it ends, too.
     const isMarked = this.condition.stop()

@@ -79,6 +79,7 @@ class Environment {
   #applier() {
     const environment = this
     return {
+      pausedCommand: () => undefined,
       get appliedEnd() {
         return endAt(environment.applied)
       },

@@ -24,7 +24,7 @@ export interface SnapshotWriterOptions<Result> {
   readonly raft: Pick<RaftNode, 'isSettledLeader' | 'lastIndex' | 'proposeNoop' | 'released'>
   readonly host: Pick<GroupHost, 'appliedBytes'> & Partial<Pick<GroupHost, 'shortenings'>>
   readonly members: Pick<AppliedMembers, 'index' | 'configuration'>
-  readonly applier: Pick<Applier<Result>, 'appliedEnd' | 'appliedBytes'>
+  readonly applier: Pick<Applier<Result>, 'pausedCommand' | 'appliedEnd' | 'appliedBytes'>
   readonly flusher: Pick<StoreFlusher<Result>, 'durableIndex' | 'flush' | 'reach'>
   readonly storage: Pick<StorageQueue, 'awaits'>
   /** Undefined if snapshots contain the whole state. */
@@ -162,13 +162,15 @@ export class SnapshotWriter<Result> {
 
   /** Returns a cut of the state and its metadata, as soon as no other cut is open. Errors: `no-leader`, `stopped`. */
   async openCut(): Promise<{ source: SnapshotSource; mark: SnapshotMetadata }> {
-    const { machine, members } = this.#options
+    const { machine, members, applier } = this.#options
     const before = this.#cut
     let release: () => void = () => undefined
     this.#cut = new Promise((resolve) => {
       release = resolve
     })
     await before
+    for (let paused = applier.pausedCommand(); paused !== undefined; paused = applier.pausedCommand())
+      await paused
     const isStopped = this.#options.isStopped()
     if (isStopped || this.#options.condition.phase !== 'serving') {
       release()
@@ -178,7 +180,7 @@ export class SnapshotWriter<Result> {
     const source = machine.openSnapshot()
     const { index: configurationIndex, configuration } = members
     const mark: SnapshotMetadata = {
-      end: this.#options.applier.appliedEnd,
+      end: applier.appliedEnd,
       configuration,
       configurationIndex,
     }

@@ -1,3 +1,5 @@
+import type { Steps } from '../../base/util/index.ts'
+
 /** A committed command for the state machine. */
 export interface CommittedCommand {
   readonly index: number
@@ -30,6 +32,12 @@ export interface StateMachine<Result, Changes = unknown> {
   readonly digest: number
   /** Applies one command. A refusal is a result. An exception ends the group. */
   apply(command: CommittedCommand): Result
+  /**
+   * Replaces `apply` if some commands take long. Such a command returns steps, and the group may pause it between two of them.
+   * Until the last step, the machine shows the state before the command, returns no batch, and is not asked for a snapshot.
+   * `beginRestore` abandons the command.
+   */
+  applyInSteps?(command: CommittedCommand): Result | Steps<Result>
   /** Moves the applied index past an entry without a command, such as a configuration change. */
   applyNothing(entry: { index: number; term: number }): void
   /** Applied operations and bytes that are not yet durable in the backend. */
