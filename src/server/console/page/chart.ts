@@ -1,5 +1,5 @@
+import { type ComponentChild, h } from 'preact'
 import { type Line, niceMaximum, type Point, shownMs } from './series.ts'
-import { type Child, h, type View } from './view.ts'
 
 export interface ChartOptions {
   readonly id: string
@@ -24,7 +24,7 @@ export function onPointed(callback: () => void): void {
 }
 
 /** A line chart of the last two minutes. The SVG has only shapes; all text is HTML, which does not stretch with the width. */
-export function chart({ id, title, lines, nowMs, least, format }: ChartOptions): View {
+export function chart({ id, title, lines, nowMs, least, format }: ChartOptions): ComponentChild {
   const top = niceMaximum(
     lines.flatMap(({ points }) => points.map(({ value }) => value)),
     least,
@@ -48,7 +48,7 @@ export function chart({ id, title, lines, nowMs, least, format }: ChartOptions):
     h('figcaption', {}, h('h3', {}, title), h('ul', { class: 'legend' }, legend)),
     h(
       'div',
-      { class: 'plot', onpointermove: point, onpointerleave: unpoint },
+      { class: 'plot', onPointerMove: point, onPointerLeave: unpoint },
       h('span', { class: 'scale top' }, format(top)),
       h('span', { class: 'scale middle' }, format(top / 2)),
       h(
@@ -77,7 +77,7 @@ function shape(
   isFilled: boolean,
   x: (atMs: number) => number,
   y: (value: number) => number,
-): Child {
+): ComponentChild {
   const runs: Point[][] = []
   for (const point of points) {
     const run = runs.at(-1)

@@ -1,9 +1,9 @@
+import { type ComponentChild, h } from 'preact'
 import type { MemberReport, ReportedMember } from '../page-data.ts'
 import { chart } from './chart.ts'
 import { countOf, countText, durationText, millisecondsText, sizeText } from './format.ts'
 import { type Finding, healthOf, lagOf, leaderOf, nameOfMember } from './health.ts'
 import { commitLine, diskLines, type Sample } from './series.ts'
-import { type Child, h, type View } from './view.ts'
 
 /** A change that was seen while the page was open. */
 export interface Occurrence {
@@ -11,7 +11,7 @@ export interface Occurrence {
   readonly text: string
 }
 
-export function clusterView(samples: readonly Sample[], occurrences: readonly Occurrence[]): Child {
+export function clusterView(samples: readonly Sample[], occurrences: readonly Occurrence[]): ComponentChild {
   const last = samples.at(-1)
   if (last === undefined) return h('p', { class: 'quiet-text' }, 'Asking the members …')
   const { cluster, atMs } = last
@@ -75,7 +75,7 @@ function byName(members: readonly ReportedMember[]): readonly ReportedMember[] {
   return members.toSorted((left, right) => (left.name < right.name ? -1 : 1))
 }
 
-function findingView({ tone, title, text, next, command }: Finding): View {
+function findingView({ tone, title, text, next, command }: Finding): ComponentChild {
   return h(
     'article',
     { class: `finding ${tone}`, key: title },
@@ -86,7 +86,11 @@ function findingView({ tone, title, text, next, command }: Finding): View {
   )
 }
 
-function memberView(member: ReportedMember, leader: ReportedMember | undefined, isHere: boolean): View {
+function memberView(
+  member: ReportedMember,
+  leader: ReportedMember | undefined,
+  isHere: boolean,
+): ComponentChild {
   const { report, silence, isLearner } = member
   const role = isLearner ? 'Learner' : report?.role === 'leader' && member === leader ? 'Leader' : 'Follower'
   const state = silence === 'unreachable' ? 'No answer' : silence === 'old' ? 'Older version' : role
@@ -110,10 +114,10 @@ function memberView(member: ReportedMember, leader: ReportedMember | undefined, 
   )
 }
 
-function memberFacts(report: MemberReport, leader: ReportedMember | undefined): View {
+function memberFacts(report: MemberReport, leader: ReportedMember | undefined): ComponentChild {
   const { store, disk, term, keys, memoryBytes, uptimeSeconds } = report
   const lag = lagOf(report, leader)
-  const fact = (name: string, value: string, detail?: Child): View =>
+  const fact = (name: string, value: string, detail?: ComponentChild): ComponentChild =>
     h('div', {}, h('dt', {}, name), h('dd', {}, value, detail))
   const used = disk && 1 - disk.free / disk.total
   return h(
@@ -126,7 +130,8 @@ function memberFacts(report: MemberReport, leader: ReportedMember | undefined): 
     fact(
       'Disk',
       disk === undefined ? 'in memory' : `${sizeText(disk.free)} free`,
-      used !== undefined && h('span', { class: 'meter', 'aria-hidden': 'true', '--share': used.toFixed(3) }),
+      used !== undefined &&
+        h('span', { class: 'meter', 'aria-hidden': 'true', style: { '--share': used.toFixed(3) } }),
     ),
     fact('Memory', sizeText(memoryBytes)),
     fact('Running for', durationText(uptimeSeconds)),

@@ -1,13 +1,13 @@
+import { type ComponentChild, h } from 'preact'
 import { type Difference, differenceOf } from './difference.ts'
 import { countOf } from './format.ts'
-import { type Child, h } from './view.ts'
 
 /** The page is drawn every second, and comparing long values takes a while. */
 let latest:
   | { readonly before: Uint8Array; readonly after: Uint8Array; readonly difference: Difference }
   | undefined
 
-export function differenceView(before: Uint8Array, after: Uint8Array, label: string): Child {
+export function differenceView(before: Uint8Array, after: Uint8Array, label: string): ComponentChild {
   if (latest?.before !== before || latest.after !== after) {
     latest = { before, after, difference: differenceOf(before, after) }
   }

@@ -1,10 +1,11 @@
+import { type ComponentChild, h } from 'preact'
 import type { KeyVersion } from './api.ts'
 import { addressOf } from './changes.ts'
 import { differenceView } from './difference-view.ts'
+import { focusSoon } from './focus.ts'
 import { sizeText } from './format.ts'
 import type { Draft, KeyEditor } from './key-editor.ts'
 import type { Questions } from './questions.ts'
-import { type Child, focusSoon, h, type View } from './view.ts'
 
 /** Larger binary values can only be replaced by a file. */
 const hexEditBytesMax = 64 * 1024
@@ -16,7 +17,7 @@ export function editorView(
   draft: Draft,
   questions: Questions,
   newest: KeyVersion | undefined,
-): View {
+): ComponentChild {
   const { base, reviewed, notice } = draft
   const discard = discardView(editor, draft, questions)
   const isOld = notice === undefined && newest !== undefined && newest.modRevision > (base?.modRevision ?? 0)
@@ -34,7 +35,7 @@ export function editorView(
   )
 }
 
-function fieldView(editor: KeyEditor, draft: Draft, discard: Child): Child {
+function fieldView(editor: KeyEditor, draft: Draft, discard: ComponentChild): ComponentChild {
   const { origin, form, text } = draft
   const isTooLong = form === 'hex' && origin.length > hexEditBytesMax
   const isJson = form === 'text' && /^\s*[[{]/.test(text)
@@ -47,8 +48,8 @@ function fieldView(editor: KeyEditor, draft: Draft, discard: Child): Child {
           h('span', {}, form === 'text' ? 'Value' : 'Value, as hexadecimal digits'),
           h('textarea', {
             ...{ class: 'value', rows: Math.min(Math.max(text.split('\n', 24).length + 1, 6), 24) },
-            ...{ value: text, spellcheck: 'false', autocapitalize: 'off', autocomplete: 'off' },
-            oninput: (event: Event) => editor.write(draft, (event.target as HTMLTextAreaElement).value),
+            ...{ value: text, spellcheck: false, autocapitalize: 'off', autocomplete: 'off' },
+            onInput: (event: Event) => editor.write(draft, (event.target as HTMLTextAreaElement).value),
           }),
         ),
     h(
@@ -57,20 +58,20 @@ function fieldView(editor: KeyEditor, draft: Draft, discard: Child): Child {
       !isTooLong &&
         h(
           'button',
-          { key: 'review', type: 'button', onclick: () => review(editor, draft) },
+          { key: 'review', type: 'button', onClick: () => review(editor, draft) },
           'Review the change',
         ),
       isJson &&
         h(
           'button',
-          { key: 'indent', type: 'button', class: 'quiet', onclick: () => editor.arrange(draft) },
+          { key: 'indent', type: 'button', class: 'quiet', onClick: () => editor.arrange(draft) },
           text.trimEnd().includes('\n') ? 'Put JSON on one line' : 'Indent JSON',
         ),
       h(
         'label',
         { key: 'file', class: 'file' },
         'Choose a file',
-        h('input', { type: 'file', onchange: (event: Event) => void readFile(editor, draft, event) }),
+        h('input', { type: 'file', onChange: (event: Event) => void readFile(editor, draft, event) }),
       ),
       discard,
     ),
@@ -91,7 +92,12 @@ async function readFile(editor: KeyEditor, draft: Draft, event: Event): Promise<
   editor.replace(draft, value, file.name)
 }
 
-function reviewView(editor: KeyEditor, draft: Draft, value: Uint8Array, discard: Child): Child {
+function reviewView(
+  editor: KeyEditor,
+  draft: Draft,
+  value: Uint8Array,
+  discard: ComponentChild,
+): ComponentChild {
   const { base, whole, isSaving } = draft
   const isSame =
     base !== undefined &&
@@ -111,7 +117,7 @@ function reviewView(editor: KeyEditor, draft: Draft, value: Uint8Array, discard:
       { class: 'actions' },
       h(
         'button',
-        { key: 'save', type: 'button', disabled: isSaving || isSame, onclick: () => void editor.save(draft) },
+        { key: 'save', type: 'button', disabled: isSaving || isSame, onClick: () => void editor.save(draft) },
         isSaving ? 'Saving …' : base === undefined ? 'Create the key' : 'Save',
       ),
       h(
@@ -121,7 +127,7 @@ function reviewView(editor: KeyEditor, draft: Draft, value: Uint8Array, discard:
           type: 'button',
           class: 'quiet',
           disabled: isSaving,
-          onclick: () => editor.resume(draft),
+          onClick: () => editor.resume(draft),
         },
         'Back to the text',
       ),
@@ -130,13 +136,13 @@ function reviewView(editor: KeyEditor, draft: Draft, value: Uint8Array, discard:
   ]
 }
 
-function discardView(editor: KeyEditor, draft: Draft, questions: Questions): Child {
+function discardView(editor: KeyEditor, draft: Draft, questions: Questions): ComponentChild {
   const { key, text, begun, whole, isSaving } = draft
   if (isSaving) return undefined
   if (whole === undefined && text === begun) {
     return h(
       'button',
-      { key: 'cancel', type: 'button', class: 'quiet', onclick: () => editor.discard(draft) },
+      { key: 'cancel', type: 'button', class: 'quiet', onClick: () => editor.discard(draft) },
       'Cancel',
     )
   }
@@ -150,7 +156,7 @@ function discardView(editor: KeyEditor, draft: Draft, questions: Questions): Chi
 }
 
 /** The form for the name of a new key. Its value follows on the page of the key. */
-export function newKeyView(editor: KeyEditor, changed: () => void): View {
+export function newKeyView(editor: KeyEditor, changed: () => void): ComponentChild {
   const create = async (event: Event): Promise<void> => {
     event.preventDefault()
     const key = await editor.openNew()
@@ -158,7 +164,7 @@ export function newKeyView(editor: KeyEditor, changed: () => void): View {
   }
   return h(
     'form',
-    { key: 'new-key', class: 'key-pane', onsubmit: (event: Event) => void create(event) },
+    { key: 'new-key', class: 'key-pane', onSubmit: (event: Event) => void create(event) },
     h('a', { class: 'back', href: '#keys' }, '‹ All keys'),
     h('h2', {}, 'New key'),
     h(
@@ -166,9 +172,9 @@ export function newKeyView(editor: KeyEditor, changed: () => void): View {
       {},
       h('span', {}, 'Name, with "/" between folders'),
       h('input', {
-        ...{ type: 'text', required: true, spellcheck: 'false', autocapitalize: 'off', autocomplete: 'off' },
+        ...{ type: 'text', required: true, spellcheck: false, autocapitalize: 'off', autocomplete: 'off' },
         value: editor.newName,
-        oninput: (event: Event) => {
+        onInput: (event: Event) => {
           editor.newName = (event.target as HTMLInputElement).value
           changed()
         },

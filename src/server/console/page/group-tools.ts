@@ -1,6 +1,6 @@
+import { type ComponentChild, h } from 'preact'
 import type { ReportedGroup, ReportedTopic } from '../page-data.ts'
 import { deleteGroupAction, moveGroupAction, type Tools } from './actions.ts'
-import { type Child, h } from './view.ts'
 
 /** Where a group shall continue, as far as the user has chosen. By group and topic. */
 const choices = new Map<string, { readonly place: string; readonly time: string }>()
@@ -11,7 +11,7 @@ const places: Readonly<Record<string, string>> = {
 }
 
 /** The form that moves a group without members to another place of the topic, and the button that deletes the group. */
-export function groupTools(group: ReportedGroup, topic: ReportedTopic, tools: Tools): Child {
+export function groupTools(group: ReportedGroup, topic: ReportedTopic, tools: Tools): ComponentChild {
   if (group.state !== 'Empty') {
     return h(
       'p',
@@ -36,7 +36,7 @@ export function groupTools(group: ReportedGroup, topic: ReportedTopic, tools: To
       'Continue with ',
       h(
         'select',
-        { onchange: (event: Event) => choose({ place: (event.target as HTMLSelectElement).value }) },
+        { onChange: (event: Event) => choose({ place: (event.target as HTMLSelectElement).value }) },
         Object.entries(places).map(([value, text]) =>
           h('option', { value, selected: value === place }, text),
         ),
@@ -44,8 +44,13 @@ export function groupTools(group: ReportedGroup, topic: ReportedTopic, tools: To
     ),
     place === 'time' &&
       h('input', {
-        ...{ key: 'time', type: 'datetime-local', 'aria-label': 'Time of the first record', value: time },
-        onchange: (event: Event) => choose({ time: (event.target as HTMLInputElement).value }),
+        ...{
+          key: 'time',
+          type: 'datetime-local',
+          'aria-label': 'Time of the first record',
+          defaultValue: time,
+        },
+        onChange: (event: Event) => choose({ time: (event.target as HTMLInputElement).value }),
       }),
     (place !== 'time' || timeMs > 0) &&
       tools.questions.view(moveGroupAction({ group, topic, to }, tools.refresh)),

@@ -1,8 +1,8 @@
+import { type ComponentChild, h } from 'preact'
 import type { Level, LevelEntry } from '../page-data.ts'
 import { mayChange, RequestError, readLevel } from './api.ts'
 import { fromBase64, nameOf, toAddress, toBase64 } from './bytes.ts'
 import { countOf, countText } from './format.ts'
-import { type Child, h, type View } from './view.ts'
 
 /** What is known of one folder. */
 interface Folder {
@@ -57,7 +57,7 @@ export class KeyTree {
     for (const prefix of shown) void this.#load(prefix, true)
   }
 
-  view(selected: string | undefined): View {
+  view(selected: string | undefined): ComponentChild {
     if (!this.#folders.has(this.#root)) void this.#load(this.#root)
     const rows = [...this.#rows(this.#root, 0, undefined)]
     if (!rows.some(({ id }) => id === this.#current)) this.#current = rows[0]?.id ?? ''
@@ -66,7 +66,7 @@ export class KeyTree {
       { class: 'tree-pane', 'aria-label': 'Keys' },
       h(
         'form',
-        { class: 'search', role: 'search', onsubmit: (event: Event) => event.preventDefault() },
+        { class: 'search', role: 'search', onSubmit: (event: Event) => event.preventDefault() },
         h('input', {
           type: 'search',
           value: this.#searched,
@@ -74,10 +74,10 @@ export class KeyTree {
           placeholder: 'Keys that begin with …',
           autocomplete: 'off',
           autocapitalize: 'off',
-          spellcheck: 'false',
-          oninput: (event: Event) => this.#search((event.target as HTMLInputElement).value),
+          spellcheck: false,
+          onInput: (event: Event) => this.#search((event.target as HTMLInputElement).value),
         }),
-        h('button', { type: 'button', class: 'quiet', onclick: () => this.refresh() }, 'Refresh'),
+        h('button', { type: 'button', class: 'quiet', onClick: () => this.refresh() }, 'Refresh'),
         mayChange() && h('a', { class: 'button quiet', href: '#key-new' }, 'New key'),
       ),
       h(
@@ -86,7 +86,7 @@ export class KeyTree {
           role: 'tree',
           class: 'tree',
           'aria-label': 'Keys',
-          onkeydown: (event: KeyboardEvent) => this.#move(event, rows),
+          onKeyDown: (event: KeyboardEvent) => this.#move(event, rows),
         },
         rows.map((row) => this.#row(row, selected)),
       ),
@@ -128,8 +128,8 @@ export class KeyTree {
       : 'No key begins with this.'
   }
 
-  #row(row: Row, selected: string | undefined): Child {
-    const common = { key: row.id, '--depth': row.depth }
+  #row(row: Row, selected: string | undefined): ComponentChild {
+    const common = { key: row.id, style: { '--depth': row.depth } }
     if (row.kind === 'note') return h('p', { ...common, class: 'row note', 'data-row': row.id }, row.text)
     const isSelected = row.kind === 'key' && row.id === `${selected}.`
     const attributes = {
@@ -141,8 +141,8 @@ export class KeyTree {
       'aria-selected': row.kind === 'key' ? String(isSelected) : undefined,
       'aria-expanded': row.kind === 'folder' ? String(row.isOpen) : undefined,
       tabindex: row.id === this.#current ? 0 : -1,
-      onclick: () => this.#activate(row),
-      onfocus: () => {
+      onClick: () => this.#activate(row),
+      onFocus: () => {
         this.#current = row.id
       },
     }

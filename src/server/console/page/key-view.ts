@@ -1,13 +1,14 @@
+import { type ComponentChild, h } from 'preact'
 import { deleteKeyAction, endLeaseAction, type Tools } from './actions.ts'
 import { type Contender, contendersMax, type KeyVersion, type Lease } from './api.ts'
 import { beginningOf, leaseName, nameOf, toAddress } from './bytes.ts'
 import { differenceView } from './difference-view.ts'
 import { editorView } from './editor-view.ts'
+import { focusSoon } from './focus.ts'
 import { countOf, countText, durationText, sizeText } from './format.ts'
 import type { KeyHistory } from './key-history.ts'
 import { ownerCount } from './lock-owners.ts'
 import { shownValue } from './value-text.ts'
-import { type Child, focusSoon, h, type View } from './view.ts'
 
 /** What the visitor has chosen about the shown key. */
 export interface KeyChoice {
@@ -23,7 +24,7 @@ export function keyView(
   choice: KeyChoice,
   choose: (choice: KeyChoice) => void,
   tools: Tools | undefined,
-): View {
+): ComponentChild {
   const { key, versions, exists, error } = history
   const draft = tools?.editor.draftOf(key)
   const at = Math.max(
@@ -68,7 +69,7 @@ function choiceView(
   at: number,
   choice: KeyChoice,
   choose: (choice: KeyChoice) => void,
-): Child {
+): ComponentChild {
   const shown = versions[at] as KeyVersion
   return [
     h(
@@ -80,7 +81,7 @@ function choiceView(
           {
             type: 'button',
             'aria-pressed': String(choice.mode === mode),
-            onclick: () => choose({ ...choice, mode }),
+            onClick: () => choose({ ...choice, mode }),
           },
           mode === 'value' ? 'Value' : 'Changes',
         ),
@@ -94,7 +95,7 @@ function actionsView(
   { key, versions: [newest], exists }: KeyHistory,
   shown: KeyVersion | undefined,
   { editor, questions, refresh }: Tools,
-): Child {
+): ComponentChild {
   if (exists === undefined) return undefined
   const base = exists ? newest : undefined
   const bringBack = (): void => {
@@ -103,8 +104,8 @@ function actionsView(
     if (draft !== undefined && shown !== undefined)
       editor.replace(draft, shown.value, `revision ${countText(shown.modRevision)}`)
   }
-  const button = (text: string, onclick: () => void): View =>
-    h('button', { key: text, type: 'button', onclick }, text)
+  const button = (text: string, onClick: () => void): ComponentChild =>
+    h('button', { key: text, type: 'button', onClick }, text)
   return h(
     'div',
     { class: 'actions' },
@@ -118,8 +119,9 @@ function actionsView(
   )
 }
 
-function facts(shown: KeyVersion): View {
-  const fact = (name: string, value: string): View => h('div', {}, h('dt', {}, name), h('dd', {}, value))
+function facts(shown: KeyVersion): ComponentChild {
+  const fact = (name: string, value: string): ComponentChild =>
+    h('div', {}, h('dt', {}, name), h('dd', {}, value))
   return h(
     'dl',
     { class: 'facts four' },
@@ -130,7 +132,7 @@ function facts(shown: KeyVersion): View {
   )
 }
 
-function leaseView(id: string, lease: Lease | undefined, tools: Tools | undefined): Child {
+function leaseView(id: string, lease: Lease | undefined, tools: Tools | undefined): ComponentChild {
   if (id === '0') return h('p', { class: 'quiet-text' }, 'No lease: the key stays until somebody deletes it.')
   const name = h('code', {}, leaseName(id))
   if (lease === undefined) return h('p', {}, 'Lease ', name)
@@ -150,7 +152,7 @@ function leaseView(id: string, lease: Lease | undefined, tools: Tools | undefine
 }
 
 /** Who has the lock, and who waits. */
-function lockView({ key }: KeyHistory, line: readonly Contender[]): View {
+function lockView({ key }: KeyHistory, line: readonly Contender[]): ComponentChild {
   const at = line.findIndex((contender) => nameOf(contender.key) === nameOf(key))
   const owners = ownerCount(
     key.subarray(0, key.lastIndexOf(0x2f)),
@@ -184,7 +186,7 @@ function lockView({ key }: KeyHistory, line: readonly Contender[]): View {
   )
 }
 
-function valueView(value: Uint8Array): Child {
+function valueView(value: Uint8Array): ComponentChild {
   if (value.length === 0) return h('p', { class: 'quiet-text' }, 'The value is empty.')
   const { text, bytes } = shownValue(value)
   return [
@@ -194,7 +196,11 @@ function valueView(value: Uint8Array): Child {
   ]
 }
 
-function changesView(shown: KeyVersion, before: KeyVersion | undefined, end: KeyHistory['end']): Child {
+function changesView(
+  shown: KeyVersion,
+  before: KeyVersion | undefined,
+  end: KeyHistory['end'],
+): ComponentChild {
   if (before === undefined) {
     const text =
       shown.version === 1
@@ -207,7 +213,7 @@ function changesView(shown: KeyVersion, before: KeyVersion | undefined, end: Key
   return differenceView(before.value, shown.value, 'Changes since the version before')
 }
 
-function historyView(history: KeyHistory, shownAt: number, show: (revision: number) => void): View {
+function historyView(history: KeyHistory, shownAt: number, show: (revision: number) => void): ComponentChild {
   const { versions, end, isReading } = history
   return h(
     'section',
@@ -225,7 +231,7 @@ function historyView(history: KeyHistory, shownAt: number, show: (revision: numb
             {
               type: 'button',
               'aria-current': i === shownAt ? 'true' : undefined,
-              onclick: () => show(i === 0 ? 0 : modRevision),
+              onClick: () => show(i === 0 ? 0 : modRevision),
             },
             h('span', {}, `Revision ${countText(modRevision)}`),
             h('span', { class: 'quiet-text' }, `version ${countText(version)}, ${sizeText(value.length)}`),
@@ -236,7 +242,7 @@ function historyView(history: KeyHistory, shownAt: number, show: (revision: numb
     end === undefined
       ? h(
           'button',
-          { type: 'button', class: 'quiet', disabled: isReading, onclick: () => void history.readOlder() },
+          { type: 'button', class: 'quiet', disabled: isReading, onClick: () => void history.readOlder() },
           'Show older versions',
         )
       : h(

@@ -1,18 +1,18 @@
+import { type ComponentChild, h } from 'preact'
 import type { ReportedContender, ReportedLock } from '../page-data.ts'
 import { releaseAction, type Tools } from './actions.ts'
 import { fromBase64, leaseName, nameOf, toAddress } from './bytes.ts'
 import { countOf, countText, durationText } from './format.ts'
 import type { LockList } from './lock-list.ts'
 import { ownerCount } from './lock-owners.ts'
-import { type Child, h, type View } from './view.ts'
 
-export function locksView(list: LockList, tools: Tools | undefined): Child {
+export function locksView(list: LockList, tools: Tools | undefined): ComponentChild {
   const { report, error, searched } = list
   return [
     h('h1', {}, 'Locks and elections'),
     h(
       'form',
-      { class: 'search', role: 'search', onsubmit: (event: Event) => event.preventDefault() },
+      { class: 'search', role: 'search', onSubmit: (event: Event) => event.preventDefault() },
       h('input', {
         type: 'search',
         'aria-label': 'Show locks that begin with',
@@ -20,8 +20,8 @@ export function locksView(list: LockList, tools: Tools | undefined): Child {
         value: searched,
         autocomplete: 'off',
         autocapitalize: 'off',
-        spellcheck: 'false',
-        oninput: (event: Event) => list.search((event.target as HTMLInputElement).value),
+        spellcheck: false,
+        onInput: (event: Event) => list.search((event.target as HTMLInputElement).value),
       }),
     ),
     error !== undefined && h('p', { class: 'notice bad' }, error.message),
@@ -49,7 +49,7 @@ function emptyText(searched: string): string {
     : 'No lock begins with this.'
 }
 
-function lockView(lock: ReportedLock, list: LockList, tools: Tools | undefined): View {
+function lockView(lock: ReportedLock, list: LockList, tools: Tools | undefined): ComponentChild {
   const { count, contenders } = lock
   const name = fromBase64(lock.name)
   const owners = ownerCount(
@@ -59,7 +59,8 @@ function lockView(lock: ReportedLock, list: LockList, tools: Tools | undefined):
   const [first] = contenders
   const action = tools && releaseAction(lock, tools.refresh)
   const release = action && tools?.questions.view(action)
-  const fact = (title: string, value: Child): View => h('div', {}, h('dt', {}, title), h('dd', {}, value))
+  const fact = (title: string, value: ComponentChild): ComponentChild =>
+    h('div', {}, h('dt', {}, title), h('dd', {}, value))
   return h(
     'li',
     { key: lock.name, class: 'member lock' },
@@ -104,7 +105,7 @@ function lockView(lock: ReportedLock, list: LockList, tools: Tools | undefined):
 }
 
 /** Its value tells people more than its lease, if it has one. */
-function contenderLink({ key, value, lease }: ReportedContender): View {
+function contenderLink({ key, value, lease }: ReportedContender): ComponentChild {
   const text = nameOf(fromBase64(value))
   const name =
     text !== '' && text !== 'shared' ? text : lease === '0' ? 'a key without a lease' : leaseName(lease)

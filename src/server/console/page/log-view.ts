@@ -1,3 +1,4 @@
+import { type ComponentChild, h } from 'preact'
 import { prefixEnd } from '../key-level.ts'
 import type { ClusterReport } from '../page-data.ts'
 import { beginningOf, nameOf } from './bytes.ts'
@@ -5,19 +6,18 @@ import { countText, sizeText } from './format.ts'
 import { leaderOf, nameOfMember } from './health.ts'
 import type { LogBrowser, LogChange, LogEntry } from './log-browser.ts'
 import { valueText } from './value-text.ts'
-import { type Child, h, type View } from './view.ts'
 
 const changesShown = 5
 const previewBytes = 200
 const valueBytesMax = 64 * 1024
 
 /** The entries of the log, the newest first. The name of a member stands beside the last entry that it knows to be committed. */
-export function logView(browser: LogBrowser, cluster: ClusterReport | undefined): Child {
+export function logView(browser: LogBrowser, cluster: ClusterReport | undefined): ComponentChild {
   const { entries, marks, isLive, error } = browser
   const shown = entries.toReversed()
   const places = placesOf(shown, cluster)
-  const button = (text: string, isDisabled: boolean, onclick: () => void): View =>
-    h('button', { type: 'button', class: 'quiet', disabled: isDisabled, onclick }, text)
+  const button = (text: string, isDisabled: boolean, onClick: () => void): ComponentChild =>
+    h('button', { type: 'button', class: 'quiet', disabled: isDisabled, onClick }, text)
   return [
     h('h1', {}, 'Log'),
     h('p', { class: 'leader', role: 'status' }, leaderText(cluster)),
@@ -80,7 +80,7 @@ function placesOf(
   return places
 }
 
-function entryView(entry: LogEntry, browser: LogBrowser, members: readonly string[]): View {
+function entryView(entry: LogEntry, browser: LogBrowser, members: readonly string[]): ComponentChild {
   const { index, term, kind, timeMs, size } = entry
   const { commitIndex = 0, appliedIndex = 0 } = browser.marks ?? {}
   const state = index <= appliedIndex ? undefined : index <= commitIndex ? 'committed' : 'waiting'
@@ -92,7 +92,7 @@ function entryView(entry: LogEntry, browser: LogBrowser, members: readonly strin
     h(
       'details',
       {
-        ontoggle: (event: Event) =>
+        onToggle: (event: Event) =>
           void browser.open(index, (event.currentTarget as HTMLDetailsElement).open),
       },
       h(
@@ -141,7 +141,7 @@ function rangeText({ key, rangeEnd }: LogChange): string {
   return end === nameOf(prefixEnd(key).subarray(0, previewBytes)) ? `${name}*` : `${name} to ${end}`
 }
 
-function openedChange(change: LogChange): Child {
+function openedChange(change: LogChange): ComponentChild {
   const { value, isDelete, isOtherwise } = change
   return [
     h(

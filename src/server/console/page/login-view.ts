@@ -1,5 +1,5 @@
+import { type ComponentChild, h } from 'preact'
 import { logIn, RequestError } from './api.ts'
-import { h, type View } from './view.ts'
 
 /** The form for a name and a password. `done` is called after a login, `changed` when there is something new to show. */
 export class LoginForm {
@@ -13,12 +13,12 @@ export class LoginForm {
     this.#changed = changed
   }
 
-  view(reason: string): View {
-    const field = (name: string, label: string, type: string, autocomplete: string): View =>
+  view(reason: string): ComponentChild {
+    const field = (name: string, label: string, type: string, autocomplete: string): ComponentChild =>
       h('label', {}, h('span', {}, label), h('input', { name, type, autocomplete, required: true }))
     return h(
       'form',
-      { class: 'login', onsubmit: (event: SubmitEvent) => void this.#send(event) },
+      { class: 'login', onSubmit: (event: SubmitEvent) => void this.#send(event) },
       h('h1', {}, 'Log in'),
       h('p', {}, this.#error === '' ? reason : this.#error),
       field('user', 'Name', 'text', 'username'),

@@ -1,7 +1,9 @@
 /**
  * The program of the page. It asks the server for the members once a second, and for what is shown every few seconds, but only
- * while the page is visible. Everything that changes leads to `render`, which draws the whole page again (see view.ts).
+ * while the page is visible. Everything that changes leads to `render`, which draws the whole page again with Preact.
  */
+
+import { type ComponentChild, h, render as renderInto } from 'preact'
 import type { ClusterReport } from '../page-data.ts'
 import type { Tools } from './actions.ts'
 import { currentUser, forgetUser, mayChange, RequestError, readCluster } from './api.ts'
@@ -9,6 +11,7 @@ import { fromAddress, toAddress, toBase64 } from './bytes.ts'
 import { onPointed } from './chart.ts'
 import { clusterView, type Occurrence } from './cluster-view.ts'
 import { newKeyView } from './editor-view.ts'
+import { focusSoon } from './focus.ts'
 import { leaderOf, nameOfMember } from './health.ts'
 import { KeyEditor } from './key-editor.ts'
 import { KeyHistory } from './key-history.ts'
@@ -23,7 +26,6 @@ import { Questions } from './questions.ts'
 import { type Sample, withSample } from './series.ts'
 import { TopicBrowser } from './topic-browser.ts'
 import { topicsView } from './topics-view.ts'
-import { type Child, draw, focusSoon, h, type View } from './view.ts'
 
 const clusterMs = 1_000
 const keyMs = 2_000
@@ -95,17 +97,17 @@ function render(): void {
   isRenderPlanned = true
   queueMicrotask(() => {
     isRenderPlanned = false
-    draw(app, pageView())
+    renderInto(pageView(), app)
   })
 }
 
-function pageView(): Child[] {
+function pageView(): ComponentChild[] {
   const screen = currentScreen()
   const cluster = samples.at(-1)?.cluster
   const here = cluster?.members.find(({ id }) => id === cluster.memberId)
   const silentFor = performance.now() - answeredMs
   document.title = here === undefined ? 'Quorate' : `${nameOfMember(here)} – Quorate`
-  const link = (href: string, text: string, isCurrent: boolean): View =>
+  const link = (href: string, text: string, isCurrent: boolean): ComponentChild =>
     h('a', { href, 'aria-current': isCurrent ? 'page' : undefined }, text)
   return [
     h(
@@ -139,12 +141,12 @@ function pageView(): Child[] {
   ]
 }
 
-function userView(changes: ClusterReport['changes']): Child {
+function userView(changes: ClusterReport['changes']): ComponentChild {
   const user = currentUser()
   if (user !== undefined) {
     return [
       h('span', { class: 'name' }, user),
-      h('button', { type: 'button', class: 'quiet', onclick: logOut }, 'Log out'),
+      h('button', { type: 'button', class: 'quiet', onClick: logOut }, 'Log out'),
     ]
   }
   if (changes === 'allowed') return h('a', { class: 'button quiet', href: '#login' }, 'Log in')
@@ -163,7 +165,7 @@ function currentScreen(): Screen {
   return location.hash.startsWith('#topic') ? 'topics' : 'cluster'
 }
 
-function screenView(screen: Screen): Child {
+function screenView(screen: Screen): ComponentChild {
   if (screen === 'cluster') return clusterView(samples, occurrences)
   if (screen === 'log') {
     return log.error?.kind === 'login' ? login.view(log.error.message) : logView(log, samples.at(-1)?.cluster)
@@ -176,7 +178,7 @@ function screenView(screen: Screen): Child {
   return screen === 'locks' ? locksView(locks, allowed) : topicsView(topics, allowed)
 }
 
-function keysView(): Child {
+function keysView(): ComponentChild {
   const error = tree.error ?? history?.error
   if (error?.kind === 'login') {
     return login.view(

@@ -1,5 +1,6 @@
+import { type ComponentChild, h } from 'preact'
 import { RequestError } from './api.ts'
-import { type Child, focusSoon, h } from './view.ts'
+import { focusSoon } from './focus.ts'
 
 /** Something that cannot be undone, so the page asks once before it does it. */
 export interface Action {
@@ -31,14 +32,14 @@ export class Questions {
     this.#changed = changed
   }
 
-  view(action: Action): Child {
+  view(action: Action): ComponentChild {
     const { id, label, confirm } = action
     const open = this.#open?.id === id ? this.#open : undefined
     if (open === undefined) {
-      const onclick = (): void => void this.#ask(action)
+      const onClick = (): void => void this.#ask(action)
       return h(
         'button',
-        { key: id, type: 'button', class: 'quiet danger', 'data-action': id, onclick },
+        { key: id, type: 'button', class: 'quiet danger', 'data-action': id, onClick },
         label,
       )
     }
@@ -48,7 +49,7 @@ export class Questions {
       'div',
       {
         ...{ key: `${id}?`, class: 'question', role: 'group', 'aria-label': label },
-        onkeydown: (event: KeyboardEvent) => event.key === 'Escape' && this.#close(),
+        onKeyDown: (event: KeyboardEvent) => event.key === 'Escape' && this.#close(),
       },
       h('p', { role: 'status' }, effect ?? 'Reading what this would change …'),
       error !== undefined && h('p', { class: 'error', role: 'alert' }, error),
@@ -57,10 +58,10 @@ export class Questions {
         { class: 'actions' },
         h(
           'button',
-          { type: 'button', class: 'danger', disabled: !isReady, onclick: () => void this.#run(action) },
+          { type: 'button', class: 'danger', disabled: !isReady, onClick: () => void this.#run(action) },
           isRunning ? 'Working …' : confirm,
         ),
-        h('button', { type: 'button', class: 'quiet', onclick: () => this.#close() }, 'Cancel'),
+        h('button', { type: 'button', class: 'quiet', onClick: () => this.#close() }, 'Cancel'),
       ),
     )
   }

@@ -1,3 +1,4 @@
+import { type ComponentChild, h } from 'preact'
 import type { ReportedGroup, ReportedRecord, ReportedTopic } from '../page-data.ts'
 import type { Tools } from './actions.ts'
 import { currentUser } from './api.ts'
@@ -6,12 +7,11 @@ import { countOf, countText, sizeText } from './format.ts'
 import { groupTools } from './group-tools.ts'
 import { recordCountOf, type TopicBrowser } from './topic-browser.ts'
 import { valueText } from './value-text.ts'
-import { type Child, h, type View } from './view.ts'
 
 /** Bytes of a value in the list of records. Opening one shows it whole. */
 const previewMax = 200
 
-export function topicsView(browser: TopicBrowser, tools: Tools | undefined): Child {
+export function topicsView(browser: TopicBrowser, tools: Tools | undefined): ComponentChild {
   const { report, error, topic: selected } = browser
   if (report === undefined) {
     return h('p', { class: error === undefined ? 'quiet-text' : 'notice bad' }, error?.message ?? 'Reading …')
@@ -57,7 +57,11 @@ export function topicsView(browser: TopicBrowser, tools: Tools | undefined): Chi
   )
 }
 
-function topicRow(topic: ReportedTopic, groups: readonly ReportedGroup[], isSelected: boolean): View {
+function topicRow(
+  topic: ReportedTopic,
+  groups: readonly ReportedGroup[],
+  isSelected: boolean,
+): ComponentChild {
   const { name } = topic
   const worst = Math.max(
     0,
@@ -84,8 +88,9 @@ function topicRow(topic: ReportedTopic, groups: readonly ReportedGroup[], isSele
   )
 }
 
-function topicFacts(topic: ReportedTopic, rate: number | undefined): View {
-  const fact = (name: string, value: string): View => h('div', {}, h('dt', {}, name), h('dd', {}, value))
+function topicFacts(topic: ReportedTopic, rate: number | undefined): ComponentChild {
+  const fact = (name: string, value: string): ComponentChild =>
+    h('div', {}, h('dt', {}, name), h('dd', {}, value))
   return h(
     'dl',
     { class: 'facts' },
@@ -95,7 +100,11 @@ function topicFacts(topic: ReportedTopic, rate: number | undefined): View {
   )
 }
 
-function groupsView(topic: ReportedTopic, groups: readonly ReportedGroup[], tools: Tools | undefined): View {
+function groupsView(
+  topic: ReportedTopic,
+  groups: readonly ReportedGroup[],
+  tools: Tools | undefined,
+): ComponentChild {
   const readers = groups.flatMap((group) =>
     group.lags.filter((lag) => lag.topic === topic.name).map(({ records }) => ({ group, records })),
   )
@@ -126,11 +135,11 @@ function stateText(state: string): string {
   return state === 'Empty' ? 'no members' : state.toLowerCase()
 }
 
-function recordsView(browser: TopicBrowser, { partitions }: ReportedTopic): View {
+function recordsView(browser: TopicBrowser, { partitions }: ReportedTopic): ComponentChild {
   const { records: report, partition, from } = browser
   const { records = [], start = 0, end = 0 } = report ?? {}
-  const button = (text: string, isDisabled: boolean, onclick: () => void): View =>
-    h('button', { type: 'button', class: 'quiet', disabled: isDisabled, onclick }, text)
+  const button = (text: string, isDisabled: boolean, onClick: () => void): ComponentChild =>
+    h('button', { type: 'button', class: 'quiet', disabled: isDisabled, onClick }, text)
   const first = records[0]?.offset ?? end
   return h(
     'section',
@@ -146,7 +155,7 @@ function recordsView(browser: TopicBrowser, { partitions }: ReportedTopic): View
         h(
           'select',
           {
-            onchange: (event: Event) =>
+            onChange: (event: Event) =>
               browser.showPartition(Number((event.target as HTMLSelectElement).value)),
           },
           partitions.map((_, i) => h('option', { value: i, selected: i === partition }, String(i))),
@@ -166,7 +175,7 @@ function recordsView(browser: TopicBrowser, { partitions }: ReportedTopic): View
   )
 }
 
-function recordView({ offset, timestamp, key, value, valueBytes, headers }: ReportedRecord): View {
+function recordView({ offset, timestamp, key, value, valueBytes, headers }: ReportedRecord): ComponentChild {
   const sent = value === undefined ? undefined : fromBase64(value)
   // The server does not look where it cuts.
   const bytes = sent && (sent.length < valueBytes ? beginningOf(sent, sent.length - 1) : sent)

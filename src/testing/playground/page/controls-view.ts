@@ -1,6 +1,6 @@
 /** The buttons: those of the film, and those for what the viewer has chosen in the picture. */
 
-import { type Child, h, type View } from '../../../server/console/page/view.ts'
+import { type ComponentChild, h } from 'preact'
 import type { Playground } from '../index.ts'
 import { type Player, speeds } from './player.ts'
 import type { Choice } from './stage-view.ts'
@@ -14,7 +14,7 @@ const icons = {
   again: 'M10 4a6 6 0 1 1-5.7 4.1l1.9.6A4 4 0 1 0 10 6v3L5.5 5 10 1z',
 } as const
 
-export function controlsView(player: Player): View {
+export function controlsView(player: Player): ComponentChild {
   const { run, isPlaying } = player
   return h(
     'div',
@@ -28,16 +28,16 @@ export function controlsView(player: Player): View {
   )
 }
 
-function iconButton(icon: keyof typeof icons, label: string, act: () => void): View {
+function iconButton(icon: keyof typeof icons, label: string, act: () => void): ComponentChild {
   const path = h('path', { d: icons[icon] })
   return h(
     'button',
-    { type: 'button', class: `icon ${icon}`, 'aria-label': label, title: label, onclick: act },
+    { type: 'button', class: `icon ${icon}`, 'aria-label': label, title: label, onClick: act },
     h('svg', { viewBox: '0 0 20 20', 'aria-hidden': 'true' }, path),
   )
 }
 
-function speedView(player: Player): View {
+function speedView(player: Player): ComponentChild {
   const text = speeds[player.speed]?.text ?? ''
   return h(
     'label',
@@ -49,7 +49,7 @@ function speedView(player: Player): View {
       value: player.speed,
       'aria-label': 'Speed',
       'aria-valuetext': text,
-      oninput: (event: Event) => {
+      onInput: (event: Event) => {
         player.speed = Number((event.target as HTMLInputElement).value)
       },
     }),
@@ -58,13 +58,13 @@ function speedView(player: Player): View {
 }
 
 /** The client asks the leader, or anybody else who runs. */
-function writeButton(player: Player, playground: Playground): Child {
+function writeButton(player: Player, playground: Playground): ComponentChild {
   const runs = (name: string): boolean => playground.show(name, 0).condition === 'runs'
   const node = playground.leader ?? playground.names.find(runs)
   if (node === undefined) return undefined
   const value = nextValue(playground)
   const act = (): void => player.act(`write ${node} x ${value}`)
-  return h('button', { type: 'button', class: 'write', onclick: act }, `Write x = ${value}`)
+  return h('button', { type: 'button', class: 'write', onClick: act }, `Write x = ${value}`)
 }
 
 function nextValue({ clients: { calls } }: Playground): number {
@@ -77,9 +77,9 @@ export function choiceView(
   playground: Playground,
   choice: Choice | undefined,
   close: () => void,
-): View {
-  const button = ([text, action]: readonly [string, string]): View =>
-    h('button', { type: 'button', class: 'action', onclick: () => player.act(action) }, text)
+): ComponentChild {
+  const button = ([text, action]: readonly [string, string]): ComponentChild =>
+    h('button', { type: 'button', class: 'action', onClick: () => player.act(action) }, text)
   const [one, other] = choice ?? []
   if (one === undefined || !choice?.every((name) => playground.names.includes(name))) {
     const isOver = player.run?.isOver === true
@@ -94,7 +94,7 @@ export function choiceView(
     { class: 'choice-bar', role: 'group', 'aria-label': 'Actions' },
     h('b', {}, other === undefined ? one : `${one} – ${other}`),
     actions.map(button),
-    h('button', { type: 'button', class: 'quiet', 'aria-label': 'Close', onclick: close }, '×'),
+    h('button', { type: 'button', class: 'quiet', 'aria-label': 'Close', onClick: close }, '×'),
   )
 }
 

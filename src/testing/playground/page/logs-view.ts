@@ -1,10 +1,14 @@
 /** The logs of all nodes, one below the other, so that equal places stand in one column. */
 
-import { h, type View } from '../../../server/console/page/view.ts'
+import { type ComponentChild, h } from 'preact'
 import type { Playground, ShownEntry, ShownNode } from '../index.ts'
 import { roleText, termClass } from './stage-view.ts'
 
-export function logsView(playground: Playground, entriesMax: number, keys: readonly string[]): View {
+export function logsView(
+  playground: Playground,
+  entriesMax: number,
+  keys: readonly string[],
+): ComponentChild {
   const nodes = playground.names.map((name) => playground.show(name, entriesMax))
   const lastIndex = Math.max(...nodes.map((node) => node.lastIndex))
   const firstIndex = Math.max(1, lastIndex - entriesMax + 1)
@@ -46,7 +50,11 @@ export function logsView(playground: Playground, entriesMax: number, keys: reado
   )
 }
 
-function entryView({ lowWaterMark }: ShownNode, index: number, entry: ShownEntry | undefined): View {
+function entryView(
+  { lowWaterMark }: ShownNode,
+  index: number,
+  entry: ShownEntry | undefined,
+): ComponentChild {
   if (entry === undefined) {
     const isReleased = index <= lowWaterMark
     return h('td', {

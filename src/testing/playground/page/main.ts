@@ -1,9 +1,9 @@
 /**
  * The page that shows a cluster in slow motion. It needs no server: the cluster runs in the browser (src/testing/playground). For
- * each picture, the whole page is drawn again (see ../view.ts).
+ * each picture, the whole page is drawn again.
  */
 
-import { type Child, draw, h, type View } from '../../../server/console/page/view.ts'
+import { type ComponentChild, h, render } from 'preact'
 import { type SceneRun, scenes } from '../index.ts'
 import { choiceView, controlsView } from './controls-view.ts'
 import { logsView } from './logs-view.ts'
@@ -21,7 +21,7 @@ const isStill = matchMedia('(prefers-reduced-motion: reduce)')
 const player = new Player()
 let choice: Choice | undefined
 
-function pageView(): Child[] {
+function pageView(): ComponentChild[] {
   const { run, scene, notice } = player
   document.title = `${scene.title} – Quorate`
   return [
@@ -48,7 +48,7 @@ function pageView(): Child[] {
   ]
 }
 
-function brandView(): View {
+function brandView(): ComponentChild {
   const mark = h(
     'svg',
     { class: 'brand-mark', viewBox: '0 0 32 32', 'aria-hidden': 'true' },
@@ -61,7 +61,7 @@ function brandView(): View {
   return h('a', { class: 'brand', href: '/' }, mark, 'Quorate')
 }
 
-function scenePicker(): View {
+function scenePicker(): ComponentChild {
   const pick = (event: Event): void => {
     location.hash = (event.target as HTMLSelectElement).value
   }
@@ -69,10 +69,10 @@ function scenePicker(): View {
   const options = scenes.map(({ name, title }) =>
     h('option', { value: name, selected: name === current }, title),
   )
-  return h('select', { key: current, 'aria-label': 'Scene', onchange: pick }, ...options)
+  return h('select', { key: current, 'aria-label': 'Scene', onChange: pick }, ...options)
 }
 
-function filmView({ playground, saying }: SceneRun): Child[] {
+function filmView({ playground, saying }: SceneRun): ComponentChild[] {
   const [before, last] = [playground.sentences.at(-2), playground.sentences.at(-1)]
   return [
     h('p', { class: 'saying' }, unbroken(saying)),
@@ -94,7 +94,7 @@ function unbroken(text = ''): string {
   return text.replaceAll(' = ', '\u00a0=\u00a0')
 }
 
-function logsPart({ playground }: SceneRun): View {
+function logsPart({ playground }: SceneRun): ComponentChild {
   const entriesMax = isNarrow.matches ? entriesNarrow : entriesWide
   const keys = [...playground.clients.keys].slice(0, keysShown)
   return h('div', { class: 'logs-frame' }, logsView(playground, entriesMax, keys))
@@ -119,7 +119,7 @@ let drawn = ''
 function frame(realMs: number): void {
   player.frame(realMs)
   const wanted = [player.state, choice, isNarrow.matches, isStill.matches].join()
-  if (wanted !== drawn) draw(app, pageView())
+  if (wanted !== drawn) render(pageView(), app)
   drawn = wanted
   requestAnimationFrame(frame)
 }

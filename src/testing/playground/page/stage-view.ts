@@ -1,6 +1,6 @@
 /** The picture: nodes on a ring, the links between them, and the messages on their way. */
 
-import { type Child, h, type View } from '../../../server/console/page/view.ts'
+import { type ComponentChild, h } from 'preact'
 import {
   type Call,
   type MessageKind,
@@ -42,7 +42,7 @@ export interface StageOptions {
   choose(choice: Choice): void
 }
 
-export function stageView(options: StageOptions): View {
+export function stageView(options: StageOptions): ComponentChild {
   const { playground, nowMs, isStill } = options
   const { names, links } = playground
   const places = new Map(names.map((name, i) => [name, placeOf(i, names.length)]))
@@ -101,7 +101,7 @@ function linkView(
   { playground, choice, choose }: StageOptions,
   [one, other]: readonly [string, string],
   ends: readonly [Point, Point],
-): View {
+): ComponentChild {
   const { links } = playground
   const there = links.isBlocked(one, other)
   const back = links.isBlocked(other, one)
@@ -127,8 +127,8 @@ function linkView(
       role: 'button',
       tabindex: 0,
       'aria-label': `Link between ${one} and ${other}: ${state}`,
-      onclick: act,
-      onkeydown: pressed(act),
+      onClick: act,
+      onKeyDown: pressed(act),
     },
     h('line', { class: 'hit', ...line }),
     h('line', { class: 'line', ...line }),
@@ -137,7 +137,7 @@ function linkView(
 }
 
 /** A cross, and for one direction the arrow that it stops. */
-function blockView({ x, y }: Point, direction: readonly [Point, Point] | undefined): View {
+function blockView({ x, y }: Point, direction: readonly [Point, Point] | undefined): ComponentChild {
   const angle =
     direction &&
     (Math.atan2(direction[1].y - direction[0].y, direction[1].x - direction[0].x) * 180) / Math.PI
@@ -166,7 +166,11 @@ export function roleText({ condition, role }: ShownNode): string {
   return condition === 'starts' ? 'starts' : roleTexts[role]
 }
 
-function nodeView({ playground, choice, choose }: StageOptions, name: string, { x, y }: Point): View {
+function nodeView(
+  { playground, choice, choose }: StageOptions,
+  name: string,
+  { x, y }: Point,
+): ComponentChild {
   const node = playground.show(name, 0)
   const { condition, role, term, silence } = node
   const isChosen = choice?.length === 1 && choice[0] === name
@@ -182,8 +186,8 @@ function nodeView({ playground, choice, choose }: StageOptions, name: string, { 
       role: 'button',
       tabindex: 0,
       'aria-label': `${name}, ${roleText(node)}, term ${term}`,
-      onclick: act,
-      onkeydown: pressed(act),
+      onClick: act,
+      onKeyDown: pressed(act),
     },
     h('circle', { class: 'disc', r: nodeRadius - 5 }),
     h('circle', { class: 'track', r: nodeRadius }),
@@ -210,7 +214,7 @@ function lastCallOf({ clients: { calls }, nowMs }: Playground, name: string): Ca
 }
 
 /** What a client of this node has asked for, and whether it got an answer. */
-function clientView(call: Call | undefined, { x, y }: Point): Child {
+function clientView(call: Call | undefined, { x, y }: Point): ComponentChild {
   if (call === undefined) return undefined
   const { outcome, text } = call
   const mark = outcome === undefined ? '…' : outcome.isOk ? '✓' : '?'
@@ -228,7 +232,7 @@ function clientView(call: Call | undefined, { x, y }: Point): Child {
 
 // ---- messages -------------------------------------------------------------------------------------------------
 
-function messageView(message: TravellingMessage, { x, y }: Point): View {
+function messageView(message: TravellingMessage, { x, y }: Point): ComponentChild {
   const { id, kind, text, term, isPreVote, heldAt } = message
   const classes = ['message', kind, termClass(term), heldAt !== undefined && 'held', isPreVote && 'pre']
   return h(
@@ -243,7 +247,7 @@ function messageView(message: TravellingMessage, { x, y }: Point): View {
 }
 
 /** A heart, a text in a frame, or a dot. */
-export function messageShape(kind: MessageKind, text: string): Child {
+export function messageShape(kind: MessageKind, text: string): ComponentChild {
   if (kind === 'heartbeat') return h('path', { d: 'M0 5.5C-9-1-5-7.5 0-3 5-7.5 9-1 0 5.5z' })
   if (text === '') return h('circle', { r: kind === 'entries' ? 5 : 2.5 })
   const half = text.length === 1 ? 7 : 5 + text.length * 3.1

@@ -1,6 +1,6 @@
 /** The texts beside the picture: what happened so far, what the signs mean, and which other scenes there are. */
 
-import { h, type View } from '../../../server/console/page/view.ts'
+import { type ComponentChild, h } from 'preact'
 import { type MessageKind, type SceneRun, scenes } from '../index.ts'
 import type { Player } from './player.ts'
 import { messageShape } from './stage-view.ts'
@@ -9,7 +9,7 @@ const sentencesShown = 14
 /** A moment is shown again from a little before. */
 const leadMs = 60
 
-export function storyView(player: Player, { playground, nowMs }: SceneRun): View {
+export function storyView(player: Player, { playground, nowMs }: SceneRun): ComponentChild {
   const beginMs = playground.nowMs - nowMs
   const newest = playground.sentences.slice(-sentencesShown).reverse()
   return h(
@@ -27,7 +27,7 @@ export function storyView(player: Player, { playground, nowMs }: SceneRun): View
           { class: `kind-${kind}` },
           h(
             'button',
-            { type: 'button', title: 'Show this again', onclick: again },
+            { type: 'button', title: 'Show this again', onClick: again },
             `${(time / 1000).toFixed(2)} s`,
           ),
           h('span', {}, text),
@@ -45,7 +45,7 @@ const signs: readonly (readonly [MessageKind, string, string])[] = [
   ['vote-request', 'vote?', '“May I lead?”'],
 ]
 
-export function legendView(): View {
+export function legendView(): ComponentChild {
   return h(
     'ul',
     { class: 'legend', 'aria-label': 'Signs' },
@@ -64,7 +64,7 @@ export function legendView(): View {
   )
 }
 
-export function scenesView(current: string): View {
+export function scenesView(current: string): ComponentChild {
   return h(
     'nav',
     { class: 'scenes', 'aria-label': 'Scenes' },
