@@ -28,7 +28,7 @@ const writes = [
   ...['ZADD z 1.5 m', 'ZINCRBY z 2 m', 'RPUSH l a b', 'XADD x 1-0 f v', 'XGROUP CREATE x g 0'],
   'XREADGROUP GROUP g c STREAMS x >',
 ]
-const head: antiEntropy.Head = { from: 2n, run: 7, epoch: 3, settled: 4, clock: 6, watermark: 5 }
+const header: antiEntropy.Header = { from: 2n, run: 7, epoch: 3, stable: 4, clock: 6, watermark: 5 }
 const peerUrls = ['http://10.0.0.1:2380']
 const ballot = { counter: 3, proposer: 7 }
 const members = [{ id: 255n, zone: 'a' }]
@@ -50,8 +50,8 @@ export function redisPeerTargets(): FuzzTarget[] {
     codec(
       'redis.placement-question',
       ['status', 'leave'] as const,
-      placing.readQuestion,
-      placing.writeQuestion,
+      placing.readRequest,
+      placing.writeRequest,
     ),
     codec(
       'redis.placement-status',
@@ -115,24 +115,24 @@ function encodeUpdate(update: Update): Uint8Array {
 }
 
 function exchangeTargets(updates: readonly Update[]): FuzzTarget[] {
-  const questions: antiEntropy.Question[] = [
+  const peerRequests: antiEntropy.Request[] = [
     { kind: 'changes', receiver: 8, number: 2, published: [{ channel: 'c', text: 't' }], updates },
     { kind: 'digests', firstSlot: 256, count: 256, size: 1 },
-    { kind: 'places', slots: [1, 16_383] },
+    { kind: 'registers', slots: [1, 16_383] },
     { kind: 'keys', keys: [{ key: 'a', digest: 99 }] },
   ]
   return [
     codec(
       'redis.exchange-question',
-      questions.map((question) => ({ head, question })),
-      antiEntropy.readQuestion,
-      (value) => new antiEntropy.QuestionWriter(value.head, value.question).bytes(),
+      peerRequests.map((request) => ({ header, request })),
+      antiEntropy.readRequest,
+      (value) => new antiEntropy.RequestWriter(value.header, value.request).bytes(),
     ),
     codec(
       'redis.exchange-answer',
-      [{ head, refusal: 'none', numbers: [1, 2 ** 52], updates }],
-      antiEntropy.readAnswer,
-      (answer) => antiEntropy.writeAnswer(answer.head, answer),
+      [{ header, refusal: 'none', numbers: [1, 2 ** 52], updates }],
+      antiEntropy.readResponse,
+      (answer) => antiEntropy.writeResponse(answer.header, answer),
     ),
   ]
 }
@@ -152,7 +152,7 @@ function agreementTargets(requests: readonly SlotRequest[], updates: readonly Up
     ballot: { ...ballot, counter },
   })
   const replies = [prepare(2), prepare(1), ...requests, prepare(9)].map(
-    (request) => acceptors.answer(request).reply,
+    (request) => acceptors.handle(request).reply,
   )
   return [
     codec(
@@ -208,7 +208,7 @@ function routingTargets(): FuzzTarget[] {
 
 function backupTargets(updates: readonly Update[]): FuzzTarget[] {
   const bytes = concatBytes(updates.map(encodeUpdate))
-  const questions: backup.Question[] = [
+  const peerRequests: backup.Request[] = [
     { kind: 'slots' },
     { kind: 'deliver', members: [2n, 3n] },
     { kind: 'open', scan: 7, slots: [0, 16_383] },
@@ -216,7 +216,7 @@ function backupTargets(updates: readonly Update[]): FuzzTarget[] {
     { kind: 'close', scan: 7 },
   ]
   return [
-    codec('redis.backup-question', questions, backup.readQuestion, backup.writeQuestion),
+    codec('redis.backup-question', peerRequests, backup.readRequest, backup.writeRequest),
     codec(
       'redis.backup-piece',
       [{ isLast: true, keyCount: 3, updates: bytes }],
@@ -233,7 +233,7 @@ function storedTargets(updates: readonly Update[], requests: readonly SlotReques
       for (const update of some) writeUpdate(writer, update)
     }),
     (writer: ByteWriter) => {
-      stored.writeMemberState(writer, { isComplete: true }, { actor: 5 })
+      stored.writeMemberState(writer, { isBootstrapped: true }, { actor: 5 })
       stored.writeDroppedSlot(writer, 12)
       stored.writePlacement(writer, placement)
       for (const request of requests) stored.writeAnsweredRequest(writer, request)

@@ -13,7 +13,7 @@ import type { FuzzTarget } from './target.ts'
 
 type Requests = readonly (readonly string[])[]
 
-const limits = { stringSizeMax: 1 << 20, wordCountMax: 1 << 20 }
+const limits = { stringSizeMax: 1 << 20, argumentCountMax: 1 << 20 }
 
 /** Sessions with state in the connection. Requests for data are drawn. */
 const sessions: readonly string[] = [

@@ -7,7 +7,7 @@ import type { Reply } from '../../src/redis/codec/index.ts'
 import { slotCount } from '../../src/redis/crdt/index.ts'
 import { type RedisAccess, RedisServer } from '../../src/redis/server/index.ts'
 import type { Members } from '../../src/redis-leaderless/anti-entropy/index.ts'
-import { askToLeave, type StoredPlacement } from '../../src/redis-leaderless/rebalance/index.ts'
+import { requestDrain, type StoredPlacement } from '../../src/redis-leaderless/rebalance/index.ts'
 import {
   everywhere,
   type MemberIds,
@@ -209,7 +209,7 @@ export class LeaderlessCluster {
   /** Resolves when a member may be removed, as another one finds out. Error: `cluster-unhealthy`. */
   drain(member: SimulatedMember): Promise<void> {
     const asking = this.running.find((other) => other !== member)
-    return askToLeave(present(asking, 'another member runs').running.members, member.id)
+    return requestDrain(present(asking, 'another member runs').running.members, member.id)
   }
 
   /** Removes a member for good, with its disk. The others learn it within three seconds. */
@@ -294,7 +294,7 @@ export class LeaderlessCluster {
     if (running.length < this.members.length) return false
     const { replicas } = this
     for (let slot = 0; slot < slotCount; slot++) {
-      const isKeeper = (member: SimulatedMember): boolean => replicas.keeps(member.id, slot)
+      const isKeeper = (member: SimulatedMember): boolean => replicas.stores(member.id, slot)
       const digest = running.find(isKeeper)?.running.store.data.digestOf(slot)
       for (const member of running) {
         if (member.running.store.data.digestOf(slot) !== (isKeeper(member) ? digest : 0)) return false

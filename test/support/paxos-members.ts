@@ -93,7 +93,7 @@ export class AgreeingMember {
     const [{ process }, data, acceptors] = [this, new CrdtMap(), new SlotAcceptors()]
     for (const bytes of this.#log) {
       const request = readRequest(new ByteReader(bytes))
-      for (const update of acceptors.answer(request).updates) data.merge(update)
+      for (const update of acceptors.handle(request).updates) data.merge(update)
     }
     this.#durableCount = this.#log.length
     const copy: LocalReplica = {
@@ -104,7 +104,7 @@ export class AgreeingMember {
         const writer = new ByteWriter()
         writeRequest(writer, request)
         this.#log.push(writer.copy())
-        const { reply, updates } = acceptors.answer(request)
+        const { reply, updates } = acceptors.handle(request)
         for (const update of updates) data.merge(update)
         return reply
       },

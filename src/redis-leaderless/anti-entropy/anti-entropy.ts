@@ -5,20 +5,20 @@ import { type RegisterName, slotCount, slotOf, type Update } from '../../redis/c
 import { isSharded, type MemberIds, type Placement, Replicas, type SlotReplicas } from '../ring/index.ts'
 import type { LocalReplica, Members } from './contract.ts'
 import { digestsOf, digestsOfRegisters, LongTask, type SlotRanges } from './digests.ts'
-import { askMember, Link } from './link.ts'
+import { callMember, Link } from './link.ts'
 import {
-  type Answer,
-  type Head,
+  type Header,
   type KeyDigest,
   type Published,
-  type Question,
-  QuestionWriter,
   type Refusal,
-  readQuestion,
-  writeAnswer,
+  type Request,
+  RequestWriter,
+  type Response,
+  readRequest,
+  writeResponse,
 } from './messages.ts'
 import { describeProblem, participantsOf } from './problems.ts'
-import { areEnough, countOf, type Quorum } from './quorum.ts'
+import { countOf, isQuorum, type Quorum } from './quorum.ts'
 import { epochOf, type Progress, watermarkOf } from './watermark.ts'
 
 export interface AntiEntropyOptions {
@@ -46,7 +46,7 @@ const epochPauseMs = 400
 /** The digests of one answer. What else the slots have is sent without a comparison. */
 const digestsMax = 1024 * 1024
 /** A message between members that is larger than 64 MiB ends their connection, and raft needs that, too. */
-const answerBytesMax = 32 * 1024 * 1024
+const responseBytesMax = 32 * 1024 * 1024
 
 /** What follows from a list of members and a placement. */
 interface Cluster {
@@ -84,7 +84,7 @@ export class AntiEntropy {
    * This member may have data of slots that it does not keep, up to this stamp. Undefined if it has none. It came here before the
    * keepers changed, or while none of them could be reached.
    */
-  #foreign: Timestamp | undefined
+  #hintsThrough: Timestamp | undefined
   #isDropping = false
   #watermark: Timestamp = 0
   #timer: Timer | undefined
@@ -119,17 +119,17 @@ export class AntiEntropy {
   }
 
   /** Whether another member has what this one had of its slots when the epoch began, and the own writes up to `timestamp`. */
-  hasData(member: NodeId, timestamp: Timestamp = 1): boolean {
-    return (this.#links.get(member)?.copiedIn(this.epoch) ?? 0) >= timestamp
+  isReplicatedTo(member: NodeId, timestamp: Timestamp = 1): boolean {
+    return (this.#links.get(member)?.ackedIn(this.epoch) ?? 0) >= timestamp
   }
 
   /** All keepers have what this member had when the epoch began. */
-  get hasGivenAll(): boolean {
-    return this.#copied > 0
+  get isSynced(): boolean {
+    return this.#acked > 0
   }
 
-  /** Compares with all other members now. `hasData` with the returned stamp says who has everything that is here. */
-  giveAll(): Timestamp {
+  /** Compares with all other members now. `isReplicatedTo` with the returned stamp says who has everything that is here. */
+  syncAll(): Timestamp {
     this.#followMembers()
     for (const link of this.#links.values()) link.compareNow()
     return this.#options.own.mark()
@@ -162,7 +162,7 @@ export class AntiEntropy {
     }
     const { all } = replicas.of(slotOf(register.key))
     for (const id of all) this.#links.get(id)?.changed(register)
-    if (!all.includes(members.self)) this.#foreign = own.mark()
+    if (!all.includes(members.self)) this.#hintsThrough = own.mark()
   }
 
   /** Tells the clients of all other members. */
@@ -174,16 +174,16 @@ export class AntiEntropy {
    * Resolves with the number of members that have all writes that this member has taken so far, itself included: as soon as there
    * are `count`, or after `timeoutMs`. When members keep parts of the data, each write has at least as many copies.
    */
-  async copies(count: number, timeoutMs: number): Promise<number> {
+  async waitForReplicas(count: number, timeoutMs: number): Promise<number> {
     const timestamp = this.#options.own.lastWrite
-    await this.#until(() => this.#copiesOf(timestamp) >= count, timeoutMs)
-    return this.#copiesOf(timestamp)
+    await this.#until(() => this.#replicaCountOf(timestamp) >= count, timeoutMs)
+    return this.#replicaCountOf(timestamp)
   }
 
-  #copiesOf(timestamp: Timestamp): number {
-    const lacking = [...this.#links.keys()].filter((id) => !this.hasData(id, timestamp)).length
+  #replicaCountOf(timestamp: Timestamp): number {
+    const missing = [...this.#links.keys()].filter((id) => !this.isReplicatedTo(id, timestamp)).length
     // Any of those that lack something could be keepers of a write.
-    return Math.max(1, this.#replicationFactor - lacking)
+    return Math.max(1, this.#replicationFactor - missing)
   }
 
   /** The fewest keepers that a slot has. */
@@ -199,16 +199,20 @@ export class AntiEntropy {
    * Resolves with true as soon as enough keepers of a slot have all writes so far, and with false after `timeoutMs`.
    * Without a slot, the writes can be anywhere.
    */
-  hasCopies(slot: number | undefined, copies: Quorum, timeoutMs: number): Promise<boolean> {
+  waitForQuorum(slot: number | undefined, quorum: Quorum, timeoutMs: number): Promise<boolean> {
     const timestamp = this.#options.own.lastWrite
     if (slot !== undefined || !this.replicas.isSharded)
-      return this.#hasCopies(timestamp, slot ?? 0, copies, timeoutMs)
-    return this.#until(() => this.#copiesOf(timestamp) >= countOf(copies, this.#replicationFactor), timeoutMs)
+      return this.#waitForQuorum(timestamp, slot ?? 0, quorum, timeoutMs)
+    return this.#until(
+      () => this.#replicaCountOf(timestamp) >= countOf(quorum, this.#replicationFactor),
+      timeoutMs,
+    )
   }
 
-  #hasCopies(timestamp: Timestamp, slot: number, copies: Quorum, timeoutMs: number): Promise<boolean> {
-    const has = (id: NodeId): boolean => id === this.#options.members.self || this.hasData(id, timestamp)
-    return this.#until(() => areEnough(copies, this.replicas.of(slot), has), timeoutMs)
+  #waitForQuorum(timestamp: Timestamp, slot: number, quorum: Quorum, timeoutMs: number): Promise<boolean> {
+    const has = (id: NodeId): boolean =>
+      id === this.#options.members.self || this.isReplicatedTo(id, timestamp)
+    return this.#until(() => isQuorum(quorum, this.replicas.of(slot), has), timeoutMs)
   }
 
   /**
@@ -222,26 +226,29 @@ export class AntiEntropy {
     this.follow()
     const timestamp = own.mark()
     for (const id of others) this.#links.get(id)?.confirmNow()
-    return this.#until(() => others.every((id) => this.hasData(id, timestamp)), timeoutMs)
+    return this.#until(() => others.every((id) => this.isReplicatedTo(id, timestamp)), timeoutMs)
   }
 
   /** Resolves when another member has the writes that this one took for slots of others, or after `timeoutMs`. */
-  async hasGiven(member: NodeId, timeoutMs: number): Promise<void> {
+  async waitForHandoff(member: NodeId, timeoutMs: number): Promise<void> {
     const timestamp = this.#options.own.lastWrite
-    await this.#until(() => this.#foreign === undefined || this.hasData(member, timestamp), timeoutMs)
+    await this.#until(
+      () => this.#hintsThrough === undefined || this.isReplicatedTo(member, timestamp),
+      timeoutMs,
+    )
   }
 
   /**
    * Merges what other keepers have at some keys, which have the same keepers. Resolves with true when enough of them, this one
    * included, have everything that it shows now, so no later read of as many can show less. False: too few have answered in time.
    */
-  async gather(keys: readonly string[], copies: Quorum, timeoutMs: number): Promise<boolean> {
+  async readRepair(keys: readonly string[], quorum: Quorum, timeoutMs: number): Promise<boolean> {
     const { own, members, time } = this.#options
     const endMs = time.monotonicMs() + timeoutMs
     const slot = slotOf(keys[0] ?? '')
-    if (!this.replicas.keeps(members.self, slot)) return false
+    if (!this.replicas.stores(members.self, slot)) return false
     let hasDifference = false
-    const isMerged = await askEnough(copies, this.replicas.of(slot), async (member) => {
+    const isMerged = await callQuorum(quorum, this.replicas.of(slot), async (member) => {
       const found = member === members.self ? 'same' : await this.#fetch(member, keys, timeoutMs)
       hasDifference ||= found === 'different'
       return found !== undefined
@@ -249,7 +256,7 @@ export class AntiEntropy {
     if (!isMerged) return false
     if (!hasDifference) return own.durable().then(() => true)
     for (const key of keys) for (const register of own.data.updatesOfKey(key)) this.changed(register)
-    return this.#hasCopies(own.mark(), slot, copies, Math.max(0, endMs - time.monotonicMs()))
+    return this.#waitForQuorum(own.mark(), slot, quorum, Math.max(0, endMs - time.monotonicMs()))
   }
 
   /** Merges what one member has at some keys, and tells whether it was the same. Undefined: no answer in time. */
@@ -262,19 +269,19 @@ export class AntiEntropy {
     for (let tries = 0; tries < fetchesMax; tries++) {
       const { epoch } = this
       const known = keys.map((key) => ({ key, digest: own.data.digestOfKey(key) }))
-      const question = new QuestionWriter(this.#head(), { kind: 'keys', keys: known }).bytes()
-      const answer = await askMember(members, member, question, timeoutMs)
+      const request = new RequestWriter(this.#header(), { kind: 'keys', keys: known }).bytes()
+      const response = await callMember(members, member, request, timeoutMs)
       while (own.isHeld) await own.released()
       // What only this member has from a removed one would be forgotten before the others have it.
-      if (answer === undefined || !this.#cluster().members.includes(member)) return undefined
-      this.#heard(answer.head)
-      if (answer.refusal === 'epoch') await sleep(time, epochPauseMs)
+      if (response === undefined || !this.#cluster().members.includes(member)) return undefined
+      this.#heard(response.header)
+      if (response.refusal === 'epoch') await sleep(time, epochPauseMs)
       // An older answer could bring back what was removed and forgotten meanwhile.
-      if (answer.refusal !== 'none' || answer.head.watermark < this.#watermark) continue
+      if (response.refusal !== 'none' || response.header.watermark < this.#watermark) continue
       if (this.replicas.isSharded && this.epoch !== epoch) continue
-      if (!this.#acceptAll(answer.updates)) return undefined
-      own.merge(answer.updates)
-      return answer.numbers[0] === 0 ? 'same' : 'different'
+      if (!this.#acceptAll(response.updates)) return undefined
+      own.merge(response.updates)
+      return response.numbers[0] === 0 ? 'same' : 'different'
     }
     return undefined
   }
@@ -294,7 +301,7 @@ export class AntiEntropy {
     })
   }
 
-  #answerWaiting(): void {
+  #resolveWaiting(): void {
     for (const { isReached, end } of [...this.#waiting]) if (isReached()) end()
   }
 
@@ -311,14 +318,14 @@ export class AntiEntropy {
     const isMarkDue = this.#links.size > 0 && own.durableMark < timestampAt(time.wallMs() - markMs)
     // A member without data of its own counts for that of the others.
     if (isMarkDue && (!own.data.isEmpty || this.replicas.isSharded)) own.keepMark()
-    this.#dropForeign().catch(this.#options.failed)
+    this.#dropHints().catch(this.#options.failed)
     this.#advanceWatermark()
   }
 
   /** Begins with what a change of the members or of the placement needs. Otherwise that happens within a second. */
   follow(): void {
     const { epoch } = this
-    if (epoch !== this.#followed) this.giveAll()
+    if (epoch !== this.#followed) this.syncAll()
     this.#followed = epoch
   }
 
@@ -338,13 +345,13 @@ export class AntiEntropy {
       const replicas = new Replicas(placement, list)
       const epoch = epochOf(list.ids, list.removed, placement.version || undefined)
       this.#known = { list, placement, members: participantsOf(list.ids), epoch, replicas }
-      this.#foreign = replicas.isSharded ? own.mark() : undefined
+      this.#hintsThrough = replicas.isSharded ? own.mark() : undefined
     }
     return this.#known
   }
 
-  #keeps(member: NodeId, slot: number): boolean {
-    return this.replicas.keeps(member, slot)
+  #stores(member: NodeId, slot: number): boolean {
+    return this.replicas.stores(member, slot)
   }
 
   get #isMember(): boolean {
@@ -370,67 +377,67 @@ export class AntiEntropy {
         members,
         time,
         random,
-        head: () => this.#head(),
-        heard: (head) => this.#heard(head),
-        copied: () => this.#answerWaiting(),
-        keeps: (slot) => this.#keeps(member, slot),
+        header: () => this.#header(),
+        heard: (header) => this.#heard(header),
+        acked: () => this.#resolveWaiting(),
+        stores: (slot) => this.#stores(member, slot),
       })
       this.#links.set(member, link)
       link.run().catch(failed)
     }
   }
 
-  #head(): Head {
+  #header(): Header {
     const { own, members } = this.#options
     return {
       from: members.self,
       run: own.run,
       epoch: this.#cluster().epoch,
-      settled: this.#settled,
+      stable: this.#stable,
       clock: own.mark(),
       watermark: this.#watermark,
     }
   }
 
   /** All own writes up to here are durable on every member that keeps them. */
-  get #settled(): Timestamp {
+  get #stable(): Timestamp {
     const { own, members } = this.#options
     if (this.#cluster().members.every((id) => id === members.self)) return own.mark()
     // Nobody tells this member what was removed in slots of others.
-    return this.#foreign === undefined ? Math.min(own.durableMark, this.#copied) : 0
+    return this.#hintsThrough === undefined ? Math.min(own.durableMark, this.#acked) : 0
   }
 
   /** All own writes up to here are durable on every other member that keeps them. */
-  get #copied(): Timestamp {
+  get #acked(): Timestamp {
     const { members, epoch } = this.#cluster()
     const others = members.filter((id) => id !== this.#options.members.self)
-    return Math.min(...others.map((id) => this.#links.get(id)?.copiedIn(epoch) ?? 0))
+    return Math.min(...others.map((id) => this.#links.get(id)?.ackedIn(epoch) ?? 0))
   }
 
   /** Drops what only others keep, when they have it. */
-  async #dropForeign(): Promise<void> {
+  async #dropHints(): Promise<void> {
     const { own, members, time } = this.#options
     const cluster = this.#cluster()
-    const last = this.#foreign
-    if (last === undefined || this.#isDropping || this.#copied <= last) return
+    const last = this.#hintsThrough
+    if (last === undefined || this.#isDropping || this.#acked <= last) return
     this.#isDropping = true
     const task = new LongTask(time)
     for (let slot = 0; slot < slotCount; slot++) {
       // The keepers have changed, or a client has written something.
-      if (this.#cluster() !== cluster || this.#foreign !== last) break
-      if (own.data.digestOf(slot) === 0 || this.#keeps(members.self, slot)) continue
+      if (this.#cluster() !== cluster || this.#hintsThrough !== last) break
+      if (own.data.digestOf(slot) === 0 || this.#stores(members.self, slot)) continue
       own.drop(slot)
-      await task.share()
+      await task.yieldIfDue()
     }
     // After a crash before that, the data is here again.
     await own.durable()
     this.#isDropping = false
-    if (this.#foreign === last) this.#foreign = undefined
+    if (this.#hintsThrough === last) this.#hintsThrough = undefined
   }
 
-  #heard({ from, epoch, settled, watermark }: Head): void {
+  #heard({ from, epoch, stable, watermark }: Header): void {
     if (!this.#links.has(from)) return
-    this.#progress.set(from, { epoch, settled })
+    this.#progress.set(from, { epoch, stable })
     this.#collectTombstonesBefore(watermark)
   }
 
@@ -439,8 +446,8 @@ export class AntiEntropy {
     // Before it has joined, a member knows nobody.
     if (!this.#isMember) return
     const { members: all, epoch } = this.#cluster()
-    const settled = this.#settled
-    const progress = new Map(this.#progress).set(members.self, { epoch, settled })
+    const stable = this.#stable
+    const progress = new Map(this.#progress).set(members.self, { epoch, stable })
     this.#collectTombstonesBefore(watermarkOf(all, epoch, progress))
   }
 
@@ -451,46 +458,46 @@ export class AntiEntropy {
   }
 
   /** Answers another member. Errors: `frame-malformed`, `format-unsupported`, `request-too-large`, `disk-full`. */
-  async answer(bytes: Uint8Array): Promise<Uint8Array> {
+  async handle(bytes: Uint8Array): Promise<Uint8Array> {
     const { own } = this.#options
     while (own.isHeld) await own.released()
     // The others would send change after change, and all would wait in memory.
     if (own.isDiskFull) throw new QuorateError('disk-full', 'the disk of this member is full')
-    const { head, question } = readQuestion(bytes)
-    const refusal = this.#refusalOf(head, question)
-    if (refusal !== 'none') return writeAnswer(this.#head(), { refusal })
-    let answer: Partial<Answer> = {}
-    if (question.kind === 'digests') answer = { numbers: await this.#digests(question, head.from) }
-    else if (question.kind === 'places') answer = { numbers: await this.#registersOf(question.slots) }
-    else if (question.kind === 'keys') answer = this.#keysOf(question.keys)
+    const { header, request } = readRequest(bytes)
+    const refusal = this.#refusalOf(header, request)
+    if (refusal !== 'none') return writeResponse(this.#header(), { refusal })
+    let response: Partial<Response> = {}
+    if (request.kind === 'digests') response = { numbers: await this.#digests(request, header.from) }
+    else if (request.kind === 'registers') response = { numbers: await this.#registersOf(request.slots) }
+    else if (request.kind === 'keys') response = this.#keysOf(request.keys)
     else {
-      own.merge(question.updates)
-      this.#deliver(head, question)
+      own.merge(request.updates)
+      this.#deliver(header, request)
     }
-    const written = writeAnswer(this.#head(), answer)
-    if (written.length > answerBytesMax)
+    const written = writeResponse(this.#header(), response)
+    if (written.length > responseBytesMax)
       throw new QuorateError('request-too-large', 'a key is too large to be sent at once')
     // The other member relies on what it hears, also after a crash of this one.
     await own.durable()
     return written
   }
 
-  #refusalOf(head: Head, question: Question): Refusal {
+  #refusalOf(header: Header, request: Request): Refusal {
     const { own, members } = this.#options
-    if (!this.#cluster().members.includes(head.from) || head.from === members.self) return 'stranger'
-    if (!own.accept(head.clock)) {
-      this.#ahead.add(head.from)
+    if (!this.#cluster().members.includes(header.from) || header.from === members.self) return 'stranger'
+    if (!own.accept(header.clock)) {
+      this.#ahead.add(header.from)
       return 'clock'
     }
-    this.#ahead.delete(head.from)
-    this.#heard(head)
+    this.#ahead.delete(header.from)
+    this.#heard(header)
     const { replicas, epoch } = this.#cluster()
     // The two would not mean the same slots, and an old message could bring back what was removed before this member kept it.
-    if (replicas.isSharded && head.epoch !== epoch) return 'epoch'
-    if (question.kind !== 'changes') return 'none'
-    if (question.receiver !== own.run) return 'run'
-    if (head.watermark < this.#watermark) return 'horizon'
-    return this.#acceptAll(question.updates) ? 'none' : 'clock'
+    if (replicas.isSharded && header.epoch !== epoch) return 'epoch'
+    if (request.kind !== 'changes') return 'none'
+    if (request.receiver !== own.run) return 'run'
+    if (header.watermark < this.#watermark) return 'watermark'
+    return this.#acceptAll(request.updates) ? 'none' : 'clock'
   }
 
   /** Returns false if a stamp is too far ahead. */
@@ -499,13 +506,13 @@ export class AntiEntropy {
     return updates.every(({ register }) => register.seen.every(({ through }) => own.accept(through)))
   }
 
-  #digests(ranges: SlotRanges, asker: NodeId): Promise<readonly number[]> {
+  #digests(ranges: SlotRanges, caller: NodeId): Promise<readonly number[]> {
     const { own, time, members } = this.#options
     if (ranges.firstSlot + ranges.count * ranges.size > slotCount) {
       throw new QuorateError('frame-malformed', 'a question names slots that do not exist')
     }
-    const isShared = (slot: number): boolean => this.#keeps(asker, slot) && this.#keeps(members.self, slot)
-    return digestsOf(own.data, ranges, time, ranges.size === 1 ? () => true : isShared)
+    const isCommon = (slot: number): boolean => this.#stores(caller, slot) && this.#stores(members.self, slot)
+    return digestsOf(own.data, ranges, time, ranges.size === 1 ? () => true : isCommon)
   }
 
   #registersOf(slots: readonly number[]): Promise<readonly number[]> {
@@ -516,7 +523,7 @@ export class AntiEntropy {
     return digestsOfRegisters(own.data, slots, digestsMax, time)
   }
 
-  #keysOf(keys: readonly KeyDigest[]): Partial<Answer> {
+  #keysOf(keys: readonly KeyDigest[]): Partial<Response> {
     const { data } = this.#options.own
     const differing = keys.filter(({ key, digest }) => data.digestOfKey(key) !== digest)
     const updates = differing.flatMap(({ key }) => [...data.updatesOfKey(key)])
@@ -524,7 +531,7 @@ export class AntiEntropy {
   }
 
   /** A question can arrive twice, and its messages must not. */
-  #deliver({ from, run }: Head, { number, published }: Extract<Question, { kind: 'changes' }>): void {
+  #deliver({ from, run }: Header, { number, published }: Extract<Request, { kind: 'changes' }>): void {
     const last = this.#lastNumbers.get(from)
     if (last?.run === run && number <= last.number) return
     this.#lastNumbers.set(from, { run, number })
@@ -533,18 +540,18 @@ export class AntiEntropy {
 }
 
 /** Asks all keepers. Resolves with true as soon as enough have answered, and with false when that cannot happen any more. */
-function askEnough(
-  copies: Quorum,
+function callQuorum(
+  quorum: Quorum,
   replicas: SlotReplicas,
   ask: (member: NodeId) => Promise<boolean>,
 ): Promise<boolean> {
   const results = new Map<NodeId, boolean>()
   return new Promise((resolve, reject) => {
     for (const member of replicas.all) {
-      ask(member).then((isAnswered) => {
-        results.set(member, isAnswered)
-        if (areEnough(copies, replicas, (id) => results.get(id) === true)) resolve(true)
-        else if (!areEnough(copies, replicas, (id) => results.get(id) !== false)) resolve(false)
+      ask(member).then((hasResponded) => {
+        results.set(member, hasResponded)
+        if (isQuorum(quorum, replicas, (id) => results.get(id) === true)) resolve(true)
+        else if (!isQuorum(quorum, replicas, (id) => results.get(id) !== false)) resolve(false)
       }, reject)
     }
   })

@@ -40,7 +40,7 @@ export interface Members {
   /** The answer may be lost, and the question may arrive more than once, unless `isSentOnce`. Its errors are QuorateErrors. */
   ask(
     member: NodeId,
-    question: Uint8Array,
+    request: Uint8Array,
     options: { readonly timeoutMs: number; readonly isSentOnce?: boolean },
   ): Promise<Uint8Array>
 }

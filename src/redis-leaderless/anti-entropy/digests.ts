@@ -12,9 +12,9 @@ type TurnTime = Pick<Time, 'monotonicMs' | 'yieldTurn'>
 
 const turnMsMax = 5
 /** Slots between two looks at the clock. */
-const slotsPerLook = 16
+const slotsPerCheck = 16
 /** Places between two looks at the clock. */
-export const registersPerScan = 256
+export const registersPerCheck = 256
 
 /** A long task that lets other work have its turn. */
 export class LongTask {
@@ -27,7 +27,7 @@ export class LongTask {
   }
 
   /** Call it often. It waits when the task has taken its turn. */
-  async share(): Promise<void> {
+  async yieldIfDue(): Promise<void> {
     if (this.#time.monotonicMs() - this.#beganMs <= turnMsMax) return
     await this.#time.yieldTurn()
     this.#beganMs = this.#time.monotonicMs()
@@ -56,7 +56,7 @@ export async function digestsOf(
         low ^= digest >>> 0
         high ^= digest / 0x1_0000_0000
       }
-      if (++filled % slotsPerLook === 0) await task.share()
+      if (++filled % slotsPerCheck === 0) await task.yieldIfDue()
     }
     digests.push(high * 0x1_0000_0000 + (low >>> 0))
   }
@@ -75,7 +75,7 @@ export async function digestsOfRegisters(
   for (const slot of slots) {
     for (const update of data.updatesOf(slot)) {
       if (digests.push(digestOfRegister(update)) === countMax) return digests
-      if (digests.length % registersPerScan === 0) await task.share()
+      if (digests.length % registersPerCheck === 0) await task.yieldIfDue()
     }
   }
   return digests

@@ -9,14 +9,14 @@ import {
   type Update,
 } from '../../redis/crdt/index.ts'
 import type { LocalReplica, Members } from './contract.ts'
-import { digestsOf, LongTask, registersPerScan, type SlotRanges } from './digests.ts'
+import { digestsOf, LongTask, registersPerCheck, type SlotRanges } from './digests.ts'
 import {
-  type Answer,
-  type Head,
+  type Header,
   type Published,
-  type Question,
-  QuestionWriter,
-  readAnswer,
+  type Request,
+  RequestWriter,
+  type Response,
+  readResponse,
 } from './messages.ts'
 import { PendingRegisters } from './pending-registers.ts'
 
@@ -28,16 +28,16 @@ export interface LinkOptions {
   /** A number in [0, 1). */
   readonly random: () => number
   /** What this member says about itself now. */
-  readonly head: () => Head
+  readonly header: () => Header
   /** The other member has said something about itself. */
-  readonly heard: (head: Head) => void
+  readonly heard: (header: Header) => void
   /** The other member has more of the own writes than before. */
-  readonly copied: () => void
+  readonly acked: () => void
   /** Whether the other member keeps a slot. */
-  readonly keeps: (slot: number) => boolean
+  readonly stores: (slot: number) => boolean
 }
 
-const answerMsMax = 5_000
+const responseMsMax = 5_000
 const retryMs = 500
 /** Without changes, members still tell each other how far they are. */
 const silenceMsMax = 5_000
@@ -54,7 +54,7 @@ const rangeSlots = 256
 /** After a refusal, the question is written anew with what its answer has told. */
 const refusalsMax = 5
 /** So many places are sent before the next ones are looked for. */
-const lackingCountMax = 10_000
+const missingCountMax = 10_000
 
 /** Keeps one other member up to date: sends what has changed, and compares when it cannot know what that member lacks. */
 export class Link {
@@ -71,18 +71,18 @@ export class Link {
   #lastNumber = 0
   #epoch = 0
   /** All own writes up to here are durable on the other member. */
-  #copied: Timestamp = 0
+  #acked: Timestamp = 0
   /** What is left to compare: the first slots of ranges. Undefined before a comparison. */
   #ranges: number[] | undefined
   /** Grows when a comparison must begin anew. */
   #comparison = 0
   /** `#waiting` has everything that the other member may lack of the own writes. */
-  #isWhole = false
+  #isPendingComplete = false
   #nextComparisonMs = 0
   /** A comparison under way goes on then. */
   #continueMs = 0
   /** Somebody waits to learn how much the other member has. */
-  #isAsked = false
+  #isAckWanted = false
   #isStopped = false
   #pause: { readonly timer: Timer; readonly end: () => void } | undefined
 
@@ -95,8 +95,8 @@ export class Link {
    * All own writes up to here are durable on the other member, and so is what this one has of removed members. 0 if that is
    * unknown.
    */
-  copiedIn(epoch: number): Timestamp {
-    return this.#epoch === epoch ? this.#copied : 0
+  ackedIn(epoch: number): Timestamp {
+    return this.#epoch === epoch ? this.#acked : 0
   }
 
   changed(register: RegisterName): void {
@@ -110,9 +110,9 @@ export class Link {
     this.#pause?.end()
   }
 
-  /** Brings `copiedIn` up to date soon, also if nothing has changed. */
+  /** Brings `ackedIn` up to date soon, also if nothing has changed. */
   confirmNow(): void {
-    this.#isAsked = true
+    this.#isAckWanted = true
     this.#pause?.end()
   }
 
@@ -152,14 +152,14 @@ export class Link {
   }
 
   get #hasWaiting(): boolean {
-    return this.#waiting.size > 0 || this.#published.length > 0 || this.#isAsked
+    return this.#waiting.size > 0 || this.#published.length > 0 || this.#isAckWanted
   }
 
   /** Everything is compared from the start. */
   #compareAgain(): void {
     this.#comparison++
     this.#ranges = undefined
-    this.#isWhole = false
+    this.#isPendingComplete = false
   }
 
   /** Ends early when there is something to send. */
@@ -177,30 +177,30 @@ export class Link {
 
   /** Sends everything that waits now. Returns false if the other member does not take it. */
   async #sendChanges(): Promise<boolean> {
-    const { own, head, copied, time } = this.#options
+    const { own, header, acked, time } = this.#options
     // The changes of a transaction travel together.
     while (own.isHeld) await own.released()
-    const { epoch } = head()
+    const { epoch } = header()
     if (epoch !== this.#epoch) {
       // The other member may lack what a removed one has told only this one.
       this.#epoch = epoch
-      this.#copied = 0
+      this.#acked = 0
       this.#compareAgain()
     }
     if (this.#isComparing && !this.#hasWaiting) return true
-    const isWhole = this.#isWhole
+    const isPendingComplete = this.#isPendingComplete
     const mark = own.mark()
-    this.#isAsked = false
+    this.#isAckWanted = false
     const registers = this.#waiting.take()
     const published = this.#published
     this.#published = []
     this.#publishedBytes = 0
     const theirEpoch = await this.#send(registers, published)
     if (theirEpoch === undefined) return false
-    if (isWhole && theirEpoch === epoch && head().epoch === epoch) {
-      this.#copied = mark
+    if (isPendingComplete && theirEpoch === epoch && header().epoch === epoch) {
+      this.#acked = mark
       this.upToDateMs = time.monotonicMs()
-      copied()
+      acked()
     }
     return true
   }
@@ -213,10 +213,10 @@ export class Link {
     registers: readonly RegisterName[],
     published: readonly Published[],
   ): Promise<number | undefined> {
-    const { own, head, keeps } = this.#options
+    const { own, header, stores } = this.#options
     let [next, messages] = [0, published]
     for (let refusals = 0; refusals < refusalsMax; refusals++) {
-      const question = new QuestionWriter(head(), {
+      const request = new RequestWriter(header(), {
         kind: 'changes',
         receiver: this.#receiver,
         number: ++this.#lastNumber,
@@ -225,19 +225,19 @@ export class Link {
       })
       let end = next
       const endMax = Math.min(registers.length, next + batchCountMax)
-      for (; end < endMax && question.size < batchBytesMax; end++) {
+      for (; end < endMax && request.size < batchBytesMax; end++) {
         const register = registers[end] as RegisterName
-        const update = keeps(slotOf(register.key)) ? updateOf(own, register) : undefined
-        if (update !== undefined) question.add(update)
+        const update = stores(slotOf(register.key)) ? updateOf(own, register) : undefined
+        if (update !== undefined) request.add(update)
       }
       await own.durable()
-      const answer = await this.#ask(question)
-      if (answer?.refusal === 'none') {
+      const response = await this.#ask(request)
+      if (response?.refusal === 'none') {
         next = end
         messages = []
         refusals = 0
-        if (next === registers.length) return answer.head.epoch
-      } else if (answer?.refusal !== 'horizon' && answer?.refusal !== 'run') break
+        if (next === registers.length) return response.header.epoch
+      } else if (response?.refusal !== 'watermark' && response?.refusal !== 'run') break
     }
     for (const register of registers.slice(next)) this.changed(register)
     return undefined
@@ -263,7 +263,7 @@ export class Link {
       if (comparison === this.#comparison) this.#ranges = others
     }
     if (!this.#isComparing) {
-      this.#isWhole = true
+      this.#isPendingComplete = true
       this.#nextComparisonMs = time.monotonicMs() + comparisonMs * (0.5 + random())
     }
     return true
@@ -276,20 +276,20 @@ export class Link {
     const slots = await this.#differing({ firstSlot, count: rangeSlots, size: 1 })
     if (slots === undefined) return false
     const filled = slots.filter(({ isEmpty }) => !isEmpty).map(({ slot }) => slot)
-    const registers = filled.length === 0 ? [] : await this.#numbers({ kind: 'places', slots: filled })
+    const registers = filled.length === 0 ? [] : await this.#numbers({ kind: 'registers', slots: filled })
     if (registers === undefined) return false
     const known = new Set(registers)
     const task = new LongTask(time)
-    let [lacking, count]: [RegisterName[], number] = [[], 0]
+    let [missing, count]: [RegisterName[], number] = [[], 0]
     for (const { slot } of slots) {
       for (const update of own.data.updatesOf(slot)) {
-        if (++count % registersPerScan === 0) await task.share()
-        if (known.has(digestOfRegister(update)) || lacking.push(update) < lackingCountMax) continue
-        if ((await this.#send(lacking, [])) === undefined) return false
-        lacking = []
+        if (++count % registersPerCheck === 0) await task.yieldIfDue()
+        if (known.has(digestOfRegister(update)) || missing.push(update) < missingCountMax) continue
+        if ((await this.#send(missing, [])) === undefined) return false
+        missing = []
       }
     }
-    if (lacking.length > 0 && (await this.#send(lacking, [])) === undefined) return false
+    if (missing.length > 0 && (await this.#send(missing, [])) === undefined) return false
     // Half of the time is for other work.
     const nowMs = time.monotonicMs()
     this.#continueMs = nowMs + (nowMs - beganMs)
@@ -300,11 +300,11 @@ export class Link {
   async #differing(
     ranges: SlotRanges,
   ): Promise<readonly { readonly slot: number; readonly isEmpty: boolean }[] | undefined> {
-    const { own, time, keeps } = this.#options
+    const { own, time, stores } = this.#options
     const theirs = await this.#numbers({ kind: 'digests', ...ranges })
     if (theirs === undefined) return undefined
     // What only the other member keeps differs as well, if this one has some of it.
-    const digests = await digestsOf(own.data, ranges, time, keeps)
+    const digests = await digestsOf(own.data, ranges, time, stores)
     return digests.flatMap((digest, i) =>
       digest === 0 || digest === theirs[i]
         ? []
@@ -312,31 +312,31 @@ export class Link {
     )
   }
 
-  async #numbers(question: Question): Promise<readonly number[] | undefined> {
-    const answer = await this.#ask(new QuestionWriter(this.#options.head(), question))
-    return answer?.refusal === 'none' ? answer.numbers : undefined
+  async #numbers(request: Request): Promise<readonly number[] | undefined> {
+    const response = await this.#ask(new RequestWriter(this.#options.header(), request))
+    return response?.refusal === 'none' ? response.numbers : undefined
   }
 
-  async #ask(question: QuestionWriter): Promise<Answer | undefined> {
+  async #ask(request: RequestWriter): Promise<Response | undefined> {
     const { members, member, heard } = this.#options
-    const answer = await askMember(members, member, question.bytes(), answerMsMax)
-    if (answer === undefined) return undefined
-    this.#receiver = answer.head.run
-    this.isRefused = answer.refusal === 'clock'
-    heard(answer.head)
-    return answer
+    const response = await callMember(members, member, request.bytes(), responseMsMax)
+    if (response === undefined) return undefined
+    this.#receiver = response.header.run
+    this.isRefused = response.refusal === 'clock'
+    heard(response.header)
+    return response
   }
 }
 
 /** Undefined if there is no answer in time. */
-export async function askMember(
+export async function callMember(
   members: Pick<Members, 'ask'>,
   member: NodeId,
-  question: Uint8Array,
+  request: Uint8Array,
   timeoutMs: number,
-): Promise<Answer | undefined> {
+): Promise<Response | undefined> {
   try {
-    return readAnswer(await members.ask(member, question, { timeoutMs }))
+    return readResponse(await members.ask(member, request, { timeoutMs }))
   } catch (error) {
     if (!isQuorateError(error)) throw error
     return undefined

@@ -12,7 +12,7 @@ import type { SlotRanges } from './digests.ts'
 import type { Progress } from './watermark.ts'
 
 /** Every question and every answer begins with this. */
-export interface Head extends Progress {
+export interface Header extends Progress {
   readonly from: NodeId
   /** Of the process. */
   readonly run: number
@@ -27,7 +27,7 @@ export interface Published {
   readonly text: string
 }
 
-export type Question =
+export type Request =
   /** `receiver` is the run that the sender means. `number` grows with each such question of a run. */
   | {
       readonly kind: 'changes'
@@ -38,7 +38,7 @@ export type Question =
     }
   | ({ readonly kind: 'digests' } & SlotRanges)
   /** Asks for the digests of all places in these slots. */
-  | { readonly kind: 'places'; readonly slots: readonly number[] }
+  | { readonly kind: 'registers'; readonly slots: readonly number[] }
   /** Asks for the places of the keys whose digests differ. */
   | { readonly kind: 'keys'; readonly keys: readonly KeyDigest[] }
 
@@ -47,7 +47,7 @@ export interface KeyDigest {
   readonly digest: number
 }
 
-export const refusals = ['none', 'horizon', 'clock', 'run', 'stranger', 'epoch'] as const
+export const refusals = ['none', 'watermark', 'clock', 'run', 'stranger', 'epoch'] as const
 /**
  * Why a question was not answered: the sender must first learn the horizon or the run from the head, its clock is too far ahead,
  * it does not belong to the cluster, or the two know other keepers.
@@ -55,8 +55,8 @@ export const refusals = ['none', 'horizon', 'clock', 'run', 'stranger', 'epoch']
 export type Refusal = (typeof refusals)[number]
 
 const version = 1
-const questionKind = 5
-const kinds = ['changes', 'digests', 'places', 'keys'] as const
+const rpcKind = 5
+const kinds = ['changes', 'digests', 'registers', 'keys'] as const
 
 /**
  * Shape: `u8 version | u8 5 | u8 kind | head | body`.
@@ -66,37 +66,37 @@ const kinds = ['changes', 'digests', 'places', 'keys'] as const
  * - places (3): `varint count | varint slot*`
  * - keys (4): `varint count | (sized key | u53 digest)*`
  */
-export class QuestionWriter {
+export class RequestWriter {
   readonly #writer = new ByteWriter(4_096)
 
-  constructor(head: Head, question: Question) {
+  constructor(header: Header, request: Request) {
     const writer = this.#writer
     writer.u8(version)
-    writer.u8(questionKind)
-    writer.u8(kinds.indexOf(question.kind) + 1)
-    writeHead(writer, head)
-    if (question.kind === 'digests') {
-      writer.varint(question.firstSlot)
-      writer.varint(question.count)
-      writer.varint(question.size)
-    } else if (question.kind === 'places') {
-      writer.varint(question.slots.length)
-      for (const slot of question.slots) writer.varint(slot)
-    } else if (question.kind === 'keys') {
-      writer.varint(question.keys.length)
-      for (const { key, digest } of question.keys) {
+    writer.u8(rpcKind)
+    writer.u8(kinds.indexOf(request.kind) + 1)
+    writeHeader(writer, header)
+    if (request.kind === 'digests') {
+      writer.varint(request.firstSlot)
+      writer.varint(request.count)
+      writer.varint(request.size)
+    } else if (request.kind === 'registers') {
+      writer.varint(request.slots.length)
+      for (const slot of request.slots) writer.varint(slot)
+    } else if (request.kind === 'keys') {
+      writer.varint(request.keys.length)
+      for (const { key, digest } of request.keys) {
         writer.sized(bytesFromLatin1(key))
         writer.u53(digest)
       }
     } else {
-      writer.u53(question.receiver)
-      writer.varint(question.number)
-      writer.varint(question.published.length)
-      for (const { channel, text } of question.published) {
+      writer.u53(request.receiver)
+      writer.varint(request.number)
+      writer.varint(request.published.length)
+      for (const { channel, text } of request.published) {
         writer.sized(bytesFromLatin1(channel))
         writer.sized(bytesFromLatin1(text))
       }
-      for (const update of question.updates) this.add(update)
+      for (const update of request.updates) this.add(update)
     }
   }
 
@@ -115,21 +115,21 @@ export class QuestionWriter {
 }
 
 /** Errors: `frame-malformed`, `format-unsupported`. */
-export function readQuestion(bytes: Uint8Array): { readonly head: Head; readonly question: Question } {
+export function readRequest(bytes: Uint8Array): { readonly header: Header; readonly request: Request } {
   const reader = new ByteReader(bytes)
-  if (reader.u8() !== version || reader.u8() !== questionKind) {
+  if (reader.u8() !== version || reader.u8() !== rpcKind) {
     throw new QuorateError('format-unsupported', 'this is no question about shared data of version 1')
   }
   const kind = kinds[reader.u8() - 1]
   if (kind === undefined) throw new QuorateError('format-unsupported', 'a later build knows this question')
-  return { head: readHead(reader), question: readBody(reader, kind) }
+  return { header: readHeader(reader), request: readBody(reader, kind) }
 }
 
-function readBody(reader: ByteReader, kind: Question['kind']): Question {
+function readBody(reader: ByteReader, kind: Request['kind']): Request {
   if (kind === 'digests') {
     return { kind, firstSlot: reader.varint(), count: reader.varint(), size: reader.varint() }
   }
-  if (kind === 'places') {
+  if (kind === 'registers') {
     const slots: number[] = []
     for (let left = reader.varint(); left > 0; left--) slots.push(reader.varint())
     return { kind, slots }
@@ -151,21 +151,21 @@ function readBody(reader: ByteReader, kind: Question['kind']): Question {
   return { kind, receiver, number, published, updates }
 }
 
-export interface Answer {
-  readonly head: Head
+export interface Response {
+  readonly header: Header
   readonly refusal: Refusal
   readonly numbers: readonly number[]
   readonly updates: readonly Update[]
 }
 
 /** Shape: `u8 refusal | head | varint count | u53 number* | update*`. */
-export function writeAnswer(
-  head: Head,
-  { refusal = 'none', numbers = [], updates = [] }: Partial<Omit<Answer, 'head'>> = {},
+export function writeResponse(
+  header: Header,
+  { refusal = 'none', numbers = [], updates = [] }: Partial<Omit<Response, 'header'>> = {},
 ): Uint8Array {
   const writer = new ByteWriter(64 + 8 * numbers.length)
   writer.u8(refusals.indexOf(refusal))
-  writeHead(writer, head)
+  writeHeader(writer, header)
   writer.varint(numbers.length)
   for (const number of numbers) writer.u53(number)
   for (const update of updates) writeUpdate(writer, update)
@@ -173,29 +173,29 @@ export function writeAnswer(
 }
 
 /** Errors: `frame-malformed`, `format-unsupported`. */
-export function readAnswer(bytes: Uint8Array): Answer {
+export function readResponse(bytes: Uint8Array): Response {
   const reader = new ByteReader(bytes)
   const refusal = refusals[reader.u8()]
   if (refusal === undefined) throw new QuorateError('format-unsupported', 'a later build knows this refusal')
-  const head = readHead(reader)
+  const header = readHeader(reader)
   const numbers: number[] = []
   for (let left = reader.varint(); left > 0; left--) numbers.push(reader.u53())
   const updates: Update[] = []
   while (reader.remaining > 0) updates.push(readUpdate(reader))
-  return { head, refusal, numbers, updates }
+  return { header, refusal, numbers, updates }
 }
 
-function writeHead(writer: ByteWriter, { from, run, epoch, settled, clock, watermark }: Head): void {
+function writeHeader(writer: ByteWriter, { from, run, epoch, stable, clock, watermark }: Header): void {
   writer.u64(from)
-  for (const number of [run, epoch, settled, clock, watermark]) writer.u53(number)
+  for (const number of [run, epoch, stable, clock, watermark]) writer.u53(number)
 }
 
-function readHead(reader: ByteReader): Head {
+function readHeader(reader: ByteReader): Header {
   return {
     from: reader.u64(),
     run: reader.u53(),
     epoch: reader.u53(),
-    settled: reader.u53(),
+    stable: reader.u53(),
     clock: reader.u53(),
     watermark: reader.u53(),
   }

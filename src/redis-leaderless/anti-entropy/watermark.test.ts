@@ -7,7 +7,7 @@ import { epochOf, watermarkOf } from './watermark.ts'
 const epoch = epochOf([1n, 2n, 3n], [])
 
 function watermarkMs(...settledMs: readonly number[]): number {
-  const progress = settledMs.map((ms, i) => [BigInt(i + 1), { epoch, settled: timestampAt(ms) }] as const)
+  const progress = settledMs.map((ms, i) => [BigInt(i + 1), { epoch, stable: timestampAt(ms) }] as const)
   return wallTimeOf(watermarkOf([1n, 2n, 3n], epoch, new Map(progress)))
 }
 
@@ -17,7 +17,7 @@ test('the horizon is as far as the slowest member, in steps of five seconds', ()
 })
 
 test('what a member has said counts only among the same members', () => {
-  const progress = new Map([[1n, { epoch, settled: timestampAt(60_000) }]])
+  const progress = new Map([[1n, { epoch, stable: timestampAt(60_000) }]])
   assert.equal(watermarkOf([1n], epochOf([1n], [2n, 3n]), progress), 0)
   assert.notEqual(epochOf([1n, 2n], []), epochOf([1n, 2n], [3n]), 'somebody has come and gone')
   assert.equal(epochOf([2n, 1n], [4n, 3n]), epochOf([1n, 2n], [3n, 4n]))

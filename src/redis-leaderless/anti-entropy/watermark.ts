@@ -5,7 +5,7 @@ import { type Timestamp, timestampAt } from '../../redis/clocks/index.ts'
 export interface Progress {
   readonly epoch: number
   /** All its writes up to here are durable on every member. 0 if it does not know. */
-  readonly settled: Timestamp
+  readonly stable: Timestamp
 }
 
 /** The horizon moves in steps. At each one, members refuse a few messages that were written before it. */
@@ -20,11 +20,11 @@ export function watermarkOf(
   epoch: number,
   progress: ReadonlyMap<NodeId, Progress>,
 ): Timestamp {
-  const settled = members.map((id) => {
+  const stable = members.map((id) => {
     const known = progress.get(id)
-    return known?.epoch === epoch ? known.settled : 0
+    return known?.epoch === epoch ? known.stable : 0
   })
-  return Math.floor(Math.min(...settled) / step) * step
+  return Math.floor(Math.min(...stable) / step) * step
 }
 
 /** Changes with every member that comes or goes and with every placement, and never has an old value again. */
@@ -32,8 +32,8 @@ export function epochOf(members: readonly NodeId[], removed: readonly NodeId[], 
   let [low, high] = [0x811c9dc5, members.length]
   const version = placement === undefined ? [] : [0n, BigInt(placement)]
   for (const id of [...sorted(members), 0n, ...sorted(removed), ...version]) {
-    for (const arg of [Number(id & 0xffff_ffffn), Number(id >> 32n)]) {
-      low = Math.imul(low ^ arg, 0x85ebca6b)
+    for (const word of [Number(id & 0xffff_ffffn), Number(id >> 32n)]) {
+      low = Math.imul(low ^ word, 0x85ebca6b)
       low ^= low >>> 13
       high = Math.imul(high ^ low, 0xc2b2ae35)
       high ^= high >>> 16

@@ -2,7 +2,7 @@ import { sleep, type Time } from '../../base/io/index.ts'
 import { emptyBytes, formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
 import type { Members } from '../anti-entropy/index.ts'
-import { type Question, readPiece, readSlots, writeQuestion } from './messages.ts'
+import { type Request, readPiece, readSlots, writeRequest } from './messages.ts'
 import { deliveryMsMax } from './source.ts'
 
 export interface RedisSummary {
@@ -22,7 +22,7 @@ type Sources = ReadonlyMap<NodeId, readonly number[]>
 
 /** A member without an answer by then counts as down. */
 const slotsMsMax = 3_000
-const answerMsMax = 20_000
+const responseMsMax = 20_000
 /** A member that has no Redis address begins to copy the data when it is first asked. */
 const loadingMsMax = 10_000
 const retryMs = 500
@@ -41,7 +41,7 @@ export async function* collectRedisData(
   const ids = [...new Set([members.self, ...members.list().ids])]
   const { served, sources } = await findSources(members, ids, time)
   const deliver = { kind: 'deliver', members: [...sources.keys()] } as const
-  const delivered = await askAll(members, [...served.keys()], deliver, deliveryMsMax + slotsMsMax)
+  const delivered = await callAll(members, [...served.keys()], deliver, deliveryMsMax + slotsMsMax)
   let keyCount = 0
   for (const [source, slots] of sources) keyCount += yield* readScan(members, source, { scan, slots })
   const absentMembers = ids.filter((id) => delivered.get(id)?.[0] !== 1).map(formatId)
@@ -49,17 +49,17 @@ export async function* collectRedisData(
 }
 
 /** The answers that arrive in time, in the order of `ids`. */
-async function askAll(
+async function callAll(
   members: Members,
   ids: readonly NodeId[],
-  question: Question,
+  request: Request,
   timeoutMs: number,
 ): Promise<ReadonlyMap<NodeId, Uint8Array>> {
-  const bytes = writeQuestion(question)
-  const answers = await Promise.all(
-    ids.map((id) => members.ask(id, bytes, { timeoutMs }).catch(withoutAnswer)),
+  const bytes = writeRequest(request)
+  const responses = await Promise.all(
+    ids.map((id) => members.ask(id, bytes, { timeoutMs }).catch(ignoreRpcError)),
   )
-  return new Map(ids.flatMap((id, at) => (answers[at] === undefined ? [] : [[id, answers[at]]])))
+  return new Map(ids.flatMap((id, at) => (responses[at] === undefined ? [] : [[id, responses[at]]])))
 }
 
 /** `served` has the members that have answered. */
@@ -70,7 +70,7 @@ async function findSources(
 ): Promise<{ readonly served: ReadonlyMap<NodeId, Uint8Array>; readonly sources: Sources }> {
   const endMs = time.monotonicMs() + loadingMsMax
   for (;;) {
-    const served = await askAll(members, ids, { kind: 'slots' }, slotsMsMax)
+    const served = await callAll(members, ids, { kind: 'slots' }, slotsMsMax)
     const { sources, missingCount } = chooseSources(served)
     if (missingCount === 0) return { served, sources }
     if (time.monotonicMs() >= endMs)
@@ -109,10 +109,10 @@ function missingError(count: number, silent: readonly NodeId[]): QuorateError {
 async function* readScan(
   members: Members,
   source: NodeId,
-  { scan, slots }: Pick<Extract<Question, { kind: 'open' }>, 'scan' | 'slots'>,
+  { scan, slots }: Pick<Extract<Request, { kind: 'open' }>, 'scan' | 'slots'>,
 ): AsyncGenerator<BackupPart, number, void> {
-  const ask = (question: Question): Promise<Uint8Array> =>
-    members.ask(source, writeQuestion(question), { timeoutMs: answerMsMax })
+  const ask = (request: Request): Promise<Uint8Array> =>
+    members.ask(source, writeRequest(request), { timeoutMs: responseMsMax })
   try {
     await ask({ kind: 'open', scan, slots })
     for (let index = 0; ; index++) {
@@ -125,11 +125,11 @@ async function* readScan(
     const text = `the Redis data of member ${formatId(source)} cannot be read: ${error.message}`
     throw new QuorateError('cluster-unhealthy', text, { cause: error })
   } finally {
-    await askAll(members, [source], { kind: 'close', scan }, slotsMsMax)
+    await callAll(members, [source], { kind: 'close', scan }, slotsMsMax)
   }
 }
 
-function withoutAnswer(error: unknown): undefined {
+function ignoreRpcError(error: unknown): undefined {
   if (!isQuorateError(error)) throw error
   return undefined
 }

@@ -4,7 +4,7 @@ import { slotCount } from '../../redis/crdt/index.ts'
 import type { Piece } from './scan.ts'
 
 /** Each can arrive twice. `scan` is a random number of the member that asks. */
-export type Question =
+export type Request =
   /** Which slots do you have completely? The answer is `slots`. */
   | { readonly kind: 'slots' }
   /** Give your writes so far to these members. The answer is `u8 areDelivered`. */
@@ -26,18 +26,18 @@ const slotsBytes = slotCount / 8
  * - read (4): `u53 scan | varint index`
  * - close (5): `u53 scan`
  */
-export function writeQuestion(question: Question): Uint8Array {
+export function writeRequest(request: Request): Uint8Array {
   const writer = new ByteWriter()
-  writer.raw(Uint8Array.of(version, rpcKinds.redisBackup, kinds.indexOf(question.kind) + 1))
-  if ('scan' in question) writer.u53(question.scan)
-  if (question.kind === 'deliver') for (const id of question.members) writer.u64(id)
-  if (question.kind === 'open') writer.raw(writeSlots(question.slots))
-  if (question.kind === 'read') writer.varint(question.index)
+  writer.raw(Uint8Array.of(version, rpcKinds.redisBackup, kinds.indexOf(request.kind) + 1))
+  if ('scan' in request) writer.u53(request.scan)
+  if (request.kind === 'deliver') for (const id of request.members) writer.u64(id)
+  if (request.kind === 'open') writer.raw(writeSlots(request.slots))
+  if (request.kind === 'read') writer.varint(request.index)
   return writer.view()
 }
 
 /** Errors: `frame-malformed`, `format-unsupported`. */
-export function readQuestion(bytes: Uint8Array): Question {
+export function readRequest(bytes: Uint8Array): Request {
   const reader = new ByteReader(bytes)
   const [, , number = 0] = reader.raw(3)
   const kind = kinds[number - 1]

@@ -4,7 +4,7 @@ import { localGroupFirst } from '../../replication/groups/index.ts'
 import { snapshotHead } from '../store/index.ts'
 
 /** The log of a restored member begins after this entry. */
-const register = { index: 1, term: 1 } as const
+const position = { index: 1, term: 1 } as const
 
 /** The state with which a member of a new cluster begins. Its clock learns the stamps from the updates. */
 export function restoredRedisGroup(pieces: Iterable<Uint8Array>): {
@@ -13,11 +13,11 @@ export function restoredRedisGroup(pieces: Iterable<Uint8Array>): {
   readonly term: number
   readonly chunks: Iterable<Uint8Array>
 } {
-  return { group: localGroupFirst, ...register, chunks: chunksOf(pieces) }
+  return { group: localGroupFirst, ...position, chunks: chunksOf(pieces) }
 }
 
 function* chunksOf(pieces: Iterable<Uint8Array>): Generator<Uint8Array, void, void> {
-  yield snapshotHead({ ...register, mark: 0 })
+  yield snapshotHead({ ...position, mark: 0 })
   yield* pieces
 }
 
@@ -25,8 +25,8 @@ function* chunksOf(pieces: Iterable<Uint8Array>): Generator<Uint8Array, void, vo
 export function hasListOrStream(piece: Uint8Array): boolean {
   let isFound = false
   for (const reader = new ByteReader(piece); reader.remaining > 0; ) {
-    const { part, register: content } = readUpdate(reader)
-    isFound ||= (part === 'list' || part === 'stream') && hasValue(content)
+    const { part, register } = readUpdate(reader)
+    isFound ||= (part === 'list' || part === 'stream') && hasValue(register)
   }
   return isFound
 }

@@ -2,7 +2,7 @@ import type { Time, Timer } from '../../base/io/index.ts'
 import { emptyBytes, type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { AntiEntropy } from '../anti-entropy/index.ts'
 import type { LocalStore } from '../store/index.ts'
-import { readQuestion, slotsWhere, writePiece, writeSlots } from './messages.ts'
+import { readRequest, slotsWhere, writePiece, writeSlots } from './messages.ts'
 import { Scan, type ScannedStore } from './scan.ts'
 
 export interface BackupSourceOptions {
@@ -18,7 +18,7 @@ interface OpenScan {
   readonly scan: Scan
   readonly placementVersion: number
   /** The last answer, for a question that arrives twice. */
-  last: { readonly index: number; readonly answer: Uint8Array }
+  last: { readonly index: number; readonly response: Uint8Array }
   idle: Timer
 }
 
@@ -37,24 +37,24 @@ export class BackupSource {
     this.#options = options
   }
 
-  /** Errors: `overloaded`, `cluster-unhealthy`, and those of `readQuestion`. */
-  async answer(bytes: Uint8Array): Promise<Uint8Array> {
-    const question = readQuestion(bytes)
-    switch (question.kind) {
+  /** Errors: `overloaded`, `cluster-unhealthy`, and those of `readRequest`. */
+  async handle(bytes: Uint8Array): Promise<Uint8Array> {
+    const request = readRequest(bytes)
+    switch (request.kind) {
       case 'slots':
         return writeSlots(slotsWhere(this.#served()))
       case 'deliver':
         return Uint8Array.of(
-          Number(await this.#options.antiEntropy.deliverTo(question.members, deliveryMsMax)),
+          Number(await this.#options.antiEntropy.deliverTo(request.members, deliveryMsMax)),
         )
       case 'open':
-        this.#open(question.scan, question.slots)
+        this.#open(request.scan, request.slots)
         return emptyBytes
       case 'read':
         await this.#options.time.yieldBulkTurn()
-        return this.#read(question.scan, question.index)
+        return this.#read(request.scan, request.index)
       case 'close':
-        this.#close(question.scan)
+        this.#close(request.scan)
         return emptyBytes
     }
   }
@@ -78,14 +78,14 @@ export class BackupSource {
     this.#scans.set(id, {
       scan: new Scan(store, slots, () => time.wallMs()),
       placementVersion: store.placement.version,
-      last: { index: -1, answer: emptyBytes },
+      last: { index: -1, response: emptyBytes },
       idle: this.#closeLater(id),
     })
   }
 
   #read(id: number, index: number): Uint8Array {
     const open = this.#scans.get(id)
-    if (open !== undefined && index === open.last.index) return open.last.answer
+    if (open !== undefined && index === open.last.index) return open.last.response
     if (open === undefined || index !== open.last.index + 1)
       throw new QuorateError(
         'cluster-unhealthy',
@@ -93,10 +93,10 @@ export class BackupSource {
       )
     // After a move, the member drops slots and hears nothing more about them.
     if (open.placementVersion !== this.#options.store.placement.version) throw movedError()
-    open.last = { index, answer: writePiece(open.scan.next()) }
+    open.last = { index, response: writePiece(open.scan.next()) }
     open.idle.cancel()
     open.idle = this.#closeLater(id)
-    return open.last.answer
+    return open.last.response
   }
 
   #closeLater(id: number): Timer {

@@ -38,8 +38,8 @@ function run({ running }: SimulatedMember, line: string): Promise<Reply> {
   })
 }
 
-function isComplete({ running }: SimulatedMember): boolean {
-  return running?.store.acceptors.isComplete === true
+function isBootstrapped({ running }: SimulatedMember): boolean {
+  return running?.store.acceptors.isBootstrapped === true
 }
 
 test('a member that replaces a lost one does not give away its locks', async () => {
@@ -62,7 +62,7 @@ test('a member that replaces a lost one does not give away its locks', async () 
     if (seed % 2 === 1) assert.match(`${added.running?.paxos.problems}`, /hear from 0*1: start them/)
     cluster.heal()
     await scheduler.run(30_000)
-    assert(isComplete(added), `seed ${seed}: it is not complete`)
+    assert(isBootstrapped(added), `seed ${seed}: it is not complete`)
     assert.deepEqual(added.running?.paxos.problems, [])
     cluster.crash(one)
     assert.equal(await scheduler.complete(run(added, 'SET lock bob NX')), null, `seed ${seed}`)
@@ -70,7 +70,7 @@ test('a member that replaces a lost one does not give away its locks', async () 
     cluster.crash(added)
     cluster.cut([added], [two])
     await scheduler.complete(cluster.start(added))
-    assert(isComplete(added), `seed ${seed}: it has forgotten that it is complete`)
+    assert(isBootstrapped(added), `seed ${seed}: it has forgotten that it is complete`)
   }
 })
 
@@ -85,7 +85,7 @@ test('members of a new cluster decide at once, and so does a member that is left
   cluster.remove(two)
   await scheduler.run(10_000)
   const last = present(cluster.members[0], 'the new member')
-  assert(isComplete(last))
+  assert(isBootstrapped(last))
   assert.deepEqual(await scheduler.complete(run(last, 'SET other ada NX')), { status: 'OK' })
 })
 
@@ -98,7 +98,7 @@ test('members that are all new to a cluster decide when they have heard from eac
   for (let count = 0; count < 3; count++) await scheduler.complete(cluster.add())
   for (const member of old) cluster.remove(member)
   await scheduler.run(10_000)
-  assert(cluster.members.every(isComplete))
+  assert(cluster.members.every(isBootstrapped))
 })
 
 test('a lock that was flushed and forgotten does not come back with a restart', async (t) => {
@@ -162,7 +162,7 @@ test('a member whose copy is too old is asked again after a pause', async () => 
       send: () => undefined,
       adopt: () => undefined,
       complete: () => {
-        acceptors.isComplete = true
+        acceptors.isBootstrapped = true
       },
     },
     members: {
@@ -187,5 +187,5 @@ test('a member whose copy is too old is asked again after a pause', async () => 
   const ended = bootstrap.run()
   await scheduler.run(4_000)
   await ended
-  assert(acceptors.isComplete)
+  assert(acceptors.isBootstrapped)
 })

@@ -45,7 +45,7 @@ export class Bootstrap {
   constructor(options: BootstrapOptions) {
     this.#options = options
     this.#beganMs = options.time.monotonicMs()
-    this.#hasData = options.copy.acceptors.isComplete
+    this.#hasData = options.copy.acceptors.isBootstrapped
   }
 
   /**
@@ -59,7 +59,7 @@ export class Bootstrap {
   /** For the operator, with the next step. */
   get problems(): readonly string[] {
     const { copy, time } = this.#options
-    if (copy.acceptors.isComplete || time.monotonicMs() - this.#beganMs < patienceMs) return []
+    if (copy.acceptors.isBootstrapped || time.monotonicMs() - this.#beganMs < patienceMs) return []
     const ids = this.#missing.map(formatId).join(', ') || 'the others'
     const what = `this member does not decide about locks yet, because it must first hear from ${ids}`
     return [`${what}: start them, or remove those that are lost (etcdctl member remove)`]
@@ -97,7 +97,7 @@ export class Bootstrap {
   get #hasWork(): boolean {
     const { copy, members } = this.#options
     if (this.#isStopped) return false
-    return !copy.acceptors.isComplete || (members.cluster().replicas.isMoving && !this.hasHeardAll)
+    return !copy.acceptors.isBootstrapped || (members.cluster().replicas.isMoving && !this.hasHeardAll)
   }
 
   async #askOthers(): Promise<void> {
@@ -110,9 +110,9 @@ export class Bootstrap {
     const others = ids.filter((id) => id !== members.self)
     await Promise.all(others.map((id) => this.#askAll(id, epoch)))
     this.#missing = others.filter((id) => !this.#answered.has(id))
-    if (copy.acceptors.isComplete || members.cluster().epoch !== epoch) return
+    if (copy.acceptors.isBootstrapped || members.cluster().epoch !== epoch) return
     if (this.#missing.length === 0 || this.#knowsEachSlot(replicas)) copy.complete()
-    this.#hasData ||= copy.acceptors.isComplete || this.#hasEachSlot(replicas)
+    this.#hasData ||= copy.acceptors.isBootstrapped || this.#hasEachSlot(replicas)
   }
 
   #hasEachSlot(replicas: Replicas): boolean {
@@ -180,11 +180,11 @@ export function acceptedSlots(
 ): Uint8Array {
   const { watermark } = data
   const { replicas } = members.cluster()
-  const state = !acceptors.isComplete ? 'never' : members.hasData(from) ? 'ready' : 'later'
+  const state = !acceptors.isBootstrapped ? 'never' : members.hasData(from) ? 'ready' : 'later'
   if (state !== 'ready') {
     return encodeAcceptedSlots({ state, watermark, nextSlot: firstSlot, requests: [], updates: [] })
   }
-  const found = acceptors.acceptedFrom(firstSlot, answerBytesMax, (slot) => replicas.keeps(from, slot))
+  const found = acceptors.acceptedFrom(firstSlot, answerBytesMax, (slot) => replicas.stores(from, slot))
   const committed = found.requests.flatMap((one) => (one.kind === 'commit' ? one.proposal.value : []))
   const updates = committed.flatMap((update) => registerNow(data, update))
   return encodeAcceptedSlots({ state, watermark, ...found, updates })

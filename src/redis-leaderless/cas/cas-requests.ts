@@ -94,7 +94,7 @@ function keysOf({ keys }: Request): readonly string[] {
 }
 
 function stringsAt(data: CrdtMap, key: string): readonly string[] {
-  return (data.key(key)?.register('text', '').values ?? []).map(({ value }) => value)
+  return (data.key(key)?.register('string', '').values ?? []).map(({ value }) => value)
 }
 
 function sizeOf(strings: readonly string[]): number {

@@ -48,7 +48,7 @@ test('a member that starts from an old copy of its disk loses no write of the ot
     // It never writes as before again, and knows what was accepted.
     const { identity, acceptors } = present(one.running, 'it runs').store
     assert.notEqual(identity.actor, burnt)
-    assert(acceptors.isComplete)
+    assert(acceptors.isBootstrapped)
     cluster.crash(one)
     await scheduler.complete(cluster.start(one))
     assert.equal(one.running?.store.identity.actor, identity.actor)
@@ -70,7 +70,7 @@ test('a member that has only failed writes as before when the others have confir
     await scheduler.run(1_000)
   }
   run(one, 'INCR count')
-  assert.equal(one.running?.store.data.key('count')?.register('text', '').seen.length, 1)
+  assert.equal(one.running?.store.data.key('count')?.register('string', '').seen.length, 1)
 })
 
 test('while members cannot confirm the disk, or are removed, they are asked with pauses', async () => {

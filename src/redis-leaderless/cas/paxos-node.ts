@@ -134,7 +134,7 @@ export class PaxosNode {
 
   /** This member takes part in decisions. */
   get isVoting(): boolean {
-    return this.#options.copy.acceptors.isComplete && this.#diskCheck.hasAnswer
+    return this.#options.copy.acceptors.isBootstrapped && this.#diskCheck.hasAnswer
   }
 
   /** False for a new member, until it has copied the slots that it serves. */

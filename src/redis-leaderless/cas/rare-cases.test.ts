@@ -149,7 +149,7 @@ function acceptQuestion(text: string): Uint8Array {
   const proposal = {
     ballot: { counter: 1, proposer: 1 },
     earlier: [],
-    value: [{ key: 'a', part: 'text', field: '', register } as const],
+    value: [{ key: 'a', part: 'string', field: '', register } as const],
   }
   const request = { kind: 'accept', slot: 1, proposal } as const
   return encodeQuestion({ request, keys: [], epoch: 0, wallMs: 0 })

@@ -76,8 +76,8 @@ export function* tryRequests(
 /** The key has ended for its owner, and not yet for others. */
 function isEnding(known: CrdtKey | undefined, time: TimeBounds): boolean {
   if (known?.type === undefined) return false
-  const { endsAt } = known
-  return hasExpired(endsAt, time, 'owner') && !hasExpired(endsAt, time, 'others')
+  const { expiresAt } = known
+  return hasExpired(expiresAt, time, 'owner') && !hasExpired(expiresAt, time, 'others')
 }
 
 /** In bytes. */

@@ -47,7 +47,7 @@ test('a counter never gives a number twice, on the disks of members that fail an
         const member = random.pick(cluster.members)
         const others = cluster.members.filter((one) => one !== member)
         // Who loses the next disk before the new member is complete may have lost a majority.
-        const isWhole = cluster.members.every(({ running }) => running?.store.acceptors.isComplete)
+        const isWhole = cluster.members.every(({ running }) => running?.store.acceptors.isBootstrapped)
         if (isWhole && random.chance(0.4)) {
           cluster.remove(member)
           await cluster.add()

@@ -34,7 +34,7 @@ export const newAcceptor: Acceptor<never> = { promised: noBallot, last: undefine
  * The answer to a request, and what the member remembers from now on. The caller makes that durable before it answers, and merges
  * the value of a commit into its data, also if a later one is there already.
  */
-export function answer<V>(
+export function handle<V>(
   acceptor: Acceptor<V>,
   request: Request<V>,
 ): { readonly acceptor: Acceptor<V>; readonly reply: Reply<V> } {

@@ -28,7 +28,7 @@
  * Sources: Lamport, Paxos Made Simple (2001); Rystsov, CASPaxos (2018); lightweight transactions of Cassandra, which commit into
  * an ordinary table.
  */
-export { type Acceptor, answer, newAcceptor, type Proposal, type Reply, type Request } from './acceptor.ts'
+export { type Acceptor, handle, newAcceptor, type Proposal, type Reply, type Request } from './acceptor.ts'
 export { type Ballot, compareBallots, noBallot } from './ballot.ts'
 export {
   readReply,

@@ -108,12 +108,12 @@ export function isMajority(voters: Voters, members: Pick<ReadonlySet<NodeId>, 'h
 }
 
 /** What the members of a majority know together. */
-export function survey<V, D>(answers: readonly Known<V, D>[]): Prepared<V, D> {
-  const last = answers
+export function survey<V, D>(promises: readonly Known<V, D>[]): Prepared<V, D> {
+  const last = promises
     .map((one) => one.last)
     .reduce((one, other) => (one === undefined || isLower(one, other) ? other : one))
-  const isSettled = answers.every((one) => one.isCommitted && !isLower(one.last, last))
-  return { found: answers.map(({ found }) => found), last, open: isSettled ? undefined : last?.value }
+  const isSettled = promises.every((one) => one.isCommitted && !isLower(one.last, last))
+  return { found: promises.map(({ found }) => found), last, open: isSettled ? undefined : last?.value }
 }
 
 function isLower(one: Proposal<unknown> | undefined, other: Proposal<unknown> | undefined): boolean {

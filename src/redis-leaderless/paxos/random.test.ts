@@ -4,8 +4,8 @@ import { isThorough } from '../../../test/support/slow.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
 import {
   type Acceptor,
-  answer,
   type Ballot,
+  handle,
   type Known,
   newAcceptor,
   noBallot,
@@ -112,7 +112,7 @@ class World {
     if (this.#random.chance(lossRate)) return
     const { change, ballot, member } = message
     if ('request' in message) {
-      this.#messages.push({ change, ballot, member, ...this.#answer(member, message.request) })
+      this.#messages.push({ change, ballot, member, ...this.#handle(member, message.request) })
     } else if (ballot === change.ballot && change.result === 'open') {
       this.#take(change, change.proposer.receive(BigInt(member), message.reply, message.found))
     }
@@ -133,11 +133,11 @@ class World {
     this.settledReads++
   }
 
-  #answer(number: number, request: Request<List>): { reply: Reply<List>; found: List } {
+  #handle(number: number, request: Request<List>): { reply: Reply<List>; found: List } {
     const member = present(this.members[number], 'a member')
     const found = member.data
     if (request.kind === 'commit') member.data = join(member.data, request.proposal.value)
-    const { acceptor, reply } = answer(member.acceptor, request)
+    const { acceptor, reply } = handle(member.acceptor, request)
     member.acceptor = acceptor
     for (const [position, name] of member.data) {
       assert.equal(this.#elements.get(position) ?? name, name, `two changes have the position ${position}`)
@@ -237,7 +237,7 @@ function finish(world: World): Change {
 test('two proposers that were both interrupted leave one value, which the next one finds', () => {
   const acceptors = Array.from({ length: 5 }, (): Acceptor<string> => newAcceptor)
   const ask = (member: number, request: Request<string>): Reply<string> => {
-    const { acceptor, reply } = answer(present(acceptors[member], 'a member'), request)
+    const { acceptor, reply } = handle(present(acceptors[member], 'a member'), request)
     acceptors[member] = acceptor
     return reply
   }
@@ -281,11 +281,11 @@ test('while a register moves, a change needs a majority of the old members and o
 test('a member that takes over a register keeps the last proposal, also below its promise', () => {
   const [low, high] = [1, 2].map((counter) => ({ counter, proposer: 1 })) as [Ballot, Ballot]
   const proposal = { ballot: low, value: 'chosen', earlier: [] }
-  const { acceptor } = answer<string>(newAcceptor, { kind: 'prepare', ballot: high })
-  const adopted = answer(acceptor, { kind: 'adopt', proposal }).acceptor
+  const { acceptor } = handle<string>(newAcceptor, { kind: 'prepare', ballot: high })
+  const adopted = handle(acceptor, { kind: 'adopt', proposal }).acceptor
   assert.deepEqual(adopted, { promised: high, last: proposal, isCommitted: false })
   const older = { ballot: noBallot, value: 'older', earlier: [] }
-  assert.equal(answer(adopted, { kind: 'adopt', proposal: older }).acceptor, adopted)
+  assert.equal(handle(adopted, { kind: 'adopt', proposal: older }).acceptor, adopted)
 })
 
 function votersOf(count: number): readonly (readonly bigint[])[] {

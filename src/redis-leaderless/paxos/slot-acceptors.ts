@@ -1,6 +1,6 @@
 import { ByteWriter } from '../../base/util/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
-import { type Acceptor, answer, newAcceptor, type Reply } from './acceptor.ts'
+import { type Acceptor, handle, newAcceptor, type Reply } from './acceptor.ts'
 import { compareBallots, noBallot } from './ballot.ts'
 import { type SlotRequest, type Updates, writeRequest } from './messages.ts'
 
@@ -10,11 +10,11 @@ export class SlotAcceptors {
    * False for a new member of an older cluster, which may stand in for a lost one. It answers no proposer until it has what
    * others have accepted before.
    */
-  isComplete: boolean
+  isBootstrapped: boolean
   readonly #slots = new Map<number, Acceptor<Updates>>()
 
-  constructor(isComplete = true) {
-    this.isComplete = isComplete
+  constructor(isBootstrapped = true) {
+    this.isBootstrapped = isBootstrapped
   }
 
   /** Nobody has ever asked. */
@@ -30,8 +30,8 @@ export class SlotAcceptors {
    * Answers a request. The caller merges `updates` into its data, and makes the request durable before it sends the reply, unless
    * that is a refusal. After a restart, the same requests in the same order lead to the same acceptors.
    */
-  answer(request: SlotRequest): { readonly reply: Reply<Updates>; readonly updates: Updates } {
-    const { acceptor, reply } = answer(this.of(request.slot), request)
+  handle(request: SlotRequest): { readonly reply: Reply<Updates>; readonly updates: Updates } {
+    const { acceptor, reply } = handle(this.of(request.slot), request)
     this.#slots.set(request.slot, acceptor)
     return { reply, updates: request.kind === 'commit' ? request.proposal.value : [] }
   }

@@ -5,7 +5,7 @@ import type { AntiEntropy, Members } from '../anti-entropy/index.ts'
 import type { PaxosNode } from '../cas/index.ts'
 import type { SlotReplicas } from '../ring/index.ts'
 import type { LocalStore } from '../store/index.ts'
-import { askStatus, writeQuestion } from './messages.ts'
+import { requestStatus, writeRequest } from './messages.ts'
 
 export interface DrainOptions {
   readonly store: Pick<LocalStore, 'data' | 'acceptors'>
@@ -21,16 +21,16 @@ const drainMsMax = 3_000
 const pingMsMax = 1_000
 /** The removal has happened by then, or has failed. */
 const leavingMs = 20_000
-const lookMs = 50
+const pollMs = 50
 
 /**
  * Resolves when another member may be removed: it has handed over its data, or it is down. `members.ask` must also reach this
  * member itself. Error: `cluster-unhealthy`.
  */
-export async function askToLeave(members: Pick<Members, 'ask'>, member: NodeId): Promise<void> {
-  const ask = (question: 'ping' | 'leave', timeoutMs: number): Promise<Uint8Array | undefined> =>
+export async function requestDrain(members: Pick<Members, 'ask'>, member: NodeId): Promise<void> {
+  const ask = (request: 'ping' | 'leave', timeoutMs: number): Promise<Uint8Array | undefined> =>
     members
-      .ask(member, writeQuestion(question), { timeoutMs, isSentOnce: question === 'leave' })
+      .ask(member, writeRequest(request), { timeoutMs, isSentOnce: request === 'leave' })
       .catch((error: unknown) => {
         if (!isQuorateError(error)) throw error
         return undefined
@@ -74,22 +74,22 @@ export class Drain {
     if (store.data.isEmpty && store.acceptors.isEmpty) return true
     // A proposal can count although few have it: this member may be one of its majority.
     if (await paxos.finishOpen()) {
-      const timestamp = antiEntropy.giveAll()
+      const timestamp = antiEntropy.syncAll()
       while (time.monotonicMs() < endMs) {
-        if (await this.#isHandedOver(timestamp, endMs)) return true
-        await sleep(time, lookMs)
+        if (await this.#isDrained(timestamp, endMs)) return true
+        await sleep(time, pollMs)
       }
     }
     this.#leavingUntilMs = leftBefore
     return false
   }
 
-  async #isHandedOver(timestamp: number, endMs: number): Promise<boolean> {
+  async #isDrained(timestamp: number, endMs: number): Promise<boolean> {
     const { antiEntropy, members, time } = this.#options
     const { epoch } = antiEntropy
     const timeoutMs = Math.min(pingMsMax, endMs - time.monotonicMs())
-    const holders = members.list().ids.filter((id) => antiEntropy.hasData(id, timestamp))
-    const statuses = await Promise.all(holders.map((id) => askStatus(members, id, timeoutMs)))
+    const holders = members.list().ids.filter((id) => antiEntropy.isReplicatedTo(id, timestamp))
+    const statuses = await Promise.all(holders.map((id) => requestStatus(members, id, timeoutMs)))
     const staying = holders.filter((_, at) => statuses[at]?.isStaying === true)
     return (
       antiEntropy.epoch === epoch &&
@@ -103,7 +103,7 @@ export class Drain {
     const { replicas } = antiEntropy
     const found = new Set<SlotReplicas>()
     for (let slot = 0; slot < (replicas.isSharded ? slotCount : 1); slot++) {
-      if (replicas.keeps(members.self, slot) || store.data.digestOf(slot) !== 0) found.add(replicas.of(slot))
+      if (replicas.stores(members.self, slot) || store.data.digestOf(slot) !== 0) found.add(replicas.of(slot))
     }
     return found
   }

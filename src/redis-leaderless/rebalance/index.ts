@@ -13,7 +13,7 @@
  * Files in reading order: `messages`, `agreed-placement`, `placer`, `hand-over`.
  */
 
-export { askToLeave, Drain } from './drain.ts'
-export { askStatus, readQuestion, writeLeft, writeStatus } from './messages.ts'
+export { Drain, requestDrain } from './drain.ts'
+export { readRequest, requestStatus, writeDrainResponse, writeStatus } from './messages.ts'
 export { Placer } from './placer.ts'
 export { placementInCatalog, placementName, type StoredPlacement } from './stored-placement.ts'

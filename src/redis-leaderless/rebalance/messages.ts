@@ -9,32 +9,31 @@ import {
 } from '../../base/util/index.ts'
 import { rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Members } from '../anti-entropy/index.ts'
-import type { MemberNews } from '../ring/index.ts'
+import type { MemberReport } from '../ring/index.ts'
 
 /** `status` has a `Status` as its answer, `leave` whether the member may be removed, and `ping` anything. */
-export type Question = (typeof questions)[number]
+export type Request = (typeof requests)[number]
 
 /** What a member says about itself. `isSettled` holds for its epoch. */
-export interface Status extends Omit<MemberNews, 'id'> {
+export interface Status extends Omit<MemberReport, 'id'> {
   readonly epoch: number
   /** It decides about locks, and is not about to be removed. */
   readonly isStaying: boolean
 }
 
 const version = 1
-const questions = ['status', 'leave', 'ping'] as const
+const requests = ['status', 'leave', 'ping'] as const
 
 /** Shape: `u8 version | u8 9 | u8 question`. */
-export function writeQuestion(question: Question): Uint8Array {
-  return Uint8Array.of(version, rpcKinds.placement, questions.indexOf(question) + 1)
+export function writeRequest(request: Request): Uint8Array {
+  return Uint8Array.of(version, rpcKinds.placement, requests.indexOf(request) + 1)
 }
 
 /** Errors: `format-unsupported`. */
-export function readQuestion([, , number = 0]: Uint8Array): Question {
-  const question = questions[number - 1]
-  if (question === undefined)
-    throw new QuorateError('format-unsupported', 'a later build knows this question')
-  return question
+export function readRequest([, , number = 0]: Uint8Array): Request {
+  const request = requests[number - 1]
+  if (request === undefined) throw new QuorateError('format-unsupported', 'a later build knows this question')
+  return request
 }
 
 /** Shape: `u53 epoch | u8 isSettled | u8 isStaying | varint wanted, 0 for all | sized zone`. */
@@ -62,18 +61,18 @@ export function readStatus(bytes: Uint8Array): Status {
 }
 
 /** Shape: `u8 mayLeave`. */
-export function writeLeft(mayLeave: boolean): Uint8Array {
+export function writeDrainResponse(mayLeave: boolean): Uint8Array {
   return Uint8Array.of(Number(mayLeave))
 }
 
 /** Undefined if the member does not answer in time. */
-export async function askStatus(
+export async function requestStatus(
   members: Pick<Members, 'ask'>,
   member: NodeId,
   timeoutMs: number,
 ): Promise<Status | undefined> {
   try {
-    return readStatus(await members.ask(member, writeQuestion('status'), { timeoutMs }))
+    return readStatus(await members.ask(member, writeRequest('status'), { timeoutMs }))
   } catch (error) {
     if (!isQuorateError(error)) throw error
     return undefined

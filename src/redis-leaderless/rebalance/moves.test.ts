@@ -89,12 +89,12 @@ test('new keepers know a decision that only the old ones had accepted', async ()
   for (const key of locks) {
     const { replicas } = placeOf(key)
     const { data } = present(replicas[0]?.running, 'it runs').store
-    const timestamp = Number(data.key(key)?.register('text', '').values[0]?.timestamp) + 1
+    const timestamp = Number(data.key(key)?.register('string', '').values[0]?.timestamp) + 1
     const register = {
       seen: [{ actor: 0, through: timestamp }],
       values: [{ actor: 0, timestamp, value: 'you' }],
     }
-    const value = [{ key, part: 'text', field: '', register }] as const
+    const value = [{ key, part: 'string', field: '', register }] as const
     const proposal = { ballot: { counter: 1_000, proposer: 1 }, earlier: [], value }
     for (const { running } of replicas)
       running?.store.answerProposer({ kind: 'accept', slot: slotOf(key), proposal })
@@ -167,7 +167,7 @@ test('the others remember a removal while a member still has an old copy in a sl
   // It cannot drop the slot while it takes writes there without a pause.
   let isWriting = true
   const write = (): void => {
-    antiEntropy.changed({ key: '{a}other', part: 'text', field: '' })
+    antiEntropy.changed({ key: '{a}other', part: 'string', field: '' })
     if (isWriting) scheduler.after(2, write)
   }
   write()

@@ -3,7 +3,7 @@ import { isQuorateError } from '../../base/util/index.ts'
 import type { AntiEntropy, Members } from '../anti-entropy/index.ts'
 import type { PaxosNode } from '../cas/index.ts'
 import {
-  type MemberNews,
+  type MemberReport,
   nextPlacement,
   type Placement,
   type ReplicationFactor,
@@ -11,11 +11,11 @@ import {
 } from '../ring/index.ts'
 import type { LocalStore } from '../store/index.ts'
 import type { Drain } from './drain.ts'
-import { askStatus, type Status } from './messages.ts'
+import { requestStatus, type Status } from './messages.ts'
 import type { StoredPlacement } from './stored-placement.ts'
 
 export interface PlacerOptions {
-  readonly agreed: StoredPlacement
+  readonly stored: StoredPlacement
   readonly store: Pick<LocalStore, 'placement' | 'keepPlacement' | 'durable'>
   readonly drain: Pick<Drain, 'isLeaving'>
   readonly antiEntropy: AntiEntropy
@@ -32,7 +32,7 @@ export interface PlacerOptions {
 const stepMs = 500
 /** While nothing is to do, the leader asks so often whether a member has started with another zone or count. */
 const quietMs = 10_000
-const answerMsMax = 1_000
+const responseMsMax = 1_000
 
 /** Follows the placement on which the members agree. On the leader of group 0, it also takes the next steps. */
 export class Placer {
@@ -45,7 +45,7 @@ export class Placer {
 
   constructor(options: PlacerOptions) {
     this.#options = options
-    this.#stopFollowing = options.agreed.follow(() => this.#follow())
+    this.#stopFollowing = options.stored.follow(() => this.#follow())
     this.#follow()
     this.#schedule()
   }
@@ -61,7 +61,7 @@ export class Placer {
     const { store, antiEntropy, paxos, drain, wanted, zone } = this.#options
     const status = {
       ...{ wanted, zone, epoch: antiEntropy.epoch },
-      isSettled: antiEntropy.hasGivenAll && paxos.hasTakenOver,
+      isSettled: antiEntropy.isSynced && paxos.hasTakenOver,
       isStaying: paxos.isVoting && !drain.isLeaving,
     }
     if (status.isSettled && antiEntropy.replicas.isMoving) await store.durable()
@@ -78,9 +78,9 @@ export class Placer {
   }
 
   #follow(): void {
-    const { agreed, store, antiEntropy, paxos, logger } = this.#options
+    const { stored, store, antiEntropy, paxos, logger } = this.#options
     try {
-      const { placement } = agreed.read()
+      const { placement } = stored.read()
       if (placement.version <= store.placement.version) return
       store.keepPlacement(placement)
       logger.log(
@@ -103,22 +103,22 @@ export class Placer {
   }
 
   async #step(): Promise<void> {
-    const { agreed, store, antiEntropy, paxos, members, wanted, time, logger } = this.#options
+    const { stored, store, antiEntropy, paxos, members, wanted, time, logger } = this.#options
     // Members can come and go while data moves.
     paxos.followCluster()
     const { epoch, replicas } = antiEntropy
     const isQuiet = this.#quiet?.epoch === epoch && time.monotonicMs() < this.#quiet.untilMs
-    if (!agreed.isLeader || isQuiet || (wanted === 'all' && !replicas.isSharded)) return
+    if (!stored.isLeader || isQuiet || (wanted === 'all' && !replicas.isSharded)) return
     try {
-      const { replace } = agreed.read()
+      const { replace } = stored.read()
       // After a new cluster was forced, the catalog can have an earlier version than this member.
       const { placement } = store
       const { ids } = members.list()
-      const news = await this.#askAll(epoch)
+      const reports = await this.#collectReports(epoch)
       if (antiEntropy.epoch !== epoch) return
-      const next = nextPlacement(placement, ids, news)
+      const next = nextPlacement(placement, ids, reports)
       if (next !== placement) await replace(next)
-      else if (!replicas.isMoving && news.length === ids.length) {
+      else if (!replicas.isMoving && reports.length === ids.length) {
         this.#quiet = { epoch, untilMs: time.monotonicMs() + quietMs }
       }
     } catch (error) {
@@ -127,10 +127,10 @@ export class Placer {
     }
   }
 
-  async #askAll(epoch: number): Promise<readonly MemberNews[]> {
+  async #collectReports(epoch: number): Promise<readonly MemberReport[]> {
     const { members } = this.#options
     const all = members.list().ids.map(async (id) => {
-      const status = await (id === members.self ? this.status() : askStatus(members, id, answerMsMax))
+      const status = await (id === members.self ? this.status() : requestStatus(members, id, responseMsMax))
       return status === undefined
         ? []
         : [{ ...status, id, isSettled: status.isSettled && status.epoch === epoch }]

@@ -25,7 +25,7 @@
 
 export {
   everywhere,
-  type MemberNews,
+  type MemberReport,
   nextPlacement,
   type Placement,
   type ReplicationFactor,

@@ -5,7 +5,7 @@ import {
   decodePlacement,
   encodePlacement,
   everywhere,
-  type MemberNews,
+  type MemberReport,
   nextPlacement,
   type Placement,
   Replicas,
@@ -15,21 +15,21 @@ const layoutOf = (count: number, ...ids: readonly bigint[]): Placement['now'] =>
   count,
   members: ids.map((id) => ({ id, zone: '' })),
 })
-const newsOf = (ids: readonly bigint[], news: Partial<MemberNews> = {}): readonly MemberNews[] =>
-  ids.map((id) => ({ id, zone: '', wanted: 3, isSettled: true, ...news }))
+const reportsOf = (ids: readonly bigint[], reports: Partial<MemberReport> = {}): readonly MemberReport[] =>
+  ids.map((id) => ({ id, zone: '', wanted: 3, isSettled: true, ...reports }))
 const four = [1n, 2n, 3n, 4n]
 const placed: Placement = { version: 2, now: layoutOf(3, ...four) }
 
 test('data begins to move when all members ask for the same number of copies', () => {
-  const some = newsOf([1n, 2n, 3n])
+  const some = reportsOf([1n, 2n, 3n])
   assert.equal(nextPlacement(everywhere, four, some), everywhere)
-  assert.equal(nextPlacement(everywhere, four, [...some, ...newsOf([4n], { wanted: 2 })]), everywhere)
-  assert.deepEqual(nextPlacement(everywhere, four, newsOf(four)), {
+  assert.equal(nextPlacement(everywhere, four, [...some, ...reportsOf([4n], { wanted: 2 })]), everywhere)
+  assert.deepEqual(nextPlacement(everywhere, four, reportsOf(four)), {
     version: 1,
     now: 'all',
     next: placed.now,
   })
-  assert.deepEqual(nextPlacement(placed, four, newsOf(four, { wanted: 'all' })), {
+  assert.deepEqual(nextPlacement(placed, four, reportsOf(four, { wanted: 'all' })), {
     ...placed,
     version: 3,
     next: 'all',
@@ -38,28 +38,28 @@ test('data begins to move when all members ask for the same number of copies', (
 
 test('a move ends when every member is settled, and not before', () => {
   const moving: Placement = { version: 1, now: 'all', next: placed.now }
-  const some = newsOf([1n, 2n, 3n])
+  const some = reportsOf([1n, 2n, 3n])
   assert.equal(nextPlacement(moving, four, some), moving)
-  assert.equal(nextPlacement(moving, four, [...some, ...newsOf([4n], { isSettled: false })]), moving)
-  assert.deepEqual(nextPlacement(moving, four, newsOf(four)), placed)
-  assert.equal(nextPlacement(placed, four, newsOf(four)), placed)
+  assert.equal(nextPlacement(moving, four, [...some, ...reportsOf([4n], { isSettled: false })]), moving)
+  assert.deepEqual(nextPlacement(moving, four, reportsOf(four)), placed)
+  assert.equal(nextPlacement(placed, four, reportsOf(four)), placed)
 })
 
 test('members that join together get their parts in one move, each when it has answered', () => {
   const present = [...four, 5n, 6n, 7n]
-  const moving = nextPlacement(placed, present, newsOf([1n, 5n, 6n], { wanted: 'all' }))
+  const moving = nextPlacement(placed, present, reportsOf([1n, 5n, 6n], { wanted: 'all' }))
   assert.deepEqual(moving, { version: 3, now: placed.now, next: layoutOf(3, ...four, 5n, 6n) })
-  assert.deepEqual(nextPlacement(moving, present, newsOf(present)).next, layoutOf(3, ...present))
+  assert.deepEqual(nextPlacement(moving, present, reportsOf(present)).next, layoutOf(3, ...present))
 })
 
 test('the data of a lost member gets new keepers, and a move to a lost one is given up', () => {
   assert.deepEqual(nextPlacement(placed, [1n, 2n, 3n], []).next, layoutOf(3, 1n, 2n, 3n))
   const moving: Placement = { ...placed, next: layoutOf(3, ...four, 5n) }
-  assert.deepEqual(nextPlacement(moving, four, newsOf(four)), { version: 3, now: placed.now })
+  assert.deepEqual(nextPlacement(moving, four, reportsOf(four)), { version: 3, now: placed.now })
 })
 
 test('a member that starts in another zone gets another part', () => {
-  const { next } = nextPlacement(placed, four, newsOf([4n], { zone: 'east' }))
+  const { next } = nextPlacement(placed, four, reportsOf([4n], { zone: 'east' }))
   assert.deepEqual(next !== 'all' && next?.members.at(-1), { id: 4n, zone: 'east' })
 })
 
@@ -80,7 +80,7 @@ test('while data moves, the old keepers serve, and both the old and the new ones
       [4n, 5n, 6n],
     ],
   )
-  assert(replicas.keeps(4n, 7) && !replicas.serves(4n, 7))
+  assert(replicas.stores(4n, 7) && !replicas.serves(4n, 7))
 })
 
 test('a keeper counts until it is known to be removed, and a slot without keepers belongs to all', () => {

@@ -23,7 +23,7 @@ export interface Placement {
 }
 
 /** What a member has said about itself. */
-export interface MemberNews extends PlacedMember {
+export interface MemberReport extends PlacedMember {
   /** Its operator asks for this. */
   readonly wanted: ReplicationFactor
   /** It knows this version, each keeper has its data, and it knows what the others had accepted in its slots. */
@@ -34,8 +34,8 @@ export interface MemberNews extends PlacedMember {
 export const everywhere: Placement = { version: 0, now: 'all' }
 
 /**
- * The next version, or the same if there is nothing to do yet. `present` are the members of the cluster, and `news` is from those
- * that have answered.
+ * The next version, or the same if there is nothing to do yet. `present` are the members of the cluster, and `reports` is from
+ * those that have answered.
  *
  * A move can begin or get another goal at any time, because the keepers of `now` take part in every decision meanwhile. It only
  * ends when every member is settled: one that knows an earlier version could decide without the new keepers.
@@ -43,14 +43,14 @@ export const everywhere: Placement = { version: 0, now: 'all' }
 export function nextPlacement(
   placement: Placement,
   present: readonly NodeId[],
-  news: readonly MemberNews[],
+  reports: readonly MemberReport[],
 ): Placement {
   const { now, next } = placement
   const version = placement.version + 1
-  const goal = goalOf(next ?? now, present, news)
+  const goal = goalOf(next ?? now, present, reports)
   if (!isSameLayout(goal, next ?? now))
     return isSameLayout(goal, now) ? { version, now } : { version, now, next: goal }
-  const isOver = present.every((id) => news.some((one) => one.id === id && one.isSettled))
+  const isOver = present.every((id) => reports.some((one) => one.id === id && one.isSettled))
   return next !== undefined && isOver ? { version, now: next } : placement
 }
 
@@ -59,15 +59,15 @@ export function replicationFactorOf(layout: Layout): ReplicationFactor {
 }
 
 /** The count changes when all members ask for the same, so all of them run a build that knows placements. */
-function goalOf(last: Layout, present: readonly NodeId[], news: readonly MemberNews[]): Layout {
-  const answers = present.map((id) => news.find((one) => one.id === id))
-  const [wanted, ...others] = new Set(answers.map((answer) => answer?.wanted))
+function goalOf(last: Layout, present: readonly NodeId[], reports: readonly MemberReport[]): Layout {
+  const reported = present.map((id) => reports.find((one) => one.id === id))
+  const [wanted, ...others] = new Set(reported.map((report) => report?.wanted))
   const count = (others.length === 0 ? wanted : undefined) ?? replicationFactorOf(last)
   if (count === 'all') return count
   const placed = last === 'all' ? [] : last.members
   // A new member gets its part when it has answered once.
   const members = present.flatMap((id, at) => {
-    const member = answers[at] ?? placed.find((one) => one.id === id)
+    const member = reported[at] ?? placed.find((one) => one.id === id)
     return member === undefined ? [] : [{ id, zone: member.zone }]
   })
   return { count, members: members.sort((one, other) => compareIds(one.id, other.id)) }

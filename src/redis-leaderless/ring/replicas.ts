@@ -51,7 +51,7 @@ export class Replicas {
     return replicas
   }
 
-  keeps(member: NodeId, slot: number): boolean {
+  stores(member: NodeId, slot: number): boolean {
     return !this.isSharded || this.of(slot).all.includes(member)
   }
 

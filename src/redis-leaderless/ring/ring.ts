@@ -12,7 +12,7 @@ interface Point {
 }
 
 /** How many copies of a slot are in zones of their own, and how many have to share one. */
-interface Quorums {
+interface ZoneCounts {
   readonly apart: number
   readonly shared: number
 }
@@ -20,12 +20,12 @@ interface Quorums {
 /** With fewer points, some members would have much more to do than others. */
 const pointsPerMember = 256
 
-/** Returns a function that names the keepers of a slot in their order: fewer than `copyCount` if there are not enough. */
+/** Returns a function that names the keepers of a slot in their order: fewer than `replicationFactor` if there are not enough. */
 export function ringOf(
   members: readonly RingMember[],
-  copyCount: number,
+  replicationFactor: number,
 ): (slot: number) => readonly RingMember[] {
-  assert(copyCount > 0, 'a slot has at least one copy')
+  assert(replicationFactor > 0, 'a slot has at least one copy')
   const points: Point[] = members.flatMap((member) =>
     Array.from({ length: pointsPerMember }, (_, index) => ({
       position: positionOf(`${member.id}#${index}`),
@@ -34,15 +34,15 @@ export function ringOf(
   )
   points.sort((one, other) => one.position - other.position || (one.member.id < other.member.id ? -1 : 1))
   const zones = new Set(members.map((member) => (member.zone === '' ? member : member.zone)))
-  const apart = Math.min(copyCount, zones.size)
-  const counts = { apart, shared: Math.min(copyCount, members.length) - apart }
+  const apart = Math.min(replicationFactor, zones.size)
+  const counts = { apart, shared: Math.min(replicationFactor, members.length) - apart }
   return (slot) => choose(points, positionOf(`slot ${slot}`), counts)
 }
 
 function choose(
   points: readonly Point[],
   position: number,
-  { apart, shared }: Quorums,
+  { apart, shared }: ZoneCounts,
 ): readonly RingMember[] {
   const chosen: RingMember[] = []
   /** Members in a zone that has a copy already. */

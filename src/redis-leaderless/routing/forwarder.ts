@@ -19,7 +19,7 @@ import { Presence, type PresenceOptions } from './presence.ts'
 
 export interface ForwarderOptions extends PresenceOptions {
   readonly store: Pick<LocalStore, 'data' | 'durable' | 'isDiskBehind' | 'isDiskFull'>
-  readonly antiEntropy: Pick<AntiEntropy, 'replicas' | 'epoch' | 'isSharded' | 'hasGiven'>
+  readonly antiEntropy: Pick<AntiEntropy, 'replicas' | 'epoch' | 'isSharded' | 'waitForHandoff'>
   readonly logger: Logger
   /** Runs a batch on the local replica. */
   readonly run: (requests: ForwardedRequests) => Promise<Reply>
@@ -110,7 +110,7 @@ export class Forwarder {
       if (isUnmet) await sleep(time, retryMs)
     }
     const hasString = (key: string): boolean =>
-      (store.data.key(key)?.register('text', '').values.length ?? 0) > 0
+      (store.data.key(key)?.register('string', '').values.length ?? 0) > 0
     const isBlind =
       forwarded.kind === 'run' &&
       forwarded.watched.length === 0 &&
@@ -208,7 +208,7 @@ export class Forwarder {
     // Read-your-writes: hinted writes must reach the replica first.
     const keys = forwarded.kind === 'run' ? forwarded.requests.flatMap((request) => request.routingKeys) : []
     if (keys.some((key) => store.data.key(key) !== undefined))
-      await antiEntropy.hasGiven(member, handoffMsMax)
+      await antiEntropy.waitForHandoff(member, handoffMsMax)
     try {
       const pending = members.ask(member, bytes, { timeoutMs: responseMsMax + extraMs, isSentOnce: true })
       const response = await this.#presence.whileThere(member, pending)

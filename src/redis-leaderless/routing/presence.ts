@@ -1,7 +1,7 @@
 import type { Time, Timer } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { Members } from '../anti-entropy/index.ts'
-import { askStatus } from '../rebalance/index.ts'
+import { requestStatus } from '../rebalance/index.ts'
 
 export interface PresenceOptions {
   readonly members: Members
@@ -75,7 +75,7 @@ export class Presence {
   #probe(member: NodeId): Promise<boolean> {
     const probe =
       this.#probes.get(member) ??
-      askStatus(this.#options.members, member, probeMsMax).then((status) => {
+      requestStatus(this.#options.members, member, probeMsMax).then((status) => {
         this.#probes.delete(member)
         if (status === undefined) this.silence(member)
         else this.#heard(member)

@@ -8,9 +8,9 @@ import { CasRequests, PaxosNode } from '../cas/index.ts'
 import {
   Drain,
   Placer,
-  readQuestion,
+  readRequest,
   type StoredPlacement,
-  writeLeft,
+  writeDrainResponse,
   writeStatus,
 } from '../rebalance/index.ts'
 import type { ReplicationFactor } from '../ring/index.ts'
@@ -94,7 +94,7 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     members: {
       ...members,
       cluster: () => ({ ids: members.list().ids, epoch: antiEntropy.epoch, replicas: antiEntropy.replicas }),
-      hasData: (member) => antiEntropy.hasData(member),
+      hasData: (member) => antiEntropy.isReplicatedTo(member),
     },
     clockErrorMsMax,
     timeoutMs: paxosMsMax,
@@ -103,7 +103,7 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
   const backups = new BackupSource({ ...options, self: members.self, store, antiEntropy, isLoading })
   const parts = { ...options, store, antiEntropy, paxos }
   const drain = new Drain(parts)
-  const placer = new Placer({ ...parts, drain, agreed: options.placement, wanted: copies.kept })
+  const placer = new Placer({ ...parts, drain, stored: options.placement, wanted: copies.kept })
   const takesKeys = (script: string): boolean => server.scripts.takesKeys(script)
   const cas = new CasRequests({ paxos, data: store.data, acceptors: store.acceptors, memberCount, takesKeys })
   const replication = { store, antiEntropy, cas, quorums: copies, isLeaving: () => drain.isLeaving }
@@ -116,9 +116,9 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     (executor) => new Router(routing, executor, coordinate(executor)),
   )
   const answerPlacement = async (bytes: Uint8Array): Promise<Uint8Array> => {
-    const question = readQuestion(bytes)
+    const question = readRequest(bytes)
     if (question === 'status') return writeStatus(await placer.status())
-    return writeLeft(question === 'leave' && (await drain.run()))
+    return writeDrainResponse(question === 'leave' && (await drain.run()))
   }
   return {
     store,
@@ -130,8 +130,8 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
       const [, kind] = question
       if (kind === rpcKinds.placement) return answerPlacement(question)
       if (kind === rpcKinds.forwardedBatch) return forwarder.answer(question)
-      if (kind === rpcKinds.redisBackup) return backups.answer(question)
-      return kind === rpcKinds.paxos ? paxos.answer(question) : antiEntropy.answer(question)
+      if (kind === rpcKinds.redisBackup) return backups.handle(question)
+      return kind === rpcKinds.paxos ? paxos.answer(question) : antiEntropy.handle(question)
     },
     stop: () => {
       for (const part of [backups, placer, forwarder, antiEntropy, paxos]) part.stop()
@@ -154,7 +154,8 @@ function backendOf(
       isSharded: () => antiEntropy.isSharded,
       isLoading,
       broadcast: (message) => antiEntropy.publish(message),
-      waitForReplicas: async (count, timeoutMs) => (await antiEntropy.copies(count + 1, timeoutMs)) - 1,
+      waitForReplicas: async (count, timeoutMs) =>
+        (await antiEntropy.waitForReplicas(count + 1, timeoutMs)) - 1,
     },
   }
 }

@@ -14,7 +14,7 @@ import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import { type RedisAccess, RedisServer, type RedisServerOptions } from '../../redis/server/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { type BackupPart, collectRedisData } from '../backup/index.ts'
-import { askToLeave, placementInCatalog, readQuestion, writeLeft } from '../rebalance/index.ts'
+import { placementInCatalog, readRequest, requestDrain, writeDrainResponse } from '../rebalance/index.ts'
 import type { MemberIds } from '../ring/index.ts'
 import { LocalClient, withProgramUser } from './local-client.ts'
 import { openRedisData, type RedisCopies, type RedisData, redisRpcKinds } from './redis-data.ts'
@@ -131,8 +131,8 @@ export async function serveRedis(
   for (const kind of redisRpcKinds) {
     parts.rpc.handle(kind, async (question) => {
       // A member of a cluster without such data can leave at any time.
-      const isLeaving = kind === rpcKinds.placement && readQuestion(question) !== 'status'
-      return isLeaving && opening === undefined ? writeLeft(true) : (await open()).answer(question)
+      const isLeaving = kind === rpcKinds.placement && readRequest(question) !== 'status'
+      return isLeaving && opening === undefined ? writeDrainResponse(true) : (await open()).answer(question)
     })
   }
   const { health } = parts.monitor
@@ -146,7 +146,7 @@ export async function serveRedis(
 
 /** Resolves when a member may be removed, because the others have its data, or it is down. Error: `cluster-unhealthy`. */
 export function drain(rpc: NodeRpc, member: NodeId): Promise<void> {
-  return askToLeave({ ask: rpc.call.bind(rpc) }, member)
+  return requestDrain({ ask: rpc.call.bind(rpc) }, member)
 }
 
 /** The Redis data of the whole cluster: see `collectRedisData`. */

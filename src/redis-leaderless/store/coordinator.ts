@@ -22,7 +22,7 @@ export interface Quorums {
 
 export interface CoordinatorOptions {
   readonly store: Pick<LocalStore, 'lastWrite'>
-  readonly antiEntropy: Pick<AntiEntropy, 'isAlone' | 'gather' | 'hasCopies'>
+  readonly antiEntropy: Pick<AntiEntropy, 'isAlone' | 'readRepair' | 'waitForQuorum'>
   readonly cas: CasRequests
   readonly quorums: Quorums
   /** This node is being drained, and may be removed at any moment. */
@@ -72,7 +72,7 @@ export class Coordinator implements Store {
     const steps = this.#replicate(keys[0], this.#executor.prepare(batch))
     if (keys.length === 0 || this.#isOne(quorums.reads)) return turns.run(() => steps)
     return antiEntropy
-      .gather(keys, quorums.reads, quorumMsMax)
+      .readRepair(keys, quorums.reads, quorumMsMax)
       .then((isMerged) => (isMerged ? turns.run(() => steps) : [tooFewForRead]))
   }
 
@@ -83,7 +83,11 @@ export class Coordinator implements Store {
     const replies = yield* execution
     const quorum = this.#writeQuorum()
     if (store.lastWrite === before || this.#isOne(quorum)) return replies
-    const replicated = antiEntropy.hasCopies(key === undefined ? undefined : slotOf(key), quorum, quorumMsMax)
+    const replicated = antiEntropy.waitForQuorum(
+      key === undefined ? undefined : slotOf(key),
+      quorum,
+      quorumMsMax,
+    )
     return Promise.all([replies, replicated]).then(([ready, isMet]) => (isMet ? ready : [tooFewForWrite]))
   }
 

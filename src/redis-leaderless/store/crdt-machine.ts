@@ -218,11 +218,11 @@ export class CrdtMachine implements StateMachine<void> {
   #readAnswered(reader: ByteReader): void {
     reader.u8()
     if (reader.peek() !== stateMark) {
-      this.#acceptors.answer(readRequest(reader))
+      this.#acceptors.handle(readRequest(reader))
       return
     }
     reader.u8()
-    this.#acceptors.isComplete = reader.u8() === 1
+    this.#acceptors.isBootstrapped = reader.u8() === 1
     this.#writer.actor = reader.varint()
   }
 
@@ -256,12 +256,12 @@ export function writeAnsweredRequest(writer: ByteWriter, request: SlotRequest): 
 
 export function writeMemberState(
   writer: ByteWriter,
-  { isComplete }: Pick<SlotAcceptors, 'isComplete'>,
+  { isBootstrapped }: Pick<SlotAcceptors, 'isBootstrapped'>,
   { actor }: Pick<Writer, 'actor'>,
 ): void {
   writer.u8(answeredRequest)
   writer.u8(stateMark)
-  writer.u8(isComplete ? 1 : 0)
+  writer.u8(isBootstrapped ? 1 : 0)
   writer.varint(actor)
 }
 

@@ -147,7 +147,7 @@ async function disturb(
   } else if (action === 8) member.clock.jumpWall(random.between(-20_000, 20_000))
   else if (member.running !== undefined) {
     // What only this member has would be lost with its disk.
-    const count = await scheduler.complete(member.running.antiEntropy.copies(3, 3_000))
+    const count = await scheduler.complete(member.running.antiEntropy.waitForReplicas(3, 3_000))
     if (count < 3) return
     cluster.remove(member)
     await scheduler.complete(cluster.add())

@@ -70,7 +70,7 @@ test('a member that has started again waits for copies of what it has from befor
   cluster.crash(one)
   await scheduler.complete(cluster.start(one))
   const copies = (): Promise<number> =>
-    scheduler.complete(present(one.running, 'it runs').antiEntropy.copies(3, 10_000))
+    scheduler.complete(present(one.running, 'it runs').antiEntropy.waitForReplicas(3, 10_000))
   assert.equal(await copies(), 1)
   cluster.heal()
   assert.equal(await copies(), 3)
@@ -87,7 +87,7 @@ test('a write has copies only on members that have all data, also that of a remo
   await cluster.add()
   run(one, 'SET leaving 1')
   const { antiEntropy } = present(one.running, 'it runs')
-  assert.equal(await scheduler.complete(antiEntropy.copies(3, 60_000)), 3)
+  assert.equal(await scheduler.complete(antiEntropy.waitForReplicas(3, 60_000)), 3)
   assert.deepEqual(all(cluster.members, 'GET a'), ['1', '1', '1'])
 })
 
@@ -134,7 +134,7 @@ test('an old message to a member that has started again does not bring back what
   cluster.cut([three], [one, two])
   await scheduler.complete(cluster.start(three))
   const { antiEntropy } = present(three.running, 'it runs')
-  await scheduler.complete(Promise.all(old.map((question) => antiEntropy.answer(question))))
+  await scheduler.complete(Promise.all(old.map((question) => antiEntropy.handle(question))))
   cluster.heal()
   await scheduler.run(5_000)
   assert.deepEqual(all(members, 'GET session'), [null, null, null])
@@ -227,12 +227,15 @@ test('a read that asks a majority never shows less than an earlier one', async (
   const [one, two, three] = members
   const read = async (member: SimulatedMember): Promise<unknown> => {
     const { antiEntropy } = present(member.running, 'it runs')
-    const isMerged = await scheduler.complete(antiEntropy.gather(['a'], 2, 3_000))
+    const isMerged = await scheduler.complete(antiEntropy.readRepair(['a'], 2, 3_000))
     return isMerged ? run(member, 'GET a') : 'too few members'
   }
   cluster.cut([one], [two, three])
   run(one, 'SET a new')
-  assert.equal(await scheduler.complete(present(one.running, 'it runs').antiEntropy.copies(2, 1_000)), 1)
+  assert.equal(
+    await scheduler.complete(present(one.running, 'it runs').antiEntropy.waitForReplicas(2, 1_000)),
+    1,
+  )
   assert.equal(await read(one), 'too few members')
   assert.equal(await read(two), null)
   cluster.heal()

@@ -136,7 +136,7 @@ test('the largest change is durable, also after others that belong to it', async
   // Five members that were cut off from each other have written it.
   const writes = [2, 3, 4, 5, 6].map((actor) => ({ actor, timestamp: actor, value: text }))
   const seen = writes.map(({ actor, timestamp }) => ({ actor, through: timestamp }))
-  store.merge([{ key: 'c', part: 'text', field: '', register: { seen, values: writes } }])
+  store.merge([{ key: 'c', part: 'string', field: '', register: { seen, values: writes } }])
   await Promise.race([refused, store.durable()])
 })
 

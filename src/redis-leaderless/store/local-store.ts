@@ -299,7 +299,7 @@ export class LocalStore implements LocalReplica {
   }
 
   #answer(request: SlotRequest): ProposerReply<Updates> {
-    const { reply } = this.acceptors.answer(request)
+    const { reply } = this.acceptors.handle(request)
     if (reply.kind !== 'refused') this.#keepWith((entry) => writeAnsweredRequest(entry, request))
     return reply
   }
@@ -310,7 +310,7 @@ export class LocalStore implements LocalReplica {
   }
 
   complete(): void {
-    this.acceptors.isComplete = true
+    this.acceptors.isBootstrapped = true
     this.#keepState()
   }
 
@@ -323,7 +323,7 @@ export class LocalStore implements LocalReplica {
       confirm: () => writer.confirm(),
       replace: () => {
         writer.replace()
-        this.acceptors.isComplete = false
+        this.acceptors.isBootstrapped = false
         this.#keepState()
       },
     }

@@ -37,7 +37,7 @@ export class Sweeper {
   sweep(watermarkMs: number): void {
     this.#sweptMs = this.#keyspace.nowMs
     const beganMs = this.#time.monotonicMs()
-    const isAll = this.#keyspace.sweep(watermarkMs, sweptCountMax)
+    const isAll = this.#keyspace.expireSome(watermarkMs, sweptCountMax)
     // It looks at whole slots, and all keys can be in one.
     const restMs = sweepRests * (this.#time.monotonicMs() - beganMs)
     this.#sweepMs = Math.max(isAll ? sweepMs : sweepSoonMs, restMs)

@@ -124,7 +124,7 @@ test('a large value gets its own snapshot chunk, so that the largest one fits', 
     ['{a}2', 2 * mebibyte],
     ['{a}3', 20_000],
   ] as const)
-    data.merge({ key, part: 'text', field: '', register: new LoneValue(1, 1, 'x'.repeat(size)) })
+    data.merge({ key, part: 'string', field: '', register: new LoneValue(1, 1, 'x'.repeat(size)) })
   const source = machineOn(data).openSnapshot()
   const sizes: number[] = []
   for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) sizes.push(chunk.length)
@@ -200,7 +200,7 @@ test('parts count once all are there, also with retries, and no snapshot replace
   entry.add((writer) => writeEntryHead(writer, 7, 0))
   const texts = [...'abcdefghijkl'].map((letter, at) => letter.repeat(at % 3 === 0 ? 1 : 2 * mebibyte))
   for (const [at, text] of texts.entries())
-    entry.add({ key: `${at}`, part: 'text', field: '', register: new LoneValue(1, 1, text) })
+    entry.add({ key: `${at}`, part: 'string', field: '', register: new LoneValue(1, 1, text) })
   const parts = [...entry.commands(7)]
   const data = new CrdtMap()
   const machine = machineOn(data)
@@ -213,7 +213,7 @@ test('parts count once all are there, also with retries, and no snapshot replace
   assert.equal(data.isEmpty, true)
   assert.throws(() => machine.openSnapshot().next(), /being replayed/)
   apply(parts.at(-1) as Uint8Array)
-  for (const [at, text] of texts.entries()) assert(data.key(`${at}`)?.text === text)
+  for (const [at, text] of texts.entries()) assert(data.key(`${at}`)?.string === text)
   assert.notEqual(machine.openSnapshot().next(), undefined)
 })
 
@@ -221,7 +221,7 @@ test('large values that several members wrote at once are in separate chunks of 
   const values = [2, 3, 4].map((actor) => ({ actor, timestamp: actor, value: `${actor}`.repeat(mebibyte) }))
   const seen = [1, 2, 3, 4].map((actor) => ({ actor, through: actor }))
   const [data, restored] = [new CrdtMap(), new CrdtMap()]
-  data.merge({ key: 'a', part: 'text', field: '', register: { seen, values } })
+  data.merge({ key: 'a', part: 'string', field: '', register: { seen, values } })
   const [source, sink] = [machineOn(data).openSnapshot(), machineOn(restored).beginRestore()]
   for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) {
     assert(chunk.length < 2 * mebibyte)

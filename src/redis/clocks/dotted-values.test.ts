@@ -6,9 +6,9 @@ import { type DottedValues, mergeValues, nothing, removeSeen, writeValue } from 
 type Cart = DottedValues<string>
 
 const [ada, bob, eve] = [1, 2, 3]
-const textOf = (place: Cart): string => place.values.map(({ value }) => value).join(' | ')
-const write = (place: Cart, context: Cart, actor: number, timestamp: number, value: string): Cart =>
-  writeValue(place, context.seen, { actor, timestamp, value })
+const textOf = (register: Cart): string => register.values.map(({ value }) => value).join(' | ')
+const write = (register: Cart, context: Cart, actor: number, timestamp: number, value: string): Cart =>
+  writeValue(register, context.seen, { actor, timestamp, value })
 
 test('writes on both sides of a cut are both there after it, and the next write replaces them', () => {
   const before = write(nothing, nothing, ada, 1, 'milk')
@@ -44,15 +44,15 @@ test('a writer that has read elsewhere replaces what it has read there', () => {
 })
 
 test('a thousand clients that take turns at all members leave no siblings', () => {
-  let places: Cart[] = [nothing, nothing, nothing]
+  let registers: Cart[] = [nothing, nothing, nothing]
   for (let timestamp = 1; timestamp <= 1_000; timestamp++) {
     const at = timestamp % 3
-    const place = places[at] as Cart
-    const written = write(place, place, at, timestamp, `${timestamp}`)
-    places = places.map((other) => mergeValues(other, written))
+    const register = registers[at] as Cart
+    const written = write(register, register, at, timestamp, `${timestamp}`)
+    registers = registers.map((other) => mergeValues(other, written))
   }
-  assert.equal(textOf(places[0] as Cart), '1000')
-  assert.equal(places[0]?.seen.length, 3)
+  assert.equal(textOf(registers[0] as Cart), '1000')
+  assert.equal(registers[0]?.seen.length, 3)
 })
 
 /** What a member must have, by the plain sets of all writes that it knows and of those that were replaced. */
@@ -72,7 +72,7 @@ test('random writes, removals and merges: each member has what plain sets of all
   for (let run = 0; run < 200; run++) {
     const members = [ada, bob, eve].map((actor) => ({
       actor,
-      place: nothing as Cart,
+      register: nothing as Cart,
       ledger: { known: new Set(), replaced: new Set() } as Ledger,
     }))
     for (let timestamp = 1; timestamp <= 40; timestamp++) {
@@ -81,22 +81,22 @@ test('random writes, removals and merges: each member has what plain sets of all
       const { known, replaced } = reader.ledger
       const read = { known: new Set<string>(), replaced: new Set([...known, ...replaced]) }
       if (random.chance(0.5)) {
-        one.place = mergeValues(one.place, reader.place)
+        one.register = mergeValues(one.register, reader.register)
         one.ledger = join(one.ledger, reader.ledger)
       } else if (random.chance(0.2)) {
-        one.place = removeSeen(one.place, reader.place.seen)
+        one.register = removeSeen(one.register, reader.register.seen)
         one.ledger = join(one.ledger, read)
       } else {
-        one.place = write(one.place, reader.place, one.actor, timestamp, `${timestamp}`)
+        one.register = write(one.register, reader.register, one.actor, timestamp, `${timestamp}`)
         one.ledger = join(join(one.ledger, read), { known: new Set([`${timestamp}`]), replaced: new Set() })
       }
       assert.deepEqual(
-        one.place.values.map(({ value }) => value).sort(),
+        one.register.values.map(({ value }) => value).sort(),
         left(one.ledger),
         `run ${run}, stamp ${timestamp}`,
       )
     }
-    const all = members.map(({ place }) => place)
+    const all = members.map(({ register }) => register)
     const merged = all.reduce((one, other) => mergeValues(one, other))
     assert.deepEqual(
       all.reduceRight((one, other) => mergeValues(one, other)),

@@ -56,7 +56,7 @@ export class LoneValue<T> implements DottedValues<T>, DottedValue<T> {
 }
 
 /** `seen` covers all values and is in the order of the actors. */
-export function placeOf<T>(seen: readonly Seen[], values: readonly DottedValue<T>[]): DottedValues<T> {
+export function dottedValuesOf<T>(seen: readonly Seen[], values: readonly DottedValue<T>[]): DottedValues<T> {
   const [value] = values
   if (
     value !== undefined &&
@@ -70,45 +70,45 @@ export function placeOf<T>(seen: readonly Seen[], values: readonly DottedValue<T
 }
 
 /**
- * Adds a value that replaces those in `context`: what the writer had read, or `place.seen` if it wants to replace everything that
- * is here. The stamp is the next one of this actor's clock.
+ * Adds a value that replaces those in `context`: what the writer had read, or `register.seen` if it wants to replace everything
+ * that is here. The stamp is the next one of this actor's clock.
  */
 export function writeValue<T>(
-  place: DottedValues<T>,
+  register: DottedValues<T>,
   context: readonly Seen[],
   write: DottedValue<T>,
 ): DottedValues<T> {
-  return addValue(removeSeen(place, context), write)
+  return addValue(removeSeen(register, context), write)
 }
 
 /** Replaces everything that is here. */
-export function replaceValues<T>(place: DottedValues<T>, write: DottedValue<T>): DottedValues<T> {
+export function replaceValues<T>(register: DottedValues<T>, write: DottedValue<T>): DottedValues<T> {
   // Most places have one writer.
   const isLone =
-    place === nothing ||
-    (place instanceof LoneValue && place.actor === write.actor && place.timestamp < write.timestamp)
+    register === nothing ||
+    (register instanceof LoneValue && register.actor === write.actor && register.timestamp < write.timestamp)
   if (isLone) return new LoneValue(write.actor, write.timestamp, write.value)
-  return writeValue(place, place.seen, write)
+  return writeValue(register, register.seen, write)
 }
 
 /** Adds a value beside all others, except for `replaced`: one of the values that are here. */
 export function addValue<T>(
-  place: DottedValues<T>,
+  register: DottedValues<T>,
   write: DottedValue<T>,
   replaced?: DottedValue<T>,
 ): DottedValues<T> {
-  assert(!isSeen(place.seen, write), 'a stamp names one write')
-  const others = place.values.filter((value) => value !== replaced)
-  return placeOf(mergeSeen(place.seen, [{ actor: write.actor, through: write.timestamp }]), [
+  assert(!isSeen(register.seen, write), 'a stamp names one write')
+  const others = register.values.filter((value) => value !== replaced)
+  return dottedValuesOf(mergeSeen(register.seen, [{ actor: write.actor, through: write.timestamp }]), [
     ...others,
     write,
   ])
 }
 
 /** Removes the values in `context`, and keeps those that were written without knowledge of them. */
-export function removeSeen<T>(place: DottedValues<T>, context: readonly Seen[]): DottedValues<T> {
-  const left = place.values.filter((value) => !isSeen(context, value))
-  return placeOf(mergeSeen(place.seen, context), left)
+export function removeSeen<T>(register: DottedValues<T>, context: readonly Seen[]): DottedValues<T> {
+  const left = register.values.filter((value) => !isSeen(context, value))
+  return dottedValuesOf(mergeSeen(register.seen, context), left)
 }
 
 /** A value is left if both copies have it, or if the copy without it has never seen it. */
@@ -121,7 +121,7 @@ export function mergeValues<T>(left: DottedValues<T>, right: DottedValues<T>): D
     right.values.some((other) => isSameWrite(value, other))
   const fromLeft = left.values.filter((value) => isInRight(value) || !isSeen(right.seen, value))
   const fromRight = right.values.filter((value) => !isSeen(left.seen, value))
-  return placeOf(mergeSeen(left.seen, right.seen), [...fromLeft, ...fromRight])
+  return dottedValuesOf(mergeSeen(left.seen, right.seen), [...fromLeft, ...fromRight])
 }
 
 export function isSeen(seen: readonly Seen[], { actor, timestamp }: DottedValue<unknown>): boolean {

@@ -13,11 +13,11 @@ test('a lock has no second owner, although the clocks of its members differ and 
     const start = Date.UTC(2026, 11, 24)
     /** The clock of the member that grants the lock, and later that of another one. */
     const clock = (realMs: number): number => start + realMs + random.pick(offsets)
-    const endsAt = boundsOf([clock(0)], errorMsMax).latestMs + durationMs
+    const expiresAt = boundsOf([clock(0)], errorMsMax).latestMs + durationMs
     let realMs = durationMs - 2_000
-    while (!hasExpired(endsAt, boundsOf([clock(realMs)], errorMsMax), 'others')) realMs += 10
+    while (!hasExpired(expiresAt, boundsOf([clock(realMs)], errorMsMax), 'others')) realMs += 10
     assert(realMs >= durationMs, `seed ${seed}: taken after ${realMs} ms, while its owner still has it`)
-    assert(hasExpired(endsAt, boundsOf([clock(realMs)], errorMsMax), 'owner'), `seed ${seed}`)
+    assert(hasExpired(expiresAt, boundsOf([clock(realMs)], errorMsMax), 'owner'), `seed ${seed}`)
     earliest = Math.min(earliest, realMs)
     latest = Math.max(latest, realMs)
   }

@@ -13,13 +13,13 @@ export function boundsOf(clocks: readonly number[], errorMsMax: number): TimeBou
 }
 
 /**
- * What belongs to an owner until `endsAt`, such as a lock, has ended for the owner when any clock may have passed that time.
+ * What belongs to an owner until `expiresAt`, such as a lock, has ended for the owner when any clock may have passed that time.
  * Others must wait until every clock has, or there would be two owners. In between it belongs to nobody.
  */
 export function hasExpired(
-  endsAt: number,
+  expiresAt: number,
   { earliestMs, latestMs }: TimeBounds,
   viewer: 'owner' | 'others',
 ): boolean {
-  return endsAt <= (viewer === 'owner' ? latestMs : earliestMs)
+  return expiresAt <= (viewer === 'owner' ? latestMs : earliestMs)
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { bytesFromLatin1, SeededRandom } from '../../base/util/index.ts'
 import { type Reply, RequestReader, writeReply } from './index.ts'
 
-const limits = { stringSizeMax: 1_000_000, wordCountMax: 1_000 }
+const limits = { stringSizeMax: 1_000_000, argumentCountMax: 1_000 }
 
 /** All requests in `text`, which arrives in pieces of the given sizes, and the problem at the end. */
 function read(

@@ -5,7 +5,7 @@ export interface RequestLimits {
   /** The longest single text, in bytes. */
   readonly stringSizeMax: number
   /** How many words a request can have, with its name. */
-  readonly wordCountMax: number
+  readonly argumentCountMax: number
 }
 
 type Arguments = readonly string[]
@@ -43,9 +43,9 @@ export class RequestReader {
   #args: string[] = []
   #missing = 0
   /** The length of the next word, or -1 if its line has not come. */
-  #wordSize = -1
+  #argSize = -1
   /** Of the words so far. */
-  #wordBytes = 0
+  #argBytes = 0
 
   constructor(limits: RequestLimits) {
     this.limits = limits
@@ -53,11 +53,11 @@ export class RequestReader {
 
   /** What the reader holds of requests that are not read. */
   get heldBytes(): number {
-    return this.#end - this.#position + this.#wordBytes + this.#aheadBytes
+    return this.#end - this.#position + this.#argBytes + this.#aheadBytes
   }
 
   /** Of the request that is not complete. */
-  get wordCount(): number {
+  get argumentCount(): number {
     return this.#args.length
   }
 
@@ -137,7 +137,7 @@ export class RequestReader {
         const end = this.#skipLine('too big mbulk count string')
         if (end < 0) return undefined
         const count = numberIn(this.#bytes, first, end)
-        if (count === undefined || count > this.limits.wordCountMax)
+        if (count === undefined || count > this.limits.argumentCountMax)
           this.#problem = 'invalid multibulk length'
         else this.#missing = Math.max(0, count)
         continue
@@ -145,11 +145,11 @@ export class RequestReader {
       const arg = this.#arg()
       if (arg === undefined) return undefined
       this.#args.push(arg)
-      this.#wordBytes += arg.length
+      this.#argBytes += arg.length
       if (--this.#missing > 0) continue
       const args = this.#args
       this.#args = []
-      this.#wordBytes = 0
+      this.#argBytes = 0
       // An idle client must not keep the memory of its last large request.
       if (this.#isOwn && this.#position === this.#end) this.push(noBytes)
       return args
@@ -158,7 +158,7 @@ export class RequestReader {
   }
 
   #arg(): string | undefined {
-    if (this.#wordSize < 0) {
+    if (this.#argSize < 0) {
       if (this.#position === this.#end) return undefined
       const type = this.#bytes[this.#position] as number
       if (type !== dollar) {
@@ -173,14 +173,14 @@ export class RequestReader {
         this.#problem = 'invalid bulk length'
         return undefined
       }
-      this.#wordSize = size
+      this.#argSize = size
     }
-    const end = this.#position + this.#wordSize
+    const end = this.#position + this.#argSize
     if (this.#end < end + 2) return undefined
-    const isName = this.#args.length === 0 && this.#wordSize <= nameSizeMax
+    const isName = this.#args.length === 0 && this.#argSize <= nameSizeMax
     const arg = isName ? this.#name(end) : latin1FromRange(this.#bytes, this.#position, end)
     this.#position = end + 2
-    this.#wordSize = -1
+    this.#argSize = -1
     return arg
   }
 

@@ -4,7 +4,7 @@ import { type Command, errors } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 
-const read = { keys: [1, 1, 1], type: 'text' } as const
+const read = { keys: [1, 1, 1], type: 'string' } as const
 
 /** For each byte, how many of its bits are set. */
 const bitCounts = Uint8Array.from({ length: 256 }, (_, byte) => byte.toString(2).replaceAll('0', '').length)
@@ -24,7 +24,7 @@ export const bitCommands: Readonly<Record<string, Command>> = {
     arity: 3,
     run: (keyspace, [key = '', arg = '']) => {
       const offset = readOffset(keyspace, arg)
-      return offset === undefined ? wrongOffset : bitAt(keyspace.text(key) ?? '', offset)
+      return offset === undefined ? wrongOffset : bitAt(keyspace.string(key) ?? '', offset)
     },
   },
   SETBIT: { ...read, isWrite: true, arity: 4, run: setBit },
@@ -32,22 +32,22 @@ export const bitCommands: Readonly<Record<string, Command>> = {
     ...read,
     arity: -2,
     run: (keyspace, [key = '', ...args]) => {
-      const text = keyspace.text(key)
-      if (text === undefined) return 0
-      const range = args.length === 1 ? errors.syntax : readRange(args, text)
+      const value = keyspace.string(key)
+      if (value === undefined) return 0
+      const range = args.length === 1 ? errors.syntax : readRange(args, value)
       if ('error' in range) return range
-      return countBits(text, range)
+      return countBits(value, range)
     },
   },
   BITPOS: { ...read, arity: -3, run: findBit },
   BITOP: { keys: [2, -1, 1], isWrite: true, arity: -4, run: combine },
 }
 
-function countBits(text: string, { first, end }: Range): number {
+function countBits(value: string, { first, end }: Range): number {
   let [offset, count] = [first, 0]
-  for (; offset < end && offset % 8 !== 0; offset++) count += bitAt(text, offset)
-  for (; offset + 8 <= end; offset += 8) count += bitCounts[text.charCodeAt(offset / 8)] as number
-  for (; offset < end; offset++) count += bitAt(text, offset)
+  for (; offset < end && offset % 8 !== 0; offset++) count += bitAt(value, offset)
+  for (; offset + 8 <= end; offset += 8) count += bitCounts[value.charCodeAt(offset / 8)] as number
+  for (; offset < end; offset++) count += bitAt(value, offset)
   return count
 }
 
@@ -56,28 +56,28 @@ function setBit(keyspace: Keyspace, [key = '', arg = '', bit = '']: readonly str
   if (offset === undefined) return wrongOffset
   if (!/^[01]$/.test(bit)) return { error: 'ERR bit is not an integer or out of range' }
   const at = Math.floor(offset / 8)
-  const before = keyspace.text(key) ?? ''
+  const before = keyspace.string(key) ?? ''
   // Other members may have another bit there. Otherwise nothing changes, also for WATCH.
-  if (keyspace.takesLists && at < before.length && bitAt(before, offset) === Number(bit)) return Number(bit)
-  const text = before.padEnd(at + 1, '\0')
+  if (keyspace.isOnlyWriter && at < before.length && bitAt(before, offset) === Number(bit)) return Number(bit)
+  const value = before.padEnd(at + 1, '\0')
   const mask = 0x80 >> (offset % 8)
-  const byte = bit === '1' ? text.charCodeAt(at) | mask : text.charCodeAt(at) & ~mask
-  keyspace.setString(key, text.slice(0, at) + String.fromCharCode(byte) + text.slice(at + 1), 'keep')
-  return bitAt(text, offset)
+  const byte = bit === '1' ? value.charCodeAt(at) | mask : value.charCodeAt(at) & ~mask
+  keyspace.setString(key, value.slice(0, at) + String.fromCharCode(byte) + value.slice(at + 1), 'keep')
+  return bitAt(value, offset)
 }
 
 function findBit(keyspace: Keyspace, [key = '', arg = '', ...args]: readonly string[]): Reply {
   const bit = parseIndex(arg)
   if (bit === undefined) return errors.notInteger
   if (bit !== 0 && bit !== 1) return { error: 'ERR The bit argument must be 1 or 0.' }
-  const text = keyspace.text(key)
-  if (text === undefined) return -bit
-  const range = readRange(args, text)
+  const value = keyspace.string(key)
+  if (value === undefined) return -bit
+  const range = readRange(args, value)
   if ('error' in range) return range
   const without = bit === 1 ? 0 : 0xff
   for (let offset = range.first; offset < range.end; offset++) {
-    if (text.charCodeAt(Math.floor(offset / 8)) === without) offset += 7 - (offset % 8)
-    else if (bitAt(text, offset) === bit) return offset
+    if (value.charCodeAt(Math.floor(offset / 8)) === without) offset += 7 - (offset % 8)
+    else if (bitAt(value, offset) === bit) return offset
   }
   // Without an end, the text is followed by zeros.
   return bit === 0 && args.length < 2 && range.first < range.end ? range.end : -1
@@ -94,16 +94,16 @@ function* combine(keyspace: Keyspace, [name = '', to = '', ...keys]: readonly st
   yield* eachInSteps(keys, (key) => counts.set(key, (counts.get(key) ?? 0) + 1))
   let [shortest, size] = [Number.POSITIVE_INFINITY, 0]
   const hasOtherType = yield* someInSteps(counts.keys(), (key) => {
-    const { length } = keyspace.text(key) ?? ''
+    const { length } = keyspace.string(key) ?? ''
     shortest = Math.min(shortest, length)
     size = Math.max(size, length)
-    return (keyspace.typeOf(key) ?? 'text') !== 'text'
+    return (keyspace.typeOf(key) ?? 'string') !== 'string'
   })
   if (hasOtherType) return errors.wrongType
   const bytes = new Uint8Array(size)
   if (operation === 'AND' || operation === 'NOT') bytes.fill(0xff, 0, shortest)
   for (const [key, count] of counts) {
-    if (operation !== 'XOR' || count % 2 === 1) mix(bytes, keyspace.text(key) ?? '', operation)
+    if (operation !== 'XOR' || count % 2 === 1) mix(bytes, keyspace.string(key) ?? '', operation)
     yield
   }
   if (size === 0) yield* keyspace.remove(to)
@@ -113,18 +113,18 @@ function* combine(keyspace: Keyspace, [name = '', to = '', ...keys]: readonly st
 }
 
 /** NOT is XOR into bytes of ones. */
-function mix(bytes: Uint8Array, text: string, operation: string): void {
+function mix(bytes: Uint8Array, value: string, operation: string): void {
   const [isAnd, isOr] = [operation === 'AND', operation === 'OR']
-  for (let at = 0; at < text.length; at++) {
+  for (let at = 0; at < value.length; at++) {
     const one = bytes[at] as number
-    const other = text.charCodeAt(at)
+    const other = value.charCodeAt(at)
     bytes[at] = isAnd ? one & other : isOr ? one | other : one ^ other
   }
 }
 
-function bitAt(text: string, offset: number): number {
+function bitAt(value: string, offset: number): number {
   const at = Math.floor(offset / 8)
-  return at < text.length ? (text.charCodeAt(at) >> (7 - (offset % 8))) & 1 : 0
+  return at < value.length ? (value.charCodeAt(at) >> (7 - (offset % 8))) & 1 : 0
 }
 
 function readOffset(keyspace: Keyspace, arg: string): number | undefined {
@@ -135,7 +135,7 @@ function readOffset(keyspace: Keyspace, arg: string): number | undefined {
 /** The bits [first, end) of the text. `args`: the first and last byte, or bits with the word BIT. */
 function readRange(
   [first, last, unit = 'BYTE', ...rest]: readonly string[],
-  text: string,
+  value: string,
 ): Range | { readonly error: string } {
   if (rest.length > 0) return errors.syntax
   const [from, to] = [parseIndex(first ?? '0'), parseIndex(last ?? '-1')]
@@ -143,7 +143,7 @@ function readRange(
   if (from < 0 && to < 0 && from > to) return { first: 0, end: 0 }
   if (!/^(BYTE|BIT)$/i.test(unit)) return errors.syntax
   const scale = unit.toUpperCase() === 'BIT' ? 1 : 8
-  const size = (text.length * 8) / scale
+  const size = (value.length * 8) / scale
   const start = Math.max(0, from < 0 ? from + size : from)
   const end = Math.min(size, Math.max(0, to < 0 ? to + size : to) + 1)
   return start < end ? { first: start * scale, end: end * scale } : { first: 0, end: 0 }

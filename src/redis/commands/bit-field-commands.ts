@@ -4,7 +4,7 @@ import { parseInteger } from '../crdt/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 
-const read = { keys: [1, 1, 1], type: 'text' } as const
+const read = { keys: [1, 1, 1], type: 'string' } as const
 
 export const bitFieldCommands: Readonly<Record<string, Command>> = {
   BITFIELD: { ...read, isWrite: true, arity: -2, run: (keyspace, args) => run(keyspace, args, true) },
@@ -39,7 +39,7 @@ function* run(keyspace: Keyspace, [key = '', ...args]: readonly string[], mayWri
   if ('error' in actions) return actions
   const writes = actions.filter(({ name }) => name !== 'GET')
   if (writes.length > 0 && !mayWrite) return { error: 'ERR BITFIELD_RO only supports the GET subcommand' }
-  const before = keyspace.text(key) ?? ''
+  const before = keyspace.string(key) ?? ''
   const bits = new Uint8Array(
     writes.reduce(
       (most, { field }) => Math.max(most, Math.ceil((field.offset + field.size) / 8)),
@@ -59,7 +59,7 @@ function* run(keyspace: Keyspace, [key = '', ...args]: readonly string[], mayWri
   })
   // As in Redis, the text also grows if no number fits.
   const after = writes.length > 0 ? latin1FromBytes(bits) : undefined
-  if (after !== undefined && (after !== before || !keyspace.takesLists))
+  if (after !== undefined && (after !== before || !keyspace.isOnlyWriter))
     keyspace.setString(key, after, 'keep')
   return replies
 }
@@ -94,13 +94,13 @@ function* readActions(keyspace: Keyspace, args: readonly string[]): Steps<readon
 }
 
 /** `u8` or `i16`, and an offset in bits, or in fields of this size after `#`. */
-function readFieldName(type: string, place: string, stringSizeMax: number): Field | Refusal {
+function readFieldName(type: string, position: string, stringSizeMax: number): Field | Refusal {
   const [, sign, digits] = /^([iu])([1-9][0-9]?)$/.exec(type) ?? []
   const size = Number(digits)
   const isSigned = sign === 'i'
   if (sign === undefined || size > (isSigned ? 64 : 63)) return wrongType
-  const number = parseInteger(place.replace(/^#/, ''))
-  const offset = Number(number ?? -1) * (place.startsWith('#') ? size : 1)
+  const number = parseInteger(position.replace(/^#/, ''))
+  const offset = Number(number ?? -1) * (position.startsWith('#') ? size : 1)
   if (offset < 0 || offset + size > stringSizeMax * 8) return wrongOffset
   return { isSigned, size, offset }
 }

@@ -22,7 +22,7 @@ export type Refusal = { readonly error: string }
 
 /** The names of the types, as clients know them. */
 export const typeNames: Readonly<Record<TypeName, string>> = {
-  text: 'string',
+  string: 'string',
   set: 'set',
   hash: 'hash',
   sortedSet: 'zset',

@@ -39,15 +39,15 @@ test('ended keys free their memory, unless another member may have prolonged the
     return keys
   }
   member.nowMs += 500
-  assert(member.keyspace.sweep(member.nowMs - 100, 100_000))
+  assert(member.keyspace.expireSome(member.nowMs - 100, 100_000))
   assert.equal(count(), 1_600)
   let steps = 1
-  while (!member.keyspace.sweep(member.nowMs, 100)) steps++
+  while (!member.keyspace.expireSome(member.nowMs, 100)) steps++
   assert.equal(count(), 1_500)
   assert(steps > 1 && steps <= 20, `${steps} short steps`)
   member.run('PEXPIRE', 'session:999', '60000')
   member.nowMs += 10_000
-  assert(member.keyspace.sweep(member.nowMs, 100_000))
+  assert(member.keyspace.expireSome(member.nowMs, 100_000))
   assert.equal(count(), 1_001)
   assert.equal(member.run('EXISTS', 'session:999'), ':1')
 })

@@ -82,7 +82,7 @@ export function start(
   if (!hasOneKey && first < args.length) return runPrepared(keyspace, command, args)
   const key = args[first]
   if (key !== undefined) {
-    if (command.isWrite && keyspace.hasLargeRemains(key)) return runPrepared(keyspace, command, args)
+    if (command.isWrite && keyspace.isLargeAndExpired(key)) return runPrepared(keyspace, command, args)
     const refusal = refusalOf(keyspace, command, key, args)
     if (refusal !== undefined) return refusal
   }
@@ -93,7 +93,7 @@ export function start(
 /** For several keys, and for a write to a large key that has expired. */
 function* runPrepared(keyspace: Keyspace, command: Command, args: readonly string[]): Steps<Reply> {
   for (const key of keysOf(command, args)) {
-    if (command.isWrite && keyspace.hasLargeRemains(key)) yield* keyspace.remove(key)
+    if (command.isWrite && keyspace.isLargeAndExpired(key)) yield* keyspace.remove(key)
     const refusal = refusalOf(keyspace, command, key, args)
     if (refusal !== undefined) return refusal
     yield
@@ -114,8 +114,8 @@ function refusalOf(
 ): Reply | undefined {
   if (type === undefined) return undefined
   if ((keyspace.typeOf(key) ?? type) !== type) return errors.wrongType
-  if (!isWrite || type === 'text') return undefined
-  if (!keyspace.takesLists && (type === 'list' || type === 'stream')) {
+  if (!isWrite || type === 'string') return undefined
+  if (!keyspace.isOnlyWriter && (type === 'list' || type === 'stream')) {
     return type === 'list' ? errors.noLists : errors.noStreams
   }
   const fits = fitsName(key, keyspace.count(key, type) + args.length)
@@ -125,9 +125,9 @@ function refusalOf(
 /** What is wrong with the form of a request, before it runs. `arity` is that of a command that is not in this module. */
 export function requestProblem(args: readonly string[], arity?: number): readonly [Reply] | undefined {
   const [name = '', ...rest] = args
-  const known = arity ?? findCommand(name)?.arity
-  if (known === undefined) return [unknownCommand(name, rest)]
-  return isWrongCount(args, known) ? [wrongCount(name)] : undefined
+  const crdtKey = arity ?? findCommand(name)?.arity
+  if (crdtKey === undefined) return [unknownCommand(name, rest)]
+  return isWrongCount(args, crdtKey) ? [wrongCount(name)] : undefined
 }
 
 function isWrongCount(args: readonly string[], arity: number): boolean {

@@ -15,14 +15,14 @@ export function isTimeOption(arg: string): boolean {
 }
 
 /** Milliseconds since 1970, or the error. `command` is its name in lower case. */
-export function readEnd(unit: string, text: string, nowMs: number, command: string): number | Reply {
+export function readExpiry(unit: string, text: string, nowMs: number, command: string): number | Reply {
   const { scale, isRelative } = units[unit] as (typeof units)[string]
   const amount = parseInteger(text)
   if (amount === undefined) return errors.notInteger
-  const end = amount * scale + (isRelative ? BigInt(nowMs) : 0n)
+  const expiry = amount * scale + (isRelative ? BigInt(nowMs) : 0n)
   // Beyond these, Redis would calculate with wrapped numbers.
-  if (end > 2n ** 63n - 1n || end < -(2n ** 63n)) {
+  if (expiry > 2n ** 63n - 1n || expiry < -(2n ** 63n)) {
     return { error: `ERR invalid expire time in '${command}' command` }
   }
-  return Number(end)
+  return Number(expiry)
 }

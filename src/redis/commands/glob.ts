@@ -163,9 +163,9 @@ function endOfWild({ tokens, size }: Segment, text: string, first: number): numb
   const state = new Int32Array(wordCount)
   for (let at = first; at < text.length; at++) {
     const row = text.charCodeAt(at) * wordCount
-    for (let arg = 0, carry = 1; arg < wordCount; arg++) {
-      const before = state[arg] as number
-      state[arg] = ((before << 1) | carry) & (masks[row + arg] as number)
+    for (let word = 0, carry = 1; word < wordCount; word++) {
+      const before = state[word] as number
+      state[word] = ((before << 1) | carry) & (masks[row + word] as number)
       carry = before >>> 31
     }
     if (((state[wordCount - 1] as number) & (1 << (size - 1))) !== 0) return at + 1

@@ -23,9 +23,9 @@ export const hashCommands: Readonly<Record<string, Command>> = {
   HSETNX: {
     ...change,
     arity: 4,
-    run: (keyspace, [key = '', field = '', text = '']) => {
+    run: (keyspace, [key = '', field = '', value = '']) => {
       if (keyspace.has(key, 'hash', field)) return 0
-      keyspace.setField(key, field, text)
+      keyspace.setField(key, field, value)
       return 1
     },
   },
@@ -103,8 +103,8 @@ function addFloat(keyspace: Keyspace, [key = '', field = '', amount = '']: reado
   if (number === 'infinite') return { error: 'ERR value is NaN or Infinity' }
   const before = parseLongDouble(keyspace.field(key, field) ?? '0')
   if (before === undefined) return { error: 'ERR hash value is not a float' }
-  const text = formatSum(before, number)
-  if (text === undefined) return { error: 'ERR increment would produce NaN or Infinity' }
-  keyspace.setField(key, field, text)
-  return text
+  const value = formatSum(before, number)
+  if (value === undefined) return { error: 'ERR increment would produce NaN or Infinity' }
+  keyspace.setField(key, field, value)
+  return value
 }

@@ -26,7 +26,7 @@ test('other text is no HyperLogLog, and a made-up one has a number, too', () => 
 test('a key that is named very often is read once', (t) => {
   const member = new Member()
   member.run('PFADD', 'a', 'x', 'y')
-  const reads = t.mock.method(member.keyspace, 'text')
+  const reads = t.mock.method(member.keyspace, 'string')
   assert.equal(member.run('PFCOUNT', ...Array.from({ length: 1_000 }, () => 'a')), ':2')
   assert.equal(reads.mock.callCount(), 1)
 })

@@ -22,18 +22,18 @@ const factor = 0xc6a4a7935bd1e995n
 const seed = 0xadc83b19n
 
 /** A text begins with it, then come the registers that are not 0: two bytes for the place, one for the run. */
-const fewMark = 'HYLLf'
+const sparseMark = 'HYLLf'
 /** Or all registers follow, with a byte for each. */
-const allMark = 'HYLLa'
-const fewCountMax = registerCount / 3
+const denseMark = 'HYLLa'
+const sparseCountMax = registerCount / 3
 
 const notValid: Reply = { error: 'WRONGTYPE Key is not a valid HyperLogLog string value.' }
 
 export const hyperLogLogCommands: Readonly<Record<string, Command>> = {
-  PFADD: { keys: [1, 1, 1], type: 'text', isWrite: true, arity: -2, run: add },
+  PFADD: { keys: [1, 1, 1], type: 'string', isWrite: true, arity: -2, run: add },
   PFCOUNT: {
     keys: [1, -1, 1],
-    type: 'text',
+    type: 'string',
     arity: -2,
     *run(keyspace, keys) {
       const registers = yield* merged(keyspace, keys)
@@ -42,7 +42,7 @@ export const hyperLogLogCommands: Readonly<Record<string, Command>> = {
   },
   PFMERGE: {
     keys: [1, -1, 1],
-    type: 'text',
+    type: 'string',
     isWrite: true,
     arity: -2,
     *run(keyspace, keys) {
@@ -59,7 +59,7 @@ function* add(keyspace: Keyspace, [key = '', ...elements]: readonly string[]): S
   if (registers === undefined) return notValid
   let isChanged = keyspace.typeOf(key) === undefined
   for (const element of elements) {
-    const { index, run } = placeOf(yield* hashOf(element))
+    const { index, run } = registerOf(yield* hashOf(element))
     if ((registers[index] as number) >= run) continue
     registers[index] = run
     isChanged = true
@@ -77,31 +77,31 @@ function* merged(keyspace: Keyspace, keys: readonly string[]): Steps<Uint8Array 
   }
   for (const key of yield* distinct(keys)) {
     yield
-    const text = keyspace.text(key) ?? fewMark
-    const at = fewMark.length
-    if (text.startsWith(fewMark)) {
-      for (let i = at; i < text.length; i += 3) {
-        raise(text.charCodeAt(i) * 256 + text.charCodeAt(i + 1), text.charCodeAt(i + 2))
+    const value = keyspace.string(key) ?? sparseMark
+    const at = sparseMark.length
+    if (value.startsWith(sparseMark)) {
+      for (let i = at; i < value.length; i += 3) {
+        raise(value.charCodeAt(i) * 256 + value.charCodeAt(i + 1), value.charCodeAt(i + 2))
       }
-    } else if (text.startsWith(allMark)) {
-      for (let i = at; i < text.length; i++) raise(i - at, text.charCodeAt(i))
+    } else if (value.startsWith(denseMark)) {
+      for (let i = at; i < value.length; i++) raise(i - at, value.charCodeAt(i))
     } else return undefined
   }
   return registers
 }
 
 function write(registers: Uint8Array): string {
-  let [text, count] = [fewMark, 0]
+  let [value, count] = [sparseMark, 0]
   for (let index = 0; index < registerCount; index++) {
     const run = registers[index] as number
     if (run === 0) continue
-    if (++count > fewCountMax) return allMark + latin1FromBytes(registers)
-    text += String.fromCharCode(index >> 8, index & 255, run)
+    if (++count > sparseCountMax) return denseMark + latin1FromBytes(registers)
+    value += String.fromCharCode(index >> 8, index & 255, run)
   }
-  return text
+  return value
 }
 
-function placeOf(hash: bigint): { readonly index: number; readonly run: number } {
+function registerOf(hash: bigint): { readonly index: number; readonly run: number } {
   let [rest, run] = [hash >> indexBits, 1]
   while (run <= runMax && (rest & 1n) === 0n) {
     rest >>= 1n
@@ -111,24 +111,24 @@ function placeOf(hash: bigint): { readonly index: number; readonly run: number }
 }
 
 /** MurmurHash64A. */
-function* hashOf(text: string): Steps<bigint> {
-  let hash = seed ^ ((BigInt(text.length) * factor) & mask)
-  const end = text.length - (text.length % 8)
+function* hashOf(value: string): Steps<bigint> {
+  let hash = seed ^ ((BigInt(value.length) * factor) & mask)
+  const end = value.length - (value.length % 8)
   yield
   for (let at = 0; at < end; at += 8) {
     if (at % 1_024 === 1_016) yield
-    const part = (numberAt(text, at, at + 8) * factor) & mask
+    const part = (numberAt(value, at, at + 8) * factor) & mask
     hash = ((hash ^ (((part ^ (part >> 47n)) * factor) & mask)) * factor) & mask
   }
-  if (end < text.length) hash = ((hash ^ numberAt(text, end, text.length)) * factor) & mask
+  if (end < value.length) hash = ((hash ^ numberAt(value, end, value.length)) * factor) & mask
   hash = ((hash ^ (hash >> 47n)) * factor) & mask
   return hash ^ (hash >> 47n)
 }
 
 /** The lowest byte comes first. */
-function numberAt(text: string, first: number, end: number): bigint {
+function numberAt(value: string, first: number, end: number): bigint {
   let number = 0n
-  for (let at = end - 1; at >= first; at--) number = (number << 8n) | BigInt(text.charCodeAt(at))
+  for (let at = end - 1; at >= first; at--) number = (number << 8n) | BigInt(value.charCodeAt(at))
   return number
 }
 

@@ -10,7 +10,7 @@ export class TooLargeError extends Error {}
  */
 const valueBytesMax = 16 * 1024 * 1024 - 4 * 1024
 /** What one command, script or transaction writes. Deletes do not count: the data itself bounds them. */
-const writtenBytesUsual = 512 * 1024 * 1024
+const writtenBytesDefault = 512 * 1024 * 1024
 /** Any node allows so much, so most writes need not ask. */
 const writtenBytesMin = 16 * 1024 * 1024
 /** What a change takes besides its strings. */
@@ -66,7 +66,7 @@ export class Journal {
 
   /** Whether one transaction may not write so many bytes. */
   isTooMuch(bytes: number): boolean {
-    return bytes > writtenBytesMin && bytes > this.shareOf(writtenBytesUsual)
+    return bytes > writtenBytesMin && bytes > this.shareOf(writtenBytesDefault)
   }
 
   /** If `run` throws, its changes are undone and nobody hears of them. Transactions can be nested. */

@@ -1,8 +1,8 @@
 import { countInSteps, eachInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { slotCount, textOf } from '../crdt/index.ts'
+import { slotCount, stringOf } from '../crdt/index.ts'
 import { type Command, errors, ok, typeNames } from './command.ts'
-import { readEnd } from './expiry-options.ts'
+import { readExpiry } from './expiry-options.ts'
 import { Glob } from './glob.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
@@ -57,17 +57,17 @@ export const keyCommands: Readonly<Record<string, Command>> = {
   PEXPIRE: expireWith('PX'),
   EXPIREAT: expireWith('EXAT'),
   PEXPIREAT: expireWith('PXAT'),
-  TTL: timeLeft((end, nowMs) => Math.floor((end - nowMs + 500) / 1_000)),
-  PTTL: timeLeft((end, nowMs) => end - nowMs),
-  EXPIRETIME: timeLeft((end) => Math.floor((end + 500) / 1_000)),
-  PEXPIRETIME: timeLeft((end) => end),
+  TTL: timeLeft((expiry, nowMs) => Math.floor((expiry - nowMs + 500) / 1_000)),
+  PTTL: timeLeft((expiry, nowMs) => expiry - nowMs),
+  EXPIRETIME: timeLeft((expiry) => Math.floor((expiry + 500) / 1_000)),
+  PEXPIRETIME: timeLeft((expiry) => expiry),
   PERSIST: {
     arity: 2,
     keys: [1, 1, 1],
     isWrite: true,
     run: (keyspace, [key = '']) => {
-      if (!Number.isFinite(keyspace.endOf(key) ?? Number.POSITIVE_INFINITY)) return 0
-      keyspace.setEnd(key, Number.POSITIVE_INFINITY)
+      if (!Number.isFinite(keyspace.expiryOf(key) ?? Number.POSITIVE_INFINITY)) return 0
+      keyspace.setExpiry(key, Number.POSITIVE_INFINITY)
       return 1
     },
   },
@@ -141,28 +141,28 @@ function expireWith(unit: string): Command {
       if (rules.has('GT') && rules.has('LT')) {
         return { error: 'ERR GT and LT options at the same time are not compatible' }
       }
-      const end = readEnd(unit, time, keyspace.nowMs, command)
-      if (typeof end !== 'number') return end
-      const before = keyspace.endOf(key)
+      const expiry = readExpiry(unit, time, keyspace.nowMs, command)
+      if (typeof expiry !== 'number') return expiry
+      const before = keyspace.expiryOf(key)
       if (before === undefined) return 0
-      const hasEnd = Number.isFinite(before)
-      if ((rules.has('NX') && hasEnd) || (rules.has('XX') && !hasEnd)) return 0
-      if ((rules.has('GT') && end <= before) || (rules.has('LT') && end >= before)) return 0
-      if (end <= keyspace.nowMs) return removeEach(keyspace, [key])
-      keyspace.setEnd(key, end)
+      const hasExpiry = Number.isFinite(before)
+      if ((rules.has('NX') && hasExpiry) || (rules.has('XX') && !hasExpiry)) return 0
+      if ((rules.has('GT') && expiry <= before) || (rules.has('LT') && expiry >= before)) return 0
+      if (expiry <= keyspace.nowMs) return removeEach(keyspace, [key])
+      keyspace.setExpiry(key, expiry)
       return 1
     },
   }
 }
 
-function timeLeft(measure: (end: number, nowMs: number) => number): Command {
+function timeLeft(measure: (expiry: number, nowMs: number) => number): Command {
   return {
     arity: 2,
     keys: [1, 1, 1],
     run: (keyspace, [key = '']) => {
-      const end = keyspace.endOf(key)
-      if (end === undefined) return -2
-      return Number.isFinite(end) ? measure(end, keyspace.nowMs) : -1
+      const expiry = keyspace.expiryOf(key)
+      if (expiry === undefined) return -2
+      return Number.isFinite(expiry) ? measure(expiry, keyspace.nowMs) : -1
     },
   }
 }
@@ -215,28 +215,28 @@ function* copy(keyspace: Keyspace, [from = '', to = '', ...options]: readonly st
 }
 
 function refusalOfCopy(keyspace: Keyspace, from: string, to: string): Reply | undefined {
-  const type = keyspace.typeOf(from) ?? 'text'
-  if (type !== 'text' && !fitsName(to, keyspace.count(from, type))) return errors.keyTooLong
-  if (keyspace.takesLists) return undefined
+  const type = keyspace.typeOf(from) ?? 'string'
+  if (type !== 'string' && !fitsName(to, keyspace.count(from, type))) return errors.keyTooLong
+  if (keyspace.isOnlyWriter) return undefined
   return type === 'list' ? errors.noLists : type === 'stream' ? errors.noStreams : undefined
 }
 
 function* copyKey(keyspace: Keyspace, from: string, to: string): Steps<void> {
   yield* keyspace.remove(to)
   const type = keyspace.typeOf(from)
-  if (type === 'text') keyspace.setString(to, keyspace.text(from) ?? '')
+  if (type === 'string') keyspace.setString(to, keyspace.string(from) ?? '')
   else if (type === 'list') {
     yield* eachInSteps(keyspace.elements(from), ({ position, register }) =>
-      keyspace.setElement(to, position, textOf(register) ?? ''),
+      keyspace.setElement(to, position, stringOf(register) ?? ''),
     )
   } else if (type !== undefined) {
     yield* eachInSteps(keyspace.fields(from, type), (field) => {
       if (type === 'set') keyspace.addMember(to, field)
       else if (type === 'hash') keyspace.setField(to, field, keyspace.field(from, field) ?? '')
-      else if (type === 'stream') keyspace.setStreamText(to, field, keyspace.streamText(from, field) ?? '')
+      else if (type === 'stream') keyspace.setStreamValue(to, field, keyspace.streamValue(from, field) ?? '')
       else keyspace.setScore(to, field, keyspace.score(from, field) ?? 0)
     })
   }
-  const end = keyspace.endOf(from)
-  if (end !== undefined) keyspace.setEnd(to, end)
+  const expiry = keyspace.expiryOf(from)
+  if (expiry !== undefined) keyspace.setExpiry(to, expiry)
 }

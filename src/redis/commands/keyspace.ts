@@ -1,5 +1,5 @@
 import { eachInSteps, finish, type Steps } from '../../base/util/index.ts'
-import { type DottedValue, placeOf } from '../clocks/index.ts'
+import { type DottedValue, dottedValuesOf } from '../clocks/index.ts'
 import {
   type Amount,
   addToScore,
@@ -25,8 +25,8 @@ import {
   type StreamGroup,
   type StringRegister,
   scoreOf,
+  stringOf,
   type TypeName,
-  textOf,
   type Update,
   type Write,
   write,
@@ -35,7 +35,7 @@ import { Journal } from './journal.ts'
 import { Watches } from './watches.ts'
 
 /** The types with members, fields or elements. */
-export type FieldsName = Exclude<TypeName, 'text'>
+export type FieldsName = Exclude<TypeName, 'string'>
 
 /** What a command needs from the member that runs it. */
 export interface KeyspaceOwner {
@@ -60,7 +60,7 @@ const smallCountMax = 256
 /** Each change of an element stores the name of its key. For a long name, this limits name times elements. */
 const [shortNameSizeMax, repeatedNameBytesMax] = [1_024, 256 * 1024 * 1024]
 /** A sweep removes so many elements of large keys for each key that it may look at. */
-const sweptElementsPerKey = 10
+const expiredElementsPerKey = 10
 
 /** Whether a key with this name may have so many elements. */
 export function fitsName(key: string, count: number): boolean {
@@ -68,9 +68,9 @@ export function fitsName(key: string, count: number): boolean {
 }
 
 /** The removal of an expired key, which takes several sweeps. It is void when the key has another expiry. */
-interface Sweeping {
+interface Expiring {
   readonly key: string
-  readonly end: CrdtKey['end']
+  readonly expiry: CrdtKey['expiry']
   readonly steps: Steps<void>
 }
 
@@ -84,7 +84,7 @@ export class Keyspace {
   readonly watches: Watches
   /** Large keys that a string has replaced. It hides their elements until `removeReplaced`. */
   #replaced: string[] = []
-  #sweeping: Sweeping | undefined
+  #expiring: Expiring | undefined
   #firstMs: number | undefined
 
   constructor(data: CrdtMap, owner: KeyspaceOwner) {
@@ -102,7 +102,7 @@ export class Keyspace {
     return this.#owner.stringSizeMax
   }
 
-  get takesLists(): boolean {
+  get isOnlyWriter(): boolean {
     return this.#owner.isOnlyWriter === true
   }
 
@@ -134,35 +134,35 @@ export class Keyspace {
 
   /** Whether others must leave the key alone. That is so for a while after its end, because the clocks of the members differ. */
   isTaken(key: string): boolean {
-    const known = this.#data.key(key)
-    return known?.type !== undefined && known.endsAt > (this.#owner.earliestMs ?? this.nowMs)
+    const crdtKey = this.#data.key(key)
+    return crdtKey?.type !== undefined && crdtKey.expiresAt > (this.#owner.earliestMs ?? this.nowMs)
   }
 
   /** The text of a key that is taken, also after its end. */
-  takenText(key: string): string {
-    return textOf(this.#data.key(key)?.register('text', '') ?? emptyRegister) ?? ''
+  takenString(key: string): string {
+    return stringOf(this.#data.key(key)?.register('string', '') ?? emptyRegister) ?? ''
   }
 
   /** When the key ends, in milliseconds since 1970: Infinity for never, undefined if there is no such key. */
-  endOf(key: string): number | undefined {
-    const known = this.#live(key)
-    return known?.type === undefined ? undefined : known.endsAt
+  expiryOf(key: string): number | undefined {
+    const crdtKey = this.#live(key)
+    return crdtKey?.type === undefined ? undefined : crdtKey.expiresAt
   }
 
-  text(key: string): string | undefined {
-    return this.#live(key)?.text
+  string(key: string): string | undefined {
+    return this.#live(key)?.string
   }
 
-  /** Replaces whatever is at the key. `endsAt` is Infinity for never, or 'keep'. */
-  setString(key: string, text: string, endsAt: number | 'keep' = Number.POSITIVE_INFINITY): void {
-    const known = this.#writable(key)
-    if (known?.type !== undefined && known.type !== 'text') {
-      if (known.elementCount > smallCountMax) this.#replaced.push(key)
-      else this.#removeParts(key, known, (part) => part !== 'expiry')
+  /** Replaces whatever is at the key. `expiresAt` is Infinity for never, or 'keep'. */
+  setString(key: string, value: string, expiresAt: number | 'keep' = Number.POSITIVE_INFINITY): void {
+    const crdtKey = this.#writable(key)
+    if (crdtKey?.type !== undefined && crdtKey.type !== 'string') {
+      if (crdtKey.elementCount > smallCountMax) this.#replaced.push(key)
+      else this.#removeParts(key, crdtKey, (part) => part !== 'expiry')
     }
     this.watches.touch(key)
-    this.#change(key, 'text', '', write(this.#register(key, 'text', ''), this.#owner.nextWrite(), text))
-    if (endsAt !== 'keep') this.setEnd(key, endsAt)
+    this.#change(key, 'string', '', write(this.#register(key, 'string', ''), this.#owner.nextWrite(), value))
+    if (expiresAt !== 'keep') this.setExpiry(key, expiresAt)
   }
 
   /** Whether `removeReplaced` has something to do. It must run before the command ends. */
@@ -172,53 +172,59 @@ export class Keyspace {
 
   *removeReplaced(): Steps<void> {
     for (const key of this.#replaced.splice(0)) {
-      const known = this.#data.key(key)
+      const crdtKey = this.#data.key(key)
       // A script that was undone can leave its key here.
-      if (known?.type === 'text')
-        yield* this.#removal(key, known, (part) => part !== 'text' && part !== 'expiry')
+      if (crdtKey?.type === 'string')
+        yield* this.#deleteParts(key, crdtKey, (part) => part !== 'string' && part !== 'expiry')
     }
   }
 
   /** Whether a write must first remove many elements that have expired. */
-  hasLargeRemains(key: string): boolean {
-    const known = this.#data.key(key)
-    return known !== undefined && known.elementCount > smallCountMax && known.endsAt <= this.nowMs
+  isLargeAndExpired(key: string): boolean {
+    const crdtKey = this.#data.key(key)
+    return crdtKey !== undefined && crdtKey.elementCount > smallCountMax && crdtKey.expiresAt <= this.nowMs
   }
 
   /** All texts that were written to the key without knowledge of each other, and what they have replaced. */
   stringRegister(key: string): StringRegister {
-    return this.#register(key, 'text', '')
+    return this.#register(key, 'string', '')
   }
 
   /**
-   * Replaces the texts of a key by `text`, or removes them, except for `kept`: some of those in `stringRegister`. The end of the
+   * Replaces the texts of a key by `value`, or removes them, except for `kept`: some of those in `stringRegister`. The end of the
    * key stays.
    */
-  replaceStrings(key: string, kept: readonly DottedValue<string>[], text: string | undefined): void {
-    const known = this.#writable(key)
+  replaceStrings(key: string, kept: readonly DottedValue<string>[], value: string | undefined): void {
+    const crdtKey = this.#writable(key)
     // A type that is hidden could show when the last write is gone.
-    if (known !== undefined && text === undefined) {
-      this.#removeParts(key, known, (part) => part !== 'text' && part !== 'expiry')
+    if (crdtKey !== undefined && value === undefined) {
+      this.#removeParts(key, crdtKey, (part) => part !== 'string' && part !== 'expiry')
     }
     const before = this.stringRegister(key)
-    const after = text === undefined ? this.#removed(before) : write(before, this.#owner.nextWrite(), text)
-    const register = placeOf(after.seen, [...kept, ...after.values])
+    const after =
+      value === undefined ? this.#tombstoneOf(before) : write(before, this.#owner.nextWrite(), value)
+    const register = dottedValuesOf(after.seen, [...kept, ...after.values])
     const { sums } = after
     this.watches.touch(key)
     this.#change(
       key,
-      'text',
+      'string',
       '',
       sums === undefined ? register : { seen: register.seen, values: register.values, sums },
     )
   }
 
   field(key: string, field: string): string | undefined {
-    return textOf(this.#register(key, 'hash', field))
+    return stringOf(this.#register(key, 'hash', field))
   }
 
   /** Adds to the number in the text of a key or field, and returns the sum or what is wrong. */
-  add(key: string, part: 'text' | 'hash', field: string, amount: bigint): bigint | 'no integer' | 'overflow' {
+  add(
+    key: string,
+    part: 'string' | 'hash',
+    field: string,
+    amount: bigint,
+  ): bigint | 'no integer' | 'overflow' {
     this.#writable(key)
     const before = this.#register(key, part, field)
     const number = integerIn(before)
@@ -231,9 +237,9 @@ export class Keyspace {
   }
 
   /** Sets a field of a hash. Returns whether it is new. */
-  setField(key: string, field: string, text: string): boolean {
+  setField(key: string, field: string, value: string): boolean {
     this.watches.touch(key)
-    return this.#set(key, 'hash', field, text)
+    return this.#set(key, 'hash', field, value)
   }
 
   /** Adds a member to a set. Returns whether it is new. */
@@ -261,7 +267,7 @@ export class Keyspace {
     const added = addToScore(before, name, amount)
     if (added === undefined) return undefined
     // A sum that merges rounds in another order than Redis does. The only writer needs none.
-    const register = this.takesLists ? write(before, name, (scoreOf(before) ?? 0) + amount) : added
+    const register = this.isOnlyWriter ? write(before, name, (scoreOf(before) ?? 0) + amount) : added
     if (scoreOf(register) !== scoreOf(before)) this.watches.touch(key)
     this.#change(key, 'sortedSet', member, register)
     return scoreOf(register)
@@ -277,9 +283,9 @@ export class Keyspace {
     return this.#live(key)?.elements ?? orderElements([])
   }
 
-  setElement(key: string, position: number, text: string): void {
+  setElement(key: string, position: number, value: string): void {
     this.watches.touch(key)
-    this.#set(key, 'list', `${position}`, text)
+    this.#set(key, 'list', `${position}`, value)
   }
 
   removeElement(key: string, position: number): void {
@@ -296,13 +302,13 @@ export class Keyspace {
     return this.#live(key)?.groups ?? new Map()
   }
 
-  streamText(key: string, field: string): string | undefined {
-    return textOf(this.#register(key, 'stream', field))
+  streamValue(key: string, field: string): string | undefined {
+    return stringOf(this.#register(key, 'stream', field))
   }
 
-  setStreamText(key: string, field: string, text: string): void {
+  setStreamValue(key: string, field: string, value: string): void {
     if (isEntryField(field) || this.count(key, 'stream') === 0) this.watches.touch(key)
-    this.#set(key, 'stream', field, text)
+    this.#set(key, 'stream', field, value)
   }
 
   /** Whether the set, sorted set or hash has this member or field. */
@@ -324,19 +330,19 @@ export class Keyspace {
 
   /** The members or fields by the hashes of their names. It follows the changes of the key. */
   *byHash(key: string, part: FieldsName): Steps<HashOrder> {
-    const known = this.#live(key)
-    return known === undefined ? orderByHash([]) : yield* known.byHash(part)
+    const crdtKey = this.#live(key)
+    return crdtKey === undefined ? orderByHash([]) : yield* crdtKey.byHash(part)
   }
 
   /** Removes a member or field. Returns whether it was there. */
   removeField(key: string, part: FieldsName, field: string): boolean {
-    const known = this.#live(key)
+    const crdtKey = this.#live(key)
     const register = this.#register(key, part, field)
-    if (known === undefined || !hasValue(register)) return false
+    if (crdtKey === undefined || !hasValue(register)) return false
     if (part !== 'stream' || isEntryField(field)) this.watches.touch(key)
-    this.#change(key, part, field, this.#removed(register))
+    this.#change(key, part, field, this.#tombstoneOf(register))
     // A key without members is gone, with its expiry and what was hidden.
-    if (known.count(part) === 0) this.#removeParts(key, known, () => true)
+    if (crdtKey.count(part) === 0) this.#removeParts(key, crdtKey, () => true)
     return true
   }
 
@@ -344,9 +350,9 @@ export class Keyspace {
   *remove(key: string): Steps<boolean> {
     const isThere = this.typeOf(key) !== undefined
     if (isThere) this.watches.touch(key)
-    const known = this.#data.key(key)
-    if (known !== undefined && (isThere || this.hasLargeRemains(key)))
-      yield* this.#removal(key, known, () => true)
+    const crdtKey = this.#data.key(key)
+    if (crdtKey !== undefined && (isThere || this.isLargeAndExpired(key)))
+      yield* this.#deleteParts(key, crdtKey, () => true)
     return isThere
   }
 
@@ -357,35 +363,36 @@ export class Keyspace {
    * `watermarkMs`: this member has all changes that others have made up to then. One of them may have prolonged a key that ended
    * later.
    */
-  sweep(watermarkMs: number, countMax: number): boolean {
-    if (this.#sweeping !== undefined) {
-      const { key, end, steps } = this.#sweeping
-      let isDone = this.#data.key(key)?.end !== end
-      const last = this.journal.changeCount + sweptElementsPerKey * countMax
+  expireSome(watermarkMs: number, countMax: number): boolean {
+    if (this.#expiring !== undefined) {
+      const { key, expiry, steps } = this.#expiring
+      let isDone = this.#data.key(key)?.expiry !== expiry
+      const last = this.journal.changeCount + expiredElementsPerKey * countMax
       while (!isDone && this.journal.changeCount < last) isDone = steps.next().done === true
-      if (isDone) this.#sweeping = undefined
+      if (isDone) this.#expiring = undefined
       return false
     }
     const { keys, isAll } = this.#data.expiredKeys(Math.min(this.nowMs, watermarkMs), countMax)
-    const last = this.journal.changeCount + sweptElementsPerKey * 2 * countMax
+    const last = this.journal.changeCount + expiredElementsPerKey * 2 * countMax
     for (const key of keys) {
-      const known = this.#data.key(key)
-      if (known === undefined) continue
-      const isLarge = known.elementCount > smallCountMax
-      if (isLarge) this.#sweeping ??= { key, end: known.end, steps: this.#removal(key, known, () => true) }
-      if (isLarge || this.journal.changeCount >= last) this.#data.sweepAgain(key)
-      else this.#removeParts(key, known, () => true)
+      const crdtKey = this.#data.key(key)
+      if (crdtKey === undefined) continue
+      const isLarge = crdtKey.elementCount > smallCountMax
+      if (isLarge)
+        this.#expiring ??= { key, expiry: crdtKey.expiry, steps: this.#deleteParts(key, crdtKey, () => true) }
+      if (isLarge || this.journal.changeCount >= last) this.#data.expireLater(key)
+      else this.#removeParts(key, crdtKey, () => true)
     }
-    return isAll && this.#sweeping === undefined && this.journal.changeCount < last
+    return isAll && this.#expiring === undefined && this.journal.changeCount < last
   }
 
   /** Infinity for never. */
-  setEnd(key: string, endsAt: number): void {
+  setExpiry(key: string, expiresAt: number): void {
     const register = this.#register(key, 'expiry', '')
     // Without an end, there is nothing to write down.
-    if (endsAt === Number.POSITIVE_INFINITY && register.values.length === 0) return
+    if (expiresAt === Number.POSITIVE_INFINITY && register.values.length === 0) return
     this.watches.touch(key)
-    this.#change(key, 'expiry', '', write(register, this.#owner.nextWrite(), endsAt))
+    this.#change(key, 'expiry', '', write(register, this.#owner.nextWrite(), expiresAt))
   }
 
   /** The keys of a slot in pages, in no particular order. Yield after each page, also after an empty one. */
@@ -407,8 +414,8 @@ export class Keyspace {
   }
 
   #live(key: string): CrdtKey | undefined {
-    const known = this.#data.key(key)
-    return known === undefined || known.endsAt <= this.nowMs ? undefined : known
+    const crdtKey = this.#data.key(key)
+    return crdtKey === undefined || crdtKey.expiresAt <= this.nowMs ? undefined : crdtKey
   }
 
   /**
@@ -416,34 +423,35 @@ export class Keyspace {
    * a removed one: another member may have set it meanwhile.
    */
   #writable(key: string): CrdtKey | undefined {
-    const known = this.#data.key(key)
-    if (known !== undefined && (known.endsAt <= this.nowMs || known.type === undefined)) {
-      this.#removeParts(key, known, () => true)
+    const crdtKey = this.#data.key(key)
+    if (crdtKey !== undefined && (crdtKey.expiresAt <= this.nowMs || crdtKey.type === undefined)) {
+      this.#removeParts(key, crdtKey, () => true)
     }
-    return known
+    return crdtKey
   }
 
   #register<P extends PartName>(key: string, part: P, field: string): PartRegisters[P] {
     return this.#live(key)?.register(part, field) ?? emptyRegister
   }
 
-  #removeParts(key: string, known: CrdtKey, isRemoved: (part: PartName) => boolean): void {
-    finish(this.#removal(key, known, isRemoved))
+  #removeParts(key: string, crdtKey: CrdtKey, isRemoved: (part: PartName) => boolean): void {
+    finish(this.#deleteParts(key, crdtKey, isRemoved))
   }
 
   /** The expiry goes last, so an expired key stays hidden until it is gone. */
-  *#removal(key: string, known: CrdtKey, isRemoved: (part: PartName) => boolean): Steps<void> {
-    for (const part of known.parts.filter(isRemoved)) {
+  *#deleteParts(key: string, crdtKey: CrdtKey, isRemoved: (part: PartName) => boolean): Steps<void> {
+    for (const part of crdtKey.parts.filter(isRemoved)) {
       const removeAt = ([field, register]: [string, Register<unknown>]): void => {
-        if (hasValue(register)) this.#change(key, part, field, this.#removed(known.register(part, field)))
+        if (hasValue(register))
+          this.#change(key, part, field, this.#tombstoneOf(crdtKey.register(part, field)))
       }
-      if (part === 'text' || part === 'expiry') removeAt(['', known.register(part, '')])
+      if (part === 'string' || part === 'expiry') removeAt(['', crdtKey.register(part, '')])
       // It can still have many places that were removed before.
-      else if (known.count(part) > 0) yield* eachInSteps(known.registers(part), removeAt)
+      else if (crdtKey.count(part) > 0) yield* eachInSteps(crdtKey.registers(part), removeAt)
     }
   }
 
-  #removed<P extends Register<unknown>>(register: P): P {
+  #tombstoneOf<P extends Register<unknown>>(register: P): P {
     return remove<unknown, Amount>(register, this.#owner.nextWrite()) as P
   }
 

@@ -1,6 +1,6 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type Element, type Elements, positionFor, spread, textOf } from '../crdt/index.ts'
+import { type Element, type Elements, positionFor, spread, stringOf } from '../crdt/index.ts'
 import { type Command, errors, ok } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
@@ -10,7 +10,7 @@ const read = { keys: [1, 1, 1], type: 'list' } as const
 const change = { ...read, isWrite: true } as const
 
 /** How many elements are looked at in one go. */
-const portionSize = 500
+const batchSize = 500
 
 type Side = 'LEFT' | 'RIGHT'
 
@@ -51,7 +51,7 @@ export const listCommands: Readonly<Record<string, Command>> = {
         : keyspace
             .elements(key)
             .slice(...range)
-            .map(textIn)
+            .map(valueIn)
     },
   },
   LTRIM: {
@@ -75,18 +75,18 @@ export const listCommands: Readonly<Record<string, Command>> = {
       if (keyspace.typeOf(key) === undefined) return null
       const element = elementAt(keyspace, key, arg)
       if (element === 'no integer') return errors.notInteger
-      return element === undefined ? null : textIn(element)
+      return element === undefined ? null : valueIn(element)
     },
   },
   LSET: {
     ...change,
     arity: 4,
-    run: (keyspace, [key = '', arg = '', text = '']) => {
+    run: (keyspace, [key = '', arg = '', value = '']) => {
       if (keyspace.typeOf(key) === undefined) return errors.noKey
       const element = elementAt(keyspace, key, arg)
       if (element === 'no integer') return errors.notInteger
       if (element === undefined) return { error: 'ERR index out of range' }
-      keyspace.setElement(key, element.position, text)
+      keyspace.setElement(key, element.position, value)
       return ok
     },
   },
@@ -94,13 +94,13 @@ export const listCommands: Readonly<Record<string, Command>> = {
   LREM: {
     ...change,
     arity: 4,
-    *run(keyspace, [key = '', count = '', text = '']) {
+    *run(keyspace, [key = '', count = '', value = '']) {
       const number = parseIndex(count)
       if (number === undefined) return errors.notInteger
       const found: Element[] = []
       yield* search(
         keyspace.elements(key),
-        { text, isReverse: number < 0 },
+        { value, isReverse: number < 0 },
         (_, element) => found.push(element) === Math.abs(number),
       )
       yield* removeAll(keyspace, key, found)
@@ -110,15 +110,15 @@ export const listCommands: Readonly<Record<string, Command>> = {
   LPOS: { ...read, arity: -3, run: find },
 }
 
-function* push(keyspace: Keyspace, [key = '', ...texts]: readonly string[], side: Side): Steps<Reply> {
-  yield* eachInSteps(texts, (text) => pushOne(keyspace, key, text, side))
+function* push(keyspace: Keyspace, [key = '', ...values]: readonly string[], side: Side): Steps<Reply> {
+  yield* eachInSteps(values, (value) => pushOne(keyspace, key, value, side))
   return keyspace.count(key, 'list')
 }
 
-function pushOne(keyspace: Keyspace, key: string, text: string, side: Side): void {
+function pushOne(keyspace: Keyspace, key: string, value: string, side: Side): void {
   const elements = keyspace.elements(key)
   // There is always a number left at the ends.
-  keyspace.setElement(key, positionFor(elements, side === 'LEFT' ? 0 : elements.count) as number, text)
+  keyspace.setElement(key, positionFor(elements, side === 'LEFT' ? 0 : elements.count) as number, value)
 }
 
 function pushIfExists(keyspace: Keyspace, args: readonly string[], side: Side): Reply | Steps<Reply> {
@@ -144,7 +144,7 @@ function* take(keyspace: Keyspace, key: string, side: Side, count: number): Step
       ? elements.slice(0, count)
       : [...elements.slice(elements.count - count, elements.count)].reverse()
   yield* removeAll(keyspace, key, taken)
-  return taken.map(textIn)
+  return taken.map(valueIn)
 }
 
 function removeAll(keyspace: Keyspace, key: string, elements: readonly Element[]): Steps<void> {
@@ -155,7 +155,7 @@ function removeAll(keyspace: Keyspace, key: string, elements: readonly Element[]
 function* popFirst(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
   const request = readPopFirst(args, ['LEFT', 'RIGHT'])
   if ('error' in request) return request
-  if (!keyspace.takesLists) return errors.noLists
+  if (!keyspace.isOnlyWriter) return errors.noLists
   const key = yield* firstExisting(keyspace, request.keys)
   if (key === undefined) return { noList: true }
   if (keyspace.typeOf(key) !== 'list') return errors.wrongType
@@ -168,28 +168,28 @@ interface End {
 }
 
 function move(keyspace: Keyspace, from: End, to: End): Reply {
-  if (!keyspace.takesLists) return errors.noLists
+  if (!keyspace.isOnlyWriter) return errors.noLists
   if (keyspace.typeOf(from.key) === undefined) return null
   if ([from, to].some(({ key }) => (keyspace.typeOf(key) ?? 'list') !== 'list')) return errors.wrongType
   const elements = keyspace.elements(from.key)
   const element = elements.at(from.side === 'LEFT' ? 0 : elements.count - 1) as Element
-  const text = textIn(element)
+  const value = valueIn(element)
   // First the new place: a list that has no element for a moment would lose its expiry.
-  pushOne(keyspace, to.key, text, to.side)
+  pushOne(keyspace, to.key, value, to.side)
   keyspace.removeElement(from.key, element.position)
-  return text
+  return value
 }
 
 function* insert(
   keyspace: Keyspace,
-  [key = '', where = '', pivot = '', text = '']: readonly string[],
+  [key = '', where = '', pivot = '', value = '']: readonly string[],
 ): Steps<Reply> {
   const isAfter = where.toUpperCase() === 'AFTER'
   if (!isAfter && where.toUpperCase() !== 'BEFORE') return errors.syntax
   if (keyspace.typeOf(key) === undefined) return 0
   const elements = keyspace.elements(key)
   let index = -1
-  yield* search(elements, { text: pivot, isReverse: false }, (at) => {
+  yield* search(elements, { value: pivot, isReverse: false }, (at) => {
     index = isAfter ? at + 1 : at
     return true
   })
@@ -199,7 +199,7 @@ function* insert(
     yield* makeRoom(keyspace, key, index)
     position = positionFor(elements, index) as number
   }
-  keyspace.setElement(key, position, text)
+  keyspace.setElement(key, position, value)
   return elements.count
 }
 
@@ -208,7 +208,7 @@ function* makeRoom(keyspace: Keyspace, key: string, index: number): Steps<void> 
   const { first, positions } = spread(elements, index)
   const moved = elements.slice(first, first + positions.length)
   for (const [i, position] of positions.entries()) {
-    keyspace.setElement(key, position, textIn(moved[i] as Element))
+    keyspace.setElement(key, position, valueIn(moved[i] as Element))
     yield
   }
   const kept = new Set(positions)
@@ -219,7 +219,7 @@ function* makeRoom(keyspace: Keyspace, key: string, index: number): Steps<void> 
   )
 }
 
-function* find(keyspace: Keyspace, [key = '', text = '', ...options]: readonly string[]): Steps<Reply> {
+function* find(keyspace: Keyspace, [key = '', value = '', ...options]: readonly string[]): Steps<Reply> {
   const given = new Map<string, number>()
   for (let i = 0; i < options.length; i += 2) {
     const name = (options[i] as string).toUpperCase()
@@ -234,7 +234,7 @@ function* find(keyspace: Keyspace, [key = '', text = '', ...options]: readonly s
   const most = given.get('COUNT') ?? 1
   const found: number[] = []
   let left = Math.abs(rank) - 1
-  const wanted = { text, isReverse: rank < 0, compared: given.get('MAXLEN') ?? 0 }
+  const wanted = { value, isReverse: rank < 0, compared: given.get('MAXLEN') ?? 0 }
   yield* search(keyspace.elements(key), wanted, (index) => left-- <= 0 && found.push(index) === most)
   return given.has('COUNT') ? found : (found[0] ?? null)
 }
@@ -244,7 +244,7 @@ const rankIsZero =
   'or use negative to start from the end of the list'
 
 interface Search {
-  readonly text: string
+  readonly value: string
   readonly isReverse: boolean
   /** How many elements are looked at, or 0 for all. */
   readonly compared?: number
@@ -253,26 +253,26 @@ interface Search {
 /** Visits the elements with a text, from one end to the other, until `visit` returns true. */
 function* search(
   elements: Elements,
-  { text, isReverse, compared = 0 }: Search,
+  { value, isReverse, compared = 0 }: Search,
   visit: (index: number, element: Element) => boolean,
 ): Steps<void> {
   const end = compared === 0 ? elements.count : Math.min(elements.count, compared)
   // The first match is often near.
-  for (let first = 0; first < end; first += portionSize) {
-    const last = Math.min(end, first + portionSize)
+  for (let first = 0; first < end; first += batchSize) {
+    const last = Math.min(end, first + batchSize)
     const start = isReverse ? elements.count - last : first
-    const portion = elements.slice(start, start + last - first)
-    for (let i = 0; i < portion.length; i++) {
-      const at = isReverse ? portion.length - 1 - i : i
-      const element = portion[at] as Element
-      if (textIn(element) === text && visit(start + at, element)) return
+    const batch = elements.slice(start, start + last - first)
+    for (let i = 0; i < batch.length; i++) {
+      const at = isReverse ? batch.length - 1 - i : i
+      const element = batch[at] as Element
+      if (valueIn(element) === value && visit(start + at, element)) return
     }
     yield
   }
 }
 
-function textIn({ register }: Element): string {
-  return textOf(register) ?? ''
+function valueIn({ register }: Element): string {
+  return stringOf(register) ?? ''
 }
 
 /** `[first, end)` of a list with `count` elements. Below 0, clients count from the end. */

@@ -65,7 +65,7 @@ test('keys under one hash tag are listed, counted and expired in short steps', (
     assert.equal(member.run('DBSIZE'), `:${leftCount}`)
     for (let isAll = false; !isAll; ) {
       const before = keyspace.journal.changeCount
-      isAll = keyspace.sweep(member.nowMs, 200)
+      isAll = keyspace.expireSome(member.nowMs, 200)
       assert.ok(keyspace.journal.changeCount - before < 1_000)
     }
     assert.equal(tagged.filter((key) => member.data.key(key)?.type !== undefined).length, leftCount)
@@ -125,7 +125,7 @@ test('a short request cannot make the node copy or write gigabytes', () => {
 
 test('a large key that has expired is removed over several sweeps, and never a new one of its name', () => {
   const member = new Member()
-  const sweep = (): boolean => member.keyspace.sweep(member.nowMs, 20)
+  const sweep = (): boolean => member.keyspace.expireSome(member.nowMs, 20)
   for (const key of ['gone', 'again']) {
     member.run('SADD', key, ...names)
     member.run('PEXPIRE', key, '1')

@@ -16,15 +16,15 @@ export type LongDouble = Binary | 'infinite'
 const digitCount = 64
 /** Finite numbers are below 2^16384, and multiples of 2^-16445. */
 const [magnitudeMax, exponentMin] = [16_384, -16_445]
-const stringSizeMax = 5_119
+const inputSizeMax = 5_119
 /** Beyond it, any digits give a number out of range. */
 const decimalExponentMax = 11_000
-const registerCount = 17
+const decimalPlaceCount = 17
 const zero: Binary = { digits: 0n, exponent: 0 }
 
 /** Undefined if the text is no number, or one out of range. */
 export function parseLongDouble(text: string): LongDouble | undefined {
-  if (text.length > stringSizeMax) return undefined
+  if (text.length > inputSizeMax) return undefined
   if (/^[+-]?inf(inity)?$/i.test(text)) return 'infinite'
   const [, sign, whole = '', fraction = '', power = '0'] =
     /^([+-]?)([0-9]*)(?:\.([0-9]*))?(?:e([+-]?[0-9]+))?$/i.exec(text) ?? []
@@ -45,10 +45,10 @@ export function formatSum(one: LongDouble, other: LongDouble): string | undefine
   const scaled = (number: Binary): bigint => number.digits << BigInt(number.exponent - exponent)
   const sum = nearest(scaled(one) + scaled(other), 1n, exponent)
   if (sum === 'infinite') return undefined
-  const units = divide(absolute(sum.digits) * 10n ** BigInt(registerCount), 1n, sum.exponent)
-  const text = `${units}`.padStart(registerCount + 1, '0')
-  const fraction = `.${text.slice(-registerCount)}`.replace(/\.?0*$/, '')
-  return `${sum.digits < 0n && units > 0n ? '-' : ''}${text.slice(0, -registerCount)}${fraction}`
+  const units = divide(absolute(sum.digits) * 10n ** BigInt(decimalPlaceCount), 1n, sum.exponent)
+  const text = `${units}`.padStart(decimalPlaceCount + 1, '0')
+  const fraction = `.${text.slice(-decimalPlaceCount)}`.replace(/\.?0*$/, '')
+  return `${sum.digits < 0n && units > 0n ? '-' : ''}${text.slice(0, -decimalPlaceCount)}${fraction}`
 }
 
 /** Rounds `dividend / divisor * 2^exponent`. */

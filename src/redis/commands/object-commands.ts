@@ -8,7 +8,7 @@ export const objectCommands: Readonly<Record<string, Command>> = {
 }
 
 /** Above these sizes, Redis stores a key in another way. */
-const [shortText, smallText, smallCount, smallSortedCount] = [44, 64, 512, 128]
+const [embeddedSizeMax, listpackValueSizeMax, smallCount, smallSortedCount] = [44, 64, 512, 128]
 
 /** Tools show the encoding. Quorate stores keys in one way only. */
 function describe(keyspace: Keyspace, [what = '', key, ...rest]: readonly string[]): Reply {
@@ -32,19 +32,20 @@ function encodingOf(keyspace: Keyspace, key: string): string {
   switch (type) {
     case 'set': {
       const isSmall = keyspace.count(key, type) <= smallCount
-      return isSmall && hasOnly(keyspace, key, type, (text) => parseInteger(text) !== undefined)
+      return isSmall && hasOnly(keyspace, key, type, (value) => parseInteger(value) !== undefined)
         ? 'intset'
         : 'hashtable'
     }
     case 'hash': {
       const isSmall = keyspace.count(key, type) <= smallCount
       const isShort = (field: string): boolean =>
-        field.length <= smallText && (keyspace.field(key, field) ?? '').length <= smallText
+        field.length <= listpackValueSizeMax &&
+        (keyspace.field(key, field) ?? '').length <= listpackValueSizeMax
       return isSmall && hasOnly(keyspace, key, type, isShort) ? 'listpack' : 'hashtable'
     }
     case 'sortedSet': {
       const isSmall = keyspace.count(key, type) <= smallSortedCount
-      return isSmall && hasOnly(keyspace, key, type, ({ length }) => length <= smallText)
+      return isSmall && hasOnly(keyspace, key, type, ({ length }) => length <= listpackValueSizeMax)
         ? 'listpack'
         : 'skiplist'
     }
@@ -53,16 +54,16 @@ function encodingOf(keyspace: Keyspace, key: string): string {
     case 'stream':
       return 'stream'
   }
-  const text = keyspace.text(key) ?? ''
-  if (parseInteger(text) !== undefined) return 'int'
-  return text.length <= shortText ? 'embstr' : 'raw'
+  const value = keyspace.string(key) ?? ''
+  if (parseInteger(value) !== undefined) return 'int'
+  return value.length <= embeddedSizeMax ? 'embstr' : 'raw'
 }
 
 function hasOnly(
   keyspace: Keyspace,
   key: string,
   type: FieldsName,
-  condition: (text: string) => boolean,
+  condition: (value: string) => boolean,
 ): boolean {
   for (const field of keyspace.fields(key, type)) if (!condition(field)) return false
   return true

@@ -5,7 +5,7 @@ import { parseFloatArgument } from './numbers.ts'
 export type Bound = (one: Scored) => boolean
 
 export const notFloat: { readonly error: string } = { error: 'ERR min or max is not a float' }
-export const notText: { readonly error: string } = { error: 'ERR min or max not valid string range item' }
+export const notLexRange: { readonly error: string } = { error: 'ERR min or max not valid string range item' }
 
 /** `5` includes the score, `(5` does not. `isEnd`: the bound is the last one of the range. */
 export function scoreBound(text: string, isEnd: boolean): Bound | undefined {

@@ -25,7 +25,7 @@ function* scanKeys(keyspace: Keyspace, [cursor = '', ...args]: readonly string[]
   const { glob, type } = options
   const isWanted = (key: string): boolean =>
     glob?.matches(key) !== false &&
-    (type === undefined || typeNames[keyspace.peekType(key) ?? 'text'] === type)
+    (type === undefined || typeNames[keyspace.peekType(key) ?? 'string'] === type)
   const found = new ReplyList()
   let slot = Number(cursor)
   for (let seen = 0; slot < slotCount && seen < options.count && !found.isFull; slot++) {

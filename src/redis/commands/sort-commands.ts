@@ -1,6 +1,6 @@
 import { eachInSteps, mapInSteps, type Steps, someInSteps, sortInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { textOf } from '../crdt/index.ts'
+import { stringOf } from '../crdt/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import { tooMuchWritten } from './journal.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
@@ -17,7 +17,7 @@ export interface SortOptions {
   readonly by: string | undefined
   readonly isReverse: boolean
   /** As texts, not as numbers. */
-  readonly isText: boolean
+  readonly isAlpha: boolean
   readonly limit: readonly [offset: number, count: number]
   /** What is shown for each element. */
   readonly shown: readonly string[]
@@ -33,14 +33,14 @@ const namedBytesMax = 512 * 1024 * 1024
 interface Item {
   readonly element: string
   /** What counts for the order. */
-  readonly text: string | undefined
+  readonly sortKey: string | undefined
   readonly number: number
 }
 
 /** `args`: those after the key. */
 export function readSortOptions(args: readonly string[], mayStore: boolean): SortOptions | Refusal {
   let options: SortOptions = {
-    ...{ by: undefined, isReverse: false, isText: false },
+    ...{ by: undefined, isReverse: false, isAlpha: false },
     ...{ limit: [0, -1], shown: [], target: undefined },
   }
   const shown: string[] = []
@@ -48,7 +48,7 @@ export function readSortOptions(args: readonly string[], mayStore: boolean): Sor
     const option = (args[i] as string).toUpperCase()
     const [value, second] = args.slice(i + 1, i + 3)
     if (option === 'ASC' || option === 'DESC') options = { ...options, isReverse: option === 'DESC' }
-    else if (option === 'ALPHA') options = { ...options, isText: true }
+    else if (option === 'ALPHA') options = { ...options, isAlpha: true }
     else if (option === 'LIMIT' && second !== undefined) {
       const limit = [value as string, second].map(parseIndex)
       if (!limit.every((number) => number !== undefined)) return errors.notInteger
@@ -72,12 +72,12 @@ function* sort(keyspace: Keyspace, [key = '', ...args]: readonly string[], maySt
   const { by, target, shown } = options
   const elements = yield* elementsOf(keyspace, key, options)
   if (elements === undefined) return errors.wrongType
-  if (target !== undefined && !keyspace.takesLists) return errors.noLists
+  if (target !== undefined && !keyspace.isOnlyWriter) return errors.noLists
   if (elements.length * (by?.length ?? 0) > namedBytesMax) return errors.tooMuchWork
   let items = yield* mapInSteps(elements, (element) => itemOf(keyspace, element, options))
   // A pattern without a star is the same for all: it means that the order does not matter.
   const isSorted = by === undefined || by.includes('*')
-  if (isSorted && !options.isText && items.some(({ number }) => Number.isNaN(number))) {
+  if (isSorted && !options.isAlpha && items.some(({ number }) => Number.isNaN(number))) {
     return { error: "ERR One or more scores can't be converted into double" }
   }
   if (isSorted)
@@ -105,14 +105,14 @@ function* sort(keyspace: Keyspace, [key = '', ...args]: readonly string[], maySt
     : yield* store(keyspace, target, reply as (string | null)[])
 }
 
-function* store(keyspace: Keyspace, target: string, texts: readonly (string | null)[]): Steps<Reply> {
-  if (!fitsName(target, texts.length)) return errors.keyTooLong
-  const bytes = texts.reduce((sum, text) => sum + (text?.length ?? 0), 0)
+function* store(keyspace: Keyspace, target: string, values: readonly (string | null)[]): Steps<Reply> {
+  if (!fitsName(target, values.length)) return errors.keyTooLong
+  const bytes = values.reduce((sum, sortKey) => sum + (sortKey?.length ?? 0), 0)
   if (keyspace.journal.isTooMuch(bytes)) return { error: tooMuchWritten().message }
   yield* keyspace.remove(target)
   let position = 0
-  yield* eachInSteps(texts, (text) => keyspace.setElement(target, position++, text ?? ''))
-  return texts.length
+  yield* eachInSteps(values, (sortKey) => keyspace.setElement(target, position++, sortKey ?? ''))
+  return values.length
 }
 
 /** Undefined if the key has another type. */
@@ -125,13 +125,13 @@ function* elementsOf(
     case undefined:
       return []
     case 'list': {
-      const elements = yield* mapInSteps(keyspace.elements(key), ({ register }) => textOf(register) ?? '')
+      const elements = yield* mapInSteps(keyspace.elements(key), ({ register }) => stringOf(register) ?? '')
       return by?.includes('*') === false && isReverse ? elements.reverse() : elements
     }
     case 'set': {
       const members = yield* mapInSteps(keyspace.fields(key, 'set'), String)
       return by?.includes('*') === false && target !== undefined
-        ? yield* sortInSteps(members, compareTexts)
+        ? yield* sortInSteps(members, compareStrings)
         : members
     }
     case 'sortedSet': {
@@ -142,23 +142,24 @@ function* elementsOf(
   return undefined
 }
 
-function itemOf(keyspace: Keyspace, element: string, { by, isText }: SortOptions): Item {
-  const text = by === undefined ? element : lookUp(keyspace, by, element)
-  const number = isText || text === undefined ? 0 : text === '' ? 0 : (parseFloatArgument(text) ?? Number.NaN)
-  return { element, text, number }
+function itemOf(keyspace: Keyspace, element: string, { by, isAlpha }: SortOptions): Item {
+  const sortKey = by === undefined ? element : lookUp(keyspace, by, element)
+  const number =
+    isAlpha || sortKey === undefined ? 0 : sortKey === '' ? 0 : (parseFloatArgument(sortKey) ?? Number.NaN)
+  return { element, sortKey, number }
 }
 
-function compare(one: Item, other: Item, { isText }: SortOptions): number {
-  if (isText) return compareTexts(one.text, other.text)
+function compare(one: Item, other: Item, { isAlpha }: SortOptions): number {
+  if (isAlpha) return compareStrings(one.sortKey, other.sortKey)
   return one.number === other.number
-    ? compareTexts(one.element, other.element)
+    ? compareStrings(one.element, other.element)
     : one.number < other.number
       ? -1
       : 1
 }
 
 /** A missing text comes first. */
-function compareTexts(one: string | undefined, other: string | undefined): number {
+function compareStrings(one: string | undefined, other: string | undefined): number {
   if (one === other) return 0
   return one === undefined || (other !== undefined && one < other) ? -1 : 1
 }
@@ -176,6 +177,6 @@ function lookUp(keyspace: Keyspace, pattern: string, element: string): string | 
   const arrow = pattern.indexOf('->', star + 1)
   const hasField = arrow >= 0 && arrow + 2 < pattern.length
   const key = pattern.slice(0, star) + element + pattern.slice(star + 1, hasField ? arrow : pattern.length)
-  if (keyspace.typeOf(key) !== (hasField ? 'hash' : 'text')) return undefined
-  return hasField ? keyspace.field(key, pattern.slice(arrow + 2)) : keyspace.text(key)
+  if (keyspace.typeOf(key) !== (hasField ? 'hash' : 'string')) return undefined
+  return hasField ? keyspace.field(key, pattern.slice(arrow + 2)) : keyspace.string(key)
 }

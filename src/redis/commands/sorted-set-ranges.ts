@@ -4,7 +4,7 @@ import type { Scored, ScoreOrder } from '../crdt/index.ts'
 import { type Command, errors } from './command.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
-import { memberBound, notFloat, notText, scoreBound } from './range-bounds.ts'
+import { memberBound, notFloat, notLexRange, scoreBound } from './range-bounds.ts'
 import { scoredReply } from './sorted-set-commands.ts'
 
 const read = { keys: [1, 1, 1], type: 'sortedSet' } as const
@@ -170,7 +170,7 @@ function positionsOf(
   if (by !== 'position') {
     const boundOf = by === 'score' ? scoreBound : memberBound
     const [isBefore, isWithin] = [boundOf(first, false), boundOf(last, true)]
-    if (isBefore === undefined || isWithin === undefined) return by === 'score' ? notFloat : notText
+    if (isBefore === undefined || isWithin === undefined) return by === 'score' ? notFloat : notLexRange
     return { first: order.countBefore(isBefore), end: order.countBefore(isWithin) }
   }
   const [from, to] = [parseIndex(first), parseIndex(last)]

@@ -1,18 +1,18 @@
 import { countInSteps, mapInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type Delivery, deliveryField, type StreamGroup, textOfDelivery } from '../crdt/index.ts'
+import { type Delivery, deliveryField, encodeDelivery, type StreamGroup } from '../crdt/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { findEntry, showEachOnce, showEntry } from './stream.ts'
-import { findGroup, type GroupName, groupState, keepGroup, touchConsumer } from './stream-groups.ts'
+import { findGroup, type GroupName, groupState, saveGroup, touchConsumer } from './stream-groups.ts'
 import { firstId, noId, readBound, readId, showId } from './stream-ids.ts'
 import { nameProblem } from './stream-requests.ts'
 
 const read = { keys: [1, 1, 1], type: 'stream' } as const
 const change = { ...read, isWrite: true } as const
 /** XAUTOCLAIM looks at so many deliveries for each that it may take. */
-const looksPerClaim = 10
+const attemptsPerClaim = 10
 
 /** What consumers have got and not acknowledged. */
 export const streamClaims: Readonly<Record<string, Command>> = {
@@ -70,7 +70,7 @@ function summary({ deliveries, consumers }: StreamGroup): Reply {
   ]
 }
 
-const portionSize = 100
+const batchSize = 100
 
 /** From an id on. Valid until the next change. */
 function* deliveriesFrom(
@@ -78,10 +78,10 @@ function* deliveriesFrom(
   start: string,
 ): Iterable<Delivery> {
   let at = deliveries?.countBefore(({ id }) => id < start) ?? 0
-  for (let hasMore = true; hasMore; at += portionSize) {
-    const portion = deliveries?.slice(at, at + portionSize) ?? []
-    yield* portion
-    hasMore = portion.length === portionSize
+  for (let hasMore = true; hasMore; at += batchSize) {
+    const batch = deliveries?.slice(at, at + batchSize) ?? []
+    yield* batch
+    hasMore = batch.length === batchSize
   }
 }
 
@@ -111,7 +111,7 @@ function* claim(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
   const options = readClaimOptions(keyspace, rest.slice(ids.length))
   if ('error' in options) return options
   const state = groupState(found)
-  if (options.lastId > state.lastId) keepGroup(keyspace, name, { ...state, lastId: options.lastId })
+  if (options.lastId > state.lastId) saveGroup(keyspace, name, { ...state, lastId: options.lastId })
   const claimed: Reply[] = []
   const show = showEachOnce()
   for (const id of ids) {
@@ -180,10 +180,10 @@ function* claimNext(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
   const claimed: Reply[] = []
   const deleted: string[] = []
   let next = '0-0'
-  let looksLeft = countMax * looksPerClaim
+  let attemptsLeft = countMax * attemptsPerClaim
   const at = found.deliveries.countBefore(({ id }) => id < first)
-  for (const { id, atMs, count } of found.deliveries.slice(at, at + looksLeft + 1)) {
-    if (looksLeft-- === 0 || claimed.length + deleted.length === countMax) {
+  for (const { id, atMs, count } of found.deliveries.slice(at, at + attemptsLeft + 1)) {
+    if (attemptsLeft-- === 0 || claimed.length + deleted.length === countMax) {
       next = showId(id)
       break
     }
@@ -203,7 +203,7 @@ function* claimNext(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
 /** The consumer has the entry now, and nobody else. */
 export function deliver(keyspace: Keyspace, name: GroupName, delivery: Delivery): void {
   touchConsumer(keyspace, name, delivery.consumer)
-  keyspace.setStreamText(name.key, deliveryField(name.group, delivery.id), textOfDelivery(delivery))
+  keyspace.setStreamValue(name.key, deliveryField(name.group, delivery.id), encodeDelivery(delivery))
 }
 
 function noGroup({ key, group }: GroupName): Refusal {

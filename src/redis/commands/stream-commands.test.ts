@@ -12,7 +12,7 @@ test('an entry costs the same in a long stream as in a short one', () => {
   add()
   const short = countWork(add)
   const length = isThorough ? 100_000 : 20_000
-  for (let i = 0; i < length; i++) member.keyspace.setStreamText('s', `g${5_000_000 + i}a0`, '1,1,1 1fv')
+  for (let i = 0; i < length; i++) member.keyspace.setStreamValue('s', `g${5_000_000 + i}a0`, '1,1,1 1fv')
   const long = countWork(add)
   assert.ok(long < 3 * short, `${long} steps instead of ${short}`)
 })

@@ -4,7 +4,7 @@ import { type Command, errors, ok } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { listOf } from './reply-list.ts'
-import { entriesIn, keepState, pack, removeEntries, type StreamRange, showEntry, stateOf } from './stream.ts'
+import { entriesIn, pack, removeEntries, type StreamRange, saveState, showEntry, stateOf } from './stream.ts'
 import { firstId, idOf, nextId, noId, partsOf, readBound, readId, readNumber, showId } from './stream-ids.ts'
 import { readTrimOptions, trim } from './stream-trim.ts'
 
@@ -51,9 +51,9 @@ function* add(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps
   const state = stateOf(keyspace, key)
   const next = idAfter(state.lastId, id, keyspace.nowMs)
   if (typeof next === 'object') return next
-  const text = pack([`${state.addedCount + 1}`, ...fields])
-  if (text.length > keyspace.stringSizeMax) return { error: 'ERR Elements are too large to be stored' }
-  keyspace.setStreamText(key, next, text)
+  const value = pack([`${state.addedCount + 1}`, ...fields])
+  if (value.length > keyspace.stringSizeMax) return { error: 'ERR Elements are too large to be stored' }
+  keyspace.setStreamValue(key, next, value)
   yield* trim(keyspace, key, options)
   return showId(next)
 }
@@ -74,7 +74,7 @@ function idAfter(last: string, arg: string, nowMs: number): string | { readonly 
   return { error: 'ERR The ID specified in XADD is equal or smaller than the target stream top item' }
 }
 
-interface RangeWords {
+interface RangeArguments {
   readonly first: string
   readonly last: string
   readonly options: readonly string[]
@@ -84,7 +84,7 @@ interface RangeWords {
 function range(
   keyspace: Keyspace,
   key: string,
-  { first, last, options, isReverse }: RangeWords,
+  { first, last, options, isReverse }: RangeArguments,
 ): Reply | Steps<Reply> {
   const start = readBound(first, false)
   if (typeof start === 'object') return start
@@ -112,7 +112,7 @@ function* remove(keyspace: Keyspace, [key = '', ...args]: readonly string[]): St
   const state = stateOf(keyspace, key)
   let { deletedId } = state
   for (const id of removed) if (id > deletedId) deletedId = id
-  keepState(keyspace, key, { ...state, deletedId })
+  saveState(keyspace, key, { ...state, deletedId })
   yield* removeEntries(keyspace, key, removed)
   return removed.length
 }
@@ -147,6 +147,6 @@ function setLastId(keyspace: Keyspace, [key = '', last = '', ...options]: readon
   }
   // As in Redis, 0-0 changes nothing.
   if (deletedId === undefined || deletedId === firstId) deletedId = state.deletedId
-  keepState(keyspace, key, { lastId: id, addedCount: addedCount ?? state.addedCount, deletedId })
+  saveState(keyspace, key, { lastId: id, addedCount: addedCount ?? state.addedCount, deletedId })
   return ok
 }

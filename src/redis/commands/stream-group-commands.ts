@@ -3,20 +3,20 @@ import type { Reply } from '../codec/index.ts'
 import { type Command, errors, ok } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
-import { keepState, stateOf } from './stream.ts'
+import { saveState, stateOf } from './stream.ts'
 import {
   findGroup,
   type GroupName,
-  keepGroup,
   removeConsumer,
   removeGroup,
+  saveGroup,
   touchConsumer,
 } from './stream-groups.ts'
 import { noId, readId, readLooseId } from './stream-ids.ts'
 import { nameProblem } from './stream-requests.ts'
 
 /** How many words follow the name of the group, at least. */
-const wordCounts: Readonly<Record<string, number>> = {
+const argumentCounts: Readonly<Record<string, number>> = {
   CREATE: 1,
   SETID: 1,
   DESTROY: 0,
@@ -34,7 +34,7 @@ export const streamGroupCommands: Readonly<Record<string, Command>> = {
 
 function* manage(keyspace: Keyspace, [action = '', key, group, ...args]: readonly string[]): Steps<Reply> {
   const name = action.toUpperCase()
-  const count = wordCounts[name]
+  const count = argumentCounts[name]
   if (count === undefined) return { error: `ERR unknown subcommand '${action}'. Try XGROUP HELP.` }
   const hasOptions = name === 'CREATE' || name === 'SETID'
   if (
@@ -95,17 +95,17 @@ function create(keyspace: Keyspace, name: GroupName, arg: string, { readCount }:
   const id = arg === '$' ? state.lastId : readId(arg)
   if (id === undefined) return noId
   // A stream exists as soon as it has a state.
-  if (keyspace.typeOf(name.key) === undefined) keepState(keyspace, name.key, state)
+  if (keyspace.typeOf(name.key) === undefined) saveState(keyspace, name.key, state)
   if (findGroup(keyspace, name) !== undefined)
     return { error: 'BUSYGROUP Consumer Group name already exists' }
-  keepGroup(keyspace, name, { lastId: id, readCount })
+  saveGroup(keyspace, name, { lastId: id, readCount })
   return ok
 }
 
 function setId(keyspace: Keyspace, name: GroupName, arg: string, { readCount }: GroupOptions): Reply {
   const id = arg === '$' ? stateOf(keyspace, name.key).lastId : readLooseId(arg)
   if (id === undefined) return noId
-  keepGroup(keyspace, name, { lastId: id, readCount })
+  saveGroup(keyspace, name, { lastId: id, readCount })
   return ok
 }
 

@@ -20,22 +20,22 @@ interface GroupState {
 /** Undefined if there is no such group. */
 export function findGroup(keyspace: Keyspace, { key, group }: GroupName): StreamGroup | undefined {
   const found = keyspace.groups(key).get(group)
-  return found?.text === undefined ? undefined : found
+  return found?.value === undefined ? undefined : found
 }
 
-export function groupState({ text }: StreamGroup): GroupState {
-  const [last = firstId, readCount = ''] = unpack(text)
+export function groupState({ value }: StreamGroup): GroupState {
+  const [last = firstId, readCount = ''] = unpack(value)
   return { lastId: last, readCount: readCount === '' ? undefined : Number(readCount) }
 }
 
-export function keepGroup(keyspace: Keyspace, { key, group }: GroupName, state: GroupState): void {
-  keyspace.setStreamText(key, groupField(group), pack([state.lastId, `${state.readCount ?? ''}`]))
+export function saveGroup(keyspace: Keyspace, { key, group }: GroupName, state: GroupState): void {
+  keyspace.setStreamValue(key, groupField(group), pack([state.lastId, `${state.readCount ?? ''}`]))
 }
 
 /** Notes that the consumer has got something or asked for it. Returns whether it is new. */
 export function touchConsumer(keyspace: Keyspace, { key, group }: GroupName, consumer: string): boolean {
-  const [seen, now] = [keyspace.groups(key).get(group)?.consumers.get(consumer)?.text, `${keyspace.nowMs}`]
-  if (seen !== now) keyspace.setStreamText(key, consumerField(group, consumer), now)
+  const [seen, now] = [keyspace.groups(key).get(group)?.consumers.get(consumer)?.value, `${keyspace.nowMs}`]
+  if (seen !== now) keyspace.setStreamValue(key, consumerField(group, consumer), now)
   return seen === undefined
 }
 

@@ -89,11 +89,11 @@ function* describeGroups(keyspace: Keyspace, key: string): Steps<Reply> {
 function* describeConsumers(keyspace: Keyspace, key: string, group: string): Steps<Reply> {
   const found = findGroup(keyspace, { key, group })
   if (found === undefined) return noGroupFor({ key, group })
-  return yield* mapInSteps(yield* consumersOf(found), ([name, { text, deliveries }]) => ({
+  return yield* mapInSteps(yield* consumersOf(found), ([name, { value, deliveries }]) => ({
     map: [
       ...['name', name],
       ...['pending', deliveries.count],
-      ...['idle', Math.max(0, keyspace.nowMs - Number(text))],
+      ...['idle', Math.max(0, keyspace.nowMs - Number(value))],
     ],
   }))
 }
@@ -108,10 +108,10 @@ function* describeAll(keyspace: Keyspace, key: string, countMax: number): Steps<
       group.deliveries.slice(0, countMax),
       ({ id, consumer, atMs, count }) => [showId(id), consumer, atMs, count],
     )
-    const consumers = yield* mapInSteps(yield* consumersOf(group), ([consumer, { text, deliveries }]) => ({
+    const consumers = yield* mapInSteps(yield* consumersOf(group), ([consumer, { value, deliveries }]) => ({
       map: [
         ...['name', consumer],
-        ...['seen-time', Number(text)],
+        ...['seen-time', Number(value)],
         ...['pel-count', deliveries.count],
         ...['pending', deliveries.slice(0, countMax).map(({ id, atMs, count }) => [showId(id), atMs, count])],
       ],
@@ -137,7 +137,7 @@ function* describeAll(keyspace: Keyspace, key: string, countMax: number): Steps<
 
 function* groupsOf(keyspace: Keyspace, key: string): Steps<readonly (readonly [string, StreamGroup])[]> {
   return yield* sortInSteps(
-    yield* filterInSteps(keyspace.groups(key), ([, { text }]) => text !== undefined),
+    yield* filterInSteps(keyspace.groups(key), ([, { value }]) => value !== undefined),
     byName,
   )
 }

@@ -11,7 +11,7 @@ import {
   findGroup,
   type GroupName,
   groupState,
-  keepGroup,
+  saveGroup,
   touchConsumer,
 } from './stream-groups.ts'
 import { lastId, nextId, noId, readId, showId } from './stream-ids.ts'
@@ -53,7 +53,7 @@ function* readStreams(keyspace: Keyspace, args: readonly string[]): Steps<Reply>
     if (refusal !== undefined) return refusal
     yield
   }
-  if (reader !== undefined && !keyspace.takesLists) return errors.noStreams
+  if (reader !== undefined && !keyspace.isOnlyWriter) return errors.noStreams
   const [found, show] = [[] as Reply[], showEachOnce()]
   let count = 0
   for (const stream of streams) {
@@ -68,7 +68,7 @@ function* readStreams(keyspace: Keyspace, args: readonly string[]): Steps<Reply>
     yield
   }
   if (found.length > 0) return { named: found }
-  return blockMs !== undefined && !keyspace.takesLists ? errors.noStreams : nothing
+  return blockMs !== undefined && !keyspace.isOnlyWriter ? errors.noStreams : nothing
 }
 
 function refusalOf(
@@ -124,7 +124,7 @@ function* readForGroup(
     state = afterEntry(counts, state, id)
     if (!request.isAcknowledged) deliver(keyspace, name, { id, consumer, atMs: keyspace.nowMs, count: 1 })
   })
-  keepGroup(keyspace, name, state)
+  saveGroup(keyspace, name, state)
   return yield* mapInSteps(entries, show)
 }
 

@@ -10,7 +10,7 @@ export interface TrimOptions {
   /** How many entries stay at most, or the first id that stays. */
   readonly keep: number | string | undefined
   /** With `~`, entries go only in portions, and at most `limit` of them. */
-  readonly isRough: boolean
+  readonly isApproximate: boolean
   readonly limit: number
   /** XADD adds nothing if there is no stream. */
   readonly needsStream: boolean
@@ -19,8 +19,8 @@ export interface TrimOptions {
 }
 
 /** As in Redis, so that a stream with MAXLEN ~ is as long as there. */
-const portionSize = 100
-const limitDefault = 100 * portionSize
+const batchSize = 100
+const limitDefault = 100 * batchSize
 
 const both = 'ERR syntax error, MAXLEN and MINID options at the same time are not compatible'
 const limitAlone = 'ERR syntax error, LIMIT cannot be used without specifying a trimming strategy'
@@ -29,14 +29,14 @@ const limitExact = 'ERR syntax error, LIMIT cannot be used without the special ~
 /** Reads the options of XADD up to the first other word, or those of XTRIM, which has nothing else. */
 export function readTrimOptions(args: readonly string[], command: 'XADD' | 'XTRIM'): TrimOptions | Refusal {
   let [keep, limit]: [TrimOptions['keep'], number | undefined] = [undefined, undefined]
-  let [isRough, needsStream] = [false, false]
+  let [isApproximate, needsStream] = [false, false]
   let at = 0
   for (; at < args.length; at++) {
     const option = (args[at] as string).toUpperCase()
     const hasValue = at + 1 < args.length
     if ((option === 'MAXLEN' || option === 'MINID') && hasValue) {
       if (keep !== undefined) return { error: both }
-      isRough = args[at + 1] === '~'
+      isApproximate = args[at + 1] === '~'
       if (/^[~=]$/.test(args[at + 1] as string) && at + 2 < args.length) at++
       const found = option === 'MAXLEN' ? readCount(args[++at], option) : (readId(args[++at] ?? '') ?? noId)
       if (typeof found === 'object') return found
@@ -50,8 +50,8 @@ export function readTrimOptions(args: readonly string[], command: 'XADD' | 'XTRI
     else return errors.syntax
   }
   if (limit && keep === undefined) return { error: limitAlone }
-  if (limit !== undefined && !isRough) return { error: limitExact }
-  return { keep, isRough, limit: limit || limitDefault, needsStream, rest: args.slice(at) }
+  if (limit !== undefined && !isApproximate) return { error: limitExact }
+  return { keep, isApproximate, limit: limit || limitDefault, needsStream, rest: args.slice(at) }
 }
 
 function readCount(arg = '', option: string): number | Refusal {
@@ -61,13 +61,17 @@ function readCount(arg = '', option: string): number | Refusal {
 }
 
 /** Removes the oldest entries, and returns how many. */
-export function* trim(keyspace: Keyspace, key: string, { keep, isRough, limit }: TrimOptions): Steps<number> {
+export function* trim(
+  keyspace: Keyspace,
+  key: string,
+  { keep, isApproximate, limit }: TrimOptions,
+): Steps<number> {
   if (keep === undefined) return 0
   const entries = keyspace.entries(key)
   const surplus =
     typeof keep === 'number' ? Math.max(0, entries.count - keep) : entries.countBefore(({ id }) => id < keep)
-  const most = isRough ? Math.min(surplus, limit) : surplus
-  const count = isRough && most < entries.count ? Math.floor(most / portionSize) * portionSize : most
+  const most = isApproximate ? Math.min(surplus, limit) : surplus
+  const count = isApproximate && most < entries.count ? Math.floor(most / batchSize) * batchSize : most
   if (count > 0) {
     yield* removeEntries(
       keyspace,

@@ -1,6 +1,6 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { emptyRegister, type StreamEntry, textOf } from '../crdt/index.ts'
+import { emptyRegister, type StreamEntry, stringOf } from '../crdt/index.ts'
 import type { Keyspace } from './keyspace.ts'
 import { firstId, showId } from './stream-ids.ts'
 
@@ -15,46 +15,46 @@ export interface StreamState {
 }
 
 /** Several texts in one: their lengths, then the texts. */
-export function pack(texts: readonly string[]): string {
-  return `${texts.map(({ length }) => length).join()} ${texts.join('')}`
+export function pack(values: readonly string[]): string {
+  return `${values.map(({ length }) => length).join()} ${values.join('')}`
 }
 
 export function unpack(packed = ''): readonly string[] {
   let at = packed.indexOf(' ') + 1
   if (at === 0) return []
-  const texts: string[] = []
+  const values: string[] = []
   for (const length of packed.slice(0, at - 1).split(',')) {
     const end = at + Number(length)
-    texts.push(packed.slice(at, end))
+    values.push(packed.slice(at, end))
     at = end
   }
-  return texts
+  return values
 }
 
 /** The first text of a packed one. The others can be many. */
-function firstText(packed = ''): string {
+function firstValue(packed = ''): string {
   const at = packed.indexOf(' ') + 1
   return packed.slice(at, at + Number.parseInt(packed, 10))
 }
 
 /** An entry also holds how many were added with it. So to add one is a single change, as long as it stays. */
 export function stateOf(keyspace: Keyspace, key: string): StreamState {
-  const [lastId = firstId, addedCount = 0, deletedId = firstId] = unpack(keyspace.streamText(key, ''))
+  const [lastId = firstId, addedCount = 0, deletedId = firstId] = unpack(keyspace.streamValue(key, ''))
   const entries = keyspace.entries(key)
   const last = entries.at(entries.count - 1)
   if (last === undefined || last.id <= lastId) return { lastId, addedCount: Number(addedCount), deletedId }
-  return { lastId: last.id, addedCount: Number(firstText(textOf(last.register))), deletedId }
+  return { lastId: last.id, addedCount: Number(firstValue(stringOf(last.register))), deletedId }
 }
 
-export function keepState(keyspace: Keyspace, key: string, state: StreamState): void {
-  keyspace.setStreamText(key, '', pack([state.lastId, `${state.addedCount}`, state.deletedId]))
+export function saveState(keyspace: Keyspace, key: string, state: StreamState): void {
+  keyspace.setStreamValue(key, '', pack([state.lastId, `${state.addedCount}`, state.deletedId]))
 }
 
 /** Entries that exist. */
 export function* removeEntries(keyspace: Keyspace, key: string, ids: readonly string[]): Steps<void> {
   const state = stateOf(keyspace, key)
   // The last entry holds the state, and a stream without entries still exists.
-  if (ids.includes(state.lastId)) keepState(keyspace, key, state)
+  if (ids.includes(state.lastId)) saveState(keyspace, key, state)
   yield* eachInSteps(ids, (id) => keyspace.removeField(key, 'stream', id))
 }
 
@@ -83,7 +83,7 @@ export function findEntry(keyspace: Keyspace, key: string, id: string): StreamEn
 }
 
 export function showEntry({ id, register }: StreamEntry): Reply {
-  return [showId(id), unpack(textOf(register)).slice(1)]
+  return [showId(id), unpack(stringOf(register)).slice(1)]
 }
 
 /** A `showEntry` for a request that can name an entry many times. They all share one reply. */

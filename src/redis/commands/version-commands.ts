@@ -5,9 +5,9 @@
 import { bytesFromLatin1, crc32c, finish } from '../../base/util/index.ts'
 import { type DottedValue, isSeen, type Seen, type Timestamp, wallTimeOf } from '../clocks/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type StringRegister, textOf } from '../crdt/index.ts'
+import { type StringRegister, stringOf } from '../crdt/index.ts'
 import { type Command, errors } from './command.ts'
-import { isTimeOption, readEnd } from './expiry-options.ts'
+import { isTimeOption, readExpiry } from './expiry-options.ts'
 import type { Keyspace } from './keyspace.ts'
 
 /** A client that never reads would add a version with each write. Their bytes together are limited like those of one text. */
@@ -25,16 +25,16 @@ const tooManyVersions: Reply = {
 const unseenIncrements: Reply = { error: 'CONFLICT The key has increments that the context has not seen' }
 
 export const versionCommands: Readonly<Record<string, Command>> = {
-  VGET: { arity: 2, keys: [1, 1, 1], type: 'text', run: getVersions },
-  VSET: { arity: -4, keys: [1, 1, 1], type: 'text', isWrite: true, run: setVersion },
-  VDEL: { arity: 3, keys: [1, 1, 1], type: 'text', isWrite: true, run: removeVersions },
+  VGET: { arity: 2, keys: [1, 1, 1], type: 'string', run: getVersions },
+  VSET: { arity: -4, keys: [1, 1, 1], type: 'string', isWrite: true, run: setVersion },
+  VDEL: { arity: 3, keys: [1, 1, 1], type: 'string', isWrite: true, run: removeVersions },
 }
 
 /** Shape: `[context, [[text, milliseconds since 1970], ...]]`. The last version is the one that GET returns. */
 function getVersions(keyspace: Keyspace, [key = '']: readonly string[]): Reply {
   const register = keyspace.stringRegister(key)
   const versions = register.values.slice(0, -1).map(({ value, timestamp }) => [value, wallTimeOf(timestamp)])
-  const text = textOf(register)
+  const text = stringOf(register)
   // Increments do not conflict. They count on top of the last text.
   const timestamps = [...register.values, ...incrementsOf(register)].map(({ timestamp }) => timestamp)
   if (text !== undefined) versions.push([text, wallTimeOf(Math.max(...timestamps))])
@@ -46,15 +46,15 @@ function setVersion(
   keyspace: Keyspace,
   [key = '', context = '', text = '', ...options]: readonly string[],
 ): Reply {
-  const endsAt = readEndOption(options, keyspace.nowMs)
-  if (endsAt !== undefined && typeof endsAt !== 'number') return endsAt
+  const expiresAt = readExpiryOption(options, keyspace.nowMs)
+  if (expiresAt !== undefined && typeof expiresAt !== 'number') return expiresAt
   const kept = unseenValues(keyspace.stringRegister(key), readContext(key, context))
   if (!Array.isArray(kept)) return kept as Reply
   const size = kept.reduce((sum, { value }) => sum + value.length, text.length)
   if (kept.length >= versionCountMax || (kept.length > 0 && size > keyspace.stringSizeMax))
     return tooManyVersions
   keyspace.replaceStrings(key, kept, text)
-  if (endsAt !== undefined) keyspace.setEnd(key, endsAt)
+  if (expiresAt !== undefined) keyspace.setExpiry(key, expiresAt)
   return kept.length + 1
 }
 
@@ -90,13 +90,13 @@ function incrementsOf({
 }
 
 /** Milliseconds since 1970, an error, or undefined without an option. */
-function readEndOption(options: readonly string[], nowMs: number): number | Reply | undefined {
+function readExpiryOption(options: readonly string[], nowMs: number): number | Reply | undefined {
   if (options.length === 0) return undefined
   const [unit, time = ''] = [(options[0] ?? '').toUpperCase(), options[1]]
   if (options.length !== 2 || !isTimeOption(unit)) return errors.syntax
-  const endsAt = readEnd(unit, time, nowMs, 'vset')
-  const isPositive = typeof endsAt !== 'number' || Number(time) > 0
-  return isPositive ? endsAt : { error: "ERR invalid expire time in 'vset' command" }
+  const expiresAt = readExpiry(unit, time, nowMs, 'vset')
+  const isPositive = typeof expiresAt !== 'number' || Number(time) > 0
+  return isPositive ? expiresAt : { error: "ERR invalid expire time in 'vset' command" }
 }
 
 /**

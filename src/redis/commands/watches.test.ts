@@ -9,7 +9,7 @@ function breaks(before: string, after: string): boolean {
     for (const line of lines.split(', ')) {
       if (line === 'wait' || line === 'idle') member.nowMs += 1_000
       else member.run(...line.split(' '))
-      if (line === 'wait') member.keyspace.sweep(member.nowMs, 100)
+      if (line === 'wait') member.keyspace.expireSome(member.nowMs, 100)
     }
   }
   run(before)

@@ -40,9 +40,9 @@ export class Watches {
         if (keys.has(key)) return
         keys.add(key)
         watch.heldBytes += keyBytes + key.length
-        const known = this.#data.key(key)
-        if (known?.type !== undefined && known.endsAt > nowMs())
-          watcher.brokenAtMs = Math.min(watcher.brokenAtMs, known.endsAt)
+        const crdtKey = this.#data.key(key)
+        if (crdtKey?.type !== undefined && crdtKey.expiresAt > nowMs())
+          watcher.brokenAtMs = Math.min(watcher.brokenAtMs, crdtKey.expiresAt)
         this.#byKey.set(key, (this.#byKey.get(key) ?? new Set<Watcher>()).add(watcher))
       },
       end: () => {

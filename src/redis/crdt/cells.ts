@@ -27,8 +27,8 @@ const classBySteps = Uint8Array.from({ length: cellSizeMax / sizeStep + 1 }, (_,
 )
 
 /** An address has 31 bits, so V8 needs no object for it. */
-const placeBits = 24
-const placeMask = 2 ** placeBits - 1
+const positionBits = 24
+const positionMask = 2 ** positionBits - 1
 const pageBits = 10
 const pageCellCount = 2 ** pageBits
 
@@ -51,20 +51,20 @@ export class Cells {
     const number = classOf(size)
     this.#classes[number] ??= { size: sizes[number] as number, pages: [], count: 0 }
     const sizeClass = this.#classes[number]
-    if (sizeClass.count > placeMask) return noAddress
+    if (sizeClass.count > positionMask) return noAddress
     makeRoom(sizeClass)
-    return (number << placeBits) | sizeClass.count++
+    return (number << positionBits) | sizeClass.count++
   }
 
   /** Whether `take` would give a cell of the same size. */
   fits(address: Address, size: number): boolean {
-    return size <= cellSizeMax && classOf(size) === address >> placeBits
+    return size <= cellSizeMax && classOf(size) === address >> positionBits
   }
 
   /** Frees a cell. Returns the former address of the one that is now in its place, or `noAddress`. */
   free(address: Address): Address {
     const sizeClass = this.#classOf(address)
-    const last = (address & ~placeMask) | --sizeClass.count
+    const last = (address & ~positionMask) | --sizeClass.count
     if (last !== address) {
       const first = this.offsetOf(last)
       const content = this.pageOf(last).bytes.subarray(first, first + sizeClass.size)
@@ -83,7 +83,7 @@ export class Cells {
 
   /** Valid until the next `take` or `free`. */
   pageOf(address: Address): Page {
-    return this.#classOf(address).pages[(address & placeMask) >> pageBits] as Page
+    return this.#classOf(address).pages[(address & positionMask) >> pageBits] as Page
   }
 
   /** Where the cell begins in its page. */
@@ -92,7 +92,7 @@ export class Cells {
   }
 
   #classOf(address: Address): SizeClass {
-    return this.#classes[address >> placeBits] as SizeClass
+    return this.#classes[address >> positionBits] as SizeClass
   }
 }
 

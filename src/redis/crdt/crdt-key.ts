@@ -8,12 +8,12 @@ import { type ScoreRegister, scoreOf } from './score.ts'
 import { orderByScore, type ScoreOrder } from './score-order.ts'
 import type { StreamGroup } from './stream-groups.ts'
 import { orderEntries, type StreamEntries, StreamRegisters } from './stream-registers.ts'
-import { type StringRegister, textOf } from './string.ts'
+import { type StringRegister, stringOf } from './string.ts'
 
 /** The places of each part. */
 export interface PartRegisters {
   /** One place, with the field ''. */
-  readonly text: StringRegister
+  readonly string: StringRegister
   readonly set: Register<true, never>
   readonly hash: StringRegister
   readonly sortedSet: ScoreRegister
@@ -29,7 +29,7 @@ export type PartName = keyof PartRegisters
 /** The parts that are a type of Redis. A key shows one of them. */
 export type TypeName = Exclude<PartName, 'expiry'>
 
-type SinglePart = 'text' | 'expiry'
+type SinglePart = 'string' | 'expiry'
 
 interface FieldUpdate {
   readonly part: PartName
@@ -59,22 +59,22 @@ const unorderedCountMax = 1_024
 export class CrdtKey {
   /** See `CrdtMap.use`. */
   lastUse = 0
-  #text: StringRegister | undefined
-  #end: PartRegisters['expiry'] | undefined
+  #string: StringRegister | undefined
+  #expiry: PartRegisters['expiry'] | undefined
   #parts: Map<PartName, Part> | undefined
 
-  constructor(text?: StringRegister, end?: PartRegisters['expiry']) {
-    this.#text = text
-    this.#end = end
+  constructor(string?: StringRegister, expiry?: PartRegisters['expiry']) {
+    this.#string = string
+    this.#expiry = expiry
   }
 
   /** The place of the text, if the key has no places with fields. */
-  get onlyText(): StringRegister | undefined {
-    return this.#parts === undefined ? this.#text : undefined
+  get onlyString(): StringRegister | undefined {
+    return this.#parts === undefined ? this.#string : undefined
   }
 
-  get end(): PartRegisters['expiry'] | undefined {
-    return this.#end
+  get expiry(): PartRegisters['expiry'] | undefined {
+    return this.#expiry
   }
 
   /** The place of a field, or an empty one. */
@@ -84,13 +84,13 @@ export class CrdtKey {
   }
 
   /**
-   * Merges an update into its place, and returns the places before and after. `isNext`: it was made from the one that is here, so
-   * nothing of that is missing in it. `seed` is that of `PackedKeys`.
+   * Merges an update into its place, and returns the places before and after. `isSuccessor`: it was made from the one that is
+   * here, so nothing of that is missing in it. `seed` is that of `PackedKeys`.
    */
-  merge({ part, field, register: update }: FieldUpdate, isNext: boolean, seed: number): RegisterChange {
+  merge({ part, field, register: update }: FieldUpdate, isSuccessor: boolean, seed: number): RegisterChange {
     if (isSingle(part)) {
       const before: Register<unknown> = this.single(part) ?? emptyRegister
-      const after = isNext ? update : mergeRegisters(before, update)
+      const after = isSuccessor ? update : mergeRegisters(before, update)
       this.setSingle(part, after)
       return { before, after }
     }
@@ -101,7 +101,7 @@ export class CrdtKey {
       this.#parts.set(part, own)
     }
     const before = own.registers.get(field) ?? emptyRegister
-    const after = isNext ? update : mergeRegisters(before, update)
+    const after = isSuccessor ? update : mergeRegisters(before, update)
     own.registers.set(field, after as StringRegister)
     own.liveCount += Number(hasValue(after)) - Number(hasValue(before))
     const last = lastWrite(after)
@@ -123,7 +123,7 @@ export class CrdtKey {
   }
 
   /** Forgets a removed place. Returns false if it has a value or does not exist. */
-  forget(part: PartName, field: string): boolean {
+  purge(part: PartName, field: string): boolean {
     const own = this.#parts?.get(part)
     const register = isSingle(part) ? this.single(part) : own?.registers.get(field)
     if (register === undefined || hasValue(register)) return false
@@ -134,13 +134,14 @@ export class CrdtKey {
     return true
   }
 
-  get isForgotten(): boolean {
-    return this.#text === undefined && this.#end === undefined && this.#parts === undefined
+  get isEmpty(): boolean {
+    return this.#string === undefined && this.#expiry === undefined && this.#parts === undefined
   }
 
   /** The type that clients see: of those that have a value, the one that was written last. */
   get type(): TypeName | undefined {
-    let type: TypeName | undefined = this.#text !== undefined && hasValue(this.#text) ? 'text' : undefined
+    let type: TypeName | undefined =
+      this.#string !== undefined && hasValue(this.#string) ? 'string' : undefined
     if (this.#parts === undefined) return type
     for (const [name, part] of this.#parts) {
       if (part.liveCount > 0 && (type === undefined || this.isLater(name as TypeName, type)))
@@ -157,7 +158,7 @@ export class CrdtKey {
   }
 
   private lastWrite(type: TypeName): Timestamp {
-    if (type === 'text') return lastWrite(this.register('text', ''))
+    if (type === 'string') return lastWrite(this.register('string', ''))
     const part = this.#parts?.get(type)
     if (part === undefined) return 0
     if (part.last === undefined) {
@@ -168,15 +169,15 @@ export class CrdtKey {
   }
 
   /** The text that clients see. */
-  get text(): string | undefined {
-    return this.#text === undefined ? undefined : textOf(this.#text)
+  get string(): string | undefined {
+    return this.#string === undefined ? undefined : stringOf(this.#string)
   }
 
   /** When the key ends, in milliseconds since 1970: Infinity for never. */
-  get endsAt(): number {
-    if (this.#end === undefined) return Number.POSITIVE_INFINITY
-    if (this.#end instanceof LoneValue) return this.#end.value
-    const { values } = this.#end
+  get expiresAt(): number {
+    if (this.#expiry === undefined) return Number.POSITIVE_INFINITY
+    if (this.#expiry instanceof LoneValue) return this.#expiry.value
+    const { values } = this.#expiry
     return values.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...values.map(({ value }) => value))
   }
 
@@ -248,24 +249,24 @@ export class CrdtKey {
   /** The names of the parts that were ever written. */
   get parts(): readonly PartName[] {
     const names: PartName[] = [...(this.#parts?.keys() ?? [])]
-    if (this.#text !== undefined) names.push('text')
-    if (this.#end !== undefined) names.push('expiry')
+    if (this.#string !== undefined) names.push('string')
+    if (this.#expiry !== undefined) names.push('expiry')
     return names
   }
 
   private single(part: SinglePart): Register<unknown> | undefined {
-    return part === 'text' ? this.#text : this.#end
+    return part === 'string' ? this.#string : this.#expiry
   }
 
   private setSingle(part: SinglePart, register: Register<unknown> | undefined): void {
-    if (part === 'text') this.#text = register as StringRegister | undefined
-    else this.#end = register as PartRegisters['expiry'] | undefined
+    if (part === 'string') this.#string = register as StringRegister | undefined
+    else this.#expiry = register as PartRegisters['expiry'] | undefined
   }
 }
 
 /** Whether writes to the key must go through Paxos, because Paxos wrote its string. */
-export function isLinearizable(known: CrdtKey | undefined): boolean {
-  return known?.register('text', '').values.some(({ actor }) => actor === casActor) ?? false
+export function isLinearizable(crdtKey: CrdtKey | undefined): boolean {
+  return crdtKey?.register('string', '').values.some(({ actor }) => actor === casActor) ?? false
 }
 
 function newRegisters(part: PartName, seed: number): Part['registers'] {
@@ -274,7 +275,7 @@ function newRegisters(part: PartName, seed: number): Part['registers'] {
 }
 
 function isSingle(part: PartName): part is SinglePart {
-  return part === 'text' || part === 'expiry'
+  return part === 'string' || part === 'expiry'
 }
 
 export interface RegisterChange {

@@ -24,11 +24,11 @@ interface Slot {
   /** Those that are not packed. */
   keys: StringMap<CrdtKey> | undefined
   /** No key ends before this time. An index of all ends would need memory for each key. */
-  firstEnd: number
+  firstExpiry: number
   /** All keys of a large slot, in an order in which a walk can pause. One hash tag can put millions of keys into a slot. */
   index: HashOrder | undefined
-  /** The pass of `expiredKeys` through this slot: the last key that it has visited, and the next value of `firstEnd`. */
-  pass: { after: Hashed | undefined; firstEnd: number } | undefined
+  /** The pass of `expiredKeys` through this slot: the last key that it has visited, and the next value of `firstExpiry`. */
+  pass: { after: Hashed | undefined; firstExpiry: number } | undefined
 }
 
 /** The keys that one step of a walk through a slot has found. `last` is where the next step continues, if there is one. */
@@ -37,11 +37,11 @@ interface KeyPage {
   readonly last: Hashed | undefined
 }
 
-/** `known` can be missing for a packed key, which always has a value. */
-type KeyFilter = (endsAt: number, known?: CrdtKey) => boolean
+/** `crdtKey` can be missing for a packed key, which always has a value. */
+type KeyFilter = (expiresAt: number, crdtKey?: CrdtKey) => boolean
 
 /** Removals are forgotten together if they were made in the same second. */
-const removalsStep = timestampAt(1_000)
+const tombstoneBucketSpan = timestampAt(1_000)
 
 /** A slot with more keys gets an index, and is walked in pages. Evenly spread keys reach this at 67 million. */
 const unindexedCountMax = 4_096
@@ -56,7 +56,7 @@ export class CrdtMap {
   readonly #packed: PackedKeys
   readonly #seed: number
   /** By the number of their step. Each is here once, also if clients write and remove it all the time. */
-  readonly #removals = new Map<number, StringMap<RegisterName>>()
+  readonly #tombstones = new Map<number, StringMap<RegisterName>>()
   /**
    * Digests of new slots follow their changes from the start. Otherwise that begins when somebody asks, which takes a second for
    * a slot with a million places.
@@ -66,10 +66,10 @@ export class CrdtMap {
   /** The last one of `collectTombstonesBefore`. */
   watermark: Timestamp = 0
   /** The slot in which `expiredKeys` goes on. */
-  #nextSwept = 0
+  #expirySlot = 0
   /** The key that was asked for last, also a missing one: a command asks for the same key several times. */
   #lastKey: string | undefined
-  #lastKnown: CrdtKey | undefined
+  #lastCrdtKey: CrdtKey | undefined
   #isLastObject = false
 
   /** `seed` is a random number that clients must not know. Nothing but the speed depends on it. */
@@ -87,24 +87,24 @@ export class CrdtMap {
       const packed = this.#packed.get(key)
       const object = packed === undefined ? this.#slots[slotOf(key)]?.keys?.get(key) : undefined
       this.#lastKey = key
-      this.#lastKnown = packed === undefined ? object : new CrdtKey(packed.text, packed.end)
+      this.#lastCrdtKey = packed === undefined ? object : new CrdtKey(packed.string, packed.expiry)
       this.#isLastObject = object !== undefined
     }
-    return this.#lastKnown
+    return this.#lastCrdtKey
   }
 
   /** Notes when a client has used a key, in seconds since any start. It stays in the memory of this member. */
   use(key: string, second: number): void {
-    const known = this.key(key)
-    if (known === undefined) return
-    if (this.#isLastObject) known.lastUse = second
+    const crdtKey = this.key(key)
+    if (crdtKey === undefined) return
+    if (this.#isLastObject) crdtKey.lastUse = second
     else this.#packed.use(key, second)
   }
 
   /** The last `second` of `use`, or 0. */
   lastUse(key: string): number {
-    const known = this.key(key)
-    return known === undefined || this.#isLastObject ? (known?.lastUse ?? 0) : this.#packed.lastUse(key)
+    const crdtKey = this.key(key)
+    return crdtKey === undefined || this.#isLastObject ? (crdtKey?.lastUse ?? 0) : this.#packed.lastUse(key)
   }
 
   /** These places will be asked for soon. Nothing but the speed depends on it. */
@@ -119,25 +119,25 @@ export class CrdtMap {
     return this.#packed.size === 0 && !this.#slots.some((slot) => (slot?.keys?.size ?? 0) > 0)
   }
 
-  /** `isNext`: the place was made from the one that is here, so nothing of that is missing in it. */
-  merge(update: Update, isNext = false): RegisterChange {
+  /** `isSuccessor`: the place was made from the one that is here, so nothing of that is missing in it. */
+  merge(update: Update, isSuccessor = false): RegisterChange {
     const { key, part, field } = update
     const found = this.key(key)
-    const known = found ?? new CrdtKey()
+    const crdtKey = found ?? new CrdtKey()
     if (found === undefined) this.#addKey(key)
-    const change = known.merge(update, isNext, this.#seed)
-    this.#store(key, known)
+    const change = crdtKey.merge(update, isSuccessor, this.#seed)
+    this.#store(key, crdtKey)
     this.#digests?.change(slotOf(key), update, change)
-    if (part === 'expiry') this.#noteExpiry(key, known.endsAt)
-    const [earlier, step] = [removalStepOf(change.before), removalStepOf(change.after)]
-    if (earlier !== step) this.#moveRemoval({ key, part, field }, earlier, step)
+    if (part === 'expiry') this.#noteExpiry(key, crdtKey.expiresAt)
+    const [earlier, bucket] = [tombstoneBucketOf(change.before), tombstoneBucketOf(change.after)]
+    if (earlier !== bucket) this.#moveTombstone({ key, part, field }, earlier, bucket)
     return change
   }
 
   /** Undoes a merge that nobody has seen: `update` has the place as it was before. */
   restore(update: Update): void {
     this.merge(update, true)
-    if (update.register.seen.length === 0) this.#forget(this.key(update.key) as CrdtKey, update)
+    if (update.register.seen.length === 0) this.#purge(this.key(update.key) as CrdtKey, update)
   }
 
   /** Call it before a new key is stored. */
@@ -153,16 +153,16 @@ export class CrdtMap {
   }
 
   #beginSlot(number: number): Slot {
-    const slot = { keys: undefined, firstEnd: Number.POSITIVE_INFINITY, index: undefined, pass: undefined }
+    const slot = { keys: undefined, firstExpiry: Number.POSITIVE_INFINITY, index: undefined, pass: undefined }
     this.#slots[number] = slot
     if (this.keepsDigests) this.#followDigest(number, [])
     return slot
   }
 
-  #noteExpiry(key: string, endsAt: number): void {
+  #noteExpiry(key: string, expiresAt: number): void {
     const slot = this.#slotOf(key)
-    slot.firstEnd = Math.min(slot.firstEnd, endsAt)
-    if (slot.pass !== undefined) slot.pass.firstEnd = Math.min(slot.pass.firstEnd, endsAt)
+    slot.firstExpiry = Math.min(slot.firstExpiry, expiresAt)
+    if (slot.pass !== undefined) slot.pass.firstExpiry = Math.min(slot.pass.firstExpiry, expiresAt)
   }
 
   #followDigest(slot: number, registers: Iterable<Update>): void {
@@ -176,24 +176,24 @@ export class CrdtMap {
   }
 
   /** Keeps the key that was asked for last in the form that suits it after a change. */
-  #store(key: string, known: CrdtKey): void {
-    const isObject = !this.#packed.set(key, known.onlyText, known.end) && !known.isForgotten
-    this.#lastKnown = known.isForgotten ? undefined : known
+  #store(key: string, crdtKey: CrdtKey): void {
+    const isObject = !this.#packed.set(key, crdtKey.onlyString, crdtKey.expiry) && !crdtKey.isEmpty
+    this.#lastCrdtKey = crdtKey.isEmpty ? undefined : crdtKey
     if (isObject === this.#isLastObject) return
     this.#isLastObject = isObject
     const slot = this.#slotOf(key)
-    if (isObject) slot.keys = (slot.keys ?? new StringMap<CrdtKey>()).set(key, known)
+    if (isObject) slot.keys = (slot.keys ?? new StringMap<CrdtKey>()).set(key, crdtKey)
     else slot.keys?.delete(key)
   }
 
-  #moveRemoval(name: RegisterName, earlier: number | undefined, step: number | undefined): void {
+  #moveTombstone(name: RegisterName, earlier: number | undefined, bucket: number | undefined): void {
     const id = idOf(name)
-    const before = earlier === undefined ? undefined : this.#removals.get(earlier)
-    if (before?.delete(id) === true && before.size === 0) this.#removals.delete(earlier as number)
-    if (step === undefined) return
-    const removals = this.#removals.get(step)
-    if (removals === undefined) this.#removals.set(step, new StringMap<RegisterName>().set(id, name))
-    else removals.set(id, name)
+    const before = earlier === undefined ? undefined : this.#tombstones.get(earlier)
+    if (before?.delete(id) === true && before.size === 0) this.#tombstones.delete(earlier as number)
+    if (bucket === undefined) return
+    const tombstones = this.#tombstones.get(bucket)
+    if (tombstones === undefined) this.#tombstones.set(bucket, new StringMap<RegisterName>().set(id, name))
+    else tombstones.set(id, name)
   }
 
   /**
@@ -204,30 +204,33 @@ export class CrdtMap {
    */
   collectTombstonesBefore(watermark: Timestamp, countMax: number = Number.POSITIVE_INFINITY): boolean {
     this.watermark = watermark
-    const end = Math.floor(watermark / removalsStep)
+    const end = Math.floor(watermark / tombstoneBucketSpan)
     let count = 0
-    for (const [step, removals] of this.#removals) {
-      if (step >= end) continue
-      for (const [id, name] of removals) {
+    for (const [bucket, tombstones] of this.#tombstones) {
+      if (bucket >= end) continue
+      for (const [id, name] of tombstones) {
         if (count++ >= countMax) return false
-        removals.delete(id)
-        const known = this.key(name.key)
-        if (known === undefined) continue
-        const register = known.register(name.part, name.field)
-        if (lastChange(register) < end * removalsStep) this.#forget(known, { ...name, register })
+        tombstones.delete(id)
+        const crdtKey = this.key(name.key)
+        if (crdtKey === undefined) continue
+        const register = crdtKey.register(name.part, name.field)
+        if (lastChange(register) < end * tombstoneBucketSpan) this.#purge(crdtKey, { ...name, register })
       }
-      this.#removals.delete(step)
+      this.#tombstones.delete(bucket)
     }
     return true
   }
 
-  #forget(known: CrdtKey, removed: Update): void {
-    if (!known.forget(removed.part, removed.field)) return
-    this.#digests?.change(slotOf(removed.key), removed, { before: removed.register, after: emptyRegister })
-    this.#store(removed.key, known)
-    if (!known.isForgotten) return
-    const slot = this.#slotOf(removed.key)
-    if (slot.index?.remove(hashed(removed.key)) === true && slot.index.count === 0) slot.index = undefined
+  #purge(crdtKey: CrdtKey, tombstone: Update): void {
+    if (!crdtKey.purge(tombstone.part, tombstone.field)) return
+    this.#digests?.change(slotOf(tombstone.key), tombstone, {
+      before: tombstone.register,
+      after: emptyRegister,
+    })
+    this.#store(tombstone.key, crdtKey)
+    if (!crdtKey.isEmpty) return
+    const slot = this.#slotOf(tombstone.key)
+    if (slot.index?.remove(hashed(tombstone.key)) === true && slot.index.count === 0) slot.index = undefined
   }
 
   /** Forgets everything in a slot, because only other members keep it. Returns false if there was nothing. */
@@ -235,7 +238,7 @@ export class CrdtMap {
     const keys = [...this.#keysOf(slot, () => true)]
     for (const key of keys) {
       for (const update of this.updatesOfKey(key))
-        this.#moveRemoval(update, removalStepOf(update.register), undefined)
+        this.#moveTombstone(update, tombstoneBucketOf(update.register), undefined)
       this.#packed.delete(key)
     }
     this.#slots[slot] = undefined
@@ -251,19 +254,19 @@ export class CrdtMap {
 
   /** Their number, in one step. */
   liveCountOf(slot: number, nowMs: number): number {
-    const { firstEnd, keys } = this.#slots[slot] ?? {}
-    if (firstEnd === undefined) return 0
-    if (firstEnd <= nowMs) return [...this.#keysOf(slot, isLiveAt(nowMs))].length
+    const { firstExpiry, keys } = this.#slots[slot] ?? {}
+    if (firstExpiry === undefined) return 0
+    if (firstExpiry <= nowMs) return [...this.#keysOf(slot, isLiveAt(nowMs))].length
     let count = this.#packed.countOf(slot)
-    for (const known of keys?.values() ?? []) if (known.type !== undefined) count++
+    for (const crdtKey of keys?.values() ?? []) if (crdtKey.type !== undefined) count++
     return count
   }
 
   /** The same number, as a sum with bounded work for each term. */
   *liveCountsOf(slot: number, nowMs: number): Iterable<number> {
-    const { firstEnd, keys } = this.#slots[slot] ?? {}
-    if (firstEnd === undefined) return
-    if (firstEnd > nowMs && (keys?.size ?? 0) <= unindexedCountMax) yield this.liveCountOf(slot, nowMs)
+    const { firstExpiry, keys } = this.#slots[slot] ?? {}
+    if (firstExpiry === undefined) return
+    if (firstExpiry > nowMs && (keys?.size ?? 0) <= unindexedCountMax) yield this.liveCountOf(slot, nowMs)
     else for (const page of this.liveKeysOf(slot, nowMs)) yield page.length
   }
 
@@ -289,8 +292,8 @@ export class CrdtMap {
     const keys = page.map(({ field }) => field)
     this.#packed.prefetch(keys)
     const accepts = (key: string): boolean => {
-      const known = this.key(key) as CrdtKey
-      return isWanted(known.endsAt, known)
+      const crdtKey = this.key(key) as CrdtKey
+      return isWanted(crdtKey.expiresAt, crdtKey)
     }
     return { keys: keys.filter(accepts), last: page[pageSize - 1] }
   }
@@ -299,45 +302,46 @@ export class CrdtMap {
   *#keysOf(slot: number, isWanted: KeyFilter): Iterable<string> {
     assert(slot >= 0 && slot < slotCount, 'a slot is below 16,384')
     yield* this.#packed.keysOf(slot, isWanted)
-    for (const [key, known] of this.#slots[slot]?.keys ?? []) if (isWanted(known.endsAt, known)) yield key
+    for (const [key, crdtKey] of this.#slots[slot]?.keys ?? [])
+      if (isWanted(crdtKey.expiresAt, crdtKey)) yield key
   }
 
   /**
-   * Keys that end at `endMs` or before, also removed ones. Each call goes on where the last one has stopped, and looks at about
-   * `countMax` keys, or at one page with more. The caller deletes each of them or calls `sweepAgain`.
+   * Keys that end at `cutoffMs` or before, also removed ones. Each call goes on where the last one has stopped, and looks at
+   * about `countMax` keys, or at one page with more. The caller deletes each of them or calls `expireLater`.
    * `isAll`: it has looked at all slots.
    */
   expiredKeys(
-    endMs: number,
+    cutoffMs: number,
     countMax: number,
   ): { readonly keys: readonly string[]; readonly isAll: boolean } {
     const keys: string[] = []
     let count = 0
     for (let left = slotCount; left > 0; ) {
       if (count >= countMax) return { keys, isAll: false }
-      const slot = this.#slots[this.#nextSwept]
-      if (slot !== undefined && (slot.firstEnd <= endMs || slot.pass !== undefined)) {
-        const pass = slot.pass ?? { after: undefined, firstEnd: Number.POSITIVE_INFINITY }
-        const page = this.#pageOf(this.#nextSwept, pass.after, (endsAt) => {
+      const slot = this.#slots[this.#expirySlot]
+      if (slot !== undefined && (slot.firstExpiry <= cutoffMs || slot.pass !== undefined)) {
+        const pass = slot.pass ?? { after: undefined, firstExpiry: Number.POSITIVE_INFINITY }
+        const page = this.#pageOf(this.#expirySlot, pass.after, (expiresAt) => {
           count++
-          if (endsAt > endMs) pass.firstEnd = Math.min(pass.firstEnd, endsAt)
-          return endsAt <= endMs
+          if (expiresAt > cutoffMs) pass.firstExpiry = Math.min(pass.firstExpiry, expiresAt)
+          return expiresAt <= cutoffMs
         })
         keys.push(...page.keys)
         pass.after = page.last
         slot.pass = page.last === undefined ? undefined : pass
         if (slot.pass !== undefined) continue
-        slot.firstEnd = pass.firstEnd
+        slot.firstExpiry = pass.firstExpiry
       }
-      this.#nextSwept = (this.#nextSwept + 1) % slotCount
+      this.#expirySlot = (this.#expirySlot + 1) % slotCount
       left--
     }
     return { keys, isAll: true }
   }
 
   /** `expiredKeys` has named the key, and it is still there. */
-  sweepAgain(key: string): void {
-    this.#noteExpiry(key, this.key(key)?.endsAt ?? Number.POSITIVE_INFINITY)
+  expireLater(key: string): void {
+    this.#noteExpiry(key, this.key(key)?.expiresAt ?? Number.POSITIVE_INFINITY)
   }
 
   /**
@@ -374,7 +378,7 @@ export class CrdtMap {
 }
 
 function isLiveAt(nowMs: number): KeyFilter {
-  return (endsAt, known) => endsAt > nowMs && (known === undefined || known.type !== undefined)
+  return (expiresAt, crdtKey) => expiresAt > nowMs && (crdtKey === undefined || crdtKey.type !== undefined)
 }
 
 /** A text that no other place has. */
@@ -383,8 +387,8 @@ export function idOf({ key, part, field }: RegisterName): string {
 }
 
 /** The step in which a place was removed last. Undefined if it has a value, or never had one. */
-function removalStepOf(register: Register<unknown>): number | undefined {
+function tombstoneBucketOf(register: Register<unknown>): number | undefined {
   return hasValue(register) || register.seen.length === 0
     ? undefined
-    : Math.floor(lastChange(register) / removalsStep)
+    : Math.floor(lastChange(register) / tombstoneBucketSpan)
 }

@@ -1,6 +1,6 @@
 import { LoneValue } from '../clocks/index.ts'
 import type { RegisterChange } from './crdt-key.ts'
-import { finish, mixNumber, mixText } from './hash.ts'
+import { finish, mixNumber, mixString } from './hash.ts'
 import type { Register } from './register.ts'
 import { slotCount } from './slot.ts'
 
@@ -81,7 +81,8 @@ function differenceOf(seed: number, { before, after }: RegisterChange): number {
 }
 
 function hashOfName(seed: number, { key, part, field }: Name): number {
-  return mixText(mixText(mixText(seed, key), part), field)
+  // Digests are compared with those of released builds, which call the string part 'text'.
+  return mixString(mixString(mixString(seed, key), part === 'string' ? 'text' : part), field)
 }
 
 /** The stamps stand for the values: no two writes have the same. */

@@ -1,4 +1,4 @@
-import { hashOfText } from './hash.ts'
+import { hashOfString } from './hash.ts'
 import { Order } from './order.ts'
 
 /** A field or member with the hash of its name. */
@@ -15,7 +15,7 @@ export function orderByHash(fields: Iterable<string>): HashOrder {
 }
 
 export function hashed(field: string): Hashed {
-  return { field, hash: hashOfText(field) }
+  return { field, hash: hashOfString(field) }
 }
 
 /** Up to `countMax` items that follow `after`, which need not be in the order any more. Undefined: from the start. */

@@ -1,5 +1,5 @@
 import { StringMap } from '../../base/util/index.ts'
-import { hashOfText } from './hash.ts'
+import { hashOfString } from './hash.ts'
 import { PackedKeys } from './packed-keys.ts'
 import type { StringRegister } from './string.ts'
 
@@ -25,7 +25,7 @@ export class HashRegisters {
   }
 
   get(field: string): StringRegister | undefined {
-    return this.#packed?.get(field)?.text ?? this.#objects.get(field)
+    return this.#packed?.get(field)?.string ?? this.#objects.get(field)
   }
 
   set(field: string, register: StringRegister): void {
@@ -47,7 +47,7 @@ export class HashRegisters {
   *[Symbol.iterator](): Iterator<[string, StringRegister]> {
     for (let chain = 0; this.#packed !== undefined && chain < chainCount; chain++) {
       for (const field of [...this.#packed.keysOf(chain, () => true)]) {
-        const register = this.#packed.get(field)?.text
+        const register = this.#packed.get(field)?.string
         if (register !== undefined) yield [field, register]
       }
     }
@@ -56,5 +56,5 @@ export class HashRegisters {
 }
 
 function chainOf(field: string): number {
-  return hashOfText(field) % chainCount
+  return hashOfString(field) % chainCount
 }

@@ -1,6 +1,6 @@
 /** A number below 2^31 for a text. Similar texts have very different ones. */
-export function hashOfText(text: string): number {
-  return finish(mixText(0, text)) >>> 1
+export function hashOfString(text: string): number {
+  return finish(mixString(0, text)) >>> 1
 }
 
 /** 32 bits for a table in memory. Each character changes high and low bits, so which texts collide depends on the seed. */
@@ -13,7 +13,7 @@ export function seededHashOf(seed: number, text: string): number {
   return finish(hash ^ text.length)
 }
 
-export function mixText(seed: number, text: string): number {
+export function mixString(seed: number, text: string): number {
   let hash = mixNumber(seed, text.length)
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
   return hash

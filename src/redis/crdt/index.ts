@@ -60,11 +60,11 @@ export {
   type Deliveries,
   type Delivery,
   deliveryField,
+  encodeDelivery,
   groupField,
   type StreamConsumer,
   type StreamGroup,
-  textOfDelivery,
 } from './stream-groups.ts'
 export { isEntryField, orderEntries, type StreamEntries, type StreamEntry } from './stream-registers.ts'
-export { addToString, integerIn, parseInteger, type StringRegister, textOf } from './string.ts'
+export { addToString, integerIn, parseInteger, type StringRegister, stringOf } from './string.ts'
 export { readUpdate, writeUpdate } from './update-codec.ts'

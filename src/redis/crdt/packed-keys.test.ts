@@ -12,44 +12,45 @@ import { LoneSum, type Register, remove } from './register.ts'
 import { slotOf } from './slot.ts'
 
 const timestamp = 2 ** 52 + 1
-const stringRegister = (text: string): LoneValue<string> => new LoneValue(7, timestamp, text)
+const stringRegister = (string: string): LoneValue<string> => new LoneValue(7, timestamp, string)
 const removed = <Value>(value: Value): Register<Value, never> =>
   remove(new LoneValue(7, 1, value), { actor: 7, timestamp })
-const textAt = (packed: PackedKeys, key: string): string | undefined => packed.get(key)?.text.values[0]?.value
+const textAt = (packed: PackedKeys, key: string): string | undefined =>
+  packed.get(key)?.string.values[0]?.value
 
 test('texts, counters and ends come back as they were', () => {
   const packed = new PackedKeys(1, slotOf)
   const allBytes = String.fromCharCode(...Array.from({ length: 256 }, (_, byte) => byte))
   const keys: Record<string, PackedRegisters> = {
-    '': { text: stringRegister(''), end: undefined },
-    [allBytes]: { text: stringRegister(allBytes), end: undefined },
+    '': { string: stringRegister(''), expiry: undefined },
+    [allBytes]: { string: stringRegister(allBytes), expiry: undefined },
     session: {
-      text: new LoneValue(2 ** 31 - 1, timestamp, 'x'),
-      end: new LoneValue(0, timestamp + 1, 2 ** 63),
+      string: new LoneValue(2 ** 31 - 1, timestamp, 'x'),
+      expiry: new LoneValue(0, timestamp + 1, 2 ** 63),
     },
-    kept: { text: new LoneValue(0, 1, 'x'), end: new LoneValue(3, 2, Number.POSITIVE_INFINITY) },
+    kept: { string: new LoneValue(0, 1, 'x'), expiry: new LoneValue(3, 2, Number.POSITIVE_INFINITY) },
     lowest: {
-      text: new LoneSum({ actor: 7, timestamp }, timestamp - 5, -(2n ** 63n)),
-      end: new LoneValue(7, 9, 1_000),
+      string: new LoneSum({ actor: 7, timestamp }, timestamp - 5, -(2n ** 63n)),
+      expiry: new LoneValue(7, 9, 1_000),
     },
   }
-  for (const [key, { text, end }] of Object.entries(keys)) assert(packed.set(key, text, end))
+  for (const [key, { string, expiry }] of Object.entries(keys)) assert(packed.set(key, string, expiry))
   for (const [key, registers] of Object.entries(keys)) assert.deepEqual(packed.get(key), registers)
 })
 
 test('a key that a cell cannot hold is refused, and its old cell goes', () => {
   const unusual: Record<string, Partial<PackedRegisters>> = {
-    long: { text: stringRegister('x'.repeat(cellSizeMax)) },
-    removed: { text: removed('x') },
-    'large actor': { text: new LoneValue(2 ** 31, timestamp, 'x') },
-    'large sum': { text: new LoneSum({ actor: 7, timestamp }, 1, 2n ** 63n) },
-    'removed end': { text: stringRegister('x'), end: removed(5) },
-    'only an end': { end: new LoneValue(7, 2, 5) },
+    long: { string: stringRegister('x'.repeat(cellSizeMax)) },
+    removed: { string: removed('x') },
+    'large actor': { string: new LoneValue(2 ** 31, timestamp, 'x') },
+    'large sum': { string: new LoneSum({ actor: 7, timestamp }, 1, 2n ** 63n) },
+    'removed end': { string: stringRegister('x'), expiry: removed(5) },
+    'only an end': { expiry: new LoneValue(7, 2, 5) },
   }
   const packed = new PackedKeys(1, slotOf)
-  for (const [key, { text, end }] of Object.entries(unusual)) {
+  for (const [key, { string, expiry }] of Object.entries(unusual)) {
     packed.set(key, stringRegister('old'), undefined)
-    assert.equal(packed.set(key, text, end), false, key)
+    assert.equal(packed.set(key, string, expiry), false, key)
     assert.equal(packed.get(key), undefined, key)
   }
   assert.equal(packed.size, 0)
@@ -106,13 +107,13 @@ test('the index finds all cells of a hash, also where a run of entries passes th
   const model = new Map<number, number>()
   for (let step = 0; step < 2_000; step++) {
     const address = random.between(0, 24)
-    const known = model.get(address)
-    if (known === undefined) {
+    const crdtKey = model.get(address)
+    if (crdtKey === undefined) {
       model.set(address, random.pick(hashes))
       index.add(model.get(address) as number, address)
     } else {
       model.delete(address)
-      index.remove(known, address)
+      index.remove(crdtKey, address)
     }
     const found = new Map<number, number>()
     for (const hash of hashes) {
@@ -132,14 +133,14 @@ test('the memory of cells returns when most of them are freed, wherever those ar
 
 test('who reads a slot over several turns gets each key that stays, as it is then, while cells move', () => {
   const data = new CrdtMap()
-  const set = (key: string, text: string, later: number): void => {
-    data.merge({ key, part: 'text', field: '', register: new LoneValue(7, timestamp + later, text) })
+  const set = (key: string, string: string, later: number): void => {
+    data.merge({ key, part: 'string', field: '', register: new LoneValue(7, timestamp + later, string) })
   }
   const names = Array.from({ length: 30 }, (_, i) => `{a}${i}`)
   for (const key of names) set(key, 'first', 0)
   const read = new Map<string, unknown>()
   for (const { key, register } of data.updatesOf(slotOf('a'))) {
-    assert.equal(register.values[0]?.value, data.key(key)?.text)
+    assert.equal(register.values[0]?.value, data.key(key)?.string)
     read.set(key, register)
     // Each key goes to a cell of another size, or to the heap.
     for (const name of names) set(name, 'x'.repeat((read.size % 3) * 3_000), read.size)

@@ -8,8 +8,8 @@ import type { StringRegister } from './string.ts'
 
 /** All places of a packed key. */
 export interface PackedRegisters {
-  readonly text: StringRegister
-  readonly end: Register<number, never> | undefined
+  readonly string: StringRegister
+  readonly expiry: Register<number, never> | undefined
 }
 
 /** Where the fields of a key are in its cell. The text follows the name. For a counter, `f64 since | i64 total` does. */
@@ -21,14 +21,14 @@ const at = {
   /** u16 */
   chain: 12,
   nameSize: 14,
-  textSize: 16,
+  stringSize: 16,
   /** i32. That of the end is `noActor` if the key has no such place. */
   actor: 20,
-  endActor: 24,
+  expiryActor: 24,
   /** f64 */
   timestamp: 28,
   expiryTimestamp: 36,
-  endsAt: 44,
+  expiresAt: 44,
   /** i32. See `CrdtMap.use`. */
   used: 52,
   name: 56,
@@ -98,8 +98,8 @@ export class PackedKeys {
     const first = cell + at.name + key.length
     const actor = numbers.getInt32(cell + at.actor, true)
     const timestamp = numbers.getFloat64(cell + at.timestamp, true)
-    const size = numbers.getUint16(cell + at.textSize, true)
-    const text =
+    const size = numbers.getUint16(cell + at.stringSize, true)
+    const string =
       size === counterMark
         ? new LoneSum(
             { actor, timestamp },
@@ -107,36 +107,39 @@ export class PackedKeys {
             numbers.getBigInt64(first + 8, true),
           )
         : new LoneValue(actor, timestamp, latin1FromRange(bytes, first, first + size))
-    const endActor = numbers.getInt32(cell + at.endActor, true)
-    if (endActor === noActor) return { text, end: undefined }
+    const expiryActor = numbers.getInt32(cell + at.expiryActor, true)
+    if (expiryActor === noActor) return { string, expiry: undefined }
     const expiryTimestamp = numbers.getFloat64(cell + at.expiryTimestamp, true)
-    return { text, end: new LoneValue(endActor, expiryTimestamp, numbers.getFloat64(cell + at.endsAt, true)) }
+    return {
+      string,
+      expiry: new LoneValue(expiryActor, expiryTimestamp, numbers.getFloat64(cell + at.expiresAt, true)),
+    }
   }
 
   /** Keeps the places of a key. If they are not of the usual kind, this returns false and has the key no longer. */
-  set(key: string, text: Register<unknown> | undefined, end: Register<unknown> | undefined): boolean {
-    if (!isUsualText(text) || !(end === undefined || isUsualValue<number>(end))) {
+  set(key: string, string: Register<unknown> | undefined, expiry: Register<unknown> | undefined): boolean {
+    if (!isPackableString(string) || !(expiry === undefined || isPackableValue<number>(expiry))) {
       this.delete(key)
       return false
     }
-    const size = text instanceof LoneValue ? text.value.length : counterSize
+    const size = string instanceof LoneValue ? string.value.length : counterSize
     const address = this.#cellFor(key, at.name + key.length + size)
     if (address === noAddress) return false
     const { bytes, numbers } = this.#cells.pageOf(address)
     const cell = this.#cells.offsetOf(address)
     const first = cell + at.name + key.length
-    numbers.setInt32(cell + at.actor, text.actor, true)
-    numbers.setFloat64(cell + at.timestamp, text.timestamp, true)
-    numbers.setInt32(cell + at.endActor, end?.actor ?? noActor, true)
-    numbers.setFloat64(cell + at.expiryTimestamp, end?.timestamp ?? 0, true)
-    numbers.setFloat64(cell + at.endsAt, end?.value ?? Number.POSITIVE_INFINITY, true)
-    if (text instanceof LoneValue) {
-      numbers.setUint16(cell + at.textSize, size, true)
-      putLatin1(bytes, first, text.value)
+    numbers.setInt32(cell + at.actor, string.actor, true)
+    numbers.setFloat64(cell + at.timestamp, string.timestamp, true)
+    numbers.setInt32(cell + at.expiryActor, expiry?.actor ?? noActor, true)
+    numbers.setFloat64(cell + at.expiryTimestamp, expiry?.timestamp ?? 0, true)
+    numbers.setFloat64(cell + at.expiresAt, expiry?.value ?? Number.POSITIVE_INFINITY, true)
+    if (string instanceof LoneValue) {
+      numbers.setUint16(cell + at.stringSize, size, true)
+      putLatin1(bytes, first, string.value)
     } else {
-      numbers.setUint16(cell + at.textSize, counterMark, true)
-      numbers.setFloat64(first, text.since, true)
-      numbers.setBigInt64(first + 8, text.total, true)
+      numbers.setUint16(cell + at.stringSize, counterMark, true)
+      numbers.setFloat64(first, string.since, true)
+      numbers.setBigInt64(first + 8, string.total, true)
     }
     return true
   }
@@ -171,12 +174,12 @@ export class PackedKeys {
   }
 
   /** The keys of a chain whose end `isWanted` accepts. No key may change before the last one is taken. */
-  *keysOf(chain: number, isWanted: (endsAt: number) => boolean): Iterable<string> {
+  *keysOf(chain: number, isWanted: (expiresAt: number) => boolean): Iterable<string> {
     const first = this.#chains.get(chain)?.first ?? noAddress
     for (let address = first; address !== noAddress; address = this.#read(address, at.next)) {
       const { bytes, numbers } = this.#cells.pageOf(address)
       const cell = this.#cells.offsetOf(address)
-      if (!isWanted(numbers.getFloat64(cell + at.endsAt, true))) continue
+      if (!isWanted(numbers.getFloat64(cell + at.expiresAt, true))) continue
       yield latin1FromRange(
         bytes,
         cell + at.name,
@@ -249,11 +252,11 @@ export class PackedKeys {
   }
 }
 
-function isUsualText(text: unknown): text is LoneValue<string> | LoneSum<bigint> {
-  if (!(text instanceof LoneSum)) return isUsualValue(text)
-  return text.actor <= actorMax && BigInt.asIntN(64, text.total) === text.total
+function isPackableString(string: unknown): string is LoneValue<string> | LoneSum<bigint> {
+  if (!(string instanceof LoneSum)) return isPackableValue(string)
+  return string.actor <= actorMax && BigInt.asIntN(64, string.total) === string.total
 }
 
-function isUsualValue<Value>(register: unknown): register is LoneValue<Value> {
+function isPackableValue<Value>(register: unknown): register is LoneValue<Value> {
   return register instanceof LoneValue && register.actor <= actorMax
 }

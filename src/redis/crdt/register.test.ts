@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ByteReader, ByteWriter, SeededRandom } from '../../base/util/index.ts'
 import { emptyRegister, LoneSum, mergeRegisters, remove, write } from './register.ts'
-import { addToString, type StringRegister, textOf } from './string.ts'
+import { addToString, type StringRegister, stringOf } from './string.ts'
 import { readUpdate, writeUpdate } from './update-codec.ts'
 
 /** What a member knows of a number, written down in the plainest way: all changes, and those that a write or removal has seen. */
@@ -70,7 +70,7 @@ test('an addition counts until a write or a removal has seen it, in any order of
         one.register = mergeRegisters(one.register, other.register)
         one.ledger = join(one.ledger, other.ledger)
       }
-      assert.equal(textOf(one.register), expected(one.ledger), `seed ${seed}, stamp ${timestamp}`)
+      assert.equal(stringOf(one.register), expected(one.ledger), `seed ${seed}, stamp ${timestamp}`)
     }
     const registers = members.map(({ register }) => register)
     const merged = registers.reduce((one, other) => mergeRegisters(one, other))
@@ -85,7 +85,7 @@ test('an addition counts until a write or a removal has seen it, in any order of
 test('a counter of one actor has the small form, also when it was read, and the bytes of the lists', () => {
   const bytesOf = (register: StringRegister): Uint8Array => {
     const writer = new ByteWriter()
-    writeUpdate(writer, { key: 'a', part: 'text', field: '', register })
+    writeUpdate(writer, { key: 'a', part: 'string', field: '', register })
     return writer.copy()
   }
   const first = addToString(emptyRegister, { actor: 1, timestamp: 5 }, 2n) ?? assert.fail()

@@ -34,7 +34,7 @@ export interface Sum<N extends Amount = Amount> {
 export const casActor: Actor = 0
 
 /** More than an agreement can take, with questions that arrive late. */
-const agreedDelay = timestampAt(60_000)
+const paxosDelay = timestampAt(60_000)
 
 export type Amount = bigint | number
 
@@ -141,7 +141,7 @@ export function lastWrite(register: Register<unknown>): Timestamp {
  */
 export function lastChange({ seen }: Register<unknown>): Timestamp {
   return seen.reduce(
-    (last, { actor, through }) => Math.max(last, actor === casActor ? through + agreedDelay : through),
+    (last, { actor, through }) => Math.max(last, actor === casActor ? through + paxosDelay : through),
     0,
   )
 }
@@ -174,8 +174,8 @@ export function mergeRegisters<C, N extends Amount>(
   if (left.sums === undefined || right.sums === undefined) return withSums(values, left.sums ?? right.sums)
   const merged = new Map(left.sums.map((sum) => [sum.actor, sum]))
   for (const sum of right.sums) {
-    const known = merged.get(sum.actor)
-    merged.set(sum.actor, known === undefined ? sum : mergeSums(known, sum))
+    const crdtKey = merged.get(sum.actor)
+    merged.set(sum.actor, crdtKey === undefined ? sum : mergeSums(crdtKey, sum))
   }
   return withSums(values, inOrder([...merged.values()]))
 }

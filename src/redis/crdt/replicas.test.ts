@@ -16,7 +16,7 @@ import {
   scoreOf,
   slotCount,
   slotOf,
-  textOf,
+  stringOf,
   type Update,
   type Write,
   write,
@@ -37,15 +37,15 @@ class Replica {
   set(key: string, text: string): void {
     this.#change({
       key,
-      part: 'text',
+      part: 'string',
       field: '',
-      register: write(this.#register(key, 'text'), this.#name(), text),
+      register: write(this.#register(key, 'string'), this.#name(), text),
     })
   }
 
   add(key: string, amount: bigint): boolean {
-    const register = addToString(this.#register(key, 'text'), this.#name(), amount)
-    if (register !== undefined) this.#change({ key, part: 'text', field: '', register })
+    const register = addToString(this.#register(key, 'string'), this.#name(), amount)
+    if (register !== undefined) this.#change({ key, part: 'string', field: '', register })
     return register !== undefined
   }
 
@@ -90,9 +90,9 @@ class Replica {
   }
 
   remove(key: string): void {
-    const known = this.data.key(key)
-    for (const part of known?.parts ?? []) {
-      for (const [field, register] of known?.registers(part) ?? []) {
+    const crdtKey = this.data.key(key)
+    for (const part of crdtKey?.parts ?? []) {
+      for (const [field, register] of crdtKey?.registers(part) ?? []) {
         this.#change({
           key,
           part,
@@ -104,7 +104,7 @@ class Replica {
   }
 
   text(key: string): string | undefined {
-    return textOf(this.#register(key, 'text'))
+    return stringOf(this.#register(key, 'string'))
   }
 
   members(key: string): string[] {
@@ -200,15 +200,15 @@ test('the longer life wins, and later a shorter one can be set', () => {
   left.expireAt('session', 5_000)
   right.expireAt('session', 3_000)
   heal(left, right)
-  assert.equal(right.data.key('session')?.endsAt, 5_000)
+  assert.equal(right.data.key('session')?.expiresAt, 5_000)
   right.expireAt('session', 1_000)
   heal(left, right)
-  assert.equal(left.data.key('session')?.endsAt, 1_000)
+  assert.equal(left.data.key('session')?.expiresAt, 1_000)
 })
 
 test('a key with two types shows the one that was changed last', () => {
   const [left, right] = pair()
-  left.set('thing', 'text')
+  left.set('thing', 'string')
   right.addMember('thing', 'member')
   heal(left, right)
   assert.deepEqual([left.data.key('thing')?.type, right.data.key('thing')?.type], ['set', 'set'])
@@ -230,17 +230,17 @@ test('the type of a key does not depend on removals, because members forget them
   const [left, right] = pair()
   left.addMember('thing', 'first')
   left.addMember('thing', 'second')
-  right.set('thing', 'text')
+  right.set('thing', 'string')
   heal(left, right)
   left.removeMember('thing', 'first')
   heal(left, right)
-  assert.deepEqual([left.data.key('thing')?.type, right.data.key('thing')?.type], ['text', 'text'])
+  assert.deepEqual([left.data.key('thing')?.type, right.data.key('thing')?.type], ['string', 'string'])
   left.addMember('thing', 'third')
   heal(left, right)
   assert.equal(right.data.key('thing')?.type, 'set')
   left.removeMember('thing', 'third')
   heal(left, right)
-  assert.equal(right.data.key('thing')?.type, 'text', 'the last write that is left')
+  assert.equal(right.data.key('thing')?.type, 'string', 'the last write that is left')
 })
 
 test('scores that have grown to infinity, up here and down there, leave a number', () => {
@@ -257,7 +257,7 @@ test('an update that no member can have written is refused', () => {
   const seen = [{ actor: 1, through: 5 }]
   const sum = { actor: 1, since: 3, timestamp: 5, total: 2, replacedThrough: 0, replaced: 0 }
   const updates: readonly unknown[] = [
-    { key: 'k', part: 'text', field: 'f', register: { seen, values: [] } },
+    { key: 'k', part: 'string', field: 'f', register: { seen, values: [] } },
     { key: 'k', part: 'expiry', field: '', register: { seen, values: [], sums: [sum] } },
     {
       key: 'k',
@@ -337,7 +337,7 @@ test('random changes on three members, merged in any order: all answer alike, an
     const views = replicas.map((replica) =>
       ['a', 'b', 'c'].map((key) => [
         replica.data.key(key)?.type,
-        replica.data.key(key)?.endsAt,
+        replica.data.key(key)?.expiresAt,
         replica.text(key),
         replica.members(key).sort(),
         replica.score(key, 'x'),
@@ -350,7 +350,7 @@ test('random changes on three members, merged in any order: all answer alike, an
 
 test('the short forms of a text, a counter and a score have the bytes of their lists', () => {
   const replica = new Replica(1)
-  replica.set('text', 'v')
+  replica.set('string', 'v')
   for (const amount of [5n, -12n]) replica.add('counter', amount)
   for (const amount of [0.5, 2]) replica.addScore('scores', 'ann', amount)
   const bytesOf = (update: Update): Uint8Array => {
@@ -393,10 +393,10 @@ function decoded(update: Update): Update {
 
 test('a key that is written and removed all the time is remembered as one removal', () => {
   const data = new CrdtMap()
-  const name = { key: 'lock', part: 'text', field: '' } as const
+  const name = { key: 'lock', part: 'string', field: '' } as const
   for (let second = 1; second <= 1_000; second++) {
     const timestamp = timestampAt(second * 1_000)
-    const register = data.key('lock')?.register('text', '') ?? emptyRegister
+    const register = data.key('lock')?.register('string', '') ?? emptyRegister
     const written = write(register, { actor: 1, timestamp }, 'x')
     data.merge({ ...name, register: written })
     data.merge({ ...name, register: remove(written, { actor: 1, timestamp: timestamp + 1 }) })

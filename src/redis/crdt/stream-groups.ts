@@ -15,7 +15,7 @@ export type Deliveries = Order<Delivery>
 
 export interface StreamConsumer {
   /** What is kept about it. Undefined if it does not exist. */
-  readonly text: string | undefined
+  readonly value: string | undefined
   readonly deliveries: Deliveries
 }
 
@@ -24,7 +24,7 @@ export interface StreamGroup extends StreamConsumer {
 }
 
 interface OwnConsumer {
-  text: string | undefined
+  value: string | undefined
   readonly deliveries: Deliveries
 }
 
@@ -33,8 +33,8 @@ interface OwnGroup extends OwnConsumer {
 }
 
 const consumerStart = /^C([0-9]{1,8}) /
-const deliveryStart = /^D((?:[a-t][0-9]{1,20}){2})/
-const deliveryText = /^([0-9]{1,16}) ([0-9]{1,16}) /
+const deliveryFieldStart = /^D((?:[a-t][0-9]{1,20}){2})/
+const deliveryValueStart = /^([0-9]{1,16}) ([0-9]{1,16}) /
 
 export function groupField(group: string): string {
   return `G${group}`
@@ -49,7 +49,7 @@ export function deliveryField(group: string, id: string): string {
   return `D${id}${group}`
 }
 
-export function textOfDelivery({ atMs, count, consumer }: Omit<Delivery, 'id'>): string {
+export function encodeDelivery({ atMs, count, consumer }: Omit<Delivery, 'id'>): string {
   return `${atMs} ${count} ${consumer}`
 }
 
@@ -62,46 +62,46 @@ export class StreamGroups {
     this.byName = this.#groups
   }
 
-  /** `text` is undefined if the place has no value. */
-  set(field: string, text: string | undefined): void {
-    if (field.startsWith('G')) this.#change(field.slice(1), (group) => setString(group, text))
+  /** `value` is undefined if the place has no value. */
+  set(field: string, value: string | undefined): void {
+    if (field.startsWith('G')) this.#change(field.slice(1), (group) => setValue(group, value))
     const [start, length] = consumerStart.exec(field) ?? []
     if (start !== undefined) {
       const end = start.length + Number(length)
       const name = field.slice(end)
       this.#change(field.slice(start.length, end), (group) => {
         const consumer = consumerOf(group, name)
-        consumer.text = text
-        tidy(group.consumers, name, consumer)
+        consumer.value = value
+        pruneIfEmpty(group.consumers, name, consumer)
       })
     }
-    const id = deliveryStart.exec(field)?.[1]
-    if (id !== undefined) this.#change(field.slice(id.length + 1), (group) => setDelivery(group, id, text))
+    const id = deliveryFieldStart.exec(field)?.[1]
+    if (id !== undefined) this.#change(field.slice(id.length + 1), (group) => setDelivery(group, id, value))
   }
 
   #change(name: string, change: (group: OwnGroup) => void): void {
     const group = this.#groups.get(name) ?? { ...newConsumer(), consumers: new Map() }
     this.#groups.set(name, group)
     change(group)
-    if (group.consumers.size === 0) tidy(this.#groups, name, group)
+    if (group.consumers.size === 0) pruneIfEmpty(this.#groups, name, group)
   }
 }
 
-function setString(group: OwnGroup, text: string | undefined): void {
-  group.text = text
+function setValue(group: OwnGroup, value: string | undefined): void {
+  group.value = value
 }
 
-function setDelivery(group: OwnGroup, id: string, text: string | undefined): void {
+function setDelivery(group: OwnGroup, id: string, value: string | undefined): void {
   const before = group.deliveries.find({ id, consumer: '', atMs: 0, count: 0 })
   if (before !== undefined) {
     group.deliveries.remove(before)
     const consumer = consumerOf(group, before.consumer)
     consumer.deliveries.remove(before)
-    tidy(group.consumers, before.consumer, consumer)
+    pruneIfEmpty(group.consumers, before.consumer, consumer)
   }
-  const [start, atMs, count] = deliveryText.exec(text ?? '') ?? []
-  if (text === undefined || start === undefined) return
-  const delivery = { id, consumer: text.slice(start.length), atMs: Number(atMs), count: Number(count) }
+  const [start, atMs, count] = deliveryValueStart.exec(value ?? '') ?? []
+  if (value === undefined || start === undefined) return
+  const delivery = { id, consumer: value.slice(start.length), atMs: Number(atMs), count: Number(count) }
   group.deliveries.add(delivery)
   consumerOf(group, delivery.consumer).deliveries.add(delivery)
 }
@@ -115,10 +115,10 @@ function consumerOf({ consumers }: OwnGroup, name: string): OwnConsumer {
 function newConsumer(): OwnConsumer {
   const compare = (one: Delivery, other: Delivery): number =>
     one.id < other.id ? -1 : one.id > other.id ? 1 : 0
-  return { text: undefined, deliveries: new Order<Delivery>(compare, []) }
+  return { value: undefined, deliveries: new Order<Delivery>(compare, []) }
 }
 
 /** Forgets what has neither a text nor deliveries. */
-function tidy<One extends OwnConsumer>(all: Map<string, One>, name: string, one: One): void {
-  if (one.text === undefined && one.deliveries.count === 0) all.delete(name)
+function pruneIfEmpty<One extends OwnConsumer>(all: Map<string, One>, name: string, one: One): void {
+  if (one.value === undefined && one.deliveries.count === 0) all.delete(name)
 }

@@ -2,7 +2,7 @@ import { StringMap } from '../../base/util/index.ts'
 import { Order } from './order.ts'
 import { emptyRegister, hasValue } from './register.ts'
 import { type StreamGroup, StreamGroups } from './stream-groups.ts'
-import { type StringRegister, textOf } from './string.ts'
+import { type StringRegister, stringOf } from './string.ts'
 
 /** An entry of a stream. */
 export interface StreamEntry {
@@ -51,7 +51,7 @@ export class StreamRegisters implements Iterable<[string, StringRegister]> {
     if (entryField.test(field) && hasValue(register)) this.entries.add({ id: field, register })
     else {
       this.#others.set(field, register)
-      this.#groups.set(field, textOf(register))
+      this.#groups.set(field, stringOf(register))
     }
   }
 

@@ -8,12 +8,12 @@ const smallest = -(2n ** 63n)
 const largest = 2n ** 63n - 1n
 
 /** The text that clients see, or undefined if there is none. */
-export function textOf(register: StringRegister): string | undefined {
+export function stringOf(register: StringRegister): string | undefined {
   if (register instanceof LoneValue) return register.value
-  const text = register.values.at(-1)?.value
-  if (countingSums(register).length === 0) return text
+  const value = register.values.at(-1)?.value
+  if (countingSums(register).length === 0) return value
   // Somebody can add to a number while somebody else replaces it by other text.
-  return integerIn(register)?.toString() ?? text
+  return integerIn(register)?.toString() ?? value
 }
 
 /** The number in `register`, 0 if there is nothing, or undefined if there is other text. */
@@ -37,9 +37,9 @@ export function addToString(
 }
 
 /** An integer of 64 bits in its shortest form, or undefined. Redis takes no spaces, plus signs or leading zeros. */
-export function parseInteger(text: string): bigint | undefined {
-  if (!/^(0|-?[1-9][0-9]{0,18})$/.test(text)) return undefined
-  const number = BigInt(text)
+export function parseInteger(value: string): bigint | undefined {
+  if (!/^(0|-?[1-9][0-9]{0,18})$/.test(value)) return undefined
+  const number = BigInt(value)
   return clamp(number) === number ? number : undefined
 }
 

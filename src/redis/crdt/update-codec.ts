@@ -1,25 +1,25 @@
 import { type ByteReader, type ByteWriter, latin1FromBytes, QuorateError } from '../../base/util/index.ts'
-import { type DottedValue, LoneValue, placeOf, type Seen } from '../clocks/index.ts'
+import { type DottedValue, dottedValuesOf, LoneValue, type Seen } from '../clocks/index.ts'
 import type { PartName } from './crdt-key.ts'
 import type { Update } from './crdt-map.ts'
 import { type Amount, LoneSum, type Sum, withSums } from './register.ts'
 
 /** The number of a part in the format is its place here plus one. */
-const parts: readonly PartName[] = ['text', 'set', 'hash', 'sortedSet', 'expiry', 'list', 'stream']
+const parts: readonly PartName[] = ['string', 'set', 'hash', 'sortedSet', 'expiry', 'list', 'stream']
 
-const fraction = new DataView(new ArrayBuffer(8))
-const fractionBytes = new Uint8Array(fraction.buffer)
+const float = new DataView(new ArrayBuffer(8))
+const floatBytes = new Uint8Array(float.buffer)
 
-type Content = 'text' | 'presence' | 'number'
+type Content = 'string' | 'presence' | 'number'
 
 const contentOf: Record<PartName, Content> = {
-  text: 'text',
+  string: 'string',
   set: 'presence',
-  hash: 'text',
+  hash: 'string',
   sortedSet: 'number',
   expiry: 'number',
-  list: 'text',
-  stream: 'text',
+  list: 'string',
+  stream: 'string',
 }
 
 /**
@@ -94,7 +94,7 @@ export function readUpdate(reader: ByteReader): Update {
   if (part === undefined) throw new QuorateError('frame-malformed', 'an update has an unknown part')
   const key = latin1FromBytes(reader.sized())
   const field = latin1FromBytes(reader.sized())
-  if (field !== '' && (part === 'text' || part === 'expiry')) {
+  if (field !== '' && (part === 'string' || part === 'expiry')) {
     throw new QuorateError('frame-malformed', 'an update has a field in a part without fields')
   }
   if (part === 'list' && (field !== `${Number(field)}` || !Number.isFinite(Number(field)))) {
@@ -121,7 +121,7 @@ export function readUpdate(reader: ByteReader): Update {
     }
     values.push({ actor: one.actor, timestamp, value: readContent(reader, contentOf[part]) })
   }
-  const register = placeOf(seen, values)
+  const register = dottedValuesOf(seen, values)
   const sums = readSums(reader, contentOf[part])
   if (sums.length > 0 && part === 'expiry') {
     throw new QuorateError('frame-malformed', 'an update adds to the end of a key')
@@ -166,14 +166,14 @@ function writeContent(writer: ByteWriter, content: unknown): void {
 }
 
 function readContent(reader: ByteReader, content: Content): string | number | true {
-  if (content === 'text') return latin1FromBytes(reader.sized())
+  if (content === 'string') return latin1FromBytes(reader.sized())
   return content === 'number' ? readNumber(reader) : true
 }
 
 /** Valid until the next call. */
 function bytesOf(number: number): Uint8Array {
-  fraction.setFloat64(0, number, true)
-  return fractionBytes
+  float.setFloat64(0, number, true)
+  return floatBytes
 }
 
 function readNumber(reader: ByteReader): number {

@@ -39,8 +39,8 @@ export class Arguments {
     return this.values[at - 1]
   }
 
-  text(at: number): string {
-    return this.machine.textOf(this.values[at - 1]) ?? this.#typeError(at, 'string')
+  string(at: number): string {
+    return this.machine.stringOf(this.values[at - 1]) ?? this.#typeError(at, 'string')
   }
 
   number(at: number): number {
@@ -81,7 +81,7 @@ export class Arguments {
   }
 }
 
-export type Library = Readonly<Record<string, number | string | Userdata | ((given: Arguments) => Result)>>
+export type Library = Readonly<Record<string, number | string | Userdata | ((args: Arguments) => Result)>>
 
 export function makeLibrary(machine: Machine, functions: Library): Table {
   const table = new Table()
@@ -90,7 +90,7 @@ export function makeLibrary(machine: Machine, functions: Library): Table {
   return table
 }
 
-export function makeFunction(machine: Machine, run: (given: Arguments) => Result): LuaFunction {
+export function makeFunction(machine: Machine, run: (args: Arguments) => Result): LuaFunction {
   return (...values) => {
     machine.stack.depth += libraryDepth
     machine.meter.spend(costs.libraryCall + 4 * values.length)

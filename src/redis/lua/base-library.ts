@@ -25,14 +25,14 @@ export function compile(machine: Machine, source: string, chunk: string): LuaFun
 
 /** The functions without a library, such as `pairs`. They become global names. */
 export function makeBaseLibrary(machine: Machine): Table {
-  const next = (given: Arguments): Result => {
-    const found = given.table(1).after(given.value(2), machine.meter)
-    if (found === undefined) throw new LuaError("invalid key to 'next'", machine.place)
+  const next = (args: Arguments): Result => {
+    const found = args.table(1).after(args.value(2), machine.meter)
+    if (found === undefined) throw new LuaError("invalid key to 'next'", machine.location)
     return found === none ? undefined : found
   }
-  const checkedStep = makeFunction(machine, (given) => {
-    const at = given.integer(2) + 1
-    return stepOfList(given.table(1), at - 1)
+  const checkedStep = makeFunction(machine, (args) => {
+    const at = args.integer(2) + 1
+    return stepOfList(args.table(1), at - 1)
   })
   const stepOfList = (table: Value, index: Value): Result => {
     if (!(table instanceof Table) || typeof index !== 'number') return checkedStep(table, index)
@@ -44,40 +44,40 @@ export function makeBaseLibrary(machine: Machine): Table {
     ...conversions,
     ...tableAccess,
     next,
-    pairs: (given) => [machine.next, given.table(1), undefined],
-    ipairs: (given) => [stepOfList, given.table(1), 0],
-    assert: (given) => {
-      if (machine.is(given.any(1))) return given.values
-      throw machine.error(given.has(2) ? given.text(2) : 'assertion failed!')
+    pairs: (args) => [machine.next, args.table(1), undefined],
+    ipairs: (args) => [stepOfList, args.table(1), 0],
+    assert: (args) => {
+      if (machine.is(args.any(1))) return args.values
+      throw machine.error(args.has(2) ? args.string(2) : 'assertion failed!')
     },
-    error: (given) => {
-      const [value, level] = [given.value(1), given.integer(2, 1)]
-      const text = level > 0 ? machine.textOf(value) : undefined
+    error: (args) => {
+      const [value, level] = [args.value(1), args.integer(2, 1)]
+      const text = level > 0 ? machine.stringOf(value) : undefined
       const raised = text === undefined ? value : errorAt(machine.stack.siteAt(level), text).value
-      throw new LuaError(raised, machine.place)
+      throw new LuaError(raised, machine.location)
     },
-    pcall: (given) => {
+    pcall: (args) => {
       // A function of the library has no place there.
-      const [callee, values] = [given.any(1), given.values.slice(1)]
+      const [callee, values] = [args.any(1), args.values.slice(1)]
       return protect(machine, () => machine.call(callee, '', values), machine.showCaught)
     },
-    xpcall: (given) => {
-      const handler = given.any(2)
+    xpcall: (args) => {
+      const handler = args.any(2)
       const handle = (error: Value): Result => {
         const run = (): Result => machine.call(handler, '', [error])
         return machine.all(protect(machine, run, () => 'error in error handling'))[1]
       }
-      return protect(machine, () => machine.call(given.value(1), '', none), handle)
+      return protect(machine, () => machine.call(args.value(1), '', none), handle)
     },
-    loadstring: (given) => load(machine, given.text(1), given.text(given.has(2) ? 2 : 1)),
-    load: (given) => {
-      const [reader, name] = [given.function(1), given.has(2) ? given.text(2) : '=(load)']
+    loadstring: (args) => load(machine, args.string(1), args.string(args.has(2) ? 2 : 1)),
+    load: (args) => {
+      const [reader, name] = [args.function(1), args.has(2) ? args.string(2) : '=(load)']
       const read = (): Result => {
         let source = ''
         for (;;) {
           const value = machine.first(machine.call(reader, '', none))
           if (value === undefined || value === '') return source
-          const part = machine.textOf(value)
+          const part = machine.stringOf(value)
           if (part === undefined) throw machine.error('reader function must return a string')
           source += part
           machine.checkSize(source.length, part.length)
@@ -87,10 +87,10 @@ export function makeBaseLibrary(machine: Machine): Table {
       return isRead === true ? load(machine, source as string, name) : [undefined, source]
     },
     // The memory is that of the process, and its own business.
-    collectgarbage: (given) => {
-      const option = given.has(1) ? given.text(1) : 'collect'
+    collectgarbage: (args) => {
+      const option = args.has(1) ? args.string(1) : 'collect'
       if (!/^(stop|restart|collect|count|step|setpause|setstepmul)$/.test(option))
-        throw given.wrong(1, `invalid option '${option}'`)
+        throw args.wrong(1, `invalid option '${option}'`)
       return option === 'step' ? true : option.startsWith('set') ? 200 : 0
     },
     gcinfo: () => 0,
@@ -134,36 +134,36 @@ function shownName(name: string): string {
 }
 
 const conversions: Library = {
-  type: (given) => typeName(given.any(1)),
-  tostring: (given) => {
-    const { machine } = given
-    const value = given.any(1)
+  type: (args) => typeName(args.any(1)),
+  tostring: (args) => {
+    const { machine } = args
+    const value = args.any(1)
     const method = machine.metamethod(value, '__tostring')
     return method === undefined ? machine.show(value) : machine.first(machine.call(method, '', [value]))
   },
-  tonumber: (given) => {
-    const [value, base] = [given.any(1), given.integer(2, 10)]
-    if (typeof value === 'string') given.machine.meter.spend(costs.conversion + Math.min(value.length, 2_000))
+  tonumber: (args) => {
+    const [value, base] = [args.any(1), args.integer(2, 10)]
+    if (typeof value === 'string') args.machine.meter.spend(costs.conversion + Math.min(value.length, 2_000))
     if (base === 10) return asNumber(value)
-    const text = given.text(1)
-    if (base < 2 || base > 36) throw given.wrong(2, 'base out of range')
-    given.machine.meter.spend(2 * costs.item * text.length)
+    const text = args.string(1)
+    if (base < 2 || base > 36) throw args.wrong(2, 'base out of range')
+    args.machine.meter.spend(2 * costs.item * text.length)
     return parseUnsigned(text, base)
   },
-  select: (given) => {
-    const selector = given.value(1)
-    if (typeof selector === 'string' && selector.startsWith('#')) return given.values.length - 1
-    const at = given.integer(1)
-    const first = at < 0 ? given.values.length + at : at
-    if (first < 1) throw given.wrong(1, 'index out of range')
-    return given.values.slice(first)
+  select: (args) => {
+    const selector = args.value(1)
+    if (typeof selector === 'string' && selector.startsWith('#')) return args.values.length - 1
+    const at = args.integer(1)
+    const first = at < 0 ? args.values.length + at : at
+    if (first < 1) throw args.wrong(1, 'index out of range')
+    return args.values.slice(first)
   },
-  unpack: (given) => {
-    const table = given.table(1)
-    const [first, last] = [given.integer(2, 1), given.integer(3, table.list.length)]
-    if (last - first >= unpackedMax) throw given.machine.error('too many results to unpack')
+  unpack: (args) => {
+    const table = args.table(1)
+    const [first, last] = [args.integer(2, 1), args.integer(3, table.list.length)]
+    if (last - first >= unpackedMax) throw args.machine.error('too many results to unpack')
     const count = Math.max(0, last - first + 1)
-    given.machine.meter.spend(costs.field * count)
+    args.machine.meter.spend(costs.field * count)
     const values: Value[] = []
     for (let at = 0; at < count; at++) values.push(table.get(first + at))
     return values
@@ -185,24 +185,24 @@ function parseUnsigned(text: string, base: number): number | undefined {
 }
 
 const tableAccess: Library = {
-  rawequal: (given) => given.any(1) === given.any(2),
-  rawget: (given) => given.table(1).get(given.any(2)),
-  rawset: (given) => {
-    given.machine.setRaw(given.table(1), given.any(2), given.any(3))
-    return given.value(1)
+  rawequal: (args) => args.any(1) === args.any(2),
+  rawget: (args) => args.table(1).get(args.any(2)),
+  rawset: (args) => {
+    args.machine.setRaw(args.table(1), args.any(2), args.any(3))
+    return args.value(1)
   },
-  getmetatable: (given) => {
-    const metatable = given.machine.metatableOf(given.any(1))
+  getmetatable: (args) => {
+    const metatable = args.machine.metatableOf(args.any(1))
     return metatable?.get('__metatable') ?? metatable
   },
-  setmetatable: (given) => {
-    const table = given.table(1)
-    if (given.values.length < 2 || (given.has(2) && !(given.value(2) instanceof Table)))
-      throw given.wrong(2, 'nil or table expected')
-    if (table.isReadonly) given.machine.setRaw(table, 1, undefined)
+  setmetatable: (args) => {
+    const table = args.table(1)
+    if (args.values.length < 2 || (args.has(2) && !(args.value(2) instanceof Table)))
+      throw args.wrong(2, 'nil or table expected')
+    if (table.isReadonly) args.machine.setRaw(table, 1, undefined)
     if (table.metatable?.get('__metatable') !== undefined)
-      throw given.machine.error('cannot change a protected metatable')
-    table.metatable = given.has(2) ? given.table(2) : undefined
+      throw args.machine.error('cannot change a protected metatable')
+    table.metatable = args.has(2) ? args.table(2) : undefined
     return table
   },
 }

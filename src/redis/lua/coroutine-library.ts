@@ -19,9 +19,9 @@ export function makeCoroutineLibrary(machine: Machine): Table {
   const coroutines = new WeakMap<Userdata, Coroutine>()
   let running: Userdata | undefined
 
-  const create = (given: Arguments): Userdata => {
-    const callee = given.value(1)
-    if (typeof callee !== 'function') throw given.wrong(1, 'Lua function expected')
+  const create = (args: Arguments): Userdata => {
+    const callee = args.value(1)
+    if (typeof callee !== 'function') throw args.wrong(1, 'Lua function expected')
     machine.meter.spend(costs.error)
     const thread = new Userdata('thread')
     const start = (values: readonly Value[]): ReturnType<Body> => machine.callYielding(callee, '', values)
@@ -29,10 +29,10 @@ export function makeCoroutineLibrary(machine: Machine): Table {
     return thread
   }
 
-  const threadOf = (given: Arguments): Userdata => {
-    const thread = given.value(1)
+  const threadOf = (args: Arguments): Userdata => {
+    const thread = args.value(1)
     if (thread instanceof Userdata && coroutines.has(thread)) return thread
-    throw given.wrong(1, 'coroutine expected')
+    throw args.wrong(1, 'coroutine expected')
   }
 
   /** True and the values that it yields or returns, or false and its error. */
@@ -68,16 +68,16 @@ export function makeCoroutineLibrary(machine: Machine): Table {
 
   const library = makeLibrary(machine, {
     create,
-    resume: (given) => resume(threadOf(given), given.values.slice(1)),
+    resume: (args) => resume(threadOf(args), args.values.slice(1)),
     running: () => running,
-    status: (given) => coroutines.get(threadOf(given))?.status,
-    wrap: (given) => {
-      const thread = create(given)
+    status: (args) => coroutines.get(threadOf(args))?.status,
+    wrap: (args) => {
+      const thread = create(args)
       return makeFunction(machine, ({ values }) => {
         const [isFine, ...results] = resume(thread, values)
         if (isFine === true) return results
-        const text = machine.textOf(results[0])
-        throw text === undefined ? new LuaError(results[0], machine.place) : machine.error(text)
+        const text = machine.stringOf(results[0])
+        throw text === undefined ? new LuaError(results[0], machine.location) : machine.error(text)
       })
     },
   })

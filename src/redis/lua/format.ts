@@ -15,23 +15,23 @@ const escaped: Readonly<Record<string, string>> = {
 }
 
 /** `string.format`, with the rules of `printf`. */
-export function formatText(given: Arguments): Result {
+export function formatString(args: Arguments): Result {
   let next = 1
-  const { machine } = given
+  const { machine } = args
   return replaceEach(
     machine,
-    given.text(1),
+    args.string(1),
     directive,
     ([whole, flags = '', width = '', precision, letter = '']) => {
       if (whole === '%%') return '%'
-      if (next >= given.values.length) throw given.wrong(next + 1, 'no value')
+      if (next >= args.values.length) throw args.wrong(next + 1, 'no value')
       if (flags.length > 5) throw machine.error('invalid format (repeated flags)')
       if (width.length > 2 || (precision ?? '').length > 2)
         throw machine.error('invalid format (width or precision too long)')
       next++
       machine.meter.spend((letter === 's' ? 1 : 4) * costs.conversion)
       const digits = precision === undefined ? undefined : Number(precision)
-      const text = formatOne(given, next, letter, flags, digits)
+      const text = formatOne(args, next, letter, flags, digits)
       if (text === undefined) throw machine.error(`invalid option '%${letter}' to 'format'`)
       if (letter === 'q' || width === '') return text
       const isNumber = !/[csq]/.test(letter)
@@ -51,7 +51,7 @@ function padZeros(text: string, width: number): string {
 
 /** Without the width. Returns undefined for an unknown letter. */
 function formatOne(
-  given: Arguments,
+  args: Arguments,
   at: number,
   letter: string,
   flags: string,
@@ -59,14 +59,14 @@ function formatOne(
 ): string | undefined {
   switch (letter) {
     case 'c':
-      return String.fromCharCode(given.integer(at) & 0xff)
+      return String.fromCharCode(args.integer(at) & 0xff)
     case 's':
-      return given.text(at).slice(0, digits)
+      return args.string(at).slice(0, digits)
     case 'q':
-      return `"${replaceEach(given.machine, given.text(at), special, ([found]) => escaped[found] ?? found)}"`
+      return `"${replaceEach(args.machine, args.string(at), special, ([found]) => escaped[found] ?? found)}"`
     case 'd':
     case 'i': {
-      const number = toInteger(given.number(at))
+      const number = toInteger(args.number(at))
       const size = `${number < 0n ? -number : number}`.padStart(digits ?? 1, '0')
       return signOf(number < 0n, flags) + (digits === 0 && number === 0n ? '' : size)
     }
@@ -74,7 +74,7 @@ function formatOne(
     case 'u':
     case 'x':
     case 'X': {
-      const number = toUnsigned(given.number(at))
+      const number = toUnsigned(args.number(at))
       if (digits === 0 && number === 0n) return ''
       const text = number.toString(letter === 'o' ? 8 : letter === 'u' ? 10 : 16).padStart(digits ?? 1, '0')
       const prefix =
@@ -86,7 +86,7 @@ function formatOne(
     case 'f':
     case 'g':
     case 'G': {
-      const number = given.number(at)
+      const number = args.number(at)
       const text =
         letter === 'f'
           ? formatFixed(number, digits ?? 6)

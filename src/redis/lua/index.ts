@@ -21,7 +21,7 @@
  * Redis has removed for security.
  *
  * Files in reading order: `values`, `meter`, `sites`, `call-stack`, `machine`, `lexer`, `tokens`, `scopes`, `expression`,
- * `translator`, then the libraries: `given`, `base-library` with `coroutine-library`, `text-library` with `patterns` and
+ * `translator`, then the libraries: `args`, `base-library` with `coroutine-library`, `text-library` with `patterns` and
  * `format`, `table-library` with `sort`, `math-library`. They share `numbers` and `bounded-texts`.
  *
  * Source: the reference manual of Lua 5.1.

@@ -1,11 +1,11 @@
-import { indexOfText } from './bounded-strings.ts'
+import { indexOfString } from './bounded-strings.ts'
 import { costs, type Meter } from './meter.ts'
 import { parseNumber } from './numbers.ts'
 import { LuaError } from './values.ts'
 
 export interface Token {
   /** Keywords are symbols, too. */
-  readonly type: 'name' | 'number' | 'text' | 'symbol' | 'end'
+  readonly type: 'name' | 'number' | 'string' | 'symbol' | 'end'
   /** As in the source, but without the escapes of a string. */
   readonly source: string
   /** What a number or text stands for. */
@@ -68,12 +68,12 @@ export class Lexer {
       if (value === undefined) throw this.error('malformed number', number)
       return { type: 'number', source: number, value, line }
     }
-    const long = this.#longText('string')
+    const long = this.#longString('string')
     const character = source[first] as string
     const value = long ?? (character === '"' || character === "'" ? this.#quoted(character) : undefined)
     if (value !== undefined) {
       const shown = long === undefined ? character + value + character : source.slice(first, this.#position)
-      return { type: 'text', source: shown, value, line }
+      return { type: 'string', source: shown, value, line }
     }
     const opening = this.#match(wrongOpening)?.[0]
     if (opening !== undefined) throw this.error('invalid long string delimiter', opening)
@@ -87,8 +87,8 @@ export class Lexer {
   }
 
   errorAt(line: number, text: string): LuaError {
-    const place = `${this.#chunk}:${line}`
-    return new LuaError(`${place}: ${text}`, place)
+    const location = `${this.#chunk}:${line}`
+    return new LuaError(`${location}: ${text}`, location)
   }
 
   #match(form: RegExp): RegExpExecArray | undefined {
@@ -111,7 +111,7 @@ export class Lexer {
       }
       if (!this.#source.startsWith('--', this.#position)) return
       this.#position += 2
-      if (this.#longText('comment') === undefined) this.#match(restOfLine)
+      if (this.#longString('comment') === undefined) this.#match(restOfLine)
     }
   }
 
@@ -124,12 +124,12 @@ export class Lexer {
   }
 
   /** Text in long brackets: `[[...]]` or `[==[...]==]`. */
-  #longText(what: string): string | undefined {
+  #longString(what: string): string | undefined {
     const opening = this.#match(longOpening)
     if (opening === undefined) return undefined
     this.#acceptLineBreak()
     const closing = `]${opening[1]}]`
-    const end = indexOfText(this.#meter, this.#source, closing, this.#position)
+    const end = indexOfString(this.#meter, this.#source, closing, this.#position)
     const text = this.#source.slice(this.#position, end < 0 ? undefined : end)
     const lines = text.replace(lineBreaks, () => {
       this.#meter.spend(costs.conversion)

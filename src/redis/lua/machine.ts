@@ -2,7 +2,7 @@ import { present } from '../../base/util/index.ts'
 import { CallStack } from './call-stack.ts'
 import { type Check, costs, Meter } from './meter.ts'
 import { formatNumber, parseNumber, power } from './numbers.ts'
-import { describe, errorAt, placeOf } from './sites.ts'
+import { describe, errorAt, locationOf } from './sites.ts'
 import {
   type Body,
   isResumable,
@@ -88,11 +88,11 @@ export class Machine {
   }
 
   /** The place of the innermost call that the script itself has made. */
-  get place(): string {
+  get location(): string {
     const { sites, count } = this.stack
     let at = count - 1
     while (sites[at] === '') at--
-    return placeOf(sites[at] ?? '')
+    return locationOf(sites[at] ?? '')
   }
 
   call(callee: Value, site: string, values: readonly Value[]): Result {
@@ -150,7 +150,7 @@ export class Machine {
       this.stack.depth += bodyDepth
       const step = body(...values).next()
       if (step.done === true) return step.value
-      throw new LuaError('attempt to yield across metamethod/C-call boundary', this.place)
+      throw new LuaError('attempt to yield across metamethod/C-call boundary', this.location)
     }
     return Object.assign(run, { body })
   }
@@ -293,7 +293,7 @@ export class Machine {
     const problem = isReadonly
       ? 'Attempt to modify a readonly table'
       : `table index is ${key === undefined ? 'nil' : 'NaN'}`
-    return site === undefined ? new LuaError(problem, this.place) : errorAt(site, problem)
+    return site === undefined ? new LuaError(problem, this.location) : errorAt(site, problem)
   }
 
   #expectLongKey(key: string): void {
@@ -343,8 +343,8 @@ export class Machine {
   }
 
   concatenate(a: Value, b: Value, site: string): Value {
-    const left = typeof a === 'string' ? a : this.textOf(a)
-    const right = typeof b === 'string' ? b : this.textOf(b)
+    const left = typeof a === 'string' ? a : this.stringOf(a)
+    const right = typeof b === 'string' ? b : this.stringOf(b)
     if (left === undefined || right === undefined) {
       const method = this.metamethod(a, '__concat') ?? this.metamethod(b, '__concat')
       if (method !== undefined) return this.#callMethod(method, site, a, b)
@@ -358,9 +358,9 @@ export class Machine {
   }
 
   /** A string, or a number as one. */
-  textOf(value: Value): string | undefined {
+  stringOf(value: Value): string | undefined {
     if (typeof value === 'number') this.meter.spend(value % 1 === 0 ? costs.allocation : 6 * costs.conversion)
-    return asText(value)
+    return asString(value)
   }
 
   /** Call it before making a text of this size. `added` is what has to be copied for it. */
@@ -487,7 +487,7 @@ export class Machine {
     const { stack } = this
     const { depth } = stack
     stack.depth += methodDepth
-    const result = this.first(this.call2(method, placeOf(site), a, b))
+    const result = this.first(this.call2(method, locationOf(site), a, b))
     stack.depth = depth
     return result
   }
@@ -503,7 +503,7 @@ export class Machine {
 
   /** As `tostring`, without `__tostring`. */
   show(value: Value): string {
-    const text = this.textOf(value)
+    const text = this.stringOf(value)
     if (text !== undefined) return text
     if (value === undefined) return 'nil'
     if (typeof value === 'boolean') return `${value}`
@@ -535,7 +535,7 @@ export function asNumber(value: Value): number | undefined {
   return typeof value === 'string' ? parseNumber(value) : undefined
 }
 
-export function asText(value: Value): string | undefined {
+export function asString(value: Value): string | undefined {
   if (typeof value === 'string') return value
   return typeof value === 'number' ? formatNumber(value) : undefined
 }

@@ -32,52 +32,52 @@ export interface RandomNumbers {
 
 /** The library `math`. */
 export function makeMathLibrary(machine: Machine, random: RandomNumbers): Table {
-  const functions = simple.map((name) => [name, (given: Arguments) => Math[name](given.number(1))] as const)
-  const remainder = (given: Arguments): number => given.number(1) % given.number(2)
+  const functions = simple.map((name) => [name, (args: Arguments) => Math[name](args.number(1))] as const)
+  const remainder = (args: Arguments): number => args.number(1) % args.number(2)
   return makeLibrary(machine, {
     ...Object.fromEntries(functions),
     pi: Math.PI,
     huge: Number.POSITIVE_INFINITY,
-    atan2: (given) => Math.atan2(given.number(1), given.number(2)),
-    pow: (given) => power(given.number(1), given.number(2)),
+    atan2: (args) => Math.atan2(args.number(1), args.number(2)),
+    pow: (args) => power(args.number(1), args.number(2)),
     fmod: remainder,
     mod: remainder,
-    deg: (given) => (given.number(1) * 180) / Math.PI,
-    rad: (given) => (given.number(1) * Math.PI) / 180,
-    ldexp: (given) => {
+    deg: (args) => (args.number(1) * 180) / Math.PI,
+    rad: (args) => (args.number(1) * Math.PI) / 180,
+    ldexp: (args) => {
       // In two halves, because the power alone can be out of range.
-      const half = Math.trunc(given.integer(2) / 2)
-      return given.number(1) * 2 ** half * 2 ** (given.integer(2) - half)
+      const half = Math.trunc(args.integer(2) / 2)
+      return args.number(1) * 2 ** half * 2 ** (args.integer(2) - half)
     },
-    frexp: (given) => split(given.number(1)),
-    modf: (given) => {
-      const number = given.number(1)
+    frexp: (args) => split(args.number(1)),
+    modf: (args) => {
+      const number = args.number(1)
       const whole = Math.trunc(number)
       return [whole, Number.isFinite(number) ? number - whole : 0]
     },
-    max: (given) => extreme(given, (number, best) => number > best),
-    min: (given) => extreme(given, (number, best) => number < best),
-    random: (given) => {
+    max: (args) => extreme(args, (number, best) => number > best),
+    min: (args) => extreme(args, (number, best) => number < best),
+    random: (args) => {
       machine.meter.spend(costs.conversion)
-      const [unit, count] = [random.next(), given.values.length]
+      const [unit, count] = [random.next(), args.values.length]
       if (count === 0) return unit
       if (count > 2) throw machine.error('wrong number of arguments')
-      const [first, last] = count === 1 ? [1, given.integer(1)] : [given.integer(1), given.integer(2)]
-      if (first > last) throw given.wrong(count, 'interval is empty')
+      const [first, last] = count === 1 ? [1, args.integer(1)] : [args.integer(1), args.integer(2)]
+      if (first > last) throw args.wrong(count, 'interval is empty')
       return first + Math.floor(unit * (last - first + 1))
     },
-    randomseed: (given) => {
-      random.seed(given.integer(1))
+    randomseed: (args) => {
+      random.seed(args.integer(1))
       return []
     },
   })
 }
 
 /** Unlike in `Math.max`, a NaN wins only in the first place. */
-function extreme(given: Arguments, isBetter: (number: number, best: number) => boolean): number {
-  let best = given.number(1)
-  for (let at = 2; at <= given.values.length; at++) {
-    const number = given.number(at)
+function extreme(args: Arguments, isBetter: (number: number, best: number) => boolean): number {
+  let best = args.number(1)
+  for (let at = 2; at <= args.values.length; at++) {
+    const number = args.number(at)
     if (isBetter(number, best)) best = number
   }
   return best

@@ -4,14 +4,14 @@
  */
 import { LuaError, typeName, type Value } from './values.ts'
 
-export function placeOf(site: string): string {
+export function locationOf(site: string): string {
   const end = site.indexOf('|')
   return end < 0 ? site : site.slice(0, end)
 }
 
 export function errorAt(site: string, text: string): LuaError {
-  const place = placeOf(site)
-  return new LuaError(place === '' ? text : `${place}: ${text}`, place)
+  const location = locationOf(site)
+  return new LuaError(location === '' ? text : `${location}: ${text}`, location)
 }
 
 /** `operand` counts from 1. */

@@ -11,10 +11,10 @@ type IsBefore = (a: Value, b: Value) => boolean
  * `table.sort`: a quicksort with the median of three. It picks the pivots that Lua picks, because scripts see the order in which
  * equal values end up.
  */
-export function sort(given: Arguments): Result {
-  const { machine } = given
-  const table = given.table(1)
-  const order = given.has(2) ? given.function(2) : undefined
+export function sort(args: Arguments): Result {
+  const { machine } = args
+  const table = args.table(1)
+  const order = args.has(2) ? args.function(2) : undefined
   if (table.list.length > 0) machine.setRaw(table, 1, table.list[0])
   machine.stack.depth += sortDepth
   const isBefore: IsBefore = (a, b) => {

@@ -1,7 +1,7 @@
 import { bytesFromLatin1, latin1FromBytes } from '../../base/util/index.ts'
 import { type Arguments, makeLibrary } from './arguments.ts'
-import { indexOfText, replaceEach } from './bounded-strings.ts'
-import { formatText } from './format.ts'
+import { indexOfString, replaceEach } from './bounded-strings.ts'
+import { formatString } from './format.ts'
 import { type Machine, unpackedMax } from './machine.ts'
 import { costs } from './meter.ts'
 import { Matcher } from './patterns.ts'
@@ -13,44 +13,44 @@ const notAscii = /[\x80-\xff]/
 /** The library `string`. */
 export function makeStringLibrary(machine: Machine): Table {
   const library = makeLibrary(machine, {
-    len: (given) => given.text(1).length,
-    sub: (given) => {
-      const [text, first, end] = part(given, 1, -1)
+    len: (args) => args.string(1).length,
+    sub: (args) => {
+      const [text, first, end] = part(args, 1, -1)
       return text.slice(first, Math.max(0, end))
     },
-    byte: (given) => {
-      const [text, first, end] = part(given, 1, given.integer(2, 1))
+    byte: (args) => {
+      const [text, first, end] = part(args, 1, args.integer(2, 1))
       if (end - first > unpackedMax) throw machine.error('stack overflow (string slice too long)')
       machine.meter.spend(costs.field * Math.max(0, end - first))
       const codes: number[] = []
       for (let at = first; at < end; at++) codes.push(text.charCodeAt(at))
       return codes
     },
-    char: (given) => {
-      const codes = given.values.map((_, at) => {
-        const code = given.integer(at + 1)
-        if (code < 0 || code > 255) throw given.wrong(at + 1, 'invalid value')
+    char: (args) => {
+      const codes = args.values.map((_, at) => {
+        const code = args.integer(at + 1)
+        if (code < 0 || code > 255) throw args.wrong(at + 1, 'invalid value')
         return code
       })
       return String.fromCharCode(...codes)
     },
-    rep: (given) => {
-      const [text, count] = [given.text(1), Math.max(0, given.integer(2))]
+    rep: (args) => {
+      const [text, count] = [args.string(1), Math.max(0, args.integer(2))]
       // Infinitely many of them are no text, too.
       if (text.length === 0) return ''
       machine.checkSize(text.length * count)
       return text.repeat(count)
     },
-    reverse: (given) => {
-      const text = given.text(1)
+    reverse: (args) => {
+      const text = args.string(1)
       machine.meter.spend(10 * costs.conversion + 2 * text.length)
       return latin1FromBytes(bytesFromLatin1(text).reverse())
     },
-    lower: (given) => changeCase(given, /[A-Z]+/g, (text) => text.toLowerCase()),
-    upper: (given) => changeCase(given, /[a-z]+/g, (text) => text.toUpperCase()),
-    format: formatText,
-    find: (given) => find(given, true),
-    match: (given) => find(given, false),
+    lower: (args) => changeCase(args, /[A-Z]+/g, (text) => text.toLowerCase()),
+    upper: (args) => changeCase(args, /[a-z]+/g, (text) => text.toUpperCase()),
+    format: formatString,
+    find: (args) => find(args, true),
+    match: (args) => find(args, false),
     gmatch,
     gfind: gmatch,
     gsub: substitute,
@@ -64,29 +64,29 @@ export function makeStringLibrary(machine: Machine): Table {
 }
 
 /** Only the letters of ASCII have two cases. */
-function changeCase(given: Arguments, letters: RegExp, change: (text: string) => string): string {
-  const [{ machine }, text] = [given, given.text(1)]
+function changeCase(args: Arguments, letters: RegExp, change: (text: string) => string): string {
+  const [{ machine }, text] = [args, args.string(1)]
   machine.meter.spend(text.length)
   return notAscii.test(text) ? replaceEach(machine, text, letters, ([found]) => change(found)) : change(text)
 }
 
 /** The text and the half-open range that the second and third value name. Negative ones count from the end. */
-function part(given: Arguments, from: number, to: number): readonly [string, number, number] {
-  const text = given.text(1)
+function part(args: Arguments, from: number, to: number): readonly [string, number, number] {
+  const text = args.string(1)
   const { length } = text
-  const [first, last] = [given.integer(2, from), given.integer(3, to)]
+  const [first, last] = [args.integer(2, from), args.integer(3, to)]
   const start = Math.max(1, first < 0 ? length + first + 1 : first)
   return [text, start - 1, Math.min(length, last < 0 ? length + last + 1 : last)]
 }
 
-function find(given: Arguments, returnsPlace: boolean): Result {
-  const [text, pattern] = [given.text(1), given.text(2)]
-  const from = given.integer(3, 1)
+function find(args: Arguments, returnsPosition: boolean): Result {
+  const [text, pattern] = [args.string(1), args.string(2)]
+  const from = args.integer(3, 1)
   const first = Math.min(text.length, Math.max(0, from < 0 ? text.length + from : from - 1))
-  const { machine } = given
+  const { machine } = args
   machine.meter.spend(pattern.length)
-  if (returnsPlace && (machine.is(given.value(4)) || !isPattern.test(pattern))) {
-    const found = indexOfText(machine.meter, text, pattern, first)
+  if (returnsPosition && (machine.is(args.value(4)) || !isPattern.test(pattern))) {
+    const found = indexOfString(machine.meter, text, pattern, first)
     return found < 0 ? undefined : [found + 1, found + pattern.length]
   }
   const matcher = new Matcher(machine, text, pattern)
@@ -94,15 +94,15 @@ function find(given: Arguments, returnsPlace: boolean): Result {
   for (let at = first; at <= last; at++) {
     const end = matcher.matchAt(at)
     if (end < 0) continue
-    const captures = matcher.captures(at, end, !returnsPlace)
-    return returnsPlace ? [at + 1, end, ...captures] : captures
+    const captures = matcher.captures(at, end, !returnsPosition)
+    return returnsPosition ? [at + 1, end, ...captures] : captures
   }
   return undefined
 }
 
-function gmatch(given: Arguments): Result {
-  const [text, pattern] = [given.text(1), given.text(2)]
-  const matcher = new Matcher(given.machine, text, pattern)
+function gmatch(args: Arguments): Result {
+  const [text, pattern] = [args.string(1), args.string(2)]
+  const matcher = new Matcher(args.machine, text, pattern)
   let at = 0
   return () => {
     for (; at <= text.length; at++) {
@@ -116,12 +116,12 @@ function gmatch(given: Arguments): Result {
   }
 }
 
-function substitute(given: Arguments): Result {
-  const [text, pattern, replacement] = [given.text(1), given.text(2), given.value(3)]
+function substitute(args: Arguments): Result {
+  const [text, pattern, replacement] = [args.string(1), args.string(2), args.value(3)]
   if (!/^(number|string|function|table)$/.test(typeName(replacement)))
-    throw given.wrong(3, 'string/function/table expected')
-  const countMax = given.integer(4, Number.POSITIVE_INFINITY)
-  const { machine } = given
+    throw args.wrong(3, 'string/function/table expected')
+  const countMax = args.integer(4, Number.POSITIVE_INFINITY)
+  const { machine } = args
   const matcher = new Matcher(machine, text, pattern)
   let result = ''
   /** Up to there, the text is in the result. */
@@ -147,7 +147,7 @@ function substitute(given: Arguments): Result {
 }
 
 function replace(machine: Machine, replacement: Value, whole: string, captures: readonly Value[]): string {
-  const text = machine.textOf(replacement)
+  const text = machine.stringOf(replacement)
   if (text !== undefined) {
     machine.meter.copy(text.length)
     if (!text.includes('%')) return text
@@ -164,7 +164,7 @@ function replace(machine: Machine, replacement: Value, whole: string, captures: 
       ? machine.index(replacement, captures[0], '')
       : machine.first(machine.call(replacement, '', captures))
   if (!machine.is(value)) return whole
-  const shown = machine.textOf(value)
+  const shown = machine.stringOf(value)
   if (shown === undefined) throw machine.error(`invalid replacement value (a ${typeName(value)})`)
   return shown
 }

@@ -12,36 +12,36 @@ export function makeTableLibrary(machine: Machine): Table {
     insert,
     remove,
     sort,
-    getn: (given) => given.table(1).list.length,
+    getn: (args) => args.table(1).list.length,
     setn: () => {
       throw machine.error("'setn' is obsolete")
     },
-    maxn: (given) => {
-      const table = given.table(1)
+    maxn: (args) => {
+      const table = args.table(1)
       machine.meter.spend(costs.item * (table.map?.size ?? 0))
       let most = table.list.length
       for (const key of table.map?.keys() ?? []) if (typeof key === 'number' && key > most) most = key
       return most
     },
-    foreach: (given) => each(given, given.table(1).entries(machine.meter)),
-    foreachi: (given) => {
-      const table = given.table(1)
+    foreach: (args) => each(args, args.table(1).entries(machine.meter)),
+    foreachi: (args) => {
+      const table = args.table(1)
       const { length } = table.list
       let at = 0
-      return each(given, () => (++at > length ? none : [at, table.get(at)]))
+      return each(args, () => (++at > length ? none : [at, table.get(at)]))
     },
   })
 }
 
-function concat(given: Arguments): Result {
-  const { machine } = given
-  const table = given.table(1)
-  const separator = given.has(2) ? given.text(2) : ''
-  const [first, last] = [given.integer(3, 1), given.integer(4, table.list.length)]
+function concat(args: Arguments): Result {
+  const { machine } = args
+  const table = args.table(1)
+  const separator = args.has(2) ? args.string(2) : ''
+  const [first, last] = [args.integer(3, 1), args.integer(4, table.list.length)]
   const parts: string[] = []
   for (let at = first; at <= last; at++) {
     const value = table.get(at)
-    const text = machine.textOf(value)
+    const text = machine.stringOf(value)
     if (text === undefined)
       throw machine.error(`invalid value (${typeName(value)}) at index ${at} in table for 'concat'`)
     parts.push(text)
@@ -50,14 +50,14 @@ function concat(given: Arguments): Result {
   return joinStrings(machine, parts, separator)
 }
 
-function insert(given: Arguments): Result {
-  const { machine } = given
-  const table = given.table(1)
+function insert(args: Arguments): Result {
+  const { machine } = args
+  const table = args.table(1)
   const { list } = table
-  if (given.values.length < 2 || given.values.length > 3)
+  if (args.values.length < 2 || args.values.length > 3)
     throw machine.error("wrong number of arguments to 'insert'")
-  const at = given.values.length === 2 ? list.length + 1 : given.integer(2)
-  const value = given.value(given.values.length)
+  const at = args.values.length === 2 ? list.length + 1 : args.integer(2)
+  const value = args.value(args.values.length)
   if (at >= 1 && at <= list.length && !table.isReadonly) {
     machine.meter.spend(list.length - at)
     list.splice(at - 1, 0, value)
@@ -73,11 +73,11 @@ function insert(given: Arguments): Result {
   return none
 }
 
-function remove(given: Arguments): Result {
-  const { machine } = given
-  const table = given.table(1)
+function remove(args: Arguments): Result {
+  const { machine } = args
+  const table = args.table(1)
   const { list } = table
-  const at = given.integer(2, list.length)
+  const at = args.integer(2, list.length)
   if (at < 1 || at > list.length) return none
   // Refuses a protected table.
   machine.setRaw(table, list.length, list.at(-1))
@@ -91,8 +91,8 @@ function remove(given: Arguments): Result {
 }
 
 /** Calls a function for each entry until it returns something. */
-function each(given: Arguments, next: () => readonly Value[]): Result {
-  const [{ machine }, callee] = [given, given.function(2)]
+function each(args: Arguments, next: () => readonly Value[]): Result {
+  const [{ machine }, callee] = [args, args.function(2)]
   for (let entry = next(); entry[0] !== undefined; entry = next()) {
     const result = machine.first(machine.call(callee, '', entry))
     if (result !== undefined) return result

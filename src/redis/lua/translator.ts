@@ -383,7 +383,7 @@ class Translator {
 
   #simple(): Expression {
     const { type, value } = this.#tokens.current
-    if (type === 'number' || type === 'text') {
+    if (type === 'number' || type === 'string') {
       this.#tokens.advance()
       return { code: JSON.stringify(value) === 'null' ? `${value}` : JSON.stringify(value), kind: 'constant' }
     }
@@ -416,14 +416,14 @@ class Translator {
       if (count > chainMax) throw this.#tokens.error('function or expression too complex')
       scope.addWaiting(waitingForCall)
       const { type, line } = this.#tokens.current
-      const symbol = type === 'text' ? 'text' : this.#tokens.keyword()
+      const symbol = type === 'string' ? 'string' : this.#tokens.keyword()
       if (symbol === '.') {
         this.#tokens.advance()
         left = this.#member(left, this.#tokens.name(), line)
       } else if (symbol === '[') {
         const literal = this.#tokens.peek()
         const key = this.#key()
-        const isName = literal.type === 'text' && key === JSON.stringify(literal.value)
+        const isName = literal.type === 'string' && key === JSON.stringify(literal.value)
         left = this.#field(
           left,
           key,
@@ -436,7 +436,7 @@ class Translator {
         const site = this.#site(line, left)
         const method = `$.index($t = ${single(left)}, ${JSON.stringify(name)}, ${site})`
         left = this.#call({ code: method, kind: 'value', name: `method '${name}'` }, '$t')
-      } else if (symbol === '(' || symbol === '{' || symbol === 'text') left = this.#call(left)
+      } else if (symbol === '(' || symbol === '{' || symbol === 'string') left = this.#call(left)
       else {
         scope.addWaiting(-(count + 1) * waitingForCall)
         return left
@@ -487,7 +487,7 @@ class Translator {
     const { type, line } = this.#tokens.current
     const scope = this.#scopes.function
     let values: readonly Expression[] = []
-    if (type === 'text' || this.#tokens.is('{')) values = [this.#simple()]
+    if (type === 'string' || this.#tokens.is('{')) values = [this.#simple()]
     else {
       const opening = this.#tokens.current
       if (!this.#tokens.is('(')) throw this.#tokens.error('function arguments expected')

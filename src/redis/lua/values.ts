@@ -33,11 +33,11 @@ export class Userdata {
 export class LuaError {
   readonly value: Value
   /** Where it was thrown, as in `user_script:1`. */
-  readonly place: string
+  readonly location: string
 
-  constructor(value: Value, place: string) {
+  constructor(value: Value, location: string) {
     this.value = value
-    this.place = place
+    this.location = location
   }
 }
 

@@ -2,17 +2,17 @@ import { type Arguments, type Machine, makeLibrary, type Table } from '../lua/in
 
 /** The library `bit`: numbers are taken as 32 bits, and results have a sign. */
 export function makeBitLibrary(machine: Machine): Table {
-  const bits = (given: Arguments, at: number): number => toBits(given.number(at))
-  const combine = (operation: (a: number, b: number) => number) => (given: Arguments) => {
-    let result = bits(given, 1)
-    for (let at = 2; at <= given.values.length; at++) result = operation(result, bits(given, at))
+  const bits = (args: Arguments, at: number): number => toBits(args.number(at))
+  const combine = (operation: (a: number, b: number) => number) => (args: Arguments) => {
+    let result = bits(args, 1)
+    for (let at = 2; at <= args.values.length; at++) result = operation(result, bits(args, at))
     return result
   }
-  const shift = (operation: (number: number, count: number) => number) => (given: Arguments) =>
-    operation(bits(given, 1), bits(given, 2) & 31) | 0
+  const shift = (operation: (number: number, count: number) => number) => (args: Arguments) =>
+    operation(bits(args, 1), bits(args, 2) & 31) | 0
   return makeLibrary(machine, {
-    tobit: (given) => bits(given, 1),
-    bnot: (given) => ~bits(given, 1),
+    tobit: (args) => bits(args, 1),
+    bnot: (args) => ~bits(args, 1),
     band: combine((a, b) => a & b),
     bor: combine((a, b) => a | b),
     bxor: combine((a, b) => a ^ b),
@@ -21,13 +21,13 @@ export function makeBitLibrary(machine: Machine): Table {
     arshift: shift((number, count) => number >> count),
     rol: shift((number, count) => (number << count) | (number >>> (32 - count))),
     ror: shift((number, count) => (number >>> count) | (number << (32 - count))),
-    bswap: (given) => {
-      const number = bits(given, 1)
+    bswap: (args) => {
+      const number = bits(args, 1)
       return (number << 24) | ((number & 0xff00) << 8) | ((number >>> 8) & 0xff00) | (number >>> 24)
     },
-    tohex: (given) => {
-      const digits = given.has(2) ? bits(given, 2) : 8
-      const text = (bits(given, 1) >>> 0)
+    tohex: (args) => {
+      const digits = args.has(2) ? bits(args, 2) : 8
+      const text = (bits(args, 1) >>> 0)
         .toString(16)
         .padStart(8, '0')
         .slice(-Math.min(8, Math.abs(digits)) || 8)

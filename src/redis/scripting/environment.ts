@@ -10,7 +10,7 @@ import {
 import { makeBitLibrary } from './bit-library.ts'
 import { type JsonSettings, makeJsonLibrary } from './json-library.ts'
 import { makeMessagePackLibrary } from './message-pack-library.ts'
-import { errorText, makeRedisLibrary } from './redis-library.ts'
+import { errorMessage, makeRedisLibrary } from './redis-library.ts'
 import type { ScriptRun } from './script-run.ts'
 import { makeStructLibrary } from './struct-library.ts'
 
@@ -25,7 +25,7 @@ interface Host {
 /** Gives a machine the global names that Redis has for scripts. No script can change them. */
 export function installGlobals(machine: Machine, { run, jsonSettings, log }: Host): void {
   const { globals } = machine
-  machine.showCaught = (error) => errorText(error) ?? error
+  machine.showCaught = (error) => errorMessage(error) ?? error
   for (const [name, value] of makeBaseLibrary(machine).map ?? []) globals.set(name, value)
   const names = {
     string: makeStringLibrary(machine),
@@ -42,7 +42,7 @@ export function installGlobals(machine: Machine, { run, jsonSettings, log }: Hos
   for (const [name, value] of Object.entries(names)) globals.set(name, value)
   globals.metatable = new Table()
   globals.metatable.set('__index', (_: Value, key: Value) => {
-    const name = machine.textOf(key)
+    const name = machine.stringOf(key)
     if (name === undefined)
       throw machine.error('Second argument to luaProtectedTableError must be a string or number')
     throw machine.error(`Script attempted to access nonexistent global variable '${name}'`)

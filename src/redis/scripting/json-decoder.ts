@@ -27,7 +27,7 @@ const unescapes: Readonly<Record<string, string>> = {
   '/': '/',
 }
 const spaces = /[ \t\r\n]*/y
-const plainText = /[^"\\\0]*/y
+const unescaped = /[^"\\\0]*/y
 const literal = /true|false|null/y
 /** What `strtod` of C reads, and the beginnings that JSON does not allow. */
 const numeral = /[-+]?(?:0x[0-9a-f]+|(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:e[-+]?[0-9]+)?|inf(?:inity)?|nan)/iy
@@ -35,7 +35,7 @@ const invalidNumeral = /\+|-?(?:0[0-9x]|inf|nan)/iy
 const unicodeEscape = /\\u[0-9a-fA-F]{4}/y
 
 /** What the original calls the signs of a text. */
-const signNames: Readonly<Record<string, string>> = {
+const tokenNames: Readonly<Record<string, string>> = {
   '': 'T_END',
   '\0': 'T_END',
   '{': 'T_OBJ_BEGIN',
@@ -135,15 +135,15 @@ class Decoder {
     this.#first = this.#position
     const character = this.#text.charAt(this.#position)
     if (character === '"') return this.#string()
-    const sign = signNames[character]
+    const sign = tokenNames[character]
     if (sign !== undefined) {
       this.#position++
       return sign
     }
-    const arg = this.#match(literal)
-    if (arg === '') return this.#number(character)
-    this.#scalar = arg === 'null' ? this.#options.missing : arg === 'true'
-    return arg === 'null' ? 'T_NULL' : 'T_BOOLEAN'
+    const keyword = this.#match(literal)
+    if (keyword === '') return this.#number(character)
+    this.#scalar = keyword === 'null' ? this.#options.missing : keyword === 'true'
+    return keyword === 'null' ? 'T_NULL' : 'T_BOOLEAN'
   }
 
   #number(character: string): string {
@@ -160,7 +160,7 @@ class Decoder {
   #string(): string {
     this.#position++
     for (let text = ''; ; ) {
-      text += this.#match(plainText)
+      text += this.#match(unescaped)
       const [at, character] = [this.#position, this.#text[this.#position]]
       if (character === '"') {
         this.#position++

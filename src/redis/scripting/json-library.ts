@@ -69,18 +69,18 @@ export function defaultJsonSettings(): JsonSettings {
 export function makeJsonLibrary(machine: Machine, settings: () => JsonSettings): Table {
   /** Each sets a setting if its value is given, and returns it. */
   const integer = (
-    given: Arguments,
+    args: Arguments,
     at: number,
     name: SettingOf<number>,
     [min, max]: readonly [number, number],
   ): number => {
-    const value = given.integer(at, settings()[name])
-    if (value < min || value > max) throw given.wrong(1, `expected integer between ${min} and ${max}`)
+    const value = args.integer(at, settings()[name])
+    if (value < min || value > max) throw args.wrong(1, `expected integer between ${min} and ${max}`)
     settings()[name] = value
     return value
   }
-  const flag = (given: Arguments, name: SettingOf<boolean>): boolean => {
-    if (given.has(1)) settings()[name] = isOn(given)
+  const flag = (args: Arguments, name: SettingOf<boolean>): boolean => {
+    if (args.has(1)) settings()[name] = isOn(args)
     return settings()[name]
   }
   return makeLibrary(machine, {
@@ -92,42 +92,42 @@ export function makeJsonLibrary(machine: Machine, settings: () => JsonSettings):
       const own = defaultJsonSettings()
       return makeJsonLibrary(machine, () => own)
     },
-    encode: (given) => {
-      if (given.values.length !== 1) throw given.wrong(1, 'expected 1 argument')
-      const text = new Encoder(machine, settings()).encode(given.value(1), 0)
+    encode: (args) => {
+      if (args.values.length !== 1) throw args.wrong(1, 'expected 1 argument')
+      const text = new Encoder(machine, settings()).encode(args.value(1), 0)
       machine.checkSize(text.length, 0)
       return text
     },
-    decode: (given) => {
-      if (given.values.length !== 1) throw given.wrong(1, 'expected 1 argument')
+    decode: (args) => {
+      if (args.values.length !== 1) throw args.wrong(1, 'expected 1 argument')
       const { decodeDepthMax, decodesInvalidNumbers: takesInvalidNumbers } = settings()
-      return decodeJson(machine, given.text(1), {
+      return decodeJson(machine, args.string(1), {
         depthMax: Math.min(levelMax, decodeDepthMax),
         takesInvalidNumbers,
         missing,
       })
     },
-    encode_sparse_array: (given) => [
-      flag(given, 'convertsSparse'),
-      integer(given, 2, 'sparseRatio', [0, integerMax]),
-      integer(given, 3, 'safeSize', [0, integerMax]),
+    encode_sparse_array: (args) => [
+      flag(args, 'convertsSparse'),
+      integer(args, 2, 'sparseRatio', [0, integerMax]),
+      integer(args, 3, 'safeSize', [0, integerMax]),
     ],
-    encode_number_precision: (given) => integer(given, 1, 'precision', [1, 14]),
-    encode_max_depth: (given) => integer(given, 1, 'encodeDepthMax', [1, integerMax]),
-    decode_max_depth: (given) => integer(given, 1, 'decodeDepthMax', [1, integerMax]),
-    encode_keep_buffer: (given) => flag(given, 'keepsBuffer'),
-    decode_invalid_numbers: (given) => flag(given, 'decodesInvalidNumbers'),
-    encode_invalid_numbers: (given) => {
-      if (given.has(1)) settings().encodesInvalidNumbers = given.value(1) === 'null' ? 'null' : isOn(given)
+    encode_number_precision: (args) => integer(args, 1, 'precision', [1, 14]),
+    encode_max_depth: (args) => integer(args, 1, 'encodeDepthMax', [1, integerMax]),
+    decode_max_depth: (args) => integer(args, 1, 'decodeDepthMax', [1, integerMax]),
+    encode_keep_buffer: (args) => flag(args, 'keepsBuffer'),
+    decode_invalid_numbers: (args) => flag(args, 'decodesInvalidNumbers'),
+    encode_invalid_numbers: (args) => {
+      if (args.has(1)) settings().encodesInvalidNumbers = args.value(1) === 'null' ? 'null' : isOn(args)
       return settings().encodesInvalidNumbers
     },
   })
 }
 
-function isOn(given: Arguments): boolean {
-  const value = given.value(1)
+function isOn(args: Arguments): boolean {
+  const value = args.value(1)
   if (typeof value === 'boolean') return value
-  if (value !== 'on' && value !== 'off') throw given.wrong(1, `invalid option '${given.text(1)}'`)
+  if (value !== 'on' && value !== 'off') throw args.wrong(1, `invalid option '${args.string(1)}'`)
   return value === 'on'
 }
 

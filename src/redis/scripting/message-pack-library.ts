@@ -16,8 +16,8 @@ const unpackLevelMax = 200
 /** The library `cmsgpack`. Source: the specification of MessagePack. */
 export function makeMessagePackLibrary(machine: Machine): Table {
   /** Without a limit and an offset, it returns all values and no position. */
-  const limited = (given: Arguments, limit: number, first: number): Result => {
-    const text = given.text(1)
+  const limited = (args: Arguments, limit: number, first: number): Result => {
+    const text = args.string(1)
     if (first < 0 || limit < 0)
       throw machine.error(`Invalid request to unpack with offset of ${first} and limit of ${text.length}.`)
     const count = limit === 0 && first === 0 ? Number.POSITIVE_INFINITY : limit
@@ -29,14 +29,14 @@ export function makeMessagePackLibrary(machine: Machine): Table {
   return makeLibrary(machine, {
     _NAME: 'cmsgpack',
     _VERSION: 'lua-cmsgpack 0.4.0',
-    pack: (given) => {
-      if (given.values.length === 0) throw given.wrong(0, 'MessagePack pack needs input.')
-      const texts = given.values.map((value) => pack(machine, value, 0))
+    pack: (args) => {
+      if (args.values.length === 0) throw args.wrong(0, 'MessagePack pack needs input.')
+      const texts = args.values.map((value) => pack(machine, value, 0))
       return joinStrings(machine, texts, '')
     },
-    unpack: (given) => limited(given, 0, 0),
-    unpack_one: (given) => limited(given, 1, given.integer(2, 0)),
-    unpack_limit: (given) => limited(given, given.integer(2), given.integer(3, 0)),
+    unpack: (args) => limited(args, 0, 0),
+    unpack_one: (args) => limited(args, 1, args.integer(2, 0)),
+    unpack_limit: (args) => limited(args, args.integer(2), args.integer(3, 0)),
   })
 }
 
@@ -139,7 +139,7 @@ class Reader {
     if (type === 0xc0) return undefined
     if (type === 0xc2 || type === 0xc3) return type === 0xc3
     if (type >= 0xc4 && type <= 0xc6) return this.#take(this.#unsigned(2 ** (type - 0xc4)))
-    if (type === 0xca || type === 0xcb) return this.#fraction(type === 0xca)
+    if (type === 0xca || type === 0xcb) return this.#float(type === 0xca)
     if (type >= 0xcc && type <= 0xcf) return this.#unsigned(size)
     if (type >= 0xd0 && type <= 0xd3) return this.#signed(size)
     if (type >= 0xd9 && type <= 0xdb) return this.#take(this.#unsigned(2 ** (type - 0xd9)))
@@ -168,7 +168,7 @@ class Reader {
     return Number(BigInt.asIntN(8 * size, number))
   }
 
-  #fraction(isShort: boolean): number {
+  #float(isShort: boolean): number {
     const text = this.#take(isShort ? 4 : 8)
     for (let at = 0; at < text.length; at++) view.setUint8(at, text.charCodeAt(at))
     return isShort ? view.getFloat32(0) : view.getFloat64(0)

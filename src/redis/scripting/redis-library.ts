@@ -14,9 +14,9 @@ import { valueFromReply } from './replies.ts'
 import type { ScriptRun } from './script-run.ts'
 import { sha1 } from './sha1.ts'
 
-const versionText = '7.0.0'
+const redisVersion = '7.0.0'
 const levels = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 }
-const copies = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 }
+const replicationFlags = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 }
 
 /** The library `redis`. `log` gets the level and the text of `redis.log`. */
 export function makeRedisLibrary(
@@ -24,23 +24,23 @@ export function makeRedisLibrary(
   run: () => ScriptRun,
   log: (level: number, text: string) => void,
 ): Table {
-  const fail = (text: string): LuaError => new LuaError(errorTable(`ERR ${text}`), machine.place)
-  const call = (given: Arguments): Value => {
-    const args = wordsOf(given)
-    if (typeof args === 'string') return errorTable(`ERR ${args}`)
-    const reply = run().call(args)
+  const fail = (text: string): LuaError => new LuaError(errorTable(`ERR ${text}`), machine.location)
+  const call = (args: Arguments): Value => {
+    const request = requestOf(args)
+    if (typeof request === 'string') return errorTable(`ERR ${request}`)
+    const reply = run().call(request)
     // No count is exact for every command, so the limit has a look after each.
     machine.meter.checkNow()
     return valueFromReply(machine, reply, run().version)
   }
   return makeLibrary(machine, {
     ...levels,
-    ...copies,
-    REDIS_VERSION: versionText,
+    ...replicationFlags,
+    REDIS_VERSION: redisVersion,
     REDIS_VERSION_NUM: 0x70000,
-    call: (given) => {
-      const value = call(given)
-      if (errorText(value) !== undefined) throw new LuaError(value, machine.place)
+    call: (args) => {
+      const value = call(args)
+      if (errorMessage(value) !== undefined) throw new LuaError(value, machine.location)
       return value
     },
     pcall: call,
@@ -62,39 +62,39 @@ export function makeRedisLibrary(
       table.set('ok', text)
       return table
     },
-    sha1hex: (given) => {
-      if (given.values.length !== 1) throw fail('wrong number of arguments')
-      return sha1(machine.textOf(given.value(1)) ?? '', machine.meter)
+    sha1hex: (args) => {
+      if (args.values.length !== 1) throw fail('wrong number of arguments')
+      return sha1(machine.stringOf(args.value(1)) ?? '', machine.meter)
     },
-    log: (given) => {
-      if (given.values.length < 2) throw fail('redis.log() requires two arguments or more.')
-      const level = integerOf(given.value(1))
+    log: (args) => {
+      if (args.values.length < 2) throw fail('redis.log() requires two arguments or more.')
+      const level = integerOf(args.value(1))
       if (level === undefined) throw fail('First argument must be a number (log level).')
       if (level < 0 || level > 3) throw fail('Invalid debug level.')
-      const args = given.values.slice(1).flatMap((value) => machine.textOf(value) ?? [])
-      log(level, joinStrings(machine, args, ' '))
+      const request = args.values.slice(1).flatMap((value) => machine.stringOf(value) ?? [])
+      log(level, joinStrings(machine, request, ' '))
       return []
     },
-    setresp: (given) => {
-      if (given.values.length !== 1) throw fail('redis.setresp() requires one argument.')
-      const version = integerOf(given.value(1))
+    setresp: (args) => {
+      if (args.values.length !== 1) throw fail('redis.setresp() requires one argument.')
+      const version = integerOf(args.value(1))
       if (version !== 2 && version !== 3) throw fail('RESP version must be 2 or 3.')
       run().version = version
       return []
     },
     // All changes of a script are sent to the other members, however it runs.
     replicate_commands: () => true,
-    set_repl: (given) => {
-      if (given.values.length !== 1) throw fail('redis.set_repl() requires two arguments.')
-      if (((integerOf(given.value(1)) ?? 0) & ~copies.REPL_ALL) !== 0)
+    set_repl: (args) => {
+      if (args.values.length !== 1) throw fail('redis.set_repl() requires two arguments.')
+      if (((integerOf(args.value(1)) ?? 0) & ~replicationFlags.REPL_ALL) !== 0)
         throw fail('Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.')
       return []
     },
-    acl_check_cmd: (given) => {
-      const args = wordsOf(given)
-      if (typeof args === 'string') throw fail(args)
-      for (const arg of args) machine.meter.spend(4 * costs.conversion + arg.length)
-      const isAllowed = run().caller.mayCall(args)
+    acl_check_cmd: (args) => {
+      const request = requestOf(args)
+      if (typeof request === 'string') throw fail(request)
+      for (const arg of request) machine.meter.spend(4 * costs.conversion + arg.length)
+      const isAllowed = run().caller.mayCall(request)
       if (isAllowed === undefined) throw fail('Invalid command passed to redis.acl_check_cmd()')
       return isAllowed
     },
@@ -104,20 +104,20 @@ export function makeRedisLibrary(
 }
 
 /** The request that a script has given, or what is wrong with it. */
-function wordsOf({ values, machine }: Arguments): readonly string[] | string {
+function requestOf({ values, machine }: Arguments): readonly string[] | string {
   if (values.length === 0) return 'Please specify at least one argument for this redis lib call'
-  const args: string[] = []
+  const request: string[] = []
   for (const value of values) {
-    if (typeof value === 'string') args.push(value)
+    if (typeof value === 'string') request.push(value)
     else if (typeof value !== 'number') return 'Lua redis lib command arguments must be strings or integers'
-    else if (Number.isSafeInteger(value) && !Object.is(value, -0)) args.push(`${value}`)
+    else if (Number.isSafeInteger(value) && !Object.is(value, -0)) request.push(`${value}`)
     else {
       machine.meter.spend(6 * costs.conversion)
       // With 17 digits, no two numbers look the same.
-      args.push(formatGeneral(value, 17, false))
+      request.push(formatGeneral(value, 17, false))
     }
   }
-  return args
+  return request
 }
 
 function integerOf(value: Value): number | undefined {
@@ -134,7 +134,7 @@ function withoutLineEnds(text: string): string {
 }
 
 /** Errors of commands are tables with a text. */
-export function errorText(value: Value): string | undefined {
+export function errorMessage(value: Value): string | undefined {
   const text = value instanceof Table ? value.get('err') : undefined
   return typeof text === 'string' ? text : undefined
 }

@@ -1,6 +1,6 @@
 import { formatDouble, type Reply } from '../codec/index.ts'
 import { costs, type Machine, type Meter, Table, toInteger, type Value } from '../lua/index.ts'
-import { ended } from './script-limit.ts'
+import { aborted } from './script-limit.ts'
 
 /** A table within a table, and so on. */
 const levelMax = 100
@@ -94,7 +94,7 @@ export function replyFromValue(meter: Meter, result: Value, version: 2 | 3): Rep
   let bytes = 0
   const counted = (text: string): string => {
     bytes += text.length + elementBytesMin
-    if (bytes > replyBytesMax) throw ended('its reply has more than 32 MiB')
+    if (bytes > replyBytesMax) throw aborted('its reply has more than 32 MiB')
     meter.spend(elementSteps + text.length)
     return text
   }

@@ -86,17 +86,19 @@ export class ScriptLimit {
     const steps = this.#steps + (isAlone ? 0 : this.#reservedSteps)
     // A simulated clock stands still while code runs, and so grants nothing.
     const isTimeOver = nowMs === this.#startMs || nowMs - this.#startMs + comingMs > msMax
-    if (isTimeOver && !(steps <= stepsMax)) return ended('it ran too long')
+    if (isTimeOver && !(steps <= stepsMax)) return aborted('it ran too long')
     if (nowMs - this.#readMs < readingIntervalMs) return undefined
     this.#readMs = nowMs
     const free = freeBytes()
     // At most half of what is left: the rest of the process needs memory, too.
     this.#first ??= { cpuMs: cpuMs(), freeBytesMin: free - Math.min(free / 2, scriptBytesMax()) }
-    if (free < this.#first.freeBytesMin) return ended('it used too much memory')
-    return isTimeOver && cpuMs() - this.#first.cpuMs + comingMs > msMax ? ended('it ran too long') : undefined
+    if (free < this.#first.freeBytesMin) return aborted('it used too much memory')
+    return isTimeOver && cpuMs() - this.#first.cpuMs + comingMs > msMax
+      ? aborted('it ran too long')
+      : undefined
   }
 }
 
-export function ended(reason: string): LimitError {
+export function aborted(reason: string): LimitError {
   return new LimitError(`ERR The script was ended because ${reason}. Nothing was changed.`)
 }

@@ -33,8 +33,8 @@ interface RunOptions {
 
 /** What a command costs: to start it, for each word, and for each of its own steps. */
 const commandSteps = 600
-const wordSteps = 60
-const writtenWordSteps = 400
+const argumentSteps = 60
+const writtenArgumentSteps = 400
 const stepsPerYield = 3_000
 
 const writeRefused: Reply = { error: 'ERR Write commands are not allowed from read-only scripts.' }
@@ -71,7 +71,7 @@ export class ScriptRun {
     for (const arg of args) bytes += arg.length
     spend(
       commandSteps +
-        args.length * (isWrite ? writtenWordSteps : wordSteps) +
+        args.length * (isWrite ? writtenArgumentSteps : argumentSteps) +
         Math.ceil(bytes * costs.copiedByte),
     )
     const reply = caller.call(args)

@@ -15,7 +15,7 @@ test('replies become values of Lua, and values become replies', () => {
 
 test('a script that fails keeps what it has changed, and its error names it', () => {
   const { run } = start()
-  const place = 'on @user_script:1.'
+  const location = 'on @user_script:1.'
   const failed = run("redis.call('set', 'a', 'x') return redis.call('incr', 'a')") as { error: string }
   assert.match(
     failed.error,
@@ -23,7 +23,7 @@ test('a script that fails keeps what it has changed, and its error names it', ()
   )
   assert.equal(run("return redis.call('get', 'a')"), 'x')
   assert.equal(run("return redis.pcall('incr', 'a').err"), 'ERR value is not an integer or out of range')
-  assert.ok(JSON.stringify(run('return nothing')).includes(place))
+  assert.ok(JSON.stringify(run('return nothing')).includes(location))
 })
 
 test('a script may take a key if it sets one after it has looked at it', () => {

@@ -4,10 +4,10 @@ import { TooLargeError } from '../commands/index.ts'
 import { compile, LimitError, LuaError, Machine, Table, type Value } from '../lua/index.ts'
 import { installGlobals } from './environment.ts'
 import { defaultJsonSettings, type JsonSettings } from './json-library.ts'
-import { errorText } from './redis-library.ts'
+import { errorMessage } from './redis-library.ts'
 import { replyFromValue } from './replies.ts'
 import { type Script, ScriptCache } from './script-cache.ts'
-import { ended, type Gauges, ScriptLimit } from './script-limit.ts'
+import { aborted, type Gauges, ScriptLimit } from './script-limit.ts'
 import { type Caller, ScriptRun } from './script-run.ts'
 import { type Sha1, sha1 } from './sha1.ts'
 import { readShebang } from './shebang.ts'
@@ -30,8 +30,8 @@ type Refusal = { readonly error: string }
 
 const stringSizeMax = 32 * 1024 * 1024
 /** The memory of one script and that of the cache, on a large node. */
-const scriptBytesUsual = 2 * 1024 * 1024 * 1024
-const cacheBytesUsual = 320 * 1024 * 1024
+const scriptBytesDefault = 2 * 1024 * 1024 * 1024
+const cacheBytesDefault = 320 * 1024 * 1024
 /** Garbage counts until V8 collects it, which it need not do for less than this. */
 const scriptBytesMin = 128 * 1024 * 1024
 /** A request of the kind that adds data. */
@@ -52,10 +52,10 @@ export class Scripts {
   constructor(options: ScriptsOptions) {
     const { monotonicMs, freeBytes, cpuMs = () => 0, electionMs = 1_000, budget } = options
     const share = (usualBytes: number): number => budget?.bufferBytesMax(usualBytes) ?? usualBytes
-    const scriptBytesMax = (): number => Math.max(scriptBytesMin, share(scriptBytesUsual))
+    const scriptBytesMax = (): number => Math.max(scriptBytesMin, share(scriptBytesDefault))
     this.#options = options
     this.#gauges = { monotonicMs, freeBytes, cpuMs, scriptBytesMax, electionMs }
-    this.#cache = new ScriptCache({ countMax: 10_000, bytesMax: () => share(cacheBytesUsual) })
+    this.#cache = new ScriptCache({ countMax: 10_000, bytesMax: () => share(cacheBytesDefault) })
   }
 
   /** EVAL and EVAL_RO: `args` are the source, the number of keys, the keys, and other values. */
@@ -126,7 +126,7 @@ export class Scripts {
       } catch (error) {
         if (error instanceof LimitError || error instanceof TooLargeError) return { error: error.message }
         // JavaScript has limits of its own, such as the size of a Map.
-        if (error instanceof RangeError) return { error: ended('it used too much memory').message }
+        if (error instanceof RangeError) return { error: aborted('it used too much memory').message }
         throw error
       } finally {
         this.#limit?.add(machine.reset())
@@ -180,8 +180,8 @@ export class Scripts {
       return replyFromValue(machine.meter, value, run.version)
     } catch (error) {
       if (!(error instanceof LuaError)) throw error
-      const text = errorText(error.value) ?? `ERR ${showError(machine, error.value)}`
-      return { error: `${text} script: ${sha}, on @${error.place || machine.place}.` }
+      const text = errorMessage(error.value) ?? `ERR ${showError(machine, error.value)}`
+      return { error: `${text} script: ${sha}, on @${error.location || machine.location}.` }
     }
   }
 

@@ -38,13 +38,13 @@ const numberForm = /[0-9]*/y
 /** The library `struct`: numbers and texts as bytes, by a format. */
 export function makeStructLibrary(machine: Machine): Table {
   return makeLibrary(machine, {
-    pack: (given) => pack(machine, given),
-    unpack: (given) => unpack(machine, given),
-    size: (given) => {
+    pack: (args) => pack(machine, args),
+    unpack: (args) => unpack(machine, args),
+    size: (args) => {
       let size = 0
-      for (const item of itemsOf(given, () => size)) {
+      for (const item of itemsOf(args, () => size)) {
         if (item.letter === 's' || (item.letter === 'c' && item.size === 0))
-          throw given.wrong(1, `option '${item.letter === 's' ? 's' : 'c0'}' has no fixed size`)
+          throw args.wrong(1, `option '${item.letter === 's' ? 's' : 'c0'}' has no fixed size`)
         size += item.padding + item.size
       }
       return size
@@ -53,8 +53,8 @@ export function makeStructLibrary(machine: Machine): Table {
 }
 
 /** `position` is asked for each item, because alignment depends on it. */
-function* itemsOf(given: Arguments, position: () => number): Iterable<Item> {
-  const [{ machine }, format] = [given, given.text(1)]
+function* itemsOf(args: Arguments, position: () => number): Iterable<Item> {
+  const [{ machine }, format] = [args, args.string(1)]
   let isLittle = true
   let alignment = 1
   for (let at = 0; at < format.length; ) {
@@ -71,7 +71,7 @@ function* itemsOf(given: Arguments, position: () => number): Iterable<Item> {
         throw machine.error(`alignment ${alignment} is not a power of 2`)
     } else if (letter !== ' ') {
       const size = letter === 'c' ? Number(digits || 1) : letter === 's' ? 0 : Number(digits || sizes[letter])
-      if (Number.isNaN(size)) throw given.wrong(1, `invalid format option '${letter}'`)
+      if (Number.isNaN(size)) throw args.wrong(1, `invalid format option '${letter}'`)
       if (/[iI]/.test(letter) && size > integerSizeMax)
         throw machine.error(`integral size ${size} is larger than limit of ${integerSizeMax}`)
       const unit = Math.min(size, alignment)
@@ -81,19 +81,19 @@ function* itemsOf(given: Arguments, position: () => number): Iterable<Item> {
   }
 }
 
-function pack(machine: Machine, given: Arguments): Result {
+function pack(machine: Machine, args: Arguments): Result {
   let text = ''
   let next = 2
-  for (const { letter, size, isLittle, padding } of itemsOf(given, () => text.length)) {
+  for (const { letter, size, isLittle, padding } of itemsOf(args, () => text.length)) {
     text += '\0'.repeat(padding)
     if (letter === 'x') text += '\0'
-    else if (letter === 's') text += `${given.text(next++)}\0`
+    else if (letter === 's') text += `${args.string(next++)}\0`
     else if (letter === 'c') {
-      const value = given.text(next)
-      if (value.length < size) throw given.wrong(next, 'string too short')
+      const value = args.string(next)
+      if (value.length < size) throw args.wrong(next, 'string too short')
       text += size === 0 ? value : value.slice(0, size)
       next++
-    } else text += bytesOf(letter, size, isLittle, given.number(next++))
+    } else text += bytesOf(letter, size, isLittle, args.number(next++))
     machine.checkSize(text.length, 8)
   }
   return text
@@ -113,17 +113,17 @@ function bytesOf(letter: string, size: number, isLittle: boolean, number: number
   return String.fromCharCode(...(isLittle ? bytes.reverse() : bytes))
 }
 
-function unpack(machine: Machine, given: Arguments): Result {
-  const text = given.text(2)
-  let at = given.integer(3, 1) - 1
-  if (at < 0) throw given.wrong(3, 'offset must be 1 or greater')
+function unpack(machine: Machine, args: Arguments): Result {
+  const text = args.string(2)
+  let at = args.integer(3, 1) - 1
+  if (at < 0) throw args.wrong(3, 'offset must be 1 or greater')
   const values: Value[] = []
-  for (const { letter, size, isLittle, padding } of itemsOf(given, () => at)) {
+  for (const { letter, size, isLittle, padding } of itemsOf(args, () => at)) {
     at += padding
     // A text without a size has the one that was read before it.
     const length = letter === 'c' && size === 0 ? Number(values.pop()) : size
     if (Number.isNaN(length)) throw machine.error("format 'c0' needs a previous size")
-    if (length < 0 || at + length > text.length) throw given.wrong(2, 'data string too short')
+    if (length < 0 || at + length > text.length) throw args.wrong(2, 'data string too short')
     const bytes = text.slice(at, at + length)
     at += length
     if (letter === 'c') values.push(bytes)

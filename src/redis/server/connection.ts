@@ -22,9 +22,9 @@ export interface ClientConnectionOptions {
   readonly closed: () => void
 }
 
-const limits = { stringSizeMax: 2 * 1024 * 1024, wordCountMax: 1024 * 1024 }
+const limits = { stringSizeMax: 2 * 1024 * 1024, argumentCountMax: 1024 * 1024 }
 /** As in Redis, a client without a login cannot fill the memory. */
-const limitsBeforeLogin = { stringSizeMax: 16 * 1024, wordCountMax: 10 }
+const limitsBeforeLogin = { stringSizeMax: 16 * 1024, argumentCountMax: 10 }
 /** With more unsent replies, the next request waits: short requests can have very long replies. */
 const unsentBytesMax = 4 * 1024 * 1024
 /** The input that is buffered while a request is pending or waits for its turn. */
@@ -125,7 +125,7 @@ export class ClientConnection {
 
   /** Accounts for the memory that the connection takes now, and returns it. */
   measure(): number {
-    const input = this.#reader.heldBytes + argumentBytes * this.#reader.wordCount + this.#requestBytes
+    const input = this.#reader.heldBytes + argumentBytes * this.#reader.argumentCount + this.#requestBytes
     const output = this.#unsentBytes + this.#connection.bufferedBytes
     const heldBytes = this.#isClosed ? 0 : input + output + this.#session.heldBytes
     const isGrown = heldBytes > this.#heldBytes
