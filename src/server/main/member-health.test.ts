@@ -79,18 +79,17 @@ class Member {
 
   #disk(): Disk {
     const disk = createMemoryDisk()
-    return {
-      ...disk,
-      open: async (path, options) => {
-        const file = await disk.open(path, options)
-        const write = file.write.bind(file)
-        file.write = (position, parts) =>
-          this.isDiskFull
-            ? Promise.reject(new QuorateError('disk-full', 'simulated by the test'))
-            : write(position, parts)
-        return file
-      },
+    const open = disk.open.bind(disk)
+    disk.open = async (path, options) => {
+      const file = await open(path, options)
+      const write = file.write.bind(file)
+      file.write = (position, parts) =>
+        this.isDiskFull
+          ? Promise.reject(new QuorateError('disk-full', 'simulated by the test'))
+          : write(position, parts)
+      return file
     }
+    return disk
   }
 }
 
