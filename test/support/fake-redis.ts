@@ -7,7 +7,7 @@ import type { Reply } from '../../src/redis/codec/index.ts'
 import { execute, Keyspace } from '../../src/redis/commands/index.ts'
 import { CrdtMap } from '../../src/redis/crdt/index.ts'
 import { type Backend, RedisServer } from '../../src/redis/server/index.ts'
-import { redisPort, SharedServers, type StartServer } from '../../src/testing/simulator/index.ts'
+import { RedisServers, redisPort, type StartServer } from '../../src/testing/simulator/index.ts'
 import { startFakeServer } from './fake-server.ts'
 import { noPeers } from './local-store.ts'
 import { sha1 } from './scripts.ts'
@@ -67,7 +67,7 @@ export function startFakeRedis(defect: RedisDefect): StartServer {
   return async (setup) => {
     const server = await start(setup)
     const { shared, self, world } = setup
-    if (!(shared instanceof SharedServers)) return server
+    if (!(shared instanceof RedisServers)) return server
     shared.areUsed = true
     const keyspace = new Keyspace(data, {
       get nowMs() {

@@ -6,15 +6,22 @@ import type { SimulatedCluster } from './cluster.ts'
 import type { ServerLife } from './cluster-node.ts'
 import type { RecordedCall, Violation } from './history.ts'
 import { unlistedCode } from './refusals.ts'
-import { type CallTerms, type ServerAnswer, ServerRefusal, type ServerRequest } from './server-interface.ts'
+import {
+  type CallTerms,
+  type ServerAnswer,
+  ServerRefusal,
+  type ServerRequest,
+  type SimulatedServer,
+  type UnaryCall,
+} from './server-interface.ts'
 
 /** How long a client waits for an answer. */
 const callTimeoutMs = 5_000
 /** The deadline that the client sends. It is shorter, so that the client receives the server's own timeout error. */
 const serverTimeoutMs = 4_000
 
-export type CallResult =
-  | { readonly kind: 'answered'; readonly answer: ServerAnswer }
+export type CallResult<Response = ServerAnswer> =
+  | { readonly kind: 'answered'; readonly answer: Response }
   | { readonly kind: 'failed'; readonly code: string }
   | { readonly kind: 'unknown'; readonly code: string }
 
@@ -36,6 +43,21 @@ export class ClientPaths {
 
   /** `timeoutMs` applies to both sides. By default the server gets a shorter deadline than the client. */
   call(life: ServerLife, request: ServerRequest, timeoutMs?: number): Promise<CallResult> {
+    return this.#carry(life, (server, terms) => server.execute(request, terms), timeoutMs)
+  }
+
+  /** Calls a random server. Undefined if none runs, or if the servers of this run have no `unary`. */
+  async unary(call: UnaryCall): Promise<CallResult<Uint8Array> | undefined> {
+    const life = this.pickServer()
+    const unary = life?.server?.unary?.bind(life.server)
+    return life && unary && this.#carry(life, (_, terms) => unary(call, terms))
+  }
+
+  #carry<Response>(
+    life: ServerLife,
+    execute: (server: SimulatedServer, terms: CallTerms) => Promise<Response>,
+    timeoutMs?: number,
+  ): Promise<CallResult<Response>> {
     const { scheduler } = this.#cluster
     const cancelled: (() => void)[] = []
     const terms: CallTerms = {
@@ -44,7 +66,7 @@ export class ClientPaths {
     }
     return new Promise((resolve) => {
       let isSettled = false
-      const settle = (result: CallResult): void => {
+      const settle = (result: CallResult<Response>): void => {
         if (isSettled) return
         isSettled = true
         if (result.kind !== 'answered') this.#cluster.mark(`refused: ${result.code}`)
@@ -70,7 +92,7 @@ export class ClientPaths {
           return
         }
         life.node.machine.process.deliver(() => {
-          server.execute(request, terms).then(
+          execute(server, terms).then(
             (answer) => settle({ kind: 'answered', answer }),
             (error: unknown) => settle(this.#resultOfError(error)),
           )
@@ -86,7 +108,7 @@ export class ClientPaths {
     return serving.length === 0 ? undefined : this.#random.pick(serving)
   }
 
-  #resultOfError(error: unknown): CallResult {
+  #resultOfError(error: unknown): CallResult<never> {
     const result = resultOfError(error)
     if (result.code.startsWith(unlistedCode)) {
       this.violations.push({ promise: 'clients know every error', facts: result.code })

@@ -42,6 +42,8 @@ export interface Membership {
   /** The members that the server knows at its first start. */
   members: readonly ServerMember[]
   readonly isJoining: boolean
+  /** It has no replica of group 0, and serves only Redis clients. */
+  readonly isDataMember: boolean
   port: number
   /** Stands for the data directory, as in `ServerSetup`. */
   data: object
@@ -54,7 +56,15 @@ export interface Membership {
 }
 
 export function newMembership(options: Pick<Membership, 'memberId' | 'members' | 'isJoining'>): Membership {
-  return { ...options, port: peerPort, data: {}, wipe: 'none', isRemoved: false, isForced: false }
+  return {
+    ...options,
+    isDataMember: false,
+    port: peerPort,
+    data: {},
+    wipe: 'none',
+    isRemoved: false,
+    isForced: false,
+  }
 }
 
 /**
@@ -68,4 +78,9 @@ export function runsOtherCluster({ membership }: ClusterNode): boolean {
     membership.members.length === 1 &&
     !membership.isJoining
   )
+}
+
+/** Whether this node has a replica of the cluster's group 0. */
+export function isInCore(node: ClusterNode): boolean {
+  return node.membership?.isDataMember !== true && !runsOtherCluster(node)
 }

@@ -4,6 +4,7 @@ import type { RaftView } from '../../replication/raft/index.ts'
 import { ClusterChecker } from './check-cluster.ts'
 import {
   type ClusterNode,
+  isInCore,
   newMembership,
   peerPort,
   runsOtherCluster,
@@ -16,8 +17,8 @@ import { SimulatedMachine } from './machine.ts'
 import { maybeChanceOf } from './maybe-chances.ts'
 import { MoreGroups } from './more-groups.ts'
 import { SimulatedNetwork } from './network.ts'
-import type { SimulationOptions } from './options.ts'
-import { SharedServers } from './redis-servers.ts'
+import { type SimulationOptions, withoutConflicts } from './options.ts'
+import { RedisServers } from './redis-servers.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { ServerMember, StartServer } from './server-interface.ts'
 import { damageEvents, TopicServers, topicFiles } from './topic-servers.ts'
@@ -43,9 +44,11 @@ export class SimulatedCluster {
   /** Undefined if this run has no topic. */
   readonly topics: TopicServers | undefined
   /** Undefined if this run has no clients of Redis. */
-  readonly shared: SharedServers | undefined
+  readonly shared: RedisServers | undefined
   /** How often each mark was reached: log events of the servers, and rare states that the clients met. */
   readonly marks: Map<string, number> = new Map()
+  /** Nodes that were left out in a way that gossip must notice. */
+  readonly unreachable: Set<ClusterNode> = new Set()
   /** When a server last became the leader. */
   lastElectedAt = 0
   /** Called after an event for each node whose raft state it changed. */
@@ -68,23 +71,25 @@ export class SimulatedCluster {
     /** Records the events of the run for its story. */
     journal?: Journal | undefined
   }) {
-    const { scheduler, random, options } = setup
+    const { scheduler, random } = setup
+    const options = withoutConflicts(setup.options)
     this.scheduler = scheduler
     this.#random = random.fork()
     this.options = options
     this.checker = new ClusterChecker(options.tuning.inflightMax)
     this.groups = new MoreGroups(options.partitions ? 0 : (options.groups ?? 0), () => scheduler.now)
     this.topics = options.partitions ? new TopicServers(options.partitions) : undefined
-    this.shared = options.redisClients ? new SharedServers(scheduler, options.redisCopies) : undefined
+    this.shared = options.redisClients ? new RedisServers(scheduler, options.redisCopies) : undefined
     this.#startServer = setup.startServer
     this.#journal = setup.journal
     this.network = new SimulatedNetwork({ scheduler, random: random.fork() })
     this.network.setDelay({ least: options.networkDelayMs / 5, typical: options.networkDelayMs })
     const names = Array.from({ length: options.nodes }, (_, i) => `n${i + 1}`)
     const members = names.map((name) => ({ name, host: name, port: peerPort }))
-    const spares = options.members ? spareMachines : 0
+    const spares = options.members ? spareMachines : (options.dataMembers ?? 0)
     // Half of the runs that change the catalog begin with builds that do not know it. 3 is this build.
-    const needsCatalog = this.topics !== undefined || (this.shared?.kept ?? 'all') !== 'all'
+    const isSharded = (this.shared?.replicationFactor ?? 'all') !== 'all'
+    const needsCatalog = this.topics !== undefined || isSharded || options.users || options.dataMembers
     const version = !needsCatalog && (options.groups ?? 0) % 2 === 0 ? 1 : 3
     this.nodes = Array.from({ length: options.nodes + spares }, (_, i) => {
       const name = `n${i + 1}`
@@ -128,6 +133,7 @@ export class SimulatedCluster {
       self: { name: node.name, host: node.name, port: membership.port },
       members: membership.members,
       isJoining: membership.isJoining,
+      isDataMember: membership.isDataMember,
       isForced: membership.isForced,
       dataDirectory: '/data',
       data: membership.data,
@@ -162,20 +168,26 @@ export class SimulatedCluster {
     )
   }
 
-  /** Members that must serve once the cluster is healed. */
+  /** Members of the core that must serve once the cluster is healed. */
   get healableNodes(): readonly ClusterNode[] {
-    return this.nodes.filter((node) => !node.isLost && !node.isLeftOut && node.membership !== undefined)
+    return this.nodes.filter(
+      (node) => !node.isLost && !node.isLeftOut && node.membership?.isDataMember === false,
+    )
+  }
+
+  get dataMembers(): readonly ClusterNode[] {
+    return this.nodes.filter(({ membership }) => membership?.isDataMember === true)
   }
 
   /** Starts a newly added member on this machine, with an empty disk. A server that ran here before is removed. */
-  join(node: ClusterNode, memberId: bigint, members: readonly ServerMember[]): void {
+  join(node: ClusterNode, memberId: bigint, members: readonly ServerMember[], isDataMember = false): void {
     this.retire(node)
     node.machine.wipe()
     node.isDamaged = false
     node.isLost = false
     // A new member must understand the cluster version, which may be that of the newest build.
     node.version = Math.max(...this.nodes.map(({ version }) => version))
-    node.membership = newMembership({ memberId, members, isJoining: true })
+    node.membership = { ...newMembership({ memberId, members, isJoining: true }), isDataMember }
     this.start(node)
   }
 
@@ -403,6 +415,7 @@ export class SimulatedCluster {
       const how = this.#random.pick(['dead', 'paused', 'cut off', 'hung'] as const)
       this.mark(`left out: ${how}`)
       node.isLeftOut = true
+      if (how !== 'hung') this.unreachable.add(node)
       if (node.life !== undefined) this.#disconnectClients(node.life)
       if (how === 'dead') this.kill(node)
       else if (how === 'paused') node.machine.pause()
@@ -414,10 +427,10 @@ export class SimulatedCluster {
     }
   }
 
-  /** Servers that clients use. A server that bootstrapped another cluster is not among them. */
+  /** Servers that etcd and Kafka clients use. */
   get serving(): readonly ServerLife[] {
     return this.nodes.flatMap((node) =>
-      node.life?.server === undefined || node.isLeftOut || runsOtherCluster(node) ? [] : [node.life],
+      node.life?.server === undefined || node.isLeftOut || !isInCore(node) ? [] : [node.life],
     )
   }
 
@@ -558,10 +571,10 @@ export class SimulatedCluster {
       if (!node.machine.takeActivity()) continue
       const { life } = node
       const raft = life?.raft
-      if (life === undefined || raft === undefined || runsOtherCluster(node)) continue
+      if (life === undefined || raft === undefined || !isInCore(node)) continue
       if (!this.checker.hasMoved(raft, life.number)) continue
       if (node.membership?.isForced === true) this.#noteForced(raft)
-      const all = this.nodes.flatMap((one) => (runsOtherCluster(one) ? [] : (one.life?.raft ?? [])))
+      const all = this.nodes.flatMap((one) => (isInCore(one) ? (one.life?.raft ?? []) : []))
       this.checker.checkRaft(raft, life.number, all)
       this.#observe(life)
       for (const tell of this.onMoved) tell(node, raft)
@@ -577,8 +590,8 @@ export class SimulatedCluster {
   }
 
   #observe({ node, number, server }: ServerLife): void {
-    // A paused server cannot answer, and the status of another cluster says nothing about this one.
-    if (server === undefined || node.machine.isPaused || runsOtherCluster(node)) return
+    // A paused server cannot answer, and the status of another group 0 says nothing about this one.
+    if (server === undefined || node.machine.isPaused || !isInCore(node)) return
     this.checker.observe(node.name, number, server.status())
     if (this.checker.violations.length > 0) this.#journal?.broken(this.scheduler.now)
   }

@@ -40,6 +40,7 @@ import {
   type WatchRequest,
 } from '../../etcd/codec/index.ts'
 import { GrpcError, type GrpcServices, type Metadata, noMetadata } from '../../net/grpc/index.ts'
+import { rootToken } from './authenticator.ts'
 import { callUnary, endingText, InProcessStream } from './in-process-grpc.ts'
 import {
   deleteMessage,
@@ -65,9 +66,12 @@ import {
   ServerRefusal,
   type ServerRequest,
   type ServerWatchStream,
+  type UnaryCall,
   type WatchListener,
 } from './server-interface.ts'
 import { topicName } from './topic-client.ts'
+
+const asRoot: Metadata = new Map([['token', rootToken]])
 
 type KeyValueCall = Extract<ServerRequest, { kind: 'keyValue' }>
 
@@ -95,9 +99,24 @@ export class EtcdClient {
 
   async execute(request: ServerRequest, terms: CallTerms): Promise<ServerAnswer> {
     if (request.kind === 'leaseRenew') return this.#renew(request.id, terms)
-    const { path, kind, message, metadata = noMetadata, answer } = exchangeOf(request)
+    const { path, kind, message, metadata = asRoot, answer } = exchangeOf(request)
+    return answer(await this.#call({ path, kind, message, metadata }, terms))
+  }
+
+  unary({ path, message, token }: UnaryCall, terms: CallTerms): Promise<Uint8Array> {
+    const metadata = token === undefined ? noMetadata : new Map([['token', token]])
+    return this.#call(
+      { path, kind: /\/(Range|Authenticate)$/.test(path) ? 'read' : 'write', message, metadata },
+      terms,
+    )
+  }
+
+  async #call(
+    { path, kind, message, metadata }: Required<Omit<Exchange, 'answer'>>,
+    terms: CallTerms,
+  ): Promise<Uint8Array> {
     try {
-      return answer(await callUnary(this.#services, path, message, metadata, terms))
+      return await callUnary(this.#services, path, message, metadata, terms)
     } catch (error) {
       throw error instanceof GrpcError ? refusalOf(error, kind) : error
     }
@@ -151,7 +170,7 @@ export class EtcdClient {
     return new Promise((resolve, reject) => {
       const stream = new InProcessStream(
         this.#services,
-        '/etcdserverpb.Lease/LeaseKeepAlive',
+        { path: '/etcdserverpb.Lease/LeaseKeepAlive', metadata: asRoot, timeoutMs: terms.timeoutMs },
         {
           onMessage: (bytes) => {
             const { header, ttl } = decodeLeaseKeepAliveResponse(bytes)
@@ -170,7 +189,6 @@ export class EtcdClient {
           },
         },
         this.#later,
-        terms.timeoutMs,
       )
       terms.onCancel(() => stream.cancel())
       stream.write(encodeLeaseIdRequest({ id }))
@@ -180,7 +198,7 @@ export class EtcdClient {
 
   /** Opens a stream. Messages that the server sends during a call of the client arrive after that call. */
   #open(path: string, client: ConstructorParameters<typeof InProcessStream>[2]): InProcessStream {
-    return new InProcessStream(this.#services, path, client, this.#later)
+    return new InProcessStream(this.#services, { path, metadata: asRoot }, client, this.#later)
   }
 }
 
@@ -277,8 +295,8 @@ function recordsExchange(txn: TxnRequest, records: NonNullable<KeyValueCall['rec
 }
 
 function metadataOf({ stamp, leastRevision = 0 }: KeyValueCall): Metadata {
-  if (stamp === undefined && leastRevision === 0) return noMetadata
-  const metadata = new Map<string, string>()
+  if (stamp === undefined && leastRevision === 0) return asRoot
+  const metadata = new Map(asRoot)
   if (leastRevision > 0) metadata.set('quorate-min-revision', `${leastRevision}`)
   if (stamp !== undefined) {
     metadata.set('quorate-session', `${stamp.session}`)

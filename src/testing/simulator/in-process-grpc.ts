@@ -11,7 +11,6 @@ import {
   type GrpcUnaryCall,
   grpcStatus,
   type Metadata,
-  noMetadata,
   type UnaryResponse,
   wholeResponse,
 } from '../../net/grpc/index.ts'
@@ -78,7 +77,7 @@ export interface StreamClient {
 /** One bidirectional stream. `later` runs a callback as a separate event. */
 export class InProcessStream implements GrpcStream {
   readonly path: string
-  readonly metadata: Metadata = noMetadata
+  readonly metadata: Metadata
   readonly peer = 'simulated client'
   readonly timeoutMs: number | undefined
   readonly #call: Call
@@ -95,16 +94,20 @@ export class InProcessStream implements GrpcStream {
 
   constructor(
     services: GrpcServices,
-    path: string,
+    {
+      path,
+      metadata,
+      timeoutMs,
+    }: { readonly path: string; readonly metadata: Metadata; readonly timeoutMs?: number },
     client: StreamClient,
     later: (callback: () => void) => void,
-    timeoutMs?: number,
   ) {
     const method = services.get(path)
     assert(method?.kind === 'stream', () => `${path} is a streaming method`)
     this.path = path
+    this.metadata = metadata
     this.timeoutMs = timeoutMs
-    this.#call = new Call(path, noMetadata, timeoutMs)
+    this.#call = new Call(path, metadata, timeoutMs)
     this.#client = client
     this.#later = later
     method.handle(this)

@@ -1,6 +1,6 @@
 /**
  * simulator: a whole cluster in one process and one thread, in virtual time. A seed draws the cluster, its load and its
- * faults: power cuts, lost writes, network splits, clocks that drift, paused processes. Clients record every call and every
+ * faults: power cuts, lost writes, network partitions, clocks that drift, paused processes. Clients record every call and every
  * watch event. At the end, checkers test the records against the guarantees of the server.
  *
  * Terms:
@@ -34,8 +34,11 @@
  * check-topic-transactions.ts. Transactions on keys and records: linked-writer.ts and check-linked-records.ts. Deleted records:
  * topic-deleter.ts. Members of a consumer group: topic-group-member.ts and check-group-members.ts.
  *
- * Runs with clients of Redis: shared-load.ts (the clients, and what all members have in the end), shared-client.ts with
- * redis-connection.ts, shared-servers.ts, and the checkers of check-shared.ts, which read a shared-history.ts.
+ * Runs with Redis clients: redis-load.ts (the clients, and what all members have in the end), redis-client.ts with
+ * redis-connection.ts, redis-servers.ts, and the checkers of check-redis.ts, which read a redis-history.ts.
+ *
+ * The cluster layer: data-members.ts (nodes that join and leave), administrator.ts with authenticator.ts (access control), and
+ * check-gossip.ts. The real node is started by quorate-server.ts, with quorate-setup.ts and machine-store.ts.
  *
  * Sources: FoundationDB's and TigerBeetle's simulators (the idea), etcd's robustness tests (what to check of watches and
  * revisions), Wing and Gong 1993 and Lowe 2017 (linearizability by search), "All File Systems Are Not Created Equal"
@@ -43,7 +46,8 @@
  *
  * Not simulated: a lost write at the very end of a file, and an old copy of a disk while other members still rely on newer
  * data. No single member can detect either (docs/internals/decisions/0040). Bytes of a connection are never reordered: TCP
- * prevents it.
+ * prevents it. The platform of a server is missing too: TLS, cryptography, compression, webhook endpoints, and the budgets for
+ * memory and disk. Kafka clients do not log in.
  */
 
 export { ClusterChecker } from './check-cluster.ts'
@@ -140,7 +144,7 @@ export type {
   SharedHistory,
   TextCall,
 } from './redis-history.ts'
-export { redisPort, SharedServers } from './redis-servers.ts'
+export { RedisServers, redisPort } from './redis-servers.ts'
 export { reduceRun } from './reduce.ts'
 export { RequestDrawer } from './request-drawer.ts'
 export { type ScheduledEvent, Scheduler } from './scheduler.ts'

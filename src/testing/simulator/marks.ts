@@ -93,6 +93,21 @@ const groupMarks: readonly Mark[] = [
   { name: 'left out: hung', meaning: 'a majority continued without a member whose disk stayed hung' },
 ]
 
+const clusterMarks: readonly Mark[] = [
+  { name: 'member-suspected', meaning: 'gossip suspected a node' },
+  { name: 'member-failed', meaning: 'gossip declared a node dead' },
+  { name: 'gossip converged', meaning: 'all nodes had the same, correct view after the faults' },
+  { name: 'data member joined', meaning: 'a node joined to hold only Redis data' },
+  { name: 'data member removed', meaning: 'a data member was drained and removed, and stopped by itself' },
+  { name: 'access control on', meaning: 'access control was switched on under load' },
+  { name: 'guest allowed', meaning: 'a user logged in and used a permission that was just granted' },
+  { name: 'refused: permission-denied', meaning: 'a user without permission was refused' },
+  {
+    name: 'refused: access-changed',
+    meaning: 'permissions changed between the check of a write and its apply',
+  },
+]
+
 const clientMarks: readonly Mark[] = [
   { name: 'lease-checkpoint', meaning: 'a leader stored the remaining time of a lease' },
   { name: 'lease-expired', meaning: 'a leader ended a lease that was not renewed' },
@@ -117,6 +132,7 @@ export const marks: readonly Mark[] = [
   ...logMarks,
   ...stateMarks,
   ...groupMarks,
+  ...clusterMarks,
   ...clientMarks,
   ...strikes.map((strike) => ({
     name: `ambush: ${strike}`,

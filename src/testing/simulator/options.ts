@@ -86,20 +86,56 @@ export interface SimulationOptions {
   readonly redisClients?: number
   /** How many servers keep each key of Redis clients. Default: all. */
   readonly redisCopies?: number | 'all'
+  /**
+   * Nodes that join the cluster to hold only Redis data. Needs `redisClients`; excludes `members`, `healsMajority`. Default: 0.
+   */
+  readonly dataMembers?: number
+  /** Switch access control on, and change permissions. Excludes `partitions` and `groups`. Default: false. */
+  readonly users?: boolean
+  /** Wait until the gossip of the healed cluster agrees. The nodes gossip in every run. Default: false. */
+  readonly checksGossip?: boolean
 }
 
 const topicChance = 0.1
 /** Of the runs without topics and further groups. */
-const redisChance = 0.1
+const redisChance = 0.15
 /** Gives the draw for Redis clients numbers of its own, so that all others stay as they are. */
 const redisStream = 0x5ed15
 const copiesStream = 0xc091e5
+const clusterStream = 0xc1a57e
 
 /**
  * Draws the options of a run. Swarm testing: some runs have one kind of fault at a high rate, some have all kinds, and the
  * others have a random selection. `redisClients` replaces what the seed draws.
  */
 export function drawOptions(seed: number, redisClients?: number): SimulationOptions {
+  const run = drawLoad(seed, redisClients)
+  const random = new SeededRandom(seed ^ clusterStream)
+  const hasRedis = Boolean(run.redisClients)
+  const dataMembers = hasRedis ? random.pick([0, 0, 1, 2]) : 0
+  const users = !run.partitions && !run.groups && random.chance(hasRedis ? 0.5 : 0.2)
+  // In a queue of two RPCs, pings to a dead node hold up those to all others.
+  const checksGossip = run.tuning.queueMax > 2 && random.chance(dataMembers > 0 ? 1 : 0.4)
+  return {
+    ...run,
+    dataMembers,
+    users,
+    checksGossip,
+    ...(dataMembers > 0 && { members: false, healsMajority: false }),
+  }
+}
+
+/** Drops `users` and `dataMembers` if a caller has changed other options in a way that excludes them. */
+export function withoutConflicts(options: SimulationOptions): SimulationOptions {
+  const { partitions, groups, redisClients, members, healsMajority } = options
+  return {
+    ...options,
+    ...(Boolean(partitions || groups) && { users: false }),
+    ...((!redisClients || members || healsMajority) && { dataMembers: 0 }),
+  }
+}
+
+function drawLoad(seed: number, redisClients: number | undefined): SimulationOptions {
   const run = drawRun(seed)
   const clients = redisClients ?? drawRedisClients(seed, run)
   if (clients === 0) return { ...run, redisClients: 0, redisCopies: 'all' }

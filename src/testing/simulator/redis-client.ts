@@ -7,7 +7,7 @@ import { redisPort } from './redis-servers.ts'
 import type { ClientTime } from './scheduler.ts'
 
 /** A server that Redis clients can reach. */
-export interface SharedMember {
+export interface RedisMember {
   readonly host: string
   /** The name of its data. */
   readonly copy: string
@@ -22,16 +22,18 @@ export interface SharedRecords {
   readonly agreed: AgreedCall[]
 }
 
-export interface SharedClientSetup {
+export interface RedisClientSetup {
   readonly name: string
   readonly scheduler: ClientTime
   readonly network: Network
   readonly random: SeededRandom
-  readonly members: () => readonly SharedMember[]
+  readonly members: () => readonly RedisMember[]
   /** The name of the data on which a request has run. Call it before the request, and its result after the reply. */
-  readonly traceCopy: (member: SharedMember) => () => string
+  readonly traceCopy: (member: RedisMember) => () => string
   readonly records: SharedRecords
   readonly thinkMs: number
+  /** The first request of each connection. It fails until the user exists. */
+  readonly login?: readonly string[] | undefined
   /** Sends the requests that a majority decides. They can take long, so others go on without them. */
   readonly asksMajority: boolean
 }
@@ -58,12 +60,12 @@ interface Performed extends SharedCall {
 
 /** A client that writes to any member, whatever state the cluster is in, and notes what it did and saw. */
 export class SharedClient {
-  readonly #setup: SharedClientSetup
-  #connected: { readonly connection: RedisConnection; readonly member: SharedMember } | undefined
+  readonly #setup: RedisClientSetup
+  #connected: { readonly connection: RedisConnection; readonly member: RedisMember } | undefined
   #count = 0
   #isStopped = false
 
-  constructor(setup: SharedClientSetup) {
+  constructor(setup: RedisClientSetup) {
     this.#setup = setup
   }
 
@@ -90,7 +92,7 @@ export class SharedClient {
 
   async #connect(): Promise<boolean> {
     if (this.#connected?.connection.isClosed === false) return true
-    const { members, random, scheduler, network } = this.#setup
+    const { members, random, scheduler, network, login } = this.#setup
     const all = members()
     if (all.length === 0) return false
     const member = random.pick(all)
@@ -98,6 +100,7 @@ export class SharedClient {
       const address = { host: member.host, port: redisPort }
       const connection = await RedisConnection.open(scheduler, network, address)
       this.#connected = { connection, member }
+      if (login !== undefined) await connection.call(login, replyMsMax)
       return true
     } catch (error) {
       if (!isQuorateError(error)) throw error
@@ -196,6 +199,7 @@ export class SharedClient {
       const replies = await Promise.all(requests.map((args) => connection.call(args, replyMsMax)))
       const reply = replies.at(-1) ?? null
       const error = errorOf(reply)
+      if (error?.startsWith('NOAUTH')) connection.close('access control was switched on')
       if (error !== undefined) return { ...unknown, isRefused: error.endsWith('Nothing was changed.') }
       return { ...call, copy: copyOf(), reply, returnedAt: scheduler.now, isRefused: false }
     } catch (error) {
@@ -213,6 +217,6 @@ function textOf(reply: Reply): string | undefined {
   return typeof reply === 'string' ? reply : undefined
 }
 
-function errorOf(reply: Reply): string | undefined {
+export function errorOf(reply: Reply): string | undefined {
   return typeof reply === 'object' && reply !== null && 'error' in reply ? reply.error : undefined
 }

@@ -1,26 +1,28 @@
 import { isQuorateError, present, type SeededRandom } from '../../base/util/index.ts'
+import { rootPassword } from './authenticator.ts'
 import type { SimulatedCluster } from './cluster.ts'
 import type { ClusterNode } from './cluster-node.ts'
 import type { Violation } from './history.ts'
 import { SimulatedProcess } from './process.ts'
-import { SharedClient, type SharedMember, type SharedRecords } from './redis-client.ts'
+import { errorOf, type RedisMember, SharedClient, type SharedRecords } from './redis-client.ts'
 import { RedisConnection } from './redis-connection.ts'
 import { type Contents, convergence, dataOf, differenceOf, readContents } from './redis-contents.ts'
 import type { FinalData, SharedHistory } from './redis-history.ts'
-import { redisPort, type SharedServers } from './redis-servers.ts'
+import { type RedisServers, redisPort } from './redis-servers.ts'
 
 /** The host on which all clients run. No fault cuts it off, but its connections break. */
 const clientHost = 'redis clients'
+const login = ['AUTH', 'root', rootPassword]
 const retryAfterMs = 200
 const replyMsMax = 6_000
 /** Shorter pauses would cost more time than they find. */
 const thinkMsMin = 80
 
 /** The Redis clients of a run, and what they saw. */
-export class SharedLoad {
+export class RedisLoad {
   readonly violations: Violation[] = []
   readonly #cluster: SimulatedCluster
-  readonly #servers: SharedServers
+  readonly #servers: RedisServers
   readonly #network: ReturnType<SimulatedCluster['network']['attach']>
   readonly #clients: readonly SharedClient[]
   readonly #records: SharedRecords = { texts: [], amounts: [], items: [], sessions: [], agreed: [] }
@@ -31,7 +33,7 @@ export class SharedLoad {
   #running: Promise<unknown> = Promise.resolve()
   #final: FinalData | undefined
 
-  constructor(cluster: SimulatedCluster, servers: SharedServers, random: SeededRandom, clientCount: number) {
+  constructor(cluster: SimulatedCluster, servers: RedisServers, random: SeededRandom, clientCount: number) {
     const { scheduler, network, options } = cluster
     this.#cluster = cluster
     this.#servers = servers
@@ -44,10 +46,11 @@ export class SharedLoad {
           scheduler,
           network: this.#network,
           random: random.fork(),
-          members: () => cluster.serving.map(({ node }) => this.#memberOf(node)),
+          members: () => this.#serving().map((node) => this.#memberOf(node)),
           traceCopy: (member) => this.#traceCopy(member),
           records: this.#records,
           thinkMs: Math.max(thinkMsMin, options.thinkMs),
+          login: options.users ? login : undefined,
           asksMajority: i % 2 === 1,
         }),
     )
@@ -69,7 +72,7 @@ export class SharedLoad {
     await this.#running
     let facts = ''
     while (scheduler.now < deadline) {
-      const nodes = this.#cluster.healableNodes
+      const nodes = this.#healable()
       const all = await Promise.all(nodes.map((node) => this.#read(node)))
       const missing = all.indexOf(undefined)
       const difference = missing < 0 ? differenceOf(all as Contents[], nodes) : undefined
@@ -77,13 +80,26 @@ export class SharedLoad {
         this.#final = this.#finalOf(present(all[0], 'there is a member'), nodes)
         return
       }
-      facts = difference ?? `${nodes[missing]?.name} does not answer a Redis client`
+      facts =
+        difference ?? `${nodes[missing]?.name} does not serve a Redis client, or serves one that must log in`
       await scheduler.wait(retryAfterMs)
     }
     this.violations.push({ promise: convergence, facts })
   }
 
-  #memberOf({ name, membership }: ClusterNode): SharedMember {
+  #serving(): readonly ClusterNode[] {
+    const { serving, dataMembers } = this.#cluster
+    return [
+      ...serving.map(({ node }) => node),
+      ...dataMembers.filter(({ life }) => life?.server !== undefined),
+    ]
+  }
+
+  #healable(): readonly ClusterNode[] {
+    return [...this.#cluster.healableNodes, ...this.#cluster.dataMembers]
+  }
+
+  #memberOf({ name, membership }: ClusterNode): RedisMember {
     const { data } = present(membership, 'a server that runs is a member')
     const copy = this.#copies.get(data) ?? `${name}/${this.#copies.size + 1}`
     this.#copies.set(data, copy)
@@ -91,12 +107,12 @@ export class SharedLoad {
   }
 
   /** When servers keep parts of the data, a request can run anywhere. So it counts as a copy of its own. */
-  #traceCopy(member: SharedMember): () => string {
-    if (this.#servers.kept === 'all') return () => member.copy
+  #traceCopy(member: RedisMember): () => string {
+    if (this.#servers.replicationFactor === 'all') return () => member.copy
     const [name, copies] = [`request ${this.#traces.size + 1} at ${member.copy}`, new Set<string>()]
     this.#traces.set(name, copies)
     return () => {
-      for (const { node } of this.#cluster.serving) copies.add(this.#memberOf(node).copy)
+      for (const node of this.#serving()) copies.add(this.#memberOf(node).copy)
       return name
     }
   }
@@ -108,10 +124,15 @@ export class SharedLoad {
     try {
       const opened = await RedisConnection.open(this.#cluster.scheduler, this.#network, address)
       connection = opened
-      const { kept } = this.#servers
-      if (kept !== 'all') {
+      if (this.#cluster.marks.has('access control on')) {
+        // A data member learns of the users from its copy of the catalog.
+        if (!errorOf(await opened.call(['GET', 'set'], replyMsMax))?.startsWith('NOAUTH')) return undefined
+        await opened.call(login, replyMsMax)
+      }
+      const { replicationFactor } = this.#servers
+      if (replicationFactor !== 'all') {
         // Clients do not see what a member has taken for others until they have it.
-        const others = Math.min(kept, this.#cluster.healableNodes.length) - 1
+        const others = Math.min(replicationFactor, this.#healable().length) - 1
         if ((await opened.call(['WAIT', `${others}`, '1000'], replyMsMax)) !== others) return undefined
       }
       return await readContents(opened)

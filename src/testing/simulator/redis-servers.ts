@@ -1,11 +1,5 @@
-import { isQuorateError, SeededRandom } from '../../base/util/index.ts'
-import type { Catalog } from '../../cluster/catalog/index.ts'
-import type { NodeRpc } from '../../cluster/rpc/index.ts'
-import type { Applied } from '../../etcd/mvcc/index.ts'
-import { serveRedis } from '../../redis-leaderless/service/index.ts'
-import type { QuorateNode } from '../../replication/groups/index.ts'
+import { SeededRandom } from '../../base/util/index.ts'
 import type { Scheduler } from './scheduler.ts'
-import type { ServerSetup } from './server-interface.ts'
 import type { MachineClock } from './time.ts'
 
 export const redisPort = 6379
@@ -15,49 +9,17 @@ const clockErrorMsMax = 100
 /** Jumps of wall clocks are smaller by this factor: members refuse the data of one that is a minute ahead. */
 const jumpShare = 1 / 3_600
 
-interface SharedParts {
-  readonly node: QuorateNode<Applied>
-  readonly catalog: Catalog
-  readonly rpc: NodeRpc
-}
-
-/** Serves Redis clients on every server of a run, with clocks as such a cluster needs them. */
-export class SharedServers {
+/** The Redis settings of all servers of a run, and wall clocks that are as exact as Redis data needs them. */
+export class RedisServers {
   /** Whether the servers of this run serve Redis clients at all. */
   areUsed = false
-  /** How many servers keep each key. */
-  readonly kept: number | 'all'
+  readonly replicationFactor: number | 'all'
   readonly #scheduler: Scheduler
   readonly #random = new SeededRandom(1)
 
-  constructor(scheduler: Scheduler, kept: number | 'all' = 'all') {
-    this.kept = kept
+  constructor(scheduler: Scheduler, replicationFactor: number | 'all' = 'all') {
+    this.replicationFactor = replicationFactor
     this.#scheduler = scheduler
-  }
-
-  start(
-    { node, catalog, rpc }: SharedParts,
-    { world, logger, self }: ServerSetup,
-  ): { stop(): Promise<void> } {
-    this.areUsed = true
-    const config = {
-      redisAddresses: [{ host: self.host, port: redisPort }],
-      isRedisRequired: true,
-      redisCopies: { reads: 'one', writes: 'one', kept: this.kept },
-      zone: '',
-    } as const
-    let stop = (): Promise<void> => Promise.resolve()
-    const monitor = { dataProblems: () => [] }
-    // In the background: group 0 serves already, and the checkers must see it.
-    serveRedis(config, { ...world, logger }, { node, catalog, rpc, monitor }).then(
-      (served) => {
-        stop = () => served.stop()
-      },
-      (error: unknown) => {
-        if (!isQuorateError(error, 'stopped')) node.fail(error)
-      },
-    )
-    return { stop: () => stop() }
   }
 
   /** Sets a wall clock right, as the time service of a machine does. */

@@ -47,6 +47,14 @@ const known: Readonly<Record<string, readonly [keyof typeof grpcStatus, string]>
   'etcdserver: mvcc: database space exceeded': ['resourceExhausted', 'disk-full'],
   'etcdserver: corrupt cluster': ['dataLoss', 'data-damaged'],
   'etcdserver: not capable': ['failedPrecondition', 'cluster-version-too-low'],
+  'etcdserver: permission denied': ['permissionDenied', 'permission-denied'],
+  'etcdserver: user name is empty': ['invalidArgument', 'user-name-empty'],
+  'etcdserver: user name already exists': ['failedPrecondition', 'user-exists'],
+  'etcdserver: role name already exists': ['failedPrecondition', 'role-exists'],
+  'etcdserver: permission is not granted to the role': ['failedPrecondition', 'permission-not-granted'],
+  'etcdserver: authentication is not enabled': ['failedPrecondition', 'auth-not-enabled'],
+  'etcdserver: authentication failed, invalid user ID or password': ['invalidArgument', 'auth-failed'],
+  'etcdserver: revision of auth store is old': ['invalidArgument', 'access-changed'],
   'mutex: session is expired': ['unknown', 'lock-lost'],
 }
 /** Answer to a repeated numbered request whose first answer is no longer stored. */

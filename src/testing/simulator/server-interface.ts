@@ -1,5 +1,6 @@
 /** The interface between the simulation and a server under test. The real node and the fakes of the tests implement it. */
 import type { Logger } from '../../base/io/index.ts'
+import type { MembersView } from '../../etcd/server/index.ts'
 import type { RaftView } from '../../replication/raft/index.ts'
 import type { WatchMessage, WatchRequest } from './check-watch.ts'
 import type { ModelRequest, ModelResult } from './kv-model.ts'
@@ -38,6 +39,8 @@ export interface ServerSetup {
   /** At the first start of a cluster: all members, including this one. For a joining member: the peers to ask. */
   readonly members: readonly ServerMember[]
   readonly isJoining: boolean
+  /** It joins `members` without a replica of group 0. Only for servers that implement `unary`. Default: false. */
+  readonly isDataMember?: boolean
   /** Force a new cluster with this server as its only member. */
   readonly isForced: boolean
   readonly dataDirectory: string
@@ -55,7 +58,7 @@ export interface ServerSetup {
   readonly groups?: object
   /** `TopicServers`: the topic that the servers of this run serve to Kafka clients. Undefined: none. */
   readonly topics?: object | undefined
-  /** `SharedServers`: the servers of this run serve Redis clients. Undefined: they do not. */
+  /** `RedisServers`: the servers of this run serve Redis clients. Undefined: they do not. */
   readonly shared?: object | undefined
 }
 
@@ -218,12 +221,24 @@ export interface ServerKeepAliveStream {
   close(): void
 }
 
+/** Any unary call of the etcd API. */
+export interface UnaryCall {
+  readonly path: string
+  readonly message: Uint8Array
+  /** Undefined: the client is anonymous. */
+  readonly token: string | undefined
+}
+
 export interface SimulatedServer {
   /**
    * Rejects with a `ServerRefusal` or a `QuorateError`. A deterministic code, `not-leader`, `no-leader` or `overloaded` means
    * that the call had no effect. After any other code, a write may have happened.
    */
   execute(request: ServerRequest, terms?: CallTerms): Promise<ServerAnswer>
+  /** Rejects like `execute`. Default: the server has neither users nor data members. */
+  unary?(call: UnaryCall, terms: CallTerms): Promise<Uint8Array>
+  /** Default: the server does not gossip. */
+  viewMembers?(): MembersView
   openWatches(listener: WatchListener): ServerWatchStream
   openKeepAlive(listener: KeepAliveListener): ServerKeepAliveStream
   /** Must be cheap: the simulation calls it every few milliseconds. */

@@ -4,6 +4,8 @@
  * The same seed and options give the same run, event by event, and therefore the same `digest`.
  */
 import { SeededRandom } from '../../base/util/index.ts'
+import { Administrator } from './administrator.ts'
+import { gossipProblem, gossipPromise } from './check-gossip.ts'
 import { checkGroupMembers } from './check-group-members.ts'
 import { checkHashes } from './check-hash.ts'
 import { checkKv, type KvHistory } from './check-kv.ts'
@@ -18,13 +20,14 @@ import { checkWatches, type RecordedWatch, type WatchMessage, type WatchRequest 
 import { SimulatedClient } from './client.ts'
 import { type CallResult, ClientPaths, type Recorder } from './client-paths.ts'
 import { SimulatedCluster } from './cluster.ts'
+import { DataMemberOperator } from './data-members.ts'
 import type { RecordedCall, Sighting, Violation } from './history.ts'
 import type { Journal } from './journal.ts'
 import { clockRateMax, Nemesis } from './nemesis.ts'
 import { Operator } from './operator.ts'
 import { drawOptions, type FaultKind, type SimulationOptions } from './options.ts'
 import type { SharedCall, SharedHistory } from './redis-history.ts'
-import { SharedLoad } from './redis-load.ts'
+import { RedisLoad } from './redis-load.ts'
 import { Scheduler } from './scheduler.ts'
 import type { ServerRequest, StartServer } from './server-interface.ts'
 import { TopicLoad } from './topic-load.ts'
@@ -88,6 +91,14 @@ export function checkHistory(history: RunHistory): Violation[] {
   ]
 }
 
+/** Clients or operators that only some runs have. They check their own promises. */
+interface Workload {
+  readonly violations: readonly Violation[]
+  start(): void
+  /** Called after the faults. Resolves when the last checks are done, or at `deadline`. */
+  finish(deadline: number): Promise<void>
+}
+
 /** Upper limit for the time to live of the load's leases. */
 const leaseTtlMsMax = 4_000
 
@@ -131,7 +142,9 @@ class Run {
   readonly #browsers: WatchBrowser[] = []
   readonly #operator: Operator | undefined
   readonly #topics: TopicLoad | undefined
-  readonly #shared: SharedLoad | undefined
+  readonly #shared: RedisLoad | undefined
+  /** They finish in this order. */
+  readonly #workloads: Workload[] = []
   readonly #violations: Violation[] = []
   #leasePeace: LeasePeace | undefined
   /** How many servers the run starts at first. */
@@ -174,12 +187,19 @@ class Run {
       })
     }
     const { topics, shared } = this.#cluster
+    const { users, dataMembers } = this.#cluster.options
+    if (users) this.#workloads.push(new Administrator(this.#cluster, this.#paths))
+    if (dataMembers) {
+      this.#workloads.push(new DataMemberOperator(this.#cluster, this.#paths, this.#random.fork()))
+    }
     if (topics !== undefined) {
       const keys = { paths: this.#paths, calls: this.#recorder.calls }
       this.#topics = new TopicLoad(this.#cluster, topics, this.#random.fork(), keys)
+      this.#workloads.push(this.#topics)
     }
     if (shared !== undefined) {
-      this.#shared = new SharedLoad(this.#cluster, shared, this.#random.fork(), options.redisClients ?? 0)
+      this.#shared = new RedisLoad(this.#cluster, shared, this.#random.fork(), options.redisClients ?? 0)
+      this.#workloads.push(this.#shared)
     }
   }
 
@@ -189,8 +209,7 @@ class Run {
     this.#startWatchers()
     const clients = Array.from({ length: this.#options.clients }, (_, i) => this.#createClient(`c${i + 1}`))
     if (this.#options.rot) this.#rotLater(this.#random.fork())
-    this.#topics?.start()
-    this.#shared?.start()
+    for (const workload of this.#workloads) workload.start()
     const ended = Promise.all([...clients.map((client) => client.run()), this.#operator?.run()])
     const nemesis = new Nemesis(this.#cluster, this.#random.fork(), this.#options, this.#journal)
     await scheduler.run(this.#options.chaosMs)
@@ -209,11 +228,8 @@ class Run {
         2 * this.#options.healMs,
       )
     }
-    if (this.#topics !== undefined) {
-      await scheduler.complete(this.#topics.finish(healedAt + this.#options.healMs), 2 * this.#options.healMs)
-    }
-    if (this.#shared !== undefined) {
-      await scheduler.complete(this.#shared.finish(healedAt + this.#options.healMs), 2 * this.#options.healMs)
+    for (const workload of this.#workloads) {
+      await scheduler.complete(workload.finish(healedAt + this.#options.healMs), 2 * this.#options.healMs)
     }
     await this.#checkRecovery(scheduler.now + this.#options.healMs)
     return this.#result(nemesis)
@@ -291,6 +307,7 @@ class Run {
   async #checkRecovery(deadline: number): Promise<void> {
     const last = await this.#checkService(deadline)
     if (last !== undefined) await this.#checkAgreement(last)
+    if (last !== undefined && this.#options.checksGossip) await this.#checkGossip()
     // A watcher of a narrow span cannot tell that it has received everything, so all get one more second. If the last revision
     // is unknown, watchers may be behind; the events that they received are checked all the same.
     await this.#scheduler.run(1_000)
@@ -343,6 +360,24 @@ class Run {
     if (!isCaughtUp) {
       const facts = `${this.#describeNodes()}; watched through ${finals.map((one) => one.nextRevision - 1).join(', ')}`
       this.#report('a healed cluster agrees', `revision ${last}: ${facts}`)
+    }
+  }
+
+  async #checkGossip(): Promise<void> {
+    const cluster = this.#cluster
+    const deadline = this.#scheduler.now + this.#options.healMs
+    for (;;) {
+      const healthy = [...cluster.healableNodes, ...cluster.dataMembers].flatMap(({ name, life }) => {
+        const view = life?.server?.viewMembers?.()
+        return view && life?.raft ? [{ name, id: life.raft.id, view }] : []
+      })
+      const running = cluster.nodes.flatMap((node) =>
+        cluster.unreachable.has(node) ? [] : (node.life?.raft?.id ?? []),
+      )
+      const problem = gossipProblem(healthy, running)
+      if (problem === undefined) return healthy.length > 1 ? cluster.mark('gossip converged') : undefined
+      if (this.#scheduler.now >= deadline) return this.#report(gossipPromise, problem)
+      await this.#scheduler.run(200)
     }
   }
 
@@ -463,8 +498,7 @@ class Run {
       ...this.#cluster.violations,
       ...this.#cluster.groups.violations,
       ...this.#cluster.groups.catalog.violations,
-      ...(this.#topics?.violations ?? []),
-      ...(this.#shared?.violations ?? []),
+      ...this.#workloads.flatMap((workload) => workload.violations),
       ...this.#recorder.violations,
       ...this.#paths.violations,
       ...this.#browsers.flatMap((browser) => browser.violations),
@@ -525,6 +559,8 @@ export function describeRun(result: SimulationResult): string {
     ...(result.options.groups === undefined ? [] : [`groups ${result.options.groups + 1}`]),
     ...(topics === undefined ? [] : [describeTopic(topics)]),
     ...(shared === undefined ? [] : [describeShared(shared)]),
+    ...(result.options.dataMembers ? [`data members ${result.options.dataMembers}`] : []),
+    ...(result.options.users ? ['users'] : []),
     `calls ${answered}/${failed}/${unknown}`,
     `revisions ${result.revisions}`,
     `restarts ${result.restarts}`,

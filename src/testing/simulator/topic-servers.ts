@@ -1,37 +1,25 @@
 import { sleep } from '../../base/io/index.ts'
 import { isQuorateError, present } from '../../base/util/index.ts'
-import type { Catalog } from '../../cluster/catalog/index.ts'
-import type { Applied } from '../../etcd/mvcc/index.ts'
-import type { TransactRecords } from '../../etcd/server/index.ts'
-import { TopicBroker } from '../../kafka/broker/index.ts'
+import type { BrokerOptions, TopicBroker } from '../../kafka/broker/index.ts'
 import { lastOffsetOf } from '../../kafka/codec/index.ts'
-import { createKafkaServer } from '../../kafka/server/index.ts'
 import type { EventLog, EventResult, PartitionName } from '../../kafka/state/index.ts'
 import type { GroupDefinition, QuorateNode } from '../../replication/groups/index.ts'
-import { recordTransactions } from '../../server/wiring/index.ts'
+import type { WiredNode } from '../../server/wiring/index.ts'
 import type { SeenRecord, StoredRecord } from './check-topics.ts'
 import type { ServerSetup } from './server-interface.ts'
-import { kafkaPort, topicName } from './topic-client.ts'
+import { topicName } from './topic-client.ts'
 import { seenRecords } from './topic-consumer.ts'
 
 /** Small enough that a run has many segments. */
 const segmentBytes = 2_000
 const createTimeoutMs = 2_000
 const retryAfterMs = 500
-/** Time for requests to end before a server stops. */
-const stopGraceMs = 200
 const readBytes = 1_048_576
 
 /** Partition files, and snapshots of other groups than group 0. */
 export const topicFiles: RegExp = /\/topics\/|\/snapshots\/(?!00000000)/
 /** Log events of a server that found them damaged. */
 export const damageEvents: readonly string[] = ['segment-damaged', 'state-damaged']
-
-/** The topics of one running server. */
-export interface RunningTopics {
-  readonly transact: TransactRecords
-  stop(): Promise<void>
-}
 
 /** Serves one topic to Kafka clients on every server of a run, and notes each record that a server stores. */
 export class TopicServers {
@@ -50,42 +38,24 @@ export class TopicServers {
     this.partitions = partitions
   }
 
-  start(node: QuorateNode<Applied>, catalog: Catalog, setup: ServerSetup): RunningTopics {
-    this.areUsed = true
-    const { world, logger, dataDirectory, seed, name } = setup
-    const broker = new TopicBroker({
-      ...world,
+  brokerOptions(node: QuorateNode<unknown>, { seed, name }: ServerSetup): Partial<BrokerOptions> {
+    return {
       node: this.#observed(node, name),
-      catalog,
-      logger,
-      dataDirectory,
-      // With little memory, consumers read the files. With a little more, the memory of batches is used again and again.
+      // With little memory, consumers read the files. With a little more, the memory of batches is reused again and again.
       recentBytesMax: seed % 2 === 0 ? 8_000 : 30_000,
       // Each group costs as much as group 0.
       eventGroupsMax: Math.min(2, this.partitions),
-    })
-    this.#brokers.set(name, broker)
-    const kafka = createKafkaServer({ ...world, broker, logger, limits: { stopGraceMs } })
-    const address = { host: setup.self.host, port: kafkaPort }
-    let isStopped = false
-    const serve = async (): Promise<void> => {
-      await kafka.listen(address)
-      broker.register(address)
-      while (!isStopped && broker.topic(topicName) === undefined) {
-        await this.#create(broker)
-        await sleep(world.time, retryAfterMs)
-      }
-      this.isCreated ||= !isStopped
     }
-    serve().catch((error: unknown) => node.fail(error))
-    return {
-      transact: recordTransactions({ outbox: broker.outbox, group: node.group, catalog }),
-      stop: async () => {
-        isStopped = true
-        await kafka.stop()
-        await broker.stop()
-      },
+  }
+
+  /** Resolves when this server knows the topic, or stops. */
+  async serve(server: string, { broker, platform }: WiredNode, isStopped: () => boolean): Promise<void> {
+    this.#brokers.set(server, broker)
+    while (!isStopped() && broker.topic(topicName) === undefined) {
+      await this.#create(broker)
+      await sleep(platform.time, retryAfterMs)
     }
+    this.isCreated ||= !isStopped()
   }
 
   /** Every server tries it, and one succeeds. */
@@ -98,7 +68,7 @@ export class TopicServers {
   }
 
   /** The same node, with groups whose records are noted. */
-  #observed(node: QuorateNode<Applied>, server: string): QuorateNode<Applied> {
+  #observed(node: QuorateNode<unknown>, server: string): QuorateNode<unknown> {
     const startGroup = (definition: GroupDefinition<EventResult>): ReturnType<typeof node.startGroup> =>
       node.startGroup({
         ...definition,

@@ -6,8 +6,9 @@ import { type CallResult, ClientPaths } from '../../../src/testing/simulator/cli
 import { SimulatedCluster } from '../../../src/testing/simulator/cluster.ts'
 import type { ClusterNode } from '../../../src/testing/simulator/cluster-node.ts'
 import type { ModelRequest } from '../../../src/testing/simulator/kv-model.ts'
+import { storeOf } from '../../../src/testing/simulator/machine-store.ts'
 import { drawOptions } from '../../../src/testing/simulator/options.ts'
-import { startQuorate, storeOf } from '../../../src/testing/simulator/quorate-server.ts'
+import { startQuorate } from '../../../src/testing/simulator/quorate-server.ts'
 import { Scheduler } from '../../../src/testing/simulator/scheduler.ts'
 import type {
   ListedMember,
