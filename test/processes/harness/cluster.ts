@@ -47,7 +47,8 @@ export class ProcessCluster {
   async ready(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.ready())).catch((error: unknown) => {
       const logs = this.nodes.map((node) => `--- ${node.name}\n${node.lastLogLines(15)}`)
-      throw new Error(`the cluster did not become ready: ${String(error)}\n${logs.join('\n')}`)
+      const server = this.node(0).server?.join(' ') ?? 'the cluster'
+      throw new Error(`${server} did not become ready: ${String(error)}\n${logs.join('\n')}`)
     })
   }
 
