@@ -3,27 +3,24 @@ import { once } from 'node:events'
 import { createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2'
 import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net'
 import test, { type TestContext } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { encodeAuthenticateResponse } from '../../etcd/codec/index.ts'
 import { frameMessage } from '../../net/grpc/index.ts'
-import { MemberClient, type MemberClientOptions } from './member-client.ts'
+import type { Login } from './credentials.ts'
+import { MemberClient } from './member-client.ts'
 
 const empty = new Uint8Array(0)
 
-async function clientOf(
-  t: TestContext,
-  server: Server,
-  options: Partial<MemberClientOptions> = {},
-): Promise<MemberClient> {
+async function clientOf(t: TestContext, server: Server, login?: Login): Promise<MemberClient> {
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const at = { host: '127.0.0.1', port: (server.address() as AddressInfo).port }
   const endpoint = { text: 'member', isSecure: false, at }
   const client = new MemberClient({
     endpoint,
     tls: undefined,
-    login: undefined,
+    login,
     timeoutMs: 30_000,
     timeoutText: 'silent',
-    ...options,
   })
   t.after(() => {
     client.close()
@@ -49,7 +46,7 @@ test('calls carry the token of one login, and a status becomes an error code', a
     tokens.push(token)
     stream.end(frameMessage(encodeAuthenticateResponse({ header: undefined, token: 'ticket' })))
   })
-  const client = await clientOf(t, server, { login: { name: 'root', password: 'secret' } })
+  const client = await clientOf(t, server, { name: 'root', password: 'secret' })
   await client.call('/status/0', empty)
   await assert.rejects(client.call('/status/12', empty), {
     code: 'unimplemented',
@@ -80,8 +77,15 @@ test('a slow reader holds the server back, and still gets every response', async
   assert.equal(received, count + 1)
 })
 
-test('a call fails when the member does not acknowledge pings', async (t) => {
-  const server = createTcpServer((socket) => socket.on('error', () => undefined).resume())
-  const client = await clientOf(t, server, { timeoutMs: 15 })
-  await assert.rejects(client.call('/any', empty), { code: 'connection-lost', message: 'member: silent' })
+test('a call fails when the member does not acknowledge a ping for the time of the timeout', async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  const called = Promise.withResolvers<unknown>()
+  const server = createTcpServer((socket) => socket.on('error', () => undefined).on('data', called.resolve))
+  const client = await clientOf(t, server)
+  const failure = client.call('/any', empty).catch((error: Error) => error.message)
+  await called.promise
+  t.mock.timers.tick(30_000)
+  assert.equal(await Promise.race([failure, setImmediate('pending')]), 'pending')
+  t.mock.timers.tick(10_000)
+  assert.equal(await failure, 'member: silent')
 })
