@@ -5,7 +5,6 @@ import {
   SeededRandom,
   utf8Encode,
 } from '../../src/base/util/index.ts'
-import { decodeAnswer, encodeAnswer } from '../../src/etcd/mvcc/answer-codec.ts'
 import {
   type Applied,
   type Command,
@@ -17,6 +16,7 @@ import {
   type WriteCommand,
 } from '../../src/etcd/mvcc/index.ts'
 import { decodeLease, encodeLease, leaseKey } from '../../src/etcd/mvcc/lease-table.ts'
+import { decodeResponse, encodeResponse } from '../../src/etcd/mvcc/response-codec.ts'
 import {
   decodeRecord,
   encodeLiveRow,
@@ -166,9 +166,9 @@ export function kvTargets(): FuzzTarget[] {
     },
     {
       name: 'kv.answer',
-      seeds: results.map((result) => encodeAnswer({ revision: 4, result })),
-      read: decodeAnswer,
-      write: encodeAnswer,
+      seeds: results.map((result) => encodeResponse({ revision: 4, result })),
+      read: decodeResponse,
+      write: encodeResponse,
       refusals: [...malformed, 'data-damaged'],
     },
     {

@@ -27,8 +27,8 @@ export interface BackupRole {
 }
 
 /**
- * What a backup has at its last revision. It keeps the names of all keys in memory, and reads their values when they are needed.
- * Errors: `format-unsupported` for the first format of Quorate; `data-damaged`.
+ * The content of a backup at its last revision. It keeps the names of all keys in memory, and reads their values when they are
+ * needed. Errors: `format-unsupported` for the first format of Quorate; `data-damaged`.
  */
 export class BackupContent {
   readonly revision: number

@@ -14,7 +14,7 @@ import {
   metaNames,
 } from './etcd-schema.ts'
 
-/** What a database says about its cluster. A restore replaces it. */
+/** The cluster metadata in a database. A restore replaces it. */
 export interface ClusterFacts {
   /** The version of etcd whose format the database has, such as `3.6.0`. */
   readonly storageVersion: string

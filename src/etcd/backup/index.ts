@@ -11,7 +11,7 @@
  * 2. A change without the version before it, and a change without a key, are valid: compaction and `--bump-revision` of etcd
  *    leave them behind.
  * 3. Users, roles and permissions are part of a backup, and so is whether access control is on. The key for tokens is not.
- * 4. What belongs to a cluster and not to its keys stays there: members, topics, and answers that wait for their clients.
+ * 4. A backup leaves out the state of the cluster itself: members, topics, and responses that wait for their clients.
  *
  * Files in reading order: `etcd-schema` (the buckets), `access-buckets` (users), `etcd-writer`, `etcd-reader`, `first-format`,
  * `restored-state`, `backup-content` (the last revision alone), `etcd-log` (what a copied database lacks).

@@ -44,7 +44,7 @@ export function openBackup(source: BoltSource): Backup {
   }
 }
 
-/** What `etcdctl snapshot status` of etcd 3.6 prints, with the same names. */
+/** The fields that `etcdctl snapshot status` of etcd 3.6 prints, with the same names. */
 export interface BackupStatus {
   /** Undefined for the first format. */
   readonly hash: number | undefined

@@ -1,5 +1,5 @@
 /**
- * bolt: writes and reads files of bbolt, the store behind etcd. A file is a tree of buckets; a bucket has pairs that are sorted
+ * bbolt: writes and reads files of bbolt, the store behind etcd. A file is a tree of buckets; a bucket has pairs that are sorted
  * by key.
  *
  * Terms, as in bbolt:

@@ -15,9 +15,9 @@ export interface FieldDescriptor {
   readonly jsonName: string
   readonly kind: FieldKind
   readonly rule: 'single' | 'optional' | 'repeated' | 'oneof'
-  /** Of a field with the kind `message`. */
+  /** Set for a field with the kind `message`. */
   readonly message: MessageDescriptor | undefined
-  /** Of a field with the kind `enum`. */
+  /** Set for a field with the kind `enum`. */
   readonly enumeration: EnumerationDescriptor | undefined
 }
 

@@ -1,5 +1,5 @@
 /**
- * etcd-codec: encodes and decodes the protobuf messages of the etcd v3 API. The server decodes requests and encodes
+ * codec: encodes and decodes the protobuf messages of the etcd v3 API. The server decodes requests and encodes
  * responses; clients in tests and in the simulator do the reverse.
  *
  * Terms:

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { TLSSocket } from 'node:tls'
 
-/** Who may send HTTP requests, as far as browsers tell. "*" stands for all. */
+/** The origins and hosts that may send HTTP requests. "*" stands for all. */
 export interface BrowserRules {
   /** Origins of web pages that may call the API, such as `https://console.example.com`. */
   readonly origins: ReadonlySet<string>
@@ -10,8 +10,8 @@ export interface BrowserRules {
 }
 
 /**
- * Answers the requests that the rules refuse, and the questions of browsers whether they may send a request. Returns false for a
- * request that is still to be answered.
+ * Responds to the requests that the rules refuse, and to CORS preflight requests. Returns false for a
+ * request that is still to be served.
  *
  * Browsers name the page that sends a POST in `Origin`. This server has no pages, so every origin is another site. Without the
  * check, any page could write: a body of plain text needs no permission from the server. The check of `Host` stops a site whose

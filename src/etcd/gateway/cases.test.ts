@@ -9,7 +9,7 @@ import { runTestdata } from '../../../test/support/testdata.ts'
 const stops: (() => Promise<void>)[] = []
 after(() => Promise.all(stops.map((stop) => stop())))
 
-/** Client and server share one thread, so messages arrive before the answers to some more requests. */
+/** Client and server share one thread, so messages arrive before the responses to some more requests. */
 async function settle(url: string): Promise<void> {
   for (let i = 0; i < 5; i++) await (await fetch(`${url}/other`)).text()
 }

@@ -27,7 +27,7 @@ function watchService(start: (stream: GrpcStream) => void, closed: (status?: num
   return new Map<string, GrpcMethod>([['/etcdserverpb.Watch/Watch', { kind: 'stream', handle }]])
 }
 
-/** Sends a request whose body stays open. Resolves when the answer begins. */
+/** Sends a request whose body stays open. Resolves when the response begins. */
 function openWatch(url: string): Promise<http.IncomingMessage> {
   return new Promise((resolve, reject) => {
     const request = http.request(`${url}/v3/watch`, { method: 'POST', agent: false }, resolve)

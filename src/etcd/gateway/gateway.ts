@@ -14,23 +14,23 @@ import {
   startLocalCall,
 } from '../../net/grpc/index.ts'
 import { describeApi, type MessageDescriptor, type MethodDescriptor } from '../codec/index.ts'
-import { grpcErrorOf, sendError, sendPieces, setHeaders } from './http-answer.ts'
+import { grpcErrorOf, sendError, sendPieces, setHeaders } from './http-response.ts'
 import { requestFromJson } from './json-request.ts'
 import { jsonPieces } from './json-response.ts'
 import { type HeldBytes, JsonSplitter, readBody } from './request-body.ts'
 
 /** JSON is larger than the message that it describes: base64 adds a third, and names need space. */
 const jsonBytesPerMessageByte = 2
-/** Requests and answers that all calls hold together. Above it, further calls are refused. */
+/** Requests and responses that all calls hold together. Above it, further calls are refused. */
 const heldBytesMax = 256 * 1024 * 1024
-/** Time for a client to end its request after the answer has ended. */
+/** Time for a client to end its request after the response has ended. */
 const lingerMs = 1_000
 
 export interface GatewayOptions {
   /** The calls of the gRPC server, so that its limits, deadlines and metrics include those of the gateway. */
   readonly calls: Calls
   readonly messageBytesMax: number
-  /** Lowers the limit for held requests and answers on a small node, and while memory is short. */
+  /** Lowers the limit for held requests and responses on a small node, and while memory is short. */
   readonly budget?: NodeBudget | undefined
   readonly time: Time
   readonly logger: Logger
@@ -44,7 +44,7 @@ type KnownMethod = MethodDescriptor & {
   readonly response: MessageDescriptor
 }
 
-/** Answers HTTP/1 requests with JSON by calling the methods of the gRPC server in this process. */
+/** Serves HTTP/1 requests with JSON by calling the methods of the gRPC server in this process. */
 export class Gateway {
   readonly #options: GatewayOptions
   readonly #jsonBytesMax: number
@@ -61,7 +61,7 @@ export class Gateway {
     for (const method of describeApi()) for (const path of method.httpPaths) this.#methods.set(path, method)
   }
 
-  /** Answers a request for a path that begins with /v3/. */
+  /** Serves a request for a path that begins with /v3/. */
   handle(path: string, request: IncomingMessage, response: ServerResponse): void {
     const method = this.#methods.get(path)
     const fail = (error: unknown): void => {
@@ -77,7 +77,7 @@ export class Gateway {
     this.#serve(method, request, response).catch(fail)
   }
 
-  /** The server is shutting down. Calls that end by themselves still get their answers. */
+  /** The server is shutting down. Calls that end by themselves still get their responses. */
   close(): void {
     const error = new GrpcError(grpcStatus.unavailable, 'the server is shutting down')
     for (const end of [...this.#streams]) end(error)
@@ -143,7 +143,7 @@ export class Gateway {
     }
   }
 
-  /** The client may send further requests while it reads the answers. */
+  /** The client may send further requests while it reads the responses. */
   async #serveOpenStream(
     method: KnownMethod,
     call: LocalCall,

@@ -1,5 +1,5 @@
 /**
- * gateway: the etcd API for tools that do not speak gRPC or do not know the messages. The JSON gateway answers HTTP/1 requests
+ * gateway: the etcd API for tools that do not speak gRPC or do not know the messages. The JSON gateway serves HTTP/1 requests
  * such as `POST /v3/kv/range`, and gRPC reflection describes the services.
  *
  * Terms
@@ -11,10 +11,10 @@
  * 1. There is no second way into the services: limits, deadlines, access control and metrics are those of gRPC.
  * 2. Every JSON value keeps its exact number, and an error names the place of the mistake.
  * 3. A web page of another site cannot change anything, unless `--cors` names it.
- * 4. Answers are converted and written in pieces, as fast as the client reads them.
+ * 4. Responses are converted and written in pieces, as fast as the client reads them.
  *
  * Files in reading order: http-handler, browser-rules, gateway, request-body, json-text, json-request, json-response,
- * http-answer; reflection, file-descriptors.
+ * http-response; reflection, file-descriptors.
  *
  * Sources: grpc-gateway 2.26 (runtime), protobuf-go (encoding/protojson), server/embed/serve.go of etcd 3.6.
  * Not implemented: websockets, which etcd accepts for streams.

@@ -1,5 +1,5 @@
 /**
- * Turns a protobuf message into JSON, piece by piece, so that a large answer does not block the event loop.
+ * Turns a protobuf message into JSON, piece by piece, so that a large response does not block the event loop.
  *
  * As in etcd: names as in the .proto files, 64-bit numbers as strings, bytes in base64, enumerations by name, and no fields with
  * their default value.

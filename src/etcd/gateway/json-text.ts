@@ -32,7 +32,7 @@ const number = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/y
 const unusual = /[^ -[\]-\uffff]/
 const escapeOrPlain = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})|[ -[\]-\uffff]+/y
 
-/** Returns the first value in `text`, or undefined if there is none. What follows it is not read. Throws a JsonError. */
+/** Returns the first value in `text`, or undefined if there is none. The rest is not read. Throws a JsonError. */
 export function readJson(text: string): JsonValue | undefined {
   const reader = new JsonReader(text)
   return reader.isAtEnd ? undefined : reader.value(0)

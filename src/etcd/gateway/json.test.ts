@@ -1,4 +1,4 @@
-// Compares requests and answers with protobufjs, which reads etcd's own .proto files. Mistakes are in testdata.
+// Compares requests and responses with protobufjs, which reads etcd's own .proto files. Mistakes are in testdata.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import fc from 'fast-check'
@@ -20,7 +20,7 @@ const integers: Readonly<Record<string, fc.Arbitrary<unknown>>> = {
   uint32: fc.nat(0xffffffff),
 }
 
-/** Values in the form of answers: only fields that etcd's files know, and none with its default value. */
+/** Values in the form of responses: only fields that etcd's files know, and none with its default value. */
 function arbitraryOf(message: MessageDescriptor, depth = 0): fc.Arbitrary<Plain> {
   const type = root.lookupType(message.name)
   const known = message.fields.filter(({ number }) => type.fieldsById[number] !== undefined)

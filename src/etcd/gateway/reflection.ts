@@ -25,7 +25,7 @@ service grpc.health.v1.Health
   Watch HealthCheckRequest stream HealthCheckResponse
 `
 
-/** A request has one of these fields, and the response has the field for its answer. */
+/** A request has one of these fields, and the response has the field for its response. */
 const questions = { fileName: 3, symbol: 4, extension: 5, extensionsOf: 6, services: 7 } as const
 const answers = { files: 4, extensionsOf: 5, services: 6, error: 7 } as const
 
@@ -114,7 +114,7 @@ function notFound(wanted: string): Part {
   ]
 }
 
-/** The field and its text. A question about an extension is a message, whose contents do not matter. */
+/** The field and its text. A request for an extension is a message, whose contents do not matter. */
 function readQuestion(request: Uint8Array): { question: number; text: string } {
   let question = 0
   let text = ''

@@ -17,7 +17,7 @@ export interface HeldBytes {
 
 /**
  * Resolves to the whole body, whose bytes count as held until then. After an error, the rest of the body is read and dropped, so
- * that the client sees the answer.
+ * that the client sees the response.
  */
 export async function readBody(request: IncomingMessage, bytesMax: number, held: HeldBytes): Promise<string> {
   const chunks: Buffer[] = []
@@ -93,7 +93,7 @@ export class JsonSplitter {
     this.#pieces.push(bytes)
   }
 
-  /** An object or a mistake ends with this byte. What is wrong with it shows when it is parsed. */
+  /** An object or a mistake ends with this byte. The parser then finds the mistake. */
   #endsWith(byte: number): boolean {
     if (this.#isInString) {
       if (this.#isEscaped) this.#isEscaped = false

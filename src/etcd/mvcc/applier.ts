@@ -91,7 +91,7 @@ export class Applier {
   }
 
   /**
-   * Refuses a write whose permission was checked before permissions changed. Its node then checks again and repeats it, so this
+   * Refuses a write whose permission was checked before permissions changed. Its node then checks again and retries it, so this
    * refusal is never stored for a session. A node that does not know yet that there are users sends no version.
    */
   #refuseOldAccess({ accessVersion, write }: Command): Applied | undefined {
@@ -107,20 +107,20 @@ export class Applier {
     return session === undefined ? this.#perform(write) : this.#performOnce(session, write)
   }
 
-  /** Applies a numbered request of a session once. A retry gets the stored answer (pattern "Idempotent Receiver"). */
+  /** Applies a numbered request of a session once. A retry gets the stored response (pattern "Idempotent Receiver"). */
   #performOnce(stamp: SessionStamp, write: WriteCommand): Applied | Steps<Applied> {
     const { keys, leases, sessions } = this.#parts
     if (!leases.has(stamp.session)) {
       const result = refuse('session-expired', 'the lease of the session does not exist')
       return { revision: keys.revision, result }
     }
-    const previous = sessions.previousAnswer(stamp)
+    const previous = sessions.storedResponse(stamp)
     if (previous !== undefined) {
       return 'kind' in previous ? { revision: keys.revision, result: previous } : previous
     }
     return afterSteps(this.#perform(write), (applied) => {
       // The request may have revoked the lease of its own session. Then there is no retry to keep a response for.
-      if (leases.has(stamp.session)) this.#chain(sessions.keepAnswer(stamp, applied))
+      if (leases.has(stamp.session)) this.#chain(sessions.keepResponse(stamp, applied))
       return applied
     })
   }
@@ -219,7 +219,7 @@ export class Applier {
     return { kind: 'leaseGrant', id, ttlSeconds }
   }
 
-  /** Removes the lease, its keys in byte order and the answers of its session, all in one revision. */
+  /** Removes the lease, its keys in byte order and the responses of its session, all in one revision. */
   *#revoke(command: LeaseRevokeCommand): Steps<Result> {
     const { leases, deadlines, keys, sessions } = this.#parts
     const { id } = command

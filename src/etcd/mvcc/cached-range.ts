@@ -12,7 +12,7 @@ export interface ChunkVisitor {
   /** Adds a key to the sink. */
   readonly visit: Visitor
   readonly sink: RangeSink
-  /** Tells whether a chunk with `count` keys belongs to the answer as a whole. */
+  /** Tells whether a chunk with `count` keys belongs to the response as a whole. */
   fits(count: number): boolean
   /** A chunk with `count` keys went to the sink. */
   sent(count: number): void

@@ -41,7 +41,7 @@ interface Replica {
 /** What a command has beside its write. */
 type Stamp = Omit<Command, 'write'>
 
-const sessionLimits = { answersMax: 3, answerBytesMax: 200, bytesPerSessionMax: 600, bytesMax: 1000 }
+const sessionLimits = { responsesMax: 3, responseBytesMax: 200, bytesPerSessionMax: 600, bytesMax: 1000 }
 const watchLimits = { tailBytesMax: 2000, pendingRevisionsMax: 4, watchersPerStreamMax: 4 }
 
 function createHandler(): CaseHandler {
@@ -551,7 +551,7 @@ function parseOperation(expression: readonly Expression[]): Operation {
   return parseRange(words)
 }
 
-// ---- notation: answers ------------------------------------------------------------------------------------
+// ---- notation: responses ------------------------------------------------------------------------------------
 
 function describePair(pair: KeyValue): string {
   const lease = pair.lease === 0n ? '' : ` lease=${pair.lease}`

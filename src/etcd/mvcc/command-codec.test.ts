@@ -9,9 +9,9 @@ import {
   utf8Encode,
 } from '../../base/util/index.ts'
 import type { CatalogChange } from '../../cluster/catalog/index.ts'
-import { decodeAnswer, encodeAnswer } from './answer-codec.ts'
 import { decodeCommand, encodeCommand, transactionDepthMax } from './command-codec.ts'
 import type { Applied, Command, Operation } from './contract.ts'
+import { decodeResponse, encodeResponse } from './response-codec.ts'
 
 /** A record with the prototype of normal objects. */
 const record = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>
@@ -277,6 +277,9 @@ test('every stored answer survives encoding and decoding', () => {
     { kind: 'refused', code: 'lease-exists', detail: 'why' },
   ]
   for (const one of results) {
-    assert.deepEqual(decodeAnswer(encodeAnswer({ revision: 4, result: one })), { revision: 4, result: one })
+    assert.deepEqual(decodeResponse(encodeResponse({ revision: 4, result: one })), {
+      revision: 4,
+      result: one,
+    })
   }
 })

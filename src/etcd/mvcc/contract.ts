@@ -136,7 +136,7 @@ export type WriteCommand =
   | CatalogCommand
   | CatalogTransactionCommand
 
-/** Identifies a request, so that a retry is recognised. The state keeps answers until `answeredBelow` passes them. */
+/** Identifies a request, so that a retry is recognised. The state keeps responses until `answeredBelow` passes them. */
 export interface SessionStamp {
   readonly session: LeaseId
   readonly request: number
@@ -164,7 +164,7 @@ export interface RangeResult {
   readonly more: boolean
 }
 /**
- * Receives the pairs of a range in the order of the answer and encodes them. All sinks must encode a pair in the same
+ * Receives the pairs of a range in the order of the response and encodes them. All sinks must encode a pair in the same
  * way, because the range cache hands bytes from one sink to another.
  */
 export interface RangeSink {
@@ -174,7 +174,7 @@ export interface RangeSink {
   add(pair: KeyValue): void
   /** Copies the encoded bytes [start, end). `size` had these two values before and after some pairs were added. */
   copy(start: number, end: number): Uint8Array
-  /** Appends bytes from an earlier `copy` instead of their pairs. Nobody changes these bytes afterwards. */
+  /** Appends bytes from an earlier `copy` instead of their pairs. These bytes never change afterwards. */
   addBytes(bytes: Uint8Array): void
 }
 /** Takes the pairs of all ranges of a transaction, one range after the other. */
@@ -213,7 +213,7 @@ export interface LeaseGrantResult {
 export interface DoneResult {
   readonly kind: 'done'
 }
-/** Answers a retry when the first answer was too large to keep. The command was applied at that revision. */
+/** The response to a retry when the first response was too large to keep. The command was applied at that revision. */
 export interface DoneBeforeResult {
   readonly kind: 'doneBefore'
 }
@@ -249,7 +249,7 @@ export interface WatchCreate extends KeyInterval {
   readonly progressNotify: boolean
   readonly fragment: boolean
 }
-/** Messages of a stream to its client, in order. Only a progress answer for all watchers has the `watchId` -1. */
+/** Messages of a stream to its client, in order. Only a progress response for all watchers has the `watchId` -1. */
 export type WatchOutput =
   | { readonly kind: 'created'; readonly watchId: number; readonly revision: number }
   | {
@@ -346,7 +346,7 @@ export interface ConsistentCoreReads {
    */
   renewLease(id: LeaseId, nowMs: number): number
   /**
-   * Tells whether the log has a checkpoint of this lease. A renewal is then answered only after another checkpoint has
+   * Tells whether the log has a checkpoint of this lease. A renewal is then acknowledged only after another checkpoint has
    * reset it to 0.
    */
   isCheckpointed(id: LeaseId): boolean

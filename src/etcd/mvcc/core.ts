@@ -203,7 +203,7 @@ class Core implements ConsistentCore {
     const sessions = prefixRange(Uint8Array.of(sessionRowsPrefix))
     for (const { key, value } of this.#tables.range('sessions', sessions)) this.#sessions.load(key, value)
     this.catalog.replace(readCatalog(this.#tables))
-    // Nobody listens yet. Otherwise the first command would look like a change.
+    // There is no listener yet. Otherwise the first command would look like a change.
     this.catalog.notify()
   }
 

@@ -95,7 +95,7 @@ test('a sorted range without a limit pauses while it sorts', () => {
   for (const sortOrder of ['ascend', 'none'] as const) {
     const { pauses, values } = read({ sortTarget: 'value', sortOrder })
     assert.deepEqual(values, plain.values.toSorted())
-    // Reading and answering each pause as often as a plain range.
+    // Reading and responding each pause as often as a plain range.
     assert.ok(pauses > 2.5 * plain.pauses, `${pauses} pauses, and ${plain.pauses} without the sort`)
   }
 })

@@ -17,7 +17,7 @@ export interface DescribedChange {
 export interface CommandDescription {
   /** In words, such as "lease grant". */
   readonly kind: string
-  /** What the keys do not say, such as "lease 7b, 60 s". */
+  /** Details that the keys do not show, such as "lease 7b, 60 s". */
   readonly text: string
   readonly changes: readonly DescribedChange[]
 }
@@ -25,7 +25,7 @@ export interface CommandDescription {
 const namesShown = 5
 
 /**
- * Says for people what a command asks for. Keys and values share the memory of `bytes`. Entries of the catalog are only named:
+ * Describes a command for people. Keys and values share the memory of `bytes`. Entries of the catalog are only named:
  * some contain secrets. Errors: those of `decodeCommand`.
  */
 export function describeCommand(bytes: Uint8Array): CommandDescription {

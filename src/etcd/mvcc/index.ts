@@ -1,7 +1,7 @@
 /**
- * kv: the state machine behind the etcd API. It applies commands from the log and serves ranges, leases and watches. The
- * module is pure: the same commands in the same order give the same state, the same answers and the same digest on
- * every replica. The state is in a store (state-store), except for the index of the live keys.
+ * mvcc: the state machine behind the etcd API. It applies commands from the log and serves ranges, leases and watches. The
+ * module is pure: the same commands in the same order give the same state, the same responses and the same digest on
+ * every replica. The state is in a store (replication/tables), except for the index of the live keys.
  *
  * Terms:
  * - *Operation*: a range, put, delete or transaction on keys. A *command* is what one log entry asks for: an operation
@@ -30,8 +30,8 @@
  * 7. A range that pauses sees one revision. If a snapshot replaces the state meanwhile, the range fails.
  * 8. A watcher gets each matching change once, in order, and never a part of a revision or an unapplied one. Progress is
  *    never ahead of an event. A watcher that starts below the last compaction gets an error.
- * 9. A numbered request is applied once. Its answer, also a refusal, is stored until the client has received it.
- * 10. Every queue and cache has a limit: answers per session and in total, events in memory, watchers per stream.
+ * 9. A numbered request is applied once. Its response, also a refusal, is stored until the client has received it.
+ * 10. Every queue and cache has a limit: responses per session and in total, events in memory, watchers per stream.
  * 11. A cached chunk equals what a read of the store returns. A write to a key first removes the chunk that contains it.
  * 12. A change of the catalog changes nothing that clients of etcd can see. Without entries, the bytes of the state and of
  *     its snapshots are the same as before there was a catalog.
@@ -45,11 +45,11 @@
  *   (older ones), and `key-layers` (long keys).
  * - Reads: `view`, `range`, `sort`, `scan`, `range-cache` with `cached-range`.
  * - Store: `tables`, `rows`, `meta-row`, `content` (hashes), `compaction`, `snapshot` with `state-items` (for backups).
- * - Leases and sessions: `lease-table`, `lease-deadlines`, `sessions` with `answer-codec`.
+ * - Leases and sessions: `lease-table`, `lease-deadlines`, `sessions` with `response-codec`.
  * - Catalog: `catalog`.
  * - Watches: `watch-hub`, `watch-registry`, `watch-stream`, `watcher`, `revision-events`.
  *
- * Not included: the meaning of users and permissions (module access), and a limit on the size of an answer, which etcd does
+ * Not included: the meaning of users and permissions (cluster/auth), and a limit on the size of a response, which etcd does
  * not have either.
  *
  * Sources: etcd's API guarantees and its robustness model; Ongaro, "Consensus", 2014, section 6.3 (sessions); Mao,

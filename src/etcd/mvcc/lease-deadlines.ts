@@ -50,9 +50,9 @@ const nothingDue: DueLeases = { revokes: [], checkpoints: [] }
  * Invariants:
  * 1. Only the leader finds a lease expired, and it only proposes a revoke. The lease ends when the revoke is applied.
  * 2. A new leader gives each lease its full time, or what a checkpoint left, but never less. So no lease that was
- *    renewed in time is lost in a failover. Therefore a renewal is answered only after the log has reset an earlier
+ *    renewed in time is lost in a failover. Therefore a renewal is acknowledged only after the log has reset an earlier
  *    checkpoint.
- * 3. From the proposal of a revoke until its outcome is known, renewals of the lease are not answered. Otherwise a
+ * 3. From the proposal of a revoke until its outcome is known, renewals of the lease get no response. Otherwise a
  *    client could rely on a lease whose end is already in the log, or give up a lease that survives under the next
  *    leader. A leader proposes one revoke per lease.
  * 4. After a long pause of the process, nothing expires until `start` is called again. Clients may have renewed their

@@ -40,7 +40,7 @@ class Model {
   revision = 1
   compacted = -1
   leases = new Map<bigint, number>()
-  answers = new Map<bigint, Map<number, string>>()
+  responses = new Map<bigint, Map<number, string>>()
   answeredBelow = new Map<bigint, number>()
   catalog = new Map<string, CatalogEntry>()
   /** Index of the last command. */
@@ -58,51 +58,51 @@ class Model {
     this.index++
     const { session: stamp, write } = command
     if (stamp === undefined) return this.perform(write)
-    if (!this.leases.has(stamp.session)) return this.answer({ refused: 'session-expired' })
+    if (!this.leases.has(stamp.session)) return this.response({ refused: 'session-expired' })
     const below = Math.max(this.answeredBelow.get(stamp.session) ?? 0, stamp.answeredBelow)
-    const kept = this.answers.get(stamp.session) ?? new Map<number, string>()
-    // A session exists from its first stored answer on. Only then is `answeredBelow` remembered.
-    if (this.answers.has(stamp.session)) this.answeredBelow.set(stamp.session, below)
-    if (stamp.request < below) return this.answer({ refused: 'request-number-too-old' })
+    const kept = this.responses.get(stamp.session) ?? new Map<number, string>()
+    // A session exists from its first stored response on. Only then is `answeredBelow` remembered.
+    if (this.responses.has(stamp.session)) this.answeredBelow.set(stamp.session, below)
+    if (stamp.request < below) return this.response({ refused: 'request-number-too-old' })
     const before = kept.get(stamp.request)
     if (before !== undefined) return before
-    const answer = this.perform(write)
+    const response = this.perform(write)
     if (this.leases.has(stamp.session)) {
-      this.answers.set(stamp.session, kept.set(stamp.request, answer))
+      this.responses.set(stamp.session, kept.set(stamp.request, response))
       this.answeredBelow.set(stamp.session, below)
     }
-    return answer
+    return response
   }
 
-  answer(result: unknown): string {
+  response(result: unknown): string {
     return plain({ revision: this.revision, result })
   }
 
   perform(write: Command['write']): string {
     switch (write.kind) {
       case 'compact': {
-        if (write.revision <= this.compacted) return this.answer({ refused: 'revision-compacted' })
-        if (write.revision > this.revision) return this.answer({ refused: 'revision-future' })
+        if (write.revision <= this.compacted) return this.response({ refused: 'revision-compacted' })
+        if (write.revision > this.revision) return this.response({ refused: 'revision-future' })
         this.compacted = write.revision
-        return this.answer({ kind: 'done' })
+        return this.response({ kind: 'done' })
       }
       case 'leaseGrant':
-        if (this.leases.has(write.id)) return this.answer({ refused: 'lease-exists' })
+        if (this.leases.has(write.id)) return this.response({ refused: 'lease-exists' })
         this.leases.set(write.id, Math.max(2, write.ttlSeconds))
-        return this.answer({ kind: 'leaseGrant', id: write.id, ttlSeconds: Math.max(2, write.ttlSeconds) })
+        return this.response({ kind: 'leaseGrant', id: write.id, ttlSeconds: Math.max(2, write.ttlSeconds) })
       case 'leaseRevoke': {
-        if (!this.leases.delete(write.id)) return this.answer({ refused: 'lease-not-found' })
-        this.answers.delete(write.id)
+        if (!this.leases.delete(write.id)) return this.response({ refused: 'lease-not-found' })
+        this.responses.delete(write.id)
         this.answeredBelow.delete(write.id)
         const deleted = this.at(this.revision).filter((one) => one.lease === write.id)
         if (deleted.length > 0) this.revision++
         for (const { key } of deleted) this.versions.push(tombstone(key, this.revision))
-        return this.answer({ kind: 'done' })
+        return this.response({ kind: 'done' })
       }
       case 'leaseCheckpoint':
-        return this.answer({ kind: 'done' })
+        return this.response({ kind: 'done' })
       case 'catalog':
-        return this.answer(this.changeCatalog(write) ? { kind: 'done' } : { refused: 'catalog-changed' })
+        return this.response(this.changeCatalog(write) ? { kind: 'done' } : { refused: 'catalog-changed' })
       case 'catalogTransaction':
         return this.performKeys(write.transaction, write.additions)
       default:
@@ -147,12 +147,12 @@ class Model {
         result = draft.operation(write, [].values())
       }
     } catch (error) {
-      if (error instanceof Refused) return this.answer({ refused: error.code })
+      if (error instanceof Refused) return this.response({ refused: error.code })
       throw error
     }
     if (draft.changes.length > 0) this.revision++
     this.versions.push(...draft.changes)
-    return this.answer(result)
+    return this.response(result)
   }
 }
 
@@ -538,12 +538,12 @@ class Run {
     })
     const encoded = encodeCommand(command)
     assert.equal(plain(decodeCommand(encoded)), plain(command))
-    const answer = core.apply(entry(this.log.length + 1, encoded))
+    const response = core.apply(entry(this.log.length + 1, encoded))
     this.log.push(encoded)
     this.digests.push(core.digest)
     this.revisions.push(core.revision)
     stop()
-    assert.equal(plain(answer), this.model.apply(command), `command ${this.log.length}`)
+    assert.equal(plain(response), this.model.apply(command), `command ${this.log.length}`)
     assert.equal(core.revision, this.model.revision)
     assert.equal(plain(seen), this.model.catalogText, 'a listener learns of each change')
   }

@@ -1,5 +1,5 @@
 /**
- * What a put, a delete or a transaction does: the checks that need no state, those on the state, and the execution.
+ * Puts, deletes and transactions: the checks that need no state, those on the state, and the execution.
  */
 import {
   assert,
@@ -332,7 +332,7 @@ function covers({ key: first, rangeEnd }: KeyInterval, key: Uint8Array): boolean
 
 /**
  * Checks the chosen branches. `leases` is undefined for a read-only transaction. As in etcd, all puts are checked
- * before any range, so a transaction with two faults has one defined answer.
+ * before any range, so a transaction with two faults has one defined response.
  *
  * A put cannot keep the value or lease of a key that the same transaction deletes before it. etcd panics there, each
  * time it applies the command.

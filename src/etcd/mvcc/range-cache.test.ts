@@ -71,7 +71,7 @@ class Reader {
   }
 }
 
-/** A replica with a cache and one without. Their answers are compared. */
+/** A replica with a cache and one without. Their responses are compared. */
 class Pair {
   readonly cached: ConsistentCore
   readonly plain = openCore(noCache)

@@ -19,7 +19,7 @@ export const defaultRangeCacheLimits: RangeCacheLimits = {
 
 /** A smaller chunk counts as this many bytes, which limits the number of chunks. */
 const chunkBytesMin = 4 * 1024
-/** Lists that clients read page by page at the same time. Of more, some can evict their own chunks. */
+/** Lists that clients read page by page at the same time. With more, some can evict their own chunks. */
 const pagedListsMax = 64
 
 /** The encoded pairs of consecutive keys. */
@@ -48,7 +48,7 @@ const zeroByte = Uint8Array.of(0)
 const notFound: CacheLookup = { chunk: undefined, nextFirst: undefined }
 
 /**
- * Caches the encoded answers of large ranges on the newest state, in chunks of consecutive keys. A write to a key first
+ * Caches the encoded responses of large ranges on the newest state, in chunks of consecutive keys. A write to a key first
  * removes the chunk that contains it, so each chunk always equals what a read of the store would return.
  */
 export class RangeCache {

@@ -38,7 +38,7 @@ export function checkRevision(keys: KeySpace, revision: number): Refusal | undef
 }
 
 /** Destination of the pairs of a range. For a sink, the pairs are read without a copy. */
-interface Answer {
+interface Collector {
   readonly pairs: readonly KeyValue[]
   readonly sink: RangeSink | undefined
   add(pair: KeyValue): void
@@ -46,7 +46,7 @@ interface Answer {
   pairAt(key: Uint8Array, revision: number): KeyValue | undefined
 }
 
-function answerTo(keys: KeySpace, sink: RangeSink | undefined): Answer {
+function collectorFor(keys: KeySpace, sink: RangeSink | undefined): Collector {
   if (sink !== undefined) {
     return {
       pairs: [],
@@ -68,28 +68,28 @@ function answerTo(keys: KeySpace, sink: RangeSink | undefined): Answer {
 
 /**
  * Reads a range whose revision was checked. Works in etcd's order: fetch, filter, sort, limit. A pair goes to the sink
- * as soon as its place in the answer is known.
+ * as soon as its place in the response is known.
  */
 export function* rangeOf(
   view: View,
   operation: RangeOperation,
   sink?: RangeSink,
 ): Generator<void, RangeResult, void> {
-  const answer = answerTo(view.keys, sink)
+  const collector = collectorFor(view.keys, sink)
   const bounds = encodeBounds(operation.key, operation.rangeEnd)
-  if (bounds === undefined) return answerSingle(view, operation, answer)
-  if (operation.countOnly) return resultOf(answer, yield* countWithin(view, bounds), false)
+  if (bounds === undefined) return answerSingle(view, operation, collector)
+  if (operation.countOnly) return resultOf(collector, yield* countWithin(view, bounds), false)
   const limit = operation.limit > 0 ? operation.limit : Infinity
   const { sortOrder, sortTarget } = operation
   const isInKeyOrder = sortTarget === 'key' && sortOrder !== 'descend'
-  if (isInKeyOrder) return yield* inKeyOrder(view, operation, bounds, limit, answer)
+  if (isInKeyOrder) return yield* inKeyOrder(view, operation, bounds, limit, collector)
   if (sortOrder !== 'none' || hasFilter(operation)) {
-    return yield* inSortOrder(view, operation, bounds, limit, answer)
+    return yield* inSortOrder(view, operation, bounds, limit, collector)
   }
-  return yield* cutThenSorted(view, operation, bounds, limit, answer)
+  return yield* cutThenSorted(view, operation, bounds, limit, collector)
 }
 
-function resultOf({ pairs }: Answer, count: number, more: boolean): RangeResult {
+function resultOf({ pairs }: Collector, count: number, more: boolean): RangeResult {
   return { kind: 'range', pairs, count, more }
 }
 
@@ -102,7 +102,7 @@ function* cutThenSorted(
   operation: RangeOperation,
   bounds: KeyBounds,
   limit: number,
-  answer: Answer,
+  collector: Collector,
 ): Generator<void, RangeResult, void> {
   const { sortTarget, keysOnly } = operation
   const candidates: Candidate[] = []
@@ -111,20 +111,20 @@ function* cutThenSorted(
   }
   const unsorted = { ...operation, keysOnly: keysOnly && sortTarget !== 'value' }
   const { count } = yield* inKeyOrder(view, unsorted, bounds, limit + 1, {
-    ...answerTo(view.keys, undefined),
+    ...collectorFor(view.keys, undefined),
     add,
   })
-  yield* addAll(view, operation, yield* firstInOrder(view, candidates, 1, limit), answer)
-  return resultOf(answer, count, candidates.length > limit)
+  yield* addAll(view, operation, yield* firstInOrder(view, candidates, 1, limit), collector)
+  return resultOf(collector, count, candidates.length > limit)
 }
 
-function answerSingle(view: View, operation: RangeOperation, answer: Answer): RangeResult {
-  const pair = answer.pairAt(operation.key, view.revision)
-  if (pair === undefined) return resultOf(answer, 0, false)
+function answerSingle(view: View, operation: RangeOperation, collector: Collector): RangeResult {
+  const pair = collector.pairAt(operation.key, view.revision)
+  if (pair === undefined) return resultOf(collector, 0, false)
   if (!operation.countOnly && passes(operation, pair)) {
-    answer.add(operation.keysOnly ? withoutValue(pair) : pair)
+    collector.add(operation.keysOnly ? withoutValue(pair) : pair)
   }
-  return resultOf(answer, 1, false)
+  return resultOf(collector, 1, false)
 }
 
 /** Returns the first `limit` keys that pass the filters. Later keys are counted and not read. */
@@ -133,7 +133,7 @@ function* inKeyOrder(
   operation: RangeOperation,
   bounds: KeyBounds,
   limit: number,
-  answer: Answer,
+  collector: Collector,
 ): Generator<void, RangeResult, void> {
   const { keys } = view
   const isFiltered = hasFilter(operation)
@@ -146,7 +146,7 @@ function* inKeyOrder(
     const withValue = !operation.keysOnly && !isFull
     let pair =
       withValue && !isFiltered
-        ? answer.pair(modRevision, sub)
+        ? collector.pair(modRevision, sub)
         : pairWithoutValue(keys, encodedKey, modRevision, sub, row)
     const work = row === undefined || withValue ? 1 + fetchWork : 2
     if (!passes(operation, pair)) return work
@@ -154,12 +154,12 @@ function* inKeyOrder(
       beyond = encodedKey
       return noMore
     }
-    if (withValue && isFiltered) pair = answer.pair(modRevision, sub)
-    answer.add(pair)
+    if (withValue && isFiltered) pair = collector.pair(modRevision, sub)
+    collector.add(pair)
     found++
     return work + workOfBytes(pair.value.length)
   }
-  const { sink } = answer
+  const { sink } = collector
   if (sink === undefined || isFiltered || operation.keysOnly) yield* visitBounds(view, bounds, visit)
   else {
     const fits = (chunkCount: number): boolean => found + chunkCount <= limit
@@ -170,12 +170,12 @@ function* inKeyOrder(
     yield* visitThroughCache(view, bounds, { visit, sink, fits, sent })
   }
   if (beyond !== undefined) count += yield* countWithin(view, { ...bounds, first: boundAfter(beyond) })
-  return resultOf(answer, count, beyond !== undefined)
+  return resultOf(collector, count, beyond !== undefined)
 }
 
 /**
- * A key that waits for its place in the sort order. Until the answer is known, only its rank and position are kept, and its pair
- * if that was read already. At most max(2 × limit, 1,024) candidates are kept from one slice to the next.
+ * A key that waits for its place in the sort order. Until the response is known, only its rank and position are kept, and its
+ * pair if that was read already. At most max(2 × limit, 1,024) candidates are kept from one slice to the next.
  */
 interface Candidate {
   readonly rank: Rank
@@ -194,7 +194,7 @@ function* inSortOrder(
   operation: RangeOperation,
   bounds: KeyBounds,
   limit: number,
-  answer: Answer,
+  collector: Collector,
 ): Generator<void, RangeResult, void> {
   const { keys } = view
   const { sortTarget, keysOnly } = operation
@@ -218,11 +218,11 @@ function* inSortOrder(
     if (candidates.length > uncutMax) candidates = yield* firstInOrder(view, candidates, direction, limit)
     yield
   }
-  yield* addAll(view, operation, yield* firstInOrder(view, candidates, direction, limit), answer)
-  return resultOf(answer, count, passed > limit)
+  yield* addAll(view, operation, yield* firstInOrder(view, candidates, direction, limit), collector)
+  return resultOf(collector, count, passed > limit)
 }
 
-/** The sort is stable. Equal keys stay in key order, so the answer is the same on every replica. */
+/** The sort is stable. Equal keys stay in key order, so the response is the same on every replica. */
 function* firstInOrder(
   view: View,
   candidates: readonly Candidate[],
@@ -243,12 +243,12 @@ function* addAll(
   view: View,
   operation: RangeOperation,
   candidates: readonly Candidate[],
-  answer: Answer,
+  collector: Collector,
 ): Generator<void, void, void> {
   let work = sliceWork
   for (const { modRevision, sub, pair } of candidates) {
-    const whole = pair ?? answer.pair(modRevision, sub)
-    answer.add(operation.keysOnly ? withoutValue(whole) : whole)
+    const whole = pair ?? collector.pair(modRevision, sub)
+    collector.add(operation.keysOnly ? withoutValue(whole) : whole)
     work -= fetchWork + workOfBytes(whole.value.length)
     if (work > 0) continue
     work = sliceWork

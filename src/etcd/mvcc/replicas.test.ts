@@ -211,7 +211,7 @@ test('refusals of numbered requests give the same digest in every version of the
     const { result } = apply(core, encodeCommand({ session, write }))
     assert.equal(result.kind === 'refused' ? result.code : result.kind, expected)
   }
-  // The stored answers contain the texts of the refusals. During an upgrade, members of both versions compare digests.
+  // The stored responses contain the texts of the refusals. During an upgrade, members of both versions compare digests.
   assert.equal(core.digest, 2_512_455_733)
 })
 

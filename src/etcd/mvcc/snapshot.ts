@@ -12,7 +12,7 @@ import { catalogRowKeySizeMax, catalogRowsPrefix } from './catalog.ts'
 import { leaseRowKeySize, leaseRowsPrefix } from './lease-table.ts'
 import { readRevision, writeRevision } from './meta-row.ts'
 import { recordSize, revisionKey, revisionKeySize } from './rows.ts'
-import { answerRowKeySize, answerRowsPrefix, sessionRowKeySize, sessionRowsPrefix } from './sessions.ts'
+import { responseRowKeySize, responseRowsPrefix, sessionRowKeySize, sessionRowsPrefix } from './sessions.ts'
 import { prefixRange, type StateTable, type Tables } from './tables.ts'
 
 /**
@@ -20,7 +20,7 @@ import { prefixRange, type StateTable, type Tables } from './tables.ts'
  * each byte.
  *   snapshot = item*;  item = u8 kind | sized key | sized value
  *
- * A snapshot has only what cannot be derived: leases, sessions with their answers, the catalog, and all records since
+ * A snapshot has only what cannot be derived: leases, sessions with their responses, the catalog, and all records since
  * the last compaction. The receiver rebuilds the key index, `history`, and the keys attached to leases.
  */
 const snapshotVersion = 1
@@ -72,7 +72,7 @@ export class SnapshotEncoder {
     this.#sections = [
       prefixSection('leases', itemKind.lease, leaseRowsPrefix),
       prefixSection('sessions', itemKind.session, sessionRowsPrefix),
-      prefixSection('sessions', itemKind.session, answerRowsPrefix),
+      prefixSection('sessions', itemKind.session, responseRowsPrefix),
       prefixSection('sessions', itemKind.catalog, catalogRowsPrefix),
       { table: 'revisions', kind: itemKind.revision, range: { end: revisionKey(head.revision + 1, 0) } },
     ]
@@ -262,7 +262,7 @@ export class SnapshotDecoder {
     const isRow = (prefix: number, size: number): boolean => key[0] === prefix && key.length === size
     if (kind === itemKind.lease) return isRow(leaseRowsPrefix, leaseRowKeySize)
     if (kind === itemKind.session)
-      return isRow(sessionRowsPrefix, sessionRowKeySize) || isRow(answerRowsPrefix, answerRowKeySize)
+      return isRow(sessionRowsPrefix, sessionRowKeySize) || isRow(responseRowsPrefix, responseRowKeySize)
     if (kind === itemKind.catalog)
       return key[0] === catalogRowsPrefix && key.length > 1 && key.length <= catalogRowKeySizeMax
     if (kind !== itemKind.revision) return true

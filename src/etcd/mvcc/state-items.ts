@@ -9,7 +9,7 @@ import { chunkSize, encodeHead, itemKind, SnapshotDecoder, type SnapshotHead } f
  * The content of a snapshot, one item after the other, for backups in other formats. The head comes first, the changes come in
  * the order of their revisions, and the other items in any order.
  *
- * The answers for clients that repeat a request are left out: a restored cluster goes on from an earlier state, in which some of
+ * The responses for clients that retry a request are left out: a restored cluster goes on from an earlier state, in which some of
  * these requests did not happen.
  */
 export type StateItem =

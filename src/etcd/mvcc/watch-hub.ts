@@ -19,7 +19,7 @@ export interface WatchLimits {
   readonly tailBytesMax: number
   /** Maximum number of revisions queued for one watcher. After that it reads from the store. */
   readonly pendingRevisionsMax: number
-  /** Maximum number of watchers of one stream. Its queued answers have twice this limit. */
+  /** Maximum number of watchers of one stream. Its queued responses have twice this limit. */
   readonly watchersPerStreamMax: number
 }
 
@@ -29,7 +29,7 @@ export const defaultWatchLimits: WatchLimits = {
   watchersPerStreamMax: 100_000,
 }
 
-/** What a group of watchers wants of a change. Each includes the ones before. */
+/** The parts of a change that a group of watchers needs. Each includes the ones before. */
 const wishes = { nothing: 0, event: 1, previous: 2 } as const
 const askedGroupSizeMin = 8
 
@@ -52,7 +52,7 @@ export class WatchHub {
   readonly streams: Set<WatcherStream> = new Set()
   /** Watchers that search the past in the background. */
   readonly searching: Set<Watcher> = new Set()
-  /** Streams with a progress request that cannot be answered yet. */
+  /** Streams with a progress request that must wait for its response. */
   readonly awaitingProgress: Set<WatcherStream> = new Set()
   isRestoring = false
   /** The store may have a part of the next revision. Until it is whole, no watcher reads the store or becomes current. */

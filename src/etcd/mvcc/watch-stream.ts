@@ -29,7 +29,7 @@ const refusals = {
 
 /**
  * All watchers of one client stream. The API pulls outputs in this order:
- * 1. answers to requests, so that `created` is the first output of a watcher;
+ * 1. responses to requests, so that `created` is the first output of a watcher;
  * 2. events, with watchers taking turns;
  * 3. progress, which is therefore never ahead of an event.
  */
@@ -37,7 +37,7 @@ export class ClientWatchStream implements WatchStream, WatcherStream {
   readonly #hub: WatchHub
   readonly #onReady: () => void
   readonly #watchers = new Map<number, Watcher>()
-  readonly #answers: RingQueue<WatchOutput>
+  readonly #responses: RingQueue<WatchOutput>
   #queue: RingQueue<Watcher>
   /** The unsent rest of a fragmented revision. It is sent before anything else. */
   #rest: { watcher: Watcher; events: readonly WatchEvent[] } | undefined
@@ -55,7 +55,7 @@ export class ClientWatchStream implements WatchStream, WatcherStream {
   constructor(hub: WatchHub, onReady: () => void) {
     this.#hub = hub
     this.#onReady = onReady
-    this.#answers = new RingQueue(2 * hub.limits.watchersPerStreamMax)
+    this.#responses = new RingQueue(2 * hub.limits.watchersPerStreamMax)
     this.#queue = new RingQueue(hub.limits.watchersPerStreamMax)
     this.#progressDue = new RingQueue(hub.limits.watchersPerStreamMax)
     hub.streams.add(this)
@@ -90,9 +90,9 @@ export class ClientWatchStream implements WatchStream, WatcherStream {
       return
     }
     const id = request.watchId === 0 ? this.#freeId() : request.watchId
-    this.#answer({ kind: 'created', watchId: id, revision: keys.revision })
+    this.#response({ kind: 'created', watchId: id, revision: keys.revision })
     if (startRevision > 0 && startRevision < keys.compactRevision) {
-      this.#answer({ kind: 'compacted', watchId: id, compactRevision: keys.compactRevision })
+      this.#response({ kind: 'compacted', watchId: id, compactRevision: keys.compactRevision })
       this.#hub.wake()
       return
     }
@@ -128,7 +128,7 @@ export class ClientWatchStream implements WatchStream, WatcherStream {
     const watcher = this.#watchers.get(watchId)
     if (watcher === undefined) return
     this.#remove(watcher)
-    this.#answer({ kind: 'canceled', watchId, revision: this.#hub.keys.revision, reason: '' })
+    this.#response({ kind: 'canceled', watchId, revision: this.#hub.keys.revision, reason: '' })
     this.#hub.wake()
   }
 
@@ -168,12 +168,12 @@ export class ClientWatchStream implements WatchStream, WatcherStream {
   }
 
   #refuse(reason: string): void {
-    this.#answer({ kind: 'createRefused', watchId: -1, reason, revision: this.#hub.keys.revision })
+    this.#response({ kind: 'createRefused', watchId: -1, reason, revision: this.#hub.keys.revision })
     this.#hub.wake()
   }
 
-  #answer(output: WatchOutput): void {
-    if (!this.#answers.push(output)) {
+  #response(output: WatchOutput): void {
+    if (!this.#responses.push(output)) {
       throw new QuorateError('overloaded', 'a watch stream sends requests faster than it reads the answers')
     }
     this.#wakeLater()
@@ -270,15 +270,15 @@ export class ClientWatchStream implements WatchStream, WatcherStream {
 
   next(bytesMax: number): WatchOutput | undefined {
     this.#assertOpen()
-    const output = this.#hub.isRestoring ? this.#answers.shift() : this.#nextOutput(bytesMax)
+    const output = this.#hub.isRestoring ? this.#responses.shift() : this.#nextOutput(bytesMax)
     if (output === undefined) this.#isDrained = true
     return output
   }
 
   #nextOutput(bytesMax: number): WatchOutput | undefined {
     if (this.#rest !== undefined) return this.#fragment(this.#rest.watcher, this.#rest.events, bytesMax)
-    const answer = this.#answers.shift()
-    if (answer !== undefined) return answer
+    const response = this.#responses.shift()
+    if (response !== undefined) return response
     this.#pastRows = 0
     for (let watcher = this.#queue.shift(); watcher !== undefined; watcher = this.#queue.shift()) {
       watcher.isQueued = false

@@ -142,7 +142,7 @@ test('a member that lags behind serves no administrator who has lost the role', 
     await enable(api)
     const { group } = api
     const readBarrier = group.readBarrier.bind(group)
-    // The change was made elsewhere, and arrives here with the answer of the majority.
+    // The change was made elsewhere, and arrives here with the response of the majority.
     group.readBarrier = async () => {
       group.readBarrier = readBarrier
       await change(api, 'UserRevokeRole', '{name: alice, role: root}')
@@ -180,7 +180,7 @@ test('a member without a leader knows the passwords, and waits for a leader if o
     )
   assert.equal((await logIn('alice')).error, undefined)
   assert.deepEqual(group.calls, [])
-  // The new password is there when a majority has answered.
+  // The new password is there when a majority has responded.
   const readBarrier = group.readBarrier.bind(group)
   group.readBarrier = async () => {
     group.readBarrier = readBarrier

@@ -205,7 +205,7 @@ class Outcomes {
     if (isExpected !== isAllowed) this.wrong.push(`${isAllowed ? 'allowed' : 'refused'}: ${what}`)
   }
 
-  /** Both answers must have occurred. */
+  /** Both responses must have occurred. */
   check(countMin: number): void {
     assert.deepEqual(
       this.wrong.slice(0, 20),
@@ -317,7 +317,7 @@ test('records need the access rules of their topics', async () => {
     const request = encodeText('TransactRequest', `{txn: {}, records: [${records}]}`)
     return call(api, '/quorate.Records/Transact', request, user)
   }
-  const answers = [
+  const responses = [
     await mayWrite('', 'orders'),
     await mayWrite('nobody', 'orders'),
     await mayWrite('reader', 'orders'),
@@ -326,7 +326,7 @@ test('records need the access rules of their topics', async () => {
     await mayWrite('writer', 'billing'),
     await mayWrite('root', 'billing'),
   ]
-  assert.deepEqual(answers, [false, false, true, false, true, false, true])
+  assert.deepEqual(responses, [false, false, true, false, true, false, true])
 })
 
 test('locks and elections need permission for their keys', async () => {
@@ -365,8 +365,8 @@ test('watchers are allowed exactly for ranges that their user can read', async (
       )
       stream.write(encodeText('WatchRequest', `{createRequest: ${textOf(range)}}`))
       await settle()
-      const [answer = new Uint8Array()] = stream.read()
-      const isAllowed = !new TextDecoder('latin1').decode(answer).includes('rpc error')
+      const [response = new Uint8Array()] = stream.read()
+      const isAllowed = !new TextDecoder('latin1').decode(response).includes('rpc error')
       outcomes.add(
         user !== '' && mayDo(user, [{ kind: 'read', range }]),
         isAllowed,

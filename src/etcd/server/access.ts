@@ -17,7 +17,7 @@ import {
 } from '../mvcc/index.ts'
 import type { EtcdNode, NodeAccess } from './node.ts'
 
-/** What tells the user of a call. */
+/** The parts of a call that identify its user. */
 type Client = Pick<GrpcCall, 'metadata' | 'clientName'>
 
 /**
@@ -76,7 +76,7 @@ export function checkWrite(
 }
 
 /**
- * Throws unless the client may read all keys in the answer to a request of a session. It can be the stored answer to somebody
+ * Throws unless the client may read all keys in the response to a request of a session. It can be the stored response to somebody
  * else, if the client uses a session that is not its own.
  */
 export function checkAnswer(node: EtcdNode, call: GrpcCall, result: Applied['result']): void {

@@ -45,11 +45,11 @@ type Plan = (access: NodeAccess, request: Uint8Array) => AccessRequest | Promise
  */
 export function authService(node: EtcdNode): [string, GrpcMethod][] {
   const header = (): ResponseHeader => headerAt(node, node.core.revision)
-  const read = (name: string, answer: Read): [string, GrpcMethod] => [
+  const read = (name: string, response: Read): [string, GrpcMethod] => [
     `/etcdserverpb.Auth/${name}`,
     unary(node, readRules, async (request, call) => {
       await node.group.readBarrier(waitOptions(node, call))
-      return answer(accessOf(node), request, call)
+      return response(accessOf(node), request, call)
     }),
   ]
   const change = (name: string, plan: Plan): [string, GrpcMethod] => [
@@ -133,7 +133,7 @@ export function authService(node: EtcdNode): [string, GrpcMethod][] {
   ]
 }
 
-/** What etcd reports for the role root. */
+/** The permission that etcd reports for the role root. */
 const everything: Permission = { type: 'readwrite', key: new Uint8Array(0), rangeEnd: new Uint8Array(1) }
 
 function accessOf({ access }: EtcdNode): NodeAccess {
@@ -141,7 +141,7 @@ function accessOf({ access }: EtcdNode): NodeAccess {
   return access
 }
 
-/** Changes the catalog. If users or permissions change at the same time, the request is checked again and repeated. */
+/** Changes the catalog. If users or permissions change at the same time, the request is checked again and retried. */
 async function changeAccess(
   node: EtcdNode,
   { control }: NodeAccess,

@@ -60,9 +60,9 @@ async function control(api: EtcdApi, { name, args }: CaseCommand): Promise<strin
 
 async function errorRow(api: EtcdApi, code: ErrorCode): Promise<string> {
   api.group.failures.set('propose', code)
-  const answer = api.call('/etcdserverpb.KV/Put', encodeText('PutRequest', '{key: a}'))
+  const response = api.call('/etcdserverpb.KV/Put', encodeText('PutRequest', '{key: a}'))
   api.group.failures.clear()
-  const { error } = await answer
+  const { error } = await response
   const status = Object.entries(grpcStatus).find(([, number]) => number === error?.status)?.[0]
   return `${code}: ${status} "${error?.message}" outcome ${error?.trailers.get('quorate-outcome')}`
 }

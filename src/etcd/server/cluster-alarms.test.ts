@@ -5,7 +5,7 @@ import type { Member } from '../../replication/groups/index.ts'
 import { ClusterAlarms } from './cluster-alarms.ts'
 import type { Alarm } from './node.ts'
 
-/** Three members on one clock. Questions to the leader are direct calls. */
+/** Three members on one clock. RPCs to the leader are direct calls. */
 class Cluster {
   nowMs = 0
   leader: NodeId = 1n
@@ -37,9 +37,9 @@ class Cluster {
 
   #open(nodeId: NodeId): ClusterAlarms {
     const leader = (): NodeId => this.leader
-    const askLeader = async (question: Uint8Array): Promise<Uint8Array> => {
+    const askLeader = async (request: Uint8Array): Promise<Uint8Array> => {
       if (this.leader === 0n) throw new QuorateError('no-leader', '')
-      return this.at(this.leader).answer(question)
+      return this.at(this.leader).answer(request)
     }
     const group = {
       nodeId,

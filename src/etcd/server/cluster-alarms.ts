@@ -34,11 +34,11 @@ interface Report {
 
 /**
  * The alarms of all members. An alarm is a state that a member detects in itself, and it ends with its cause. So each member
- * reports its alarms to the leader, which answers with those of all members. They are not in the log, because a member with a
+ * reports its alarms to the leader, which responds with those of all members. They are not in the log, because a member with a
  * full disk could not write there. Examples of the format are in docs/internals/formats/alarm-question.md.
  *
- *   question  u8 version = 1 | u8 kind = 3 | u64 member | u8 alarms (1 no space, 2 corrupt)
- *   answer    varint count | count x (u64 member | u8 alarms), only members with alarms
+ *   request   u8 version = 1 | u8 kind = 3 | u64 member | u8 alarms (1 no space, 2 corrupt)
+ *   response  varint count | count x (u64 member | u8 alarms), only members with alarms
  */
 export class ClusterAlarms {
   readonly #options: ClusterAlarmsOptions
@@ -61,15 +61,15 @@ export class ClusterAlarms {
   }
 
   /**
-   * Sends this member's alarms to the leader and stores the answer. Returns false without an answer: there is no leader, this
-   * member is the leader, or the leader has a version without this question. The earlier reports stay valid until they expire.
+   * Sends this member's alarms to the leader and stores the response. Returns false without a response: there is no leader, this
+   * member is the leader, or the leader has a version without this RPC. The earlier reports stay valid until they expire.
    */
   async exchange(timeoutMs: number): Promise<boolean> {
     const { group } = this.#options
     if (group.leader === noNode || group.leader === group.nodeId) return false
     try {
-      const answer = await group.askLeader(encodeQuestion(group.nodeId, maskOf(this.#own())), { timeoutMs })
-      this.#storeAll(decodeAnswer(answer))
+      const answer = await group.askLeader(encodeRequest(group.nodeId, maskOf(this.#own())), { timeoutMs })
+      this.#storeAll(decodeResponse(answer))
       return true
     } catch (error) {
       if (!isQuorateError(error)) throw error
@@ -78,10 +78,10 @@ export class ClusterAlarms {
   }
 
   /** Runs on the leader: stores the alarms of a member and returns those of all. */
-  answer(question: Uint8Array): Uint8Array {
-    const { id, alarms } = decodeQuestion(question)
+  answer(request: Uint8Array): Uint8Array {
+    const { id, alarms } = decodeRequest(request)
     if (id !== this.#options.group.nodeId) this.#store(id, alarms)
-    return encodeAnswer(this.list())
+    return encodeResponse(this.list())
   }
 
   #own(): Alarm[] {
@@ -111,7 +111,7 @@ function alarmsOf(memberId: NodeId, mask: number): Alarm[] {
   return kinds.filter((kind) => (mask & bits[kind]) !== 0).map((kind) => ({ memberId, kind }))
 }
 
-function encodeQuestion(id: NodeId, alarms: number): Uint8Array {
+function encodeRequest(id: NodeId, alarms: number): Uint8Array {
   const writer = new ByteWriter(2 + reportBytes)
   writer.u8(version)
   writer.u8(rpcKinds.alarms)
@@ -120,7 +120,7 @@ function encodeQuestion(id: NodeId, alarms: number): Uint8Array {
   return writer.copy()
 }
 
-function decodeQuestion(bytes: Uint8Array): { id: NodeId; alarms: number } {
+function decodeRequest(bytes: Uint8Array): { id: NodeId; alarms: number } {
   const reader = new ByteReader(bytes)
   reader.raw(2)
   const report = { id: reader.u64(), alarms: reader.u8() }
@@ -128,7 +128,7 @@ function decodeQuestion(bytes: Uint8Array): { id: NodeId; alarms: number } {
   return report
 }
 
-function encodeAnswer(alarms: readonly Alarm[]): Uint8Array {
+function encodeResponse(alarms: readonly Alarm[]): Uint8Array {
   const masks = new Map<NodeId, number>()
   for (const { memberId, kind } of alarms) masks.set(memberId, (masks.get(memberId) ?? 0) | bits[kind])
   const writer = new ByteWriter(5 + reportBytes * masks.size)
@@ -140,7 +140,7 @@ function encodeAnswer(alarms: readonly Alarm[]): Uint8Array {
   return writer.copy()
 }
 
-function decodeAnswer(bytes: Uint8Array): { id: NodeId; alarms: number }[] {
+function decodeResponse(bytes: Uint8Array): { id: NodeId; alarms: number }[] {
   const reader = new ByteReader(bytes)
   const count = reader.varint()
   if (reader.remaining !== count * reportBytes) {

@@ -49,7 +49,7 @@ const grpcForms = {
   'topic-exists': notApplied('unknown'),
   'topic-not-found': notApplied('unknown'),
   'offset-out-of-range': notApplied('unknown'),
-  // No status after which a client repeats the call by itself.
+  // No status after which a client retries the call by itself.
   'records-pending': { status: grpcStatus.deadlineExceeded, text: undefined, outcome: 'applied' },
   'permission-denied': notApplied('permissionDenied', 'etcdserver: permission denied'),
   'user-name-empty': notApplied('invalidArgument', 'etcdserver: user name is empty'),

@@ -38,7 +38,7 @@ import { kvService } from './kv.ts'
 import { unary, writeRules } from './methods.ts'
 import type { EtcdNode } from './node.ts'
 
-/** What identifies the client of a call. */
+/** The parts of a call that identify its client. */
 type Client = Pick<GrpcCall, 'path' | 'metadata' | 'peer' | 'clientName'>
 type Handle = (calls: InnerCalls, request: Uint8Array) => Promise<Uint8Array>
 

@@ -271,7 +271,7 @@ function deleteRangeOperation(request: DeleteRangeRequest): DeleteRangeOperation
 }
 
 /**
- * Of several errors in a request, the client must get the one that etcd reports. So the checks run in etcd's order: the number
+ * If a request has several errors, the client must get the one that etcd reports. So the checks run in etcd's order: the number
  * of operations, the compares, then one operation after the other.
  */
 function transactionOperation(request: TxnRequest, limits: OperationLimits): TransactionOperation {

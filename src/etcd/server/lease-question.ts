@@ -6,11 +6,11 @@ import { encodeCommand } from '../mvcc/index.ts'
 import type { EtcdNode } from './node.ts'
 
 /**
- * Only the leader knows the remaining time of leases. Any member can ask it, and it answers without a log entry. Examples of
+ * Only the leader knows the remaining time of leases. Any member can ask it, and it responds without a log entry. Examples of
  * the format are in docs/internals/formats/lease-question.md.
  *
- *   question  u8 version = 1 | u8 kind (1 renew, 2 remaining) | varint count | count x u64 lease id
- *   answer    count x varint: 0 for an unknown lease, else 1 + whole seconds left
+ *   request   u8 version = 1 | u8 kind (1 renew, 2 remaining) | varint count | count x u64 lease id
+ *   response  count x varint: 0 for an unknown lease, else 1 + whole seconds left
  */
 
 export const leasesPerQuestionMax = 1024
@@ -33,20 +33,20 @@ const retryDelayMs = 50
  */
 export async function askAboutLeases(
   node: LeaseNode,
-  question: LeaseQuestion,
+  request: LeaseQuestion,
   leases: readonly LeaseId[],
   options: CallOptions,
 ): Promise<(number | undefined)[]> {
   const { group, time } = node
-  const asked = encodeQuestion(question, leases)
+  const encoded = encodeRequest(request, leases)
   const endMs = time.monotonicMs() + options.timeoutMs
   for (;;) {
     const left = { timeoutMs: Math.max(endMs - time.monotonicMs(), 1) }
     try {
-      const answer = group.isSettledLeader
-        ? await answerLeaseQuestion(node, asked, left)
-        : await group.askLeader(asked, left)
-      return decodeAnswer(answer, leases.length)
+      const response = group.isSettledLeader
+        ? await answerLeaseQuestion(node, encoded, left)
+        : await group.askLeader(encoded, left)
+      return decodeResponse(response, leases.length)
     } catch (error) {
       const isRetryable = isQuorateError(
         error,
@@ -64,7 +64,7 @@ export async function askAboutLeases(
 }
 
 /**
- * Runs on the leader. The quorum round begins after the question has arrived. So a leader that has been replaced renews
+ * Runs on the leader. The quorum round begins after the request has arrived. So a leader that has been replaced renews
  * nothing. The round also waits until all committed entries are applied, so a lease that is missing here does not exist.
  */
 export async function answerLeaseQuestion(
@@ -72,20 +72,20 @@ export async function answerLeaseQuestion(
   bytes: Uint8Array,
   options: CallOptions,
 ): Promise<Uint8Array> {
-  const { kind, leases } = decodeQuestion(bytes)
+  const { kind, leases } = decodeRequest(bytes)
   await node.group.confirmLeadership(options)
   const { term } = node.group
-  const answer = lookUp(node, kind, leases)
+  const response = lookUp(node, kind, leases)
   if (kind === 'renew') await resetCheckpoints(node, leases, { ...options, term })
   const writer = new ByteWriter(leases.length * 3)
-  for (const seconds of answer) writer.varint(seconds === undefined ? 0 : seconds + 1)
+  for (const seconds of response) writer.varint(seconds === undefined ? 0 : seconds + 1)
   return writer.copy()
 }
 
 /**
  * A new leader starts each lease with the remaining time of its last checkpoint. A renewal must survive a change of the
  * leader, so it is confirmed only after the log has reset the checkpoints. If the entry was committed in another term, the
- * next leader may have started with the old checkpoint. Then the renewal fails and is repeated there.
+ * next leader may have started with the old checkpoint. Then the renewal fails and is retried there.
  */
 async function resetCheckpoints(
   node: LeaseNode,
@@ -123,16 +123,16 @@ function remaining(node: LeaseNode, id: LeaseId, nowMs: number): number | undefi
   return lease?.remainingSeconds
 }
 
-function encodeQuestion(question: LeaseQuestion, leases: readonly LeaseId[]): Uint8Array {
+function encodeRequest(request: LeaseQuestion, leases: readonly LeaseId[]): Uint8Array {
   const writer = new ByteWriter(4 + 8 * leases.length)
   writer.u8(version)
-  writer.u8(kinds[question])
+  writer.u8(kinds[request])
   writer.varint(leases.length)
   for (const id of leases) writer.u64(id)
   return writer.copy()
 }
 
-function decodeQuestion(bytes: Uint8Array): { kind: LeaseQuestion; leases: LeaseId[] } {
+function decodeRequest(bytes: Uint8Array): { kind: LeaseQuestion; leases: LeaseId[] } {
   const reader = new ByteReader(bytes)
   const given = reader.u8()
   if (given !== version) throw new QuorateError('format-unsupported', `lease question of version ${given}`)
@@ -147,13 +147,13 @@ function decodeQuestion(bytes: Uint8Array): { kind: LeaseQuestion; leases: Lease
   return { kind, leases }
 }
 
-function decodeAnswer(bytes: Uint8Array, count: number): (number | undefined)[] {
+function decodeResponse(bytes: Uint8Array, count: number): (number | undefined)[] {
   const reader = new ByteReader(bytes)
-  const answer: (number | undefined)[] = []
+  const response: (number | undefined)[] = []
   for (let i = 0; i < count; i++) {
     const seconds = reader.varint()
-    answer.push(seconds === 0 ? undefined : seconds - 1)
+    response.push(seconds === 0 ? undefined : seconds - 1)
   }
   reader.finish('the answer to a lease question')
-  return answer
+  return response
 }

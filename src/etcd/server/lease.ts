@@ -131,7 +131,7 @@ async function checkLeases(node: EtcdNode, call: GrpcCall, ids: readonly LeaseId
 }
 
 /**
- * One keep-alive stream. It answers in the order of the requests. All waiting requests are renewed together: a quorum round
+ * One keep-alive stream. It responds in the order of the requests. All waiting requests are renewed together: a quorum round
  * that begins after the last of them has arrived is valid for all.
  */
 class KeepAliveConnection implements GrpcStreamHandlers {
@@ -209,8 +209,8 @@ class KeepAliveConnection implements GrpcStreamHandlers {
     const seconds = await askAboutLeases(node, 'renew', ids, waitOptions(node, this.#stream))
     if (this.#isClosed) return
     for (const [index, id] of ids.entries()) {
-      const answer = encodeLeaseKeepAliveResponse({ header, id, ttl: seconds[index] ?? 0 })
-      if (!this.#stream.send(answer)) this.#isBlocked = true
+      const response = encodeLeaseKeepAliveResponse({ header, id, ttl: seconds[index] ?? 0 })
+      if (!this.#stream.send(response)) this.#isBlocked = true
     }
   }
 

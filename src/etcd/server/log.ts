@@ -15,9 +15,9 @@ import type { EtcdNode } from './node.ts'
 
 const entriesDefault = 100
 const entriesMax = 1_000
-/** An answer ends before the entry that would exceed this, but has at least one. */
-const answerBytesMax = 1024 * 1024
-/** Payloads that one answer may read, and one step of it. Between two steps, other work has its turn. */
+/** A response ends before the entry that would exceed this, but has at least one. */
+const responseBytesMax = 1024 * 1024
+/** Payloads that one response may read, and one step of it. Between two steps, other work has its turn. */
 const readBytesMax = 16 * 1024 * 1024
 const stepBytes = 128 * 1024
 const waitMsMax = 5_000
@@ -82,7 +82,7 @@ async function readEntries(
       // A new leader has replaced the rest.
       if (isQuorateError(error, 'log-index-out-of-range')) break
       if (!isQuorateError(error, 'log-released')) throw error
-      // A snapshot has replaced these entries. An answer has no gap.
+      // A snapshot has replaced these entries. A response has no gap.
       if (entries.length > 0) break
       next = Math.max(next + 1, group.status().firstIndex)
       continue
@@ -90,7 +90,7 @@ async function readEntries(
     for (const entry of step) {
       const described = describeEntry(entry, values)
       answerBytes += sizeOf(described)
-      if (answerBytes > answerBytesMax && entries.length > 0) return entries
+      if (answerBytes > responseBytesMax && entries.length > 0) return entries
       entries.push(described)
       readBytes += entry.size
     }

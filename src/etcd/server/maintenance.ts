@@ -91,19 +91,19 @@ async function alarm(node: EtcdNode, bytes: Uint8Array, call: GrpcCall): Promise
       .map(alarmMessage)
       .filter((one) => memberId === 0n || memberId === one.memberId)
       .filter((one) => type === alarmType.none || type === one.alarm)
-  const answer = (alarms: AlarmMember[]): Uint8Array =>
+  const response = (alarms: AlarmMember[]): Uint8Array =>
     encodeAlarmResponse({ header: headerAt(node, node.core.revision), alarms })
   switch (request.action) {
     case alarmAction.get:
       // As in etcd, the list has the alarms of all members, whatever member the request names.
-      return answer(activeAlarms({ ...request, memberId: 0n }))
+      return response(activeAlarms({ ...request, memberId: 0n }))
     case alarmAction.activate:
       throw new QuorateError('unimplemented', 'only the member itself can raise an alarm')
     case alarmAction.deactivate: {
       const before = activeAlarms()
       if (before.length > 0) await node.maintenance.settleAlarms?.()
       const [active] = activeAlarms()
-      if (active === undefined) return answer(before)
+      if (active === undefined) return response(before)
       throw new GrpcError(grpcStatus.failedPrecondition, activeAlarmText(active))
     }
     default:

@@ -6,7 +6,7 @@ import { longWaitOptions, waitOptions } from './methods.ts'
 import type { EtcdNode } from './node.ts'
 
 /**
- * Who may call a method:
+ * The permission that a method needs:
  * - everyone, also without a user;
  * - every user, unless the service finds that the request needs more;
  * - users with the role root. This member first confirms that it knows all changes of users, because it may lag behind;

@@ -43,13 +43,13 @@ class Reads {
 
   ask(
     id: number,
-    answer: UnaryResponse | Promise<UnaryResponse>,
+    response: UnaryResponse | Promise<UnaryResponse>,
     call: GrpcUnaryCall = plainCall(),
     ready?: Promise<void>,
   ): void {
     const read = (): UnaryResponse | Promise<UnaryResponse> => {
       this.begun.push(id)
-      return answer
+      return response
     }
     const found = this.scheduler.run(call, timeoutMs, ready, read)
     Promise.resolve(found).then(

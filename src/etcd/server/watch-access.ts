@@ -18,8 +18,8 @@ export class WatchAccess {
   readonly #access: NodeAccess
   readonly #user: StreamUser
   /**
-   * The watchers whose creation is not answered yet, in the order of the answers. Undefined: created while access control was
-   * off. Those are not remembered, because there can be a million.
+   * The watchers whose creation is not acknowledged yet, in the order of the responses. Undefined: created while access control
+   * was off. Those are not remembered, because there can be a million.
    */
   readonly #created: RingQueue<Watched | undefined>
   readonly #watched = new Map<number, Watched>()

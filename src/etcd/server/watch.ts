@@ -55,10 +55,10 @@ class WatchConnection implements GrpcStreamHandlers {
   #isClosed = false
   /** Watchers whose end has not been sent yet. */
   #watchers = 0
-  /** Creations that went to the state machine, and those of them that are answered. */
+  /** Creations that went to the state machine, and those of them that are acknowledged. */
   #creations = 0
   #answeredCreations = 0
-  /** Creations that this service refuses, each with the number of earlier ones. The answers keep the order of the requests. */
+  /** Creations that this service refuses, each with the number of earlier ones. The responses keep the order of the requests. */
   readonly #rejections: { readonly after: number; readonly reason: string }[] = []
 
   constructor(node: EtcdNode, stream: GrpcStream, fail: (error: unknown) => void) {

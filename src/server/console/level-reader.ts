@@ -5,7 +5,7 @@ import type { Level, LevelEntry } from './page-data.ts'
 
 export interface LevelQuestion {
   readonly prefix: Uint8Array
-  /** The first key of the page; empty: that of the level. */
+  /** The first key of the console; empty: that of the level. */
   readonly from: Uint8Array
   readonly limit: number
 }

@@ -22,13 +22,13 @@ const turnMs = 2
 const keysMax = 2_000
 /** It takes at most this part of the time, however often somebody asks. */
 const busyShareMax = 0.05
-/** Locks of one answer, and locks that are read for it. The user may not be allowed to see some. */
+/** Locks of one response, and locks that are read for it. The user may not be allowed to see some. */
 const locksMax = 200
 const readsMax = 1_000
 const readsAtOnce = 8
 const contendersMax = 20
 const valueBytesMax = 200
-/** As many leases as one question to the leader may have. */
+/** As many leases as one RPC to the leader may have. */
 const leasesPerQuestionMax = 1_024
 
 interface Names {
@@ -39,7 +39,7 @@ interface Names {
 
 /**
  * Finds locks by the form of their keys: NAME/LEASE, with the lease in hexadecimal. So it only looks at keys with a lease, and
- * not at all keys. What it finds is read with the permissions of the visitor.
+ * not at all keys. Its finds are read with the permissions of the visitor.
  */
 export class LockFinder {
   readonly #leases: LeaseSource

@@ -7,7 +7,7 @@ const timeoutMs = 5_000
 
 export type RangeQuestion = Parameters<typeof encodeRangeRequest>[0]
 
-/** A range over these keys. The page also works without a leader, so it shows what this member knows. */
+/** A range over these keys. The console also works without a leader, so it shows what this member knows. */
 export function localRange(
   key: Uint8Array,
   rangeEnd: Uint8Array,
@@ -50,10 +50,10 @@ export class VisitorCalls {
     const call = startLocalCall(this.#calls, this.#context, { path, metadata: this.#metadata, timeoutMs })
     call.send(request)
     call.halfClose()
-    const answer = await call.next()
-    if (answer !== undefined) await call.next()
+    const response = await call.next()
+    if (response !== undefined) await call.next()
     const { status = grpcStatus.internal, text = '' } = call.ending ?? {}
-    if (answer === undefined || status !== grpcStatus.ok) throw new GrpcError(status, text)
-    return answer
+    if (response === undefined || status !== grpcStatus.ok) throw new GrpcError(status, text)
+    return response
   }
 }

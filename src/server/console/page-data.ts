@@ -1,9 +1,9 @@
-/** The answers that the page gets as JSON. The server and the program in the browser share these types. */
+/** The responses that the console gets as JSON. The server and the program in the browser share these types. */
 
-/** The answer of /page/status. Ids are text with 16 hexadecimal digits. */
+/** The response of /page/status. Ids are text with 16 hexadecimal digits. */
 export interface ClusterReport {
   readonly clusterId: string
-  /** The member that answers. */
+  /** The member that responds. */
   readonly memberId: string
   readonly members: readonly ReportedMember[]
   /** Whether this address takes changes from users who have logged in. `no-users`: access control is off. */
@@ -17,13 +17,13 @@ export interface ReportedMember {
   readonly peerUrls: readonly string[]
   readonly clientUrls: readonly string[]
   readonly isLearner: boolean
-  /** Absent if the member did not answer. */
+  /** Absent if the member did not respond. */
   readonly report?: MemberReport
   /** Why there is no report. `old`: the version of the member has none. */
   readonly silence?: 'unreachable' | 'old'
 }
 
-/** What a member says about itself. Sizes are in bytes. Later versions may add fields, so one may be missing in an answer. */
+/** A member's report about itself. Sizes are in bytes. Later versions may add fields, so one may be missing in a response. */
 export interface MemberReport {
   readonly role: 'follower' | 'pre-candidate' | 'candidate' | 'leader'
   readonly term: number
@@ -59,14 +59,14 @@ export type LevelEntry =
   | { readonly folder: string; readonly count: number }
   | { readonly key: string; readonly modRevision: number; readonly hasLease: boolean }
 
-/** The answer of /page/keys: one page of what is directly in a folder. */
+/** The response of /page/keys: one page of what is directly in a folder. */
 export interface Level {
   readonly entries: readonly LevelEntry[]
   /** Where the next page begins. Absent on the last one. */
   readonly next?: string
 }
 
-/** The answer of /page/locks: locks and elections by name. */
+/** The response of /page/locks: locks and elections by name. */
 export interface LocksReport {
   readonly locks: readonly ReportedLock[]
   /** False: there may be more locks than these. */
@@ -94,11 +94,11 @@ export interface ReportedContender {
   readonly secondsLeft?: number
 }
 
-/** The answer of /page/topics. */
+/** The response of /page/topics. */
 export interface TopicsReport {
   readonly topics: readonly ReportedTopic[]
   readonly groups: readonly ReportedGroup[]
-  /** There are more groups than one answer has. */
+  /** There are more groups than one response has. */
   readonly hasMoreGroups: boolean
 }
 
@@ -121,7 +121,7 @@ export interface ReportedGroup {
   readonly lags: readonly { readonly topic: string; readonly records: number }[]
 }
 
-/** The answer of /page/records: records of one partition in their order. Bytes are base64. */
+/** The response of /page/records: records of one partition in their order. Bytes are base64. */
 export interface RecordsReport {
   readonly start: number
   readonly end: number

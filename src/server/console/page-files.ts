@@ -6,7 +6,7 @@ import { gzip } from 'node:zlib'
 
 const compress = promisify(gzip)
 
-/** The files of the page by path, as tools/build.mjs makes them. */
+/** The files of the console by path, as tools/build.mjs makes them. */
 const files: ReadonlyMap<string, { readonly name: string; readonly type: string }> = new Map([
   ['/', { name: 'index.html', type: 'text/html; charset=utf-8' }],
   ['/page/main.js', { name: 'main.js', type: 'text/javascript; charset=utf-8' }],

@@ -15,11 +15,11 @@ export interface RequestSource {
 }
 
 /**
- * Returns why a request for the page is refused, or undefined.
+ * Returns why a request for the console is refused, or undefined.
  *
- * Another site must not read keys through the browser of somebody who can reach this server. Its scripts get no answer from this
- * server unless `--cors` names the site. But its owner can let the name of the site resolve to this server (DNS rebinding). Then
- * the browser takes both for one site. Only the header `Host` shows it: this server does not know that name.
+ * Another site must not read keys through the browser of somebody who can reach this server. Its scripts get no response from
+ * this server unless `--cors` names the site. But its owner can let the name of the site resolve to this server (DNS rebinding).
+ * Then the browser takes both for one site. Only the header `Host` shows it: this server does not know that name.
  */
 export function refusalOf(rules: PageRules, { host, origin, isSecure }: RequestSource): string | undefined {
   const { origins, hosts } = rules
@@ -39,22 +39,22 @@ export function refusalOf(rules: PageRules, { host, origin, isSecure }: RequestS
   return `--cors of this server does not contain ${JSON.stringify(origin)}`
 }
 
-/** What decides whether a browser may change something. */
+/** The facts that decide whether a browser may change something. */
 export interface ChangeSource extends RequestSource {
   /** The header `Sec-Fetch-Site`. Browsers send it to servers with TLS and to this machine. */
   readonly site: string | undefined
   readonly token: string | undefined
-  /** Nobody can write at this address. */
+  /** This address is read-only. */
   readonly isReadOnly: boolean
   /** Access control is on. */
   readonly hasUsers: boolean
 }
 
 /**
- * Returns why a change is refused that `refusalOf` would let pass as a question, or undefined.
+ * Returns why a change is refused that `refusalOf` would let pass as a read, or undefined.
  *
- * The token is what another site lacks: the page keeps it in its tab and sends it in a header, so no browser adds it by itself,
- * as it does with cookies and certificates. The origin must be this page as well, even if `--cors` lets every site read.
+ * The token is what another site lacks: the console keeps it in its tab and sends it in a header, so no browser adds it by
+ * itself, as it does with cookies and certificates. The origin must be this page as well, even if `--cors` lets every site read.
  */
 export function changeRefusalOf({ origins }: PageRules, source: ChangeSource): string | undefined {
   const { host, origin, isSecure, site, token, isReadOnly, hasUsers } = source

@@ -16,7 +16,7 @@ import { readRecordsOf, readTopics } from './topic-reader.ts'
 export interface PageOptions {
   readonly rules: PageRules
   readonly calls: Calls
-  /** Undefined: the server has no JSON API, so the page shows no keys. */
+  /** Undefined: the server has no JSON API, so the console shows no keys. */
   readonly gateway: Pick<Gateway, 'handle'> | undefined
   readonly locks: LockFinder
   /** Whether access control is on. */
@@ -34,7 +34,7 @@ export interface TopicSource {
 
 type HttpHandler = (request: IncomingMessage, response: ServerResponse) => void
 
-/** The calls of the JSON API that the page may make, below /page/v3/. */
+/** The calls of the JSON API that the console may make, below /page/v3/. */
 const readingCalls: ReadonlySet<string> = new Set([
   '/v3/kv/range',
   '/v3/lease/timetolive',
@@ -42,14 +42,14 @@ const readingCalls: ReadonlySet<string> = new Set([
   '/v3/quorate/log',
 ])
 
-/** What changes something. Each such request must pass `changeRefusalOf` first. */
+/** The routes that write. Each such request must pass `changeRefusalOf` first. */
 const changes: ReadonlySet<string> = new Set([
   ...['/page/v3/kv/txn', '/page/v3/lease/revoke'],
   ...['/page/groups/move', '/page/groups/delete'],
 ])
 
 /**
- * The browser loads scripts, styles and data only from this server, shows the page in no frame, and refuses to turn text into
+ * The browser loads scripts, styles and data only from this server, shows the console in no frame, and refuses to turn text into
  * markup or code.
  */
 const contentSecurityPolicy = [
@@ -83,7 +83,10 @@ const recordsDefault = 50
 const noKafkaText =
   'This member has no address for Kafka clients, so it cannot show topics. Open another one.'
 
-/** Serves the page and its data, and everything else with `other`. `isReadOnly`: nobody can change anything through the page. */
+/**
+ * Serves the console and its data, and everything else with `other`. `isReadOnly`: nobody can change anything through the
+ * console.
+ */
 export function createPageHandler(
   options: PageOptions,
   other: HttpHandler,

@@ -15,7 +15,7 @@ import type { RecordsReport, ReportedGroup, ReportedRecord, TopicsReport } from 
 /** Above these numbers, the rest is left out, so that no page keeps the server busy. */
 const partitionsMax = 2_000
 const groupsMax = 200
-/** The page shows the beginning of longer values. */
+/** The console shows the beginning of longer values. */
 const valueBytesMax = 16 * 1024
 const readBytesMax = 256 * 1024
 const readMsMax = 3_000

@@ -2,21 +2,21 @@ import type { ReportedGroup, ReportedLock, ReportedTopic } from '../page-data.ts
 import { type KeyVersion, RequestError } from './api.ts'
 import { fromBase64, leaseName, nameOf } from './bytes.ts'
 import { deleteGroup, deleteKey, endLease, moveGroup, readLeaseKeys } from './changes.ts'
+import type { Action, Confirmations } from './confirmations.ts'
 import { countOf, countText, listText } from './format.ts'
 import type { KeyEditor } from './key-editor.ts'
-import type { Action, Questions } from './questions.ts'
 
 /** For the views of a user who may change something. Without it, they only show. */
 export interface Tools {
   readonly editor: KeyEditor
-  readonly questions: Questions
+  readonly confirmations: Confirmations
   /** Draws the page again. */
   changed(): void
   /** Reads what is shown again, after a change. */
   refresh(): void
 }
 
-/** What users can do that cannot be undone, in words that name the effect. `done` is called after it. */
+/** The irreversible actions, in words that name the effect. `done` is called after it. */
 
 const namesMax = 5
 

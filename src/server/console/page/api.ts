@@ -5,7 +5,7 @@ import { fromBase64, toAddress, toBase64 } from './bytes.ts'
 
 /** Why a request failed, in words for people. */
 export class RequestError extends Error {
-  /** `login`: the server wants to know the user. `forbidden`: this user may not. `offline`: no answer. */
+  /** `login`: the server wants to know the user. `forbidden`: this user may not. `offline`: no response. */
   readonly kind: 'login' | 'forbidden' | 'offline' | 'other'
 
   constructor(kind: RequestError['kind'], message: string) {
@@ -37,7 +37,7 @@ const tokenName = 'quorate-token'
 let token = sessionStorage.getItem(tokenName) ?? undefined
 let user = sessionStorage.getItem('quorate-user') ?? undefined
 
-/** What the server said last about changes at this address. */
+/** The server's last word on whether this address may write. */
 let changes: ClusterReport['changes']
 
 export function currentUser(): string | undefined {

@@ -29,14 +29,14 @@ async function changeKey(
     result: 'EQUAL',
     mod_revision: base?.modRevision ?? 0,
   }
-  const answer = await change('/page/v3/kv/txn', { compare: [unchanged], success: [operation] })
-  return (answer as { succeeded?: boolean }).succeeded === true
+  const response = await change('/page/v3/kv/txn', { compare: [unchanged], success: [operation] })
+  return (response as { succeeded?: boolean }).succeeded === true
 }
 
 /** The keys that exist as long as the lease. `id` is a number with sign, as text. */
 export async function readLeaseKeys(id: string): Promise<readonly Uint8Array[]> {
-  const answer = await post('/page/v3/lease/timetolive', { ID: id, keys: true })
-  return ((answer as { keys?: readonly string[] }).keys ?? []).map(fromBase64)
+  const response = await post('/page/v3/lease/timetolive', { ID: id, keys: true })
+  return ((response as { keys?: readonly string[] }).keys ?? []).map(fromBase64)
 }
 
 export async function endLease(id: string): Promise<void> {

@@ -2,7 +2,7 @@ import { textOf } from './bytes.ts'
 import { type DiffLine, diffLines } from './diff.ts'
 import { hexBytesMax, valueText } from './value-text.ts'
 
-/** What differs between two values, for reading. `note` says what the lines leave out. */
+/** The difference between two values, for reading. `note` says what the lines leave out. */
 export interface Difference {
   /** Numbers stand for so many lines without a change. Empty: there is none to show. */
   readonly lines: readonly (DiffLine | number)[]

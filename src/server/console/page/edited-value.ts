@@ -2,7 +2,7 @@ import { textOf } from './bytes.ts'
 import { diffLines } from './diff.ts'
 
 /**
- * Values in a form in which people can change them, and back. What the user does not touch keeps its bytes: a text field of a
+ * Values in a form in which people can change them, and back. Untouched parts keep their bytes: a text field of a
  * browser turns every line end into "\n", so the old ones are put back.
  */
 
@@ -13,7 +13,7 @@ export function formOf(value: Uint8Array): Form {
   return textOf(value) === undefined ? 'hex' : 'text'
 }
 
-/** What the field shows. */
+/** The text that the field shows. */
 export function editableText(value: Uint8Array, form: Form): string {
   if (form === 'text') return (textOf(value) ?? '').replace(/\r\n?/g, '\n')
   const pairs = Array.from(value, (byte) => byte.toString(16).padStart(2, '0'))

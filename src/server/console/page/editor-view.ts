@@ -1,11 +1,11 @@
 import { type ComponentChild, h } from 'preact'
 import type { KeyVersion } from './api.ts'
 import { addressOf } from './changes.ts'
+import type { Confirmations } from './confirmations.ts'
 import { differenceView } from './difference-view.ts'
 import { focusSoon } from './focus.ts'
 import { sizeText } from './format.ts'
 import type { Draft, KeyEditor } from './key-editor.ts'
-import type { Questions } from './questions.ts'
 
 /** Larger binary values can only be replaced by a file. */
 const hexEditBytesMax = 64 * 1024
@@ -15,11 +15,11 @@ const none = new Uint8Array(0)
 export function editorView(
   editor: KeyEditor,
   draft: Draft,
-  questions: Questions,
+  confirmations: Confirmations,
   newest: KeyVersion | undefined,
 ): ComponentChild {
   const { base, reviewed, notice } = draft
-  const discard = discardView(editor, draft, questions)
+  const discard = discardView(editor, draft, confirmations)
   const isOld = notice === undefined && newest !== undefined && newest.modRevision > (base?.modRevision ?? 0)
   return h(
     'section',
@@ -136,7 +136,7 @@ function reviewView(
   ]
 }
 
-function discardView(editor: KeyEditor, draft: Draft, questions: Questions): ComponentChild {
+function discardView(editor: KeyEditor, draft: Draft, confirmations: Confirmations): ComponentChild {
   const { key, text, begun, whole, isSaving } = draft
   if (isSaving) return undefined
   if (whole === undefined && text === begun) {
@@ -146,7 +146,7 @@ function discardView(editor: KeyEditor, draft: Draft, questions: Questions): Com
       'Cancel',
     )
   }
-  return questions.view({
+  return confirmations.view({
     id: `discard ${addressOf(key)}`,
     label: 'Discard the change',
     effect: 'What you have written here is lost.',

@@ -53,7 +53,7 @@ export function groupTools(group: ReportedGroup, topic: ReportedTopic, tools: To
         onChange: (event: Event) => choose({ time: (event.target as HTMLInputElement).value }),
       }),
     (place !== 'time' || timeMs > 0) &&
-      tools.questions.view(moveGroupAction({ group, topic, to }, tools.refresh)),
-    tools.questions.view(deleteGroupAction(group, tools.refresh)),
+      tools.confirmations.view(moveGroupAction({ group, topic, to }, tools.refresh)),
+    tools.confirmations.view(deleteGroupAction(group, tools.refresh)),
   )
 }

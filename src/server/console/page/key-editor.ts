@@ -13,7 +13,7 @@ export interface Draft {
   readonly origin: Uint8Array
   readonly form: Form
   readonly text: string
-  /** What the field began with. */
+  /** The initial content of the field. */
   readonly begun: string
   /** A whole value from elsewhere: a file, or an earlier version. It takes the place of the text. */
   readonly whole: { readonly value: Uint8Array; readonly from: string } | undefined
@@ -25,12 +25,12 @@ export interface Draft {
 
 const none = new Uint8Array(0)
 
-/** What the user is changing. It stays until it is saved or discarded, also on other screens and after a new login. */
+/** An unsaved edit. It stays until it is saved or discarded, also on other screens and after a new login. */
 export class KeyEditor {
   readonly #changed: () => void
   readonly #saved: (key: Uint8Array) => void
   readonly #drafts = new Map<string, Draft>()
-  /** Of a key that is still to be created. */
+  /** The name of a key that is still to be created. */
   newName = ''
   newNameError: string | undefined
 
@@ -139,7 +139,7 @@ export class KeyEditor {
     this.#saved(key)
   }
 
-  /** Undefined: the key has this value already, such as after an answer that was lost. */
+  /** Undefined: the key has this value already, such as after a response that was lost. */
   async #rebased(draft: Draft, value: Uint8Array): Promise<Draft | undefined> {
     const base = await readKey(draft.key, 0, { isNewest: true })
     if (base !== undefined && toBase64(base.value) === toBase64(value)) return undefined

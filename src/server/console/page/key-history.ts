@@ -17,7 +17,7 @@ export class KeyHistory {
   readonly key: Uint8Array
   readonly #changed: () => void
   versions: readonly KeyVersion[] = []
-  /** `undefined` until the first answer. */
+  /** `undefined` until the first response. */
   exists: boolean | undefined
   lease: Lease | undefined
   /** If the key is a place in the line for a lock: all places, the owner first. */

@@ -4,7 +4,7 @@ import { mayChange, RequestError, readLevel } from './api.ts'
 import { fromBase64, nameOf, toAddress, toBase64 } from './bytes.ts'
 import { countOf, countText } from './format.ts'
 
-/** What is known of one folder. */
+/** The loaded part of one folder. */
 interface Folder {
   readonly entries: readonly LevelEntry[]
   readonly next: string | undefined

@@ -10,7 +10,7 @@ import type { KeyHistory } from './key-history.ts'
 import { ownerCount } from './lock-owners.ts'
 import { shownValue } from './value-text.ts'
 
-/** What the visitor has chosen about the shown key. */
+/** The visitor's choices for the shown key. */
 export interface KeyChoice {
   /** The revision of the shown version; 0: the newest. */
   readonly revision: number
@@ -50,7 +50,7 @@ export function keyView(
     tools !== undefined &&
       (draft === undefined
         ? actionsView(history, shown, tools)
-        : editorView(tools.editor, draft, tools.questions, exists ? versions[0] : undefined)),
+        : editorView(tools.editor, draft, tools.confirmations, exists ? versions[0] : undefined)),
     shown === undefined
       ? exists === undefined && error === undefined && h('p', { class: 'quiet-text' }, 'Reading …')
       : [
@@ -94,7 +94,7 @@ function choiceView(
 function actionsView(
   { key, versions: [newest], exists }: KeyHistory,
   shown: KeyVersion | undefined,
-  { editor, questions, refresh }: Tools,
+  { editor, confirmations, refresh }: Tools,
 ): ComponentChild {
   if (exists === undefined) return undefined
   const base = exists ? newest : undefined
@@ -115,7 +115,7 @@ function actionsView(
           editor.open(key, base)
           focusSoon('.editor textarea')
         }),
-    base !== undefined && questions.view(deleteKeyAction(key, base, refresh)),
+    base !== undefined && confirmations.view(deleteKeyAction(key, base, refresh)),
   )
 }
 
@@ -147,11 +147,11 @@ function leaseView(id: string, lease: Lease | undefined, tools: Tools | undefine
       ` deletes this key in ${durationText(secondsLeft)}, unless it is renewed for another ${durationText(secondsGranted)}.`,
     ),
     tools !== undefined &&
-      h('div', { class: 'actions' }, tools.questions.view(endLeaseAction(id, tools.refresh))),
+      h('div', { class: 'actions' }, tools.confirmations.view(endLeaseAction(id, tools.refresh))),
   ]
 }
 
-/** Who has the lock, and who waits. */
+/** The owner of the lock, and the waiters. */
 function lockView({ key }: KeyHistory, line: readonly Contender[]): ComponentChild {
   const at = line.findIndex((contender) => nameOf(contender.key) === nameOf(key))
   const owners = ownerCount(

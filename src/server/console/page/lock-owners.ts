@@ -4,7 +4,7 @@ import { nameOf } from './bytes.ts'
 const sharedValue = 'shared'
 
 /**
- * How many of the contenders have the lock. Usually it is the first one. Of those that share it, all before the next one that
+ * How many of the contenders have the lock. Usually it is the first one. Among those that share it, all before the next one that
  * does not. Quorate's semaphore NAME lists whoever has a permit under NAME/held, and its barrier those who wait for others under
  * NAME/here.
  */

@@ -58,7 +58,7 @@ function lockView(lock: ReportedLock, list: LockList, tools: Tools | undefined):
   )
   const [first] = contenders
   const action = tools && releaseAction(lock, tools.refresh)
-  const release = action && tools?.questions.view(action)
+  const release = action && tools?.confirmations.view(action)
   const fact = (title: string, value: ComponentChild): ComponentChild =>
     h('div', {}, h('dt', {}, title), h('dd', {}, value))
   return h(

@@ -48,7 +48,7 @@ export class LogBrowser {
   error: RequestError | undefined
   /** New entries appear. */
   isLive = true
-  /** Who was seen to lead, by term. */
+  /** The observed leaders, by term. */
   leaders: ReadonlyMap<number, string> = new Map()
   /** Shown entries with their values. */
   opened: ReadonlyMap<number, LogEntry> = new Map()
@@ -81,8 +81,8 @@ export class LogBrowser {
     const others = [...this.opened].filter(([other]) => other !== index)
     this.opened = new Map(others)
     if (isOpen) {
-      const answer = await readLog({ first: index, limit: 1, values: true }).catch(() => undefined)
-      const entry = answer?.entries[0]
+      const response = await readLog({ first: index, limit: 1, values: true }).catch(() => undefined)
+      const entry = response?.entries[0]
       if (entry?.index === index) this.opened = new Map([...this.opened, [index, entry]])
     }
     this.#changed()
@@ -92,7 +92,7 @@ export class LogBrowser {
   #next(): number {
     const last = this.entries.at(-1)?.index
     if (last === undefined || this.marks === undefined) return 0
-    // An answer with large entries has fewer than were asked for.
+    // A response with large entries has fewer than were asked for.
     if (this.marks.lastIndex - last >= entriesMax) return 0
     return Math.min(last, this.marks.commitIndex) + 1
   }
@@ -155,9 +155,9 @@ async function readLog(question: {
   readonly limit: number
   readonly values?: boolean
 }): Promise<{ readonly entries: readonly LogEntry[]; readonly marks: LogMarks }> {
-  const answer = (await post('/page/v3/quorate/log', question)) as LogAnswer
+  const response = (await post('/page/v3/quorate/log', question)) as LogAnswer
   return {
-    entries: (answer.entries ?? []).map((entry) => ({
+    entries: (response.entries ?? []).map((entry) => ({
       index: Number(entry.index),
       term: Number(entry.term),
       kind: entry.kind,
@@ -173,12 +173,12 @@ async function readLog(question: {
       })),
     })),
     marks: {
-      firstIndex: Number(answer.first_index ?? 0),
-      lastIndex: Number(answer.last_index ?? 0),
-      commitIndex: Number(answer.commit_index ?? 0),
-      appliedIndex: Number(answer.applied_index ?? 0),
-      term: Number(answer.header.raft_term ?? 0),
-      leader: answer.leader_name ?? '',
+      firstIndex: Number(response.first_index ?? 0),
+      lastIndex: Number(response.last_index ?? 0),
+      commitIndex: Number(response.commit_index ?? 0),
+      appliedIndex: Number(response.applied_index ?? 0),
+      term: Number(response.header.raft_term ?? 0),
+      leader: response.leader_name ?? '',
     },
   }
 }

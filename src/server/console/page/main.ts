@@ -10,6 +10,7 @@ import { currentUser, forgetUser, mayChange, RequestError, readCluster } from '.
 import { fromAddress, toAddress, toBase64 } from './bytes.ts'
 import { onPointed } from './chart.ts'
 import { clusterView, type Occurrence } from './cluster-view.ts'
+import { Confirmations } from './confirmations.ts'
 import { newKeyView } from './editor-view.ts'
 import { focusSoon } from './focus.ts'
 import { leaderOf, nameOfMember } from './health.ts'
@@ -22,7 +23,6 @@ import { locksView } from './locks-view.ts'
 import { LogBrowser } from './log-browser.ts'
 import { logView } from './log-view.ts'
 import { LoginForm } from './login-view.ts'
-import { Questions } from './questions.ts'
 import { type Sample, withSample } from './series.ts'
 import { TopicBrowser } from './topic-browser.ts'
 import { topicsView } from './topics-view.ts'
@@ -33,7 +33,7 @@ const locksMs = 2_000
 const topicsMs = 5_000
 const logMs = 1_000
 const occurrencesMax = 50
-/** A member that answers late once is not worth a word. */
+/** A member that responds late once is not worth a word. */
 const silentMs = 3_000
 
 const app = document.getElementById('app') as HTMLElement
@@ -58,7 +58,7 @@ const tools: Tools = {
       focusSoon('main')
     },
   }),
-  questions: new Questions(render),
+  confirmations: new Confirmations(render),
   changed: render,
   refresh,
 }
@@ -299,7 +299,7 @@ addEventListener('beforeunload', (event) => {
 })
 addEventListener('hashchange', openAddress)
 document.addEventListener('visibilitychange', () => {
-  // Nobody has asked the server meanwhile.
+  // The server was not polled meanwhile.
   answeredMs = performance.now()
   void watchCluster()
 })

@@ -71,7 +71,7 @@ function nextValue({ clients: { calls } }: Playground): number {
   return 1 + Math.max(0, ...calls.map(({ text }) => Number(/^x = (\d+)$/.exec(text)?.[1] ?? 0)))
 }
 
-/** What can be done with the chosen node or link. */
+/** The actions for the chosen node or link. */
 export function choiceView(
   player: Player,
   playground: Playground,

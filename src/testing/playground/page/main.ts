@@ -113,7 +113,7 @@ function choose(next: Choice): void {
   }
 }
 
-/** What is on the screen, so that a picture that stays the same is not drawn again. */
+/** The state on the screen, so that a picture that stays the same is not drawn again. */
 let drawn = ''
 
 function frame(realMs: number): void {

@@ -19,7 +19,7 @@ const ringRadius = 148
 const nodeRadius = 33
 /** Messages of the two directions pass each other at this distance. */
 const laneOffset = 5
-/** How long the answer to a client stays beside its node. */
+/** How long the response to a client stays beside its node. */
 const answerMs = 500
 const termColours = 6
 /** Where a message is drawn that does not move: nearer to its receiver, which shows its direction. */
@@ -213,7 +213,7 @@ function lastCallOf({ clients: { calls }, nowMs }: Playground, name: string): Ca
   return isOver ? undefined : call
 }
 
-/** What a client of this node has asked for, and whether it got an answer. */
+/** The request of a client of this node, and whether it got a response. */
 function clientView(call: Call | undefined, { x, y }: Point): ComponentChild {
   if (call === undefined) return undefined
   const { outcome, text } = call

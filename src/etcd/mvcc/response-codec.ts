@@ -9,8 +9,8 @@ import {
 import type { Applied, DeleteRangeResult, KeyValue, OperationResult, RangeResult } from './contract.ts'
 
 /**
- * Encodes the answers that the state keeps for retries. docs/internals/formats/state.md describes each byte.
- *   answer = varint revision | result;  result = u8 kind | body
+ * Encodes the responses that the state keeps for retries. docs/internals/formats/state.md describes each byte.
+ *   response = varint revision | result;  result = u8 kind | body
  */
 const kindCode = {
   put: 1,
@@ -25,10 +25,10 @@ const kindCode = {
 
 type Result = Applied['result']
 
-export function encodeAnswer(answer: Applied): Uint8Array {
+export function encodeResponse(response: Applied): Uint8Array {
   const writer = new ByteWriter(64)
-  writer.varint(answer.revision)
-  writeResult(writer, answer.result)
+  writer.varint(response.revision)
+  writeResult(writer, response.result)
   return writer.copy()
 }
 
@@ -99,7 +99,7 @@ function writePairs(writer: ByteWriter, pairs: readonly KeyValue[]): void {
   }
 }
 
-export function decodeAnswer(bytes: Uint8Array): Applied {
+export function decodeResponse(bytes: Uint8Array): Applied {
   const reader = new ByteReader(bytes)
   const revision = reader.varint()
   const result = readResult(reader)

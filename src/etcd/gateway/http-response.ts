@@ -3,7 +3,7 @@ import type { Time } from '../../base/io/index.ts'
 import { GrpcError, type GrpcStatus, grpcStatus, type Metadata } from '../../net/grpc/index.ts'
 import { JsonError } from './json-text.ts'
 
-/** A client that reads nothing for this long, although an answer waits, is disconnected. */
+/** A client that reads nothing for this long, although a response waits, is disconnected. */
 const stallMs = 300_000
 
 /** The HTTP status of each gRPC status. Source: grpc-gateway, `HTTPStatusFromCode`. */
@@ -27,7 +27,7 @@ const httpStatuses: Readonly<Record<GrpcStatus, number>> = {
   [grpcStatus.unauthenticated]: 401,
 }
 
-/** Sets the headers of an answer. Trailers of the call become headers, because few clients can read trailers of HTTP/1. */
+/** Sets the headers of a response. Trailers of the call become headers, because few clients can read trailers of HTTP/1. */
 export function setHeaders(response: ServerResponse, trailers: Metadata): void {
   response.setHeader('content-type', 'application/json')
   response.setHeader('x-content-type-options', 'nosniff')
@@ -35,8 +35,8 @@ export function setHeaders(response: ServerResponse, trailers: Metadata): void {
 }
 
 /**
- * Ends an answer with an error. It has the fields of etcd 3.6, and those of 3.4 and 3.5, which many clients read. In a stream, it
- * follows the messages that were sent before.
+ * Ends a response with an error. It has the fields of etcd 3.6, and those of 3.4 and 3.5, which many clients read. In a stream,
+ * it follows the messages that were sent before.
  */
 export function sendError(response: ServerResponse, error: GrpcError, isStream = false): void {
   if (response.destroyed || response.writableEnded) return
@@ -58,7 +58,7 @@ export function sendError(response: ServerResponse, error: GrpcError, isStream =
   response.end(`${JSON.stringify(body)}${isStream ? '\n' : ''}`)
 }
 
-/** What the client is told about an error. Undefined: nothing, because it is a bug. */
+/** The status that the client gets for an error. Undefined: nothing, because it is a bug. */
 export function grpcErrorOf(thrown: unknown): GrpcError | undefined {
   if (thrown instanceof JsonError) return new GrpcError(grpcStatus.invalidArgument, thrown.message)
   return thrown instanceof GrpcError ? thrown : undefined
@@ -79,7 +79,7 @@ export async function sendPieces(
     }
     piece = next
   }
-  // An answer in one piece has a content-length.
+  // A response in one piece has a content-length.
   if (isLast) {
     response.end(piece)
     await waitFor(response, 'finish', time)

@@ -8,7 +8,7 @@ export interface Action {
   readonly id: string
   /** Text of the button that begins it. */
   readonly label: string
-  /** What will happen, in whole sentences. A function asks the server for it first. */
+  /** The effect, in whole sentences. A function asks the server for it first. */
   readonly effect: string | (() => Promise<string>)
   /** Text of the button that does it: a verb and its object. */
   readonly confirm: string
@@ -23,8 +23,8 @@ interface Question {
   readonly error: string | undefined
 }
 
-/** Questions appear in place of the button that began them, and so do errors. One is open at a time. */
-export class Questions {
+/** Confirmations appear in place of the button that began them, and so do errors. One is open at a time. */
+export class Confirmations {
   readonly #changed: () => void
   #open: Question | undefined
 
