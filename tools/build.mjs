@@ -10,6 +10,9 @@ process.chdir(fileURLToPath(new URL('..', import.meta.url)))
 const oldestNode = JSON.parse(readFileSync('package.json', 'utf8')).engines.node.replace('>=', '')
 const [part, executable = 'dist/quorate.cjs'] = process.argv.slice(2)
 
+/** Few nodes use these packages. Each is a file of its own, which is loaded when one of its exports is first used. */
+const lazyPackages = ['re2js']
+
 const { build } = await import('esbuild').catch(endWithoutTools)
 const common = {
   bundle: true,
@@ -20,11 +23,15 @@ const common = {
   inject: ['tools/node-20/inject.mjs'],
   platform: 'node',
   target: `node${oldestNode}`,
-  plugins: [{ name: 'lmdb when it is needed', setup: replaceLmdb }],
+  plugins: [
+    { name: 'lmdb when it is needed', setup: replaceLmdb },
+    { name: 'packages when they are needed', setup: replaceLazyPackages },
+  ],
   logLevel: 'warning',
 }
 await buildExecutable()
 await buildLmdb()
+await buildLazyPackages()
 await buildPage()
 await buildPatterns()
 if (part !== '--executable') {
@@ -67,6 +74,33 @@ async function buildLmdb() {
   const { name, version, license, repository } = readPackage('lmdb')
   const about = { name, version, license, repository }
   writeFileSync(join(dirname(executable), 'lmdb/package.json'), `${JSON.stringify(about, null, 2)}\n`)
+}
+
+async function buildLazyPackages() {
+  const entryPoints = lazyPackages.map((name) => ({ in: name, out: name }))
+  await build({
+    ...common,
+    plugins: [],
+    entryPoints,
+    outdir: dirname(executable),
+    outExtension: { '.js': '.cjs' },
+  })
+}
+
+/** The stand-in has a getter for each export of the package. */
+function replaceLazyPackages({ onResolve, onLoad }) {
+  const namespace = 'lazy-package'
+  onResolve({ filter: new RegExp(`^(${lazyPackages.join('|')})$`) }, ({ path }) => ({
+    path,
+    namespace,
+    sideEffects: false,
+  }))
+  onResolve({ filter: /\.cjs$/, namespace }, ({ path }) => ({ path, external: true }))
+  onLoad({ filter: /./, namespace }, async ({ path }) => ({
+    contents: `let loaded
+for (const name of ${JSON.stringify(Object.keys(await import(path)))})
+  Object.defineProperty(exports, name, { enumerable: true, get: () => (loaded ??= require('./${path}.cjs'))[name] })`,
+  }))
 }
 
 function readPackage(name) {
@@ -165,7 +199,7 @@ async function buildEntries() {
     outfile: 'dist/library.cjs',
   })
   writeFileSync('dist/testing.cjs', await testingText())
-  writeFileSync('dist/LICENSES', licenceOf('zstddec'))
+  writeFileSync('dist/LICENSES', ['preact', 'zstddec', ...lazyPackages].map(licenceOf).join('\n'))
   writeFileSync('dist/package.json', '{ "type": "commonjs" }\n')
 }
 

@@ -240,7 +240,7 @@ function problemOf(request: EpochHeartbeatRequest): ReturnType<typeof refuse> | 
     return refuse(errorCodes.unsupportedAssignor, `there is no assignor "${serverAssignor}"; known: ${known}`)
   }
   try {
-    compilePattern(subscribedTopicRegex ?? '')
+    if (subscribedTopicRegex) compilePattern(subscribedTopicRegex)
   } catch (error) {
     if (!isQuorateError(error)) throw error
     return refuse(errorCodes.invalidRegularExpression, error.message)

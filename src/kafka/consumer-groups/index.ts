@@ -40,7 +40,7 @@
  * Files, in reading order: `coordinators` finds the protocol of a group, and `save-queue` saves all groups. `contract` has
  * requests, answers and limits. `coordinator` finds the group, and `group` has the rules. `members`, `member`, `rebalance` and
  * `subscription` are its parts. For the newer protocol, these are `epoch-contract`, `epoch-coordinator`, `epoch-group`,
- * `epoch-member`, `epoch-subscriptions`, `epoch-assignor`, `topic-pattern` and `pattern-machine`;
+ * `epoch-member`, `epoch-subscriptions`, `epoch-assignor` and `topic-pattern`;
  * for share groups, `share-coordinator` and `share-group`. `state-codec`
  * and `epoch-state-codec` are the saved forms (docs/internals/formats/consumer-group.md).
  *

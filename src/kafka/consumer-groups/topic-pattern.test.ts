@@ -46,6 +46,18 @@ test('a pattern that takes forever in JavaScript takes no time', () => {
   assert.equal(compilePattern('(a|a)*(a*)*(.*)*b')('a'.repeat(249)), false)
 })
 
+test('patterns that RE2 itself refuses still match', () => {
+  const nested = compilePattern('([a-z]{1,64}\\.){2,20}')
+  const names = [1, 2, 20, 21].map((count) => 'ab.'.repeat(count))
+  assert.deepEqual(names.map(nested), [false, true, true, false])
+  assert.ok(compilePattern('\\é{02}')('éé'))
+  assert.ok(compilePattern('[a\\_-.]+')('a_-.'))
+})
+
+test('the steps are also limited within one long name', () => {
+  assert.throws(() => compilePattern('.*a.{1000}b')('a'.repeat(16_000)), /too many steps/)
+})
+
 test('the steps of a usual pattern do not grow with the names, and those of a costly one are limited', () => {
   const random = new SeededRandom(1)
   const names = Array.from({ length: 500 }, () =>
@@ -64,21 +76,21 @@ test('an unsupported pattern is refused with its reason', () => {
         return 'accepted'
       } catch (error) {
         return error instanceof Error
-          ? error.message.replace('this regular expression is not supported: ', '')
+          ? error.message.replace(/^this regular expression is not supported: (error parsing regexp: )?/, '')
           : error
       }
     },
   )
   assert.deepEqual(reasons, [
     'a group has no end',
-    'there is no group that ends at character 2',
-    'nothing is before the repetition *',
-    'two repetitions follow each other after character 1',
+    'a group has no beginning',
+    'missing argument to repetition operator: `*`',
+    'invalid nested repetition operator: `**`',
     '\\b is unknown',
     'a group begins with (?',
-    'it ends too early',
-    '{5,2} is out of range',
-    'b-a is no range',
+    'missing closing ]: `[a`',
+    'the count of a repetition is out of range',
+    'invalid character class range: `b-a`',
     'its repetitions make it too large',
   ])
 })

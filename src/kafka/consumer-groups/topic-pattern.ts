@@ -1,30 +1,43 @@
 /**
- * Regular expressions for topic names and transactional ids. They come from clients, and the engine of JavaScript can take
- * forever for some of them. The time of this one is bounded by counted steps. It only says whether a whole name
- * matches, and knows what RE2 (Go, Java's SubscriptionPattern) and JavaScript have in common, without `\b`, flags, back
- * references and Unicode classes.
+ * Regular expressions for topic names and transactional ids. They come from clients, so they run on re2js, which takes linear
+ * time, and within limits that keep one pattern from stalling the node. A pattern must match the whole name. The syntax is what
+ * RE2 (Go, Java's SubscriptionPattern) and JavaScript have in common, without `\b`, flags and Unicode classes.
  */
-import { isQuorateError } from '../../base/util/index.ts'
+import { RE2JS, RE2JSException } from 're2js'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { TopicTable } from './epoch-contract.ts'
-import { type Part, PatternMachine, refusal } from './pattern-machine.ts'
 
 const lengthMax = 500
-/** As in RE2. */
+/** RE2 allows this count in a repetition, and in the product of nested ones. */
 const repeatMax = 1000
-const groupDepthMax = 10
-/** Different ones in a group. Each costs a look at all topics. */
+/** Characters and classes of a pattern whose repetitions are written out. */
+const sizeMax = 10_000
+/** Distinct patterns in a group. Each costs a scan of all topics. */
 const patternsMax = 100
 /** About 20 ms. Usual patterns need a few thousand steps, however many names there are. */
 const stepsMax = 300_000
 
-/** Returns a test for names. Error of both: `invalid-argument`; of the test, when all names together need too many steps. */
+/** An escape, a class, a counted repetition, the start of a group, or a character. */
+const tokens = /\\.|\[\^?\]?(?:\\.|[^\]\\])*\]|\{(\d+)(,?)(\d*)\}\??|\((?:\?:?)?|./gsu
+
+/**
+ * Returns a test for names. Errors: `invalid-argument` for an unsupported pattern, and from the test when all names together need
+ * more than `steps`.
+ */
 export function compilePattern(text: string, steps: number = stepsMax): (name: string) => boolean {
-  if (text.length > lengthMax) throw refusal(`it has more than ${lengthMax} characters`)
-  const parser = new Parser(text)
-  const pattern = parser.alternatives(0)
-  parser.finish()
-  const machine = new PatternMachine(pattern, steps)
-  return (name) => machine.matches(name)
+  if (text.length > lengthMax) fail(`it has more than ${lengthMax} characters`)
+  const pattern = compile(toRe2(text))
+  // re2js has no limit for a match. Its automaton calls `closure` for each transition that it has not cached yet.
+  const { dfa } = pattern.re2()
+  const closure = dfa.closure.bind(dfa)
+  let stepsLeft = steps
+  dfa.closure = (instructions, flags) => {
+    const reached = closure(instructions, flags)
+    stepsLeft -= reached.pcs.length + 1
+    if (stepsLeft < 0) fail('it needs too many steps for the names of this cluster')
+    return reached
+  }
+  return (name) => pattern.testExact(name)
 }
 
 interface Matches {
@@ -80,129 +93,80 @@ function compileAccepted(pattern: string): (name: string) => boolean {
   }
 }
 
-const classes: Readonly<Record<string, RegExp>> = {
-  d: /^[0-9]$/,
-  D: /^[^0-9]$/,
-  w: /^[0-9A-Za-z_]$/,
-  W: /^[^0-9A-Za-z_]$/,
-  s: /^[\t\n\f\r ]$/,
-  S: /^[^\t\n\f\r ]$/,
+function compile(text: string): RE2JS {
+  try {
+    return RE2JS.compile(text)
+  } catch (error) {
+    if (error instanceof RE2JSException) fail(error.message.slice(0, lengthMax))
+    throw error
+  }
 }
 
-/** Reads `a|b`, then `ab`, then `a*`, and then `a`. */
-class Parser {
-  readonly #text: string
-  #at = 0
+/** A character, a class or a group, with its repetition. */
+interface Term {
+  readonly text: string
+  /** With its repetitions written out. */
+  readonly size: number
+  /** The largest product of nested repetition counts. */
+  readonly repeats: number
+}
 
-  constructor(text: string) {
-    this.#text = text
-  }
-
-  finish(): void {
-    if (this.#at < this.#text.length)
-      throw refusal(`there is no group that ends at character ${this.#at + 1}`)
-  }
-
-  alternatives(depth: number): Part {
-    const parts = [this.#sequence(depth)]
-    while (this.#take('|')) parts.push(this.#sequence(depth))
-    return { kind: 'alternatives', parts }
-  }
-
-  #sequence(depth: number): Part {
-    const parts: Part[] = []
-    while (this.#at < this.#text.length && !'|)'.includes(this.#next())) parts.push(this.#repeated(depth))
-    return { kind: 'sequence', parts }
-  }
-
-  #repeated(depth: number): Part {
-    const begin = this.#at
-    const part = this.#single(depth)
-    const range = this.#range()
-    if (range === undefined) return part
-    // A match is the same whether it is greedy or not.
-    this.#take('?')
-    if (this.#range() !== undefined)
-      throw refusal(`two repetitions follow each other after character ${begin + 1}`)
-    if (part.kind === 'start' || part.kind === 'end') throw refusal('an anchor is repeated')
-    return { kind: 'repeat', part, ...range }
-  }
-
-  #range(): { min: number; max: number } | undefined {
-    if (this.#take('*')) return { min: 0, max: Infinity }
-    if (this.#take('+')) return { min: 1, max: Infinity }
-    if (this.#take('?')) return { min: 0, max: 1 }
-    const found = /^\{(\d+)(,?)(\d*)\}/.exec(this.#text.slice(this.#at))
-    if (found === null) return undefined
-    const [all, first, comma, last] = found
-    this.#at += all.length
-    const min = Number(first)
-    const max = comma === '' ? min : last === '' ? Infinity : Number(last)
-    if (min > repeatMax || (max > repeatMax && max < Infinity) || max < min)
-      throw refusal(`${all} is out of range`)
-    return { min, max }
-  }
-
-  #single(depth: number): Part {
-    const character = this.#read()
-    if (character === '^') return { kind: 'start' }
-    if (character === '$') return { kind: 'end' }
-    if (character === '.') return { kind: 'character', has: (each) => each !== '\n' }
-    if (character === '[') return this.#class()
-    if (character === '(') return this.#group(depth)
-    if ('*+?{'.includes(character)) throw refusal(`nothing is before the repetition ${character}`)
-    return { kind: 'character', has: this.#member(character) }
-  }
-
-  #group(depth: number): Part {
-    if (this.#take('?') && !this.#take(':')) throw refusal('a group begins with (?')
-    if (depth >= groupDepthMax) throw refusal('groups are too deep')
-    const part = this.alternatives(depth + 1)
-    if (!this.#take(')')) throw refusal('a group has no end')
-    return part
-  }
-
-  #class(): Part {
-    const isNegated = this.#take('^')
-    const tests: ((character: string) => boolean)[] = []
-    while (tests.length === 0 || !this.#take(']')) {
-      const first = this.#read()
-      if (first === '[') throw refusal('a class contains [')
-      const isRange = this.#text.startsWith('-', this.#at) && !this.#text.startsWith('-]', this.#at)
-      if (!isRange) {
-        tests.push(this.#member(first))
-        continue
-      }
-      this.#at++
-      const last = this.#read()
-      if (first === '\\' || last === '\\' || last < first) throw refusal(`${first}-${last} is no range`)
-      tests.push((each) => each >= first && each <= last)
+/** The pattern as re2js takes it. Its size is checked first, because compiling a short pattern can take a second. */
+function toRe2(pattern: string): string {
+  const outer: Term[][] = []
+  let terms: Term[] = []
+  for (const [token, min, comma, max] of pattern.matchAll(tokens)) {
+    if (token === '(?') fail('a group begins with (?')
+    if (token.startsWith('(')) {
+      outer.push(terms)
+      terms = []
+    } else if (token === ')') {
+      const group = join(terms)
+      terms = outer.pop() ?? fail('a group has no beginning')
+      terms.push({ ...group, text: `(?:${group.text})` })
+    } else if (min === undefined) terms.push(termOf(token))
+    else {
+      const term = terms.pop() ?? fail(`nothing is before the repetition ${token}`)
+      terms.push(repeat(term, Number(min), comma === '' ? Number(min) : Number(max || Infinity)))
     }
-    return { kind: 'character', has: (each) => tests.some((test) => test(each)) !== isNegated }
   }
+  return outer.length === 0 ? join(terms).text : fail('a group has no end')
+}
 
-  /** The test for a character that was read, or for the class after a backslash. */
-  #member(character: string): (each: string) => boolean {
-    if (character !== '\\') return (each) => each === character
-    const escaped = this.#read()
-    const known = classes[escaped]
-    if (known !== undefined) return (each) => known.test(each)
-    if (/[0-9A-Za-z]/.test(escaped)) throw refusal(`\\${escaped} is unknown`)
-    return (each) => each === escaped
-  }
+function termOf(token: string): Term {
+  if (token === '{') fail('{ begins no repetition')
+  const text = token.replace(/\\(.)(-?)|(?<=.)\[:/gsu, (all, escaped?: string, dash?: string) => {
+    if (escaped === undefined || /[^\W_dDsSwW]/.test(escaped)) fail(`${all.slice(0, 2)} is unknown`)
+    // RE2 refuses an escaped character outside ASCII, and would begin a range with an escaped one.
+    return `${escaped > '\x7f' ? '' : '\\'}${escaped}${dash ? '\\-' : ''}`
+  })
+  // A long class costs as much as several characters.
+  return { text, size: '*+?|'.includes(token) ? 0 : Math.ceil(text.length / 64), repeats: 1 }
+}
 
-  #next(): string {
-    return this.#text.charAt(this.#at)
-  }
+function repeat({ text, size, repeats }: Term, min: number, max: number): Term {
+  const count = Math.max(max === Infinity ? min : max, 1)
+  if (count > repeatMax || max < min) fail('the count of a repetition is out of range')
+  checkSize(size * count)
+  const isEndless = max === Infinity
+  if (repeats * count <= repeatMax)
+    return { text: `${text}{${min},${isEndless ? '' : max}}`, size: size * count, repeats: repeats * count }
+  // Beyond the limit of RE2 for nested counts, the outer repetition is written out.
+  const rest = isEndless ? `${text}*` : `${text}?`.repeat(max - min)
+  return { text: `(?:${text.repeat(min)}${rest})`, size: size * count, repeats }
+}
 
-  #read(): string {
-    if (this.#at >= this.#text.length) throw refusal('it ends too early')
-    return this.#text.charAt(this.#at++)
-  }
+function join(terms: readonly Term[]): Term {
+  const size = terms.reduce((sum, term) => sum + term.size, 1)
+  checkSize(size)
+  const repeats = Math.max(1, ...terms.map((term) => term.repeats))
+  return { text: terms.map((term) => term.text).join(''), size, repeats }
+}
 
-  #take(character: string): boolean {
-    if (this.#next() !== character) return false
-    this.#at++
-    return true
-  }
+function checkSize(size: number): void {
+  if (size > sizeMax) fail('its repetitions make it too large')
+}
+
+function fail(why: string): never {
+  throw new QuorateError('invalid-argument', `this regular expression is not supported: ${why}`)
 }
