@@ -9,8 +9,13 @@ import {
   utf8Encode,
 } from '../../src/base/util/index.ts'
 import { checkRecords } from '../../src/kafka/broker/record-check.ts'
-import { decompressLz4, decompressSnappy } from '../../src/kafka/client/index.ts'
 import * as codec from '../../src/kafka/codec/index.ts'
+import {
+  compressLz4,
+  compressSnappy,
+  decompressLz4,
+  decompressSnappy,
+} from '../../src/kafka/compression/index.ts'
 import { decodeEpochGroup, encodeEpochGroup } from '../../src/kafka/consumer-groups/epoch-state-codec.ts'
 import { decodeGroup, encodeGroup } from '../../src/kafka/consumer-groups/state-codec.ts'
 import { decodeCompaction, encodeCompaction } from '../../src/kafka/segments/compacted-segment.ts'
@@ -256,13 +261,13 @@ function recordTargets(): FuzzTarget[] {
     },
     {
       name: 'kafka.lz4',
-      seeds: [codec.compressLz4(text)],
+      seeds: [compressLz4(text)],
       read: (input) => [...decompressLz4(input, 1_000_000)],
       refusals: ['frame-malformed'],
     },
     {
       name: 'kafka.snappy',
-      seeds: [codec.compressSnappy(text)],
+      seeds: [compressSnappy(text)],
       read: (input) => [...decompressSnappy(input, 1_000_000)],
       refusals: ['frame-malformed'],
     },
@@ -287,7 +292,7 @@ function readIfAccepted(input: Uint8Array): unknown {
   if (codec.checkProducedBatch(input, { version: 9, batchBytesMax: 1_000_000 }) !== codec.errorCodes.none)
     return undefined
   const header = codec.readBatchHeader(input)
-  if (header.codec !== codec.compressionCodec.none) return undefined
+  if (header.codec !== compressionCodec.none) return undefined
   const rules = { needsKeys: false, timestampMin: -Infinity, timestampMax: Infinity, errorCountMax: 0 }
   const check = checkRecords(header, input.subarray(codec.batchHeaderBytes), rules)
   let step = check.next()

@@ -7,8 +7,11 @@ import {
   errorCodes,
   RecordCursor,
   readBatchHeader,
+  withRecords,
 } from '../codec/index.ts'
-import { PartitionGate, type RecordCompression } from '../segments/index.ts'
+import type { RecordCompression } from '../compression/index.ts'
+import { PartitionGate } from '../segments/index.ts'
+import { storedBatchBytesMax } from './append-commands.ts'
 import type { FoundRecord } from './contract.ts'
 import {
   type AcceptedRecords,
@@ -21,8 +24,8 @@ import {
 /** Nearly all batches expand to less. */
 const ordinaryBytesMax = 16 * 1024 * 1024
 
-/** Work on the uncompressed records of a batch. It yields where other work may run. */
-type Scan<T> = (records: Uint8Array) => Generator<void, T, void>
+/** Work on the uncompressed records of a batch. */
+type Scan<T> = (records: Uint8Array, isPortable: boolean) => Promise<T>
 
 /** A partition, for a search by time. */
 export interface SearchedPartition {
@@ -52,7 +55,11 @@ export class BatchInspector {
   async check(batch: Uint8Array, rules: RecordRules): Promise<AcceptedRecords | RefusedRecords> {
     const header = readBatchHeader(batch)
     try {
-      return await this.#scan(batch, header, (records) => checkRecords(header, records, rules))
+      return await this.#scan(batch, header, async (records, isPortable) => {
+        const checked = await this.#finish(checkRecords(header, records, rules))
+        if (isPortable || 'errorCode' in checked) return checked
+        return { ...checked, portableBatch: await this.#recompress(batch, header, records) }
+      })
     } catch (error) {
       if (!isQuorateError(error, 'frame-malformed', 'request-too-large', 'unimplemented')) throw error
       let errorCode: number = errorCodes.invalidRecord
@@ -60,6 +67,14 @@ export class BatchInspector {
       if (error.code === 'unimplemented') errorCode = errorCodes.unsupportedCompressionType
       return { errorCode, text: error.message, recordErrors: [] }
     }
+  }
+
+  /** Error: `request-too-large`. */
+  async #recompress(batch: Uint8Array, header: BatchHeader, records: Uint8Array): Promise<Uint8Array> {
+    const { codec, bytes } = await this.#compression.compress(header.codec, records)
+    if (batchHeaderBytes + bytes.length > storedBatchBytesMax)
+      throw new QuorateError('request-too-large', 'the batch is too large once every consumer can read it')
+    return withRecords(batch, bytes, { recordCount: header.recordCount, codec })
   }
 
   /**
@@ -86,7 +101,7 @@ export class BatchInspector {
     const header = readBatchHeader(batch)
     const offset = Math.max(header.baseOffset, partition.startOffset())
     const scan: Scan<FoundRecord | undefined> = (records) =>
-      findRecord(header, records, { offset, timestamp })
+      this.#finish(findRecord(header, records, { offset, timestamp }))
     const found = await this.#scan(batch, header, scan).catch((error: unknown) => {
       if (!isQuorateError(error, 'frame-malformed', 'request-too-large', 'unimplemented')) throw error
       // Earlier releases stored such batches. From its start, a consumer misses nothing.
@@ -98,10 +113,10 @@ export class BatchInspector {
   /** Errors: `request-too-large`, and those of the codec and of `scan`. */
   async #scan<T>(batch: Uint8Array, { codec }: BatchHeader, scan: Scan<T>): Promise<T> {
     const bytes = batch.subarray(batchHeaderBytes)
-    if (codec === compressionCodec.none) return await this.#finish(scan(bytes))
+    if (codec === compressionCodec.none) return await scan(bytes, true)
     const attempt = async (bytesMax: number): Promise<{ readonly result: T } | undefined> => {
-      const records = await this.#compression.expand(codec, bytes, bytesMax)
-      return records && { result: await this.#finish(scan(records)) }
+      const expanded = await this.#compression.expand(codec, bytes, bytesMax)
+      return expanded && { result: await scan(expanded.records, expanded.isPortable) }
     }
     const { expandedBytesMax } = this.#compression
     const done =

@@ -2,7 +2,7 @@ import type { Disk, Entropy, Logger, Time, Timer } from '../../base/io/index.ts'
 import { formatId, hexFromBytes, isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
-import { noCompression, type RecordCompression } from '../segments/index.ts'
+import { noCompression, type RecordCompression } from '../compression/index.ts'
 import type {
   AbortedTransaction,
   AppendResult,

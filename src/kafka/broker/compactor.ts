@@ -1,6 +1,6 @@
 import type { Disk, Entropy, Logger, Time } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
-import type { RecordCompression } from '../segments/index.ts'
+import type { RecordCompression } from '../compression/index.ts'
 import {
   CompactionPace,
   type CompactionPlan,

@@ -31,6 +31,8 @@ export interface AcceptedRecords {
   readonly maxTimestamp: number
   /** Uncompressed. */
   readonly sizeBytes: number
+  /** Replaces a batch whose compression some consumers cannot read. */
+  readonly portableBatch?: Uint8Array
 }
 
 export interface RefusedRecords {

@@ -1,5 +1,6 @@
 /**
- * kafka-client: the client side of the Kafka protocol, for the command line tools and for tests. It works with Quorate and Kafka.
+ * kafka/client: the client side of the Kafka protocol. The command line uses it, and so does a node for its webhooks and its web
+ * console. It works with Quorate and Kafka.
  *
  * Terms
  * - broker: a server, named by its node id.
@@ -13,17 +14,15 @@
  *
  * Files in reading order: `calls` (requests that the client knows), `refusals` (errors in responses), `broker-connection`,
  * `login`, `client` (leaders, repetition), `topics`, `acls`, `producer`, `record-reader`, `groups`; `share-consumer` and
- * `share-groups`; `decompress` with `lz4`, `snappy` and `expanded-bytes`.
+ * `share-groups`.
  *
- * Not included: TLS, SCRAM, transactions, and compression of what is sent. The caller decompresses what is received; for gzip
- * and zstd it needs its platform.
+ * Not included: transactions, and compression of what is sent. The caller supplies TLS with its network, SCRAM as a
+ * `ClientLogin`, and decompression (`kafka/compression`).
  *
  * Sources: the protocol guide of Apache Kafka 4.2; KIP-98 (idempotent producers, aborted transactions).
  */
 export { type AccessRule, accessRules, createAccessRule, deleteAccessRule } from './acls.ts'
 export { type ClusterTopic, KafkaClient, type TopicPartition } from './client.ts'
-export { createDecompress } from './decompress.ts'
-export { expandedBytesMax } from './expanded-bytes.ts'
 export { type Generation, GroupMember } from './group-member.ts'
 export { configureGroup, groupSettings } from './group-settings.ts'
 export {
@@ -36,12 +35,10 @@ export {
   listGroups,
 } from './groups.ts'
 export { type ClientLogin, passwordLogin, tokenLogin } from './login.ts'
-export { decompressLz4 } from './lz4.ts'
 export { Producer } from './producer.ts'
 export { type Position, type ReadOptions, type ReceivedRecord, RecordReader } from './record-reader.ts'
 export { ShareConsumer } from './share-consumer.ts'
 export { describeShareGroup, moveShareGroup, type ShareGroup } from './share-groups.ts'
-export { decompressSnappy } from './snappy.ts'
 export {
   configureTopic,
   createTopic,

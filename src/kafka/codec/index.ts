@@ -24,7 +24,7 @@
  * 5. Byte fields are read as views of the input. Record batches are written by reference: do not change them until sent.
  *
  * Files in reading order: messages.txt (the table of all messages), one generated file for each of its sections, reader,
- * writer, header, record-batch, record-cursor, compress-records, partitioner, error-codes, acl-numbers.
+ * writer, header, record-batch, record-cursor, partitioner, error-codes, acl-numbers.
  * tools/generate-kafka-codec.ts generates. With `--compare JAR` it checks the table against Kafka's own definitions in a jar of
  * org.apache.kafka:kafka-clients.
  *
@@ -33,7 +33,6 @@
 
 export { aclNumbers, nameOfNumber } from './acl-numbers.ts'
 export { type Api, apiKeys, apis } from './apis.ts'
-export { compressLz4, compressSnappy } from './compress-records.ts'
 export { errorCodes } from './error-codes.ts'
 export {
   type RequestHeader,

@@ -23,7 +23,6 @@
  */
 export { CompactionPace } from './compaction-pace.ts'
 export { type CompactionPlan, type CompactionSettings, planCompaction } from './compaction-plan.ts'
-export { noCompression, type RecordCompression } from './contract.ts'
 export { PartitionCompaction } from './partition-compaction.ts'
 export { PartitionFiles } from './partition-files.ts'
 export { PartitionGate, PartitionThreads } from './partition-parallel.ts'

@@ -7,11 +7,11 @@ import {
   readBatchHeader,
   withRecords,
 } from '../codec/index.ts'
+import type { RecordCompression } from '../compression/index.ts'
 import type { AbortedTransaction, PartitionName } from '../state/index.ts'
 import type { CompactionPace } from './compaction-pace.ts'
 import { type CompactionPlan, hasOldTombstones, type PlannedSegment } from './compaction-plan.ts'
 import { addKeys, fateOfBatch, selectRecords } from './compaction-rules.ts'
-import type { RecordCompression } from './contract.ts'
 import { NewestOffsets } from './newest-offsets.ts'
 import type { PartitionFiles } from './partition-files.ts'
 

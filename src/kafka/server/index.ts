@@ -10,7 +10,8 @@
  * Invariants
  * 1. Requests of a connection start in their order, and answers leave in the same order.
  * 2. A client gets an error code that makes it repeat a request only if nothing was done or repeating it is harmless.
- * 3. A batch is stored only if all its records can be read. They are stored and delivered as the producer compressed them.
+ * 3. A batch is stored only if all its records can be read. They stay as the producer compressed them, unless some consumers
+ *    could not read that.
  * 4. A client that reaches a limit waits. Only one that breaks the protocol, stops, or holds too much memory loses its
  *    connection.
  * 5. An error in a handler is the answer to its request, and ends nothing else.

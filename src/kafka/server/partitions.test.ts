@@ -4,12 +4,12 @@ import { DirectCalls, repeated } from '../../../test/support/kafka/direct-calls.
 import {
   batchHeaderBytes,
   compressionCodec,
-  compressLz4,
   errorCodes,
   setMaxTimestamp,
   withRecords,
   writeBatch,
 } from '../codec/index.ts'
+import { compressLz4 } from '../compression/index.ts'
 import { deleteRecords, listOffsets } from './partitions.ts'
 
 const newest = -3

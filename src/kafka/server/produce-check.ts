@@ -60,7 +60,7 @@ export class ProduceCheck {
       this.#checkedBytes = 0
       await call.time.yieldTurn()
     }
-    const batch = records?.[0]
+    let batch = records?.[0]
     this.#checkedBytes += batchCostBytes + (batch?.length ?? 0)
     if ('errorCode' in topic) return topic
     const problem = partitionProblem(call, topic, index, -1)
@@ -78,6 +78,7 @@ export class ProduceCheck {
       return checked
     }
     this.#checkedBytes += checked.sizeBytes
+    batch = checked.portableBatch ?? batch
     // Searches by time rely on the header, and some producers leave its timestamp out.
     if (hasAppendTime) setLogAppendTime(batch, this.#nowMs)
     else if (maxTimestampOf(batch) !== checked.maxTimestamp) setMaxTimestamp(batch, checked.maxTimestamp)

@@ -13,6 +13,7 @@ import {
   withRecords,
   writeBatch,
 } from '../codec/index.ts'
+import { compressLz4 } from '../compression/index.ts'
 import { fetchBatches } from './fetch.ts'
 import { deleteRecords } from './partitions.ts'
 import { produce } from './produce.ts'
@@ -80,6 +81,17 @@ test('the response names the records without a key, also in a compressed batch',
     )
   }
   assert.equal((await calls.produce('table', batchOf(...repeated([{}], 1_500)))).recordErrors.length, 1_000)
+})
+
+test('an LZ4 frame with linked blocks is accepted, and stored so that every consumer can read it', async () => {
+  const calls = new DirectCalls()
+  const topic = await calls.createTopic('orders')
+  const records = batchOf({ key }, { key }).subarray(batchHeaderBytes)
+  const portable = compressLz4(records)
+  const linked = concatBytes([portable.subarray(0, 4), Uint8Array.of(0x40, 0x40, 0xc0), portable.subarray(7)])
+  assert.equal((await calls.produce('orders', forged(linked, 2, compressionCodec.lz4))).baseOffset, 0)
+  const [stored] = await calls.broker.read(topic, 0, 0, 1_000)
+  assert.deepEqual(stored?.subarray(batchHeaderBytes), portable)
 })
 
 test('a topic can limit how far the timestamp of each record is from now', async () => {

@@ -8,8 +8,13 @@ import {
   latin1FromBytes,
   SeededRandom,
 } from '../../base/util/index.ts'
-import { decompressLz4, decompressSnappy } from '../../kafka/client/index.ts'
-import { compressionCodec, compressLz4, compressSnappy } from '../../kafka/codec/index.ts'
+import { compressionCodec } from '../../kafka/codec/index.ts'
+import {
+  compressLz4,
+  compressSnappy,
+  decompressLz4,
+  decompressSnappy,
+} from '../../kafka/compression/index.ts'
 import { recordCompression } from './record-compression.ts'
 import { libraryZstd, nativeZstd, unzstd } from './record-zstd.ts'
 
@@ -64,7 +69,7 @@ test('every codec has the same limit, to the byte', async () => {
   for (const codec of [gzip, snappy, lz4, zstd]) {
     for (const size of [100, 700_000]) {
       const { bytes } = await compress(codec, new Uint8Array(size))
-      assert.equal((await expand(codec, bytes, size))?.length, size)
+      assert.equal((await expand(codec, bytes, size))?.records.length, size)
       assert.equal(await expand(codec, bytes, size - 1), undefined, `codec ${codec}`)
     }
   }
@@ -91,9 +96,24 @@ test('LZ4 reads a frame of the reference encoder, and checks its checksums', asy
   )
   const text = latin1FromBytes(await decompress(compressionCodec.lz4, frame))
   assert.equal(text, 'the quick brown fox, the quick brown dog; '.repeat(3))
-  // The checksum of the header, and a literal.
-  for (const at of [14, 25])
-    await assert.rejects(decompress(compressionCodec.lz4, frame.with(at, 0)), /checksum/)
+  const isPortable = async (bytes: Uint8Array) => (await expand(compressionCodec.lz4, bytes, 200))?.isPortable
+  assert.equal(await isPortable(frame), true)
+  assert.equal(await isPortable(frame.with(14, 0)), false, 'the checksum of the header')
+  await assert.rejects(decompress(compressionCodec.lz4, frame.with(25, 0)), /checksum/)
+})
+
+test('LZ4 reads frames that are not portable', async () => {
+  const [linked, independent] = ['\x04\x22\x4d\x18\x40\x40\xc0', '\x04\x22\x4d\x18\x60\x40\x82']
+  // Four literals, and a block that copies them.
+  const twoBlocks = '\x04\0\0\x80abcd\x09\0\0\0\0\x04\0\x50vwxyz'
+  for (const [frame, text] of [
+    [linked + twoBlocks, 'abcdabcdvwxyz'],
+    [independent + twoBlocks, 'abcdabcdvwxyz'],
+    [`${independent}\x09\0\0\0\x35abc\x03\0\x20xy`, 'abcabcabcabcxy'],
+  ] as const) {
+    const expanded = await expand(compressionCodec.lz4, bytesFromLatin1(`${frame}\0\0\0\0`), 100)
+    assert.deepEqual(expanded, { records: bytesFromLatin1(text), isPortable: false })
+  }
 })
 
 test('Snappy is read plain and in the blocks of Java, and must have the size that it says', async () => {

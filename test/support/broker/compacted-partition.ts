@@ -8,8 +8,8 @@ import {
   readRecords,
   writeBatch,
 } from '../../../src/kafka/codec/index.ts'
+import { noCompression } from '../../../src/kafka/compression/index.ts'
 import { type CompactionSettings, planCompaction } from '../../../src/kafka/segments/compaction-plan.ts'
-import { noCompression } from '../../../src/kafka/segments/contract.ts'
 import {
   type CompactionResult,
   PartitionCompaction,

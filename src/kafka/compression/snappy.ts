@@ -1,5 +1,5 @@
 /**
- * Decompresses Snappy. Java's producers put it into blocks with a header; others send it plain.
+ * The Snappy format. Java's producers put it into blocks with a header; others send it plain.
  *
  * Header: 0x82 "SNAPPY" 0 | i32 version | i32 oldest compatible version | blocks of i32 size and data. Big-endian.
  * Data:   varint size of the output | elements. The two lowest bits of the first byte of an element are its kind: 0 literals,
@@ -7,20 +7,24 @@
  *
  * Source: format_description.txt of github.com/google/snappy; SnappyOutputStream of github.com/xerial/snappy-java.
  */
-import { ByteReader, equalBytes } from '../../base/util/index.ts'
+import { ByteReader, ByteWriter, equalBytes } from '../../base/util/index.ts'
 import {
+  copyBytesMin,
   copyLiterals,
   type Expansion,
+  findCopies,
   malformed,
   numberAt,
   repeatBytes,
   sliceBytes,
-} from './expanded-bytes.ts'
+} from './lz77.ts'
 
 const javaMagic = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0)
 const javaHeaderBytes = 16
 /** Up to this value, the length of literals is in the first byte of the element. */
 const shortLiteralMax = 60
+const copyBytesMax = 64
+const tail = { copyStart: copyBytesMin, literals: 0 } as const
 /** An element of 3 bytes copies at most 64. */
 const ratioMax = 22
 /** A block costs about as much as this many bytes, however small it is. */
@@ -33,6 +37,28 @@ interface Block {
   readonly size: number
   read: number
   written: number
+}
+
+export function compressSnappy(records: Uint8Array): Uint8Array {
+  const output = new ByteWriter(records.length)
+  output.varint(records.length)
+  findCopies(records, tail, (first, start, distance, length) => {
+    if (start > first) {
+      const last = start - first - 1
+      if (last < shortLiteralMax) output.u8(last << 2)
+      else {
+        // The length has four bytes.
+        output.u8((shortLiteralMax + 3) << 2)
+        output.u32(last)
+      }
+      output.raw(records.subarray(first, start))
+    }
+    for (let left = length; left > 0; left -= copyBytesMax) {
+      output.u8(((Math.min(left, copyBytesMax) - 1) << 2) | 2)
+      output.u16(distance)
+    }
+  })
+  return output.copy()
 }
 
 /** Adds the sizes of the blocks first, so records that are too large are not expanded. */
@@ -60,7 +86,7 @@ export function* decompressSnappy(bytes: Uint8Array, bytesMax: number): Expansio
     if (block.written < block.size) throw malformed('they are cut short')
     first += block.size
   }
-  return output
+  return { records: output, isPortable: true }
 }
 
 function* blocksOf(bytes: Uint8Array): Generator<Block, void, void> {

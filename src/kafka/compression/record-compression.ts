@@ -1,0 +1,86 @@
+import { QuorateError } from '../../base/util/index.ts'
+import { compressionCodec } from '../codec/index.ts'
+import { compressLz4, decompressLz4 } from './lz4.ts'
+import { type Expanded, type Expansion, malformed } from './lz77.ts'
+import { compressSnappy, decompressSnappy } from './snappy.ts'
+
+/** The limit of a node for the records of a batch, whatever their codec. A small batch could otherwise fill the memory. */
+const expandedBytesMax = 128 * 1024 * 1024
+/** LZ4 and Snappy compress on the event loop, and this much takes a few milliseconds. */
+const directBytesMax = 1024 * 1024
+
+/** `codec` is a value of `compressionCodec`. Errors: `frame-malformed`; `unimplemented` for an unknown codec. */
+export interface RecordCompression {
+  readonly expandedBytesMax: number
+  /** Undefined: the records have more than `bytesMax` bytes. */
+  expand(codec: number, bytes: Uint8Array, bytesMax: number): Promise<Expanded | undefined>
+  /** Records above `bytesMax`, by default `expandedBytesMax`, are `frame-malformed`. */
+  decompress(codec: number, bytes: Uint8Array, bytesMax?: number): Promise<Uint8Array>
+  /** Falls back to gzip, which every consumer knows. */
+  compress(
+    codec: number,
+    records: Uint8Array,
+  ): Promise<{ readonly codec: number; readonly bytes: Uint8Array }>
+}
+
+interface Platform {
+  /** Both return undefined if the output would exceed `bytesMax`. */
+  gunzip(bytes: Uint8Array, bytesMax: number): Promise<Uint8Array | undefined>
+  unzstd(bytes: Uint8Array, bytesMax: number): Promise<Uint8Array | undefined>
+  gzip(records: Uint8Array): Promise<Uint8Array>
+  /** Undefined: this platform can only decompress zstd. */
+  readonly zstd: ((records: Uint8Array) => Promise<Uint8Array>) | undefined
+  yieldTurn(): Promise<void>
+}
+
+/** All codecs of Kafka. None blocks the event loop for long. */
+export function createRecordCompression(platform: Platform): RecordCompression {
+  const { gzip, snappy, lz4, zstd } = compressionCodec
+  const finish = async (expansion: Expansion): Promise<Expanded | undefined> => {
+    for (;;) {
+      const step = expansion.next()
+      if (step.done === true) return step.value
+      await platform.yieldTurn()
+    }
+  }
+  const expand: RecordCompression['expand'] = async (codec, bytes, bytesMax) => {
+    if (codec === snappy) return await finish(decompressSnappy(bytes, bytesMax))
+    if (codec === lz4) return await finish(decompressLz4(bytes, bytesMax))
+    if (codec !== gzip && codec !== zstd) return await refuse(codec)
+    try {
+      const records = await platform[codec === gzip ? 'gunzip' : 'unzstd'](bytes, bytesMax)
+      return records && { records, isPortable: true }
+    } catch (error) {
+      if (error instanceof QuorateError) throw error
+      throw malformed(error instanceof Error ? error.message : String(error))
+    }
+  }
+  return {
+    expandedBytesMax,
+    expand,
+    async decompress(codec, bytes, bytesMax = expandedBytesMax) {
+      const expanded = await expand(codec, bytes, bytesMax)
+      if (expanded === undefined) throw malformed(`they have more than ${bytesMax} bytes`)
+      return expanded.records
+    },
+    async compress(codec, records) {
+      const isSmall = records.length <= directBytesMax
+      if (codec === lz4 && isSmall) return { codec, bytes: compressLz4(records) }
+      if (codec === snappy && isSmall) return { codec, bytes: compressSnappy(records) }
+      if (codec === zstd && platform.zstd !== undefined) return { codec, bytes: await platform.zstd(records) }
+      return { codec: gzip, bytes: await platform.gzip(records) }
+    },
+  }
+}
+
+/** Knows no codec. */
+export const noCompression: RecordCompression = {
+  expandedBytesMax: 0,
+  expand: refuse,
+  decompress: refuse,
+  compress: refuse,
+}
+
+function refuse(codec: number): Promise<never> {
+  return Promise.reject(new QuorateError('unimplemented', `unknown compression codec ${codec}`))
+}
