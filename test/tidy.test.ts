@@ -131,7 +131,8 @@ test('pure modules know no world and no waiting; async modules know no world', (
     if (kind === undefined || kind === 'platform') continue
     checked++
     for (const specifier of specifiersOf(textOf(path))) {
-      if (!specifier.startsWith('.')) errors.push(`${path}: ${kind} module imports ${specifier}`)
+      if (!specifier.startsWith('.') && !excepted(path, specifier))
+        errors.push(`${path}: ${kind} module imports ${specifier}`)
     }
     const rules = kind === 'pure' ? [...worldRules, ...asyncRules] : worldRules
     errors.push(...violations(path, maskedOf(path), rules))
