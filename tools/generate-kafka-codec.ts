@@ -245,50 +245,33 @@ function head(table: Table, struct: Struct, verb: 'read' | 'write'): string {
 
 function readStepOf(table: Table, struct: Struct, field: Field): string[] {
   const condition = conditionOf(struct, field.versions)
-  if (!field.isArray) {
-    const read = readExpression(table, struct, field)
-    if (condition === undefined) return [`  const ${field.name} = ${read}`]
-    const type = isOptional(field) || isSingleStruct(field) ? `: ${typescriptOf(field)}` : ''
-    return [`  const ${field.name}${type} = ${condition} ? ${read} : ${initialOf(field)}`]
-  }
-  const type = `${elementType(field)}[]`
-  const push = `push(${elementRead(table, field)})`
-  if (field.nullable === undefined) {
-    const loop = `for (let left = reader.count('${field.name}'); left > 0; left--) ${field.name}.${push}`
-    return [
-      `  const ${field.name}: ${type} = []`,
-      condition === undefined ? `  ${loop}` : `  if (${condition}) {\n${loop}\n}`,
-    ]
-  }
-  const count = nullableRead(struct, field, 'count')
-  const countName = `${field.name}Count`
-  return [
-    `  const ${countName} = ${condition === undefined ? count : `${condition} ? ${count} : -1`}`,
-    `  const ${field.name}: ${type} | undefined = ${countName} < 0 ? undefined : []`,
-    `  for (let left = ${countName}; left > 0; left--) ${field.name}?.${push}`,
-  ]
+  const read = readExpression(table, struct, field)
+  if (condition === undefined) return [`  const ${field.name} = ${read}`]
+  const type = isOptional(field) || isSingleStruct(field) ? `: ${typescriptOf(field)}` : ''
+  return [`  const ${field.name}${type} = ${condition} ? ${read} : ${initialOf(field)}`]
 }
 
-function elementRead(table: Table, field: Field): string {
+/** The argument after a struct or its function. */
+function versionFor(table: Table, field: Field): string {
   const inner = table.structs.get(field.type)
-  if (inner === undefined) return `reader.${field.type}('${field.name}')`
-  return `read${field.type}(reader${needsVersion(table, inner) ? ', version' : ''})`
+  return inner !== undefined && needsVersion(table, inner) ? ', version' : ''
 }
 
 function readExpression(table: Table, struct: Struct, field: Field): string {
-  if (field.nullable === undefined) return elementRead(table, field)
-  if (isSingleStruct(field))
-    return `reader.isPresent('${field.name}') ? ${elementRead(table, field)} : undefined`
-  return nullableRead(struct, field, field.type)
-}
-
-/** A read that accepts null, if need be only in the versions that allow it. */
-function nullableRead(struct: Struct, field: Field, method: string): string {
-  const nullable = `reader.nullable${upperFirst(method)}('${field.name}')`
+  const name = `'${field.name}'`
+  const version = versionFor(table, field)
+  if (isSingleStruct(field)) {
+    const read = `read${field.type}(reader${version})`
+    return field.nullable === undefined ? read : `reader.isPresent(${name}) ? ${read} : undefined`
+  }
+  const element = table.structs.has(field.type)
+    ? `read${field.type}${version}`
+    : `(from) => from.${field.type}(${name})`
+  const call = field.isArray ? `array(${name}, ${element})` : `${field.type}(${name})`
+  if (field.nullable === undefined) return `reader.${call}`
+  const nullable = `reader.nullable${upperFirst(call)}`
   const condition = nullCondition(struct, field)
-  return condition === undefined
-    ? nullable
-    : `(${condition} ? ${nullable} : reader.${method}('${field.name}'))`
+  return condition === undefined ? nullable : `(${condition} ? ${nullable} : reader.${call})`
 }
 
 /** The condition under which null is allowed, as far as the versions of the field do not imply it. */
@@ -300,14 +283,8 @@ function taggedReadOf(table: Table, struct: Struct, field: Field, isFollowing: b
   // Only flexible versions have tagged fields, so most need no condition.
   const isAlways = field.versions === undefined || field.versions.first <= (struct.flexible?.first ?? 0)
   const condition = `reader.tag === ${field.tag}${isAlways ? '' : ` && version >= ${field.versions?.first}`}`
-  const start = `    ${isFollowing ? 'else ' : ''}if (${condition}) `
-  if (!field.isArray) return [`${start}${field.name} = ${readExpression(table, struct, field)}`]
   return [
-    `${start}{`,
-    `      const elements: ${elementType(field)}[] = []`,
-    `      for (let count = reader.count('${field.name}'); count > 0; count--) elements.push(${elementRead(table, field)})`,
-    `      ${field.name} = elements`,
-    '    }',
+    `    ${isFollowing ? 'else ' : ''}if (${condition}) ${field.name} = ${readExpression(table, struct, field)}`,
   ]
 }
 
@@ -368,25 +345,20 @@ function isSet(field: Field): string {
 function writeValueOf(table: Table, struct: Struct, field: Field): string[] {
   const value = `message.${field.name}`
   if (!field.isArray) return [`  ${writeExpression(table, struct, field, value)}`]
-  const loop = (values: string): string =>
-    `  for (const element of ${values}) ${writeElement(table, field, 'element')}`
-  if (field.nullable === undefined) return [`  writer.count(${value}.length)`, loop(value)]
+  const element = table.structs.has(field.type)
+    ? `write${field.type}${versionFor(table, field)}`
+    : `(to, element) => to.${field.type}(element)`
+  const write = `  writer.array(${value}, ${element})`
   const condition = nullCondition(struct, field)
-  const check =
-    condition === undefined
-      ? []
-      : [`  if (!(${condition})) required(${value}, '${struct.name}.${field.name}')`]
-  return [
-    ...check,
-    `  writer.count(${value} === undefined ? -1 : ${value}.length)`,
-    `  if (${value} !== undefined) {\n${loop(value)}\n}`,
-  ]
+  return condition === undefined
+    ? [write]
+    : [`  if (!(${condition})) required(${value}, '${struct.name}.${field.name}')`, write]
 }
 
 function writeElement(table: Table, field: Field, value: string): string {
-  const inner = table.structs.get(field.type)
-  if (inner === undefined) return `writer.${field.type}(${value})`
-  return `write${field.type}(writer, ${value}${needsVersion(table, inner) ? ', version' : ''})`
+  return table.structs.has(field.type)
+    ? `write${field.type}(writer, ${value}${versionFor(table, field)})`
+    : `writer.${field.type}(${value})`
 }
 
 function writeExpression(table: Table, struct: Struct, field: Field, value: string): string {

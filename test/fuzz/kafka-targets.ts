@@ -292,7 +292,7 @@ function readIfAccepted(input: Uint8Array): unknown {
   if (codec.checkProducedBatch(input, { version: 9, batchBytesMax: 1_000_000 }) !== codec.errorCodes.none)
     return undefined
   const header = codec.readBatchHeader(input)
-  if (header.codec !== compressionCodec.none) return undefined
+  if (header.codec !== codec.compressionCodec.none) return undefined
   const rules = { needsKeys: false, timestampMin: -Infinity, timestampMax: Infinity, errorCountMax: 0 }
   const check = checkRecords(header, input.subarray(codec.batchHeaderBytes), rules)
   let step = check.next()

@@ -15,40 +15,33 @@ import { byTopic } from './topics.ts'
 const framePrefixBytes = 4
 
 export function writeSubscription(topics: readonly string[]): Uint8Array {
-  return written((writer) => {
-    writer.count(topics.length)
-    for (const topic of topics) writer.string(topic)
-  })
+  return written((writer) => writer.array(topics, (_, topic) => writer.string(topic)))
 }
 
 export function readSubscription(bytes: Uint8Array): readonly string[] {
   const topics: string[] = []
   readKnown(bytes, (reader) => {
-    for (let left = reader.count('topics'); left > 0; left--) topics.push(reader.string('topic'))
+    reader.array('topics', () => topics.push(reader.string('topic')))
   })
   return topics
 }
 
 export function writeAssignment(partitions: readonly TopicPartition[]): Uint8Array {
-  const topics = byTopic(partitions)
-  return written((writer) => {
-    writer.count(topics.length)
-    for (const [topic, theirs] of topics) {
+  return written((writer) =>
+    writer.array(byTopic(partitions), (_, [topic, theirs]) => {
       writer.string(topic)
-      writer.count(theirs.length)
-      for (const { partition } of theirs) writer.int32(partition)
-    }
-  })
+      writer.array(theirs, (_, { partition }) => writer.int32(partition))
+    }),
+  )
 }
 
 export function readAssignment(bytes: Uint8Array): readonly TopicPartition[] {
   const partitions: TopicPartition[] = []
   readKnown(bytes, (reader) => {
-    for (let topics = reader.count('topics'); topics > 0; topics--) {
+    reader.array('topics', () => {
       const topic = reader.string('topic')
-      for (let left = reader.count('partitions'); left > 0; left--)
-        partitions.push({ topic, partition: reader.int32('partition') })
-    }
+      reader.array('partitions', () => partitions.push({ topic, partition: reader.int32('partition') }))
+    })
   })
   return partitions
 }

@@ -61,9 +61,7 @@ export function readDescribeAclsResponse(reader: KafkaReader, version: number): 
   const throttleTimeMs = reader.int32('throttleTimeMs')
   const errorCode = reader.int16('errorCode')
   const errorMessage = reader.nullableString('errorMessage')
-  const resources: DescribeAclsResponseResource[] = []
-  for (let left = reader.count('resources'); left > 0; left--)
-    resources.push(readDescribeAclsResponseResource(reader))
+  const resources = reader.array('resources', readDescribeAclsResponseResource)
   reader.skipTags()
   return { throttleTimeMs, errorCode, errorMessage, resources }
 }
@@ -77,8 +75,7 @@ export function writeDescribeAclsResponse(
   writer.int32(message.throttleTimeMs)
   writer.int16(message.errorCode)
   writer.nullableString(message.errorMessage)
-  writer.count(message.resources.length)
-  for (const element of message.resources) writeDescribeAclsResponseResource(writer, element)
+  writer.array(message.resources, writeDescribeAclsResponseResource)
   writer.noTags()
 }
 
@@ -93,8 +90,7 @@ function readDescribeAclsResponseResource(reader: KafkaReader): DescribeAclsResp
   const resourceType = reader.int8('resourceType')
   const resourceName = reader.string('resourceName')
   const patternType = reader.int8('patternType')
-  const acls: DescribeAclsResponseAcl[] = []
-  for (let left = reader.count('acls'); left > 0; left--) acls.push(readDescribeAclsResponseAcl(reader))
+  const acls = reader.array('acls', readDescribeAclsResponseAcl)
   reader.skipTags()
   return { resourceType, resourceName, patternType, acls }
 }
@@ -103,8 +99,7 @@ function writeDescribeAclsResponseResource(writer: KafkaWriter, message: Describ
   writer.int8(message.resourceType)
   writer.string(message.resourceName)
   writer.int8(message.patternType)
-  writer.count(message.acls.length)
-  for (const element of message.acls) writeDescribeAclsResponseAcl(writer, element)
+  writer.array(message.acls, writeDescribeAclsResponseAcl)
   writer.noTags()
 }
 
@@ -138,9 +133,7 @@ export interface CreateAclsRequest {
 
 export function readCreateAclsRequest(reader: KafkaReader, version: number): CreateAclsRequest {
   reader.begin('CreateAclsRequest', version >= 2)
-  const creations: CreateAclsRequestCreation[] = []
-  for (let left = reader.count('creations'); left > 0; left--)
-    creations.push(readCreateAclsRequestCreation(reader))
+  const creations = reader.array('creations', readCreateAclsRequestCreation)
   reader.skipTags()
   return { creations }
 }
@@ -151,8 +144,7 @@ export function writeCreateAclsRequest(
   version: number,
 ): void {
   writer.isFlexible = version >= 2
-  writer.count(message.creations.length)
-  for (const element of message.creations) writeCreateAclsRequestCreation(writer, element)
+  writer.array(message.creations, writeCreateAclsRequestCreation)
   writer.noTags()
 }
 
@@ -197,9 +189,7 @@ export interface CreateAclsResponse {
 export function readCreateAclsResponse(reader: KafkaReader, version: number): CreateAclsResponse {
   reader.begin('CreateAclsResponse', version >= 2)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const results: CreateAclsResponseResult[] = []
-  for (let left = reader.count('results'); left > 0; left--)
-    results.push(readCreateAclsResponseResult(reader))
+  const results = reader.array('results', readCreateAclsResponseResult)
   reader.skipTags()
   return { throttleTimeMs, results }
 }
@@ -211,8 +201,7 @@ export function writeCreateAclsResponse(
 ): void {
   writer.isFlexible = version >= 2
   writer.int32(message.throttleTimeMs)
-  writer.count(message.results.length)
-  for (const element of message.results) writeCreateAclsResponseResult(writer, element)
+  writer.array(message.results, writeCreateAclsResponseResult)
   writer.noTags()
 }
 
@@ -240,8 +229,7 @@ export interface DeleteAclsRequest {
 
 export function readDeleteAclsRequest(reader: KafkaReader, version: number): DeleteAclsRequest {
   reader.begin('DeleteAclsRequest', version >= 2)
-  const filters: DeleteAclsRequestFilter[] = []
-  for (let left = reader.count('filters'); left > 0; left--) filters.push(readDeleteAclsRequestFilter(reader))
+  const filters = reader.array('filters', readDeleteAclsRequestFilter)
   reader.skipTags()
   return { filters }
 }
@@ -252,8 +240,7 @@ export function writeDeleteAclsRequest(
   version: number,
 ): void {
   writer.isFlexible = version >= 2
-  writer.count(message.filters.length)
-  for (const element of message.filters) writeDeleteAclsRequestFilter(writer, element)
+  writer.array(message.filters, writeDeleteAclsRequestFilter)
   writer.noTags()
 }
 
@@ -306,9 +293,7 @@ export interface DeleteAclsResponse {
 export function readDeleteAclsResponse(reader: KafkaReader, version: number): DeleteAclsResponse {
   reader.begin('DeleteAclsResponse', version >= 2)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const filterResults: DeleteAclsResponseFilter[] = []
-  for (let left = reader.count('filterResults'); left > 0; left--)
-    filterResults.push(readDeleteAclsResponseFilter(reader))
+  const filterResults = reader.array('filterResults', readDeleteAclsResponseFilter)
   reader.skipTags()
   return { throttleTimeMs, filterResults }
 }
@@ -320,8 +305,7 @@ export function writeDeleteAclsResponse(
 ): void {
   writer.isFlexible = version >= 2
   writer.int32(message.throttleTimeMs)
-  writer.count(message.filterResults.length)
-  for (const element of message.filterResults) writeDeleteAclsResponseFilter(writer, element)
+  writer.array(message.filterResults, writeDeleteAclsResponseFilter)
   writer.noTags()
 }
 
@@ -334,9 +318,7 @@ export interface DeleteAclsResponseFilter {
 function readDeleteAclsResponseFilter(reader: KafkaReader): DeleteAclsResponseFilter {
   const errorCode = reader.int16('errorCode')
   const errorMessage = reader.nullableString('errorMessage')
-  const matchingAcls: DeleteAclsResponseAcl[] = []
-  for (let left = reader.count('matchingAcls'); left > 0; left--)
-    matchingAcls.push(readDeleteAclsResponseAcl(reader))
+  const matchingAcls = reader.array('matchingAcls', readDeleteAclsResponseAcl)
   reader.skipTags()
   return { errorCode, errorMessage, matchingAcls }
 }
@@ -344,8 +326,7 @@ function readDeleteAclsResponseFilter(reader: KafkaReader): DeleteAclsResponseFi
 function writeDeleteAclsResponseFilter(writer: KafkaWriter, message: DeleteAclsResponseFilter): void {
   writer.int16(message.errorCode)
   writer.nullableString(message.errorMessage)
-  writer.count(message.matchingAcls.length)
-  for (const element of message.matchingAcls) writeDeleteAclsResponseAcl(writer, element)
+  writer.array(message.matchingAcls, writeDeleteAclsResponseAcl)
   writer.noTags()
 }
 

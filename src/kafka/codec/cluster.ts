@@ -54,9 +54,7 @@ export function readDescribeClusterResponse(reader: KafkaReader, version: number
   const endpointType = version >= 1 ? reader.int8('endpointType') : 1
   const clusterId = reader.string('clusterId')
   const controllerId = reader.int32('controllerId')
-  const brokers: DescribeClusterResponseBroker[] = []
-  for (let left = reader.count('brokers'); left > 0; left--)
-    brokers.push(readDescribeClusterResponseBroker(reader, version))
+  const brokers = reader.array('brokers', readDescribeClusterResponseBroker, version)
   const clusterAuthorizedOperations = reader.int32('clusterAuthorizedOperations')
   reader.skipTags()
   return {
@@ -85,8 +83,7 @@ export function writeDescribeClusterResponse(
   }
   writer.string(message.clusterId)
   writer.int32(message.controllerId)
-  writer.count(message.brokers.length)
-  for (const element of message.brokers) writeDescribeClusterResponseBroker(writer, element, version)
+  writer.array(message.brokers, writeDescribeClusterResponseBroker, version)
   writer.int32(message.clusterAuthorizedOperations)
   writer.noTags()
 }
@@ -138,9 +135,7 @@ export function readDescribeTopicPartitionsRequest(
   _version: number,
 ): DescribeTopicPartitionsRequest {
   reader.begin('DescribeTopicPartitionsRequest', true)
-  const topics: DescribeTopicPartitionsRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readDescribeTopicPartitionsRequestTopic(reader))
+  const topics = reader.array('topics', readDescribeTopicPartitionsRequestTopic)
   const responsePartitionLimit = reader.int32('responsePartitionLimit')
   const cursor = reader.isPresent('cursor') ? readTopicPartitionCursor(reader) : undefined
   reader.skipTags()
@@ -153,8 +148,7 @@ export function writeDescribeTopicPartitionsRequest(
   _version: number,
 ): void {
   writer.isFlexible = true
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeDescribeTopicPartitionsRequestTopic(writer, element)
+  writer.array(message.topics, writeDescribeTopicPartitionsRequestTopic)
   writer.int32(message.responsePartitionLimit)
   writer.int8(message.cursor === undefined ? -1 : 1)
   if (message.cursor !== undefined) writeTopicPartitionCursor(writer, message.cursor)
@@ -191,9 +185,7 @@ export function readDescribeTopicPartitionsResponse(
 ): DescribeTopicPartitionsResponse {
   reader.begin('DescribeTopicPartitionsResponse', true)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const topics: DescribeTopicPartitionsResponseTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readDescribeTopicPartitionsResponseTopic(reader))
+  const topics = reader.array('topics', readDescribeTopicPartitionsResponseTopic)
   const nextCursor = reader.isPresent('nextCursor') ? readTopicPartitionCursor(reader) : undefined
   reader.skipTags()
   return { throttleTimeMs, topics, nextCursor }
@@ -206,8 +198,7 @@ export function writeDescribeTopicPartitionsResponse(
 ): void {
   writer.isFlexible = true
   writer.int32(message.throttleTimeMs)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeDescribeTopicPartitionsResponseTopic(writer, element)
+  writer.array(message.topics, writeDescribeTopicPartitionsResponseTopic)
   writer.int8(message.nextCursor === undefined ? -1 : 1)
   if (message.nextCursor !== undefined) writeTopicPartitionCursor(writer, message.nextCursor)
   writer.noTags()
@@ -227,9 +218,7 @@ function readDescribeTopicPartitionsResponseTopic(reader: KafkaReader): Describe
   const name = reader.nullableString('name')
   const topicId = reader.uuid('topicId')
   const isInternal = reader.bool('isInternal')
-  const partitions: DescribeTopicPartitionsResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readDescribeTopicPartitionsResponsePartition(reader))
+  const partitions = reader.array('partitions', readDescribeTopicPartitionsResponsePartition)
   const topicAuthorizedOperations = reader.int32('topicAuthorizedOperations')
   reader.skipTags()
   return { errorCode, name, topicId, isInternal, partitions, topicAuthorizedOperations }
@@ -243,8 +232,7 @@ function writeDescribeTopicPartitionsResponseTopic(
   writer.nullableString(message.name)
   writer.uuid(message.topicId)
   writer.bool(message.isInternal)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeDescribeTopicPartitionsResponsePartition(writer, element)
+  writer.array(message.partitions, writeDescribeTopicPartitionsResponsePartition)
   writer.int32(message.topicAuthorizedOperations)
   writer.noTags()
 }
@@ -268,21 +256,13 @@ function readDescribeTopicPartitionsResponsePartition(
   const partitionIndex = reader.int32('partitionIndex')
   const leaderId = reader.int32('leaderId')
   const leaderEpoch = reader.int32('leaderEpoch')
-  const replicaNodes: number[] = []
-  for (let left = reader.count('replicaNodes'); left > 0; left--)
-    replicaNodes.push(reader.int32('replicaNodes'))
-  const isrNodes: number[] = []
-  for (let left = reader.count('isrNodes'); left > 0; left--) isrNodes.push(reader.int32('isrNodes'))
-  const eligibleLeaderReplicasCount = reader.nullableCount('eligibleLeaderReplicas')
-  const eligibleLeaderReplicas: number[] | undefined = eligibleLeaderReplicasCount < 0 ? undefined : []
-  for (let left = eligibleLeaderReplicasCount; left > 0; left--)
-    eligibleLeaderReplicas?.push(reader.int32('eligibleLeaderReplicas'))
-  const lastKnownElrCount = reader.nullableCount('lastKnownElr')
-  const lastKnownElr: number[] | undefined = lastKnownElrCount < 0 ? undefined : []
-  for (let left = lastKnownElrCount; left > 0; left--) lastKnownElr?.push(reader.int32('lastKnownElr'))
-  const offlineReplicas: number[] = []
-  for (let left = reader.count('offlineReplicas'); left > 0; left--)
-    offlineReplicas.push(reader.int32('offlineReplicas'))
+  const replicaNodes = reader.array('replicaNodes', (from) => from.int32('replicaNodes'))
+  const isrNodes = reader.array('isrNodes', (from) => from.int32('isrNodes'))
+  const eligibleLeaderReplicas = reader.nullableArray('eligibleLeaderReplicas', (from) =>
+    from.int32('eligibleLeaderReplicas'),
+  )
+  const lastKnownElr = reader.nullableArray('lastKnownElr', (from) => from.int32('lastKnownElr'))
+  const offlineReplicas = reader.array('offlineReplicas', (from) => from.int32('offlineReplicas'))
   reader.skipTags()
   return {
     errorCode,
@@ -305,19 +285,10 @@ function writeDescribeTopicPartitionsResponsePartition(
   writer.int32(message.partitionIndex)
   writer.int32(message.leaderId)
   writer.int32(message.leaderEpoch)
-  writer.count(message.replicaNodes.length)
-  for (const element of message.replicaNodes) writer.int32(element)
-  writer.count(message.isrNodes.length)
-  for (const element of message.isrNodes) writer.int32(element)
-  writer.count(message.eligibleLeaderReplicas === undefined ? -1 : message.eligibleLeaderReplicas.length)
-  if (message.eligibleLeaderReplicas !== undefined) {
-    for (const element of message.eligibleLeaderReplicas) writer.int32(element)
-  }
-  writer.count(message.lastKnownElr === undefined ? -1 : message.lastKnownElr.length)
-  if (message.lastKnownElr !== undefined) {
-    for (const element of message.lastKnownElr) writer.int32(element)
-  }
-  writer.count(message.offlineReplicas.length)
-  for (const element of message.offlineReplicas) writer.int32(element)
+  writer.array(message.replicaNodes, (to, element) => to.int32(element))
+  writer.array(message.isrNodes, (to, element) => to.int32(element))
+  writer.array(message.eligibleLeaderReplicas, (to, element) => to.int32(element))
+  writer.array(message.lastKnownElr, (to, element) => to.int32(element))
+  writer.array(message.offlineReplicas, (to, element) => to.int32(element))
   writer.noTags()
 }

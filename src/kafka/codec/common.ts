@@ -69,16 +69,14 @@ export interface TopicIdPartitions {
 
 export function readTopicIdPartitions(reader: KafkaReader): TopicIdPartitions {
   const topicId = reader.uuid('topicId')
-  const partitions: number[] = []
-  for (let left = reader.count('partitions'); left > 0; left--) partitions.push(reader.int32('partitions'))
+  const partitions = reader.array('partitions', (from) => from.int32('partitions'))
   reader.skipTags()
   return { topicId, partitions }
 }
 
 export function writeTopicIdPartitions(writer: KafkaWriter, message: TopicIdPartitions): void {
   writer.uuid(message.topicId)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writer.int32(element)
+  writer.array(message.partitions, (to, element) => to.int32(element))
   writer.noTags()
 }
 
@@ -87,16 +85,13 @@ export interface ConsumerGroupAssignment {
 }
 
 export function readConsumerGroupAssignment(reader: KafkaReader): ConsumerGroupAssignment {
-  const topicPartitions: TopicIdPartitions[] = []
-  for (let left = reader.count('topicPartitions'); left > 0; left--)
-    topicPartitions.push(readTopicIdPartitions(reader))
+  const topicPartitions = reader.array('topicPartitions', readTopicIdPartitions)
   reader.skipTags()
   return { topicPartitions }
 }
 
 export function writeConsumerGroupAssignment(writer: KafkaWriter, message: ConsumerGroupAssignment): void {
-  writer.count(message.topicPartitions.length)
-  for (const element of message.topicPartitions) writeTopicIdPartitions(writer, element)
+  writer.array(message.topicPartitions, writeTopicIdPartitions)
   writer.noTags()
 }
 
@@ -109,8 +104,7 @@ export interface NamedTopicPartitions {
 export function readNamedTopicPartitions(reader: KafkaReader): NamedTopicPartitions {
   const topicId = reader.uuid('topicId')
   const topicName = reader.string('topicName')
-  const partitions: number[] = []
-  for (let left = reader.count('partitions'); left > 0; left--) partitions.push(reader.int32('partitions'))
+  const partitions = reader.array('partitions', (from) => from.int32('partitions'))
   reader.skipTags()
   return { topicId, topicName, partitions }
 }
@@ -118,8 +112,7 @@ export function readNamedTopicPartitions(reader: KafkaReader): NamedTopicPartiti
 export function writeNamedTopicPartitions(writer: KafkaWriter, message: NamedTopicPartitions): void {
   writer.uuid(message.topicId)
   writer.string(message.topicName)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writer.int32(element)
+  writer.array(message.partitions, (to, element) => to.int32(element))
   writer.noTags()
 }
 
@@ -128,16 +121,13 @@ export interface DescribedAssignment {
 }
 
 export function readDescribedAssignment(reader: KafkaReader): DescribedAssignment {
-  const topicPartitions: NamedTopicPartitions[] = []
-  for (let left = reader.count('topicPartitions'); left > 0; left--)
-    topicPartitions.push(readNamedTopicPartitions(reader))
+  const topicPartitions = reader.array('topicPartitions', readNamedTopicPartitions)
   reader.skipTags()
   return { topicPartitions }
 }
 
 export function writeDescribedAssignment(writer: KafkaWriter, message: DescribedAssignment): void {
-  writer.count(message.topicPartitions.length)
-  for (const element of message.topicPartitions) writeNamedTopicPartitions(writer, element)
+  writer.array(message.topicPartitions, writeNamedTopicPartitions)
   writer.noTags()
 }
 
@@ -150,9 +140,7 @@ export interface AcknowledgementBatch {
 export function readAcknowledgementBatch(reader: KafkaReader): AcknowledgementBatch {
   const firstOffset = reader.int64('firstOffset')
   const lastOffset = reader.int64('lastOffset')
-  const acknowledgeTypes: number[] = []
-  for (let left = reader.count('acknowledgeTypes'); left > 0; left--)
-    acknowledgeTypes.push(reader.int8('acknowledgeTypes'))
+  const acknowledgeTypes = reader.array('acknowledgeTypes', (from) => from.int8('acknowledgeTypes'))
   reader.skipTags()
   return { firstOffset, lastOffset, acknowledgeTypes }
 }
@@ -160,8 +148,7 @@ export function readAcknowledgementBatch(reader: KafkaReader): AcknowledgementBa
 export function writeAcknowledgementBatch(writer: KafkaWriter, message: AcknowledgementBatch): void {
   writer.int64(message.firstOffset)
   writer.int64(message.lastOffset)
-  writer.count(message.acknowledgeTypes.length)
-  for (const element of message.acknowledgeTypes) writer.int8(element)
+  writer.array(message.acknowledgeTypes, (to, element) => to.int8(element))
   writer.noTags()
 }
 

@@ -10,9 +10,7 @@ export interface DescribeConfigsRequest {
 
 export function readDescribeConfigsRequest(reader: KafkaReader, version: number): DescribeConfigsRequest {
   reader.begin('DescribeConfigsRequest', version >= 4)
-  const resources: DescribeConfigsRequestResource[] = []
-  for (let left = reader.count('resources'); left > 0; left--)
-    resources.push(readDescribeConfigsRequestResource(reader))
+  const resources = reader.array('resources', readDescribeConfigsRequestResource)
   const includeSynonyms = reader.bool('includeSynonyms')
   const includeDocumentation = version >= 3 ? reader.bool('includeDocumentation') : false
   reader.skipTags()
@@ -25,8 +23,7 @@ export function writeDescribeConfigsRequest(
   version: number,
 ): void {
   writer.isFlexible = version >= 4
-  writer.count(message.resources.length)
-  for (const element of message.resources) writeDescribeConfigsRequestResource(writer, element)
+  writer.array(message.resources, writeDescribeConfigsRequestResource)
   writer.bool(message.includeSynonyms)
   if (version >= 3) {
     writer.bool(message.includeDocumentation)
@@ -44,10 +41,9 @@ export interface DescribeConfigsRequestResource {
 function readDescribeConfigsRequestResource(reader: KafkaReader): DescribeConfigsRequestResource {
   const resourceType = reader.int8('resourceType')
   const resourceName = reader.string('resourceName')
-  const configurationKeysCount = reader.nullableCount('configurationKeys')
-  const configurationKeys: string[] | undefined = configurationKeysCount < 0 ? undefined : []
-  for (let left = configurationKeysCount; left > 0; left--)
-    configurationKeys?.push(reader.string('configurationKeys'))
+  const configurationKeys = reader.nullableArray('configurationKeys', (from) =>
+    from.string('configurationKeys'),
+  )
   reader.skipTags()
   return { resourceType, resourceName, configurationKeys }
 }
@@ -58,10 +54,7 @@ function writeDescribeConfigsRequestResource(
 ): void {
   writer.int8(message.resourceType)
   writer.string(message.resourceName)
-  writer.count(message.configurationKeys === undefined ? -1 : message.configurationKeys.length)
-  if (message.configurationKeys !== undefined) {
-    for (const element of message.configurationKeys) writer.string(element)
-  }
+  writer.array(message.configurationKeys, (to, element) => to.string(element))
   writer.noTags()
 }
 
@@ -73,9 +66,7 @@ export interface DescribeConfigsResponse {
 export function readDescribeConfigsResponse(reader: KafkaReader, version: number): DescribeConfigsResponse {
   reader.begin('DescribeConfigsResponse', version >= 4)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const results: DescribeConfigsResponseResource[] = []
-  for (let left = reader.count('results'); left > 0; left--)
-    results.push(readDescribeConfigsResponseResource(reader, version))
+  const results = reader.array('results', readDescribeConfigsResponseResource, version)
   reader.skipTags()
   return { throttleTimeMs, results }
 }
@@ -87,8 +78,7 @@ export function writeDescribeConfigsResponse(
 ): void {
   writer.isFlexible = version >= 4
   writer.int32(message.throttleTimeMs)
-  writer.count(message.results.length)
-  for (const element of message.results) writeDescribeConfigsResponseResource(writer, element, version)
+  writer.array(message.results, writeDescribeConfigsResponseResource, version)
   writer.noTags()
 }
 
@@ -108,9 +98,7 @@ function readDescribeConfigsResponseResource(
   const errorMessage = reader.nullableString('errorMessage')
   const resourceType = reader.int8('resourceType')
   const resourceName = reader.string('resourceName')
-  const configs: DescribeConfigsResponseConfig[] = []
-  for (let left = reader.count('configs'); left > 0; left--)
-    configs.push(readDescribeConfigsResponseConfig(reader, version))
+  const configs = reader.array('configs', readDescribeConfigsResponseConfig, version)
   reader.skipTags()
   return { errorCode, errorMessage, resourceType, resourceName, configs }
 }
@@ -124,8 +112,7 @@ function writeDescribeConfigsResponseResource(
   writer.nullableString(message.errorMessage)
   writer.int8(message.resourceType)
   writer.string(message.resourceName)
-  writer.count(message.configs.length)
-  for (const element of message.configs) writeDescribeConfigsResponseConfig(writer, element, version)
+  writer.array(message.configs, writeDescribeConfigsResponseConfig, version)
   writer.noTags()
 }
 
@@ -149,9 +136,7 @@ function readDescribeConfigsResponseConfig(
   const readOnly = reader.bool('readOnly')
   const configSource = reader.int8('configSource')
   const isSensitive = reader.bool('isSensitive')
-  const synonyms: DescribeConfigsResponseSynonym[] = []
-  for (let left = reader.count('synonyms'); left > 0; left--)
-    synonyms.push(readDescribeConfigsResponseSynonym(reader))
+  const synonyms = reader.array('synonyms', readDescribeConfigsResponseSynonym)
   const configType = version >= 3 ? reader.int8('configType') : 0
   const documentation: string | undefined = version >= 3 ? reader.nullableString('documentation') : undefined
   reader.skipTags()
@@ -168,8 +153,7 @@ function writeDescribeConfigsResponseConfig(
   writer.bool(message.readOnly)
   writer.int8(message.configSource)
   writer.bool(message.isSensitive)
-  writer.count(message.synonyms.length)
-  for (const element of message.synonyms) writeDescribeConfigsResponseSynonym(writer, element)
+  writer.array(message.synonyms, writeDescribeConfigsResponseSynonym)
   if (version >= 3) {
     writer.int8(message.configType)
     writer.nullableString(message.documentation)
@@ -208,9 +192,7 @@ export interface AlterConfigsRequest {
 
 export function readAlterConfigsRequest(reader: KafkaReader, version: number): AlterConfigsRequest {
   reader.begin('AlterConfigsRequest', version >= 2)
-  const resources: AlterConfigsRequestResource[] = []
-  for (let left = reader.count('resources'); left > 0; left--)
-    resources.push(readAlterConfigsRequestResource(reader))
+  const resources = reader.array('resources', readAlterConfigsRequestResource)
   const validateOnly = reader.bool('validateOnly')
   reader.skipTags()
   return { resources, validateOnly }
@@ -222,8 +204,7 @@ export function writeAlterConfigsRequest(
   version: number,
 ): void {
   writer.isFlexible = version >= 2
-  writer.count(message.resources.length)
-  for (const element of message.resources) writeAlterConfigsRequestResource(writer, element)
+  writer.array(message.resources, writeAlterConfigsRequestResource)
   writer.bool(message.validateOnly)
   writer.noTags()
 }
@@ -237,9 +218,7 @@ export interface AlterConfigsRequestResource {
 function readAlterConfigsRequestResource(reader: KafkaReader): AlterConfigsRequestResource {
   const resourceType = reader.int8('resourceType')
   const resourceName = reader.string('resourceName')
-  const configs: AlterConfigsRequestConfig[] = []
-  for (let left = reader.count('configs'); left > 0; left--)
-    configs.push(readAlterConfigsRequestConfig(reader))
+  const configs = reader.array('configs', readAlterConfigsRequestConfig)
   reader.skipTags()
   return { resourceType, resourceName, configs }
 }
@@ -247,8 +226,7 @@ function readAlterConfigsRequestResource(reader: KafkaReader): AlterConfigsReque
 function writeAlterConfigsRequestResource(writer: KafkaWriter, message: AlterConfigsRequestResource): void {
   writer.int8(message.resourceType)
   writer.string(message.resourceName)
-  writer.count(message.configs.length)
-  for (const element of message.configs) writeAlterConfigsRequestConfig(writer, element)
+  writer.array(message.configs, writeAlterConfigsRequestConfig)
   writer.noTags()
 }
 
@@ -278,9 +256,7 @@ export interface AlterConfigsResponse {
 export function readAlterConfigsResponse(reader: KafkaReader, version: number): AlterConfigsResponse {
   reader.begin('AlterConfigsResponse', version >= 2)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const responses: AlterConfigsResponseResource[] = []
-  for (let left = reader.count('responses'); left > 0; left--)
-    responses.push(readAlterConfigsResponseResource(reader))
+  const responses = reader.array('responses', readAlterConfigsResponseResource)
   reader.skipTags()
   return { throttleTimeMs, responses }
 }
@@ -292,8 +268,7 @@ export function writeAlterConfigsResponse(
 ): void {
   writer.isFlexible = version >= 2
   writer.int32(message.throttleTimeMs)
-  writer.count(message.responses.length)
-  for (const element of message.responses) writeAlterConfigsResponseResource(writer, element)
+  writer.array(message.responses, writeAlterConfigsResponseResource)
   writer.noTags()
 }
 
@@ -331,9 +306,7 @@ export function readIncrementalAlterConfigsRequest(
   version: number,
 ): IncrementalAlterConfigsRequest {
   reader.begin('IncrementalAlterConfigsRequest', version >= 1)
-  const resources: IncrementalAlterConfigsRequestResource[] = []
-  for (let left = reader.count('resources'); left > 0; left--)
-    resources.push(readIncrementalAlterConfigsRequestResource(reader))
+  const resources = reader.array('resources', readIncrementalAlterConfigsRequestResource)
   const validateOnly = reader.bool('validateOnly')
   reader.skipTags()
   return { resources, validateOnly }
@@ -345,8 +318,7 @@ export function writeIncrementalAlterConfigsRequest(
   version: number,
 ): void {
   writer.isFlexible = version >= 1
-  writer.count(message.resources.length)
-  for (const element of message.resources) writeIncrementalAlterConfigsRequestResource(writer, element)
+  writer.array(message.resources, writeIncrementalAlterConfigsRequestResource)
   writer.bool(message.validateOnly)
   writer.noTags()
 }
@@ -362,9 +334,7 @@ function readIncrementalAlterConfigsRequestResource(
 ): IncrementalAlterConfigsRequestResource {
   const resourceType = reader.int8('resourceType')
   const resourceName = reader.string('resourceName')
-  const configs: IncrementalAlterConfigsRequestConfig[] = []
-  for (let left = reader.count('configs'); left > 0; left--)
-    configs.push(readIncrementalAlterConfigsRequestConfig(reader))
+  const configs = reader.array('configs', readIncrementalAlterConfigsRequestConfig)
   reader.skipTags()
   return { resourceType, resourceName, configs }
 }
@@ -375,8 +345,7 @@ function writeIncrementalAlterConfigsRequestResource(
 ): void {
   writer.int8(message.resourceType)
   writer.string(message.resourceName)
-  writer.count(message.configs.length)
-  for (const element of message.configs) writeIncrementalAlterConfigsRequestConfig(writer, element)
+  writer.array(message.configs, writeIncrementalAlterConfigsRequestConfig)
   writer.noTags()
 }
 
@@ -415,9 +384,7 @@ export function readIncrementalAlterConfigsResponse(
 ): IncrementalAlterConfigsResponse {
   reader.begin('IncrementalAlterConfigsResponse', version >= 1)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const responses: IncrementalAlterConfigsResponseResource[] = []
-  for (let left = reader.count('responses'); left > 0; left--)
-    responses.push(readIncrementalAlterConfigsResponseResource(reader))
+  const responses = reader.array('responses', readIncrementalAlterConfigsResponseResource)
   reader.skipTags()
   return { throttleTimeMs, responses }
 }
@@ -429,8 +396,7 @@ export function writeIncrementalAlterConfigsResponse(
 ): void {
   writer.isFlexible = version >= 1
   writer.int32(message.throttleTimeMs)
-  writer.count(message.responses.length)
-  for (const element of message.responses) writeIncrementalAlterConfigsResponseResource(writer, element)
+  writer.array(message.responses, writeIncrementalAlterConfigsResponseResource)
   writer.noTags()
 }
 
@@ -472,11 +438,8 @@ export function readListConfigResourcesRequest(
   version: number,
 ): ListConfigResourcesRequest {
   reader.begin('ListConfigResourcesRequest', true)
-  const resourceTypes: number[] = []
-  if (version >= 1) {
-    for (let left = reader.count('resourceTypes'); left > 0; left--)
-      resourceTypes.push(reader.int8('resourceTypes'))
-  }
+  const resourceTypes =
+    version >= 1 ? reader.array('resourceTypes', (from) => from.int8('resourceTypes')) : []
   reader.skipTags()
   return { resourceTypes }
 }
@@ -488,8 +451,7 @@ export function writeListConfigResourcesRequest(
 ): void {
   writer.isFlexible = true
   if (version >= 1) {
-    writer.count(message.resourceTypes.length)
-    for (const element of message.resourceTypes) writer.int8(element)
+    writer.array(message.resourceTypes, (to, element) => to.int8(element))
   } else if (message.resourceTypes.length !== 0) refuse('ListConfigResourcesRequest.resourceTypes', version)
   writer.noTags()
 }
@@ -507,9 +469,7 @@ export function readListConfigResourcesResponse(
   reader.begin('ListConfigResourcesResponse', true)
   const throttleTimeMs = reader.int32('throttleTimeMs')
   const errorCode = reader.int16('errorCode')
-  const configResources: ListedConfigResource[] = []
-  for (let left = reader.count('configResources'); left > 0; left--)
-    configResources.push(readListedConfigResource(reader, version))
+  const configResources = reader.array('configResources', readListedConfigResource, version)
   reader.skipTags()
   return { throttleTimeMs, errorCode, configResources }
 }
@@ -522,8 +482,7 @@ export function writeListConfigResourcesResponse(
   writer.isFlexible = true
   writer.int32(message.throttleTimeMs)
   writer.int16(message.errorCode)
-  writer.count(message.configResources.length)
-  for (const element of message.configResources) writeListedConfigResource(writer, element, version)
+  writer.array(message.configResources, writeListedConfigResource, version)
   writer.noTags()
 }
 

@@ -37,16 +37,13 @@ export function readConsumerGroupHeartbeatRequest(
   const instanceId = reader.nullableString('instanceId')
   const rackId = reader.nullableString('rackId')
   const rebalanceTimeoutMs = reader.int32('rebalanceTimeoutMs')
-  const subscribedTopicNamesCount = reader.nullableCount('subscribedTopicNames')
-  const subscribedTopicNames: string[] | undefined = subscribedTopicNamesCount < 0 ? undefined : []
-  for (let left = subscribedTopicNamesCount; left > 0; left--)
-    subscribedTopicNames?.push(reader.string('subscribedTopicNames'))
+  const subscribedTopicNames = reader.nullableArray('subscribedTopicNames', (from) =>
+    from.string('subscribedTopicNames'),
+  )
   const subscribedTopicRegex: string | undefined =
     version >= 1 ? reader.nullableString('subscribedTopicRegex') : undefined
   const serverAssignor = reader.nullableString('serverAssignor')
-  const topicPartitionsCount = reader.nullableCount('topicPartitions')
-  const topicPartitions: TopicIdPartitions[] | undefined = topicPartitionsCount < 0 ? undefined : []
-  for (let left = topicPartitionsCount; left > 0; left--) topicPartitions?.push(readTopicIdPartitions(reader))
+  const topicPartitions = reader.nullableArray('topicPartitions', readTopicIdPartitions)
   reader.skipTags()
   return {
     groupId,
@@ -74,19 +71,13 @@ export function writeConsumerGroupHeartbeatRequest(
   writer.nullableString(message.instanceId)
   writer.nullableString(message.rackId)
   writer.int32(message.rebalanceTimeoutMs)
-  writer.count(message.subscribedTopicNames === undefined ? -1 : message.subscribedTopicNames.length)
-  if (message.subscribedTopicNames !== undefined) {
-    for (const element of message.subscribedTopicNames) writer.string(element)
-  }
+  writer.array(message.subscribedTopicNames, (to, element) => to.string(element))
   if (version >= 1) {
     writer.nullableString(message.subscribedTopicRegex)
   } else if (message.subscribedTopicRegex !== undefined)
     refuse('ConsumerGroupHeartbeatRequest.subscribedTopicRegex', version)
   writer.nullableString(message.serverAssignor)
-  writer.count(message.topicPartitions === undefined ? -1 : message.topicPartitions.length)
-  if (message.topicPartitions !== undefined) {
-    for (const element of message.topicPartitions) writeTopicIdPartitions(writer, element)
-  }
+  writer.array(message.topicPartitions, writeTopicIdPartitions)
   writer.noTags()
 }
 
@@ -143,8 +134,7 @@ export function readConsumerGroupDescribeRequest(
   _version: number,
 ): ConsumerGroupDescribeRequest {
   reader.begin('ConsumerGroupDescribeRequest', true)
-  const groupIds: string[] = []
-  for (let left = reader.count('groupIds'); left > 0; left--) groupIds.push(reader.string('groupIds'))
+  const groupIds = reader.array('groupIds', (from) => from.string('groupIds'))
   const includeAuthorizedOperations = reader.bool('includeAuthorizedOperations')
   reader.skipTags()
   return { groupIds, includeAuthorizedOperations }
@@ -156,8 +146,7 @@ export function writeConsumerGroupDescribeRequest(
   _version: number,
 ): void {
   writer.isFlexible = true
-  writer.count(message.groupIds.length)
-  for (const element of message.groupIds) writer.string(element)
+  writer.array(message.groupIds, (to, element) => to.string(element))
   writer.bool(message.includeAuthorizedOperations)
   writer.noTags()
 }
@@ -173,9 +162,7 @@ export function readConsumerGroupDescribeResponse(
 ): ConsumerGroupDescribeResponse {
   reader.begin('ConsumerGroupDescribeResponse', true)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const groups: ConsumerGroupDescribeResponseGroup[] = []
-  for (let left = reader.count('groups'); left > 0; left--)
-    groups.push(readConsumerGroupDescribeResponseGroup(reader, version))
+  const groups = reader.array('groups', readConsumerGroupDescribeResponseGroup, version)
   reader.skipTags()
   return { throttleTimeMs, groups }
 }
@@ -187,8 +174,7 @@ export function writeConsumerGroupDescribeResponse(
 ): void {
   writer.isFlexible = true
   writer.int32(message.throttleTimeMs)
-  writer.count(message.groups.length)
-  for (const element of message.groups) writeConsumerGroupDescribeResponseGroup(writer, element, version)
+  writer.array(message.groups, writeConsumerGroupDescribeResponseGroup, version)
   writer.noTags()
 }
 
@@ -215,9 +201,7 @@ function readConsumerGroupDescribeResponseGroup(
   const groupEpoch = reader.int32('groupEpoch')
   const assignmentEpoch = reader.int32('assignmentEpoch')
   const assignorName = reader.string('assignorName')
-  const members: ConsumerGroupDescribeResponseMember[] = []
-  for (let left = reader.count('members'); left > 0; left--)
-    members.push(readConsumerGroupDescribeResponseMember(reader, version))
+  const members = reader.array('members', readConsumerGroupDescribeResponseMember, version)
   const authorizedOperations = reader.int32('authorizedOperations')
   reader.skipTags()
   return {
@@ -245,8 +229,7 @@ function writeConsumerGroupDescribeResponseGroup(
   writer.int32(message.groupEpoch)
   writer.int32(message.assignmentEpoch)
   writer.string(message.assignorName)
-  writer.count(message.members.length)
-  for (const element of message.members) writeConsumerGroupDescribeResponseMember(writer, element, version)
+  writer.array(message.members, writeConsumerGroupDescribeResponseMember, version)
   writer.int32(message.authorizedOperations)
   writer.noTags()
 }
@@ -275,9 +258,9 @@ function readConsumerGroupDescribeResponseMember(
   const memberEpoch = reader.int32('memberEpoch')
   const clientId = reader.string('clientId')
   const clientHost = reader.string('clientHost')
-  const subscribedTopicNames: string[] = []
-  for (let left = reader.count('subscribedTopicNames'); left > 0; left--)
-    subscribedTopicNames.push(reader.string('subscribedTopicNames'))
+  const subscribedTopicNames = reader.array('subscribedTopicNames', (from) =>
+    from.string('subscribedTopicNames'),
+  )
   const subscribedTopicRegex = reader.nullableString('subscribedTopicRegex')
   const assignment = readDescribedAssignment(reader)
   const targetAssignment = readDescribedAssignment(reader)
@@ -309,8 +292,7 @@ function writeConsumerGroupDescribeResponseMember(
   writer.int32(message.memberEpoch)
   writer.string(message.clientId)
   writer.string(message.clientHost)
-  writer.count(message.subscribedTopicNames.length)
-  for (const element of message.subscribedTopicNames) writer.string(element)
+  writer.array(message.subscribedTopicNames, (to, element) => to.string(element))
   writer.nullableString(message.subscribedTopicRegex)
   writeDescribedAssignment(writer, message.assignment)
   writeDescribedAssignment(writer, message.targetAssignment)

@@ -35,14 +35,9 @@ export function readFetchRequest(reader: KafkaReader, version: number): FetchReq
   const isolationLevel = reader.int8('isolationLevel')
   const sessionId = version >= 7 ? reader.int32('sessionId') : 0
   const sessionEpoch = version >= 7 ? reader.int32('sessionEpoch') : -1
-  const topics: FetchRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readFetchRequestTopic(reader, version))
-  const forgottenTopicsData: FetchRequestForgottenTopic[] = []
-  if (version >= 7) {
-    for (let left = reader.count('forgottenTopicsData'); left > 0; left--)
-      forgottenTopicsData.push(readFetchRequestForgottenTopic(reader, version))
-  }
+  const topics = reader.array('topics', readFetchRequestTopic, version)
+  const forgottenTopicsData =
+    version >= 7 ? reader.array('forgottenTopicsData', readFetchRequestForgottenTopic, version) : []
   const rackId = version >= 11 ? reader.string('rackId') : ''
   let clusterId: string | undefined
   let replicaState: FetchRequestReplicaState | undefined
@@ -82,12 +77,9 @@ export function writeFetchRequest(writer: KafkaWriter, message: FetchRequest, ve
     writer.int32(message.sessionId)
     writer.int32(message.sessionEpoch)
   }
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeFetchRequestTopic(writer, element, version)
+  writer.array(message.topics, writeFetchRequestTopic, version)
   if (version >= 7) {
-    writer.count(message.forgottenTopicsData.length)
-    for (const element of message.forgottenTopicsData)
-      writeFetchRequestForgottenTopic(writer, element, version)
+    writer.array(message.forgottenTopicsData, writeFetchRequestForgottenTopic, version)
   } else if (message.forgottenTopicsData.length !== 0) refuse('FetchRequest.forgottenTopicsData', version)
   if (version >= 11) {
     writer.string(message.rackId)
@@ -137,9 +129,7 @@ export interface FetchRequestTopic {
 function readFetchRequestTopic(reader: KafkaReader, version: number): FetchRequestTopic {
   const topic = version <= 12 ? reader.string('topic') : ''
   const topicId = version >= 13 ? reader.uuid('topicId') : zeroUuid
-  const partitions: FetchRequestPartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readFetchRequestPartition(reader, version))
+  const partitions = reader.array('partitions', readFetchRequestPartition, version)
   reader.skipTags()
   return { topic, topicId, partitions }
 }
@@ -151,8 +141,7 @@ function writeFetchRequestTopic(writer: KafkaWriter, message: FetchRequestTopic,
   if (version >= 13) {
     writer.uuid(message.topicId)
   }
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeFetchRequestPartition(writer, element, version)
+  writer.array(message.partitions, writeFetchRequestPartition, version)
   writer.noTags()
 }
 
@@ -226,8 +215,7 @@ export interface FetchRequestForgottenTopic {
 function readFetchRequestForgottenTopic(reader: KafkaReader, version: number): FetchRequestForgottenTopic {
   const topic = version >= 7 && version <= 12 ? reader.string('topic') : ''
   const topicId = version >= 13 ? reader.uuid('topicId') : zeroUuid
-  const partitions: number[] = []
-  for (let left = reader.count('partitions'); left > 0; left--) partitions.push(reader.int32('partitions'))
+  const partitions = reader.array('partitions', (from) => from.int32('partitions'))
   reader.skipTags()
   return { topic, topicId, partitions }
 }
@@ -243,8 +231,7 @@ function writeFetchRequestForgottenTopic(
   if (version >= 13) {
     writer.uuid(message.topicId)
   }
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writer.int32(element)
+  writer.array(message.partitions, (to, element) => to.int32(element))
   writer.noTags()
 }
 
@@ -261,18 +248,12 @@ export function readFetchResponse(reader: KafkaReader, version: number): FetchRe
   const throttleTimeMs = reader.int32('throttleTimeMs')
   const errorCode = version >= 7 ? reader.int16('errorCode') : 0
   const sessionId = version >= 7 ? reader.int32('sessionId') : 0
-  const responses: FetchResponseTopic[] = []
-  for (let left = reader.count('responses'); left > 0; left--)
-    responses.push(readFetchResponseTopic(reader, version))
+  const responses = reader.array('responses', readFetchResponseTopic, version)
   let nodeEndpoints: readonly NodeEndpoint[] = []
   for (let left = reader.tagCount(); left > 0; left--) {
     const end = reader.openTag()
-    if (reader.tag === 0 && version >= 16) {
-      const elements: NodeEndpoint[] = []
-      for (let count = reader.count('nodeEndpoints'); count > 0; count--)
-        elements.push(readNodeEndpoint(reader))
-      nodeEndpoints = elements
-    } else reader.skipTo(end)
+    if (reader.tag === 0 && version >= 16) nodeEndpoints = reader.array('nodeEndpoints', readNodeEndpoint)
+    else reader.skipTo(end)
     reader.closeTag(end)
   }
   return { throttleTimeMs, errorCode, sessionId, responses, nodeEndpoints }
@@ -285,14 +266,12 @@ export function writeFetchResponse(writer: KafkaWriter, message: FetchResponse, 
     writer.int16(message.errorCode)
     writer.int32(message.sessionId)
   }
-  writer.count(message.responses.length)
-  for (const element of message.responses) writeFetchResponseTopic(writer, element, version)
+  writer.array(message.responses, writeFetchResponseTopic, version)
   const hasNodeEndpoints = version >= 16 && message.nodeEndpoints.length !== 0
   writer.tagCount(Number(hasNodeEndpoints))
   if (hasNodeEndpoints) {
     const start = writer.openTag(0)
-    writer.count(message.nodeEndpoints.length)
-    for (const element of message.nodeEndpoints) writeNodeEndpoint(writer, element)
+    writer.array(message.nodeEndpoints, writeNodeEndpoint)
     writer.closeTag(start)
   }
 }
@@ -306,9 +285,7 @@ export interface FetchResponseTopic {
 function readFetchResponseTopic(reader: KafkaReader, version: number): FetchResponseTopic {
   const topic = version <= 12 ? reader.string('topic') : ''
   const topicId = version >= 13 ? reader.uuid('topicId') : zeroUuid
-  const partitions: FetchResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readFetchResponsePartition(reader, version))
+  const partitions = reader.array('partitions', readFetchResponsePartition, version)
   reader.skipTags()
   return { topic, topicId, partitions }
 }
@@ -320,8 +297,7 @@ function writeFetchResponseTopic(writer: KafkaWriter, message: FetchResponseTopi
   if (version >= 13) {
     writer.uuid(message.topicId)
   }
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeFetchResponsePartition(writer, element, version)
+  writer.array(message.partitions, writeFetchResponsePartition, version)
   writer.noTags()
 }
 
@@ -345,11 +321,7 @@ function readFetchResponsePartition(reader: KafkaReader, version: number): Fetch
   const highWatermark = reader.int64('highWatermark')
   const lastStableOffset = reader.int64('lastStableOffset')
   const logStartOffset = version >= 5 ? reader.int64('logStartOffset') : -1
-  const abortedTransactionsCount = reader.nullableCount('abortedTransactions')
-  const abortedTransactions: FetchResponseAbortedTransaction[] | undefined =
-    abortedTransactionsCount < 0 ? undefined : []
-  for (let left = abortedTransactionsCount; left > 0; left--)
-    abortedTransactions?.push(readFetchResponseAbortedTransaction(reader))
+  const abortedTransactions = reader.nullableArray('abortedTransactions', readFetchResponseAbortedTransaction)
   const preferredReadReplica = version >= 11 ? reader.int32('preferredReadReplica') : -1
   const records = reader.nullableRecords('records')
   let divergingEpoch: FetchResponseDivergingEpoch | undefined
@@ -390,10 +362,7 @@ function writeFetchResponsePartition(
   if (version >= 5) {
     writer.int64(message.logStartOffset)
   }
-  writer.count(message.abortedTransactions === undefined ? -1 : message.abortedTransactions.length)
-  if (message.abortedTransactions !== undefined) {
-    for (const element of message.abortedTransactions) writeFetchResponseAbortedTransaction(writer, element)
-  }
+  writer.array(message.abortedTransactions, writeFetchResponseAbortedTransaction)
   if (version >= 11) {
     writer.int32(message.preferredReadReplica)
   }

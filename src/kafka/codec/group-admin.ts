@@ -9,8 +9,7 @@ export interface DescribeGroupsRequest {
 
 export function readDescribeGroupsRequest(reader: KafkaReader, version: number): DescribeGroupsRequest {
   reader.begin('DescribeGroupsRequest', version >= 5)
-  const groups: string[] = []
-  for (let left = reader.count('groups'); left > 0; left--) groups.push(reader.string('groups'))
+  const groups = reader.array('groups', (from) => from.string('groups'))
   const includeAuthorizedOperations = version >= 3 ? reader.bool('includeAuthorizedOperations') : false
   reader.skipTags()
   return { groups, includeAuthorizedOperations }
@@ -22,8 +21,7 @@ export function writeDescribeGroupsRequest(
   version: number,
 ): void {
   writer.isFlexible = version >= 5
-  writer.count(message.groups.length)
-  for (const element of message.groups) writer.string(element)
+  writer.array(message.groups, (to, element) => to.string(element))
   if (version >= 3) {
     writer.bool(message.includeAuthorizedOperations)
   } else if (message.includeAuthorizedOperations !== false)
@@ -39,9 +37,7 @@ export interface DescribeGroupsResponse {
 export function readDescribeGroupsResponse(reader: KafkaReader, version: number): DescribeGroupsResponse {
   reader.begin('DescribeGroupsResponse', version >= 5)
   const throttleTimeMs = version >= 1 ? reader.int32('throttleTimeMs') : 0
-  const groups: DescribeGroupsResponseGroup[] = []
-  for (let left = reader.count('groups'); left > 0; left--)
-    groups.push(readDescribeGroupsResponseGroup(reader, version))
+  const groups = reader.array('groups', readDescribeGroupsResponseGroup, version)
   reader.skipTags()
   return { throttleTimeMs, groups }
 }
@@ -55,8 +51,7 @@ export function writeDescribeGroupsResponse(
   if (version >= 1) {
     writer.int32(message.throttleTimeMs)
   }
-  writer.count(message.groups.length)
-  for (const element of message.groups) writeDescribeGroupsResponseGroup(writer, element, version)
+  writer.array(message.groups, writeDescribeGroupsResponseGroup, version)
   writer.noTags()
 }
 
@@ -78,9 +73,7 @@ function readDescribeGroupsResponseGroup(reader: KafkaReader, version: number): 
   const groupState = reader.string('groupState')
   const protocolType = reader.string('protocolType')
   const protocolData = reader.string('protocolData')
-  const members: DescribeGroupsResponseMember[] = []
-  for (let left = reader.count('members'); left > 0; left--)
-    members.push(readDescribeGroupsResponseMember(reader, version))
+  const members = reader.array('members', readDescribeGroupsResponseMember, version)
   const authorizedOperations = version >= 3 ? reader.int32('authorizedOperations') : -2147483648
   reader.skipTags()
   return {
@@ -108,8 +101,7 @@ function writeDescribeGroupsResponseGroup(
   writer.string(message.groupState)
   writer.string(message.protocolType)
   writer.string(message.protocolData)
-  writer.count(message.members.length)
-  for (const element of message.members) writeDescribeGroupsResponseMember(writer, element, version)
+  writer.array(message.members, writeDescribeGroupsResponseMember, version)
   if (version >= 3) {
     writer.int32(message.authorizedOperations)
   }
@@ -163,16 +155,8 @@ export interface ListGroupsRequest {
 
 export function readListGroupsRequest(reader: KafkaReader, version: number): ListGroupsRequest {
   reader.begin('ListGroupsRequest', version >= 3)
-  const statesFilter: string[] = []
-  if (version >= 4) {
-    for (let left = reader.count('statesFilter'); left > 0; left--)
-      statesFilter.push(reader.string('statesFilter'))
-  }
-  const typesFilter: string[] = []
-  if (version >= 5) {
-    for (let left = reader.count('typesFilter'); left > 0; left--)
-      typesFilter.push(reader.string('typesFilter'))
-  }
+  const statesFilter = version >= 4 ? reader.array('statesFilter', (from) => from.string('statesFilter')) : []
+  const typesFilter = version >= 5 ? reader.array('typesFilter', (from) => from.string('typesFilter')) : []
   reader.skipTags()
   return { statesFilter, typesFilter }
 }
@@ -184,12 +168,10 @@ export function writeListGroupsRequest(
 ): void {
   writer.isFlexible = version >= 3
   if (version >= 4) {
-    writer.count(message.statesFilter.length)
-    for (const element of message.statesFilter) writer.string(element)
+    writer.array(message.statesFilter, (to, element) => to.string(element))
   } else if (message.statesFilter.length !== 0) refuse('ListGroupsRequest.statesFilter', version)
   if (version >= 5) {
-    writer.count(message.typesFilter.length)
-    for (const element of message.typesFilter) writer.string(element)
+    writer.array(message.typesFilter, (to, element) => to.string(element))
   } else if (message.typesFilter.length !== 0) refuse('ListGroupsRequest.typesFilter', version)
   writer.noTags()
 }
@@ -204,9 +186,7 @@ export function readListGroupsResponse(reader: KafkaReader, version: number): Li
   reader.begin('ListGroupsResponse', version >= 3)
   const throttleTimeMs = version >= 1 ? reader.int32('throttleTimeMs') : 0
   const errorCode = reader.int16('errorCode')
-  const groups: ListGroupsResponseGroup[] = []
-  for (let left = reader.count('groups'); left > 0; left--)
-    groups.push(readListGroupsResponseGroup(reader, version))
+  const groups = reader.array('groups', readListGroupsResponseGroup, version)
   reader.skipTags()
   return { throttleTimeMs, errorCode, groups }
 }
@@ -221,8 +201,7 @@ export function writeListGroupsResponse(
     writer.int32(message.throttleTimeMs)
   }
   writer.int16(message.errorCode)
-  writer.count(message.groups.length)
-  for (const element of message.groups) writeListGroupsResponseGroup(writer, element, version)
+  writer.array(message.groups, writeListGroupsResponseGroup, version)
   writer.noTags()
 }
 
@@ -264,9 +243,7 @@ export interface DeleteGroupsRequest {
 
 export function readDeleteGroupsRequest(reader: KafkaReader, version: number): DeleteGroupsRequest {
   reader.begin('DeleteGroupsRequest', version >= 2)
-  const groupsNames: string[] = []
-  for (let left = reader.count('groupsNames'); left > 0; left--)
-    groupsNames.push(reader.string('groupsNames'))
+  const groupsNames = reader.array('groupsNames', (from) => from.string('groupsNames'))
   reader.skipTags()
   return { groupsNames }
 }
@@ -277,8 +254,7 @@ export function writeDeleteGroupsRequest(
   version: number,
 ): void {
   writer.isFlexible = version >= 2
-  writer.count(message.groupsNames.length)
-  for (const element of message.groupsNames) writer.string(element)
+  writer.array(message.groupsNames, (to, element) => to.string(element))
   writer.noTags()
 }
 
@@ -290,9 +266,7 @@ export interface DeleteGroupsResponse {
 export function readDeleteGroupsResponse(reader: KafkaReader, version: number): DeleteGroupsResponse {
   reader.begin('DeleteGroupsResponse', version >= 2)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const results: DeleteGroupsResponseGroup[] = []
-  for (let left = reader.count('results'); left > 0; left--)
-    results.push(readDeleteGroupsResponseGroup(reader))
+  const results = reader.array('results', readDeleteGroupsResponseGroup)
   reader.skipTags()
   return { throttleTimeMs, results }
 }
@@ -304,8 +278,7 @@ export function writeDeleteGroupsResponse(
 ): void {
   writer.isFlexible = version >= 2
   writer.int32(message.throttleTimeMs)
-  writer.count(message.results.length)
-  for (const element of message.results) writeDeleteGroupsResponseGroup(writer, element)
+  writer.array(message.results, writeDeleteGroupsResponseGroup)
   writer.noTags()
 }
 
@@ -335,8 +308,7 @@ export interface OffsetDeleteRequest {
 export function readOffsetDeleteRequest(reader: KafkaReader, _version: number): OffsetDeleteRequest {
   reader.begin('OffsetDeleteRequest', false)
   const groupId = reader.string('groupId')
-  const topics: OffsetDeleteRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--) topics.push(readOffsetDeleteRequestTopic(reader))
+  const topics = reader.array('topics', readOffsetDeleteRequestTopic)
   reader.skipTags()
   return { groupId, topics }
 }
@@ -348,8 +320,7 @@ export function writeOffsetDeleteRequest(
 ): void {
   writer.isFlexible = false
   writer.string(message.groupId)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeOffsetDeleteRequestTopic(writer, element)
+  writer.array(message.topics, writeOffsetDeleteRequestTopic)
   writer.noTags()
 }
 
@@ -360,17 +331,14 @@ export interface OffsetDeleteRequestTopic {
 
 function readOffsetDeleteRequestTopic(reader: KafkaReader): OffsetDeleteRequestTopic {
   const name = reader.string('name')
-  const partitions: OffsetDeleteRequestPartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readOffsetDeleteRequestPartition(reader))
+  const partitions = reader.array('partitions', readOffsetDeleteRequestPartition)
   reader.skipTags()
   return { name, partitions }
 }
 
 function writeOffsetDeleteRequestTopic(writer: KafkaWriter, message: OffsetDeleteRequestTopic): void {
   writer.string(message.name)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeOffsetDeleteRequestPartition(writer, element)
+  writer.array(message.partitions, writeOffsetDeleteRequestPartition)
   writer.noTags()
 }
 
@@ -399,8 +367,7 @@ export function readOffsetDeleteResponse(reader: KafkaReader, _version: number):
   reader.begin('OffsetDeleteResponse', false)
   const errorCode = reader.int16('errorCode')
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const topics: OffsetDeleteResponseTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--) topics.push(readOffsetDeleteResponseTopic(reader))
+  const topics = reader.array('topics', readOffsetDeleteResponseTopic)
   reader.skipTags()
   return { errorCode, throttleTimeMs, topics }
 }
@@ -413,8 +380,7 @@ export function writeOffsetDeleteResponse(
   writer.isFlexible = false
   writer.int16(message.errorCode)
   writer.int32(message.throttleTimeMs)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeOffsetDeleteResponseTopic(writer, element)
+  writer.array(message.topics, writeOffsetDeleteResponseTopic)
   writer.noTags()
 }
 
@@ -425,17 +391,14 @@ export interface OffsetDeleteResponseTopic {
 
 function readOffsetDeleteResponseTopic(reader: KafkaReader): OffsetDeleteResponseTopic {
   const name = reader.string('name')
-  const partitions: OffsetDeleteResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readOffsetDeleteResponsePartition(reader))
+  const partitions = reader.array('partitions', readOffsetDeleteResponsePartition)
   reader.skipTags()
   return { name, partitions }
 }
 
 function writeOffsetDeleteResponseTopic(writer: KafkaWriter, message: OffsetDeleteResponseTopic): void {
   writer.string(message.name)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeOffsetDeleteResponsePartition(writer, element)
+  writer.array(message.partitions, writeOffsetDeleteResponsePartition)
   writer.noTags()
 }
 

@@ -12,11 +12,8 @@ export function readFindCoordinatorRequest(reader: KafkaReader, version: number)
   reader.begin('FindCoordinatorRequest', version >= 3)
   const key = version <= 3 ? reader.string('key') : ''
   const keyType = version >= 1 ? reader.int8('keyType') : 0
-  const coordinatorKeys: string[] = []
-  if (version >= 4) {
-    for (let left = reader.count('coordinatorKeys'); left > 0; left--)
-      coordinatorKeys.push(reader.string('coordinatorKeys'))
-  }
+  const coordinatorKeys =
+    version >= 4 ? reader.array('coordinatorKeys', (from) => from.string('coordinatorKeys')) : []
   reader.skipTags()
   return { key, keyType, coordinatorKeys }
 }
@@ -34,8 +31,7 @@ export function writeFindCoordinatorRequest(
     writer.int8(message.keyType)
   } else if (message.keyType !== 0) refuse('FindCoordinatorRequest.keyType', version)
   if (version >= 4) {
-    writer.count(message.coordinatorKeys.length)
-    for (const element of message.coordinatorKeys) writer.string(element)
+    writer.array(message.coordinatorKeys, (to, element) => to.string(element))
   } else if (message.coordinatorKeys.length !== 0) refuse('FindCoordinatorRequest.coordinatorKeys', version)
   writer.noTags()
 }
@@ -59,11 +55,8 @@ export function readFindCoordinatorResponse(reader: KafkaReader, version: number
   const nodeId = version <= 3 ? reader.int32('nodeId') : 0
   const host = version <= 3 ? reader.string('host') : ''
   const port = version <= 3 ? reader.int32('port') : 0
-  const coordinators: FindCoordinatorResponseCoordinator[] = []
-  if (version >= 4) {
-    for (let left = reader.count('coordinators'); left > 0; left--)
-      coordinators.push(readFindCoordinatorResponseCoordinator(reader))
-  }
+  const coordinators =
+    version >= 4 ? reader.array('coordinators', readFindCoordinatorResponseCoordinator) : []
   reader.skipTags()
   return { throttleTimeMs, errorCode, errorMessage, nodeId, host, port, coordinators }
 }
@@ -89,8 +82,7 @@ export function writeFindCoordinatorResponse(
     writer.int32(message.port)
   }
   if (version >= 4) {
-    writer.count(message.coordinators.length)
-    for (const element of message.coordinators) writeFindCoordinatorResponseCoordinator(writer, element)
+    writer.array(message.coordinators, writeFindCoordinatorResponseCoordinator)
   }
   writer.noTags()
 }
@@ -148,9 +140,7 @@ export function readJoinGroupRequest(reader: KafkaReader, version: number): Join
   const groupInstanceId: string | undefined =
     version >= 5 ? reader.nullableString('groupInstanceId') : undefined
   const protocolType = reader.string('protocolType')
-  const protocols: JoinGroupRequestProtocol[] = []
-  for (let left = reader.count('protocols'); left > 0; left--)
-    protocols.push(readJoinGroupRequestProtocol(reader))
+  const protocols = reader.array('protocols', readJoinGroupRequestProtocol)
   const reason: string | undefined = version >= 8 ? reader.nullableString('reason') : undefined
   reader.skipTags()
   return {
@@ -177,8 +167,7 @@ export function writeJoinGroupRequest(writer: KafkaWriter, message: JoinGroupReq
     writer.nullableString(message.groupInstanceId)
   } else if (message.groupInstanceId !== undefined) refuse('JoinGroupRequest.groupInstanceId', version)
   writer.string(message.protocolType)
-  writer.count(message.protocols.length)
-  for (const element of message.protocols) writeJoinGroupRequestProtocol(writer, element)
+  writer.array(message.protocols, writeJoinGroupRequestProtocol)
   if (version >= 8) {
     writer.nullableString(message.reason)
   }
@@ -225,9 +214,7 @@ export function readJoinGroupResponse(reader: KafkaReader, version: number): Joi
   const leader = reader.string('leader')
   const skipAssignment = version >= 9 ? reader.bool('skipAssignment') : false
   const memberId = reader.string('memberId')
-  const members: JoinGroupResponseMember[] = []
-  for (let left = reader.count('members'); left > 0; left--)
-    members.push(readJoinGroupResponseMember(reader, version))
+  const members = reader.array('members', readJoinGroupResponseMember, version)
   reader.skipTags()
   return {
     throttleTimeMs,
@@ -263,8 +250,7 @@ export function writeJoinGroupResponse(
     writer.bool(message.skipAssignment)
   }
   writer.string(message.memberId)
-  writer.count(message.members.length)
-  for (const element of message.members) writeJoinGroupResponseMember(writer, element, version)
+  writer.array(message.members, writeJoinGroupResponseMember, version)
   writer.noTags()
 }
 
@@ -315,9 +301,7 @@ export function readSyncGroupRequest(reader: KafkaReader, version: number): Sync
     version >= 3 ? reader.nullableString('groupInstanceId') : undefined
   const protocolType: string | undefined = version >= 5 ? reader.nullableString('protocolType') : undefined
   const protocolName: string | undefined = version >= 5 ? reader.nullableString('protocolName') : undefined
-  const assignments: SyncGroupRequestAssignment[] = []
-  for (let left = reader.count('assignments'); left > 0; left--)
-    assignments.push(readSyncGroupRequestAssignment(reader))
+  const assignments = reader.array('assignments', readSyncGroupRequestAssignment)
   reader.skipTags()
   return { groupId, generationId, memberId, groupInstanceId, protocolType, protocolName, assignments }
 }
@@ -334,8 +318,7 @@ export function writeSyncGroupRequest(writer: KafkaWriter, message: SyncGroupReq
     writer.nullableString(message.protocolType)
     writer.nullableString(message.protocolName)
   }
-  writer.count(message.assignments.length)
-  for (const element of message.assignments) writeSyncGroupRequestAssignment(writer, element)
+  writer.array(message.assignments, writeSyncGroupRequestAssignment)
   writer.noTags()
 }
 
@@ -459,11 +442,7 @@ export function readLeaveGroupRequest(reader: KafkaReader, version: number): Lea
   reader.begin('LeaveGroupRequest', version >= 4)
   const groupId = reader.string('groupId')
   const memberId = version <= 2 ? reader.string('memberId') : ''
-  const members: LeaveGroupRequestMember[] = []
-  if (version >= 3) {
-    for (let left = reader.count('members'); left > 0; left--)
-      members.push(readLeaveGroupRequestMember(reader, version))
-  }
+  const members = version >= 3 ? reader.array('members', readLeaveGroupRequestMember, version) : []
   reader.skipTags()
   return { groupId, memberId, members }
 }
@@ -479,8 +458,7 @@ export function writeLeaveGroupRequest(
     writer.string(message.memberId)
   } else if (message.memberId !== '') refuse('LeaveGroupRequest.memberId', version)
   if (version >= 3) {
-    writer.count(message.members.length)
-    for (const element of message.members) writeLeaveGroupRequestMember(writer, element, version)
+    writer.array(message.members, writeLeaveGroupRequestMember, version)
   } else if (message.members.length !== 0) refuse('LeaveGroupRequest.members', version)
   writer.noTags()
 }
@@ -522,11 +500,7 @@ export function readLeaveGroupResponse(reader: KafkaReader, version: number): Le
   reader.begin('LeaveGroupResponse', version >= 4)
   const throttleTimeMs = version >= 1 ? reader.int32('throttleTimeMs') : 0
   const errorCode = reader.int16('errorCode')
-  const members: LeaveGroupResponseMember[] = []
-  if (version >= 3) {
-    for (let left = reader.count('members'); left > 0; left--)
-      members.push(readLeaveGroupResponseMember(reader))
-  }
+  const members = version >= 3 ? reader.array('members', readLeaveGroupResponseMember) : []
   reader.skipTags()
   return { throttleTimeMs, errorCode, members }
 }
@@ -542,8 +516,7 @@ export function writeLeaveGroupResponse(
   }
   writer.int16(message.errorCode)
   if (version >= 3) {
-    writer.count(message.members.length)
-    for (const element of message.members) writeLeaveGroupResponseMember(writer, element)
+    writer.array(message.members, writeLeaveGroupResponseMember)
   }
   writer.noTags()
 }

@@ -42,7 +42,7 @@ export {
   writeResponseHeader,
 } from './header.ts'
 export { partitionOfKey } from './partitioner.ts'
-export { KafkaReader } from './reader.ts'
+export { elementsPerSlice, KafkaReader } from './reader.ts'
 export {
   type BatchHeader,
   type BatchOptions,

@@ -42,9 +42,7 @@ export interface ApiVersionsResponse {
 export function readApiVersionsResponse(reader: KafkaReader, version: number): ApiVersionsResponse {
   reader.begin('ApiVersionsResponse', version >= 3)
   const errorCode = reader.int16('errorCode')
-  const apiKeys: ApiVersionsResponseApiKey[] = []
-  for (let left = reader.count('apiKeys'); left > 0; left--)
-    apiKeys.push(readApiVersionsResponseApiKey(reader))
+  const apiKeys = reader.array('apiKeys', readApiVersionsResponseApiKey)
   const throttleTimeMs = version >= 1 ? reader.int32('throttleTimeMs') : 0
   let supportedFeatures: readonly ApiVersionsResponseSupportedFeature[] = []
   let finalizedFeaturesEpoch: number = -1
@@ -52,18 +50,12 @@ export function readApiVersionsResponse(reader: KafkaReader, version: number): A
   let zkMigrationReady: boolean = false
   for (let left = reader.tagCount(); left > 0; left--) {
     const end = reader.openTag()
-    if (reader.tag === 0) {
-      const elements: ApiVersionsResponseSupportedFeature[] = []
-      for (let count = reader.count('supportedFeatures'); count > 0; count--)
-        elements.push(readApiVersionsResponseSupportedFeature(reader))
-      supportedFeatures = elements
-    } else if (reader.tag === 1) finalizedFeaturesEpoch = reader.int64('finalizedFeaturesEpoch')
-    else if (reader.tag === 2) {
-      const elements: ApiVersionsResponseFinalizedFeature[] = []
-      for (let count = reader.count('finalizedFeatures'); count > 0; count--)
-        elements.push(readApiVersionsResponseFinalizedFeature(reader))
-      finalizedFeatures = elements
-    } else if (reader.tag === 3) zkMigrationReady = reader.bool('zkMigrationReady')
+    if (reader.tag === 0)
+      supportedFeatures = reader.array('supportedFeatures', readApiVersionsResponseSupportedFeature)
+    else if (reader.tag === 1) finalizedFeaturesEpoch = reader.int64('finalizedFeaturesEpoch')
+    else if (reader.tag === 2)
+      finalizedFeatures = reader.array('finalizedFeatures', readApiVersionsResponseFinalizedFeature)
+    else if (reader.tag === 3) zkMigrationReady = reader.bool('zkMigrationReady')
     else reader.skipTo(end)
     reader.closeTag(end)
   }
@@ -85,8 +77,7 @@ export function writeApiVersionsResponse(
 ): void {
   writer.isFlexible = version >= 3
   writer.int16(message.errorCode)
-  writer.count(message.apiKeys.length)
-  for (const element of message.apiKeys) writeApiVersionsResponseApiKey(writer, element)
+  writer.array(message.apiKeys, writeApiVersionsResponseApiKey)
   if (version >= 1) {
     writer.int32(message.throttleTimeMs)
   }
@@ -102,8 +93,7 @@ export function writeApiVersionsResponse(
   )
   if (hasSupportedFeatures) {
     const start = writer.openTag(0)
-    writer.count(message.supportedFeatures.length)
-    for (const element of message.supportedFeatures) writeApiVersionsResponseSupportedFeature(writer, element)
+    writer.array(message.supportedFeatures, writeApiVersionsResponseSupportedFeature)
     writer.closeTag(start)
   }
   if (hasFinalizedFeaturesEpoch) {
@@ -113,8 +103,7 @@ export function writeApiVersionsResponse(
   }
   if (hasFinalizedFeatures) {
     const start = writer.openTag(2)
-    writer.count(message.finalizedFeatures.length)
-    for (const element of message.finalizedFeatures) writeApiVersionsResponseFinalizedFeature(writer, element)
+    writer.array(message.finalizedFeatures, writeApiVersionsResponseFinalizedFeature)
     writer.closeTag(start)
   }
   if (hasZkMigrationReady) {
@@ -202,9 +191,10 @@ export interface MetadataRequest {
 
 export function readMetadataRequest(reader: KafkaReader, version: number): MetadataRequest {
   reader.begin('MetadataRequest', version >= 9)
-  const topicsCount = version >= 1 ? reader.nullableCount('topics') : reader.count('topics')
-  const topics: MetadataRequestTopic[] | undefined = topicsCount < 0 ? undefined : []
-  for (let left = topicsCount; left > 0; left--) topics?.push(readMetadataRequestTopic(reader, version))
+  const topics =
+    version >= 1
+      ? reader.nullableArray('topics', readMetadataRequestTopic, version)
+      : reader.array('topics', readMetadataRequestTopic, version)
   const allowAutoTopicCreation = version >= 4 ? reader.bool('allowAutoTopicCreation') : true
   const includeClusterAuthorizedOperations =
     version >= 8 && version <= 10 ? reader.bool('includeClusterAuthorizedOperations') : false
@@ -222,10 +212,7 @@ export function readMetadataRequest(reader: KafkaReader, version: number): Metad
 export function writeMetadataRequest(writer: KafkaWriter, message: MetadataRequest, version: number): void {
   writer.isFlexible = version >= 9
   if (!(version >= 1)) required(message.topics, 'MetadataRequest.topics')
-  writer.count(message.topics === undefined ? -1 : message.topics.length)
-  if (message.topics !== undefined) {
-    for (const element of message.topics) writeMetadataRequestTopic(writer, element, version)
-  }
+  writer.array(message.topics, writeMetadataRequestTopic, version)
   if (version >= 4) {
     writer.bool(message.allowAutoTopicCreation)
   } else if (message.allowAutoTopicCreation !== true)
@@ -279,14 +266,10 @@ export interface MetadataResponse {
 export function readMetadataResponse(reader: KafkaReader, version: number): MetadataResponse {
   reader.begin('MetadataResponse', version >= 9)
   const throttleTimeMs = version >= 3 ? reader.int32('throttleTimeMs') : 0
-  const brokers: MetadataResponseBroker[] = []
-  for (let left = reader.count('brokers'); left > 0; left--)
-    brokers.push(readMetadataResponseBroker(reader, version))
+  const brokers = reader.array('brokers', readMetadataResponseBroker, version)
   const clusterId: string | undefined = version >= 2 ? reader.nullableString('clusterId') : undefined
   const controllerId = version >= 1 ? reader.int32('controllerId') : -1
-  const topics: MetadataResponseTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readMetadataResponseTopic(reader, version))
+  const topics = reader.array('topics', readMetadataResponseTopic, version)
   const clusterAuthorizedOperations =
     version >= 8 && version <= 10 ? reader.int32('clusterAuthorizedOperations') : -2147483648
   const errorCode = version >= 13 ? reader.int16('errorCode') : 0
@@ -299,16 +282,14 @@ export function writeMetadataResponse(writer: KafkaWriter, message: MetadataResp
   if (version >= 3) {
     writer.int32(message.throttleTimeMs)
   }
-  writer.count(message.brokers.length)
-  for (const element of message.brokers) writeMetadataResponseBroker(writer, element, version)
+  writer.array(message.brokers, writeMetadataResponseBroker, version)
   if (version >= 2) {
     writer.nullableString(message.clusterId)
   }
   if (version >= 1) {
     writer.int32(message.controllerId)
   }
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeMetadataResponseTopic(writer, element, version)
+  writer.array(message.topics, writeMetadataResponseTopic, version)
   if (version >= 8 && version <= 10) {
     writer.int32(message.clusterAuthorizedOperations)
   }
@@ -362,9 +343,7 @@ function readMetadataResponseTopic(reader: KafkaReader, version: number): Metada
   const name = version >= 12 ? reader.nullableString('name') : reader.string('name')
   const topicId = version >= 10 ? reader.uuid('topicId') : zeroUuid
   const isInternal = version >= 1 ? reader.bool('isInternal') : false
-  const partitions: MetadataResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readMetadataResponsePartition(reader, version))
+  const partitions = reader.array('partitions', readMetadataResponsePartition, version)
   const topicAuthorizedOperations = version >= 8 ? reader.int32('topicAuthorizedOperations') : -2147483648
   reader.skipTags()
   return { errorCode, name, topicId, isInternal, partitions, topicAuthorizedOperations }
@@ -384,8 +363,7 @@ function writeMetadataResponseTopic(
   if (version >= 1) {
     writer.bool(message.isInternal)
   }
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeMetadataResponsePartition(writer, element, version)
+  writer.array(message.partitions, writeMetadataResponsePartition, version)
   if (version >= 8) {
     writer.int32(message.topicAuthorizedOperations)
   }
@@ -407,16 +385,10 @@ function readMetadataResponsePartition(reader: KafkaReader, version: number): Me
   const partitionIndex = reader.int32('partitionIndex')
   const leaderId = reader.int32('leaderId')
   const leaderEpoch = version >= 7 ? reader.int32('leaderEpoch') : -1
-  const replicaNodes: number[] = []
-  for (let left = reader.count('replicaNodes'); left > 0; left--)
-    replicaNodes.push(reader.int32('replicaNodes'))
-  const isrNodes: number[] = []
-  for (let left = reader.count('isrNodes'); left > 0; left--) isrNodes.push(reader.int32('isrNodes'))
-  const offlineReplicas: number[] = []
-  if (version >= 5) {
-    for (let left = reader.count('offlineReplicas'); left > 0; left--)
-      offlineReplicas.push(reader.int32('offlineReplicas'))
-  }
+  const replicaNodes = reader.array('replicaNodes', (from) => from.int32('replicaNodes'))
+  const isrNodes = reader.array('isrNodes', (from) => from.int32('isrNodes'))
+  const offlineReplicas =
+    version >= 5 ? reader.array('offlineReplicas', (from) => from.int32('offlineReplicas')) : []
   reader.skipTags()
   return { errorCode, partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas }
 }
@@ -432,13 +404,10 @@ function writeMetadataResponsePartition(
   if (version >= 7) {
     writer.int32(message.leaderEpoch)
   }
-  writer.count(message.replicaNodes.length)
-  for (const element of message.replicaNodes) writer.int32(element)
-  writer.count(message.isrNodes.length)
-  for (const element of message.isrNodes) writer.int32(element)
+  writer.array(message.replicaNodes, (to, element) => to.int32(element))
+  writer.array(message.isrNodes, (to, element) => to.int32(element))
   if (version >= 5) {
-    writer.count(message.offlineReplicas.length)
-    for (const element of message.offlineReplicas) writer.int32(element)
+    writer.array(message.offlineReplicas, (to, element) => to.int32(element))
   }
   writer.noTags()
 }

@@ -19,9 +19,7 @@ export function readOffsetCommitRequest(reader: KafkaReader, version: number): O
   const groupInstanceId: string | undefined =
     version >= 7 ? reader.nullableString('groupInstanceId') : undefined
   const retentionTimeMs = version <= 4 ? reader.int64('retentionTimeMs') : -1
-  const topics: OffsetCommitRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readOffsetCommitRequestTopic(reader, version))
+  const topics = reader.array('topics', readOffsetCommitRequestTopic, version)
   reader.skipTags()
   return { groupId, generationIdOrMemberEpoch, memberId, groupInstanceId, retentionTimeMs, topics }
 }
@@ -41,8 +39,7 @@ export function writeOffsetCommitRequest(
   if (version <= 4) {
     writer.int64(message.retentionTimeMs)
   }
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeOffsetCommitRequestTopic(writer, element, version)
+  writer.array(message.topics, writeOffsetCommitRequestTopic, version)
   writer.noTags()
 }
 
@@ -53,9 +50,7 @@ export interface OffsetCommitRequestTopic {
 
 function readOffsetCommitRequestTopic(reader: KafkaReader, version: number): OffsetCommitRequestTopic {
   const name = reader.string('name')
-  const partitions: OffsetCommitRequestPartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readOffsetCommitRequestPartition(reader, version))
+  const partitions = reader.array('partitions', readOffsetCommitRequestPartition, version)
   reader.skipTags()
   return { name, partitions }
 }
@@ -66,8 +61,7 @@ function writeOffsetCommitRequestTopic(
   version: number,
 ): void {
   writer.string(message.name)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeOffsetCommitRequestPartition(writer, element, version)
+  writer.array(message.partitions, writeOffsetCommitRequestPartition, version)
   writer.noTags()
 }
 
@@ -112,8 +106,7 @@ export interface OffsetCommitResponse {
 export function readOffsetCommitResponse(reader: KafkaReader, version: number): OffsetCommitResponse {
   reader.begin('OffsetCommitResponse', version >= 8)
   const throttleTimeMs = version >= 3 ? reader.int32('throttleTimeMs') : 0
-  const topics: OffsetCommitResponseTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--) topics.push(readOffsetCommitResponseTopic(reader))
+  const topics = reader.array('topics', readOffsetCommitResponseTopic)
   reader.skipTags()
   return { throttleTimeMs, topics }
 }
@@ -127,8 +120,7 @@ export function writeOffsetCommitResponse(
   if (version >= 3) {
     writer.int32(message.throttleTimeMs)
   }
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeOffsetCommitResponseTopic(writer, element)
+  writer.array(message.topics, writeOffsetCommitResponseTopic)
   writer.noTags()
 }
 
@@ -139,17 +131,14 @@ export interface OffsetCommitResponseTopic {
 
 function readOffsetCommitResponseTopic(reader: KafkaReader): OffsetCommitResponseTopic {
   const name = reader.string('name')
-  const partitions: OffsetCommitResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readOffsetCommitResponsePartition(reader))
+  const partitions = reader.array('partitions', readOffsetCommitResponsePartition)
   reader.skipTags()
   return { name, partitions }
 }
 
 function writeOffsetCommitResponseTopic(writer: KafkaWriter, message: OffsetCommitResponseTopic): void {
   writer.string(message.name)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeOffsetCommitResponsePartition(writer, element)
+  writer.array(message.partitions, writeOffsetCommitResponsePartition)
   writer.noTags()
 }
 
@@ -184,15 +173,13 @@ export interface OffsetFetchRequest {
 export function readOffsetFetchRequest(reader: KafkaReader, version: number): OffsetFetchRequest {
   reader.begin('OffsetFetchRequest', version >= 6)
   const groupId = version <= 7 ? reader.string('groupId') : ''
-  const topicsCount =
-    version <= 7 ? (version >= 2 ? reader.nullableCount('topics') : reader.count('topics')) : -1
-  const topics: OffsetFetchRequestTopic[] | undefined = topicsCount < 0 ? undefined : []
-  for (let left = topicsCount; left > 0; left--) topics?.push(readOffsetFetchRequestTopic(reader))
-  const groups: OffsetFetchRequestGroup[] = []
-  if (version >= 8) {
-    for (let left = reader.count('groups'); left > 0; left--)
-      groups.push(readOffsetFetchRequestGroup(reader, version))
-  }
+  const topics: readonly OffsetFetchRequestTopic[] | undefined =
+    version <= 7
+      ? version >= 2
+        ? reader.nullableArray('topics', readOffsetFetchRequestTopic)
+        : reader.array('topics', readOffsetFetchRequestTopic)
+      : undefined
+  const groups = version >= 8 ? reader.array('groups', readOffsetFetchRequestGroup, version) : []
   const requireStable = version >= 7 ? reader.bool('requireStable') : false
   reader.skipTags()
   return { groupId, topics, groups, requireStable }
@@ -209,15 +196,11 @@ export function writeOffsetFetchRequest(
   } else if (message.groupId !== '') refuse('OffsetFetchRequest.groupId', version)
   if (version <= 7) {
     if (!(version >= 2)) required(message.topics, 'OffsetFetchRequest.topics')
-    writer.count(message.topics === undefined ? -1 : message.topics.length)
-    if (message.topics !== undefined) {
-      for (const element of message.topics) writeOffsetFetchRequestTopic(writer, element)
-    }
+    writer.array(message.topics, writeOffsetFetchRequestTopic)
   } else if (message.topics !== undefined && message.topics.length !== 0)
     refuse('OffsetFetchRequest.topics', version)
   if (version >= 8) {
-    writer.count(message.groups.length)
-    for (const element of message.groups) writeOffsetFetchRequestGroup(writer, element, version)
+    writer.array(message.groups, writeOffsetFetchRequestGroup, version)
   } else if (message.groups.length !== 0) refuse('OffsetFetchRequest.groups', version)
   if (version >= 7) {
     writer.bool(message.requireStable)
@@ -232,17 +215,14 @@ export interface OffsetFetchRequestTopic {
 
 function readOffsetFetchRequestTopic(reader: KafkaReader): OffsetFetchRequestTopic {
   const name = reader.string('name')
-  const partitionIndexes: number[] = []
-  for (let left = reader.count('partitionIndexes'); left > 0; left--)
-    partitionIndexes.push(reader.int32('partitionIndexes'))
+  const partitionIndexes = reader.array('partitionIndexes', (from) => from.int32('partitionIndexes'))
   reader.skipTags()
   return { name, partitionIndexes }
 }
 
 function writeOffsetFetchRequestTopic(writer: KafkaWriter, message: OffsetFetchRequestTopic): void {
   writer.string(message.name)
-  writer.count(message.partitionIndexes.length)
-  for (const element of message.partitionIndexes) writer.int32(element)
+  writer.array(message.partitionIndexes, (to, element) => to.int32(element))
   writer.noTags()
 }
 
@@ -257,9 +237,7 @@ function readOffsetFetchRequestGroup(reader: KafkaReader, version: number): Offs
   const groupId = reader.string('groupId')
   const memberId: string | undefined = version >= 9 ? reader.nullableString('memberId') : undefined
   const memberEpoch = version >= 9 ? reader.int32('memberEpoch') : -1
-  const topicsCount = reader.nullableCount('topics')
-  const topics: OffsetFetchRequestTopic[] | undefined = topicsCount < 0 ? undefined : []
-  for (let left = topicsCount; left > 0; left--) topics?.push(readOffsetFetchRequestTopic(reader))
+  const topics = reader.nullableArray('topics', readOffsetFetchRequestTopic)
   reader.skipTags()
   return { groupId, memberId, memberEpoch, topics }
 }
@@ -274,10 +252,7 @@ function writeOffsetFetchRequestGroup(
     writer.nullableString(message.memberId)
     writer.int32(message.memberEpoch)
   }
-  writer.count(message.topics === undefined ? -1 : message.topics.length)
-  if (message.topics !== undefined) {
-    for (const element of message.topics) writeOffsetFetchRequestTopic(writer, element)
-  }
+  writer.array(message.topics, writeOffsetFetchRequestTopic)
   writer.noTags()
 }
 
@@ -291,17 +266,9 @@ export interface OffsetFetchResponse {
 export function readOffsetFetchResponse(reader: KafkaReader, version: number): OffsetFetchResponse {
   reader.begin('OffsetFetchResponse', version >= 6)
   const throttleTimeMs = version >= 3 ? reader.int32('throttleTimeMs') : 0
-  const topics: OffsetFetchResponseTopic[] = []
-  if (version <= 7) {
-    for (let left = reader.count('topics'); left > 0; left--)
-      topics.push(readOffsetFetchResponseTopic(reader, version))
-  }
+  const topics = version <= 7 ? reader.array('topics', readOffsetFetchResponseTopic, version) : []
   const errorCode = version >= 2 && version <= 7 ? reader.int16('errorCode') : 0
-  const groups: OffsetFetchResponseGroup[] = []
-  if (version >= 8) {
-    for (let left = reader.count('groups'); left > 0; left--)
-      groups.push(readOffsetFetchResponseGroup(reader, version))
-  }
+  const groups = version >= 8 ? reader.array('groups', readOffsetFetchResponseGroup, version) : []
   reader.skipTags()
   return { throttleTimeMs, topics, errorCode, groups }
 }
@@ -316,15 +283,13 @@ export function writeOffsetFetchResponse(
     writer.int32(message.throttleTimeMs)
   }
   if (version <= 7) {
-    writer.count(message.topics.length)
-    for (const element of message.topics) writeOffsetFetchResponseTopic(writer, element, version)
+    writer.array(message.topics, writeOffsetFetchResponseTopic, version)
   }
   if (version >= 2 && version <= 7) {
     writer.int16(message.errorCode)
   }
   if (version >= 8) {
-    writer.count(message.groups.length)
-    for (const element of message.groups) writeOffsetFetchResponseGroup(writer, element, version)
+    writer.array(message.groups, writeOffsetFetchResponseGroup, version)
   }
   writer.noTags()
 }
@@ -336,9 +301,7 @@ export interface OffsetFetchResponseTopic {
 
 function readOffsetFetchResponseTopic(reader: KafkaReader, version: number): OffsetFetchResponseTopic {
   const name = reader.string('name')
-  const partitions: OffsetFetchResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readOffsetFetchResponsePartition(reader, version))
+  const partitions = reader.array('partitions', readOffsetFetchResponsePartition, version)
   reader.skipTags()
   return { name, partitions }
 }
@@ -349,8 +312,7 @@ function writeOffsetFetchResponseTopic(
   version: number,
 ): void {
   writer.string(message.name)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeOffsetFetchResponsePartition(writer, element, version)
+  writer.array(message.partitions, writeOffsetFetchResponsePartition, version)
   writer.noTags()
 }
 
@@ -398,9 +360,7 @@ export interface OffsetFetchResponseGroup {
 
 function readOffsetFetchResponseGroup(reader: KafkaReader, version: number): OffsetFetchResponseGroup {
   const groupId = reader.string('groupId')
-  const topics: OffsetFetchResponseTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readOffsetFetchResponseTopic(reader, version))
+  const topics = reader.array('topics', readOffsetFetchResponseTopic, version)
   const errorCode = reader.int16('errorCode')
   reader.skipTags()
   return { groupId, topics, errorCode }
@@ -412,8 +372,7 @@ function writeOffsetFetchResponseGroup(
   version: number,
 ): void {
   writer.string(message.groupId)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeOffsetFetchResponseTopic(writer, element, version)
+  writer.array(message.topics, writeOffsetFetchResponseTopic, version)
   writer.int16(message.errorCode)
   writer.noTags()
 }

@@ -10,9 +10,7 @@ export interface CreatePartitionsRequest {
 
 export function readCreatePartitionsRequest(reader: KafkaReader, version: number): CreatePartitionsRequest {
   reader.begin('CreatePartitionsRequest', version >= 2)
-  const topics: CreatePartitionsRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readCreatePartitionsRequestTopic(reader))
+  const topics = reader.array('topics', readCreatePartitionsRequestTopic)
   const timeoutMs = reader.int32('timeoutMs')
   const validateOnly = reader.bool('validateOnly')
   reader.skipTags()
@@ -25,8 +23,7 @@ export function writeCreatePartitionsRequest(
   version: number,
 ): void {
   writer.isFlexible = version >= 2
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeCreatePartitionsRequestTopic(writer, element)
+  writer.array(message.topics, writeCreatePartitionsRequestTopic)
   writer.int32(message.timeoutMs)
   writer.bool(message.validateOnly)
   writer.noTags()
@@ -41,10 +38,7 @@ export interface CreatePartitionsRequestTopic {
 function readCreatePartitionsRequestTopic(reader: KafkaReader): CreatePartitionsRequestTopic {
   const name = reader.string('name')
   const count = reader.int32('count')
-  const assignmentsCount = reader.nullableCount('assignments')
-  const assignments: CreatePartitionsRequestAssignment[] | undefined = assignmentsCount < 0 ? undefined : []
-  for (let left = assignmentsCount; left > 0; left--)
-    assignments?.push(readCreatePartitionsRequestAssignment(reader))
+  const assignments = reader.nullableArray('assignments', readCreatePartitionsRequestAssignment)
   reader.skipTags()
   return { name, count, assignments }
 }
@@ -52,10 +46,7 @@ function readCreatePartitionsRequestTopic(reader: KafkaReader): CreatePartitions
 function writeCreatePartitionsRequestTopic(writer: KafkaWriter, message: CreatePartitionsRequestTopic): void {
   writer.string(message.name)
   writer.int32(message.count)
-  writer.count(message.assignments === undefined ? -1 : message.assignments.length)
-  if (message.assignments !== undefined) {
-    for (const element of message.assignments) writeCreatePartitionsRequestAssignment(writer, element)
-  }
+  writer.array(message.assignments, writeCreatePartitionsRequestAssignment)
   writer.noTags()
 }
 
@@ -64,8 +55,7 @@ export interface CreatePartitionsRequestAssignment {
 }
 
 function readCreatePartitionsRequestAssignment(reader: KafkaReader): CreatePartitionsRequestAssignment {
-  const brokerIds: number[] = []
-  for (let left = reader.count('brokerIds'); left > 0; left--) brokerIds.push(reader.int32('brokerIds'))
+  const brokerIds = reader.array('brokerIds', (from) => from.int32('brokerIds'))
   reader.skipTags()
   return { brokerIds }
 }
@@ -74,8 +64,7 @@ function writeCreatePartitionsRequestAssignment(
   writer: KafkaWriter,
   message: CreatePartitionsRequestAssignment,
 ): void {
-  writer.count(message.brokerIds.length)
-  for (const element of message.brokerIds) writer.int32(element)
+  writer.array(message.brokerIds, (to, element) => to.int32(element))
   writer.noTags()
 }
 
@@ -87,9 +76,7 @@ export interface CreatePartitionsResponse {
 export function readCreatePartitionsResponse(reader: KafkaReader, version: number): CreatePartitionsResponse {
   reader.begin('CreatePartitionsResponse', version >= 2)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const results: CreatePartitionsResponseTopic[] = []
-  for (let left = reader.count('results'); left > 0; left--)
-    results.push(readCreatePartitionsResponseTopic(reader))
+  const results = reader.array('results', readCreatePartitionsResponseTopic)
   reader.skipTags()
   return { throttleTimeMs, results }
 }
@@ -101,8 +88,7 @@ export function writeCreatePartitionsResponse(
 ): void {
   writer.isFlexible = version >= 2
   writer.int32(message.throttleTimeMs)
-  writer.count(message.results.length)
-  for (const element of message.results) writeCreatePartitionsResponseTopic(writer, element)
+  writer.array(message.results, writeCreatePartitionsResponseTopic)
   writer.noTags()
 }
 
@@ -136,9 +122,7 @@ export interface DescribeLogDirsRequest {
 
 export function readDescribeLogDirsRequest(reader: KafkaReader, version: number): DescribeLogDirsRequest {
   reader.begin('DescribeLogDirsRequest', version >= 2)
-  const topicsCount = reader.nullableCount('topics')
-  const topics: DescribeLogDirsRequestTopic[] | undefined = topicsCount < 0 ? undefined : []
-  for (let left = topicsCount; left > 0; left--) topics?.push(readDescribeLogDirsRequestTopic(reader))
+  const topics = reader.nullableArray('topics', readDescribeLogDirsRequestTopic)
   reader.skipTags()
   return { topics }
 }
@@ -149,10 +133,7 @@ export function writeDescribeLogDirsRequest(
   version: number,
 ): void {
   writer.isFlexible = version >= 2
-  writer.count(message.topics === undefined ? -1 : message.topics.length)
-  if (message.topics !== undefined) {
-    for (const element of message.topics) writeDescribeLogDirsRequestTopic(writer, element)
-  }
+  writer.array(message.topics, writeDescribeLogDirsRequestTopic)
   writer.noTags()
 }
 
@@ -163,16 +144,14 @@ export interface DescribeLogDirsRequestTopic {
 
 function readDescribeLogDirsRequestTopic(reader: KafkaReader): DescribeLogDirsRequestTopic {
   const topic = reader.string('topic')
-  const partitions: number[] = []
-  for (let left = reader.count('partitions'); left > 0; left--) partitions.push(reader.int32('partitions'))
+  const partitions = reader.array('partitions', (from) => from.int32('partitions'))
   reader.skipTags()
   return { topic, partitions }
 }
 
 function writeDescribeLogDirsRequestTopic(writer: KafkaWriter, message: DescribeLogDirsRequestTopic): void {
   writer.string(message.topic)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writer.int32(element)
+  writer.array(message.partitions, (to, element) => to.int32(element))
   writer.noTags()
 }
 
@@ -186,9 +165,7 @@ export function readDescribeLogDirsResponse(reader: KafkaReader, version: number
   reader.begin('DescribeLogDirsResponse', version >= 2)
   const throttleTimeMs = reader.int32('throttleTimeMs')
   const errorCode = version >= 3 ? reader.int16('errorCode') : 0
-  const results: DescribeLogDirsResponseResult[] = []
-  for (let left = reader.count('results'); left > 0; left--)
-    results.push(readDescribeLogDirsResponseResult(reader, version))
+  const results = reader.array('results', readDescribeLogDirsResponseResult, version)
   reader.skipTags()
   return { throttleTimeMs, errorCode, results }
 }
@@ -203,8 +180,7 @@ export function writeDescribeLogDirsResponse(
   if (version >= 3) {
     writer.int16(message.errorCode)
   }
-  writer.count(message.results.length)
-  for (const element of message.results) writeDescribeLogDirsResponseResult(writer, element, version)
+  writer.array(message.results, writeDescribeLogDirsResponseResult, version)
   writer.noTags()
 }
 
@@ -222,9 +198,7 @@ function readDescribeLogDirsResponseResult(
 ): DescribeLogDirsResponseResult {
   const errorCode = reader.int16('errorCode')
   const logDir = reader.string('logDir')
-  const topics: DescribeLogDirsResponseTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readDescribeLogDirsResponseTopic(reader))
+  const topics = reader.array('topics', readDescribeLogDirsResponseTopic)
   const totalBytes = version >= 4 ? reader.int64('totalBytes') : -1
   const usableBytes = version >= 4 ? reader.int64('usableBytes') : -1
   reader.skipTags()
@@ -238,8 +212,7 @@ function writeDescribeLogDirsResponseResult(
 ): void {
   writer.int16(message.errorCode)
   writer.string(message.logDir)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeDescribeLogDirsResponseTopic(writer, element)
+  writer.array(message.topics, writeDescribeLogDirsResponseTopic)
   if (version >= 4) {
     writer.int64(message.totalBytes)
     writer.int64(message.usableBytes)
@@ -254,17 +227,14 @@ export interface DescribeLogDirsResponseTopic {
 
 function readDescribeLogDirsResponseTopic(reader: KafkaReader): DescribeLogDirsResponseTopic {
   const name = reader.string('name')
-  const partitions: DescribeLogDirsResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readDescribeLogDirsResponsePartition(reader))
+  const partitions = reader.array('partitions', readDescribeLogDirsResponsePartition)
   reader.skipTags()
   return { name, partitions }
 }
 
 function writeDescribeLogDirsResponseTopic(writer: KafkaWriter, message: DescribeLogDirsResponseTopic): void {
   writer.string(message.name)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeDescribeLogDirsResponsePartition(writer, element)
+  writer.array(message.partitions, writeDescribeLogDirsResponsePartition)
   writer.noTags()
 }
 
@@ -302,8 +272,7 @@ export interface DeleteRecordsRequest {
 
 export function readDeleteRecordsRequest(reader: KafkaReader, version: number): DeleteRecordsRequest {
   reader.begin('DeleteRecordsRequest', version >= 2)
-  const topics: DeleteRecordsRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--) topics.push(readDeleteRecordsRequestTopic(reader))
+  const topics = reader.array('topics', readDeleteRecordsRequestTopic)
   const timeoutMs = reader.int32('timeoutMs')
   reader.skipTags()
   return { topics, timeoutMs }
@@ -315,8 +284,7 @@ export function writeDeleteRecordsRequest(
   version: number,
 ): void {
   writer.isFlexible = version >= 2
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeDeleteRecordsRequestTopic(writer, element)
+  writer.array(message.topics, writeDeleteRecordsRequestTopic)
   writer.int32(message.timeoutMs)
   writer.noTags()
 }
@@ -328,17 +296,14 @@ export interface DeleteRecordsRequestTopic {
 
 function readDeleteRecordsRequestTopic(reader: KafkaReader): DeleteRecordsRequestTopic {
   const name = reader.string('name')
-  const partitions: DeleteRecordsRequestPartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readDeleteRecordsRequestPartition(reader))
+  const partitions = reader.array('partitions', readDeleteRecordsRequestPartition)
   reader.skipTags()
   return { name, partitions }
 }
 
 function writeDeleteRecordsRequestTopic(writer: KafkaWriter, message: DeleteRecordsRequestTopic): void {
   writer.string(message.name)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeDeleteRecordsRequestPartition(writer, element)
+  writer.array(message.partitions, writeDeleteRecordsRequestPartition)
   writer.noTags()
 }
 
@@ -371,9 +336,7 @@ export interface DeleteRecordsResponse {
 export function readDeleteRecordsResponse(reader: KafkaReader, version: number): DeleteRecordsResponse {
   reader.begin('DeleteRecordsResponse', version >= 2)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const topics: DeleteRecordsResponseTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readDeleteRecordsResponseTopic(reader))
+  const topics = reader.array('topics', readDeleteRecordsResponseTopic)
   reader.skipTags()
   return { throttleTimeMs, topics }
 }
@@ -385,8 +348,7 @@ export function writeDeleteRecordsResponse(
 ): void {
   writer.isFlexible = version >= 2
   writer.int32(message.throttleTimeMs)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeDeleteRecordsResponseTopic(writer, element)
+  writer.array(message.topics, writeDeleteRecordsResponseTopic)
   writer.noTags()
 }
 
@@ -397,17 +359,14 @@ export interface DeleteRecordsResponseTopic {
 
 function readDeleteRecordsResponseTopic(reader: KafkaReader): DeleteRecordsResponseTopic {
   const name = reader.string('name')
-  const partitions: DeleteRecordsResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readDeleteRecordsResponsePartition(reader))
+  const partitions = reader.array('partitions', readDeleteRecordsResponsePartition)
   reader.skipTags()
   return { name, partitions }
 }
 
 function writeDeleteRecordsResponseTopic(writer: KafkaWriter, message: DeleteRecordsResponseTopic): void {
   writer.string(message.name)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeDeleteRecordsResponsePartition(writer, element)
+  writer.array(message.partitions, writeDeleteRecordsResponsePartition)
   writer.noTags()
 }
 

@@ -22,8 +22,7 @@ export function readProduceRequest(reader: KafkaReader, version: number): Produc
   const transactionalId = reader.nullableString('transactionalId')
   const acks = reader.int16('acks')
   const timeoutMs = reader.int32('timeoutMs')
-  const topicData: ProduceRequestTopic[] = []
-  for (let left = reader.count('topicData'); left > 0; left--) topicData.push(readProduceRequestTopic(reader))
+  const topicData = reader.array('topicData', readProduceRequestTopic)
   reader.skipTags()
   return { transactionalId, acks, timeoutMs, topicData }
 }
@@ -33,8 +32,7 @@ export function writeProduceRequest(writer: KafkaWriter, message: ProduceRequest
   writer.nullableString(message.transactionalId)
   writer.int16(message.acks)
   writer.int32(message.timeoutMs)
-  writer.count(message.topicData.length)
-  for (const element of message.topicData) writeProduceRequestTopic(writer, element)
+  writer.array(message.topicData, writeProduceRequestTopic)
   writer.noTags()
 }
 
@@ -45,17 +43,14 @@ export interface ProduceRequestTopic {
 
 function readProduceRequestTopic(reader: KafkaReader): ProduceRequestTopic {
   const name = reader.string('name')
-  const partitionData: ProduceRequestPartition[] = []
-  for (let left = reader.count('partitionData'); left > 0; left--)
-    partitionData.push(readProduceRequestPartition(reader))
+  const partitionData = reader.array('partitionData', readProduceRequestPartition)
   reader.skipTags()
   return { name, partitionData }
 }
 
 function writeProduceRequestTopic(writer: KafkaWriter, message: ProduceRequestTopic): void {
   writer.string(message.name)
-  writer.count(message.partitionData.length)
-  for (const element of message.partitionData) writeProduceRequestPartition(writer, element)
+  writer.array(message.partitionData, writeProduceRequestPartition)
   writer.noTags()
 }
 
@@ -85,19 +80,13 @@ export interface ProduceResponse {
 
 export function readProduceResponse(reader: KafkaReader, version: number): ProduceResponse {
   reader.begin('ProduceResponse', version >= 9)
-  const responses: ProduceResponseTopic[] = []
-  for (let left = reader.count('responses'); left > 0; left--)
-    responses.push(readProduceResponseTopic(reader, version))
+  const responses = reader.array('responses', readProduceResponseTopic, version)
   const throttleTimeMs = reader.int32('throttleTimeMs')
   let nodeEndpoints: readonly NodeEndpoint[] = []
   for (let left = reader.tagCount(); left > 0; left--) {
     const end = reader.openTag()
-    if (reader.tag === 0 && version >= 10) {
-      const elements: NodeEndpoint[] = []
-      for (let count = reader.count('nodeEndpoints'); count > 0; count--)
-        elements.push(readNodeEndpoint(reader))
-      nodeEndpoints = elements
-    } else reader.skipTo(end)
+    if (reader.tag === 0 && version >= 10) nodeEndpoints = reader.array('nodeEndpoints', readNodeEndpoint)
+    else reader.skipTo(end)
     reader.closeTag(end)
   }
   return { responses, throttleTimeMs, nodeEndpoints }
@@ -105,15 +94,13 @@ export function readProduceResponse(reader: KafkaReader, version: number): Produ
 
 export function writeProduceResponse(writer: KafkaWriter, message: ProduceResponse, version: number): void {
   writer.isFlexible = version >= 9
-  writer.count(message.responses.length)
-  for (const element of message.responses) writeProduceResponseTopic(writer, element, version)
+  writer.array(message.responses, writeProduceResponseTopic, version)
   writer.int32(message.throttleTimeMs)
   const hasNodeEndpoints = version >= 10 && message.nodeEndpoints.length !== 0
   writer.tagCount(Number(hasNodeEndpoints))
   if (hasNodeEndpoints) {
     const start = writer.openTag(0)
-    writer.count(message.nodeEndpoints.length)
-    for (const element of message.nodeEndpoints) writeNodeEndpoint(writer, element)
+    writer.array(message.nodeEndpoints, writeNodeEndpoint)
     writer.closeTag(start)
   }
 }
@@ -125,9 +112,7 @@ export interface ProduceResponseTopic {
 
 function readProduceResponseTopic(reader: KafkaReader, version: number): ProduceResponseTopic {
   const name = reader.string('name')
-  const partitionResponses: ProduceResponsePartition[] = []
-  for (let left = reader.count('partitionResponses'); left > 0; left--)
-    partitionResponses.push(readProduceResponsePartition(reader, version))
+  const partitionResponses = reader.array('partitionResponses', readProduceResponsePartition, version)
   reader.skipTags()
   return { name, partitionResponses }
 }
@@ -138,8 +123,7 @@ function writeProduceResponseTopic(
   version: number,
 ): void {
   writer.string(message.name)
-  writer.count(message.partitionResponses.length)
-  for (const element of message.partitionResponses) writeProduceResponsePartition(writer, element, version)
+  writer.array(message.partitionResponses, writeProduceResponsePartition, version)
   writer.noTags()
 }
 
@@ -160,11 +144,7 @@ function readProduceResponsePartition(reader: KafkaReader, version: number): Pro
   const baseOffset = reader.int64('baseOffset')
   const logAppendTimeMs = reader.int64('logAppendTimeMs')
   const logStartOffset = version >= 5 ? reader.int64('logStartOffset') : -1
-  const recordErrors: ProduceResponseRecordError[] = []
-  if (version >= 8) {
-    for (let left = reader.count('recordErrors'); left > 0; left--)
-      recordErrors.push(readProduceResponseRecordError(reader))
-  }
+  const recordErrors = version >= 8 ? reader.array('recordErrors', readProduceResponseRecordError) : []
   const errorMessage: string | undefined = version >= 8 ? reader.nullableString('errorMessage') : undefined
   let currentLeader: CurrentLeader | undefined
   for (let left = reader.tagCount(); left > 0; left--) {
@@ -198,8 +178,7 @@ function writeProduceResponsePartition(
     writer.int64(message.logStartOffset)
   }
   if (version >= 8) {
-    writer.count(message.recordErrors.length)
-    for (const element of message.recordErrors) writeProduceResponseRecordError(writer, element)
+    writer.array(message.recordErrors, writeProduceResponseRecordError)
     writer.nullableString(message.errorMessage)
   }
   const hasCurrentLeader = version >= 10 && message.currentLeader !== undefined
@@ -239,9 +218,7 @@ export function readListOffsetsRequest(reader: KafkaReader, version: number): Li
   reader.begin('ListOffsetsRequest', version >= 6)
   const replicaId = reader.int32('replicaId')
   const isolationLevel = version >= 2 ? reader.int8('isolationLevel') : 0
-  const topics: ListOffsetsRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readListOffsetsRequestTopic(reader, version))
+  const topics = reader.array('topics', readListOffsetsRequestTopic, version)
   reader.skipTags()
   return { replicaId, isolationLevel, topics }
 }
@@ -256,8 +233,7 @@ export function writeListOffsetsRequest(
   if (version >= 2) {
     writer.int8(message.isolationLevel)
   } else if (message.isolationLevel !== 0) refuse('ListOffsetsRequest.isolationLevel', version)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeListOffsetsRequestTopic(writer, element, version)
+  writer.array(message.topics, writeListOffsetsRequestTopic, version)
   writer.noTags()
 }
 
@@ -268,9 +244,7 @@ export interface ListOffsetsRequestTopic {
 
 function readListOffsetsRequestTopic(reader: KafkaReader, version: number): ListOffsetsRequestTopic {
   const name = reader.string('name')
-  const partitions: ListOffsetsRequestPartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readListOffsetsRequestPartition(reader, version))
+  const partitions = reader.array('partitions', readListOffsetsRequestPartition, version)
   reader.skipTags()
   return { name, partitions }
 }
@@ -281,8 +255,7 @@ function writeListOffsetsRequestTopic(
   version: number,
 ): void {
   writer.string(message.name)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeListOffsetsRequestPartition(writer, element, version)
+  writer.array(message.partitions, writeListOffsetsRequestPartition, version)
   writer.noTags()
 }
 
@@ -321,9 +294,7 @@ export interface ListOffsetsResponse {
 export function readListOffsetsResponse(reader: KafkaReader, version: number): ListOffsetsResponse {
   reader.begin('ListOffsetsResponse', version >= 6)
   const throttleTimeMs = version >= 2 ? reader.int32('throttleTimeMs') : 0
-  const topics: ListOffsetsResponseTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readListOffsetsResponseTopic(reader, version))
+  const topics = reader.array('topics', readListOffsetsResponseTopic, version)
   reader.skipTags()
   return { throttleTimeMs, topics }
 }
@@ -337,8 +308,7 @@ export function writeListOffsetsResponse(
   if (version >= 2) {
     writer.int32(message.throttleTimeMs)
   }
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeListOffsetsResponseTopic(writer, element, version)
+  writer.array(message.topics, writeListOffsetsResponseTopic, version)
   writer.noTags()
 }
 
@@ -349,9 +319,7 @@ export interface ListOffsetsResponseTopic {
 
 function readListOffsetsResponseTopic(reader: KafkaReader, version: number): ListOffsetsResponseTopic {
   const name = reader.string('name')
-  const partitions: ListOffsetsResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readListOffsetsResponsePartition(reader, version))
+  const partitions = reader.array('partitions', readListOffsetsResponsePartition, version)
   reader.skipTags()
   return { name, partitions }
 }
@@ -362,8 +330,7 @@ function writeListOffsetsResponseTopic(
   version: number,
 ): void {
   writer.string(message.name)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeListOffsetsResponsePartition(writer, element, version)
+  writer.array(message.partitions, writeListOffsetsResponsePartition, version)
   writer.noTags()
 }
 
@@ -414,9 +381,7 @@ export function readOffsetForLeaderEpochRequest(
 ): OffsetForLeaderEpochRequest {
   reader.begin('OffsetForLeaderEpochRequest', version >= 4)
   const replicaId = version >= 3 ? reader.int32('replicaId') : -2
-  const topics: OffsetForLeaderEpochRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readOffsetForLeaderEpochRequestTopic(reader))
+  const topics = reader.array('topics', readOffsetForLeaderEpochRequestTopic)
   reader.skipTags()
   return { replicaId, topics }
 }
@@ -430,8 +395,7 @@ export function writeOffsetForLeaderEpochRequest(
   if (version >= 3) {
     writer.int32(message.replicaId)
   }
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeOffsetForLeaderEpochRequestTopic(writer, element)
+  writer.array(message.topics, writeOffsetForLeaderEpochRequestTopic)
   writer.noTags()
 }
 
@@ -442,9 +406,7 @@ export interface OffsetForLeaderEpochRequestTopic {
 
 function readOffsetForLeaderEpochRequestTopic(reader: KafkaReader): OffsetForLeaderEpochRequestTopic {
   const topic = reader.string('topic')
-  const partitions: OffsetForLeaderEpochRequestPartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readOffsetForLeaderEpochRequestPartition(reader))
+  const partitions = reader.array('partitions', readOffsetForLeaderEpochRequestPartition)
   reader.skipTags()
   return { topic, partitions }
 }
@@ -454,8 +416,7 @@ function writeOffsetForLeaderEpochRequestTopic(
   message: OffsetForLeaderEpochRequestTopic,
 ): void {
   writer.string(message.topic)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeOffsetForLeaderEpochRequestPartition(writer, element)
+  writer.array(message.partitions, writeOffsetForLeaderEpochRequestPartition)
   writer.noTags()
 }
 
@@ -494,9 +455,7 @@ export function readOffsetForLeaderEpochResponse(
 ): OffsetForLeaderEpochResponse {
   reader.begin('OffsetForLeaderEpochResponse', version >= 4)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const topics: OffsetForLeaderEpochResponseTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readOffsetForLeaderEpochResponseTopic(reader))
+  const topics = reader.array('topics', readOffsetForLeaderEpochResponseTopic)
   reader.skipTags()
   return { throttleTimeMs, topics }
 }
@@ -508,8 +467,7 @@ export function writeOffsetForLeaderEpochResponse(
 ): void {
   writer.isFlexible = version >= 4
   writer.int32(message.throttleTimeMs)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeOffsetForLeaderEpochResponseTopic(writer, element)
+  writer.array(message.topics, writeOffsetForLeaderEpochResponseTopic)
   writer.noTags()
 }
 
@@ -520,9 +478,7 @@ export interface OffsetForLeaderEpochResponseTopic {
 
 function readOffsetForLeaderEpochResponseTopic(reader: KafkaReader): OffsetForLeaderEpochResponseTopic {
   const topic = reader.string('topic')
-  const partitions: OffsetForLeaderEpochResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readOffsetForLeaderEpochResponsePartition(reader))
+  const partitions = reader.array('partitions', readOffsetForLeaderEpochResponsePartition)
   reader.skipTags()
   return { topic, partitions }
 }
@@ -532,8 +488,7 @@ function writeOffsetForLeaderEpochResponseTopic(
   message: OffsetForLeaderEpochResponseTopic,
 ): void {
   writer.string(message.topic)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeOffsetForLeaderEpochResponsePartition(writer, element)
+  writer.array(message.partitions, writeOffsetForLeaderEpochResponsePartition)
   writer.noTags()
 }
 

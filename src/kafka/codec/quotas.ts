@@ -13,9 +13,7 @@ export function readDescribeClientQuotasRequest(
   version: number,
 ): DescribeClientQuotasRequest {
   reader.begin('DescribeClientQuotasRequest', version >= 1)
-  const components: DescribeClientQuotasRequestComponent[] = []
-  for (let left = reader.count('components'); left > 0; left--)
-    components.push(readDescribeClientQuotasRequestComponent(reader))
+  const components = reader.array('components', readDescribeClientQuotasRequestComponent)
   const strict = reader.bool('strict')
   reader.skipTags()
   return { components, strict }
@@ -27,8 +25,7 @@ export function writeDescribeClientQuotasRequest(
   version: number,
 ): void {
   writer.isFlexible = version >= 1
-  writer.count(message.components.length)
-  for (const element of message.components) writeDescribeClientQuotasRequestComponent(writer, element)
+  writer.array(message.components, writeDescribeClientQuotasRequestComponent)
   writer.bool(message.strict)
   writer.noTags()
 }
@@ -72,9 +69,7 @@ export function readDescribeClientQuotasResponse(
   const throttleTimeMs = reader.int32('throttleTimeMs')
   const errorCode = reader.int16('errorCode')
   const errorMessage = reader.nullableString('errorMessage')
-  const entriesCount = reader.nullableCount('entries')
-  const entries: DescribeClientQuotasResponseEntry[] | undefined = entriesCount < 0 ? undefined : []
-  for (let left = entriesCount; left > 0; left--) entries?.push(readDescribeClientQuotasResponseEntry(reader))
+  const entries = reader.nullableArray('entries', readDescribeClientQuotasResponseEntry)
   reader.skipTags()
   return { throttleTimeMs, errorCode, errorMessage, entries }
 }
@@ -88,10 +83,7 @@ export function writeDescribeClientQuotasResponse(
   writer.int32(message.throttleTimeMs)
   writer.int16(message.errorCode)
   writer.nullableString(message.errorMessage)
-  writer.count(message.entries === undefined ? -1 : message.entries.length)
-  if (message.entries !== undefined) {
-    for (const element of message.entries) writeDescribeClientQuotasResponseEntry(writer, element)
-  }
+  writer.array(message.entries, writeDescribeClientQuotasResponseEntry)
   writer.noTags()
 }
 
@@ -101,11 +93,8 @@ export interface DescribeClientQuotasResponseEntry {
 }
 
 function readDescribeClientQuotasResponseEntry(reader: KafkaReader): DescribeClientQuotasResponseEntry {
-  const entity: QuotaEntity[] = []
-  for (let left = reader.count('entity'); left > 0; left--) entity.push(readQuotaEntity(reader))
-  const values: DescribeClientQuotasResponseValue[] = []
-  for (let left = reader.count('values'); left > 0; left--)
-    values.push(readDescribeClientQuotasResponseValue(reader))
+  const entity = reader.array('entity', readQuotaEntity)
+  const values = reader.array('values', readDescribeClientQuotasResponseValue)
   reader.skipTags()
   return { entity, values }
 }
@@ -114,10 +103,8 @@ function writeDescribeClientQuotasResponseEntry(
   writer: KafkaWriter,
   message: DescribeClientQuotasResponseEntry,
 ): void {
-  writer.count(message.entity.length)
-  for (const element of message.entity) writeQuotaEntity(writer, element)
-  writer.count(message.values.length)
-  for (const element of message.values) writeDescribeClientQuotasResponseValue(writer, element)
+  writer.array(message.entity, writeQuotaEntity)
+  writer.array(message.values, writeDescribeClientQuotasResponseValue)
   writer.noTags()
 }
 
@@ -149,9 +136,7 @@ export interface AlterClientQuotasRequest {
 
 export function readAlterClientQuotasRequest(reader: KafkaReader, version: number): AlterClientQuotasRequest {
   reader.begin('AlterClientQuotasRequest', version >= 1)
-  const entries: AlterClientQuotasRequestEntry[] = []
-  for (let left = reader.count('entries'); left > 0; left--)
-    entries.push(readAlterClientQuotasRequestEntry(reader))
+  const entries = reader.array('entries', readAlterClientQuotasRequestEntry)
   const validateOnly = reader.bool('validateOnly')
   reader.skipTags()
   return { entries, validateOnly }
@@ -163,8 +148,7 @@ export function writeAlterClientQuotasRequest(
   version: number,
 ): void {
   writer.isFlexible = version >= 1
-  writer.count(message.entries.length)
-  for (const element of message.entries) writeAlterClientQuotasRequestEntry(writer, element)
+  writer.array(message.entries, writeAlterClientQuotasRequestEntry)
   writer.bool(message.validateOnly)
   writer.noTags()
 }
@@ -175,11 +159,8 @@ export interface AlterClientQuotasRequestEntry {
 }
 
 function readAlterClientQuotasRequestEntry(reader: KafkaReader): AlterClientQuotasRequestEntry {
-  const entity: QuotaEntity[] = []
-  for (let left = reader.count('entity'); left > 0; left--) entity.push(readQuotaEntity(reader))
-  const ops: AlterClientQuotasRequestOperation[] = []
-  for (let left = reader.count('ops'); left > 0; left--)
-    ops.push(readAlterClientQuotasRequestOperation(reader))
+  const entity = reader.array('entity', readQuotaEntity)
+  const ops = reader.array('ops', readAlterClientQuotasRequestOperation)
   reader.skipTags()
   return { entity, ops }
 }
@@ -188,10 +169,8 @@ function writeAlterClientQuotasRequestEntry(
   writer: KafkaWriter,
   message: AlterClientQuotasRequestEntry,
 ): void {
-  writer.count(message.entity.length)
-  for (const element of message.entity) writeQuotaEntity(writer, element)
-  writer.count(message.ops.length)
-  for (const element of message.ops) writeAlterClientQuotasRequestOperation(writer, element)
+  writer.array(message.entity, writeQuotaEntity)
+  writer.array(message.ops, writeAlterClientQuotasRequestOperation)
   writer.noTags()
 }
 
@@ -230,9 +209,7 @@ export function readAlterClientQuotasResponse(
 ): AlterClientQuotasResponse {
   reader.begin('AlterClientQuotasResponse', version >= 1)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const entries: AlterClientQuotasResponseEntry[] = []
-  for (let left = reader.count('entries'); left > 0; left--)
-    entries.push(readAlterClientQuotasResponseEntry(reader))
+  const entries = reader.array('entries', readAlterClientQuotasResponseEntry)
   reader.skipTags()
   return { throttleTimeMs, entries }
 }
@@ -244,8 +221,7 @@ export function writeAlterClientQuotasResponse(
 ): void {
   writer.isFlexible = version >= 1
   writer.int32(message.throttleTimeMs)
-  writer.count(message.entries.length)
-  for (const element of message.entries) writeAlterClientQuotasResponseEntry(writer, element)
+  writer.array(message.entries, writeAlterClientQuotasResponseEntry)
   writer.noTags()
 }
 
@@ -258,8 +234,7 @@ export interface AlterClientQuotasResponseEntry {
 function readAlterClientQuotasResponseEntry(reader: KafkaReader): AlterClientQuotasResponseEntry {
   const errorCode = reader.int16('errorCode')
   const errorMessage = reader.nullableString('errorMessage')
-  const entity: QuotaEntity[] = []
-  for (let left = reader.count('entity'); left > 0; left--) entity.push(readQuotaEntity(reader))
+  const entity = reader.array('entity', readQuotaEntity)
   reader.skipTags()
   return { errorCode, errorMessage, entity }
 }
@@ -270,7 +245,6 @@ function writeAlterClientQuotasResponseEntry(
 ): void {
   writer.int16(message.errorCode)
   writer.nullableString(message.errorMessage)
-  writer.count(message.entity.length)
-  for (const element of message.entity) writeQuotaEntity(writer, element)
+  writer.array(message.entity, writeQuotaEntity)
   writer.noTags()
 }

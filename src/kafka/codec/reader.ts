@@ -13,12 +13,26 @@ import { uuidFromBytes } from './uuid.ts'
  * in memory, so without a limit a small request could keep the server busy for long.
  */
 const elementsMax = 200_000
+/** Array elements that are read or written without a pause: about a millisecond. */
+export const elementsPerSlice = 2_048
 
 /** All strings of a message together. */
 const textBytesMax = 16 * 1024 * 1024
 /** V8 hashes a string of this length by its length alone, so many of them would make a `Map` quadratic. */
 const longTextBytes = 16_384
 const longTextsMax = 64
+
+/** Thrown through the generated readers when a slice is over. */
+const endOfSlice = Symbol('end of slice')
+
+type ReadElement<Element> = (reader: KafkaReader, version: number) => Element
+
+/** An array that was being read when a slice ended. */
+interface Progress {
+  readonly elements: unknown[]
+  /** The start of the first element that is still missing. */
+  readonly position: number
+}
 
 /** Up to this size, a loop is faster than the native decoder. */
 const textByLoopBytesMax = 12
@@ -39,6 +53,11 @@ export class KafkaReader {
   #elementsLeft: number = elementsMax
   #textBytesLeft: number = textBytesMax
   #longTextsLeft: number = longTextsMax
+  #sliceElementsLeft = Number.POSITIVE_INFINITY
+  /** Earlier slices have read up to here, and counted it against the limits. */
+  #sliceStart = -1
+  /** By the position of the first element. */
+  #interrupted: Map<number, Progress> | undefined
   /** Number of the tagged field that `openTag` found. */
   tag = 0
 
@@ -61,9 +80,27 @@ export class KafkaReader {
   begin(message: string, isFlexible: boolean): void {
     this.#message = message
     this.#isFlexible = isFlexible
+    if (this.#position <= this.#sliceStart) return
     this.#elementsLeft = elementsMax
     this.#textBytesLeft = textBytesMax
     this.#longTextsLeft = longTextsMax
+  }
+
+  /**
+   * Reads a slice of a message. Undefined: it is not complete, so call this again. Each call begins at the start of the message
+   * and continues the arrays that were interrupted, so the generated readers stay plain functions.
+   */
+  readSlice<Message>(read: ReadElement<Message>, version: number): Message | undefined {
+    const start = this.#position
+    this.#sliceElementsLeft = elementsPerSlice
+    try {
+      return read(this, version)
+    } catch (error) {
+      if (error !== endOfSlice) throw error
+      this.#sliceStart = this.#position
+      this.#position = start
+      return undefined
+    }
   }
 
   bool(field: string): boolean {
@@ -129,15 +166,36 @@ export class KafkaReader {
     return size === 0 ? [] : [this.#view(size, field)]
   }
 
-  /** The number of elements of an array. */
-  count(field: string): number {
-    const count = this.nullableCount(field)
-    if (count < 0) throw this.#unexpectedNull(field)
-    return count
+  array<Element>(field: string, read: ReadElement<Element>, version = 0): Element[] {
+    const elements = this.nullableArray(field, read, version)
+    if (elements === undefined) throw this.#unexpectedNull(field)
+    return elements
+  }
+
+  nullableArray<Element>(field: string, read: ReadElement<Element>, version = 0): Element[] | undefined {
+    const count = this.#count(field)
+    if (count <= 0) return count < 0 ? undefined : []
+    const start = this.#position
+    const progress = this.#interrupted?.get(start)
+    const elements = (progress?.elements ?? []) as Element[]
+    this.#position = progress?.position ?? start
+    let position = this.#position
+    try {
+      for (; elements.length < count; position = this.#position) {
+        if (position >= this.#sliceStart && this.#sliceElementsLeft-- <= 0) throw endOfSlice
+        elements.push(read(this, version))
+      }
+    } finally {
+      if (progress !== undefined || elements.length < count) {
+        this.#interrupted ??= new Map()
+        this.#interrupted.set(start, { elements, position })
+      }
+    }
+    return elements
   }
 
   /** The number of elements of an array, or -1 for null. */
-  nullableCount(field: string): number {
+  #count(field: string): number {
     const count = this.#size(field)
     if (count <= 0) return count
     // An element takes at least one byte.
@@ -147,7 +205,7 @@ export class KafkaReader {
   }
 
   #takeElements(count: number, field: string): number {
-    this.#elementsLeft -= count
+    if (this.#position > this.#sliceStart) this.#elementsLeft -= count
     if (this.#elementsLeft < 0)
       throw this.#malformed(field, `more than ${elementsMax} elements in one message`)
     return count
@@ -219,14 +277,7 @@ export class KafkaReader {
 
   #text(size: number, field: string): string {
     const start = this.#take(size, field)
-    this.#textBytesLeft -= size
-    if (this.#textBytesLeft < 0)
-      throw this.#malformed(field, `more than ${textBytesMax} bytes of strings in one message`)
-    if (size >= longTextBytes && --this.#longTextsLeft < 0)
-      throw this.#malformed(
-        field,
-        `more than ${longTextsMax} strings of ${longTextBytes} bytes in one message`,
-      )
+    if (this.#position > this.#sliceStart) this.#takeText(size, field)
     if (size > textByLoopBytesMax) return this.#decode(start, size)
     let text = ''
     for (let i = start; i < start + size; i++) {
@@ -235,6 +286,17 @@ export class KafkaReader {
       text += String.fromCharCode(byte)
     }
     return text
+  }
+
+  #takeText(size: number, field: string): void {
+    this.#textBytesLeft -= size
+    if (this.#textBytesLeft < 0)
+      throw this.#malformed(field, `more than ${textBytesMax} bytes of strings in one message`)
+    if (size >= longTextBytes && --this.#longTextsLeft < 0)
+      throw this.#malformed(
+        field,
+        `more than ${longTextsMax} strings of ${longTextBytes} bytes in one message`,
+      )
   }
 
   #decode(start: number, size: number): string {

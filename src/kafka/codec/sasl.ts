@@ -31,8 +31,7 @@ export interface SaslHandshakeResponse {
 export function readSaslHandshakeResponse(reader: KafkaReader, _version: number): SaslHandshakeResponse {
   reader.begin('SaslHandshakeResponse', false)
   const errorCode = reader.int16('errorCode')
-  const mechanisms: string[] = []
-  for (let left = reader.count('mechanisms'); left > 0; left--) mechanisms.push(reader.string('mechanisms'))
+  const mechanisms = reader.array('mechanisms', (from) => from.string('mechanisms'))
   reader.skipTags()
   return { errorCode, mechanisms }
 }
@@ -44,8 +43,7 @@ export function writeSaslHandshakeResponse(
 ): void {
   writer.isFlexible = false
   writer.int16(message.errorCode)
-  writer.count(message.mechanisms.length)
-  for (const element of message.mechanisms) writer.string(element)
+  writer.array(message.mechanisms, (to, element) => to.string(element))
   writer.noTags()
 }
 

@@ -11,10 +11,7 @@ export function readDescribeUserScramCredentialsRequest(
   _version: number,
 ): DescribeUserScramCredentialsRequest {
   reader.begin('DescribeUserScramCredentialsRequest', true)
-  const usersCount = reader.nullableCount('users')
-  const users: DescribeUserScramCredentialsRequestUser[] | undefined = usersCount < 0 ? undefined : []
-  for (let left = usersCount; left > 0; left--)
-    users?.push(readDescribeUserScramCredentialsRequestUser(reader))
+  const users = reader.nullableArray('users', readDescribeUserScramCredentialsRequestUser)
   reader.skipTags()
   return { users }
 }
@@ -25,10 +22,7 @@ export function writeDescribeUserScramCredentialsRequest(
   _version: number,
 ): void {
   writer.isFlexible = true
-  writer.count(message.users === undefined ? -1 : message.users.length)
-  if (message.users !== undefined) {
-    for (const element of message.users) writeDescribeUserScramCredentialsRequestUser(writer, element)
-  }
+  writer.array(message.users, writeDescribeUserScramCredentialsRequestUser)
   writer.noTags()
 }
 
@@ -67,9 +61,7 @@ export function readDescribeUserScramCredentialsResponse(
   const throttleTimeMs = reader.int32('throttleTimeMs')
   const errorCode = reader.int16('errorCode')
   const errorMessage = reader.nullableString('errorMessage')
-  const results: DescribeUserScramCredentialsResponseUser[] = []
-  for (let left = reader.count('results'); left > 0; left--)
-    results.push(readDescribeUserScramCredentialsResponseUser(reader))
+  const results = reader.array('results', readDescribeUserScramCredentialsResponseUser)
   reader.skipTags()
   return { throttleTimeMs, errorCode, errorMessage, results }
 }
@@ -83,8 +75,7 @@ export function writeDescribeUserScramCredentialsResponse(
   writer.int32(message.throttleTimeMs)
   writer.int16(message.errorCode)
   writer.nullableString(message.errorMessage)
-  writer.count(message.results.length)
-  for (const element of message.results) writeDescribeUserScramCredentialsResponseUser(writer, element)
+  writer.array(message.results, writeDescribeUserScramCredentialsResponseUser)
   writer.noTags()
 }
 
@@ -101,9 +92,7 @@ function readDescribeUserScramCredentialsResponseUser(
   const user = reader.string('user')
   const errorCode = reader.int16('errorCode')
   const errorMessage = reader.nullableString('errorMessage')
-  const credentialInfos: DescribeUserScramCredentialsResponseCredential[] = []
-  for (let left = reader.count('credentialInfos'); left > 0; left--)
-    credentialInfos.push(readDescribeUserScramCredentialsResponseCredential(reader))
+  const credentialInfos = reader.array('credentialInfos', readDescribeUserScramCredentialsResponseCredential)
   reader.skipTags()
   return { user, errorCode, errorMessage, credentialInfos }
 }
@@ -115,9 +104,7 @@ function writeDescribeUserScramCredentialsResponseUser(
   writer.string(message.user)
   writer.int16(message.errorCode)
   writer.nullableString(message.errorMessage)
-  writer.count(message.credentialInfos.length)
-  for (const element of message.credentialInfos)
-    writeDescribeUserScramCredentialsResponseCredential(writer, element)
+  writer.array(message.credentialInfos, writeDescribeUserScramCredentialsResponseCredential)
   writer.noTags()
 }
 
@@ -154,12 +141,8 @@ export function readAlterUserScramCredentialsRequest(
   _version: number,
 ): AlterUserScramCredentialsRequest {
   reader.begin('AlterUserScramCredentialsRequest', true)
-  const deletions: AlterUserScramCredentialsRequestDeletion[] = []
-  for (let left = reader.count('deletions'); left > 0; left--)
-    deletions.push(readAlterUserScramCredentialsRequestDeletion(reader))
-  const upsertions: AlterUserScramCredentialsRequestUpsertion[] = []
-  for (let left = reader.count('upsertions'); left > 0; left--)
-    upsertions.push(readAlterUserScramCredentialsRequestUpsertion(reader))
+  const deletions = reader.array('deletions', readAlterUserScramCredentialsRequestDeletion)
+  const upsertions = reader.array('upsertions', readAlterUserScramCredentialsRequestUpsertion)
   reader.skipTags()
   return { deletions, upsertions }
 }
@@ -170,10 +153,8 @@ export function writeAlterUserScramCredentialsRequest(
   _version: number,
 ): void {
   writer.isFlexible = true
-  writer.count(message.deletions.length)
-  for (const element of message.deletions) writeAlterUserScramCredentialsRequestDeletion(writer, element)
-  writer.count(message.upsertions.length)
-  for (const element of message.upsertions) writeAlterUserScramCredentialsRequestUpsertion(writer, element)
+  writer.array(message.deletions, writeAlterUserScramCredentialsRequestDeletion)
+  writer.array(message.upsertions, writeAlterUserScramCredentialsRequestUpsertion)
   writer.noTags()
 }
 
@@ -243,9 +224,7 @@ export function readAlterUserScramCredentialsResponse(
 ): AlterUserScramCredentialsResponse {
   reader.begin('AlterUserScramCredentialsResponse', true)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const results: AlterUserScramCredentialsResponseUser[] = []
-  for (let left = reader.count('results'); left > 0; left--)
-    results.push(readAlterUserScramCredentialsResponseUser(reader))
+  const results = reader.array('results', readAlterUserScramCredentialsResponseUser)
   reader.skipTags()
   return { throttleTimeMs, results }
 }
@@ -257,8 +236,7 @@ export function writeAlterUserScramCredentialsResponse(
 ): void {
   writer.isFlexible = true
   writer.int32(message.throttleTimeMs)
-  writer.count(message.results.length)
-  for (const element of message.results) writeAlterUserScramCredentialsResponseUser(writer, element)
+  writer.array(message.results, writeAlterUserScramCredentialsResponseUser)
   writer.noTags()
 }
 

@@ -40,11 +40,8 @@ export function readShareFetchRequest(reader: KafkaReader, version: number): Sha
   const batchSize = reader.int32('batchSize')
   const shareAcquireMode = version >= 2 ? reader.int8('shareAcquireMode') : 0
   const isRenewAck = version >= 2 ? reader.bool('isRenewAck') : false
-  const topics: ShareFetchRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--) topics.push(readShareFetchRequestTopic(reader))
-  const forgottenTopicsData: ShareFetchRequestForgottenTopic[] = []
-  for (let left = reader.count('forgottenTopicsData'); left > 0; left--)
-    forgottenTopicsData.push(readShareFetchRequestForgottenTopic(reader))
+  const topics = reader.array('topics', readShareFetchRequestTopic)
+  const forgottenTopicsData = reader.array('forgottenTopicsData', readShareFetchRequestForgottenTopic)
   reader.skipTags()
   return {
     groupId,
@@ -80,10 +77,8 @@ export function writeShareFetchRequest(
     writer.int8(message.shareAcquireMode)
     writer.bool(message.isRenewAck)
   } else if (message.isRenewAck !== false) refuse('ShareFetchRequest.isRenewAck', version)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeShareFetchRequestTopic(writer, element)
-  writer.count(message.forgottenTopicsData.length)
-  for (const element of message.forgottenTopicsData) writeShareFetchRequestForgottenTopic(writer, element)
+  writer.array(message.topics, writeShareFetchRequestTopic)
+  writer.array(message.forgottenTopicsData, writeShareFetchRequestForgottenTopic)
   writer.noTags()
 }
 
@@ -94,17 +89,14 @@ export interface ShareFetchRequestTopic {
 
 function readShareFetchRequestTopic(reader: KafkaReader): ShareFetchRequestTopic {
   const topicId = reader.uuid('topicId')
-  const partitions: ShareFetchRequestPartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readShareFetchRequestPartition(reader))
+  const partitions = reader.array('partitions', readShareFetchRequestPartition)
   reader.skipTags()
   return { topicId, partitions }
 }
 
 function writeShareFetchRequestTopic(writer: KafkaWriter, message: ShareFetchRequestTopic): void {
   writer.uuid(message.topicId)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeShareFetchRequestPartition(writer, element)
+  writer.array(message.partitions, writeShareFetchRequestPartition)
   writer.noTags()
 }
 
@@ -115,17 +107,14 @@ export interface ShareFetchRequestPartition {
 
 function readShareFetchRequestPartition(reader: KafkaReader): ShareFetchRequestPartition {
   const partitionIndex = reader.int32('partitionIndex')
-  const acknowledgementBatches: AcknowledgementBatch[] = []
-  for (let left = reader.count('acknowledgementBatches'); left > 0; left--)
-    acknowledgementBatches.push(readAcknowledgementBatch(reader))
+  const acknowledgementBatches = reader.array('acknowledgementBatches', readAcknowledgementBatch)
   reader.skipTags()
   return { partitionIndex, acknowledgementBatches }
 }
 
 function writeShareFetchRequestPartition(writer: KafkaWriter, message: ShareFetchRequestPartition): void {
   writer.int32(message.partitionIndex)
-  writer.count(message.acknowledgementBatches.length)
-  for (const element of message.acknowledgementBatches) writeAcknowledgementBatch(writer, element)
+  writer.array(message.acknowledgementBatches, writeAcknowledgementBatch)
   writer.noTags()
 }
 
@@ -136,8 +125,7 @@ export interface ShareFetchRequestForgottenTopic {
 
 function readShareFetchRequestForgottenTopic(reader: KafkaReader): ShareFetchRequestForgottenTopic {
   const topicId = reader.uuid('topicId')
-  const partitions: number[] = []
-  for (let left = reader.count('partitions'); left > 0; left--) partitions.push(reader.int32('partitions'))
+  const partitions = reader.array('partitions', (from) => from.int32('partitions'))
   reader.skipTags()
   return { topicId, partitions }
 }
@@ -147,8 +135,7 @@ function writeShareFetchRequestForgottenTopic(
   message: ShareFetchRequestForgottenTopic,
 ): void {
   writer.uuid(message.topicId)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writer.int32(element)
+  writer.array(message.partitions, (to, element) => to.int32(element))
   writer.noTags()
 }
 
@@ -167,12 +154,8 @@ export function readShareFetchResponse(reader: KafkaReader, _version: number): S
   const errorCode = reader.int16('errorCode')
   const errorMessage = reader.nullableString('errorMessage')
   const acquisitionLockTimeoutMs = reader.int32('acquisitionLockTimeoutMs')
-  const responses: ShareFetchResponseTopic[] = []
-  for (let left = reader.count('responses'); left > 0; left--)
-    responses.push(readShareFetchResponseTopic(reader))
-  const nodeEndpoints: NodeEndpoint[] = []
-  for (let left = reader.count('nodeEndpoints'); left > 0; left--)
-    nodeEndpoints.push(readNodeEndpoint(reader))
+  const responses = reader.array('responses', readShareFetchResponseTopic)
+  const nodeEndpoints = reader.array('nodeEndpoints', readNodeEndpoint)
   reader.skipTags()
   return { throttleTimeMs, errorCode, errorMessage, acquisitionLockTimeoutMs, responses, nodeEndpoints }
 }
@@ -187,10 +170,8 @@ export function writeShareFetchResponse(
   writer.int16(message.errorCode)
   writer.nullableString(message.errorMessage)
   writer.int32(message.acquisitionLockTimeoutMs)
-  writer.count(message.responses.length)
-  for (const element of message.responses) writeShareFetchResponseTopic(writer, element)
-  writer.count(message.nodeEndpoints.length)
-  for (const element of message.nodeEndpoints) writeNodeEndpoint(writer, element)
+  writer.array(message.responses, writeShareFetchResponseTopic)
+  writer.array(message.nodeEndpoints, writeNodeEndpoint)
   writer.noTags()
 }
 
@@ -201,17 +182,14 @@ export interface ShareFetchResponseTopic {
 
 function readShareFetchResponseTopic(reader: KafkaReader): ShareFetchResponseTopic {
   const topicId = reader.uuid('topicId')
-  const partitions: ShareFetchResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readShareFetchResponsePartition(reader))
+  const partitions = reader.array('partitions', readShareFetchResponsePartition)
   reader.skipTags()
   return { topicId, partitions }
 }
 
 function writeShareFetchResponseTopic(writer: KafkaWriter, message: ShareFetchResponseTopic): void {
   writer.uuid(message.topicId)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeShareFetchResponsePartition(writer, element)
+  writer.array(message.partitions, writeShareFetchResponsePartition)
   writer.noTags()
 }
 
@@ -234,9 +212,7 @@ function readShareFetchResponsePartition(reader: KafkaReader): ShareFetchRespons
   const acknowledgeErrorMessage = reader.nullableString('acknowledgeErrorMessage')
   const currentLeader = readCurrentLeader(reader)
   const records = reader.records('records')
-  const acquiredRecords: ShareFetchResponseAcquiredRecord[] = []
-  for (let left = reader.count('acquiredRecords'); left > 0; left--)
-    acquiredRecords.push(readShareFetchResponseAcquiredRecord(reader))
+  const acquiredRecords = reader.array('acquiredRecords', readShareFetchResponseAcquiredRecord)
   reader.skipTags()
   return {
     partitionIndex,
@@ -258,8 +234,7 @@ function writeShareFetchResponsePartition(writer: KafkaWriter, message: ShareFet
   writer.nullableString(message.acknowledgeErrorMessage)
   writeCurrentLeader(writer, message.currentLeader)
   writer.records(message.records)
-  writer.count(message.acquiredRecords.length)
-  for (const element of message.acquiredRecords) writeShareFetchResponseAcquiredRecord(writer, element)
+  writer.array(message.acquiredRecords, writeShareFetchResponseAcquiredRecord)
   writer.noTags()
 }
 
@@ -301,9 +276,7 @@ export function readShareAcknowledgeRequest(reader: KafkaReader, version: number
   const memberId = reader.nullableString('memberId')
   const shareSessionEpoch = reader.int32('shareSessionEpoch')
   const isRenewAck = version >= 2 ? reader.bool('isRenewAck') : false
-  const topics: ShareAcknowledgeRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readShareAcknowledgeRequestTopic(reader))
+  const topics = reader.array('topics', readShareAcknowledgeRequestTopic)
   reader.skipTags()
   return { groupId, memberId, shareSessionEpoch, isRenewAck, topics }
 }
@@ -320,8 +293,7 @@ export function writeShareAcknowledgeRequest(
   if (version >= 2) {
     writer.bool(message.isRenewAck)
   } else if (message.isRenewAck !== false) refuse('ShareAcknowledgeRequest.isRenewAck', version)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeShareAcknowledgeRequestTopic(writer, element)
+  writer.array(message.topics, writeShareAcknowledgeRequestTopic)
   writer.noTags()
 }
 
@@ -332,17 +304,14 @@ export interface ShareAcknowledgeRequestTopic {
 
 function readShareAcknowledgeRequestTopic(reader: KafkaReader): ShareAcknowledgeRequestTopic {
   const topicId = reader.uuid('topicId')
-  const partitions: ShareAcknowledgeRequestPartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readShareAcknowledgeRequestPartition(reader))
+  const partitions = reader.array('partitions', readShareAcknowledgeRequestPartition)
   reader.skipTags()
   return { topicId, partitions }
 }
 
 function writeShareAcknowledgeRequestTopic(writer: KafkaWriter, message: ShareAcknowledgeRequestTopic): void {
   writer.uuid(message.topicId)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeShareAcknowledgeRequestPartition(writer, element)
+  writer.array(message.partitions, writeShareAcknowledgeRequestPartition)
   writer.noTags()
 }
 
@@ -353,9 +322,7 @@ export interface ShareAcknowledgeRequestPartition {
 
 function readShareAcknowledgeRequestPartition(reader: KafkaReader): ShareAcknowledgeRequestPartition {
   const partitionIndex = reader.int32('partitionIndex')
-  const acknowledgementBatches: AcknowledgementBatch[] = []
-  for (let left = reader.count('acknowledgementBatches'); left > 0; left--)
-    acknowledgementBatches.push(readAcknowledgementBatch(reader))
+  const acknowledgementBatches = reader.array('acknowledgementBatches', readAcknowledgementBatch)
   reader.skipTags()
   return { partitionIndex, acknowledgementBatches }
 }
@@ -365,8 +332,7 @@ function writeShareAcknowledgeRequestPartition(
   message: ShareAcknowledgeRequestPartition,
 ): void {
   writer.int32(message.partitionIndex)
-  writer.count(message.acknowledgementBatches.length)
-  for (const element of message.acknowledgementBatches) writeAcknowledgementBatch(writer, element)
+  writer.array(message.acknowledgementBatches, writeAcknowledgementBatch)
   writer.noTags()
 }
 
@@ -385,12 +351,8 @@ export function readShareAcknowledgeResponse(reader: KafkaReader, version: numbe
   const errorCode = reader.int16('errorCode')
   const errorMessage = reader.nullableString('errorMessage')
   const acquisitionLockTimeoutMs = version >= 2 ? reader.int32('acquisitionLockTimeoutMs') : 0
-  const responses: ShareAcknowledgeResponseTopic[] = []
-  for (let left = reader.count('responses'); left > 0; left--)
-    responses.push(readShareAcknowledgeResponseTopic(reader))
-  const nodeEndpoints: NodeEndpoint[] = []
-  for (let left = reader.count('nodeEndpoints'); left > 0; left--)
-    nodeEndpoints.push(readNodeEndpoint(reader))
+  const responses = reader.array('responses', readShareAcknowledgeResponseTopic)
+  const nodeEndpoints = reader.array('nodeEndpoints', readNodeEndpoint)
   reader.skipTags()
   return { throttleTimeMs, errorCode, errorMessage, acquisitionLockTimeoutMs, responses, nodeEndpoints }
 }
@@ -407,10 +369,8 @@ export function writeShareAcknowledgeResponse(
   if (version >= 2) {
     writer.int32(message.acquisitionLockTimeoutMs)
   }
-  writer.count(message.responses.length)
-  for (const element of message.responses) writeShareAcknowledgeResponseTopic(writer, element)
-  writer.count(message.nodeEndpoints.length)
-  for (const element of message.nodeEndpoints) writeNodeEndpoint(writer, element)
+  writer.array(message.responses, writeShareAcknowledgeResponseTopic)
+  writer.array(message.nodeEndpoints, writeNodeEndpoint)
   writer.noTags()
 }
 
@@ -421,9 +381,7 @@ export interface ShareAcknowledgeResponseTopic {
 
 function readShareAcknowledgeResponseTopic(reader: KafkaReader): ShareAcknowledgeResponseTopic {
   const topicId = reader.uuid('topicId')
-  const partitions: ShareAcknowledgeResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readShareAcknowledgeResponsePartition(reader))
+  const partitions = reader.array('partitions', readShareAcknowledgeResponsePartition)
   reader.skipTags()
   return { topicId, partitions }
 }
@@ -433,8 +391,7 @@ function writeShareAcknowledgeResponseTopic(
   message: ShareAcknowledgeResponseTopic,
 ): void {
   writer.uuid(message.topicId)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeShareAcknowledgeResponsePartition(writer, element)
+  writer.array(message.partitions, writeShareAcknowledgeResponsePartition)
   writer.noTags()
 }
 

@@ -27,10 +27,9 @@ export function readShareGroupHeartbeatRequest(
   const memberId = reader.string('memberId')
   const memberEpoch = reader.int32('memberEpoch')
   const rackId = reader.nullableString('rackId')
-  const subscribedTopicNamesCount = reader.nullableCount('subscribedTopicNames')
-  const subscribedTopicNames: string[] | undefined = subscribedTopicNamesCount < 0 ? undefined : []
-  for (let left = subscribedTopicNamesCount; left > 0; left--)
-    subscribedTopicNames?.push(reader.string('subscribedTopicNames'))
+  const subscribedTopicNames = reader.nullableArray('subscribedTopicNames', (from) =>
+    from.string('subscribedTopicNames'),
+  )
   reader.skipTags()
   return { groupId, memberId, memberEpoch, rackId, subscribedTopicNames }
 }
@@ -45,10 +44,7 @@ export function writeShareGroupHeartbeatRequest(
   writer.string(message.memberId)
   writer.int32(message.memberEpoch)
   writer.nullableString(message.rackId)
-  writer.count(message.subscribedTopicNames === undefined ? -1 : message.subscribedTopicNames.length)
-  if (message.subscribedTopicNames !== undefined) {
-    for (const element of message.subscribedTopicNames) writer.string(element)
-  }
+  writer.array(message.subscribedTopicNames, (to, element) => to.string(element))
   writer.noTags()
 }
 
@@ -105,8 +101,7 @@ export function readShareGroupDescribeRequest(
   _version: number,
 ): ShareGroupDescribeRequest {
   reader.begin('ShareGroupDescribeRequest', true)
-  const groupIds: string[] = []
-  for (let left = reader.count('groupIds'); left > 0; left--) groupIds.push(reader.string('groupIds'))
+  const groupIds = reader.array('groupIds', (from) => from.string('groupIds'))
   const includeAuthorizedOperations = reader.bool('includeAuthorizedOperations')
   reader.skipTags()
   return { groupIds, includeAuthorizedOperations }
@@ -118,8 +113,7 @@ export function writeShareGroupDescribeRequest(
   _version: number,
 ): void {
   writer.isFlexible = true
-  writer.count(message.groupIds.length)
-  for (const element of message.groupIds) writer.string(element)
+  writer.array(message.groupIds, (to, element) => to.string(element))
   writer.bool(message.includeAuthorizedOperations)
   writer.noTags()
 }
@@ -135,9 +129,7 @@ export function readShareGroupDescribeResponse(
 ): ShareGroupDescribeResponse {
   reader.begin('ShareGroupDescribeResponse', true)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const groups: ShareGroupDescribeResponseGroup[] = []
-  for (let left = reader.count('groups'); left > 0; left--)
-    groups.push(readShareGroupDescribeResponseGroup(reader))
+  const groups = reader.array('groups', readShareGroupDescribeResponseGroup)
   reader.skipTags()
   return { throttleTimeMs, groups }
 }
@@ -149,8 +141,7 @@ export function writeShareGroupDescribeResponse(
 ): void {
   writer.isFlexible = true
   writer.int32(message.throttleTimeMs)
-  writer.count(message.groups.length)
-  for (const element of message.groups) writeShareGroupDescribeResponseGroup(writer, element)
+  writer.array(message.groups, writeShareGroupDescribeResponseGroup)
   writer.noTags()
 }
 
@@ -174,9 +165,7 @@ function readShareGroupDescribeResponseGroup(reader: KafkaReader): ShareGroupDes
   const groupEpoch = reader.int32('groupEpoch')
   const assignmentEpoch = reader.int32('assignmentEpoch')
   const assignorName = reader.string('assignorName')
-  const members: ShareGroupDescribeResponseMember[] = []
-  for (let left = reader.count('members'); left > 0; left--)
-    members.push(readShareGroupDescribeResponseMember(reader))
+  const members = reader.array('members', readShareGroupDescribeResponseMember)
   const authorizedOperations = reader.int32('authorizedOperations')
   reader.skipTags()
   return {
@@ -203,8 +192,7 @@ function writeShareGroupDescribeResponseGroup(
   writer.int32(message.groupEpoch)
   writer.int32(message.assignmentEpoch)
   writer.string(message.assignorName)
-  writer.count(message.members.length)
-  for (const element of message.members) writeShareGroupDescribeResponseMember(writer, element)
+  writer.array(message.members, writeShareGroupDescribeResponseMember)
   writer.int32(message.authorizedOperations)
   writer.noTags()
 }
@@ -225,9 +213,9 @@ function readShareGroupDescribeResponseMember(reader: KafkaReader): ShareGroupDe
   const memberEpoch = reader.int32('memberEpoch')
   const clientId = reader.string('clientId')
   const clientHost = reader.string('clientHost')
-  const subscribedTopicNames: string[] = []
-  for (let left = reader.count('subscribedTopicNames'); left > 0; left--)
-    subscribedTopicNames.push(reader.string('subscribedTopicNames'))
+  const subscribedTopicNames = reader.array('subscribedTopicNames', (from) =>
+    from.string('subscribedTopicNames'),
+  )
   const assignment = readDescribedAssignment(reader)
   reader.skipTags()
   return { memberId, rackId, memberEpoch, clientId, clientHost, subscribedTopicNames, assignment }
@@ -242,8 +230,7 @@ function writeShareGroupDescribeResponseMember(
   writer.int32(message.memberEpoch)
   writer.string(message.clientId)
   writer.string(message.clientHost)
-  writer.count(message.subscribedTopicNames.length)
-  for (const element of message.subscribedTopicNames) writer.string(element)
+  writer.array(message.subscribedTopicNames, (to, element) => to.string(element))
   writeDescribedAssignment(writer, message.assignment)
   writer.noTags()
 }

@@ -11,9 +11,7 @@ export function readDescribeShareGroupOffsetsRequest(
   _version: number,
 ): DescribeShareGroupOffsetsRequest {
   reader.begin('DescribeShareGroupOffsetsRequest', true)
-  const groups: DescribeShareGroupOffsetsRequestGroup[] = []
-  for (let left = reader.count('groups'); left > 0; left--)
-    groups.push(readDescribeShareGroupOffsetsRequestGroup(reader))
+  const groups = reader.array('groups', readDescribeShareGroupOffsetsRequestGroup)
   reader.skipTags()
   return { groups }
 }
@@ -24,8 +22,7 @@ export function writeDescribeShareGroupOffsetsRequest(
   _version: number,
 ): void {
   writer.isFlexible = true
-  writer.count(message.groups.length)
-  for (const element of message.groups) writeDescribeShareGroupOffsetsRequestGroup(writer, element)
+  writer.array(message.groups, writeDescribeShareGroupOffsetsRequestGroup)
   writer.noTags()
 }
 
@@ -38,10 +35,7 @@ function readDescribeShareGroupOffsetsRequestGroup(
   reader: KafkaReader,
 ): DescribeShareGroupOffsetsRequestGroup {
   const groupId = reader.string('groupId')
-  const topicsCount = reader.nullableCount('topics')
-  const topics: DescribeShareGroupOffsetsRequestTopic[] | undefined = topicsCount < 0 ? undefined : []
-  for (let left = topicsCount; left > 0; left--)
-    topics?.push(readDescribeShareGroupOffsetsRequestTopic(reader))
+  const topics = reader.nullableArray('topics', readDescribeShareGroupOffsetsRequestTopic)
   reader.skipTags()
   return { groupId, topics }
 }
@@ -51,10 +45,7 @@ function writeDescribeShareGroupOffsetsRequestGroup(
   message: DescribeShareGroupOffsetsRequestGroup,
 ): void {
   writer.string(message.groupId)
-  writer.count(message.topics === undefined ? -1 : message.topics.length)
-  if (message.topics !== undefined) {
-    for (const element of message.topics) writeDescribeShareGroupOffsetsRequestTopic(writer, element)
-  }
+  writer.array(message.topics, writeDescribeShareGroupOffsetsRequestTopic)
   writer.noTags()
 }
 
@@ -67,8 +58,7 @@ function readDescribeShareGroupOffsetsRequestTopic(
   reader: KafkaReader,
 ): DescribeShareGroupOffsetsRequestTopic {
   const topicName = reader.string('topicName')
-  const partitions: number[] = []
-  for (let left = reader.count('partitions'); left > 0; left--) partitions.push(reader.int32('partitions'))
+  const partitions = reader.array('partitions', (from) => from.int32('partitions'))
   reader.skipTags()
   return { topicName, partitions }
 }
@@ -78,8 +68,7 @@ function writeDescribeShareGroupOffsetsRequestTopic(
   message: DescribeShareGroupOffsetsRequestTopic,
 ): void {
   writer.string(message.topicName)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writer.int32(element)
+  writer.array(message.partitions, (to, element) => to.int32(element))
   writer.noTags()
 }
 
@@ -94,9 +83,7 @@ export function readDescribeShareGroupOffsetsResponse(
 ): DescribeShareGroupOffsetsResponse {
   reader.begin('DescribeShareGroupOffsetsResponse', true)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const groups: DescribeShareGroupOffsetsResponseGroup[] = []
-  for (let left = reader.count('groups'); left > 0; left--)
-    groups.push(readDescribeShareGroupOffsetsResponseGroup(reader, version))
+  const groups = reader.array('groups', readDescribeShareGroupOffsetsResponseGroup, version)
   reader.skipTags()
   return { throttleTimeMs, groups }
 }
@@ -108,8 +95,7 @@ export function writeDescribeShareGroupOffsetsResponse(
 ): void {
   writer.isFlexible = true
   writer.int32(message.throttleTimeMs)
-  writer.count(message.groups.length)
-  for (const element of message.groups) writeDescribeShareGroupOffsetsResponseGroup(writer, element, version)
+  writer.array(message.groups, writeDescribeShareGroupOffsetsResponseGroup, version)
   writer.noTags()
 }
 
@@ -125,9 +111,7 @@ function readDescribeShareGroupOffsetsResponseGroup(
   version: number,
 ): DescribeShareGroupOffsetsResponseGroup {
   const groupId = reader.string('groupId')
-  const topics: DescribeShareGroupOffsetsResponseTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readDescribeShareGroupOffsetsResponseTopic(reader, version))
+  const topics = reader.array('topics', readDescribeShareGroupOffsetsResponseTopic, version)
   const errorCode = reader.int16('errorCode')
   const errorMessage = reader.nullableString('errorMessage')
   reader.skipTags()
@@ -140,8 +124,7 @@ function writeDescribeShareGroupOffsetsResponseGroup(
   version: number,
 ): void {
   writer.string(message.groupId)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeDescribeShareGroupOffsetsResponseTopic(writer, element, version)
+  writer.array(message.topics, writeDescribeShareGroupOffsetsResponseTopic, version)
   writer.int16(message.errorCode)
   writer.nullableString(message.errorMessage)
   writer.noTags()
@@ -159,9 +142,7 @@ function readDescribeShareGroupOffsetsResponseTopic(
 ): DescribeShareGroupOffsetsResponseTopic {
   const topicName = reader.string('topicName')
   const topicId = reader.uuid('topicId')
-  const partitions: DescribeShareGroupOffsetsResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readDescribeShareGroupOffsetsResponsePartition(reader, version))
+  const partitions = reader.array('partitions', readDescribeShareGroupOffsetsResponsePartition, version)
   reader.skipTags()
   return { topicName, topicId, partitions }
 }
@@ -173,9 +154,7 @@ function writeDescribeShareGroupOffsetsResponseTopic(
 ): void {
   writer.string(message.topicName)
   writer.uuid(message.topicId)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions)
-    writeDescribeShareGroupOffsetsResponsePartition(writer, element, version)
+  writer.array(message.partitions, writeDescribeShareGroupOffsetsResponsePartition, version)
   writer.noTags()
 }
 
@@ -229,9 +208,7 @@ export function readAlterShareGroupOffsetsRequest(
 ): AlterShareGroupOffsetsRequest {
   reader.begin('AlterShareGroupOffsetsRequest', true)
   const groupId = reader.string('groupId')
-  const topics: AlterShareGroupOffsetsRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readAlterShareGroupOffsetsRequestTopic(reader))
+  const topics = reader.array('topics', readAlterShareGroupOffsetsRequestTopic)
   reader.skipTags()
   return { groupId, topics }
 }
@@ -243,8 +220,7 @@ export function writeAlterShareGroupOffsetsRequest(
 ): void {
   writer.isFlexible = true
   writer.string(message.groupId)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeAlterShareGroupOffsetsRequestTopic(writer, element)
+  writer.array(message.topics, writeAlterShareGroupOffsetsRequestTopic)
   writer.noTags()
 }
 
@@ -255,9 +231,7 @@ export interface AlterShareGroupOffsetsRequestTopic {
 
 function readAlterShareGroupOffsetsRequestTopic(reader: KafkaReader): AlterShareGroupOffsetsRequestTopic {
   const topicName = reader.string('topicName')
-  const partitions: AlterShareGroupOffsetsRequestPartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readAlterShareGroupOffsetsRequestPartition(reader))
+  const partitions = reader.array('partitions', readAlterShareGroupOffsetsRequestPartition)
   reader.skipTags()
   return { topicName, partitions }
 }
@@ -267,8 +241,7 @@ function writeAlterShareGroupOffsetsRequestTopic(
   message: AlterShareGroupOffsetsRequestTopic,
 ): void {
   writer.string(message.topicName)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeAlterShareGroupOffsetsRequestPartition(writer, element)
+  writer.array(message.partitions, writeAlterShareGroupOffsetsRequestPartition)
   writer.noTags()
 }
 
@@ -310,9 +283,7 @@ export function readAlterShareGroupOffsetsResponse(
   const throttleTimeMs = reader.int32('throttleTimeMs')
   const errorCode = reader.int16('errorCode')
   const errorMessage = reader.nullableString('errorMessage')
-  const responses: AlterShareGroupOffsetsResponseTopic[] = []
-  for (let left = reader.count('responses'); left > 0; left--)
-    responses.push(readAlterShareGroupOffsetsResponseTopic(reader))
+  const responses = reader.array('responses', readAlterShareGroupOffsetsResponseTopic)
   reader.skipTags()
   return { throttleTimeMs, errorCode, errorMessage, responses }
 }
@@ -326,8 +297,7 @@ export function writeAlterShareGroupOffsetsResponse(
   writer.int32(message.throttleTimeMs)
   writer.int16(message.errorCode)
   writer.nullableString(message.errorMessage)
-  writer.count(message.responses.length)
-  for (const element of message.responses) writeAlterShareGroupOffsetsResponseTopic(writer, element)
+  writer.array(message.responses, writeAlterShareGroupOffsetsResponseTopic)
   writer.noTags()
 }
 
@@ -340,9 +310,7 @@ export interface AlterShareGroupOffsetsResponseTopic {
 function readAlterShareGroupOffsetsResponseTopic(reader: KafkaReader): AlterShareGroupOffsetsResponseTopic {
   const topicName = reader.string('topicName')
   const topicId = reader.uuid('topicId')
-  const partitions: AlterShareGroupOffsetsResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readAlterShareGroupOffsetsResponsePartition(reader))
+  const partitions = reader.array('partitions', readAlterShareGroupOffsetsResponsePartition)
   reader.skipTags()
   return { topicName, topicId, partitions }
 }
@@ -353,8 +321,7 @@ function writeAlterShareGroupOffsetsResponseTopic(
 ): void {
   writer.string(message.topicName)
   writer.uuid(message.topicId)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeAlterShareGroupOffsetsResponsePartition(writer, element)
+  writer.array(message.partitions, writeAlterShareGroupOffsetsResponsePartition)
   writer.noTags()
 }
 
@@ -395,9 +362,7 @@ export function readDeleteShareGroupOffsetsRequest(
 ): DeleteShareGroupOffsetsRequest {
   reader.begin('DeleteShareGroupOffsetsRequest', true)
   const groupId = reader.string('groupId')
-  const topics: DeleteShareGroupOffsetsRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readDeleteShareGroupOffsetsRequestTopic(reader))
+  const topics = reader.array('topics', readDeleteShareGroupOffsetsRequestTopic)
   reader.skipTags()
   return { groupId, topics }
 }
@@ -409,8 +374,7 @@ export function writeDeleteShareGroupOffsetsRequest(
 ): void {
   writer.isFlexible = true
   writer.string(message.groupId)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeDeleteShareGroupOffsetsRequestTopic(writer, element)
+  writer.array(message.topics, writeDeleteShareGroupOffsetsRequestTopic)
   writer.noTags()
 }
 
@@ -447,9 +411,7 @@ export function readDeleteShareGroupOffsetsResponse(
   const throttleTimeMs = reader.int32('throttleTimeMs')
   const errorCode = reader.int16('errorCode')
   const errorMessage = reader.nullableString('errorMessage')
-  const responses: DeleteShareGroupOffsetsResponseTopic[] = []
-  for (let left = reader.count('responses'); left > 0; left--)
-    responses.push(readDeleteShareGroupOffsetsResponseTopic(reader))
+  const responses = reader.array('responses', readDeleteShareGroupOffsetsResponseTopic)
   reader.skipTags()
   return { throttleTimeMs, errorCode, errorMessage, responses }
 }
@@ -463,8 +425,7 @@ export function writeDeleteShareGroupOffsetsResponse(
   writer.int32(message.throttleTimeMs)
   writer.int16(message.errorCode)
   writer.nullableString(message.errorMessage)
-  writer.count(message.responses.length)
-  for (const element of message.responses) writeDeleteShareGroupOffsetsResponseTopic(writer, element)
+  writer.array(message.responses, writeDeleteShareGroupOffsetsResponseTopic)
   writer.noTags()
 }
 

@@ -11,8 +11,7 @@ export interface CreateTopicsRequest {
 
 export function readCreateTopicsRequest(reader: KafkaReader, version: number): CreateTopicsRequest {
   reader.begin('CreateTopicsRequest', version >= 5)
-  const topics: CreateTopicsRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--) topics.push(readCreateTopicsRequestTopic(reader))
+  const topics = reader.array('topics', readCreateTopicsRequestTopic)
   const timeoutMs = reader.int32('timeoutMs')
   const validateOnly = reader.bool('validateOnly')
   reader.skipTags()
@@ -25,8 +24,7 @@ export function writeCreateTopicsRequest(
   version: number,
 ): void {
   writer.isFlexible = version >= 5
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeCreateTopicsRequestTopic(writer, element)
+  writer.array(message.topics, writeCreateTopicsRequestTopic)
   writer.int32(message.timeoutMs)
   writer.bool(message.validateOnly)
   writer.noTags()
@@ -44,12 +42,8 @@ function readCreateTopicsRequestTopic(reader: KafkaReader): CreateTopicsRequestT
   const name = reader.string('name')
   const numPartitions = reader.int32('numPartitions')
   const replicationFactor = reader.int16('replicationFactor')
-  const assignments: CreateTopicsRequestAssignment[] = []
-  for (let left = reader.count('assignments'); left > 0; left--)
-    assignments.push(readCreateTopicsRequestAssignment(reader))
-  const configs: CreateTopicsRequestConfig[] = []
-  for (let left = reader.count('configs'); left > 0; left--)
-    configs.push(readCreateTopicsRequestConfig(reader))
+  const assignments = reader.array('assignments', readCreateTopicsRequestAssignment)
+  const configs = reader.array('configs', readCreateTopicsRequestConfig)
   reader.skipTags()
   return { name, numPartitions, replicationFactor, assignments, configs }
 }
@@ -58,10 +52,8 @@ function writeCreateTopicsRequestTopic(writer: KafkaWriter, message: CreateTopic
   writer.string(message.name)
   writer.int32(message.numPartitions)
   writer.int16(message.replicationFactor)
-  writer.count(message.assignments.length)
-  for (const element of message.assignments) writeCreateTopicsRequestAssignment(writer, element)
-  writer.count(message.configs.length)
-  for (const element of message.configs) writeCreateTopicsRequestConfig(writer, element)
+  writer.array(message.assignments, writeCreateTopicsRequestAssignment)
+  writer.array(message.configs, writeCreateTopicsRequestConfig)
   writer.noTags()
 }
 
@@ -72,8 +64,7 @@ export interface CreateTopicsRequestAssignment {
 
 function readCreateTopicsRequestAssignment(reader: KafkaReader): CreateTopicsRequestAssignment {
   const partitionIndex = reader.int32('partitionIndex')
-  const brokerIds: number[] = []
-  for (let left = reader.count('brokerIds'); left > 0; left--) brokerIds.push(reader.int32('brokerIds'))
+  const brokerIds = reader.array('brokerIds', (from) => from.int32('brokerIds'))
   reader.skipTags()
   return { partitionIndex, brokerIds }
 }
@@ -83,8 +74,7 @@ function writeCreateTopicsRequestAssignment(
   message: CreateTopicsRequestAssignment,
 ): void {
   writer.int32(message.partitionIndex)
-  writer.count(message.brokerIds.length)
-  for (const element of message.brokerIds) writer.int32(element)
+  writer.array(message.brokerIds, (to, element) => to.int32(element))
   writer.noTags()
 }
 
@@ -114,9 +104,7 @@ export interface CreateTopicsResponse {
 export function readCreateTopicsResponse(reader: KafkaReader, version: number): CreateTopicsResponse {
   reader.begin('CreateTopicsResponse', version >= 5)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const topics: CreateTopicsResponseTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readCreateTopicsResponseTopic(reader, version))
+  const topics = reader.array('topics', readCreateTopicsResponseTopic, version)
   reader.skipTags()
   return { throttleTimeMs, topics }
 }
@@ -128,8 +116,7 @@ export function writeCreateTopicsResponse(
 ): void {
   writer.isFlexible = version >= 5
   writer.int32(message.throttleTimeMs)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeCreateTopicsResponseTopic(writer, element, version)
+  writer.array(message.topics, writeCreateTopicsResponseTopic, version)
   writer.noTags()
 }
 
@@ -151,9 +138,8 @@ function readCreateTopicsResponseTopic(reader: KafkaReader, version: number): Cr
   const errorMessage = reader.nullableString('errorMessage')
   const numPartitions = version >= 5 ? reader.int32('numPartitions') : -1
   const replicationFactor = version >= 5 ? reader.int16('replicationFactor') : -1
-  const configsCount = version >= 5 ? reader.nullableCount('configs') : -1
-  const configs: CreateTopicsResponseConfig[] | undefined = configsCount < 0 ? undefined : []
-  for (let left = configsCount; left > 0; left--) configs?.push(readCreateTopicsResponseConfig(reader))
+  const configs: readonly CreateTopicsResponseConfig[] | undefined =
+    version >= 5 ? reader.nullableArray('configs', readCreateTopicsResponseConfig) : undefined
   let topicConfigErrorCode: number = 0
   for (let left = reader.tagCount(); left > 0; left--) {
     const end = reader.openTag()
@@ -187,10 +173,7 @@ function writeCreateTopicsResponseTopic(
   if (version >= 5) {
     writer.int32(message.numPartitions)
     writer.int16(message.replicationFactor)
-    writer.count(message.configs === undefined ? -1 : message.configs.length)
-    if (message.configs !== undefined) {
-      for (const element of message.configs) writeCreateTopicsResponseConfig(writer, element)
-    }
+    writer.array(message.configs, writeCreateTopicsResponseConfig)
   }
   const hasTopicConfigErrorCode = version >= 5 && message.topicConfigErrorCode !== 0
   writer.tagCount(Number(hasTopicConfigErrorCode))
@@ -236,15 +219,8 @@ export interface DeleteTopicsRequest {
 
 export function readDeleteTopicsRequest(reader: KafkaReader, version: number): DeleteTopicsRequest {
   reader.begin('DeleteTopicsRequest', version >= 4)
-  const topics: DeleteTopicsRequestTopic[] = []
-  if (version >= 6) {
-    for (let left = reader.count('topics'); left > 0; left--)
-      topics.push(readDeleteTopicsRequestTopic(reader))
-  }
-  const topicNames: string[] = []
-  if (version <= 5) {
-    for (let left = reader.count('topicNames'); left > 0; left--) topicNames.push(reader.string('topicNames'))
-  }
+  const topics = version >= 6 ? reader.array('topics', readDeleteTopicsRequestTopic) : []
+  const topicNames = version <= 5 ? reader.array('topicNames', (from) => from.string('topicNames')) : []
   const timeoutMs = reader.int32('timeoutMs')
   reader.skipTags()
   return { topics, topicNames, timeoutMs }
@@ -257,12 +233,10 @@ export function writeDeleteTopicsRequest(
 ): void {
   writer.isFlexible = version >= 4
   if (version >= 6) {
-    writer.count(message.topics.length)
-    for (const element of message.topics) writeDeleteTopicsRequestTopic(writer, element)
+    writer.array(message.topics, writeDeleteTopicsRequestTopic)
   } else if (message.topics.length !== 0) refuse('DeleteTopicsRequest.topics', version)
   if (version <= 5) {
-    writer.count(message.topicNames.length)
-    for (const element of message.topicNames) writer.string(element)
+    writer.array(message.topicNames, (to, element) => to.string(element))
   }
   writer.int32(message.timeoutMs)
   writer.noTags()
@@ -294,9 +268,7 @@ export interface DeleteTopicsResponse {
 export function readDeleteTopicsResponse(reader: KafkaReader, version: number): DeleteTopicsResponse {
   reader.begin('DeleteTopicsResponse', version >= 4)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const responses: DeleteTopicsResponseTopic[] = []
-  for (let left = reader.count('responses'); left > 0; left--)
-    responses.push(readDeleteTopicsResponseTopic(reader, version))
+  const responses = reader.array('responses', readDeleteTopicsResponseTopic, version)
   reader.skipTags()
   return { throttleTimeMs, responses }
 }
@@ -308,8 +280,7 @@ export function writeDeleteTopicsResponse(
 ): void {
   writer.isFlexible = version >= 4
   writer.int32(message.throttleTimeMs)
-  writer.count(message.responses.length)
-  for (const element of message.responses) writeDeleteTopicsResponseTopic(writer, element, version)
+  writer.array(message.responses, writeDeleteTopicsResponseTopic, version)
   writer.noTags()
 }
 

@@ -11,9 +11,7 @@ export function readDescribeProducersRequest(
   _version: number,
 ): DescribeProducersRequest {
   reader.begin('DescribeProducersRequest', true)
-  const topics: DescribeProducersRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readDescribeProducersRequestTopic(reader))
+  const topics = reader.array('topics', readDescribeProducersRequestTopic)
   reader.skipTags()
   return { topics }
 }
@@ -24,8 +22,7 @@ export function writeDescribeProducersRequest(
   _version: number,
 ): void {
   writer.isFlexible = true
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeDescribeProducersRequestTopic(writer, element)
+  writer.array(message.topics, writeDescribeProducersRequestTopic)
   writer.noTags()
 }
 
@@ -36,9 +33,7 @@ export interface DescribeProducersRequestTopic {
 
 function readDescribeProducersRequestTopic(reader: KafkaReader): DescribeProducersRequestTopic {
   const name = reader.string('name')
-  const partitionIndexes: number[] = []
-  for (let left = reader.count('partitionIndexes'); left > 0; left--)
-    partitionIndexes.push(reader.int32('partitionIndexes'))
+  const partitionIndexes = reader.array('partitionIndexes', (from) => from.int32('partitionIndexes'))
   reader.skipTags()
   return { name, partitionIndexes }
 }
@@ -48,8 +43,7 @@ function writeDescribeProducersRequestTopic(
   message: DescribeProducersRequestTopic,
 ): void {
   writer.string(message.name)
-  writer.count(message.partitionIndexes.length)
-  for (const element of message.partitionIndexes) writer.int32(element)
+  writer.array(message.partitionIndexes, (to, element) => to.int32(element))
   writer.noTags()
 }
 
@@ -64,9 +58,7 @@ export function readDescribeProducersResponse(
 ): DescribeProducersResponse {
   reader.begin('DescribeProducersResponse', true)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const topics: DescribeProducersResponseTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readDescribeProducersResponseTopic(reader))
+  const topics = reader.array('topics', readDescribeProducersResponseTopic)
   reader.skipTags()
   return { throttleTimeMs, topics }
 }
@@ -78,8 +70,7 @@ export function writeDescribeProducersResponse(
 ): void {
   writer.isFlexible = true
   writer.int32(message.throttleTimeMs)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeDescribeProducersResponseTopic(writer, element)
+  writer.array(message.topics, writeDescribeProducersResponseTopic)
   writer.noTags()
 }
 
@@ -90,9 +81,7 @@ export interface DescribeProducersResponseTopic {
 
 function readDescribeProducersResponseTopic(reader: KafkaReader): DescribeProducersResponseTopic {
   const name = reader.string('name')
-  const partitions: DescribeProducersResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readDescribeProducersResponsePartition(reader))
+  const partitions = reader.array('partitions', readDescribeProducersResponsePartition)
   reader.skipTags()
   return { name, partitions }
 }
@@ -102,8 +91,7 @@ function writeDescribeProducersResponseTopic(
   message: DescribeProducersResponseTopic,
 ): void {
   writer.string(message.name)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeDescribeProducersResponsePartition(writer, element)
+  writer.array(message.partitions, writeDescribeProducersResponsePartition)
   writer.noTags()
 }
 
@@ -118,9 +106,7 @@ function readDescribeProducersResponsePartition(reader: KafkaReader): DescribePr
   const partitionIndex = reader.int32('partitionIndex')
   const errorCode = reader.int16('errorCode')
   const errorMessage = reader.nullableString('errorMessage')
-  const activeProducers: DescribeProducersResponseActiveProducer[] = []
-  for (let left = reader.count('activeProducers'); left > 0; left--)
-    activeProducers.push(readDescribeProducersResponseActiveProducer(reader))
+  const activeProducers = reader.array('activeProducers', readDescribeProducersResponseActiveProducer)
   reader.skipTags()
   return { partitionIndex, errorCode, errorMessage, activeProducers }
 }
@@ -132,8 +118,7 @@ function writeDescribeProducersResponsePartition(
   writer.int32(message.partitionIndex)
   writer.int16(message.errorCode)
   writer.nullableString(message.errorMessage)
-  writer.count(message.activeProducers.length)
-  for (const element of message.activeProducers) writeDescribeProducersResponseActiveProducer(writer, element)
+  writer.array(message.activeProducers, writeDescribeProducersResponseActiveProducer)
   writer.noTags()
 }
 
@@ -181,9 +166,7 @@ export function readDescribeTransactionsRequest(
   _version: number,
 ): DescribeTransactionsRequest {
   reader.begin('DescribeTransactionsRequest', true)
-  const transactionalIds: string[] = []
-  for (let left = reader.count('transactionalIds'); left > 0; left--)
-    transactionalIds.push(reader.string('transactionalIds'))
+  const transactionalIds = reader.array('transactionalIds', (from) => from.string('transactionalIds'))
   reader.skipTags()
   return { transactionalIds }
 }
@@ -194,8 +177,7 @@ export function writeDescribeTransactionsRequest(
   _version: number,
 ): void {
   writer.isFlexible = true
-  writer.count(message.transactionalIds.length)
-  for (const element of message.transactionalIds) writer.string(element)
+  writer.array(message.transactionalIds, (to, element) => to.string(element))
   writer.noTags()
 }
 
@@ -210,9 +192,7 @@ export function readDescribeTransactionsResponse(
 ): DescribeTransactionsResponse {
   reader.begin('DescribeTransactionsResponse', true)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const transactionStates: DescribeTransactionsResponseTransaction[] = []
-  for (let left = reader.count('transactionStates'); left > 0; left--)
-    transactionStates.push(readDescribeTransactionsResponseTransaction(reader))
+  const transactionStates = reader.array('transactionStates', readDescribeTransactionsResponseTransaction)
   reader.skipTags()
   return { throttleTimeMs, transactionStates }
 }
@@ -224,9 +204,7 @@ export function writeDescribeTransactionsResponse(
 ): void {
   writer.isFlexible = true
   writer.int32(message.throttleTimeMs)
-  writer.count(message.transactionStates.length)
-  for (const element of message.transactionStates)
-    writeDescribeTransactionsResponseTransaction(writer, element)
+  writer.array(message.transactionStates, writeDescribeTransactionsResponseTransaction)
   writer.noTags()
 }
 
@@ -251,9 +229,7 @@ function readDescribeTransactionsResponseTransaction(
   const transactionStartTimeMs = reader.int64('transactionStartTimeMs')
   const producerId = reader.int64('producerId')
   const producerEpoch = reader.int16('producerEpoch')
-  const topics: DescribeTransactionsResponseTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readDescribeTransactionsResponseTopic(reader))
+  const topics = reader.array('topics', readDescribeTransactionsResponseTopic)
   reader.skipTags()
   return {
     errorCode,
@@ -278,8 +254,7 @@ function writeDescribeTransactionsResponseTransaction(
   writer.int64(message.transactionStartTimeMs)
   writer.int64(message.producerId)
   writer.int16(message.producerEpoch)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeDescribeTransactionsResponseTopic(writer, element)
+  writer.array(message.topics, writeDescribeTransactionsResponseTopic)
   writer.noTags()
 }
 
@@ -290,8 +265,7 @@ export interface DescribeTransactionsResponseTopic {
 
 function readDescribeTransactionsResponseTopic(reader: KafkaReader): DescribeTransactionsResponseTopic {
   const topic = reader.string('topic')
-  const partitions: number[] = []
-  for (let left = reader.count('partitions'); left > 0; left--) partitions.push(reader.int32('partitions'))
+  const partitions = reader.array('partitions', (from) => from.int32('partitions'))
   reader.skipTags()
   return { topic, partitions }
 }
@@ -301,8 +275,7 @@ function writeDescribeTransactionsResponseTopic(
   message: DescribeTransactionsResponseTopic,
 ): void {
   writer.string(message.topic)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writer.int32(element)
+  writer.array(message.partitions, (to, element) => to.int32(element))
   writer.noTags()
 }
 
@@ -315,12 +288,8 @@ export interface ListTransactionsRequest {
 
 export function readListTransactionsRequest(reader: KafkaReader, version: number): ListTransactionsRequest {
   reader.begin('ListTransactionsRequest', true)
-  const stateFilters: string[] = []
-  for (let left = reader.count('stateFilters'); left > 0; left--)
-    stateFilters.push(reader.string('stateFilters'))
-  const producerIdFilters: number[] = []
-  for (let left = reader.count('producerIdFilters'); left > 0; left--)
-    producerIdFilters.push(reader.int64('producerIdFilters'))
+  const stateFilters = reader.array('stateFilters', (from) => from.string('stateFilters'))
+  const producerIdFilters = reader.array('producerIdFilters', (from) => from.int64('producerIdFilters'))
   const durationFilter = version >= 1 ? reader.int64('durationFilter') : -1
   const transactionalIdPattern: string | undefined =
     version >= 2 ? reader.nullableString('transactionalIdPattern') : undefined
@@ -334,10 +303,8 @@ export function writeListTransactionsRequest(
   version: number,
 ): void {
   writer.isFlexible = true
-  writer.count(message.stateFilters.length)
-  for (const element of message.stateFilters) writer.string(element)
-  writer.count(message.producerIdFilters.length)
-  for (const element of message.producerIdFilters) writer.int64(element)
+  writer.array(message.stateFilters, (to, element) => to.string(element))
+  writer.array(message.producerIdFilters, (to, element) => to.int64(element))
   if (version >= 1) {
     writer.int64(message.durationFilter)
   } else if (message.durationFilter !== -1) refuse('ListTransactionsRequest.durationFilter', version)
@@ -362,12 +329,10 @@ export function readListTransactionsResponse(
   reader.begin('ListTransactionsResponse', true)
   const throttleTimeMs = reader.int32('throttleTimeMs')
   const errorCode = reader.int16('errorCode')
-  const unknownStateFilters: string[] = []
-  for (let left = reader.count('unknownStateFilters'); left > 0; left--)
-    unknownStateFilters.push(reader.string('unknownStateFilters'))
-  const transactionStates: ListTransactionsResponseTransaction[] = []
-  for (let left = reader.count('transactionStates'); left > 0; left--)
-    transactionStates.push(readListTransactionsResponseTransaction(reader))
+  const unknownStateFilters = reader.array('unknownStateFilters', (from) =>
+    from.string('unknownStateFilters'),
+  )
+  const transactionStates = reader.array('transactionStates', readListTransactionsResponseTransaction)
   reader.skipTags()
   return { throttleTimeMs, errorCode, unknownStateFilters, transactionStates }
 }
@@ -380,10 +345,8 @@ export function writeListTransactionsResponse(
   writer.isFlexible = true
   writer.int32(message.throttleTimeMs)
   writer.int16(message.errorCode)
-  writer.count(message.unknownStateFilters.length)
-  for (const element of message.unknownStateFilters) writer.string(element)
-  writer.count(message.transactionStates.length)
-  for (const element of message.transactionStates) writeListTransactionsResponseTransaction(writer, element)
+  writer.array(message.unknownStateFilters, (to, element) => to.string(element))
+  writer.array(message.transactionStates, writeListTransactionsResponseTransaction)
   writer.noTags()
 }
 

@@ -81,9 +81,7 @@ export function readAddPartitionsToTxnRequest(
   const transactionalId = reader.string('transactionalId')
   const producerId = reader.int64('producerId')
   const producerEpoch = reader.int16('producerEpoch')
-  const topics: AddPartitionsToTxnRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readAddPartitionsToTxnRequestTopic(reader))
+  const topics = reader.array('topics', readAddPartitionsToTxnRequestTopic)
   reader.skipTags()
   return { transactionalId, producerId, producerEpoch, topics }
 }
@@ -97,8 +95,7 @@ export function writeAddPartitionsToTxnRequest(
   writer.string(message.transactionalId)
   writer.int64(message.producerId)
   writer.int16(message.producerEpoch)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeAddPartitionsToTxnRequestTopic(writer, element)
+  writer.array(message.topics, writeAddPartitionsToTxnRequestTopic)
   writer.noTags()
 }
 
@@ -109,8 +106,7 @@ export interface AddPartitionsToTxnRequestTopic {
 
 function readAddPartitionsToTxnRequestTopic(reader: KafkaReader): AddPartitionsToTxnRequestTopic {
   const name = reader.string('name')
-  const partitions: number[] = []
-  for (let left = reader.count('partitions'); left > 0; left--) partitions.push(reader.int32('partitions'))
+  const partitions = reader.array('partitions', (from) => from.int32('partitions'))
   reader.skipTags()
   return { name, partitions }
 }
@@ -120,8 +116,7 @@ function writeAddPartitionsToTxnRequestTopic(
   message: AddPartitionsToTxnRequestTopic,
 ): void {
   writer.string(message.name)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writer.int32(element)
+  writer.array(message.partitions, (to, element) => to.int32(element))
   writer.noTags()
 }
 
@@ -136,9 +131,7 @@ export function readAddPartitionsToTxnResponse(
 ): AddPartitionsToTxnResponse {
   reader.begin('AddPartitionsToTxnResponse', version >= 3)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const resultsByTopic: AddPartitionsToTxnResponseTopic[] = []
-  for (let left = reader.count('resultsByTopic'); left > 0; left--)
-    resultsByTopic.push(readAddPartitionsToTxnResponseTopic(reader))
+  const resultsByTopic = reader.array('resultsByTopic', readAddPartitionsToTxnResponseTopic)
   reader.skipTags()
   return { throttleTimeMs, resultsByTopic }
 }
@@ -150,8 +143,7 @@ export function writeAddPartitionsToTxnResponse(
 ): void {
   writer.isFlexible = version >= 3
   writer.int32(message.throttleTimeMs)
-  writer.count(message.resultsByTopic.length)
-  for (const element of message.resultsByTopic) writeAddPartitionsToTxnResponseTopic(writer, element)
+  writer.array(message.resultsByTopic, writeAddPartitionsToTxnResponseTopic)
   writer.noTags()
 }
 
@@ -162,9 +154,7 @@ export interface AddPartitionsToTxnResponseTopic {
 
 function readAddPartitionsToTxnResponseTopic(reader: KafkaReader): AddPartitionsToTxnResponseTopic {
   const name = reader.string('name')
-  const resultsByPartition: AddPartitionsToTxnResponsePartition[] = []
-  for (let left = reader.count('resultsByPartition'); left > 0; left--)
-    resultsByPartition.push(readAddPartitionsToTxnResponsePartition(reader))
+  const resultsByPartition = reader.array('resultsByPartition', readAddPartitionsToTxnResponsePartition)
   reader.skipTags()
   return { name, resultsByPartition }
 }
@@ -174,8 +164,7 @@ function writeAddPartitionsToTxnResponseTopic(
   message: AddPartitionsToTxnResponseTopic,
 ): void {
   writer.string(message.name)
-  writer.count(message.resultsByPartition.length)
-  for (const element of message.resultsByPartition) writeAddPartitionsToTxnResponsePartition(writer, element)
+  writer.array(message.resultsByPartition, writeAddPartitionsToTxnResponsePartition)
   writer.noTags()
 }
 
@@ -329,9 +318,7 @@ export function readTxnOffsetCommitRequest(reader: KafkaReader, version: number)
   const memberId = version >= 3 ? reader.string('memberId') : ''
   const groupInstanceId: string | undefined =
     version >= 3 ? reader.nullableString('groupInstanceId') : undefined
-  const topics: TxnOffsetCommitRequestTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readTxnOffsetCommitRequestTopic(reader, version))
+  const topics = reader.array('topics', readTxnOffsetCommitRequestTopic, version)
   reader.skipTags()
   return {
     transactionalId,
@@ -364,8 +351,7 @@ export function writeTxnOffsetCommitRequest(
   if (version >= 3) {
     writer.nullableString(message.groupInstanceId)
   } else if (message.groupInstanceId !== undefined) refuse('TxnOffsetCommitRequest.groupInstanceId', version)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeTxnOffsetCommitRequestTopic(writer, element, version)
+  writer.array(message.topics, writeTxnOffsetCommitRequestTopic, version)
   writer.noTags()
 }
 
@@ -376,9 +362,7 @@ export interface TxnOffsetCommitRequestTopic {
 
 function readTxnOffsetCommitRequestTopic(reader: KafkaReader, version: number): TxnOffsetCommitRequestTopic {
   const name = reader.string('name')
-  const partitions: TxnOffsetCommitRequestPartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readTxnOffsetCommitRequestPartition(reader, version))
+  const partitions = reader.array('partitions', readTxnOffsetCommitRequestPartition, version)
   reader.skipTags()
   return { name, partitions }
 }
@@ -389,8 +373,7 @@ function writeTxnOffsetCommitRequestTopic(
   version: number,
 ): void {
   writer.string(message.name)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeTxnOffsetCommitRequestPartition(writer, element, version)
+  writer.array(message.partitions, writeTxnOffsetCommitRequestPartition, version)
   writer.noTags()
 }
 
@@ -435,9 +418,7 @@ export interface TxnOffsetCommitResponse {
 export function readTxnOffsetCommitResponse(reader: KafkaReader, version: number): TxnOffsetCommitResponse {
   reader.begin('TxnOffsetCommitResponse', version >= 3)
   const throttleTimeMs = reader.int32('throttleTimeMs')
-  const topics: TxnOffsetCommitResponseTopic[] = []
-  for (let left = reader.count('topics'); left > 0; left--)
-    topics.push(readTxnOffsetCommitResponseTopic(reader))
+  const topics = reader.array('topics', readTxnOffsetCommitResponseTopic)
   reader.skipTags()
   return { throttleTimeMs, topics }
 }
@@ -449,8 +430,7 @@ export function writeTxnOffsetCommitResponse(
 ): void {
   writer.isFlexible = version >= 3
   writer.int32(message.throttleTimeMs)
-  writer.count(message.topics.length)
-  for (const element of message.topics) writeTxnOffsetCommitResponseTopic(writer, element)
+  writer.array(message.topics, writeTxnOffsetCommitResponseTopic)
   writer.noTags()
 }
 
@@ -461,17 +441,14 @@ export interface TxnOffsetCommitResponseTopic {
 
 function readTxnOffsetCommitResponseTopic(reader: KafkaReader): TxnOffsetCommitResponseTopic {
   const name = reader.string('name')
-  const partitions: TxnOffsetCommitResponsePartition[] = []
-  for (let left = reader.count('partitions'); left > 0; left--)
-    partitions.push(readTxnOffsetCommitResponsePartition(reader))
+  const partitions = reader.array('partitions', readTxnOffsetCommitResponsePartition)
   reader.skipTags()
   return { name, partitions }
 }
 
 function writeTxnOffsetCommitResponseTopic(writer: KafkaWriter, message: TxnOffsetCommitResponseTopic): void {
   writer.string(message.name)
-  writer.count(message.partitions.length)
-  for (const element of message.partitions) writeTxnOffsetCommitResponsePartition(writer, element)
+  writer.array(message.partitions, writeTxnOffsetCommitResponsePartition)
   writer.noTags()
 }
 

@@ -5,6 +5,7 @@
  */
 import { assert, QuorateError } from '../../base/util/index.ts'
 import { putInt16, putInt32, putInt64 } from './numbers.ts'
+import { elementsPerSlice } from './reader.ts'
 import { uuidToBytes } from './uuid.ts'
 
 /** Small frames share a buffer (slab) of this size. */
@@ -17,6 +18,11 @@ const textByLoopBytesMax = 256
 const framePrefixBytes = 4
 
 const encoder = new TextEncoder()
+
+type WriteElement<Element> = (writer: KafkaWriter, element: Element, version: number) => void
+
+/** Bytes of a frame, or the function that writes the rest of an array in a later slice. */
+type Part = Uint8Array | (() => void)
 
 /** A request or response with its size in front, ready for a socket. */
 export interface Frame {
@@ -37,30 +43,58 @@ export class KafkaWriter {
   /** The open part is in [start, position) of the slab. */
   #start = 0
   #position = 0
-  #parts: Uint8Array[] = []
-  /** Bytes of the finished parts. */
-  #partsSize = 0
+  #parts: Part[] = []
+  #sliceElementsLeft = Number.POSITIVE_INFINITY
+  #openTagCount = 0
 
   /** Starts a frame and drops an unfinished one. */
   begin(): void {
-    this.#parts = []
-    this.#partsSize = 0
-    this.#position = this.#start
+    this.#beginSlice(Number.POSITIVE_INFINITY)
     this.#take(framePrefixBytes)
   }
 
   finish(): Frame {
+    return frameOf(this.#finishSlice() as Uint8Array[])
+  }
+
+  /**
+   * Writes the frame whose fields `write` writes. Yields between the slices of long arrays, where other frames may be written.
+   */
+  *writeInSlices(write: () => void): Generator<void, Frame, void> {
+    this.#beginSlice(elementsPerSlice)
+    this.#take(framePrefixBytes)
+    write()
+    const parts: Uint8Array[] = []
+    const stack = this.#finishSlice().reverse()
+    for (let part = stack.pop(); part !== undefined; part = stack.pop()) {
+      if (typeof part !== 'function') parts.push(part)
+      else {
+        yield
+        this.#beginSlice(elementsPerSlice)
+        part()
+        for (const next of this.#finishSlice().reverse()) stack.push(next)
+      }
+    }
+    return frameOf(parts)
+  }
+
+  #beginSlice(elementCount: number): void {
+    this.#parts = []
+    this.#position = this.#start
+    this.#sliceElementsLeft = elementCount
+    this.#openTagCount = 0
+  }
+
+  #finishSlice(): Part[] {
     this.#finishPart()
     const parts = this.#parts
-    const size = this.#partsSize
-    putInt32(parts[0] as Uint8Array, 0, size - framePrefixBytes)
     this.#parts = []
     // Do not reuse the slab of a large frame, because later small frames would keep all of it in memory.
     if (this.#slab.length > slabSize) {
       this.#slab = new Uint8Array(slabSize)
       this.#start = 0
     }
-    return { parts, size }
+    return parts
   }
 
   bool(value: boolean): void {
@@ -111,12 +145,12 @@ export class KafkaWriter {
   }
 
   bytes(value: Uint8Array): void {
-    this.count(value.length)
+    this.#count(value.length)
     this.#raw(value)
   }
 
   nullableRecords(value: readonly Uint8Array[] | undefined): void {
-    if (value === undefined) this.count(-1)
+    if (value === undefined) this.#count(-1)
     else this.records(value)
   }
 
@@ -124,19 +158,47 @@ export class KafkaWriter {
   records(value: readonly Uint8Array[]): void {
     let size = 0
     for (const part of value) size += part.length
-    this.count(size)
+    this.#count(size)
     for (const part of value) {
       if (part.length <= copiedRecordsBytesMax) this.#raw(part)
       else {
         this.#finishPart()
         this.#parts.push(part)
-        this.#partsSize += part.length
       }
     }
   }
 
+  /** Undefined is written as null. */
+  array<Element>(elements: readonly Element[] | undefined, write: WriteElement<Element>, version = 0): void {
+    this.#count(elements?.length ?? -1)
+    if (elements !== undefined) this.#elements(elements, 0, write, version)
+  }
+
+  #elements<Element>(
+    elements: readonly Element[],
+    first: number,
+    write: WriteElement<Element>,
+    version: number,
+  ): void {
+    for (let i = first; i < elements.length; i++) {
+      // A tagged field has its size in front, so it cannot be interrupted.
+      if (this.#sliceElementsLeft-- <= 0 && this.#openTagCount === 0) {
+        const { isFlexible } = this
+        // The count is written, so the array must not change any more.
+        const all = first === 0 ? [...elements] : elements
+        this.#finishPart()
+        this.#parts.push(() => {
+          this.isFlexible = isFlexible
+          this.#elements(all, i, write, version)
+        })
+        return
+      }
+      write(this, elements[i] as Element, version)
+    }
+  }
+
   /** The length of an array or of bytes, or -1 for null. */
-  count(count: number): void {
+  #count(count: number): void {
     if (this.isFlexible) this.#varint(count + 1)
     else this.int32(count)
   }
@@ -153,6 +215,7 @@ export class KafkaWriter {
 
   /** Starts a tagged field. Pass the result to `closeTag` after its value. */
   openTag(tag: number): number {
+    this.#openTagCount++
     this.#varint(tag)
     // The size comes before the value, which is usually shorter than 128 bytes.
     this.#take(1)
@@ -160,6 +223,7 @@ export class KafkaWriter {
   }
 
   closeTag(start: number): void {
+    this.#openTagCount--
     const size = this.#position - this.#start - start
     assert(size >= 0, 'a tagged field has no record batches')
     const sizeBytes = varintBytes(size)
@@ -212,7 +276,6 @@ export class KafkaWriter {
   #finishPart(): void {
     if (this.#position === this.#start) return
     this.#parts.push(new Uint8Array(this.#slab.buffer, this.#start, this.#position - this.#start))
-    this.#partsSize += this.#position - this.#start
     this.#start = this.#position
   }
 
@@ -246,6 +309,13 @@ export function required<T>(value: T | undefined, field: string): T {
   if (value === undefined)
     throw new QuorateError('invalid-argument', `${field} must not be null in this version`)
   return value
+}
+
+function frameOf(parts: readonly Uint8Array[]): Frame {
+  let size = 0
+  for (const part of parts) size += part.length
+  putInt32(parts[0] as Uint8Array, 0, size - framePrefixBytes)
+  return { parts, size }
 }
 
 function varintBytes(value: number): number {

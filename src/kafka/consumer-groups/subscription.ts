@@ -27,9 +27,7 @@ function topicsOf(metadata: Uint8Array | undefined): readonly string[] | undefin
   try {
     reader.begin('subscription', false)
     reader.int16('version')
-    const topics: string[] = []
-    for (let left = reader.count('topics'); left > 0; left--) topics.push(reader.string('topics'))
-    return topics.sort()
+    return reader.array('topics', () => reader.string('topics')).sort()
   } catch (error) {
     if (isQuorateError(error, 'frame-malformed')) return undefined
     throw error

@@ -21,6 +21,7 @@
  * - `compaction-rules`: what compaction removes. `compaction-plan`: when. `partition-compaction` does it for one partition, with
  *   `newest-offsets` and `compaction-pace`; `compacted-writer`, `compacted-segment` and `compacted-files` are about the new file.
  */
+export { noCompression } from '../compression/index.ts'
 export { CompactionPace } from './compaction-pace.ts'
 export { type CompactionPlan, type CompactionSettings, planCompaction } from './compaction-plan.ts'
 export { PartitionCompaction } from './partition-compaction.ts'

@@ -84,7 +84,7 @@ test('who loses the permission while a change of users is on its way changes not
   const session = new ClientSession({ isLoginRequired: false, certificateName: 'ann' })
   const remote = '127.0.0.1:1'
   const permissions = currentPermissions({ access, session, remote })
-  const call = { access, session, remote, permissions } as Partial<Call> as Call
+  const call = { time: new ManualTime(), access, session, remote, permissions } as Partial<Call> as Call
   const change = access.change.bind(access)
   // Another member has made this change before.
   access.change = async (plan) => {
@@ -120,7 +120,7 @@ test('who deletes the last password for Kafka also deletes the hash of etcd', as
   const bcrypt = '$2a$10$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW'
   access.request({ kind: 'changePassword', user: 'ann', credentials: { ...credentials, bcrypt } })
   const session = new ClientSession({ isLoginRequired: false, certificateName: undefined })
-  const call = { access, session, remote: '127.0.0.1:1' } as Partial<Call> as Call
+  const call = { time: new ManualTime(), access, session, remote: '127.0.0.1:1' } as Partial<Call> as Call
   for (const mechanism of [1, 2]) {
     assert.equal(access.users.user('ann')?.credentials?.bcrypt, bcrypt)
     await alterUserScramCredentials.handle(call, { deletions: [{ name: 'ann', mechanism }], upsertions: [] })

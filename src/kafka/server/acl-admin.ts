@@ -23,6 +23,7 @@ import { currentPermissions } from './access.ts'
 import type { Call, Handler } from './call.ts'
 import { type Failure, failureOf, none, refusal } from './error-map.ts'
 import { forbidden } from './permissions.ts'
+import { mapInTurns } from './turns.ts'
 
 const noUsers = refusal('securityDisabled', 'this server has no users')
 /** DeleteAcls compares each filter with each rule in one step, and can answer with each pair. */
@@ -90,8 +91,8 @@ function filterFrom(request: DescribeAclsRequest): AclFilter | Failure {
 
 export const createAcls: Handler<CreateAclsRequest, CreateAclsResponse> = {
   async handle(call, { creations }) {
-    const results = creations.map(aclFrom)
-    const added = results.flatMap((result) => ('errorCode' in result ? [] : [result]))
+    const results = await mapInTurns(call.time, creations, aclFrom)
+    const added = results.filter((result): result is Acl => !('errorCode' in result))
     const failure = await change(call, (acls) => [...acls, ...added])
     return createAnswer(results.map((result) => ('errorCode' in result ? result : failure)))
   },
@@ -143,7 +144,7 @@ async function change(call: Call, replace: (acls: readonly Acl[]) => readonly Ac
 
 export const deleteAcls: Handler<DeleteAclsRequest, DeleteAclsResponse> = {
   async handle(call, { filters }) {
-    const parsed = filters.map(filterFrom)
+    const parsed = await mapInTurns(call.time, filters, filterFrom)
     let deleted: readonly (readonly Acl[])[] = []
     const failure = await change(call, (acls) => {
       if (parsed.length * acls.length > comparisonsMax)
@@ -158,7 +159,7 @@ export const deleteAcls: Handler<DeleteAclsRequest, DeleteAclsResponse> = {
       return acls.filter((acl) => !all.has(acl))
     })
     return deleteAnswer(
-      parsed.map((filter, i) => {
+      await mapInTurns(call.time, parsed.entries(), ([i, filter]) => {
         const problem = 'errorCode' in filter ? filter : failure
         return { failure: problem, acls: problem === none ? (deleted[i] ?? []) : [] }
       }),

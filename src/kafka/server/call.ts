@@ -46,7 +46,7 @@ export interface Handler<Request, Response> {
    */
   handle(call: Call, request: Request): Promise<Response | undefined>
   /** The answer if the whole request failed. Undefined: it has none. */
-  fail(request: Request, failure: Failure, call: Call): Response | undefined
+  fail(request: Request, failure: Failure, call: Call): Response | undefined | Promise<Response | undefined>
 }
 
 const timeoutMsMax = 60_000

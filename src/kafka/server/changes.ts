@@ -22,7 +22,10 @@ export function changeEach<Item, Result>(
 ): Promise<Result[]> {
   const untilMs = time.monotonicMs() + changesMsMax
   const failure = refusal('requestTimedOut', 'the earlier changes of the request took too long')
-  return mapInTurns(time, items, parallelMax, (item) =>
-    time.monotonicMs() < untilMs ? actions.change(item) : actions.timedOut(item, failure),
+  return mapInTurns(
+    time,
+    items,
+    (item) => (time.monotonicMs() < untilMs ? actions.change(item) : actions.timedOut(item, failure)),
+    parallelMax,
   )
 }

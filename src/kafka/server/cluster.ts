@@ -15,10 +15,10 @@ import {
 import type { Call, Handler } from './call.ts'
 import { ClusterView } from './cluster-view.ts'
 import { failureOf } from './error-map.ts'
-import { distinct, mapInSlices } from './long-lists.ts'
 import { allowedOperations, forbidden, operationsUnknown } from './permissions.ts'
 import { topicNameProblem } from './topic-name.ts'
 import { creationRefusal } from './topics.ts'
+import { distinct, mapInTurns, sortInTurns, Turn } from './turns.ts'
 
 /** How long a Metadata request waits for the topics that it creates. Clients repeat it after LEADER_NOT_AVAILABLE. */
 const createTimeoutMs = 5_000
@@ -43,7 +43,7 @@ export const metadata: Handler<MetadataRequest, MetadataResponse> = {
     const wantsAll = request.topics === undefined || (version === 0 && request.topics.length === 0)
     const found = wantsAll ? visibleTopics(call) : await findTopics(call, request)
     const view = new ClusterView(broker)
-    const topics = await mapInSlices(call.time, found, (topic) =>
+    const topics = await mapInTurns(call.time, found, (topic) =>
       'errorCode' in topic ? topic : describeTopic(call, request, view, topic),
     )
     return { ...answer(call, request, view), topics }
@@ -91,18 +91,16 @@ async function findTopics(
   request: MetadataRequest,
 ): Promise<readonly (Topic | MetadataResponseTopic)[]> {
   const { time } = call
-  const wanted = distinct(request.topics ?? [], (each) =>
+  const wanted = await distinct(time, request.topics ?? [], (each) =>
     isById(each) ? `#${each.topicId}` : `:${each.name}`,
   )
-  const found = await mapInSlices(time, wanted, (each) => findTopic(call, request, each))
+  const found = await mapInTurns(time, wanted, (each) => findTopic(call, request, each))
   const untilMs = time.monotonicMs() + createTimeoutMs
-  const topics: (Topic | MetadataResponseTopic)[] = []
-  for (const each of found) {
-    if (typeof each !== 'string') topics.push(each)
-    else if (time.monotonicMs() < untilMs) topics.push(await createTopic(call, each))
-    else topics.push({ ...noTopic, name: each, errorCode: errorCodes.leaderNotAvailable })
-  }
-  return topics
+  return await mapInTurns<(typeof found)[number], Topic | MetadataResponseTopic>(time, found, (each) => {
+    if (typeof each !== 'string') return each
+    if (time.monotonicMs() < untilMs) return createTopic(call, each)
+    return { ...noTopic, name: each, errorCode: errorCodes.leaderNotAvailable }
+  })
 }
 
 /** Java sends an empty name with an id. */
@@ -223,13 +221,22 @@ export const describeTopicPartitions: Handler<
   DescribeTopicPartitionsResponse
 > = {
   async handle(call, request) {
-    const { broker } = call
+    const { broker, time } = call
     const { cursor } = request
+    const wanted = request.topics.length > 0 ? request.topics : visibleTopics(call)
+    const names = await sortInTurns(
+      time,
+      await distinct(
+        time,
+        wanted.map(({ name }) => name),
+      ),
+    )
     const view = new ClusterView(broker)
-    const names = request.topics.length > 0 ? request.topics : visibleTopics(call)
+    const turn = new Turn(time)
     let left = Math.min(Math.max(request.responsePartitionLimit, 1), describedPartitionsMax)
     const topics: DescribeTopicPartitionsResponse['topics'][number][] = []
-    for (const name of [...new Set(names.map((topic) => topic.name))].sort()) {
+    for (const name of names) {
+      if (turn.isOver()) await turn.next()
       if (cursor !== undefined && name < cursor.topicName) continue
       const hidden = forbidden(call, 'describe', 'topic', name)
       if (hidden !== undefined) {

@@ -63,9 +63,11 @@ export const describeConfigs: Handler<DescribeConfigsRequest, DescribeConfigsRes
     const { broker, time } = call
     let left = broker.topics().length + broker.configuredGroups().size + extraResourcesMax
     const tooMany = refusal('invalidRequest', 'the request has too many resources')
-    const results = await mapInTurns(time, request.resources, 1, (resource) => {
+    const results = await mapInTurns(time, request.resources, async (resource) => {
       if (left <= 0) return described(resource, tooMany, [])
-      const result = describe(call, request, resource)
+      const keys = new Set<string>()
+      await mapInTurns(time, resource.configurationKeys ?? [], (key) => keys.add(key))
+      const result = describe(call, request, resource, (name) => keys.size === 0 || keys.has(name))
       if (result.errorCode === none.errorCode) left--
       return result
     })
@@ -81,11 +83,10 @@ function describe(
   call: Call,
   request: DescribeConfigsRequest,
   resource: DescribeConfigsRequestResource,
+  isWanted: (name: string) => boolean,
 ): DescribeConfigsResponseResource {
   const { broker, access } = call
-  const { resourceType, resourceName, configurationKeys = [] } = resource
-  const isWanted = (name: string): boolean =>
-    configurationKeys.length === 0 || configurationKeys.includes(name)
+  const { resourceType, resourceName } = resource
   if (resourceType === resourceTypes.topic) {
     const topic = broker.topic(resourceName)
     if (topic === undefined) return described(resource, noTopic(resourceName), [])
@@ -266,7 +267,7 @@ export const alterConfigs: Handler<AlterConfigsRequest, AlterConfigsResponse> = 
       change: async (resource) => {
         const changes = resource.configs
           .filter(({ value }) => value !== undefined)
-          .map((config) => ({ ...config, configOperation: operations.set }))
+          .map(({ name, value }) => ({ name, value, configOperation: operations.set }))
         return altered(
           resource,
           await alter(call, request, resource, (_, rules) => applyAll({}, changes, rules)),

@@ -17,8 +17,8 @@ import type { EpochHeartbeatAnswer, TopicPartitions } from '../consumer-groups/i
 import type { Call, Handler } from './call.ts'
 import { hostOf } from './client-address.ts'
 import type { Failure } from './error-map.ts'
-import { mapInSlices } from './long-lists.ts'
 import { allowedOperations, forbidden, operationsUnknown } from './permissions.ts'
+import { mapInTurns } from './turns.ts'
 
 // ---- heartbeats -----------------------------------------------------------------------------------------------
 
@@ -141,7 +141,7 @@ function describeHandler<Member extends DescribedMember>(
   }
   return {
     async handle(call, { groupIds, includeAuthorizedOperations }) {
-      const groups = await mapInSlices(call.time, groupIds, (groupId) => {
+      const groups = await mapInTurns(call.time, groupIds, (groupId) => {
         const group = find(call, groupId)
         // Tools then ask for a group of the classic protocol.
         if (group === undefined)

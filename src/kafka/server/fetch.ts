@@ -1,5 +1,6 @@
 import { partitionName, type Topic } from '../broker/index.ts'
 import {
+  type CurrentLeader,
   errorCodes,
   type FetchRequest,
   type FetchRequestPartition,
@@ -51,7 +52,7 @@ export const fetchBatches: Handler<FetchRequest, FetchResponse> = {
   async handle(call, request) {
     // The client continues a session of another server. With the epochs -1 and 0, a request is complete, whatever its id.
     if (request.sessionId !== 0 && request.sessionEpoch > 0)
-      return answerWith(call, request, [], errorCodes.fetchSessionIdNotFound)
+      return await answerWith(call, request, [], errorCodes.fetchSessionIdNotFound)
     // From now on this request only reads, so it does not matter what the next one changes.
     call.passOn()
     const positions = await openAll(call, request)
@@ -62,7 +63,7 @@ export const fetchBatches: Handler<FetchRequest, FetchResponse> = {
     } finally {
       reader.release()
     }
-    return answerWith(call, request, positions, errorCodes.none)
+    return await answerWith(call, request, positions, errorCodes.none)
   },
   fail: (request, { errorCode }, call) => answerWith(call, request, [], errorCode),
 }
@@ -74,12 +75,17 @@ async function openAll(call: Call, request: FetchRequest): Promise<Position[][]>
   const seen = new Set<string>()
   const isFirst = ({ topic, partition, failure }: Position): boolean =>
     topic === undefined || failure !== undefined || seen.size < seen.add(partitionName(topic, partition)).size
-  const topics = await mapPartitions(call.time, request.topics, (topic, wanted) => {
-    if (refused !== undefined) return { ...unread(wanted), topic: undefined, failure: refused }
-    const position = open(call, topic, wanted)
-    return isFirst(position) ? position : undefined
-  })
-  return topics.map(({ partitions }) => partitions.filter((position) => position !== undefined))
+  const topics = await mapPartitions(
+    call.time,
+    request.topics,
+    (each) => each.partitions,
+    (topic, wanted) => {
+      if (refused !== undefined) return { ...unread(wanted), topic: undefined, failure: refused }
+      const position = open(call, topic, wanted)
+      return isFirst(position) ? position : undefined
+    },
+  )
+  return topics.map(({ partitions }) => partitions)
 }
 
 /** Only brokers have replica ids. Members do not copy records with Fetch, so whoever has the permission reads as a consumer. */
@@ -286,20 +292,28 @@ class BatchReader {
   }
 }
 
-function answerWith(
+async function answerWith(
   call: Call,
   request: FetchRequest,
   positions: readonly (readonly Position[])[],
   errorCode: number,
-): FetchResponse {
-  const responses = positions.map((partitions, i) => ({
+): Promise<FetchResponse> {
+  const leaders: CurrentLeader[] = []
+  const topics = await mapPartitions(
+    call.time,
+    positions,
+    (each) => each,
+    (_, position) => {
+      const partition = partitionAnswer(call, request, position)
+      if (partition.currentLeader !== undefined) leaders.push(partition.currentLeader)
+      return partition
+    },
+  )
+  const responses = topics.map(({ partitions }, i) => ({
     topic: request.topics[i]?.topic ?? '',
     topicId: request.topics[i]?.topicId ?? '',
-    partitions: partitions.map((position) => partitionAnswer(call, request, position)),
+    partitions,
   }))
-  const leaders = responses.flatMap(({ partitions }) =>
-    partitions.map((partition) => partition.currentLeader),
-  )
   return { throttleTimeMs: 0, errorCode, sessionId: 0, responses, nodeEndpoints: endpointsOf(call, leaders) }
 }
 

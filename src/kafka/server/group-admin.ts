@@ -13,10 +13,9 @@ import type { DescribedGroup } from '../consumer-groups/index.ts'
 import type { Call, Handler } from './call.ts'
 import { coordinatorFailure } from './group-host.ts'
 import { isCoordinator } from './groups.ts'
-import { mapInSlices, parallelItemsMax } from './long-lists.ts'
 import { allowedOperations, forbidden, operationsUnknown } from './permissions.ts'
 import { SharePlaces } from './share-offsets.ts'
-import { mapInTurns } from './turns.ts'
+import { mapInTurns, parallelItemsMax } from './turns.ts'
 
 const deleteTimeoutMs = 30_000
 
@@ -31,8 +30,9 @@ export const listGroups: Handler<ListGroupsRequest, ListGroupsResponse> = {
     for (const groupId of broker.groups.names())
       all.set(groupId, { groupId, ...emptyGroup, groupType: 'classic' })
     for (const group of groups.use((coordinators) => coordinators.list())) all.set(group.groupId, group)
-    const states = new Set(statesFilter.map((state) => state.toLowerCase()))
-    const types = new Set(typesFilter.map((type) => type.toLowerCase()))
+    const [states, types] = [new Set<string>(), new Set<string>()]
+    await mapInTurns(call.time, statesFilter, (state) => states.add(state.toLowerCase()))
+    await mapInTurns(call.time, typesFilter, (type) => types.add(type.toLowerCase()))
     const seesAll = forbidden(call, 'describe', 'cluster') === undefined
     const wanted = [...all.values()].filter(
       ({ groupId, groupState, groupType }) =>
@@ -52,7 +52,7 @@ function noGroups(errorCode: number): ListGroupsResponse {
 export const describeGroups: Handler<DescribeGroupsRequest, DescribeGroupsResponse> = {
   async handle(call, request) {
     const withOffsets = new Set(call.broker.groups.names())
-    const groups = await mapInSlices(call.time, request.groups, (groupId) => {
+    const groups = await mapInTurns(call.time, request.groups, (groupId) => {
       const { found, isOther } = call.groups.use(({ classic, epochs }) => {
         return { found: classic.describe(groupId), isOther: epochs.has(groupId) }
       })
@@ -106,10 +106,15 @@ function noGroup(groupId: string): DescribeGroupsResponseGroup {
 export const deleteGroups: Handler<DeleteGroupsRequest, DeleteGroupsResponse> = {
   async handle(call, { groupsNames }) {
     const known = { withOffsets: new Set(call.broker.groups.names()), places: new SharePlaces(call) }
-    const results = await mapInTurns(call.time, groupsNames, parallelItemsMax, async (groupId) => ({
-      groupId,
-      errorCode: await deleteGroup(call, groupId, known),
-    }))
+    const results = await mapInTurns(
+      call.time,
+      groupsNames,
+      async (groupId) => ({
+        groupId,
+        errorCode: await deleteGroup(call, groupId, known),
+      }),
+      parallelItemsMax,
+    )
     return { throttleTimeMs: 0, results }
   },
   fail: (request, { errorCode }) => ({

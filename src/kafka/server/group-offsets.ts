@@ -16,9 +16,8 @@ import {
 import type { CommittedOffset, PartitionName } from '../state/index.ts'
 import type { Call, Handler } from './call.ts'
 import { coordinatorFailure } from './group-host.ts'
-import { firstTimes, mapInSlices, parallelItemsMax } from './long-lists.ts'
 import { forbidden } from './permissions.ts'
-import { mapInTurns } from './turns.ts'
+import { firstTimes, mapInTurns, mapPartitions, parallelItemsMax } from './turns.ts'
 
 const offsetsTimeoutMs = 30_000
 /** offset.metadata.max.bytes of Kafka. */
@@ -115,7 +114,6 @@ export const offsetFetch: Handler<OffsetFetchRequest, OffsetFetchResponse> = {
     const groups = await mapInTurns(
       call.time,
       request.groups,
-      parallelItemsMax,
       async ({ groupId, memberId, memberEpoch, topics }) => {
         try {
           const refused = call.groups.use(({ epochs }) =>
@@ -133,6 +131,7 @@ export const offsetFetch: Handler<OffsetFetchRequest, OffsetFetchResponse> = {
           return { groupId, topics: [], errorCode: coordinatorFailure(error).errorCode }
         }
       },
+      parallelItemsMax,
     )
     return { throttleTimeMs: 0, topics: [], errorCode: errorCodes.none, groups }
   },
@@ -183,20 +182,20 @@ class GroupOffsets {
   }
 
   /** `wanted` undefined: of all partitions with one. */
-  answer(wanted: readonly OffsetFetchRequestTopic[] | undefined): Promise<OffsetFetchResponseTopic[]> {
+  async answer(wanted: readonly OffsetFetchRequestTopic[] | undefined): Promise<OffsetFetchResponseTopic[]> {
     const call = this.#call
-    return mapInSlices(call.time, wanted ?? this.#allTopics(), ({ name, partitionIndexes }) => {
-      const refused = forbidden(call, 'describe', 'topic', name)
-      const topic = call.broker.topic(name)
-      const partitions = partitionIndexes
-        .filter((partitionIndex) => this.#isFirst(name, partitionIndex))
-        .map((partitionIndex) =>
-          refused === undefined
-            ? this.#answerOf(topic, partitionIndex)
-            : { ...noOffset, partitionIndex, errorCode: refused.errorCode },
-        )
-      return { name, partitions }
-    })
+    const results = await mapPartitions(
+      call.time,
+      wanted ?? this.#allTopics(),
+      (topic) => topic.partitionIndexes,
+      ({ name }, partitionIndex) => {
+        if (!this.#isFirst(name, partitionIndex)) return undefined
+        const refused = forbidden(call, 'describe', 'topic', name)
+        if (refused !== undefined) return { ...noOffset, partitionIndex, errorCode: refused.errorCode }
+        return this.#answerOf(call.broker.topic(name), partitionIndex)
+      },
+    )
+    return results.map(({ topic, partitions }) => ({ name: topic.name, partitions }))
   }
 
   /** Those that the client may know, in order. */

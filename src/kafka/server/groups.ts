@@ -85,7 +85,15 @@ function coordinatorAnswer(
   request: FindCoordinatorRequest,
   coordinator: Coordinator,
 ): FindCoordinatorResponse {
-  const coordinators = request.coordinatorKeys.map((key) => ({ ...coordinator, key }))
+  const { nodeId, host, port, errorCode, errorMessage } = coordinator
+  const coordinators = request.coordinatorKeys.map((key) => ({
+    key,
+    nodeId,
+    host,
+    port,
+    errorCode,
+    errorMessage,
+  }))
   return { throttleTimeMs: 0, ...coordinator, coordinators }
 }
 

@@ -1,8 +1,8 @@
 import { currentPermissions } from './access.ts'
 import type { Call, Handler } from './call.ts'
 import type { Failure } from './error-map.ts'
-import { distinct, mapInSlices } from './long-lists.ts'
 import { everything } from './permissions.ts'
+import { distinct, mapInTurns } from './turns.ts'
 
 /** A handler that asks first what its client may do. The server accepts no other one, so no request can lack a rule. */
 export interface GuardedHandler<Request, Response> extends Handler<Request, Response> {
@@ -57,7 +57,8 @@ export function withoutRepeats<
 >(handler: GuardedHandler<Request, Response>, names: Names): GuardedHandler<Request, Response> {
   return {
     ...handler,
-    handle: (call, request) => handler.handle(call, { ...request, [names]: distinct(request[names]) }),
+    handle: async (call, request) =>
+      await handler.handle(call, { ...request, [names]: await distinct(call.time, request[names]) }),
   }
 }
 
@@ -85,7 +86,7 @@ export function guardEach<
     async handle(call, request) {
       const all = request[items] as readonly Item[] | undefined
       if (call.permissions === everything || all === undefined) return await handler.handle(call, request)
-      const refused = await mapInSlices(call.time, all, (item) => refusalOf(call, item, request))
+      const refused = await mapInTurns(call.time, all, (item) => refusalOf(call, item, request))
       const allowed = all.filter((_, i) => refused[i] === undefined)
       if (allowed.length === all.length) return await handler.handle(call, request)
       // An empty list can mean everything.
@@ -93,10 +94,10 @@ export function guardEach<
       if (allowed.length > 0) response = await handler.handle(call, withItems(request, allowed))
       const served = listIn(response, answers) ?? []
       let next = 0
-      const parts = await mapInSlices(call.time, all.entries(), ([i, item]) => {
+      const parts = await mapInTurns(call.time, all.entries(), async ([i, item]) => {
         const failure = refused[i]
         if (failure === undefined) return served.slice(next, ++next)
-        const refusal = handler.fail(withItems(request, [item]), failure, call)
+        const refusal = await handler.fail(withItems(request, [item]), failure, call)
         response ??= refusal
         return listIn(refusal, answers) ?? []
       })

@@ -29,7 +29,7 @@
  *   `answer-parts`, `foreign-protocol`, `counts`.
  * - Records: `produce` with `produce-check` and `produce-shortage`, `fetch` with `fetch-memory`, `partitions` (offsets),
  *   `transactions`, `transaction-admin`.
- * - Large requests: `turns` and `long-lists` divide their work, `changes` orders what they change in the catalog.
+ * - Large requests: `turns` divides their work, `changes` orders what they change in the catalog.
  * - Topics: `cluster` (metadata) with `cluster-view`, `topics`, `topic-name`, `topic-assignments`, `configurations` with
  *   `topic-configuration` and `broker-settings`.
  * - Groups and their members: `groups`, `epoch-groups`, `group-offsets`, `group-admin`. `group-host` runs the rules of

@@ -6,7 +6,7 @@ import {
   errorCodes,
 } from '../codec/index.ts'
 import type { Call, Handler } from './call.ts'
-import { mapInSlices } from './long-lists.ts'
+import { mapInTurns } from './turns.ts'
 
 /** Where the partitions are in the data directory of a node, whose path is no business of clients. */
 const directory = 'topics'
@@ -17,7 +17,7 @@ export const describeLogDirs: Handler<DescribeLogDirsRequest, DescribeLogDirsRes
   async handle(call, { topics: wanted }) {
     const topics: readonly { readonly topic: string; readonly partitions?: readonly number[] }[] =
       wanted ?? call.broker.topics().map(({ name }) => ({ topic: name }))
-    const described = await mapInSlices(call.time, topics, ({ topic: name, partitions }) => {
+    const described = await mapInTurns(call.time, topics, ({ topic: name, partitions }) => {
       const topic = call.broker.topic(name)
       return topic === undefined ? [] : [describeTopic(call, topic, partitions)]
     })
@@ -40,8 +40,8 @@ function describeTopic(
   wanted: readonly number[] | undefined,
 ): DescribeLogDirsResponseTopic {
   const own = broker.address?.id ?? -1
-  const partitions = [...new Set(wanted ?? topic.partitions.keys())]
-    .filter((partition) => topic.partitions[partition] !== undefined)
+  const existing = wanted?.filter((partition) => partition >= 0 && partition < topic.partitions.length)
+  const partitions = [...new Set(existing ?? topic.partitions.keys())]
     .filter((partition) => broker.replicasOf(topic, partition).includes(own))
     .map((partitionIndex) => {
       // Unlike `broker.partition`, this works on every node.

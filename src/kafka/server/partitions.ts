@@ -80,8 +80,11 @@ const searchesMax = 16
 export const listOffsets: Handler<ListOffsetsRequest, ListOffsetsResponse> = {
   async handle(call, request) {
     const shared = { isolationLevel: request.isolationLevel, searches: new Map<string, number>() }
-    const results = await mapPartitions(call.time, request.topics, ({ name }, partition) =>
-      listOffset(call, name, partition, shared),
+    const results = await mapPartitions(
+      call.time,
+      request.topics,
+      (each) => each.partitions,
+      ({ name }, partition) => listOffset(call, name, partition, shared),
     )
     return {
       throttleTimeMs: 0,
@@ -177,8 +180,11 @@ function offsetError(partitionIndex: number, errorCode: number): ListOffsetsResp
 /** A consumer asks where an epoch ended, to find out whether the log was cut behind its position. It never is, see `broker`. */
 export const offsetForLeaderEpoch: Handler<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse> = {
   async handle(call, request) {
-    const results = await mapPartitions(call.time, request.topics, ({ topic }, partition) =>
-      epochEnd(call, topic, partition),
+    const results = await mapPartitions(
+      call.time,
+      request.topics,
+      (each) => each.partitions,
+      ({ topic }, partition) => epochEnd(call, topic, partition),
     )
     return {
       throttleTimeMs: 0,
@@ -237,8 +243,11 @@ function epochEnd(
 
 export const deleteRecords: Handler<DeleteRecordsRequest, DeleteRecordsResponse> = {
   async handle(call, request) {
-    const results = await mapPartitions(call.time, request.topics, ({ name }, partition) =>
-      deleteBefore(call, name, partition, timeoutOf(request.timeoutMs)),
+    const results = await mapPartitions(
+      call.time,
+      request.topics,
+      (each) => each.partitions,
+      ({ name }, partition) => deleteBefore(call, name, partition, timeoutOf(request.timeoutMs)),
     )
     return {
       throttleTimeMs: 0,

@@ -28,7 +28,7 @@ export function withinBudget(
     const throttleTimeMs = isRefused ? refusedPauseMs : throttleMsOf(request)
     call.pause(throttleTimeMs)
     const response = isRefused
-      ? handler.fail(request, refusals[resource], call)
+      ? await handler.fail(request, refusals[resource], call)
       : await handler.handle(call, request)
     return response && { ...response, throttleTimeMs }
   }

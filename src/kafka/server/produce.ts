@@ -104,6 +104,7 @@ async function checkAll(
   const batches: CheckedBatch[] = []
   const checks = new ProduceCheck(call)
   for (const { name, partitionData } of request.topicData) {
+    if (partitionData.length === 0) continue
     const topic = call.broker.topic(name) ?? unknownTopic(name)
     for (const partition of partitionData) {
       const checked = await checks.check(topic, partition)
@@ -129,7 +130,7 @@ async function withinBacklog(
 ): Promise<readonly CheckedBatch[]> {
   if (!batches.some(({ topic }) => hasBacklogLimit(topic))) return batches
   const admitted: CheckedBatch[] = []
-  await mapInTurns(call.time, batches, 1, async (batch) => {
+  await mapInTurns(call.time, batches, async (batch) => {
     const failure = hasBacklogLimit(batch.topic)
       ? await call.backlogs.admit(call, batch, timeoutOf(request.timeoutMs))
       : undefined
@@ -153,7 +154,7 @@ async function joinTransactions(
   if (transactional.length === 0) return batches
   const byProducer = Map.groupBy(transactional, ({ producer }) => `${producer?.id} ${producer?.epoch}`)
   const transactions = new Map<CheckedBatch, number>()
-  await mapInTurns(call.time, [...byProducer.values()], 1, async (joining) => {
+  await mapInTurns(call.time, [...byProducer.values()], async (joining) => {
     const joined = await join(call, request, joining)
     for (const batch of joining) {
       if (typeof joined === 'number') transactions.set(batch, joined)

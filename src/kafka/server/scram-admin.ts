@@ -9,9 +9,10 @@ import {
   errorCodes,
 } from '../codec/index.ts'
 import { currentPermissions, type KafkaAccess } from './access.ts'
-import type { Handler } from './call.ts'
+import type { Call, Handler } from './call.ts'
 import { type Failure, failureOf, none, refusal } from './error-map.ts'
 import { everything, forbidden, type Permissions } from './permissions.ts'
+import { distinct, mapInTurns } from './turns.ts'
 
 /** The passwords of users, whom clients of etcd see as well. They arrive salted and hashed, so nobody here learns them. */
 
@@ -38,11 +39,13 @@ export const describeUserScramCredentials: Handler<
   DescribeUserScramCredentialsRequest,
   DescribeUserScramCredentialsResponse
 > = {
-  async handle({ access }, { users: wanted }) {
+  async handle({ access, time }, { users: wanted }) {
     if (access === undefined) return described(noUsers, [])
     const isAll = wanted === undefined || wanted.length === 0
     const names = isAll ? access.users.userNames() : wanted.map(({ name }) => name)
-    const results = Array.from(Map.groupBy(names, String), ([user, { length: count }]) => {
+    const counts = new Map<string, number>()
+    await mapInTurns(time, names, (name) => counts.set(name, (counts.get(name) ?? 0) + 1))
+    const results = await mapInTurns(time, counts, ([user, count]) => {
       const credentials = access.users.user(user)?.credentials ?? {}
       const credentialInfos = mechanisms.flatMap(({ number, field }) => {
         const iterations = credentials[field]?.iterations
@@ -81,9 +84,10 @@ export const alterUserScramCredentials: Handler<
 > = {
   async handle(call, request) {
     const { access } = call
-    if (access === undefined) return altered(request, () => noUsers)
+    if (access === undefined) return await altered(call, request, () => noUsers)
     if (request.deletions.length + request.upsertions.length > changesMax)
-      return altered(request, () => tooMany)
+      return await altered(call, request, () => tooMany)
+    const users = await usersIn(call, request)
     const deletions = Map.groupBy(request.deletions, ({ name }) => name)
     const upsertions = Map.groupBy(request.upsertions, ({ name }) => name)
     const failures = new Map<string, Failure>()
@@ -93,7 +97,7 @@ export const alterUserScramCredentials: Handler<
         // The client may have lost its permission since the request arrived.
         const permissions = currentPermissions(call)
         const refused = forbidden({ permissions }, 'alter', 'cluster')
-        return namesIn(request).flatMap((user) => {
+        return users.flatMap((user) => {
           const own = { deletions: deletions.get(user) ?? [], upsertions: upsertions.get(user) ?? [] }
           const change = refused ?? changeOf(permissions, access, own, user)
           if (!('errorCode' in change)) return [change]
@@ -103,25 +107,31 @@ export const alterUserScramCredentials: Handler<
       })
     } catch (error) {
       const failure = failureOf(error, true)
-      return altered(request, (user) => failures.get(user) ?? failure)
+      return await altered(call, request, (user) => failures.get(user) ?? failure)
     }
-    return altered(request, (user) => failures.get(user) ?? none)
+    return await altered(call, request, (user) => failures.get(user) ?? none)
   },
-  fail: (request, failure) => altered(request, () => failure),
+  fail: (request, failure, call) => altered(call, request, () => failure),
 }
 
-function namesIn({ deletions, upsertions }: AlterUserScramCredentialsRequest): readonly string[] {
-  return [...new Set([...deletions, ...upsertions].map(({ name }) => name))]
+function usersIn(
+  { time }: Call,
+  { deletions, upsertions }: AlterUserScramCredentialsRequest,
+): Promise<string[]> {
+  return distinct(
+    time,
+    [...deletions, ...upsertions].map(({ name }) => name),
+  )
 }
 
-function altered(
+async function altered(
+  call: Call,
   request: AlterUserScramCredentialsRequest,
   failureOfUser: (user: string) => Failure,
-): AlterUserScramCredentialsResponse {
-  return {
-    throttleTimeMs: 0,
-    results: namesIn(request).map((user) => ({ user, ...answerOf(failureOfUser(user)) })),
-  }
+): Promise<AlterUserScramCredentialsResponse> {
+  const users = await usersIn(call, request)
+  const results = await mapInTurns(call.time, users, (user) => ({ user, ...answerOf(failureOfUser(user)) }))
+  return { throttleTimeMs: 0, results }
 }
 
 function changeOf(

@@ -33,14 +33,18 @@ export function api<Request, Response extends object>(
   return {
     ...present(apis.get(key), 'the codec knows all served APIs'),
     async serve(call, reader) {
-      const request = read(reader, call.version)
+      let request = reader.readSlice(read, call.version)
+      while (request === undefined) {
+        await call.time.yieldBulkTurn()
+        request = reader.readSlice(read, call.version)
+      }
       let response: Response | undefined
       try {
         response = await handler.handle(call, request)
       } catch (error) {
         if (!isQuorateError(error)) call.reportBug(error)
         const failure = isQuorateError(error) ? toFailure(error) : bug
-        response = handler.fail(request, failure, call)
+        response = await handler.fail(request, failure, call)
       }
       if (response === undefined) return undefined
       const answer = response

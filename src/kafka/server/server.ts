@@ -12,6 +12,7 @@ import { concatBytes, QuorateError } from '../../base/util/index.ts'
 import type { Broker } from '../broker/index.ts'
 import {
   apiKeys,
+  elementsPerSlice,
   errorCodes,
   KafkaReader,
   KafkaWriter,
@@ -123,8 +124,8 @@ export function createKafkaServer(options: KafkaServerOptions): KafkaServer {
 }
 
 /**
- * Such a request can have so many elements that decoding it and encoding its answer each take a turn of the event loop. The node
- * does one of these in a turn, however many connections send them. A Produce request is large because of its batches.
+ * Such a request starts in a bulk turn, of which the node runs one at a time, however many connections send them. A Produce
+ * request is large only because of its batches.
  */
 const largeRequestBytesMin = 64 * 1024
 
@@ -150,8 +151,8 @@ class RequestServer {
     const api = servedApis.get(apiKey)
     if (api === undefined) throw unanswerable(header, `API ${apiKey}, which is not served`)
     countOne(this.#counts.requests, api.name)
-    if (apiVersion < api.versionMin || apiVersion > api.versionMax) {
-      if (apiKey === apiKeys.apiVersions) return this.#write(header, unknownApiVersions)
+    const isServed = apiVersion >= api.versionMin && apiVersion <= api.versionMax
+    if (!isServed && apiKey !== apiKeys.apiVersions) {
       const served = `${api.versionMin} to ${api.versionMax}`
       throw unanswerable(
         header,
@@ -164,28 +165,37 @@ class RequestServer {
     if (problem !== undefined) throw unanswerable(header, `${api.name}, but ${problem}`)
     const permissions = currentPermissions({ access, session, remote })
     const call: Call = { ...this.#services, ...exchange, version: apiVersion, clientId, permissions }
-    const served = await api.serve(call, reader)
-    if (isLarge) await time.yieldBulkTurn()
-    return served === undefined ? undefined : this.#write(header, served)
+    const served = isServed ? await api.serve(call, reader) : unknownApiVersions
+    if (served === undefined) return undefined
+    for (const slices = this.#write(header, served); ; await time.yieldBulkTurn()) {
+      const slice = slices.next()
+      if (slice.done === true) return slice.value
+    }
   }
 
-  #write(header: RequestHeader, { response, write }: Served): Answer {
-    this.#countErrors(response)
-    this.#writer.begin()
-    writeResponseHeader(this.#writer, header)
-    write(this.#writer)
-    return this.#writer.finish().parts
+  /** Yields between the slices of a long response. */
+  *#write(header: RequestHeader, { response, write }: Served): Generator<void, Answer, void> {
+    const structs = [response]
+    for (let count = 1, struct = structs.pop(); struct !== undefined; struct = structs.pop()) {
+      this.#countErrors(struct, structs)
+      if (count++ % elementsPerSlice === 0) yield
+    }
+    const frame = yield* this.#writer.writeInSlices(() => {
+      writeResponseHeader(this.#writer, header)
+      write(this.#writer)
+    })
+    return frame.parts
   }
 
-  /** Counts all fields `errorCode` of a response. They are in the response, in its arrays, or in the arrays in these. */
-  #countErrors(response: object): void {
-    for (const field in response) {
-      const value = response[field as keyof object] as unknown
+  /** Counts the field `errorCode` of a struct, and adds the structs in its arrays to `inner`. */
+  #countErrors(struct: object, inner: object[]): void {
+    for (const field in struct) {
+      const value = struct[field as keyof object] as unknown
       if (field === 'errorCode' && value !== errorCodes.none) countOne(this.#counts.errors, Number(value))
       if (!Array.isArray(value)) continue
       for (const element of value) {
         if (typeof element !== 'object' || element === null || element instanceof Uint8Array) break
-        this.#countErrors(element)
+        inner.push(element)
       }
     }
   }

@@ -9,12 +9,15 @@ import { currentPermissions } from './access.ts'
 import type { Call, Handler } from './call.ts'
 import { type Failure, failureOf, none, refusal } from './error-map.ts'
 import type { HostedShare, SharePlace } from './hosted-share.ts'
-import { parallelItemsMax } from './long-lists.ts'
 import { currentLeader, endpointsOf, partitionProblem } from './partitions.ts'
 import { forbidden } from './permissions.ts'
 import { isFailure, isLastOf, type SessionPartition, type ShareSession } from './share-sessions.ts'
 import { shareSettings } from './share-settings.ts'
-import { mapInTurns } from './turns.ts'
+import { mapInTurns, parallelItemsMax } from './turns.ts'
+
+interface AcknowledgedPartition extends SessionPartition {
+  readonly acknowledgementBatches: readonly AcknowledgementBatch[]
+}
 
 export const shareAcknowledge: Handler<ShareAcknowledgeRequest, ShareAcknowledgeResponse> = {
   async handle(call, request) {
@@ -23,11 +26,11 @@ export const shareAcknowledge: Handler<ShareAcknowledgeRequest, ShareAcknowledge
     const results = await mapInTurns(
       call.time,
       partitionsOf(request),
-      parallelItemsMax,
       async ({ acknowledgementBatches, ...partition }) => {
         const share = await acknowledge(call, session, partition, acknowledgementBatches)
         return { ...partition, failure: 'errorCode' in share ? share : await saved(share) }
       },
+      parallelItemsMax,
     )
     if (isLastOf(request)) call.shares.sessions.end(session)
     return answerWith(call, request, none, results)
@@ -36,12 +39,14 @@ export const shareAcknowledge: Handler<ShareAcknowledgeRequest, ShareAcknowledge
 }
 
 /** The partitions of a request, without their topics. */
-export function partitionsOf<Partition extends { readonly partitionIndex: number }>(request: {
-  readonly topics: readonly { readonly topicId: string; readonly partitions: readonly Partition[] }[]
-}): readonly (SessionPartition & Partition)[] {
-  return request.topics.flatMap(({ topicId, partitions }) =>
-    partitions.map((each) => ({ ...each, topicId, partition: each.partitionIndex })),
-  )
+export function partitionsOf({
+  topics,
+}: Pick<ShareAcknowledgeRequest, 'topics'>): readonly AcknowledgedPartition[] {
+  const all: AcknowledgedPartition[] = []
+  for (const { topicId, partitions } of topics)
+    for (const { partitionIndex, acknowledgementBatches } of partitions)
+      all.push({ topicId, partition: partitionIndex, acknowledgementBatches })
+  return all
 }
 
 /** The partition for the group of the session, or why the member cannot use it here. */

@@ -11,7 +11,6 @@ import type { AbortedTransaction } from '../state/index.ts'
 import type { Call, Handler } from './call.ts'
 import { type Failure, failureOf, none } from './error-map.ts'
 import type { HostedShare, SharePlace } from './hosted-share.ts'
-import { TimeSlice } from './long-lists.ts'
 import { endpointsOf } from './partitions.ts'
 import {
   acknowledge,
@@ -24,6 +23,7 @@ import {
 } from './share-acknowledge.ts'
 import { isFailure, isLastOf, nameOf, type SessionPartition, type ShareSession } from './share-sessions.ts'
 import { shareSettings } from './share-settings.ts'
+import { Turn } from './turns.ts'
 
 /** `ShareAcquireMode` of Kafka: never more records than the member wants. Otherwise, it gets whole batches. */
 const recordLimit = 1
@@ -75,7 +75,7 @@ class ShareFetch {
   readonly #request: ShareFetchRequest
   readonly #session: ShareSession
   readonly #results = new Map<string, Result>()
-  readonly #slice: TimeSlice
+  readonly #turn: Turn
   #recordsLeft: number
   #bytesLeft: number
 
@@ -83,7 +83,7 @@ class ShareFetch {
     this.#call = call
     this.#request = request
     this.#session = session
-    this.#slice = new TimeSlice(call.time)
+    this.#turn = new Turn(call.time)
     this.#recordsLeft = request.maxRecords
     this.#bytesLeft = Math.min(request.maxBytes, call.limits.fetchBytesMax)
   }
@@ -93,9 +93,10 @@ class ShareFetch {
   }
 
   async acknowledge(): Promise<void> {
-    for (const { acknowledgementBatches, ...partition } of partitionsOf(this.#request)) {
+    for (const partition of partitionsOf(this.#request)) {
+      const { acknowledgementBatches } = partition
       if (acknowledgementBatches.length === 0) continue
-      if (this.#slice.isOver) await this.#slice.next()
+      if (this.#turn.isOver()) await this.#turn.next()
       const result = this.#resultOf(partition)
       const share = await acknowledge(this.#call, this.#session, partition, acknowledgementBatches)
       if ('errorCode' in share) result.acknowledgeFailure = share
@@ -143,7 +144,7 @@ class ShareFetch {
   async #take(): Promise<void> {
     const { partitions } = this.#session
     for (const [key, partition] of [...partitions]) {
-      if (this.#slice.isOver) await this.#slice.next()
+      if (this.#turn.isOver()) await this.#turn.next()
       if (this.#recordsLeft <= 0 || this.#bytesLeft <= 0 || this.#session.isOver) return
       const share = await openShare(this.#call, this.#session, partition)
       if ('errorCode' in share) {

@@ -17,10 +17,9 @@ import { SharePartition } from '../share-groups/index.ts'
 import type { Call, Handler } from './call.ts'
 import { type Failure, none, refusal } from './error-map.ts'
 import { coordinatorFailure } from './group-host.ts'
-import { distinct, firstTimes, mapInSlices, parallelItemsMax } from './long-lists.ts'
 import { forbidden } from './permissions.ts'
 import { shareSettings } from './share-settings.ts'
-import { mapInTurns } from './turns.ts'
+import { distinct, firstTimes, mapInTurns, parallelItemsMax } from './turns.ts'
 
 const timeoutMs = 30_000
 /** Members that are still busy can change the state at the same time. */
@@ -37,9 +36,9 @@ export const describeShareGroupOffsets: Handler<
 > = {
   async handle(call, request) {
     await call.broker.shares.catchUp(timeoutMs)
-    const groups = await mapInSlices(
+    const groups = await mapInTurns(
       call.time,
-      distinct(request.groups, ({ groupId }) => groupId),
+      await distinct(call.time, request.groups, ({ groupId }) => groupId),
       (group) => describeGroup(call, group),
     )
     return { throttleTimeMs: 0, groups }
@@ -130,15 +129,13 @@ export const alterShareGroupOffsets: Handler<AlterShareGroupOffsetsRequest, Alte
       const refused = (await creationFailure(call, groupId)) ?? refusalOf(call, groupId)
       if (refused !== undefined) return { throttleTimeMs: 0, ...answerOf(refused), responses: [] }
       const { limits } = shareSettings(call.broker, groupId)
-      const responses: AlterShareGroupOffsetsResponse['responses'][number][] = []
       const isFirst = firstTimes()
-      for (const { topicName, partitions } of request.topics) {
+      const responses = await mapInTurns(call.time, request.topics, async ({ topicName, partitions }) => {
         const denied = forbidden(call, 'read', 'topic', topicName)
         const topic = denied === undefined ? call.broker.topic(topicName) : undefined
         const results = await mapInTurns(
           call.time,
           partitions,
-          parallelItemsMax,
           async ({ partitionIndex, startOffset }) => {
             const isValid = Number.isSafeInteger(startOffset) && startOffset >= 0
             const problem =
@@ -152,9 +149,10 @@ export const alterShareGroupOffsets: Handler<AlterShareGroupOffsetsRequest, Alte
               ...answerOf(await replace(call.broker, groupId, topic, partitionIndex, state)),
             }
           },
+          parallelItemsMax,
         )
-        responses.push({ topicName, topicId: topic?.id ?? noTopicId, partitions: results })
-      }
+        return { topicName, topicId: topic?.id ?? noTopicId, partitions: results }
+      })
       return { throttleTimeMs: 0, ...answerOf(none), responses }
     },
     fail: (_, failure) => ({ throttleTimeMs: 0, ...answerOf(failure), responses: [] }),
@@ -168,14 +166,22 @@ export const deleteShareGroupOffsets: Handler<
     const { groupId } = request
     const refused = refusalOf(call, groupId)
     if (refused !== undefined) return { throttleTimeMs: 0, ...answerOf(refused), responses: [] }
-    const names = distinct(request.topics.map(({ topicName }) => topicName))
-    const responses = await mapInTurns(call.time, names, parallelItemsMax, async (topicName) => {
-      const denied = forbidden(call, 'read', 'topic', topicName)
-      if (denied !== undefined) return { topicName, topicId: noTopicId, ...answerOf(denied) }
-      const topic = call.broker.topic(topicName)
-      const result = topic === undefined ? noTopic(topicName) : await forgetTopic(call, groupId, topic)
-      return { topicName, topicId: topic?.id ?? noTopicId, ...answerOf(result) }
-    })
+    const names = await distinct(
+      call.time,
+      request.topics.map(({ topicName }) => topicName),
+    )
+    const responses = await mapInTurns(
+      call.time,
+      names,
+      async (topicName) => {
+        const denied = forbidden(call, 'read', 'topic', topicName)
+        if (denied !== undefined) return { topicName, topicId: noTopicId, ...answerOf(denied) }
+        const topic = call.broker.topic(topicName)
+        const result = topic === undefined ? noTopic(topicName) : await forgetTopic(call, groupId, topic)
+        return { topicName, topicId: topic?.id ?? noTopicId, ...answerOf(result) }
+      },
+      parallelItemsMax,
+    )
     return { throttleTimeMs: 0, ...answerOf(none), responses }
   },
   fail: (_, failure) => ({ throttleTimeMs: 0, ...answerOf(failure), responses: [] }),
@@ -215,8 +221,11 @@ export class SharePlaces {
 }
 
 async function forgetTopic({ broker, time }: Call, group: string, topic: Topic): Promise<Failure> {
-  const results = await mapInTurns(time, [...topic.partitions.keys()], parallelItemsMax, (i) =>
-    replace(broker, group, topic, i, undefined),
+  const results = await mapInTurns(
+    time,
+    [...topic.partitions.keys()],
+    (i) => replace(broker, group, topic, i, undefined),
+    parallelItemsMax,
   )
   return results.find(({ errorCode }) => errorCode !== errorCodes.none) ?? none
 }

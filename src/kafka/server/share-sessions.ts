@@ -91,8 +91,10 @@ export class ShareSessions {
   ): Failure | undefined {
     const { partitions } = session
     const before = partitions.size
-    for (const { topicId, partition } of added)
+    for (const { topicId, partition } of added) {
+      if (partitions.size - forgotten.length > partitionsMax) break
       partitions.set(nameOf({ topicId, partition }), { topicId, partition })
+    }
     for (const partition of forgotten) partitions.delete(nameOf(partition))
     this.#partitionCount += partitions.size - before
     const isTooLarge =

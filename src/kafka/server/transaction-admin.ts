@@ -16,9 +16,9 @@ import type { TransactionRow } from '../state/index.ts'
 import type { Call, Handler } from './call.ts'
 import { failureOf } from './error-map.ts'
 import { isCoordinator } from './groups.ts'
-import { firstTimes, mapInSlices } from './long-lists.ts'
 import { partitionProblem, unknownTopic } from './partitions.ts'
 import { forbidden } from './permissions.ts'
+import { firstTimes, mapInTurns, mapPartitions } from './turns.ts'
 
 /** Kafka's names for the phases of a transaction. */
 const stateNames = {
@@ -29,7 +29,7 @@ const stateNames = {
   aborted: 'CompleteAbort',
 } as const
 const noTransaction = 'Empty'
-const allStates: ReadonlySet<string> = new Set([...Object.values(stateNames), noTransaction, 'Dead'])
+const allStates: readonly string[] = [...Object.values(stateNames), noTransaction, 'Dead']
 
 function stateOf({ transaction }: TransactionRow): string {
   return transaction === undefined ? noTransaction : stateNames[transaction.phase]
@@ -38,14 +38,14 @@ function stateOf({ transaction }: TransactionRow): string {
 export const listTransactions: Handler<ListTransactionsRequest, ListTransactionsResponse> = {
   async handle(call, request) {
     const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern } = request
-    const states = new Set(stateFilters)
+    const states = new Set(stateFilters.filter((state) => allStates.includes(state)))
     const producerIds = new Set(producerIdFilters)
     const beforeMs = durationFilter < 0 ? undefined : call.time.wallMs() - durationFilter
     const all = (await isCoordinator(call)) ? Array.from(call.broker.transactions.all()) : []
-    const isWanted = await mapInSlices(call.time, all, (row) => {
+    const isWanted = await mapInTurns(call.time, all, (row) => {
       const { transaction, producer, transactionalId } = row
       if (forbidden(call, 'describe', 'transactional-id', transactionalId) !== undefined) return false
-      if (states.size > 0 && !states.has(stateOf(row))) return false
+      if (stateFilters.length > 0 && !states.has(stateOf(row))) return false
       if (producerIds.size > 0 && !producerIds.has(producer.id)) return false
       return beforeMs === undefined || (transaction?.phase === 'open' && transaction.startMs < beforeMs)
     })
@@ -57,7 +57,7 @@ export const listTransactions: Handler<ListTransactionsRequest, ListTransactions
       producerId: row.producer.id,
       transactionState: stateOf(row),
     }))
-    const unknownStateFilters = stateFilters.filter((state) => !allStates.has(state))
+    const unknownStateFilters = stateFilters.filter((state) => !allStates.includes(state))
     return { ...listAnswer(errorCodes.none), unknownStateFilters, transactionStates }
   },
   fail: (_, { errorCode }) => listAnswer(errorCode),
@@ -72,7 +72,7 @@ async function withPattern(
   if (pattern === '') return rows
   try {
     const matches = compilePattern(pattern)
-    const isMatching = await mapInSlices(call.time, rows, ({ transactionalId }) => matches(transactionalId))
+    const isMatching = await mapInTurns(call.time, rows, ({ transactionalId }) => matches(transactionalId))
     return rows.filter((_, i) => isMatching[i])
   } catch (error) {
     if (isQuorateError(error, 'invalid-argument')) return undefined
@@ -86,7 +86,7 @@ function listAnswer(errorCode: number): ListTransactionsResponse {
 
 export const describeTransactions: Handler<DescribeTransactionsRequest, DescribeTransactionsResponse> = {
   async handle(call, { transactionalIds }) {
-    const transactionStates = await mapInSlices(call.time, transactionalIds, (transactionalId) => {
+    const transactionStates = await mapInTurns(call.time, transactionalIds, (transactionalId) => {
       const row = call.broker.transactions.find(transactionalId)
       if (row === undefined) return undescribed(transactionalId, errorCodes.transactionalIdNotFound)
       const { transaction, producer, timeoutMs } = row
@@ -138,13 +138,16 @@ function topicsOf(call: Call, { transaction }: TransactionRow): DescribeTransact
 export const describeProducers: Handler<DescribeProducersRequest, DescribeProducersResponse> = {
   async handle(call, request) {
     const isFirst = firstTimes()
-    const topics = await mapInSlices(call.time, request.topics, ({ name, partitionIndexes }) => ({
-      name,
-      partitions: partitionIndexes
-        .filter((partition) => isFirst(name, partition))
-        .map((partition) => producersOf(call, name, partition)),
-    }))
-    return { throttleTimeMs: 0, topics }
+    const results = await mapPartitions(
+      call.time,
+      request.topics,
+      (topic) => topic.partitionIndexes,
+      ({ name }, partition) => (isFirst(name, partition) ? producersOf(call, name, partition) : undefined),
+    )
+    return {
+      throttleTimeMs: 0,
+      topics: results.map(({ topic, partitions }) => ({ name: topic.name, partitions })),
+    }
   },
   fail: (request, { errorCode, text }) => ({
     throttleTimeMs: 0,

@@ -18,6 +18,7 @@ import type { Call, Handler } from './call.ts'
 import { failureOf } from './error-map.ts'
 import { commitProblem } from './group-offsets.ts'
 import { forbidden } from './permissions.ts'
+import { mapInTurns } from './turns.ts'
 
 /** Clients wait for 30 s by default, and repeat the request then. */
 const changeTimeoutMs = 20_000
@@ -96,11 +97,11 @@ export const addPartitionsToTxn: Handler<AddPartitionsToTxnRequest, AddPartition
     const { transactionalId } = request
     const producer = producerOf(request)
     const partitions = new Map<string, TransactionPartition>()
-    const refused = new Map(
-      request.topics.map(({ name }) => [name, forbidden(call, 'write', 'topic', name)?.errorCode]),
-    )
-    let isComplete = request.topics.every(({ name }) => refused.get(name) === undefined)
-    for (const { name, partitions: wanted } of request.topics) {
+    const refused = new Map<string, number>()
+    let isComplete = true
+    await mapInTurns(call.time, request.topics, ({ name, partitions: wanted }) => {
+      const failure = forbidden(call, 'write', 'topic', name)
+      if (failure !== undefined) refused.set(name, failure.errorCode)
       const topic = call.broker.topic(name)
       for (const partition of wanted) {
         const group = topic?.partitions[partition]
@@ -110,10 +111,10 @@ export const addPartitionsToTxn: Handler<AddPartitionsToTxnRequest, AddPartition
           partitions.set(joining, { partition: joining, group })
         }
       }
-    }
+    })
     if (!isProducer(producer)) return partitionsAnswer(request, () => errorCodes.invalidProducerIdMapping)
     // All partitions join or none.
-    if (!isComplete)
+    if (!isComplete || refused.size > 0)
       return partitionsAnswer(request, (name, partition) => {
         const isKnown = call.broker.topic(name)?.partitions[partition] !== undefined
         const problem = refused.get(name)

@@ -10,8 +10,8 @@ import * as codec from '../codec/index.ts'
 import type { Call } from './call.ts'
 import { refusal } from './error-map.ts'
 import { guardEach } from './guard.ts'
-import { mapInSlices } from './long-lists.ts'
 import { createKafkaServer } from './server.ts'
+import { mapInTurns, sortInTurns } from './turns.ts'
 
 const numbers = (length: number): number[] => Array.from({ length }, (_, i) => i)
 
@@ -21,11 +21,33 @@ test('a long list lets the event loop turn', async () => {
   setImmediate(() => {
     hasTurned = true
   })
-  const seen = await mapInSlices(time, numbers(4), () => {
+  const seen = await mapInTurns(time, numbers(4), () => {
     time.advance(1)
     return hasTurned
   })
   assert.deepEqual(seen, [false, false, true, true])
+})
+
+test('few actions are pending at a time, their results keep their order, and an error starts no further one', async () => {
+  const time = new ManualTime()
+  const started: number[] = []
+  let [pending, pendingMax] = [0, 0]
+  const action = async (item: number): Promise<number> => {
+    started.push(item)
+    pendingMax = Math.max(pendingMax, ++pending)
+    for (let i = 0; i < 3 - (item % 3); i++) await time.yieldTurn()
+    pending--
+    return item < 10 ? item : assert.fail('ten')
+  }
+  assert.deepEqual(await mapInTurns(time, numbers(10), action, 3), numbers(10))
+  assert.equal(pendingMax, 3)
+  await assert.rejects(mapInTurns(time, numbers(20), action), /ten/)
+  assert.equal(started.at(-1), 10)
+})
+
+test('a long list of names is sorted', async () => {
+  const names = numbers(5_000).map((i) => String((i * 7_919) % 4_999))
+  assert.deepEqual(await sortInTurns(new ManualTime(), names), names.toSorted())
 })
 
 test('served and refused items keep their places', async () => {
@@ -69,6 +91,6 @@ test('a large request waits for the turns of bulk work, and a huge subscription 
   const reader = new codec.KafkaReader(answer, 4)
   codec.readResponseHeader(reader, header)
   assert.equal(codec.readShareGroupHeartbeatResponse(reader, 1).errorCode, codec.errorCodes.invalidRequest)
-  assert.equal(bulkTurns.mock.callCount(), 2)
+  assert.equal(bulkTurns.mock.callCount(), 1 + Math.floor(10_001 / codec.elementsPerSlice))
   await server.stop()
 })
