@@ -88,6 +88,7 @@ export class Channels {
 export class Subscriptions {
   /** An estimate of their memory. */
   heldBytes = 0
+  count = 0
   /** The values are sizes in bytes. */
   readonly channels: StringMap<number> = new StringMap()
   readonly patterns: StringMap<number> = new StringMap()
@@ -99,10 +100,6 @@ export class Subscriptions {
     this.#subscriber = subscriber
   }
 
-  get count(): number {
-    return this.channels.size + this.patterns.size
-  }
-
   /** `glob` is undefined unless the name is a pattern. */
   add(name: string, glob: Glob | undefined): void {
     const own = glob === undefined ? this.channels : this.patterns
@@ -110,13 +107,14 @@ export class Subscriptions {
     const bytes = subscriptionBytes + name.length + (glob?.heldBytes ?? 0)
     own.set(name, bytes)
     this.heldBytes += bytes
+    this.count++
     this.#all.subscribe(this.#subscriber, name, glob)
   }
 
   remove(name: string, isPattern: boolean): void {
     const own = isPattern ? this.patterns : this.channels
     this.heldBytes -= own.get(name) ?? 0
-    own.delete(name)
+    if (own.delete(name)) this.count--
     this.#all.unsubscribe(this.#subscriber, name, isPattern)
   }
 

@@ -1,4 +1,4 @@
-import { commandNames, findCommand } from '../commands/index.ts'
+import { type Command, commandNames, findCommand } from '../commands/index.ts'
 
 /** Selects the code that executes a command. A `session` command uses only its connection and the state of this node. */
 type Kind = 'data' | 'blocking' | 'script' | 'publish' | 'pubsub' | 'wait' | 'session' | 'unknown'
@@ -23,8 +23,6 @@ type Flag =
   | 'conditional'
   /** Takes the options NX and XX after its value. */
   | 'takesCondition'
-  /** Frequent and cheap. */
-  | 'quick'
 
 /** Everything that the path of a request needs to know about its command. */
 export interface CommandInfo {
@@ -36,8 +34,10 @@ export interface CommandInfo {
   /** `any`: the name does not tell, as for a script. */
   readonly access: 'read' | 'write' | 'any'
   readonly flags: ReadonlySet<Flag>
+  /** Frequent and cheap. */
+  readonly isQuick: boolean
   /** The implementation on a keyspace. XREAD has one too, which never blocks. */
-  readonly data: ReturnType<typeof findCommand>
+  readonly data: Command | undefined
 }
 
 /** The commands that redis/commands does not implement, or not completely. */
@@ -95,7 +95,6 @@ const dataFlags: readonly (readonly [Flag, readonly string[]])[] = [
   ['splittable', ['MGET', 'MSET', 'DEL', 'UNLINK', 'EXISTS', 'TOUCH']],
   ['conditional', ['SETNX', 'MSETNX']],
   ['takesCondition', ['SET']],
-  ['quick', ['GET', 'SET']],
 ]
 
 /** No command has a longer name. */
@@ -125,5 +124,5 @@ function describe(name: string): CommandInfo {
   const [arity, kind, ...flags] = serverCommands[name] ?? [data?.arity ?? 0, data ? 'data' : 'unknown']
   for (const [flag, names] of dataFlags) if (names.includes(name)) flags.push(flag)
   const access = data?.isWrite ? 'write' : data !== undefined || flags.includes('readOnly') ? 'read' : 'any'
-  return { name, arity, kind, access, flags: new Set(flags), data }
+  return { name, arity, kind, access, flags: new Set(flags), isQuick: name === 'GET' || name === 'SET', data }
 }

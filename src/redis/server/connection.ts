@@ -35,6 +35,8 @@ const aheadCountMax = 16
 const quickPerClockRead = 16
 /** The first byte of a TLS client. No request begins with it. */
 const tlsHandshake = 0x16
+/** The usual request or reply is smaller, and need not cause a check of the memory budget. */
+const unreportedBytesMax = 1_024
 const requestBytesMax = 64 * 1024 * 1024
 
 const outcomeUnknown: Reply = {
@@ -66,6 +68,10 @@ export class ClientConnection {
   #requestBytes = 0
   /** The client has half-closed the connection. */
   #hasAllRequests = false
+  /** The name of `client.lastCommand`, as it was sent. */
+  #lastName: string | undefined
+  /** The memory of the session. It changes only when a request runs. */
+  #sessionBytes = 0
 
   constructor(options: ClientConnectionOptions) {
     const { id, connection, server, storeFor, access, logger, grown, closed } = options
@@ -81,7 +87,7 @@ export class ClientConnection {
       push: (reply) => this.#push(reply),
       close: () => this.close(),
       measure: () => {
-        this.measure()
+        this.#measureAll()
         return !this.#isClosed
       },
     }
@@ -127,12 +133,17 @@ export class ClientConnection {
   measure(): number {
     const input = this.#reader.heldBytes + argumentBytes * this.#reader.argumentCount + this.#requestBytes
     const output = this.#unsentBytes + this.#connection.bufferedBytes
-    const heldBytes = this.#isClosed ? 0 : input + output + this.#session.heldBytes
-    const isGrown = heldBytes > this.#heldBytes
+    const heldBytes = this.#isClosed ? 0 : input + output + this.#sessionBytes
+    const isGrown = heldBytes > this.#heldBytes && heldBytes > unreportedBytesMax
     this.#counts.heldBytes += heldBytes - this.#heldBytes
     this.#heldBytes = heldBytes
     if (isGrown) this.#grown()
     return heldBytes
+  }
+
+  #measureAll(): void {
+    this.#sessionBytes = this.#session.heldBytes
+    this.measure()
   }
 
   #received(bytes: Uint8Array): void {
@@ -162,7 +173,7 @@ export class ClientConnection {
     try {
       this.#run()
       this.#endIfDone()
-      this.measure()
+      this.#measureAll()
       this.#readOn()
     } catch (error) {
       this.#fail(error)
@@ -174,7 +185,7 @@ export class ClientConnection {
     this.#reader.limits = this.client.login.isMissing ? limitsBeforeLogin : limits
     let text = ''
     for (let args = this.#next(); args !== undefined; args = this.#next()) {
-      const request = new Request(args)
+      const request = this.#parse(args)
       if (request.command.kind === 'unknown' && isHttp(args)) {
         this.close()
         return
@@ -211,9 +222,18 @@ export class ClientConnection {
     return this.#reader.next()
   }
 
+  /** Clients often repeat a command, and the reader then returns the same string for its name. */
+  #parse(args: readonly string[]): Request {
+    if (args[0] === this.#lastName) return new Request(args, this.client.lastCommand)
+    const request = new Request(args)
+    this.#lastName = request.command.kind === 'unknown' ? undefined : args[0]
+    this.client.lastCommand = request.command
+    return request
+  }
+
   #mustWait({ command }: Request, unsentSize: number): boolean {
     if (this.#storage.isDiskBehind || unsentSize + this.#unsentBytes > unsentBytesMax) return true
-    if (this.#counts.commands % quickPerClockRead !== 0 && command.flags.has('quick')) return false
+    if (command.isQuick && this.#counts.commands % quickPerClockRead !== 0) return false
     // The end of the task reads the clock anyway. An HTTP request must be closed before its first line gets a reply.
     return this.#reader.heldBytes > 0 && this.#turns.isOver && !isHttp(this.#reader.peek() ?? [])
   }
@@ -235,6 +255,7 @@ export class ClientConnection {
   /** Sends replies that are pending, or so long that they are encoded in steps. */
   async #replyLater(replies: Replies): Promise<void> {
     const ready = isReady(replies) ? replies : await replies.catch(errorReplies)
+    this.#measureAll()
     if (this.#isClosed) return
     if (isShortReply(ready)) this.#send(this.#textOf(ready))
     else await this.#turns.run(() => this.#sendInSteps(ready))

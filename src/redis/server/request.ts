@@ -14,9 +14,9 @@ export class Request {
   readonly command: CommandInfo
   #keys: readonly string[] | undefined | null = null
 
-  constructor(args: readonly string[]) {
+  constructor(args: readonly string[], command: CommandInfo = lookUpCommand(args[0] ?? '')) {
     this.args = args
-    this.command = lookUpCommand(args[0] ?? '')
+    this.command = command
   }
 
   /** The error for an unknown command or a wrong number of arguments. */

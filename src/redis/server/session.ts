@@ -54,7 +54,6 @@ export class Session {
   #admit(request: Request, refusal: Reply | undefined): Replies {
     const { client } = this
     const { command } = request
-    client.lastCommand = command
     if (refusal !== undefined) {
       // Most libraries log in only when they connect, so an expired login closes the connection.
       client.isEnding = client.login.hasExpired
