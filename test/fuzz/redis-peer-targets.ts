@@ -11,7 +11,7 @@ import { Request } from '../../src/redis/server/index.ts'
 import * as antiEntropy from '../../src/redis-leaderless/anti-entropy/messages.ts'
 import * as backup from '../../src/redis-leaderless/backup/messages.ts'
 import * as copies from '../../src/redis-leaderless/cas/copy-codec.ts'
-import * as paxos from '../../src/redis-leaderless/cas/question.ts'
+import * as paxos from '../../src/redis-leaderless/cas/rpc-codec.ts'
 import { SlotAcceptors, type SlotRequest } from '../../src/redis-leaderless/paxos/index.ts'
 import * as placing from '../../src/redis-leaderless/rebalance/messages.ts'
 import { decodePlacement, encodePlacement, type Placement } from '../../src/redis-leaderless/ring/index.ts'
@@ -138,7 +138,7 @@ function exchangeTargets(updates: readonly Update[]): FuzzTarget[] {
 }
 
 function agreementTargets(requests: readonly SlotRequest[], updates: readonly Update[]): FuzzTarget[] {
-  const asked: paxos.Question['request'][] = [
+  const asked: paxos.Rpc['request'][] = [
     ...requests,
     { kind: 'read', slot: 1 },
     { kind: 'copy', slot: 1, from: 2n },
@@ -158,14 +158,14 @@ function agreementTargets(requests: readonly SlotRequest[], updates: readonly Up
     codec(
       'redis.paxos-question',
       asked.map((request) => ({ request, keys: ['a'], wallMs: 5, epoch: 9 })),
-      paxos.decodeQuestion,
-      paxos.encodeQuestion,
+      paxos.decodeRpc,
+      paxos.encodeRpc,
     ),
     codec(
       'redis.paxos-answer',
       replies.map((reply) => ({ reply, wallMs: 5, found: updates.slice(0, 1) })),
-      paxos.decodeAnswer,
-      paxos.encodeAnswer,
+      paxos.decodeResponse,
+      paxos.encodeResponse,
     ),
     codec(
       'redis.paxos-copy',
@@ -202,7 +202,7 @@ function routingTargets(): FuzzTarget[] {
       routing.readForwardedBatch,
       ({ condition, forwarded }) => routing.writeForwardedBatch(condition, forwarded),
     ),
-    codec('redis.forwarded-reply', replies, routing.readAnswer, routing.writeAnswer),
+    codec('redis.forwarded-reply', replies, routing.readResponse, routing.writeResponse),
   ]
 }
 
@@ -236,7 +236,7 @@ function storedTargets(updates: readonly Update[], requests: readonly SlotReques
       stored.writeMemberState(writer, { isBootstrapped: true }, { actor: 5 })
       stored.writeDroppedSlot(writer, 12)
       stored.writePlacement(writer, placement)
-      for (const request of requests) stored.writeAnsweredRequest(writer, request)
+      for (const request of requests) stored.writePaxosRequest(writer, request)
     },
   ].map((write) => {
     const writer = new ByteWriter()

@@ -74,7 +74,7 @@ export class LeaderlessCluster {
   /** A member has got a published message. */
   heard: (member: SimulatedMember) => void = () => undefined
   /** A member asks another one. */
-  asked: (to: NodeId, question: Uint8Array) => void = () => undefined
+  asked: (to: NodeId, request: Uint8Array) => void = () => undefined
   /** The flags of the members that start from now on. */
   copies: RedisCopies
   access: RedisAccess | undefined
@@ -138,7 +138,7 @@ export class LeaderlessCluster {
     const members: Members = {
       self: member.id,
       list: () => this.knownBy(member),
-      ask: (to, question, options) => this.#ask({ member, process }, to, question, options),
+      ask: (to, bytes, options) => this.#ask({ member, process }, to, bytes, options),
     }
     const data = await openRedisData({
       ...{ time, logger: silentLogger, random: () => random.unit(), failed, server, members },
@@ -306,11 +306,11 @@ export class LeaderlessCluster {
   #ask(
     from: { readonly member: SimulatedMember; readonly process: SimulatedProcess },
     id: NodeId,
-    question: Uint8Array,
+    bytes: Uint8Array,
     { timeoutMs, isSentOnce = false }: Parameters<Members['ask']>[2],
   ): Promise<Uint8Array> {
     const [scheduler, random] = [this.#scheduler, this.#random]
-    this.asked(id, question)
+    this.asked(id, bytes)
     const endMs = scheduler.now + timeoutMs
     return new Promise((resolve, reject) => {
       from.process.after(timeoutMs, () => reject(new QuorateError('timeout', 'no answer')))
@@ -324,10 +324,10 @@ export class LeaderlessCluster {
           // A lost segment is sent again until the connection ends.
           if (scheduler.now < endMs) scheduler.after(random.between(100, 5_000), arrive)
         } else if (to?.running !== undefined) {
-          const { process, answer } = to.running
+          const { process, handle } = to.running
           process.deliver(() =>
-            answer(question).then(
-              (bytes) => respond(() => resolve(bytes)),
+            handle(bytes).then(
+              (response) => respond(() => resolve(response)),
               (error) => respond(() => reject(error)),
             ),
           )

@@ -27,7 +27,7 @@ import {
 export const clockErrorMsMax = 500
 const wallStartMs = Date.UTC(2026, 11, 24)
 
-/** Of a member whose disk is no copy. */
+/** The identity of a node whose disk is no old copy. */
 export const newDisk: WriterIdentity = {
   actor: 1,
   startedAt: 0,
@@ -96,11 +96,11 @@ export class AgreeingMember {
       for (const update of acceptors.handle(request).updates) data.merge(update)
     }
     this.#durableCount = this.#log.length
-    const copy: LocalReplica = {
+    const local: LocalReplica = {
       acceptors,
       data,
       stringSizeMax: 1_000,
-      answerProposer: (request) => {
+      handleProposer: (request) => {
         const writer = new ByteWriter()
         writeRequest(writer, request)
         this.#log.push(writer.copy())
@@ -123,15 +123,11 @@ export class AgreeingMember {
         }),
     }
     const time = createSimulatedTime({ clock: this.clock, process, random: random.fork() })
-    const ask = (
-      to: NodeId,
-      question: Uint8Array,
-      { timeoutMs }: { timeoutMs: number },
-    ): Promise<Uint8Array> =>
+    const ask = (to: NodeId, rpc: Uint8Array, { timeoutMs }: { timeoutMs: number }): Promise<Uint8Array> =>
       new Promise((resolve, reject) => {
-        let isAnswered = false
+        let hasResponded = false
         time.startTimer(timeoutMs, () => {
-          if (!isAnswered) reject(new QuorateError('timeout', 'no answer'))
+          if (!hasResponded) reject(new QuorateError('timeout', 'no answer'))
         })
         const other = this.#cluster.member(to)
         const isLost = (): boolean => this.isCutOff || other.isCutOff || random.chance(faults.lossRate)
@@ -142,11 +138,11 @@ export class AgreeingMember {
               const respond = (settle: () => void): void => {
                 if (!isLost()) process.after(delay(random), settle)
               }
-              void other.paxos.answer(question).then(
-                (answer) =>
+              void other.paxos.handle(rpc).then(
+                (response) =>
                   respond(() => {
-                    isAnswered = true
-                    resolve(answer)
+                    hasResponded = true
+                    resolve(response)
                   }),
                 (error) => respond(() => reject(error)),
               )
@@ -157,7 +153,7 @@ export class AgreeingMember {
         if (random.chance(faults.repeatRate)) send(random.between(1, 5_000))
       })
     return new PaxosNode({
-      copy,
+      local,
       members: { self: this.id, cluster: () => this.known, hasData: () => true, ask },
       time,
       logger: { log: (_level, _event, fields) => this.#cluster.failures.push(JSON.stringify(fields)) },

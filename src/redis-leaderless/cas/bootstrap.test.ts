@@ -16,7 +16,7 @@ import {
 import { SlotAcceptors } from '../paxos/index.ts'
 import { Bootstrap } from './bootstrap.ts'
 import { encodeAcceptedSlots } from './copy-codec.ts'
-import { decodeQuestion } from './question.ts'
+import { decodeRpc } from './rpc-codec.ts'
 
 async function open(
   count: number,
@@ -101,7 +101,7 @@ test('members that are all new to a cluster decide when they have heard from eac
   assert(cluster.members.every(isBootstrapped))
 })
 
-test('a lock that was flushed and forgotten does not come back with a restart', async (t) => {
+test('a lock whose tombstone was collected does not come back with a restart', async (t) => {
   if (isLeftOut(t)) return
   const { scheduler, cluster } = await open(3, 1)
   const one = present(cluster.members[0], 'a member')
@@ -118,15 +118,14 @@ test('a lock that was flushed and forgotten does not come back with a restart', 
   assert.equal(one.running?.store.data.key('lock'), undefined)
 })
 
-test('a lock that was flushed and forgotten does not come back with a later request', async (t) => {
+test('a lock whose tombstone was collected does not come back with a later request', async (t) => {
   if (isLeftOut(t)) return
   for (const missed of ['commit', 'everything']) {
     const { scheduler, cluster } = await open(3, 1)
     const [one, two, three] = cluster.members as [SimulatedMember, SimulatedMember, SimulatedMember]
     if (missed === 'everything') cluster.cut([three], [one, two])
-    cluster.asked = (_, question) => {
-      if (question[1] === 6 && decodeQuestion(question).request.kind === 'commit')
-        cluster.cut([three], [one, two])
+    cluster.asked = (_, rpc) => {
+      if (rpc[1] === 6 && decodeRpc(rpc).request.kind === 'commit') cluster.cut([three], [one, two])
     }
     assert.deepEqual(await scheduler.complete(run(one, 'SET lock ada NX')), { status: 'OK' })
     cluster.asked = () => undefined
@@ -134,7 +133,7 @@ test('a lock that was flushed and forgotten does not come back with a later requ
     await scheduler.complete(cluster.start(three))
     const { last, isCommitted } = present(three.running, 'it runs').store.acceptors.of(slotOf('lock'))
     assert.deepEqual([last !== undefined, isCommitted], [missed === 'commit', false])
-    // No question from before arrives after that.
+    // No earlier RPC arrives after that.
     await scheduler.run(25_000)
     cluster.heal()
     await scheduler.run(10_000)
@@ -147,7 +146,7 @@ test('a lock that was flushed and forgotten does not come back with a later requ
   }
 })
 
-test('a member whose copy is too old is asked again after a pause', async () => {
+test('a node whose GC watermark is too old is asked again after a pause', async () => {
   const scheduler = new Scheduler()
   const clock = new MachineClock(scheduler, { monotonicStartMs: 0, wallStartMs: 0 })
   const process = new SimulatedProcess(scheduler)
@@ -155,9 +154,9 @@ test('a member whose copy is too old is asked again after a pause', async () => 
   data.watermark = 1
   let count = 0
   const bootstrap = new Bootstrap({
-    copy: {
+    local: {
       ...{ data, acceptors, stringSizeMax: 1_000, identity: newDisk },
-      answerProposer: () => assert.fail('nobody proposes'),
+      handleProposer: () => assert.fail('nobody proposes'),
       durable: async () => undefined,
       send: () => undefined,
       adopt: () => undefined,

@@ -37,7 +37,7 @@ function open(memberCount: number | (() => number)): (line: string) => Promise<r
   }
 }
 
-test('a majority decides about texts that were written with NX, until they are removed', async () => {
+test('a majority decides about strings that were written with NX, until they are removed', async () => {
   const run = open(3)
   for (const line of ['SET lock ada', 'SET lock nx', 'GET lock', 'SETNX lock', 'EVAL read 1 lock'])
     assert.equal(run(line), undefined, line)
@@ -64,7 +64,7 @@ test('a single member decides alone', () => {
   assert.equal(open(1)('SET lock ada NX'), undefined)
 })
 
-test('the last member of a cluster keeps what was agreed, for those that come later', async () => {
+test('the last member of a cluster keeps using Paxos for linearizable keys, for nodes that join later', async () => {
   let memberCount = 3
   const run = open(() => memberCount)
   await run('SETNX lock ada')

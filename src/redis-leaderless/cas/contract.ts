@@ -12,67 +12,67 @@ export interface CasRequest {
   /** It changes nothing. */
   readonly isRead: boolean
   /**
-   * It waits while a key has ended for its owner, and not yet for others. `SET` with `NX` leaves the key alone then, so an `INCR`
-   * after it would begin a new one without an end.
+   * It waits while a key has expired but the clock-skew margin has not passed. `SET NX` leaves the key alone then, so an `INCR`
+   * after it would create a new one without a TTL.
    */
   readonly waitsForExpiry?: boolean
-  /** Bytes of the request and of its keys, about. */
+  /** The approximate size of the request and its values, in bytes. */
   readonly size: number
   /** Runs the commands. It may be called several times, and only the updates of one call count. */
   run(keyspace: Keyspace): Reply
 }
 
-/** The data of this member. */
+/** The data and the acceptors of this node. */
 export interface LocalReplica {
   readonly data: CrdtMap
   readonly acceptors: SlotAcceptors
-  /** The longest text, in bytes. */
+  /** The longest string, in bytes. */
   readonly stringSizeMax: number
-  /** Answers a request with `acceptors`, and merges what it commits. The reply may leave when it is durable. */
-  answerProposer(request: SlotRequest): ProposerReply<Updates>
+  /** Handles a request with `acceptors`, and merges a committed value. The response may leave when it is durable. */
+  handleProposer(request: SlotRequest): ProposerReply<Updates>
   /** Resolves when everything that was changed so far is durable. */
   durable(): Promise<void>
-  /** Sends updates to all members that do not have them, also to those that are away now. */
+  /** Replicates updates to all nodes that lack them, also to those that are down now. */
   send(updates: Updates): void
-  /** Takes over what another member has accepted, with what committed requests have led to in its data. */
+  /** Adopts the proposals that another node has accepted, with the current registers of those that are committed. */
   adopt(requests: readonly SlotRequest[], updates: Updates): void
-  /** From now on, the acceptors are complete. */
+  /** Records that the acceptors have bootstrapped. */
   complete(): void
   readonly identity: WriterIdentity
 }
 
 /**
- * The actor of the writes of this member. Nobody else may write with it, also not the same member with a later state of its disk.
- * So after a start, writes have another actor, until it is sure that the disk is no old copy.
+ * The actor id of this node. No other writer may have used it, not even this node with a later state of its disk.
+ * So after a restart, writes use a temporary actor until the peers confirm that the disk is no old copy.
  */
 export interface WriterIdentity {
   readonly actor: Actor
   /** All writes that were on the disk when this process began are earlier, or the last of them. */
   readonly startedAt: Timestamp
-  /** The last write of an actor that this member knows, or 0. */
+  /** The last write of an actor that this node knows, or 0. */
   latestOf(actor: Actor): Timestamp
   /** The disk has all writes of the actor. */
   confirm(): void
-  /** It has not. The actor is never used again, and what others have accepted must be copied anew. */
+  /** The disk lacks some. The actor is never used again, and the acceptors must bootstrap again. */
   replace(): void
 }
 
-/** The members, and who of them is counted for a majority. */
+/** The nodes, and the voters of each slot. */
 export interface Cluster {
   /** All of them, also this one. */
   readonly ids: readonly NodeId[]
-  /** Changes with every member that comes or goes and with every placement. It is the same for all that know the same. */
+  /** Changes with the membership and the placement. Nodes with the same view have the same epoch. */
   readonly epoch: number
-  /** They decide about a slot. */
+  /** The replicas of a slot are its acceptors. */
   readonly replicas: Replicas
 }
 
 export interface Members {
   readonly self: NodeId
-  /** As this member knows it now. */
+  /** The current view of this node. */
   cluster(): Cluster
-  /** Whether another member has all data that this one had when it learned of these members. */
+  /** Whether another node has all data that this one had when it learned of this membership. */
   hasData(member: NodeId): boolean
-  /** Rejects with a QuorateError if there is no answer in time. The question may arrive more than once. */
-  ask(member: NodeId, question: Uint8Array, options: { readonly timeoutMs: number }): Promise<Uint8Array>
+  /** Rejects with a QuorateError on a timeout. The request may arrive more than once. */
+  ask(member: NodeId, rpc: Uint8Array, options: { readonly timeoutMs: number }): Promise<Uint8Array>
 }

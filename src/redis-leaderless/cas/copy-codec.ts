@@ -10,24 +10,24 @@ import {
 } from '../paxos/index.ts'
 
 /**
- * Whether a member can tell what it has accepted. `never`: it is new itself, and has accepted nothing. `later`: the member that
- * asks does not have its data yet.
+ * Whether a node can report its accepted proposals. `never`: it is new itself, and has none. `later`: the requester does not
+ * have its data yet.
  */
 export const copyStates = ['ready', 'never', 'later'] as const
 
-/** What a member has accepted in some slots. */
+/** The proposals that a node has accepted in some slots. */
 export interface AcceptedSlots {
   readonly state: (typeof copyStates)[number]
-  /** No removal from before is in its data. */
+  /** Its GC watermark. */
   readonly watermark: Timestamp
-  /** The first slot of the next answer, or the number of all slots. */
+  /** The first slot of the next response, or the number of all slots. */
   readonly nextSlot: number
   readonly requests: readonly SlotRequest[]
-  /** What is now at the places that committed requests have changed. */
+  /** The current state of the registers that committed proposals have changed. */
   readonly updates: Updates
 }
 
-/** Shape: `u8 state | u53 horizon | varint next slot | varint count | request of paxos* | list of updates`. */
+/** Shape: `u8 state | u53 watermark | varint next slot | varint count | request of paxos* | list of updates`. */
 export function encodeAcceptedSlots(slots: AcceptedSlots): Uint8Array {
   const writer = new ByteWriter()
   writer.u8(copyStates.indexOf(slots.state))

@@ -81,7 +81,7 @@ test('while members cannot confirm the disk, or are removed, they are asked with
     const process = new SimulatedProcess(scheduler)
     let looks = 0
     const check = new DiskCheck({
-      copy: { identity: { ...newDisk, startedAt: 1, confirm: () => assert.fail('it is not confirmed') } },
+      local: { identity: { ...newDisk, startedAt: 1, confirm: () => assert.fail('it is not confirmed') } },
       members: {
         self: 1n,
         cluster: () => {

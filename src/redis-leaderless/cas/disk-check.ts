@@ -2,25 +2,25 @@ import { sleep, type Time } from '../../base/io/index.ts'
 import { ByteReader, ByteWriter, isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { Timestamp } from '../../redis/clocks/index.ts'
 import type { LocalReplica, Members } from './contract.ts'
-import { encodeQuestion } from './question.ts'
+import { encodeRpc } from './rpc-codec.ts'
 
 export interface DiskCheckOptions {
-  readonly copy: Pick<LocalReplica, 'identity'>
+  readonly local: Pick<LocalReplica, 'identity'>
   readonly members: Members
   readonly time: Time
   /** The disk is an old copy. */
   readonly found: () => void
 }
 
-const answerMsMax = 1_000
+const responseMsMax = 1_000
 const retryMs = 250
 
-/** Asks all other members after a start whether they know later writes of this one. Then its disk is an old copy. */
+/** Detects a disk that was restored from an old copy: after a restart, a peer knows later writes of this node. */
 export class DiskCheck {
   readonly #options: DiskCheckOptions
-  readonly #answered = new Set<NodeId>()
-  /** At least one other member has answered, or nobody needs to. */
-  hasAnswer = false
+  readonly #responded = new Set<NodeId>()
+  /** At least one peer has responded, or none has to. */
+  hasResponse = false
   #isStopped = false
 
   constructor(options: DiskCheckOptions) {
@@ -32,40 +32,40 @@ export class DiskCheck {
   }
 
   async run(): Promise<void> {
-    const { copy, members, time, found } = this.#options
-    const { identity } = copy
+    const { local, members, time, found } = this.#options
+    const { identity } = local
     while (!this.#isStopped) {
       const { ids } = members.cluster()
-      const others = ids.filter((id) => id !== members.self && !this.#answered.has(id))
+      const others = ids.filter((id) => id !== members.self && !this.#responded.has(id))
       // A new disk is no copy.
       if (identity.startedAt === 0 || (ids.includes(members.self) && others.length === 0)) {
-        this.hasAnswer = true
+        this.hasResponse = true
         identity.confirm()
         return
       }
       const latest = await Promise.all(others.map((id) => this.#ask(id)))
       if (latest.some((timestamp) => timestamp > identity.startedAt)) {
         identity.replace()
-        this.hasAnswer = true
+        this.hasResponse = true
         found()
         return
       }
-      this.hasAnswer = this.#answered.size > 0
-      // Outside of the cluster, nobody confirms anything, and the loop must not take the whole process.
+      this.hasResponse = this.#responded.size > 0
+      // A removed node gets no confirmation, and must not spin.
       const isOutside = !ids.includes(members.self)
-      if (isOutside || others.some((id) => !this.#answered.has(id))) await sleep(time, retryMs)
+      if (isOutside || others.some((id) => !this.#responded.has(id))) await sleep(time, retryMs)
     }
   }
 
-  /** The last write of this member that the other one knows. 0 without an answer. */
+  /** The last write of this node that the peer knows. 0 without a response. */
   async #ask(member: NodeId): Promise<number> {
-    const { copy, members, time } = this.#options
-    const request = { kind: 'known', actor: copy.identity.actor } as const
-    const question = encodeQuestion({ request, keys: [], epoch: 0, wallMs: time.wallMs() })
+    const { local, members, time } = this.#options
+    const request = { kind: 'known', actor: local.identity.actor } as const
+    const rpc = encodeRpc({ request, keys: [], epoch: 0, wallMs: time.wallMs() })
     try {
-      const answer = await members.ask(member, question, { timeoutMs: answerMsMax })
-      const timestamp = decodeKnown(answer)
-      this.#answered.add(member)
+      const response = await members.ask(member, rpc, { timeoutMs: responseMsMax })
+      const timestamp = decodeKnown(response)
+      this.#responded.add(member)
       return timestamp
     } catch (error) {
       if (!isQuorateError(error)) throw error
@@ -74,7 +74,7 @@ export class DiskCheck {
   }
 }
 
-/** Shape: `u53 stamp`. */
+/** Shape: `u53 timestamp`. */
 export function encodeKnown(timestamp: Timestamp): Uint8Array {
   const writer = new ByteWriter(8)
   writer.u53(timestamp)

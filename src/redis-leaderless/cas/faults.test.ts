@@ -18,7 +18,7 @@ const [lock, counter] = ['{a}lock', '{a}counter']
 
 interface Input {
   readonly kind: 'take' | 'release' | 'read' | 'count'
-  /** Who takes or releases the lock. */
+  /** The client that takes or releases the lock. */
   readonly name: string
 }
 
@@ -106,7 +106,7 @@ async function injectFaults(cluster: AgreeingCluster, endMs: number): Promise<vo
     if (kind === 0) cluster.heal()
     else if (kind === 1) member.isCutOff = true
     else if (kind === 2 && member.process.isAlive) {
-      // The moment that matters: it has answered, or is about to.
+      // The moment that matters: it has responded, or is about to.
       for (let tries = 0; tries < 200 && !member.isWriting; tries++) await scheduler.wait(0.5)
       await scheduler.wait(random.unit())
       member.crash()
@@ -118,7 +118,7 @@ async function injectFaults(cluster: AgreeingCluster, endMs: number): Promise<vo
 }
 
 test('requests on agreed keys happen one after the other, whatever fails', async () => {
-  const counts = { answered: 0, refused: 0, unknown: 0 }
+  const counts = { responded: 0, refused: 0, unknown: 0 }
   for (let seed = 1; seed <= (isThorough ? 60 : 1); seed++) {
     const random = new SeededRandom(seed)
     const scheduler = new Scheduler()
@@ -129,11 +129,11 @@ test('requests on agreed keys happen one after the other, whatever fails', async
     await scheduler.complete(Promise.all([injectFaults(cluster, 6_000), ...clients]))
     for (const [key, { calls, refusedCount, unknownCount }] of Object.entries(histories)) {
       assert(isLinearizable(model, calls), `seed ${seed}: the answers about ${key} have no order`)
-      counts.answered += calls.length - unknownCount
+      counts.responded += calls.length - unknownCount
       counts.refused += refusedCount
       counts.unknown += unknownCount
     }
   }
-  assert(counts.answered > 50, JSON.stringify(counts))
+  assert(counts.responded > 50, JSON.stringify(counts))
   if (isThorough) assert(counts.unknown > 20, JSON.stringify(counts))
 })

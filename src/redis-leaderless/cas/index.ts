@@ -1,28 +1,27 @@
 /**
- * agreement: requests whose answer must be the same wherever they arrive, such as "set this key if nobody else has". A majority
- * of the members decides them, and no member is a leader.
+ * redis-leaderless/cas: linearizable compare-and-set, such as `SET NX`. The replicas of a slot decide each request by Paxos,
+ * without a leader.
  *
  * Terms
- * - agreed key: its text was written by such a request. Until it is removed, all requests for it are decided by a majority.
- * - trial: a run of requests on what a majority has. Its updates count when a majority has accepted them.
+ * - linearizable key: its string was written by such a request. Until it is deleted, all requests for it go through Paxos.
+ * - speculative run: an execution of requests on the merged state of a majority. Its updates count when Paxos has chosen them.
  *
  * Invariants
- * 1. Requests on agreed keys happen one after the other, and each sees all earlier ones.
- * 2. A request is done once at most, however many attempts it needs.
- * 3. An error tells whether something may have changed: `OUTCOMEUNKNOWN`, or one of the others.
- * 4. A lock has one owner at most, also while clocks differ: it ends for others when its end has passed on every clock.
- * 5. Only members that know the same members decide together, because majorities of different lists need not share a member.
- * 6. A proposal that a majority has accepted reaches all members, also if its proposer is gone.
- * 7. A new member answers no proposer before it knows what a lost one can have accepted. The same holds for a member that finds
- *    out that its disk is an old copy.
- * 8. The keepers of a slot decide about it. Before new keepers decide alone, they know what the old ones had accepted.
+ * 1. Requests on linearizable keys happen one after the other, and each sees all earlier ones.
+ * 2. A request takes effect at most once, however many attempts it needs.
+ * 3. Only the error `OUTCOMEUNKNOWN` means that something may have changed.
+ * 4. A lock has at most one owner, also under clock skew: others can take it only when it has expired on every clock.
+ * 5. Only nodes with the same epoch decide together, because majorities of different memberships need not overlap.
+ * 6. A chosen proposal reaches all replicas, also if its proposer is gone.
+ * 7. A new node bootstraps before it votes: it copies the proposals that a lost node can have accepted. So does a node that finds
+ *    that its disk is an old copy.
+ * 8. The replicas of a slot are its acceptors. New replicas copy the accepted proposals of the old ones before they decide alone.
  *
- * Limits: a member that was cut off when an agreed key was created takes it for an ordinary key until it hears of it. Requests
- * that create such a key are always decided by a majority, so locks are safe; a release there does nothing, and the lock ends by
- * itself.
+ * Limits: a node that was partitioned away when a linearizable key was created treats it as an ordinary key until it hears of it.
+ * Requests that create such a key always go through Paxos, so locks are safe; a release there does nothing, and the lock expires.
  *
- * Files in reading order: `contract`, `trial`, `trial-turns`, `question`, `copy-codec`, `bootstrap`, `disk-check`, `paxos`,
- * `agreed-requests`.
+ * Files in reading order: `cas-requests`, `contract`, `paxos-node`, `speculative-run`, `speculation-turns`, `rpc`,
+ * `bootstrap`, `copy-codec`, `disk-check`.
  */
 
 export { CasRequests, type CasRequestsOptions } from './cas-requests.ts'

@@ -18,7 +18,7 @@ function take(paxos: PaxosNode, name: string): Promise<unknown> {
   })
 }
 
-/** What some libraries do with a script. */
+/** A lock script, as some libraries have it. */
 function takeAfterLook(paxos: PaxosNode, name: string): Promise<unknown> {
   return paxos.run({
     keys: ['lock'],
@@ -53,7 +53,7 @@ test('a lock that ends by itself has one owner at a time, also while clocks are 
     const scheduler = new Scheduler()
     const cluster = new AgreeingCluster(scheduler, random, 3)
     const endMs = 8_000
-    /** Who believes to have the lock, and until when. */
+    /** The clients that believe they hold the lock, and until when. */
     let owner = { name: '', untilMs: 0 }
     const believe = (name: string, untilMs: number): void => {
       const isFree = owner.name === name || owner.untilMs <= scheduler.now
@@ -73,7 +73,7 @@ test('a lock that ends by itself has one owner at a time, also while clocks are 
           believe(name, sentMs + durationMs)
           taken += isOwner ? 0 : 1
         }
-        // The owner lets the lock end now and then.
+        // The owner lets the lock expire now and then.
         await scheduler.wait(random.pick([50, owner.name === name ? 1_500 : 100]))
       }
     }

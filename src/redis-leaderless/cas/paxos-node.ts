@@ -19,46 +19,46 @@ import { acceptedSlots, Bootstrap, registerNow } from './bootstrap.ts'
 import type { CasRequest, LocalReplica, Members } from './contract.ts'
 import { DiskCheck, encodeKnown } from './disk-check.ts'
 import {
-  type Answer,
-  decodeAnswer,
-  decodeQuestion,
-  encodeAnswer,
-  encodeQuestion,
-  type Question,
-} from './question.ts'
+  decodeResponse,
+  decodeRpc,
+  encodeResponse,
+  encodeRpc,
+  type Rpc,
+  type RpcResponse,
+} from './rpc-codec.ts'
 import { SpeculationTurns } from './speculation-turns.ts'
-import { areEqual, joinUpdates, type SpeculativeRun, sizeOf, tryRequests } from './speculative-run.ts'
+import { areEqual, joinUpdates, type SpeculativeRun, sizeOf, speculate } from './speculative-run.ts'
 
 export interface PaxosNodeOptions {
-  readonly copy: LocalReplica
+  readonly local: LocalReplica
   readonly members: Members
   readonly time: Time
   readonly logger: Logger
   /** A number in [0, 1). */
   readonly random: () => number
-  /** How far the clocks of two members may differ. The answer of a member that differs more is ignored. */
+  /** How far the clocks of two nodes may differ. The response of a node with a larger skew is ignored. */
   readonly clockErrorMsMax: number
-  /** A request without an answer by then gets an error. */
+  /** A request that is not decided by then gets an error. */
   readonly timeoutMs: number
 }
 
 /** Requests of a slot that arrive while others are decided. */
 const waitingCountMax = 10_000
-/** As many are decided together. */
-const togetherCountMax = 128
-const togetherBytesMax = 256 * 1024
-/** They have the same deadline: the last one. */
-const togetherMsMax = 1_000
-/** Each member keeps a proposal in one entry of its log. */
+/** The limits of one proposal's batch of requests. */
+const batchCountMax = 128
+const batchBytesMax = 256 * 1024
+/** The requests of a batch share the last of their deadlines, which differ by at most this. */
+const batchMsMax = 1_000
+/** Each node stores a proposal in one entry of its log. */
 const proposalBytesMax = 6 * 1024 * 1024
-/** Questions whose answers wait for the disk. */
+/** The limit for RPCs whose responses wait for the disk. */
 const heldBytesMax = 64 * 1024 * 1024
-const questionBytes = 1_000
-/** A member without an answer by then counts as silent, and nobody waits for it until it answers again. */
+const rpcBytes = 1_000
+/** A node that has not responded by then counts as silent, and no commit waits for it until it responds again. */
 const silenceMs = 1_000
-/** An old commit could bring back what was removed and forgotten since. */
-const questionAgeMsMax = 30_000
-/** A proposal that nobody has committed by then is finished by somebody else, after up to twice this time. */
+/** An old commit could bring back a value whose tombstone was collected since. */
+const rpcAgeMsMax = 30_000
+/** An acceptor finishes a proposal that its proposer has not committed, after up to twice this time. */
 const unfinishedMsMax = 2_000
 const pauseMsMin = 4
 const pauseMsMax = 250
@@ -82,7 +82,7 @@ interface Waiting {
   readonly resolve: (reply: Reply) => void
 }
 
-/** Who decides about a slot. */
+/** The acceptors of a slot. */
 interface SlotVoters extends SlotReplicas {
   readonly epoch: number
 }
@@ -93,14 +93,14 @@ interface Sent {
   readonly replies: readonly Reply[]
 }
 
-/** Decides requests together with the other members, and answers their questions. */
+/** The proposer of this node, and the RPC handler of its acceptors. */
 export class PaxosNode {
   readonly #options: PaxosNodeOptions
   readonly #turns: SpeculationTurns
   readonly #proposer: number
   readonly #bootstrap: Bootstrap
   readonly #diskCheck: DiskCheck
-  /** The highest that this process has seen. */
+  /** The highest ballot counter that this process has seen. */
   #counter = 0
   /** The requests that wait for a slot. The slot is here while some are decided. */
   readonly #slots = new Map<number, Waiting[]>()
@@ -132,17 +132,17 @@ export class PaxosNode {
     return this.#bootstrap.problems
   }
 
-  /** This member takes part in decisions. */
+  /** The acceptors of this node vote. */
   get isVoting(): boolean {
-    return this.#options.copy.acceptors.isBootstrapped && this.#diskCheck.hasAnswer
+    return this.#options.local.acceptors.isBootstrapped && this.#diskCheck.hasResponse
   }
 
-  /** False for a new member, until it has copied the slots that it serves. */
+  /** False for a new node, until it has copied the slots that it serves. */
   get hasData(): boolean {
     return this.#bootstrap.hasData
   }
 
-  /** While data moves: this member knows what all others had accepted in its slots. */
+  /** During a rebalance: this node has copied the accepted proposals of its slots from all others. */
   get hasTakenOver(): boolean {
     return this.#bootstrap.hasHeardAll
   }
@@ -152,10 +152,10 @@ export class PaxosNode {
     void this.#bootstrap.run()
   }
 
-  /** Finishes what was accepted here and not committed. Resolves with false if a majority was missing for something. */
+  /** Commits the proposals that are only accepted here. Resolves with false if one of them found no majority. */
   async finishOpen(): Promise<boolean> {
     const replies = await Promise.all(
-      this.#options.copy.acceptors.openSlots.map((slot) => this.#finish(slot)),
+      this.#options.local.acceptors.openSlots.map((slot) => this.#finish(slot)),
     )
     return replies.every((reply) => reply === null)
   }
@@ -178,30 +178,30 @@ export class PaxosNode {
     })
   }
 
-  /** Answers the question of another member, or of this one. Its errors are QuorateErrors. */
-  async answer(bytes: Uint8Array): Promise<Uint8Array> {
+  /** Handles the RPC of any node, this one included. Its errors are QuorateErrors. */
+  async handle(bytes: Uint8Array): Promise<Uint8Array> {
     try {
-      return await this.#answer(bytes)
+      return await this.#handle(bytes)
     } catch (error) {
       if (isQuorateError(error)) throw error
-      // The same question goes to all members, and would end them all.
+      // The same request goes to all replicas, and would crash them all.
       this.#logFailure(error)
-      throw new QuorateError('outcome-unknown', 'a question about keys has failed')
+      throw new QuorateError('outcome-unknown', 'a Paxos request has failed')
     }
   }
 
-  async #answer(bytes: Uint8Array): Promise<Uint8Array> {
-    const { copy, members, time } = this.#options
-    const { request, keys, wallMs, epoch } = decodeQuestion(bytes)
-    if (request.kind === 'known') return encodeKnown(copy.identity.latestOf(request.actor))
-    if (Math.abs(time.wallMs() - wallMs) > questionAgeMsMax) {
-      throw new QuorateError('timeout', 'a question about keys is too old, or a clock is wrong')
+  async #handle(bytes: Uint8Array): Promise<Uint8Array> {
+    const { local, members, time } = this.#options
+    const { request, keys, wallMs, epoch } = decodeRpc(bytes)
+    if (request.kind === 'known') return encodeKnown(local.identity.latestOf(request.actor))
+    if (Math.abs(time.wallMs() - wallMs) > rpcAgeMsMax) {
+      throw new QuorateError('timeout', 'a Paxos request is too old, or a clock is wrong')
     }
-    // Majorities of different lists need not share a member.
+    // Majorities of different memberships need not overlap.
     if (epoch !== members.cluster().epoch) throw new QuorateError('conflict', 'the members have changed')
     if (this.#heldBytes > heldBytesMax) throw new QuorateError('overloaded', 'the disk is too slow, or full')
     if (request.kind === 'copy') {
-      const slots = acceptedSlots(copy, members, request)
+      const slots = acceptedSlots(local, members, request)
       await this.#durable(slots.length)
       return slots
     }
@@ -210,26 +210,26 @@ export class PaxosNode {
     }
     const reply =
       request.kind === 'read'
-        ? ({ kind: 'promised', ...copy.acceptors.of(request.slot) } as const)
-        : copy.answerProposer(request)
+        ? ({ kind: 'promised', ...local.acceptors.of(request.slot) } as const)
+        : local.handleProposer(request)
     if (request.kind === 'accept') this.#finishLater(request.slot)
-    const found = keys.flatMap((key) => [...copy.data.updatesOfKey(key)])
-    const answer = { reply: withCurrentRegisters(reply, copy.data), found }
-    await this.#durable(bytes.length + questionBytes)
-    return encodeAnswer({ ...answer, wallMs: time.wallMs() })
+    const found = keys.flatMap((key) => [...local.data.updatesOfKey(key)])
+    const response = { reply: withCurrentRegisters(reply, local.data), found }
+    await this.#durable(bytes.length + rpcBytes)
+    return encodeResponse({ ...response, wallMs: time.wallMs() })
   }
 
-  /** Nobody may rely on a change that a crash could undo. The caller holds so many bytes meanwhile. */
+  /** No response may depend on a change that a crash could undo. The caller holds so many bytes meanwhile. */
   async #durable(heldBytes: number): Promise<void> {
     this.#heldBytes += heldBytes
     try {
-      await this.#options.copy.durable()
+      await this.#options.local.durable()
     } finally {
       this.#heldBytes -= heldBytes
     }
   }
 
-  /** What was decided still counts. */
+  /** Chosen proposals stay valid. */
   stop(): void {
     this.#isStopped = true
     this.#bootstrap.stop()
@@ -237,14 +237,14 @@ export class PaxosNode {
     for (const timer of this.#unfinished.values()) timer.cancel()
   }
 
-  /** The proposer may be gone, and then only those who have accepted its proposal know of it. */
+  /** The proposer may be gone, and then only the acceptors know of its proposal. */
   #finishLater(slot: number): void {
     if (this.#isStopped || this.#unfinished.has(slot)) return
-    const { copy, random, time } = this.#options
-    const { last } = copy.acceptors.of(slot)
+    const { local, random, time } = this.#options
+    const { last } = local.acceptors.of(slot)
     const finish = (): void => {
       this.#unfinished.delete(slot)
-      const now = copy.acceptors.of(slot)
+      const now = local.acceptors.of(slot)
       if (now.isCommitted) return
       if (now.last === last) void this.#finish(slot)
       else this.#finishLater(slot)
@@ -252,9 +252,9 @@ export class PaxosNode {
     this.#unfinished.set(slot, time.startTimer(unfinishedMsMax * (1 + random()), finish))
   }
 
-  /** A request that changes nothing commits what is open. */
+  /** A request that changes nothing commits the open proposal. */
   async #finish(slot: number): Promise<Reply> {
-    const [update] = this.#options.copy.acceptors.of(slot).last?.value ?? []
+    const [update] = this.#options.local.acceptors.of(slot).last?.value ?? []
     return update === undefined
       ? null
       : this.run({ keys: [update.key], isRead: false, size: 0, run: () => null })
@@ -262,25 +262,25 @@ export class PaxosNode {
 
   async #decideAll(slot: number): Promise<void> {
     const waiting = this.#slots.get(slot) ?? []
-    while (waiting.length > 0) await this.#decideTogether(slot, takeTogether(waiting))
+    while (waiting.length > 0) await this.#decideBatch(slot, takeBatch(waiting))
     this.#slots.delete(slot)
   }
 
-  async #decideTogether(slot: number, together: readonly Waiting[]): Promise<void> {
+  async #decideBatch(slot: number, batch: readonly Waiting[]): Promise<void> {
     const sent: Sent[] = []
     let replies: readonly Reply[] | Problem
     try {
-      replies = await this.#decide(slot, together, sent)
+      replies = await this.#decide(slot, batch, sent)
     } catch (error) {
-      if (sent.length === 0 && together.length > 1) {
+      if (sent.length === 0 && batch.length > 1) {
         // One of them is at fault.
-        for (const one of together) await this.#decideTogether(slot, [one])
+        for (const one of batch) await this.#decideBatch(slot, [one])
         return
       }
       this.#logFailure(error)
       replies = sent.length === 0 ? 'failure' : 'unknown'
     }
-    for (const [at, { resolve, request }] of together.entries()) {
+    for (const [at, { resolve, request }] of batch.entries()) {
       if (typeof replies !== 'string') resolve(replies[at] as Reply)
       else resolve(problems[replies === 'unknown' && request.isRead ? 'quorum' : replies])
     }
@@ -292,13 +292,9 @@ export class PaxosNode {
   }
 
   /** The replies, or why there are none. `sent` gets the attempts that may count. */
-  async #decide(
-    slot: number,
-    together: readonly Waiting[],
-    sent: Sent[],
-  ): Promise<readonly Reply[] | Problem> {
-    const requests = together.map(({ request }) => request)
-    const endMs = Math.max(...together.map((one) => one.endMs))
+  async #decide(slot: number, batch: readonly Waiting[], sent: Sent[]): Promise<readonly Reply[] | Problem> {
+    const requests = batch.map(({ request }) => request)
+    const endMs = Math.max(...batch.map((one) => one.endMs))
     const read = requests.every(({ isRead }) => isRead) ? await this.#read(slot, requests, endMs) : undefined
     if (read !== undefined) return read
     let problem: Problem = 'quorum'
@@ -313,27 +309,27 @@ export class PaxosNode {
     return sent.length === 0 ? problem : 'unknown'
   }
 
-  /** Undefined if the members of the first majority do not agree at this moment. */
+  /** Undefined if the nodes of the first majority do not agree at this moment. */
   async #read(
     slot: number,
     requests: readonly CasRequest[],
     endMs: number,
   ): Promise<readonly Reply[] | undefined> {
     const voters = this.#votersOf(slot)
-    const answers = new Map<NodeId, Answer>()
-    const question = { request: { kind: 'read', slot }, keys: keysOf(requests) } as const
-    const isComplete = await this.#ask(
+    const responses = new Map<NodeId, RpcResponse>()
+    const rpc = { request: { kind: 'read', slot }, keys: keysOf(requests) } as const
+    const isComplete = await this.#broadcast(
       voters,
-      question,
+      rpc,
       endMs,
-      (member, answer) => isMajority(voters.sets, answers.set(member, answer)) || undefined,
+      (member, response) => isMajority(voters.sets, responses.set(member, response)) || undefined,
     )
     if (isComplete === undefined) return undefined
-    const known = [...answers.values()].flatMap((answer) =>
-      answer.reply.kind === 'promised' ? [{ ...answer.reply, found: answer }] : [],
+    const known = [...responses.values()].flatMap((response) =>
+      response.reply.kind === 'promised' ? [{ ...response.reply, found: response }] : [],
     )
     const prepared = survey(known)
-    return this.#isSettled(prepared) ? (await this.#try(requests, prepared)).replies : undefined
+    return this.#isSettled(prepared) ? (await this.#speculate(requests, prepared)).replies : undefined
   }
 
   async #attempt(
@@ -344,10 +340,10 @@ export class PaxosNode {
   ): Promise<readonly Reply[] | Problem> {
     const voters = this.#votersOf(slot)
     const ballot = { counter: ++this.#counter, proposer: this.#proposer }
-    const proposer = new Proposer<Updates, Answer>(ballot, voters.sets)
+    const proposer = new Proposer<Updates, RpcResponse>(ballot, voters.sets)
     const send = (request: SlotRequest, keys: readonly string[]) =>
-      this.#ask(voters, { request, keys }, endMs, (member, answer) => {
-        const step = proposer.receive(member, answer.reply, answer)
+      this.#broadcast(voters, { request, keys }, endMs, (member, response) => {
+        const step = proposer.receive(member, response.reply, response)
         if (step.kind === 'beaten') this.#counter = Math.max(this.#counter, step.above.counter)
         return step.kind === 'wait' ? undefined : step
       })
@@ -357,29 +353,29 @@ export class PaxosNode {
     const outcomes = sent.map((attempt) => outcomeOf(attempt.ballot, prepared.last))
     const made = sent[outcomes.indexOf('made')]
     if (made === undefined && outcomes.includes('unknown')) return 'unknown'
-    const trial =
+    const run =
       made === undefined
-        ? await this.#try(requests, prepared)
+        ? await this.#speculate(requests, prepared)
         : { ...made, updates: [], hasNewKey: true, isEarly: false }
-    if (trial.isEarly) return 'contention'
-    // Without a new proposal, an earlier attempt could still be made.
-    if (sent.length === 0 && trial.updates.length === 0 && this.#isSettled(prepared)) return trial.replies
-    if (sizeOf(trial.updates) > proposalBytesMax) return 'size'
-    const all = joinUpdates(prepared.open ?? [], trial.updates)
-    // Then what is open goes first, and the requests run again.
+    if (run.isEarly) return 'contention'
+    // Without a new proposal, an earlier attempt could still be chosen.
+    if (sent.length === 0 && run.updates.length === 0 && this.#isSettled(prepared)) return run.replies
+    if (sizeOf(run.updates) > proposalBytesMax) return 'size'
+    const all = joinUpdates(prepared.open ?? [], run.updates)
+    // Then the open proposal goes first, and the requests run again.
     const isOnlyOpen = sizeOf(all) > proposalBytesMax
     const { proposal } = proposer.propose(isOnlyOpen ? (prepared.open ?? []) : all)
-    if (!isOnlyOpen) sent.push({ ballot, replies: trial.replies })
+    if (!isOnlyOpen) sent.push({ ballot, replies: run.replies })
     const chosen = await send({ kind: 'accept', slot, proposal }, [])
     if (chosen?.kind !== 'chosen') return chosen === undefined ? 'quorum' : 'contention'
     // After a long pause, others have committed it.
-    if (this.#nowMs < endMs) await this.#commit(voters, { kind: 'commit', slot, proposal }, trial.hasNewKey)
-    return isOnlyOpen ? 'contention' : trial.replies
+    if (this.#nowMs < endMs) await this.#commit(voters, { kind: 'commit', slot, proposal }, run.hasNewKey)
+    return isOnlyOpen ? 'contention' : run.replies
   }
 
   /**
-   * Resolves when the updates are where all members look. A member that has not heard of a new key takes it for an ordinary one,
-   * so everybody counts then who is not silent. Otherwise a majority is enough.
+   * Resolves when every later request will see the updates. A node that has not heard of a new linearizable key runs without
+   * Paxos, so such a commit waits for all nodes that are not silent. Otherwise a majority is enough.
    */
   async #commit(
     voters: SlotVoters,
@@ -388,12 +384,12 @@ export class PaxosNode {
   ): Promise<void> {
     const awaited = voters.all.filter((member) => !this.#silent.has(member))
     const done = new Set<NodeId>()
-    const committed = this.#ask(voters, { request, keys: [] }, this.#nowMs + silenceMs, (member) => {
+    const committed = this.#broadcast(voters, { request, keys: [] }, this.#nowMs + silenceMs, (member) => {
       done.add(member)
       return (isForAll ? awaited.every((one) => done.has(one)) : isMajority(voters.sets, done)) || undefined
     })
-    // For those who are away.
-    this.#options.copy.send(request.proposal.value)
+    // Anti-entropy takes them to the nodes that are down.
+    this.#options.local.send(request.proposal.value)
     await committed
   }
 
@@ -402,34 +398,37 @@ export class PaxosNode {
     return { ...replicas.of(slot), epoch }
   }
 
-  #try(requests: readonly CasRequest[], { found, open }: Prepared<Updates, Answer>): Promise<SpeculativeRun> {
-    const { copy, clockErrorMsMax, random, time } = this.#options
-    const own = keysOf(requests).flatMap((key) => [...copy.data.updatesOfKey(key)])
+  #speculate(
+    requests: readonly CasRequest[],
+    { found, open }: Prepared<Updates, RpcResponse>,
+  ): Promise<SpeculativeRun> {
+    const { local, clockErrorMsMax, random, time } = this.#options
+    const own = keysOf(requests).flatMap((key) => [...local.data.updatesOfKey(key)])
     const clocks = [time.wallMs(), ...found.map(({ wallMs }) => wallMs)]
-    const steps = tryRequests(requests, [own, ...found.map((answer) => answer.found), open ?? []], {
+    const steps = speculate(requests, [own, ...found.map((response) => response.found), open ?? []], {
       time: boundsOf(clocks, clockErrorMsMax),
-      stringSizeMax: copy.stringSizeMax,
+      stringSizeMax: local.stringSizeMax,
       random,
     })
     return this.#turns.run(steps)
   }
 
   /** Whether a majority agrees on all that was found, so that a read needs no proposal. */
-  #isSettled({ found, open }: Prepared<Updates, Answer>): boolean {
-    return open === undefined && areEqual(found.map((answer) => answer.found))
+  #isSettled({ found, open }: Prepared<Updates, RpcResponse>): boolean {
+    return open === undefined && areEqual(found.map((response) => response.found))
   }
 
   /**
-   * Sends a question to the keepers and passes their answers to `take`, until that returns something. Resolves with undefined if
-   * it never does.
+   * Sends a request to the acceptors and passes their responses to `take`, until that returns something. Resolves with undefined
+   * if it never does.
    */
-  #ask<T>(
+  #broadcast<T>(
     { all, epoch }: SlotVoters,
-    question: Omit<Question, 'wallMs' | 'epoch'>,
+    rpc: Omit<Rpc, 'wallMs' | 'epoch'>,
     endMs: number,
-    take: (member: NodeId, answer: Answer) => T | undefined,
+    take: (member: NodeId, response: RpcResponse) => T | undefined,
   ): Promise<T | undefined> {
-    const bytes = encodeQuestion({ ...question, epoch, wallMs: this.#options.time.wallMs() })
+    const bytes = encodeRpc({ ...rpc, epoch, wallMs: this.#options.time.wallMs() })
     const timeoutMs = Math.max(1, Math.min(silenceMs, endMs - this.#nowMs))
     return new Promise((resolve, reject) => {
       let [open, isDone] = [all.length, false]
@@ -438,13 +437,13 @@ export class PaxosNode {
         timer.cancel()
         resolve(result)
       }
-      // This member itself has no answer while its disk is full.
+      // Even the local acceptor does not respond while its disk is full.
       const timer = this.#options.time.startTimer(timeoutMs, () => finish(undefined))
       for (const member of all) {
-        const taken = this.#askOne(member, bytes, timeoutMs).then((answer) => {
+        const taken = this.#call(member, bytes, timeoutMs).then((response) => {
           if (isDone) return
           open--
-          const result = answer === undefined ? undefined : take(member, answer)
+          const result = response === undefined ? undefined : take(member, response)
           if (result !== undefined || open === 0) finish(result)
         })
         taken.catch(reject)
@@ -452,18 +451,17 @@ export class PaxosNode {
     })
   }
 
-  /** Undefined if there is no answer, or one from a clock that is wrong. */
-  async #askOne(member: NodeId, question: Uint8Array, timeoutMs: number): Promise<Answer | undefined> {
+  /** Undefined without a response, or if its clock is skewed. */
+  async #call(member: NodeId, rpc: Uint8Array, timeoutMs: number): Promise<RpcResponse | undefined> {
     const { members, time, clockErrorMsMax } = this.#options
     const [sentMs, sentWallMs] = [this.#nowMs, time.wallMs()]
     try {
-      const asked =
-        member === members.self ? this.answer(question) : members.ask(member, question, { timeoutMs })
-      const answer = decodeAnswer(await asked)
+      const pending = member === members.self ? this.handle(rpc) : members.ask(member, rpc, { timeoutMs })
+      const response = decodeResponse(await pending)
       this.#silent.delete(member)
-      const ahead = answer.wallMs - sentWallMs
+      const ahead = response.wallMs - sentWallMs
       const isPlausible = ahead >= -clockErrorMsMax && ahead <= this.#nowMs - sentMs + clockErrorMsMax
-      return isPlausible ? answer : undefined
+      return isPlausible ? response : undefined
     } catch (error) {
       if (!isQuorateError(error)) throw error
       this.#silent.add(member)
@@ -476,7 +474,7 @@ export class PaxosNode {
   }
 }
 
-/** A member that lacks the last proposal gets what has become of it: a later proposal must not undo a removal. */
+/** A node that lacks the last proposal gets its current registers, so that a later proposal cannot undo a delete. */
 function withCurrentRegisters(
   reply: ProposerReply<Updates>,
   data: LocalReplica['data'],
@@ -487,12 +485,12 @@ function withCurrentRegisters(
 }
 
 /** Takes requests from the start of the list, at least one. */
-function takeTogether(waiting: Waiting[]): readonly Waiting[] {
+function takeBatch(waiting: Waiting[]): readonly Waiting[] {
   let [count, size] = [0, 0]
-  const lastMs = (waiting[0]?.endMs ?? 0) + togetherMsMax
+  const lastMs = (waiting[0]?.endMs ?? 0) + batchMsMax
   for (const { request, endMs } of waiting) {
     size += request.size
-    if (count > 0 && (count === togetherCountMax || size > togetherBytesMax || endMs > lastMs)) break
+    if (count > 0 && (count === batchCountMax || size > batchBytesMax || endMs > lastMs)) break
     count++
   }
   return waiting.splice(0, count)

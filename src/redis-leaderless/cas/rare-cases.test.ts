@@ -14,7 +14,7 @@ import {
 } from '../../testing/simulator/index.ts'
 import { SlotAcceptors } from '../paxos/index.ts'
 import { type CasRequest, type LocalReplica, PaxosNode } from './index.ts'
-import { decodeAnswer, encodeQuestion } from './question.ts'
+import { decodeResponse, encodeRpc } from './rpc-codec.ts'
 
 function requestOf(args: readonly string[], keys = ['lock']): CasRequest {
   return { keys, isRead: false, size: 100, run: (keyspace) => execute(keyspace, args) }
@@ -54,14 +54,14 @@ test('a change whose proposer is gone reaches the others without a further reque
     await scheduler.run(seed / 2)
     proposer?.crash()
     await scheduler.run(10_000)
-    const question = { request: { kind: 'read', slot: slotOf('lock') }, keys: ['lock'], epoch: 0 } as const
-    const answers = others.map(async ({ paxos, clock }) => {
-      const answer = await paxos.answer(encodeQuestion({ ...question, wallMs: clock.wallMs }))
-      const { found, reply } = decodeAnswer(answer)
+    const rpc = { request: { kind: 'read', slot: slotOf('lock') }, keys: ['lock'], epoch: 0 } as const
+    const responses = others.map(async ({ paxos, clock }) => {
+      const response = await paxos.handle(encodeRpc({ ...rpc, wallMs: clock.wallMs }))
+      const { found, reply } = decodeResponse(response)
       assert(reply.kind === 'promised' && (reply.last === undefined || reply.isCommitted), `seed ${seed}`)
       return found.length
     })
-    const [one, other] = await scheduler.complete(Promise.all(answers))
+    const [one, other] = await scheduler.complete(Promise.all(responses))
     assert.equal(one, other, `seed ${seed}`)
     count += Number(one)
   }
@@ -78,7 +78,7 @@ test('a request that changes more than fits into an entry of the log is refused,
   assert.deepEqual(await scheduler.complete(run(paxos, ['SET', 'lock', 'ada', 'NX'])), { status: 'OK' })
 })
 
-test('a counter with an end never loses it, while clients of several members begin it anew', async () => {
+test('a counter never loses its TTL, while clients of several nodes create it anew', async () => {
   const { scheduler, cluster } = open(3)
   const request = {
     ...{ keys: ['limit'], isRead: false, waitsForExpiry: true, size: 100 },
@@ -96,7 +96,7 @@ test('a counter with an end never loses it, while clients of several members beg
   }
 })
 
-test('each request gets its answer in time, although others wait for the same slot', async () => {
+test('each request gets its reply in time, although others wait for the same slot', async () => {
   const { scheduler, cluster } = open(3)
   const [one, ...others] = cluster.members
   for (const other of others) other.isCutOff = true
@@ -112,16 +112,16 @@ test('each request gets its answer in time, although others wait for the same sl
   assert(Math.max(...times) < 7_000, `${Math.max(...times)} ms`)
 })
 
-/** A member that only answers. */
+/** A node that is only an acceptor. */
 function openAnswering(
   scheduler: Scheduler,
-  copy: Pick<LocalReplica, 'answerProposer' | 'durable'>,
+  local: Pick<LocalReplica, 'handleProposer' | 'durable'>,
 ): PaxosNode {
   const clock = new MachineClock(scheduler, { monotonicStartMs: 0, wallStartMs: 0 })
   const process = new SimulatedProcess(scheduler)
   return new PaxosNode({
-    copy: {
-      ...copy,
+    local: {
+      ...local,
       data: new CrdtMap(),
       acceptors: new SlotAcceptors(),
       stringSizeMax: 1_000,
@@ -144,7 +144,7 @@ function openAnswering(
   })
 }
 
-function acceptQuestion(text: string): Uint8Array {
+function acceptRpc(text: string): Uint8Array {
   const register = { seen: [{ actor: 0, through: 1 }], values: [{ actor: 0, timestamp: 1, value: text }] }
   const proposal = {
     ballot: { counter: 1, proposer: 1 },
@@ -152,34 +152,34 @@ function acceptQuestion(text: string): Uint8Array {
     value: [{ key: 'a', part: 'string', field: '', register } as const],
   }
   const request = { kind: 'accept', slot: 1, proposal } as const
-  return encodeQuestion({ request, keys: [], epoch: 0, wallMs: 0 })
+  return encodeRpc({ request, keys: [], epoch: 0, wallMs: 0 })
 }
 
-test('a member whose disk is full refuses questions before they fill its memory', async () => {
+test('a member whose disk is full refuses RPCs before they fill its memory', async () => {
   const text = 'x'.repeat(1024 * 1024)
   let heldBytes = 0
   const paxos = openAnswering(new Scheduler(), {
-    answerProposer: () => {
+    handleProposer: () => {
       heldBytes += text.length
       return { kind: 'accepted' }
     },
     durable: () => new Promise(() => undefined),
   })
-  const question = acceptQuestion(text)
-  for (let count = 0; count < 70; count++) void paxos.answer(question).catch(() => undefined)
-  await assert.rejects(paxos.answer(question), { code: 'overloaded' })
+  const rpc = acceptRpc(text)
+  for (let count = 0; count < 70; count++) void paxos.handle(rpc).catch(() => undefined)
+  await assert.rejects(paxos.handle(rpc), { code: 'overloaded' })
   assert(heldBytes < 70 * text.length, `${heldBytes} bytes`)
 })
 
-test('a question that fails unexpectedly does not end the member that answers it', async () => {
+test('an RPC that throws does not stop the node that handles it', async () => {
   const paxos = openAnswering(new Scheduler(), {
-    answerProposer: () => assert.fail('a bug'),
+    handleProposer: () => assert.fail('a bug'),
     durable: async () => undefined,
   })
-  await assert.rejects(paxos.answer(acceptQuestion('x')), { code: 'outcome-unknown' })
+  await assert.rejects(paxos.handle(acceptRpc('x')), { code: 'outcome-unknown' })
 })
 
-test('a request that fails unexpectedly ends alone, and others that were decided with it are done', async () => {
+test('a request that throws fails alone, and the rest of its batch is done', async () => {
   const { scheduler, cluster } = open(3)
   const { paxos } = present(cluster.members[0], 'a member')
   const faulty = { ...requestOf([]), run: () => assert.fail('a bug') }

@@ -1,13 +1,13 @@
 import { sleep, type Time } from '../../base/io/index.ts'
 import type { Steps } from '../../base/util/index.ts'
 
-/** After so much work on trials, all of them together, the rest of the node gets a turn of the event loop. */
+/** The time slice of all speculative runs together. After it, the rest of the node gets a turn of the event loop. */
 const sliceMs = 2
-/** Longer work is followed by a rest of half its time, because a request of another client needs many turns. */
+/** Longer work is followed by a pause of half its time, because a request of another client needs many turns. */
 const overrunMs = 25
 const restMsMax = 400
 
-/** Shares the event loop between trials and the rest of the node. Each request of a trial can be a long script. */
+/** Shares the event loop between speculative runs and the rest of the node. Each request of a run can be a long script. */
 export class SpeculationTurns {
   readonly #time: Time
   #spentMs = 0

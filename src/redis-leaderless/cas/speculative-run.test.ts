@@ -6,12 +6,12 @@ import type { Reply } from '../../redis/codec/index.ts'
 import { execute } from '../../redis/commands/index.ts'
 import type { Updates } from '../paxos/index.ts'
 import { SpeculationTurns } from './speculation-turns.ts'
-import { tryRequests } from './speculative-run.ts'
+import { speculate } from './speculative-run.ts'
 
 function run(line: string, nowMs: number, found: Updates): { replies: readonly Reply[]; updates: Updates } {
   const request = { keys: ['a'], isRead: false, size: 10 }
   return finish(
-    tryRequests([{ ...request, run: (keyspace) => execute(keyspace, line.split(' ')) }], [found], {
+    speculate([{ ...request, run: (keyspace) => execute(keyspace, line.split(' ')) }], [found], {
       time: { earliestMs: nowMs, latestMs: nowMs },
       stringSizeMax: 100,
       random: () => 0,
@@ -19,14 +19,14 @@ function run(line: string, nowMs: number, found: Updates): { replies: readonly R
   )
 }
 
-test('a counter that has ended does not come back without its end, when its last change is completed late', () => {
+test('an expired counter does not come back without its TTL when its last change commits late', () => {
   const created = run('SET a 1 NX PX 1000', 10_000, [])
   const counted = run('INCR a', 10_500, created.updates)
-  // All members have forgotten the key meanwhile. One of them still reports the last change.
+  // All members have collected the key meanwhile. One of them still reports the last change.
   assert.deepEqual(run('SET a 1 NX', 99_000, counted.updates).replies, [{ status: 'OK' }])
 })
 
-test('the node gets a rest after each slow request of any trial', async () => {
+test('the node gets a rest after each slow request of any speculative run', async () => {
   let [nowMs, events] = [0, '']
   const time = createNodeTime()
   const startTimer: typeof time.startTimer = (delayMs, callback) =>
@@ -42,6 +42,6 @@ test('the node gets a rest after each slow request of any trial', async () => {
   }
   const request = { keys: ['a'], isRead: false, size: 10, run: slow }
   const options = { time: { earliestMs: 0, latestMs: 0 }, stringSizeMax: 100, random: () => 0 }
-  await Promise.all([1, 2].map(() => turns.run(tryRequests([request, request], [], options))))
+  await Promise.all([1, 2].map(() => turns.run(speculate([request, request], [], options))))
   assert.equal(events, 'script rest 350 '.repeat(4))
 })

@@ -23,14 +23,14 @@ export interface SpeculativeRunOptions {
 export interface SpeculativeRun {
   readonly replies: readonly Reply[]
   readonly updates: Updates
-  /** A key is agreed on from now on. */
+  /** A key has become linearizable. */
   readonly hasNewKey: boolean
-  /** A request must wait until a key has ended for all. */
+  /** A request must wait until a key has expired on every clock. */
   readonly isEarly: boolean
 }
 
-/** Runs requests one after the other on what several members have, without a change of their data. All keys are in one slot. */
-export function* tryRequests(
+/** Runs requests one after the other on a scratch merge of several replicas. All keys are in one slot. */
+export function* speculate(
   requests: readonly CasRequest[],
   found: readonly Updates[],
   { time, stringSizeMax, random }: SpeculativeRunOptions,
@@ -45,9 +45,9 @@ export function* tryRequests(
   const keys = [...new Set(requests.flatMap((request) => request.keys))]
   const before = keys.filter((key) => isLinearizable(data.key(key)))
   const isEarly = requests.some(
-    ({ waitsForExpiry, keys: own }) => waitsForExpiry && own.some((key) => isEnding(data.key(key), time)),
+    ({ waitsForExpiry, keys: own }) => waitsForExpiry && own.some((key) => isExpiring(data.key(key), time)),
   )
-  /** The last update of a place contains the earlier ones. */
+  /** The last update of a register contains the earlier ones. */
   const updates = new Map<string, Update>()
   const owner: KeyspaceOwner & { readonly isOnlyWriter: true } = {
     nowMs: time.latestMs,
@@ -55,7 +55,7 @@ export function* tryRequests(
     stringSizeMax,
     isOnlyWriter: true,
     random,
-    nextWrite: () => ({ actor: casActor, timestamp: present(clock.next(time.latestMs), 'a stamp') }),
+    nextWrite: () => ({ actor: casActor, timestamp: present(clock.next(time.latestMs), 'a timestamp') }),
     keep: (update) => updates.set(registerName(update), update),
   }
   const keyspace = new Keyspace(data, owner)
@@ -64,7 +64,7 @@ export function* tryRequests(
     replies.push(request.run(keyspace))
     yield
   }
-  // An update can be proposed again when all members have forgotten the key. Without its end, the key would stay for ever.
+  // An update can be proposed again after all nodes have collected the key. Without its expiry, the key would stay for ever.
   for (const { key } of [...updates.values()]) {
     const register = data.key(key)?.register('expiry', '')
     if (register !== undefined && hasValue(register)) owner.keep({ key, part: 'expiry', field: '', register })
@@ -73,8 +73,8 @@ export function* tryRequests(
   return { replies, updates: [...updates.values()], hasNewKey, isEarly }
 }
 
-/** The key has ended for its owner, and not yet for others. */
-function isEnding(known: CrdtKey | undefined, time: TimeBounds): boolean {
+/** The key has expired, but the clock-skew margin has not passed. */
+function isExpiring(known: CrdtKey | undefined, time: TimeBounds): boolean {
   if (known?.type === undefined) return false
   const { expiresAt } = known
   return hasExpired(expiresAt, time, 'owner') && !hasExpired(expiresAt, time, 'others')
@@ -92,9 +92,9 @@ export function joinUpdates(earlier: Updates, later: Updates): Updates {
   return [...new Map([...earlier, ...later].map((update) => [registerName(update), update])).values()]
 }
 
-/** Whether clients see the same in all copies. */
-export function areEqual(copies: readonly Updates[]): boolean {
-  return new Set(copies.map(contentOf)).size <= 1
+/** Whether all replicas have the same values. */
+export function areEqual(replicas: readonly Updates[]): boolean {
+  return new Set(replicas.map(contentOf)).size <= 1
 }
 
 function contentOf(updates: Updates): string {

@@ -46,7 +46,7 @@ test('a counter never gives a number twice, on the disks of members that fail an
         await scheduler.wait(random.between(100, 1_500))
         const member = random.pick(cluster.members)
         const others = cluster.members.filter((one) => one !== member)
-        // Who loses the next disk before the new member is complete may have lost a majority.
+        // Losing another disk before the new node has bootstrapped could lose a majority.
         const isWhole = cluster.members.every(({ running }) => running?.store.acceptors.isBootstrapped)
         if (isWhole && random.chance(0.4)) {
           cluster.remove(member)

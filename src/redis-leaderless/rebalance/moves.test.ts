@@ -97,7 +97,7 @@ test('new keepers know a decision that only the old ones had accepted', async ()
     const value = [{ key, part: 'string', field: '', register }] as const
     const proposal = { ballot: { counter: 1_000, proposer: 1 }, earlier: [], value }
     for (const { running } of replicas)
-      running?.store.answerProposer({ kind: 'accept', slot: slotOf(key), proposal })
+      running?.store.handleProposer({ kind: 'accept', slot: slotOf(key), proposal })
   }
   for (let count = 0; count < 5; count++) await scheduler.complete(cluster.add())
   await cluster.until(() => cluster.isPlaced, 'the move is over')

@@ -6,10 +6,10 @@ import { Request } from '../../redis/server/index.ts'
 import {
   type Condition,
   type ForwardedBatch,
-  readAnswer,
   readForwardedBatch,
-  writeAnswer,
+  readResponse,
   writeForwardedBatch,
+  writeResponse,
 } from './forwarded-batch.ts'
 
 const run: ForwardedBatch = {
@@ -41,7 +41,7 @@ const reply: Reply = [
   ...[{ verbatim: 'words' }, { noList: true } as const],
 ]
 
-test('errands and every kind of reply arrive as they were sent', () => {
+test('forwarded requests and every kind of reply arrive as they were sent', () => {
   const cases: readonly (readonly [Condition, ForwardedBatch])[] = [
     [{ slot: 16_383 }, run],
     ['none', { kind: 'digests', keys: ['', 'b'] }],
@@ -49,7 +49,7 @@ test('errands and every kind of reply arrive as they were sent', () => {
   ]
   for (const [condition, forwarded] of cases)
     assert.deepEqual(readForwardedBatch(writeForwardedBatch(condition, forwarded)), { condition, forwarded })
-  for (const one of [reply, null, undefined]) assert.deepEqual(readAnswer(writeAnswer(one)), one)
+  for (const one of [reply, null, undefined]) assert.deepEqual(readResponse(writeResponse(one)), one)
 })
 
 test('the example of the page of the format has these bytes', () => {
@@ -69,7 +69,7 @@ test('the example of the page of the format has these bytes', () => {
 test('damaged bytes are read as something, or refused with a code', () => {
   const samples = [
     [writeForwardedBatch({ slot: 1 }, run), readForwardedBatch],
-    [writeAnswer(reply), readAnswer],
+    [writeResponse(reply), readResponse],
   ] as const
   for (const [bytes, read] of samples) {
     for (let at = 0; at < bytes.length; at++) {

@@ -91,14 +91,14 @@ export function readForwardedBatch(bytes: Uint8Array): {
  * Shape: nothing if the condition does not hold. Otherwise `u8 type | content`: 0 null, 1 `sized string`, 2 an integer as `sized`
  * digits, 3 a list of replies, 4 `f64`, 5 `u8 boolean`, 6 a null array; from 7 on one of `wrappers`, followed by its content.
  */
-export function writeAnswer(reply: Reply | undefined): Uint8Array {
+export function writeResponse(reply: Reply | undefined): Uint8Array {
   const writer = new ByteWriter(64)
   if (reply !== undefined) writeReply(writer, reply)
   return writer.view()
 }
 
 /** Errors: `frame-malformed`. */
-export function readAnswer(bytes: Uint8Array): Reply | undefined {
+export function readResponse(bytes: Uint8Array): Reply | undefined {
   return bytes.length === 0 ? undefined : readReply(new ByteReader(bytes), 0)
 }
 

@@ -9,10 +9,10 @@ import type { LocalStore } from '../store/index.ts'
 import {
   type Condition,
   type ForwardedBatch,
-  readAnswer,
   readForwardedBatch,
-  writeAnswer,
+  readResponse,
   writeForwardedBatch,
+  writeResponse,
 } from './forwarded-batch.ts'
 import { mayWrite, needsNoReplica } from './plan.ts'
 import { Presence, type PresenceOptions } from './presence.ts'
@@ -156,7 +156,7 @@ export class Forwarder {
   }
 
   /** Handles the RPC of another node. Errors: `disk-full`, `frame-malformed`, `format-unsupported`. */
-  async answer(bytes: Uint8Array): Promise<Uint8Array> {
+  async handle(bytes: Uint8Array): Promise<Uint8Array> {
     const { store, antiEntropy } = this.#options
     const { condition, forwarded } = readForwardedBatch(bytes)
     // The response would wait for the disk, and the sender can try another replica.
@@ -164,18 +164,18 @@ export class Forwarder {
     if (store.isDiskBehind) await store.durable()
     if (condition !== 'none') {
       const isMet = 'slot' in condition ? this.serves(condition.slot) : antiEntropy.epoch === condition.epoch
-      if (!isMet) return writeAnswer(undefined)
+      if (!isMet) return writeResponse(undefined)
     }
     const response = await this.#runHere(forwarded)
-      .then(({ reply }) => writeAnswer(reply))
+      .then(({ reply }) => writeResponse(reply))
       .catch((error: unknown) => {
         // An exception closes only the connection of a local client, so it must not stop this node either.
         this.#options.logger.log('error', 'errand-failed', { cause: String(error) })
-        return writeAnswer(problems.failure)
+        return writeResponse(problems.failure)
       })
     // The reply may show changes of any client of this node.
     await store.durable()
-    return response.length > messageBytesMax ? writeAnswer(problems.reply) : response
+    return response.length > messageBytesMax ? writeResponse(problems.reply) : response
   }
 
   async #runHere(forwarded: ForwardedBatch): Promise<Delivered> {
@@ -213,7 +213,7 @@ export class Forwarder {
       const pending = members.ask(member, bytes, { timeoutMs: responseMsMax + extraMs, isSentOnce: true })
       const response = await this.#presence.whileThere(member, pending)
       if (response === undefined) return 'lost'
-      const reply = readAnswer(response)
+      const reply = readResponse(response)
       return reply === undefined ? 'unmet' : { reply, member }
     } catch (error) {
       if (!isQuorateError(error)) throw error

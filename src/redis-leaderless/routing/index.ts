@@ -1,21 +1,17 @@
 /**
- * redis-routing: a client can ask any member, also when each member keeps only a part of the data.
+ * redis-leaderless/routing: lets a client use any node, also when the data is sharded.
  *
- * A member runs a request itself if it serves the slot of its keys. Otherwise it sends the request to a member that does, and
- * passes on the reply. Requests about all keys go to all members, and so do those about subscribers.
- *
- * Terms
- * - errand: requests that one member runs for the client of another one.
- * - silent: a member that has not answered when it was asked last. It gets no errands until it answers again.
+ * A node runs a request itself if it serves the slot of its keys. Otherwise it forwards the request to a replica and relays the
+ * reply. Requests about the whole keyspace or about subscribers go to all nodes.
  *
  * Invariants
- * 1. A write runs once at most. If its answer is lost, the client hears that the outcome is unknown.
- * 2. What Redis runs without anything between it does so here, or is refused with `CROSSSLOT`. Only `MGET`, `MSET`, `DEL`,
- *    `UNLINK`, `EXISTS` and `TOUCH` are split.
- * 3. While no keeper answers, a member takes the writes that do not depend on what is there, and gives them to the keepers later.
- *    It never says that a key is missing because it does not have it.
+ * 1. A write runs at most once. If its response is lost, the client gets `OUTCOMEUNKNOWN`.
+ * 2. A request that is atomic in Redis is atomic here, or is refused with `CROSSSLOT`. Only `MGET`, `MSET`, `DEL`, `UNLINK`,
+ *    `EXISTS` and `TOUCH` are split.
+ * 3. Hinted handoff: while no replica responds, a node accepts the writes that do not depend on the current value, and hands them
+ *    to the replicas later. It never reports a key as missing because it is no replica of it.
  *
- * Files in reading order: `plan`, `forwarded`, `presence`, `forwarder`, `all-keys`, `all-subscribers`, `client-routing`.
+ * Files in reading order: `router`, `plan`, `forwarder`, `forwarded-batch`, `all-keys`, `all-subscribers`.
  */
 export { Forwarder } from './forwarder.ts'
 export { Router } from './router.ts'

@@ -63,7 +63,7 @@ test('a transaction runs at one member, or not at all', () => {
   assert.equal(plan([], 'DBSIZE'), 'EXECABORT')
 })
 
-test('without a keeper, only what does not depend on the data can run', () => {
+test('without a replica, only what does not depend on the data can run', () => {
   const runs = (line: string): boolean => needsNoReplica(parse(line), (key) => key === 'written')
   for (const line of [
     'SET a nx EX 1',

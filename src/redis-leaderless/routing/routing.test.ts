@@ -7,7 +7,7 @@ import { present, utf8Encode } from '../../base/util/index.ts'
 
 const keys = Array.from({ length: 60 }, (_, index) => `key:${index}`)
 
-test('any member answers for all keys, and three members have each', async () => {
+test('any node serves all keys, and each has three replicas', async () => {
   const { cluster, clientAt } = await startSharded(5)
   const [one, other] = [await clientAt(cluster.members[0]), await clientAt(cluster.members[4])]
   assert.equal(await one(['MSET', ...keys.flatMap((key) => [key, key])]), '+OK')
@@ -34,7 +34,7 @@ test('any member answers for all keys, and three members have each', async () =>
   assert.equal(await one('DBSIZE'), ':0')
 })
 
-test('scripts, transactions and waiting commands run at a keeper of their keys', async () => {
+test('scripts, transactions and blocking commands run at a replica of their keys', async () => {
   const { scheduler, cluster, clientAt, placeOf } = await startSharded(5)
   const { replicas, others } = placeOf('a')
   const [far, near] = [await clientAt(others[0]), await clientAt(replicas[0])]
@@ -82,7 +82,7 @@ test('the next keeper answers while one is away, and a write without an answer i
   assert.equal(await far('WAIT 2 20000'), ':2')
 })
 
-test('a keeper with a full disk leaves its requests to the next one', async () => {
+test('a replica with a full disk leaves its requests to the next one', async () => {
   const { clientAt, placeOf } = await startSharded(4)
   const { replicas, others } = placeOf('a')
   present(replicas[0]?.running, 'it runs').store.isDiskFull = true
@@ -119,7 +119,7 @@ test('a member without a keeper takes writes, says nothing false, and gives the 
   assert.equal(keyCountAt(alone), 0)
 })
 
-test('quorums and majorities count the keepers of a key, whoever else is away', async () => {
+test('quorums and majorities count the replicas of a key, whichever other nodes are down', async () => {
   const { cluster, clientAt, placeOf } = await startSharded(7, { reads: 'quorum', writes: 'quorum' })
   const { replicas, others } = placeOf('a')
   for (const member of [...others.slice(1), ...replicas.slice(0, 1)]) cluster.crash(member)
@@ -133,7 +133,7 @@ test('quorums and majorities count the keepers of a key, whoever else is away', 
   assert.match(await near('DEL {a}lock'), /^-NOQUORUM/)
 })
 
-test('a keeper checks what a script does with the permissions of the client of the other member', async () => {
+test('a replica checks what a script does with the permissions of the client of the other member', async () => {
   const access = new MemoryAccess(time)
   const permission = { type: 'readwrite', key: utf8Encode('{a}own'), rangeEnd: new Uint8Array(0) } as const
   access.request({ kind: 'addRole', role: 'app' })

@@ -1,8 +1,8 @@
 /**
- * redis-member: what a member of a cluster needs to serve Redis clients: their connections, the data on its disk, and the
- * exchange and agreement with the other members. A server and the simulator start the same parts here.
+ * redis-leaderless/service: wires the Redis server of a node to its local replica, anti-entropy, Paxos, routing and rebalancing.
  *
- * Files: `redis-member`, `redis-data`, and `local-client` for the program that runs the member.
+ * Files: `redis-member` (listeners and RPC handlers), `redis-data` (the chain of stores), and `local-client` for the program that
+ * embeds the node.
  */
 export type { LocalReply } from './local-client.ts'
 export { openRedisData, type RedisCopies, type RedisData } from './redis-data.ts'

@@ -2,16 +2,16 @@ import type { Address, Connection, ConnectionHandlers, Listener, Network } from 
 import { assert, bytesFromLatin1, latin1FromBytes, present, QuorateError } from '../../base/util/index.ts'
 import type { RedisAccess } from '../../redis/server/index.ts'
 
-/** An answer of the Redis protocol in version 2. Each character of a text is a byte. */
+/** A RESP2 reply. Each character of a string is a byte. */
 export type LocalReply = string | number | null | { readonly error: string } | readonly LocalReply[]
 
 /** Half of a surrogate pair: no name in UTF-8 decodes to it, so neither a password nor a certificate leads to this user. */
 const programUser = 'program\ud800'
-/** Each request has a connection, so that one that waits for other members delays no other. They count as those of clients. */
+/** Each request has a connection, so that one that waits for other nodes delays no other. They count as those of clients. */
 const connectionCountMax = 64
 const waitingCountMax = 100_000
 
-/** `access` with one more user, who may do everything: the program that runs this member. */
+/** `access` with one more user, who may do everything: the program that embeds this node. */
 export function withProgramUser({ control, authenticator }: RedisAccess): RedisAccess {
   const program = { credentials: {}, roles: [] }
   return {
@@ -28,8 +28,8 @@ export function withProgramUser({ control, authenticator }: RedisAccess): RedisA
 }
 
 /**
- * A Redis client inside the process of a member. For the server it is a network with connections like any others, so its requests
- * are decided, copied and made durable in the same way.
+ * A Redis client inside the process of a node. The server sees it as a network with ordinary connections, so its requests take
+ * the same path as all others.
  */
 export class LocalClient implements Network {
   readonly #openData: () => Promise<unknown>
@@ -59,7 +59,7 @@ export class LocalClient implements Network {
   }
 
   /**
-   * The answer to a request that has exactly one. `signal` ends its connection, or keeps it from being sent. Errors: `stopped`,
+   * The reply to a request that has exactly one. `signal` ends its connection, or keeps it from being sent. Errors: `stopped`,
    * `overloaded`, `connection-lost`, and those of `openData`.
    */
   async run(args: readonly string[], signal: AbortSignal): Promise<LocalReply> {
@@ -73,7 +73,7 @@ export class LocalClient implements Network {
       this.#assertListens()
       if (signal.aborted) throw lost()
       this.#accept?.(connection)
-      return await connection.ask(args)
+      return await connection.call(args)
     } catch (error) {
       this.#assertListens()
       throw error
@@ -106,20 +106,20 @@ export class LocalClient implements Network {
   }
 }
 
-/** The side of the server, of a connection for one request. */
+/** The server's end of a connection for one request. */
 class LocalConnection implements Connection {
   readonly remote = 'program'
   readonly clientName = programUser
   readonly bufferedBytes = 0
-  readonly #answer = Promise.withResolvers<LocalReply | undefined>()
+  readonly #reply = Promise.withResolvers<LocalReply | undefined>()
   #handlers: ConnectionHandlers | undefined
   #received = ''
   #isClosed = false
 
-  async ask(args: readonly string[]): Promise<LocalReply> {
+  async call(args: readonly string[]): Promise<LocalReply> {
     const request = `*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`
     if (!this.#isClosed) present(this.#handlers, 'the server reads').onData(bytesFromLatin1(request))
-    const reply = await this.#answer.promise
+    const reply = await this.#reply.promise
     if (reply === undefined) throw lost()
     return reply
   }
@@ -131,7 +131,7 @@ class LocalConnection implements Connection {
   write(bytes: Uint8Array): boolean {
     this.#received += latin1FromBytes(bytes)
     const read = readReply(this.#received, 0)
-    if (read !== undefined) this.#answer.resolve(read.reply)
+    if (read !== undefined) this.#reply.resolve(read.reply)
     return true
   }
 
@@ -150,13 +150,13 @@ class LocalConnection implements Connection {
   destroy(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    this.#answer.resolve(undefined)
+    this.#reply.resolve(undefined)
     void Promise.resolve().then(() => this.#handlers?.onClose('the request has ended'))
   }
 }
 
 function lost(): QuorateError {
-  return new QuorateError('connection-lost', 'the session of the request was ended before its answer')
+  return new QuorateError('connection-lost', 'the session of the request was ended before its reply')
 }
 
 /** The reply that begins at `start`, and where it ends. Undefined if a part is missing. */

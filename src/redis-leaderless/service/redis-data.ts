@@ -23,7 +23,7 @@ import {
   type Quorums,
 } from '../store/index.ts'
 
-/** How far the clocks of two members may differ. A lock is free for others so long after its end. */
+/** How far the clocks of two nodes may differ. Others can take a lock so long after its expiry. */
 const clockErrorMsMax = 500
 /** A client gets an error when no majority has decided by then. */
 const paxosMsMax = 5_000
@@ -33,7 +33,7 @@ const cutOff: Reply = {
 }
 
 export interface RedisCopies extends Quorums {
-  /** How many members should keep each key. */
+  /** The replication factor. */
   readonly kept: ReplicationFactor
 }
 
@@ -42,9 +42,9 @@ export interface RedisDataOptions extends Pick<LocalStoreOptions, 'node' | 'hasJ
   readonly zone: string
   readonly members: Members
   readonly placement: StoredPlacement
-  /** Whether this member is on a side of a split cluster that must not serve clients. */
+  /** Whether this node is on the side of a network partition that must not serve clients. */
   readonly isCutOff?: (() => boolean) | undefined
-  /** Some members run a build without Redis data, so a new member cannot wait for theirs. Default: none. */
+  /** Some nodes run a build without Redis data, so a new node cannot wait for theirs. Default: none. */
   readonly hasOldMembers?: () => boolean
   /** It serves the data when that is open. */
   readonly server: RedisServer
@@ -54,17 +54,17 @@ export interface RedisDataOptions extends Pick<LocalStoreOptions, 'node' | 'hasJ
   readonly random: () => number
 }
 
-/** The data of Redis clients on this member, and its work with the other members. */
+/** The local replica of the Redis data, and its replication. */
 export interface RedisData {
   readonly store: LocalStore
   readonly antiEntropy: AntiEntropy
   readonly paxos: PaxosNode
-  /** This member is new and has not copied the data yet. Its clients get `LOADING`. */
+  /** This node is new and has not copied the data yet. Its clients get `LOADING`. */
   isLoading(): boolean
   /** For operators, with the next steps. */
   problems(): readonly string[]
-  /** Answers a question of one of `redisRpcKinds`. Its errors are QuorateErrors. */
-  answer(question: Uint8Array): Promise<Uint8Array>
+  /** Handles an RPC of one of `redisRpcKinds`. Its errors are QuorateErrors. */
+  handle(bytes: Uint8Array): Promise<Uint8Array>
   stop(): void
 }
 
@@ -90,7 +90,7 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
   warnOfOldReads(options)
   const paxos = new PaxosNode({
     ...options,
-    copy: store,
+    local: store,
     members: {
       ...members,
       cluster: () => ({ ids: members.list().ids, epoch: antiEntropy.epoch, replicas: antiEntropy.replicas }),
@@ -115,10 +115,10 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     backendOf({ store, antiEntropy, isLoading }, options.isCutOff),
     (executor) => new Router(routing, executor, coordinate(executor)),
   )
-  const answerPlacement = async (bytes: Uint8Array): Promise<Uint8Array> => {
-    const question = readRequest(bytes)
-    if (question === 'status') return writeStatus(await placer.status())
-    return writeDrainResponse(question === 'leave' && (await drain.run()))
+  const handlePlacement = async (bytes: Uint8Array): Promise<Uint8Array> => {
+    const request = readRequest(bytes)
+    if (request === 'status') return writeStatus(await placer.status())
+    return writeDrainResponse(request === 'leave' && (await drain.run()))
   }
   return {
     store,
@@ -126,12 +126,12 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     paxos,
     isLoading,
     problems: () => [...antiEntropy.problems, ...paxos.problems, ...placer.problems],
-    answer: (question) => {
-      const [, kind] = question
-      if (kind === rpcKinds.placement) return answerPlacement(question)
-      if (kind === rpcKinds.forwardedBatch) return forwarder.answer(question)
-      if (kind === rpcKinds.redisBackup) return backups.handle(question)
-      return kind === rpcKinds.paxos ? paxos.answer(question) : antiEntropy.handle(question)
+    handle: (bytes) => {
+      const [, kind] = bytes
+      if (kind === rpcKinds.placement) return handlePlacement(bytes)
+      if (kind === rpcKinds.forwardedBatch) return forwarder.handle(bytes)
+      if (kind === rpcKinds.redisBackup) return backups.handle(bytes)
+      return kind === rpcKinds.paxos ? paxos.handle(bytes) : antiEntropy.handle(bytes)
     },
     stop: () => {
       for (const part of [backups, placer, forwarder, antiEntropy, paxos]) part.stop()

@@ -19,7 +19,7 @@ import type { MemberIds } from '../ring/index.ts'
 import { LocalClient, withProgramUser } from './local-client.ts'
 import { openRedisData, type RedisCopies, type RedisData, redisRpcKinds } from './redis-data.ts'
 
-/** The start of a new member waits so long for the data, so that its first clients usually get no `LOADING`. */
+/** The start of a new node waits so long for the data, so that its first clients usually get no `LOADING`. */
 const loadingMsMax = 5_000
 const lookMs = 50
 /** Every build with this version of commands has Redis data. */
@@ -27,9 +27,9 @@ const redisClusterVersion = 3
 
 interface ServedRedis {
   readonly addresses: readonly Address[]
-  /** Undefined if this member serves none. */
+  /** Undefined if this node serves none. */
   readonly clients: RedisServer | undefined
-  /** For the program that runs this member. Its first request opens the data. */
+  /** For the program that embeds this node. Its first request opens the data. */
   readonly local: Pick<LocalClient, 'run'>
   stop(): Promise<void>
 }
@@ -44,7 +44,7 @@ interface RedisConfig {
   readonly electionMs?: number
   /** Default: `keep-all`. */
   readonly redisSplitRule?: string
-  /** A data member has some. */
+  /** Empty on a core node. */
   readonly joinAddresses?: readonly Address[]
 }
 
@@ -66,9 +66,9 @@ interface RedisParts {
   /** Everybody who has the data. Default: the members of group 0. */
   readonly members?: { list(): MemberIds }
   readonly rpc: NodeRpc
-  /** Default: there are no users, and everybody may do everything. */
+  /** Default: there are no users, and all requests are allowed. */
   readonly access?: RedisAccess
-  /** Learns how to ask for what is wrong with the copies of other members, and whether this one lacks its own. */
+  /** Gets the functions that report replication problems and the loading state. */
   readonly monitor: {
     dataProblems: () => readonly string[]
     readonly health?: { isRedisLoading: () => boolean }
@@ -76,11 +76,11 @@ interface RedisParts {
 }
 
 /**
- * Listens for Redis clients, opens their data, and exchanges it with the other members. If an optional address is in use, the
- * member only keeps the data. Errors: `address-in-use`, `address-invalid`, and those of `LocalStore.open`.
+ * Listens for Redis clients, opens their data, and replicates it with the other nodes. If an optional address is in use, the
+ * node is only a replica. Errors: `address-in-use`, `address-invalid`, and those of `LocalStore.open`.
  *
- * A member without an address opens the data when another one asks for it. The others count on its copy: without it, they could
- * forget no removal, and no majority would decide.
+ * A node without an address opens the data on the first RPC. The others count on its replica: without it, the GC watermark would
+ * not advance, and Paxos could lack a majority.
  */
 export async function serveRedis(
   config: RedisConfig,
@@ -129,10 +129,10 @@ export async function serveRedis(
     throw error
   }
   for (const kind of redisRpcKinds) {
-    parts.rpc.handle(kind, async (question) => {
-      // A member of a cluster without such data can leave at any time.
-      const isLeaving = kind === rpcKinds.placement && readRequest(question) !== 'status'
-      return isLeaving && opening === undefined ? writeDrainResponse(true) : (await open()).answer(question)
+    parts.rpc.handle(kind, async (bytes) => {
+      // A node that has never opened the data needs no drain.
+      const isLeaving = kind === rpcKinds.placement && readRequest(bytes) !== 'status'
+      return isLeaving && opening === undefined ? writeDrainResponse(true) : (await open()).handle(bytes)
     })
   }
   const { health } = parts.monitor
@@ -144,7 +144,7 @@ export async function serveRedis(
   return { addresses, clients: addresses.length === 0 ? undefined : server, local, stop }
 }
 
-/** Resolves when a member may be removed, because the others have its data, or it is down. Error: `cluster-unhealthy`. */
+/** Resolves when a node may be removed, because the others have its data, or it is down. Error: `cluster-unhealthy`. */
 export function drain(rpc: NodeRpc, member: NodeId): Promise<void> {
   return requestDrain({ ask: rpc.call.bind(rpc) }, member)
 }

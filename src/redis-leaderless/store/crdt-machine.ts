@@ -23,7 +23,7 @@ const formatVersion = 1
 const chunkBytes = 64 * 1024
 /** The values of one update in a snapshot, if it has several. A chunk has at most 16 MiB. */
 const valuesBytesMax = 1024 * 1024
-const answeredRequest = 0
+const paxosRequest = 0
 const stateMark = 0
 const placementMark = 254
 const droppedSlot = 255
@@ -40,14 +40,14 @@ interface CrdtMachineParts {
 }
 
 /**
- * The state machine of the group. An entry is `u8 version | u53 run | u53 mark | update*`. `run` is a random number of the
- * process that wrote it: this process has its own updates in memory already. All later writes of this member have stamps after
+ * The state machine of the group. An entry is `u8 version | u53 run | u53 mark | update*`. `run` is the id of the
+ * process that wrote it: this process has its own updates in memory already. All later writes of this node have timestamps after
  * `mark`. `log-entry` has the form of an entry that is too large for the log.
  *
- * Between the updates are requests that the acceptors of this member have answered: `u8 0 | request`, as in paxos. What they
- * commit is also there as updates. `u8 0 | u8 0 | u8 isComplete | varint actor` says whether the acceptors are complete, and who
- * writes on this member. `u8 255 | varint slot` says that the member does not keep this slot any more and has dropped its data.
- * `u8 254 | sized placement` says who keeps which slot from here on. No update begins with 0, 254 or 255.
+ * Between the updates are the Paxos requests that the acceptors of this node have handled: `u8 0 | request`. The values that they
+ * commit are also there as updates. `u8 0 | u8 0 | u8 isComplete | varint actor` says whether they have bootstrapped, and which
+ * actor writes on this node. `u8 255 | varint slot` says that the node no longer stores this slot and has dropped its data. `u8
+ * 254 | sized placement` is the placement from here on. No update begins with 0, 254 or 255.
  *
  * A snapshot begins with a chunk `u8 version | u53 index | u53 term | u53 mark`. The other chunks are updates.
  */
@@ -55,7 +55,7 @@ export class CrdtMachine implements StateMachine<void> {
   readonly commandVersion = 1
   readonly pending: StateMachine<void>['pending'] = { operations: 0, bytes: 0 }
   readonly leaderTasks = undefined
-  /** Nobody compares it: no other member has this group. */
+  /** Unused, because the group has only one replica. */
   readonly digest = 0
   appliedIndex = 0
   appliedTerm = 0
@@ -68,7 +68,7 @@ export class CrdtMachine implements StateMachine<void> {
   readonly #followLog: CrdtMachineParts['followLog']
   readonly #parts = new EntryParts()
 
-  /** `clock` learns the stamps of everything that was stored. */
+  /** `clock` learns the timestamps of everything that was stored. */
   constructor({ data, clock, run, acceptors, writer, placed, followLog }: CrdtMachineParts) {
     this.#followLog = followLog
     this.#placed = placed
@@ -157,7 +157,7 @@ export class CrdtMachine implements StateMachine<void> {
           }
           const request = requests.next()
           if (request.done === true) break
-          writeAnsweredRequest(chunk, request.value)
+          writePaxosRequest(chunk, request.value)
         }
         return chunk.size === 0 ? undefined : chunk.copy()
       },
@@ -189,8 +189,8 @@ export class CrdtMachine implements StateMachine<void> {
 
   #merge(reader: ByteReader): void {
     while (reader.remaining > 0) {
-      if (reader.peek() === answeredRequest) {
-        this.#readAnswered(reader)
+      if (reader.peek() === paxosRequest) {
+        this.#readPaxosRequest(reader)
         continue
       }
       if (reader.peek() === droppedSlot) {
@@ -214,8 +214,8 @@ export class CrdtMachine implements StateMachine<void> {
     }
   }
 
-  /** What a request has committed is not merged again: it may have been removed and forgotten since. */
-  #readAnswered(reader: ByteReader): void {
+  /** A committed value is not merged again: it may have been deleted since, and its tombstone collected. */
+  #readPaxosRequest(reader: ByteReader): void {
     reader.u8()
     if (reader.peek() !== stateMark) {
       this.#acceptors.handle(readRequest(reader))
@@ -249,8 +249,8 @@ export function snapshotHead({
   return head.copy()
 }
 
-export function writeAnsweredRequest(writer: ByteWriter, request: SlotRequest): void {
-  writer.u8(answeredRequest)
+export function writePaxosRequest(writer: ByteWriter, request: SlotRequest): void {
+  writer.u8(paxosRequest)
   writeRequest(writer, request)
 }
 
@@ -259,7 +259,7 @@ export function writeMemberState(
   { isBootstrapped }: Pick<SlotAcceptors, 'isBootstrapped'>,
   { actor }: Pick<Writer, 'actor'>,
 ): void {
-  writer.u8(answeredRequest)
+  writer.u8(paxosRequest)
   writer.u8(stateMark)
   writer.u8(isBootstrapped ? 1 : 0)
   writer.varint(actor)
@@ -302,7 +302,7 @@ function hasLargeSiblings({ register }: Update): boolean {
   return bytes > valuesBytesMax
 }
 
-/** Updates that merge into this one. Each says only what one actor has written, so none replaces a value of another. */
+/** Updates that merge into this one. Each has the writes of one actor, so none replaces a value of another. */
 function splitByActor(update: Update): readonly Update[] {
   const { seen, values, sums = [] }: Register<unknown> = update.register
   return seen.map((one) => {

@@ -9,16 +9,16 @@ import { Scheduler } from '../../testing/simulator/index.ts'
 /** Milliseconds after the last fault in which all members must have the same data. */
 const healMsMax = 60_000
 
-/** What clients have done, and what must be true of it at the end. */
+/** The history of the clients, and its checks. */
 class Clients {
   readonly #random: SeededRandom
   #lastId = 0
-  /** Increments with an answer, and all. */
+  /** Acknowledged increments, and all. */
   readonly counted = { least: 0, most: 0 }
   readonly #added = new Set<string>()
   readonly #touched = new Set<string>()
   readonly #removed = new Set<string>()
-  /** Texts that an answered write had seen and replaced. */
+  /** Strings that an acknowledged write had seen and replaced. */
   readonly #replaced = new Set<string>()
 
   constructor(random: SeededRandom) {
@@ -50,7 +50,7 @@ class Clients {
         const gone = run('SRANDMEMBER', 'members')
         if (typeof gone !== 'string') return
         run('SREM', 'members', gone)
-        // Also without an answer, the removal may count.
+        // The delete may count without a reply too.
         this.#touched.add(gone)
         answered = () => this.#removed.add(gone)
         break
@@ -110,7 +110,7 @@ test('members that are cut off, crash and are replaced while clients write have 
     while (!cluster.isEqual && scheduler.now < end) await scheduler.run(1_000)
     assert(cluster.isEqual, `seed ${seed}: the members differ`)
     for (const member of cluster.members) clients.check(member, `seed ${seed}, member ${member.id}`)
-    // Stamps can be ahead of the clocks that were set back, and the horizon waits for the clocks.
+    // Timestamps can be ahead of the clocks that were set back, and the GC watermark waits for the clocks.
     const forgottenEnd = scheduler.now + 200_000
     const isDone = (): boolean => isForgotten(cluster) && cluster.isEqual
     while (!isDone() && scheduler.now < forgottenEnd) await scheduler.run(5_000)
@@ -118,7 +118,7 @@ test('members that are cut off, crash and are replaced while clients write have 
   }
 })
 
-/** Whether no member remembers a removed key. */
+/** Whether all tombstones are collected. */
 function isForgotten({ running }: LeaderlessCluster): boolean {
   for (const {
     running: { store },
@@ -146,7 +146,7 @@ async function disturb(
     else cluster.crash(member)
   } else if (action === 8) member.clock.jumpWall(random.between(-20_000, 20_000))
   else if (member.running !== undefined) {
-    // What only this member has would be lost with its disk.
+    // Writes that only this node has would be lost with its disk.
     const count = await scheduler.complete(member.running.antiEntropy.waitForReplicas(3, 3_000))
     if (count < 3) return
     cluster.remove(member)

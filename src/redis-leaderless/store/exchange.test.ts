@@ -33,7 +33,7 @@ test('both sides of a cut take writes, and have the same data five seconds after
   cluster.cut([one], [two, three])
   run(one, 'INCR visits')
   run(two, 'INCRBY visits 5')
-  // Longer than a member waits for an answer, and shorter than the time between two comparisons.
+  // Longer than the RPC timeout, and shorter than the anti-entropy interval.
   await scheduler.run(6_000)
   assert.deepEqual(all(members, 'GET visits'), ['11', '15', '15'])
   cluster.heal()
@@ -61,7 +61,7 @@ test('what was removed while a member was away does not come back, and is forgot
   assert.deepEqual(one.running?.antiEntropy.problems, [])
 })
 
-test('a member that has started again waits for copies of what it has from before', async () => {
+test('a restarted node waits for the replication of its earlier writes', async () => {
   const { scheduler, cluster, members } = await start()
   const [one, two, three] = members
   cluster.cut([one], [two, three])
@@ -76,7 +76,7 @@ test('a member that has started again waits for copies of what it has from befor
   assert.equal(await copies(), 3)
 })
 
-test('a write has copies only on members that have all data, also that of a removed member', async () => {
+test('a write counts as replicated only on nodes that have all data, also that of a removed node', async () => {
   const { scheduler, cluster, members } = await start()
   const [one, two, three] = members
   cluster.cut([two], [three])
@@ -104,7 +104,7 @@ test('a member with a full disk takes the changes of others when there is space 
   assert.equal(run(two, 'GET a'), '1')
 })
 
-test('ended keys are removed, also if all requests are in transactions', async () => {
+test('expired keys are deleted, also if all requests are in transactions', async () => {
   const scheduler = new Scheduler()
   const cluster = new LeaderlessCluster(scheduler, new SeededRandom(1), 1)
   const [one] = cluster.members as [SimulatedMember]
@@ -215,7 +215,7 @@ test('a published message reaches the other members once, after the changes befo
     one.running?.antiEntropy.publish({ channel: 'orders', text: `${order}` })
     await scheduler.run(20)
   }
-  // Questions arrive twice, up to 20 seconds later.
+  // Requests arrive twice, up to 20 seconds later.
   await scheduler.run(25_000)
   assert.equal(seen.length, 100)
   assert.equal(seen.includes(null), false)

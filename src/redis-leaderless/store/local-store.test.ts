@@ -19,7 +19,7 @@ async function run(store: LocalStore, line: string): Promise<string> {
   return reply
 }
 
-test('after a restart, everything that was answered is there, also when snapshots have replaced the log', async (t) => {
+test('after a restart, every acknowledged write is there, also when snapshots have replaced the log', async (t) => {
   const disk = createMemoryDisk()
   const node = await startMember(disk)
   const store = await openStore(node)

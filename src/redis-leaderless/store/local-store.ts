@@ -24,10 +24,10 @@ import { type Reply as ProposerReply, SlotAcceptors, type SlotRequest, type Upda
 import { everywhere, type Placement } from '../ring/index.ts'
 import {
   CrdtMachine,
-  writeAnsweredRequest,
   writeDroppedSlot,
   writeEntryHead,
   writeMemberState,
+  writePaxosRequest,
   writePlacement,
 } from './crdt-machine.ts'
 import { LogEntry } from './log-entry.ts'
@@ -39,26 +39,26 @@ export interface LocalStoreOptions {
   readonly node: Pick<QuorateNode<unknown>, 'startGroup' | 'group'>
   readonly time: Time
   readonly logger: Logger
-  /** Other members will compare their data with this. */
+  /** This node has peers, so anti-entropy will need digests. */
   readonly hasOthers?: boolean
-  /** The member came to a running cluster. So it may stand in for a lost one, and must first know what that had accepted. */
+  /** The node joined a running cluster. It may replace a lost one, so its acceptors must bootstrap before they vote. */
   readonly hasJoined?: boolean
   readonly budget?: NodeBudget | undefined
   /** A number in [0, 1). */
   readonly random: () => number
-  /** The store has failed and does nothing any more. */
+  /** Reports a fatal error. The store has stopped then. */
   readonly failed: (error: unknown) => void
 }
 
-/** The other members, which have copies of the data. */
+/** The replication to the other nodes. */
 export type OtherReplicas = Pick<AntiEntropy, 'changed' | 'isAlone' | 'isSharded' | 'serves'>
 
-/** The next transaction begins a new entry. A transaction is never cut. */
+/** The next transaction begins a new entry. A transaction never spans two. */
 const entryBytesMax = 1024 * 1024
-/** An entry waits for more changes for so long, or until it has so many. */
+/** Group commit: an entry waits so long for more changes, or until it has so many. */
 const gatherMsMax = 1
 const gatheredCountMax = 128
-/** With so many bytes for the disk, clients wait before they change more. */
+/** Backpressure begins when so many bytes wait for the disk. */
 const waitingBytesMax = 16 * 1024 * 1024
 /** The longest string that a command such as APPEND builds. */
 const stringSizeMax = 2 * 1024 * 1024
@@ -71,12 +71,12 @@ const actorsMax = 2 ** 31 - 1
 const proposeTimeoutMs = 5_000
 const heldLookMs = 50
 const retryMs = 500
-/** After so many on a full disk, clients stop waiting for it. */
+/** After so many attempts on a full disk, clients stop waiting for it. */
 const attemptsBeforeStall = 5
 const attemptsPerWarning = 20
-/** Stamps of other members may be so far ahead of this machine. The last write wins, so a clock that is wrong costs writes. */
+/** The most that a peer's timestamp may be ahead of this clock. The last write wins, so a wrong clock loses writes. */
 const aheadMsMax = 60_000
-/** The year 2109 begins. Stamps cannot tell later times. */
+/** The start of the year 2109. Timestamps cannot represent later times. */
 const wallMsEnd = 4_386_441_600_000
 const noTime = -1
 const wrongClock: Reply = { error: 'MISCONF The clock of this member shows a year after 2108. Set it.' }
@@ -90,12 +90,12 @@ const holdsTooMuch: Reply = {
   error: 'ERR The transaction has written all that it may, so this write is refused.',
 }
 
-/** The data of one member in memory, and its way to the disk. */
+/** The local replica: CRDTs in memory, and their write-ahead log. */
 export class LocalStore implements LocalReplica {
   readonly data: CrdtMap
   readonly acceptors: SlotAcceptors
   readonly stringSizeMax: number = stringSizeMax
-  /** A random number of this process. */
+  /** A random id of this process. */
   readonly run: number
   lastWrite: Timestamp = 0
   durableMark: Timestamp = 0
@@ -110,9 +110,9 @@ export class LocalStore implements LocalReplica {
   readonly #logger: Logger
   readonly #keyspace: Keyspace
   readonly #sweeper: Sweeper
-  /** `#begin` sets its facts. An object with getters would be a slow one for V8. */
+  /** `#begin` sets its fields, because V8 is slow with getters in object literals. */
   readonly #owner: KeyspaceOwner & { nowMs: number; isOnlyWriter: boolean }
-  /** Nothing leaves this member before it is durable. So after a crash, the stamps continue after the stored ones. */
+  /** No write leaves this node before it is durable, so after a crash the clock can continue from the stored timestamps. */
   readonly #clock = new HybridClock(0, aheadMsMax)
   #others: OtherReplicas | undefined
   #group: Group<void> | undefined
@@ -120,16 +120,16 @@ export class LocalStore implements LocalReplica {
   #entries: LogEntry[] = []
   #changeCount = 0
   #waitingBytes = 0
-  /** That of a durable entry, for the next one. New memory for each would make V8 collect its whole heap more often. */
+  /** A durable entry, kept for reuse. A new buffer for each entry would cause more full garbage collections. */
   #spareEntry: LogEntry | undefined
-  /** In the head of the last entry. */
+  /** The mark in the header of the last entry. */
   #lastMark: Timestamp = 0
-  /** Who waits for the next entries, and for those that are being written. */
+  /** The callbacks of the next entries, and of those that are being written. */
   #waiting: (() => void)[] = []
   #written: (() => void)[] = []
-  /** How many transactions are open, one inside the other. */
+  /** The nesting depth of the open transactions. */
   #depth = 0
-  /** What they have put into the last entry. */
+  /** The bytes that they have added to the last entry. */
   #openBytes = 0
   /** Resolves when the transaction of `hold` has ended. */
   #held: Promise<void> | undefined
@@ -156,10 +156,10 @@ export class LocalStore implements LocalReplica {
       limits: { commandBytesMax: commandBytesLimit, snapshotCount },
       failed,
     })
-    // The end of the log is applied when this member leads its group.
+    // The end of the log is applied when this node leads its group.
     await store.#group.readBarrier({ timeoutMs: startTimeoutMs })
     machine?.endReplay()
-    // Who waits for copies of all writes so far also means those before the start.
+    // WAIT also covers the writes from before the restart.
     store.lastWrite = store.#clock.last
     store.#writer.startedAt = store.#clock.last
     return store
@@ -200,7 +200,7 @@ export class LocalStore implements LocalReplica {
       isOnlyWriter: true,
       random,
       nextWrite: () => {
-        this.lastWrite = present(this.#clock.next(this.#owner.nowMs), 'a stamp')
+        this.lastWrite = present(this.#clock.next(this.#owner.nowMs), 'a timestamp')
         return { actor: this.#writer.current, timestamp: this.lastWrite }
       },
       keep: (update) => {
@@ -213,24 +213,24 @@ export class LocalStore implements LocalReplica {
     this.#keyspace.journal.shareOf = (usualBytes) => budget?.bufferBytesMax(usualBytes) ?? usualBytes
   }
 
-  /** From now on, other members get what clients change. Until then, this one is alone. */
+  /** Starts to replicate changes. Until then, this node counts as alone. */
   share(others: OtherReplicas): void {
     this.#others = others
   }
 
-  /** No other member has a copy. */
+  /** This is the only replica. */
   get isAlone(): boolean {
     return this.#others === undefined || this.#others.isAlone
   }
 
-  /** With `noTime`, stamps count on from the last one, and no key ends. */
+  /** With `noTime`, timestamps count on from the last one, and no key expires. */
   #wallMs(): number {
     const wallMs = this.#time.wallMs()
     return wallMs < wallMsEnd ? wallMs : noTime
   }
 
   mark(): Timestamp {
-    return present(this.#clock.next(this.#wallMs()), 'a stamp')
+    return present(this.#clock.next(this.#wallMs()), 'a timestamp')
   }
 
   keepMark(): void {
@@ -243,7 +243,7 @@ export class LocalStore implements LocalReplica {
     return this.#clock.accept(timestamp, this.#time.wallMs())
   }
 
-  /** Merges what another member has sent. */
+  /** Merges the updates of another node. */
   merge(updates: readonly Update[]): void {
     this.#merge(updates)
     if (this.acceptors.isEmpty) return
@@ -252,12 +252,12 @@ export class LocalStore implements LocalReplica {
 
   /**
    * The commit of a proposal may never come, because its proposer is gone. When the data has all of it, it counts as committed.
-   * Otherwise it could return when it was removed and forgotten.
+   * Otherwise a later attempt could restore a deleted value after its tombstone was garbage-collected.
    */
   #commitKnown(slot: number): void {
     const { last, isCommitted } = this.acceptors.of(slot)
     if (last === undefined || isCommitted || !last.value.every((update) => this.#hasSeen(update))) return
-    this.#answer({ kind: 'commit', slot, proposal: last })
+    this.#handle({ kind: 'commit', slot, proposal: last })
   }
 
   #hasSeen({ key, part, field, register }: Update): boolean {
@@ -269,7 +269,7 @@ export class LocalStore implements LocalReplica {
     for (const [i, update] of updates.entries()) {
       if (i % prefetchedCount === 0) this.data.prefetch(updates.slice(i, i + prefetchedCount))
       this.#writer.learn(update.register.seen)
-      // Comparisons also bring places that are older than the own ones.
+      // Anti-entropy also brings registers that are older than the local ones.
       if (!isChanged(this.data.merge(update))) continue
       this.#keyspace.watches.touch(update.key)
       this.#keep(update)
@@ -282,31 +282,33 @@ export class LocalStore implements LocalReplica {
     this.#keepWith((entry) => writeDroppedSlot(entry, slot))
   }
 
-  /** Everything that this member does from now on is durable after the placement. */
+  /** Logs the placement, so that it is durable before any later change. */
   keepPlacement(placement: Placement): void {
     this.placement = placement
     this.#keepWith((entry) => writePlacement(entry, placement))
   }
 
-  /** Answers a request of a proposer, and merges what it commits. The reply may leave when everything so far is durable. */
-  answerProposer(request: SlotRequest): ProposerReply<Updates> {
+  /**
+   * Handles the request of a proposer, and merges a committed value. The response may leave when everything so far is durable.
+   */
+  handleProposer(request: SlotRequest): ProposerReply<Updates> {
     const updates = request.kind === 'commit' ? request.proposal.value : []
-    // Only what is in the data may count as committed, also if this fails.
+    // Merge first: a proposal may count as committed only when the data has it, also if the merge throws.
     this.#merge(updates)
-    // The proposer may fail before it sends them to everybody, and the horizon must not pass a removal that is only here.
+    // The proposer may fail before all replicas have them, and the GC watermark must not pass a tombstone that is only here.
     this.send(updates)
-    return this.#answer(request)
+    return this.#handle(request)
   }
 
-  #answer(request: SlotRequest): ProposerReply<Updates> {
+  #handle(request: SlotRequest): ProposerReply<Updates> {
     const { reply } = this.acceptors.handle(request)
-    if (reply.kind !== 'refused') this.#keepWith((entry) => writeAnsweredRequest(entry, request))
+    if (reply.kind !== 'refused') this.#keepWith((entry) => writePaxosRequest(entry, request))
     return reply
   }
 
   adopt(requests: readonly SlotRequest[], updates: Updates): void {
     this.merge(updates)
-    for (const request of requests) this.#answer(request)
+    for (const request of requests) this.#handle(request)
   }
 
   complete(): void {
@@ -333,7 +335,7 @@ export class LocalStore implements LocalReplica {
     this.#keepWith((entry) => writeMemberState(entry, this.acceptors, this.#writer))
   }
 
-  /** Sends updates to all members that do not have them. */
+  /** Replicates updates to all nodes that lack them. */
   send(updates: Updates): void {
     for (const update of updates) this.#others?.changed(update)
   }
@@ -343,7 +345,7 @@ export class LocalStore implements LocalReplica {
   }
 
   /**
-   * Runs a request. Its answer may leave when `isDurable` is true or `whenDurable` has called back. Errors: `TooLargeError`, only
+   * Runs a request. Its reply may leave when `isDurable` is true or `whenDurable` has called back. Errors: `TooLargeError`, only
    * inside `atOnce`, which then undoes everything.
    */
   execute(args: readonly string[]): Reply {
@@ -412,7 +414,7 @@ export class LocalStore implements LocalReplica {
     }
   }
 
-  /** The data has a part of the transaction of `hold`. */
+  /** The transaction of `hold` is open, so the data may show only a part of it. */
   get isHeld(): boolean {
     return this.#held !== undefined
   }
@@ -431,7 +433,7 @@ export class LocalStore implements LocalReplica {
     if (--this.#depth === 0) this.#openBytes = 0
   }
 
-  /** `changed` gets each key that anybody changes from now on. It must not run requests. */
+  /** `changed` gets each key that a client or a peer changes from now on. It must not run requests. */
   followKeys(changed: (key: string) => void): void {
     this.#keyChanged = changed
   }
@@ -441,15 +443,15 @@ export class LocalStore implements LocalReplica {
     this.#stalled = stalled
   }
 
-  /** Requests remove ended keys, because no timer ends with the store. While there are none, nobody needs the memory. */
+  /** Requests drive the deletion of expired keys, so the store has no timer to stop. An idle node does not need the memory. */
   #begin(): void {
     this.#owner.nowMs = this.#wallMs()
     this.#owner.isOnlyWriter = this.isAlone
     this.#refusesWrites = this.isDiskFull
     if (!this.#sweeper.isDue || this.isDiskFull) return
-    // While writes are refused, nothing else frees the memory of what was deleted.
-    this.#forgetIfAlone()
-    // Another member may have prolonged a key while its clock was behind.
+    // While writes are refused, nothing else collects tombstones.
+    this.#collectIfAlone()
+    // Another node may have extended a TTL while its clock was behind.
     this.#sweeper.sweep(this.isAlone ? this.#owner.nowMs : wallTimeOf(this.data.watermark) - aheadMsMax)
   }
 
@@ -463,13 +465,13 @@ export class LocalStore implements LocalReplica {
     return this.#keyspace.watches.begin(() => this.#wallMs())
   }
 
-  /** Forgets tombstones from before `watermark`, as `CrdtMap.collectTombstonesBefore` does. Many take several turns. */
+  /** Garbage-collects tombstones from before `watermark`, as `CrdtMap.collectTombstonesBefore` does. Many take several turns. */
   collectTombstonesBefore(watermark: Timestamp): void {
     this.#sweeper.collectTombstonesBefore(watermark)
   }
 
-  /** No other member has a copy that could bring a value back. */
-  #forgetIfAlone(): void {
+  /** Without peers, no replica can bring a deleted value back. */
+  #collectIfAlone(): void {
     if (this.isAlone) this.collectTombstonesBefore(timestampAt(this.#wallMs()))
   }
 
@@ -478,7 +480,7 @@ export class LocalStore implements LocalReplica {
     return !this.#isWriting && this.#entries.length === 0
   }
 
-  /** Many changes wait for the disk. Short requests can make very long texts, so more of them could fill the memory. */
+  /** Many changes wait for the disk. Short requests can make very long strings, so more of them could fill the memory. */
   get isDiskBehind(): boolean {
     return this.#waitingBytes >= waitingBytesMax && !this.isStalled
   }
@@ -528,7 +530,7 @@ export class LocalStore implements LocalReplica {
       await this.#gather()
       while (this.isHeld) {
         // Tombstones take more memory than the keys that a long FLUSHALL deletes.
-        this.#forgetIfAlone()
+        this.#collectIfAlone()
         await Promise.race([this.#held, sleep(this.#time, heldLookMs)])
       }
       const entries = this.#entries
@@ -546,7 +548,7 @@ export class LocalStore implements LocalReplica {
       }
       this.durableMark = mark
       this.#unsaved.saved()
-      this.#forgetIfAlone()
+      this.#collectIfAlone()
       const written = this.#written
       this.#written = []
       hasMore = this.#entries.length > 0
@@ -557,8 +559,8 @@ export class LocalStore implements LocalReplica {
   }
 
   /**
-   * Lets more changes join few others, until a turn brings none. A durable write costs as much processor time as dozens of
-   * requests, and the clients that were just answered send their next ones at once.
+   * Lets more changes join few others, until a turn brings none. A durable write costs as much CPU time as dozens of
+   * requests, and clients send their next request as soon as they have a reply.
    */
   async #gather(): Promise<void> {
     const untilMs = this.#time.monotonicMs() + gatherMsMax

@@ -11,7 +11,7 @@ import { commandBytesLimit } from '../../replication/groups/index.ts'
 export const partVersion = 2
 /** Small enough that its checksum and copies do not hold up the event loop. */
 const partBytes = 1024 * 1024
-/** What a part, or an update with one value, takes at most besides its content. */
+/** The largest overhead of a part, or of an update with one value. */
 const overheadBytesMax = 64
 /** In a large entry, an update with a longer string is encoded only when its part is due. Until then it takes no more memory. */
 const deferredBytesMin = 16 * 1024
@@ -19,7 +19,7 @@ const deferredBytesMin = 16 * 1024
 /** An entry while it is written. A large one consists of pieces, so that no turn has to copy all of it. */
 export class LogEntry {
   #writer = new ByteWriter(4 * 1024)
-  /** What comes before the content of `#writer`. */
+  /** The pieces before the content of `#writer`. */
   #pieces: (Uint8Array | Update)[] = []
   #piecesBytes = 0
 
@@ -62,7 +62,7 @@ export class LogEntry {
     this.#writer.reset()
   }
 
-  /** What goes into the log: the entry itself if it fits. `run` is that of this process. */
+  /** The commands for the log: the entry itself if it fits. `run` is the id of this process. */
   *commands(run: number): Iterable<Uint8Array> {
     if (this.size <= commandBytesLimit) {
       yield this.#pieces.length === 0 ? this.#writer.view() : concatBytes([...this.#bytes()])

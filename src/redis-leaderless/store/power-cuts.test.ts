@@ -48,7 +48,7 @@ async function open(world: MachineWorld, random: SeededRandom): Promise<LocalSto
   })
 }
 
-test('after power cuts at any moment, every answered change is there, and none has happened twice', async () => {
+test('after power cuts at any moment, every acknowledged change is there, and none has happened twice', async () => {
   for (let seed = 1; seed <= (isThorough ? 6 : 1); seed++) {
     const random = new SeededRandom(seed)
     const scheduler = new Scheduler()
@@ -67,7 +67,7 @@ test('after power cuts at any moment, every answered change is there, and none h
       }
       begun = answered = counter
 
-      /** Changes one after the other, each when the one before is answered. */
+      /** Changes one after the other, each when the one before is acknowledged. */
       const write = (client: number): void => {
         const key = `client:${client}`
         const known = texts.get(key) ?? { begun: 0, answered: 0 }

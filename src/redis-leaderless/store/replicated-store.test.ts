@@ -27,7 +27,7 @@ test('with a majority for reads and writes, requests see every earlier write, an
   assert.equal(await run(two, 'GET a'), 'second')
 })
 
-test('a request is local unless it needs more than one copy', async () => {
+test('a request is local unless it needs more than one replica', async () => {
   const isLocal = async (copies: Quorums, count: number): Promise<boolean> => {
     const scheduler = new Scheduler()
     const cluster = new LeaderlessCluster(scheduler, new SeededRandom(1), count, copies)

@@ -3,14 +3,14 @@ import type { Timestamp } from '../../redis/clocks/index.ts'
 import type { Keyspace } from '../../redis/commands/index.ts'
 import type { CrdtMap } from '../../redis/crdt/index.ts'
 
-/** How often expired keys are removed: soon again while there are more, so that none of them waits long. */
+/** The interval between sweeps of expired keys, and a shorter one while a backlog remains. */
 const sweepMs = 1_000
 const sweepSoonMs = 2
 const sweptCountMax = 200
 /** A sweep is followed by a pause that is so many times as long. */
 const sweepRests = 10
-/** Tombstones that are forgotten in one turn. */
-const forgottenCountMax = 2_000
+/** Tombstones that are garbage-collected in one turn. */
+const collectedCountMax = 2_000
 
 /** Frees the memory of expired keys and of tombstones, a little at a time. */
 export class Sweeper {
@@ -20,7 +20,7 @@ export class Sweeper {
   /** When the last sweep was, and how long the next one waits. */
   #sweptMs = 0
   #sweepMs = sweepMs
-  #isForgetting = false
+  #isCollecting = false
 
   constructor(keyspace: Keyspace, data: CrdtMap, time: Time) {
     this.#keyspace = keyspace
@@ -28,7 +28,7 @@ export class Sweeper {
     this.#time = time
   }
 
-  /** A clock that was set back must not end the sweeps. */
+  /** A clock that was set back must not stop the sweeps. */
   get isDue(): boolean {
     return Math.abs(this.#keyspace.nowMs - this.#sweptMs) >= this.#sweepMs
   }
@@ -38,21 +38,21 @@ export class Sweeper {
     this.#sweptMs = this.#keyspace.nowMs
     const beganMs = this.#time.monotonicMs()
     const isAll = this.#keyspace.expireSome(watermarkMs, sweptCountMax)
-    // It looks at whole slots, and all keys can be in one.
+    // A sweep scans whole slots, and all keys can be in one.
     const restMs = sweepRests * (this.#time.monotonicMs() - beganMs)
     this.#sweepMs = Math.max(isAll ? sweepMs : sweepSoonMs, restMs)
   }
 
   /** As `CrdtMap.collectTombstonesBefore`. Many tombstones take several turns. */
   collectTombstonesBefore(watermark: Timestamp): void {
-    if (!this.#data.collectTombstonesBefore(watermark, forgottenCountMax) && !this.#isForgetting)
-      void this.#forgetRest()
+    if (!this.#data.collectTombstonesBefore(watermark, collectedCountMax) && !this.#isCollecting)
+      void this.#collectRest()
   }
 
-  async #forgetRest(): Promise<void> {
-    this.#isForgetting = true
+  async #collectRest(): Promise<void> {
+    this.#isCollecting = true
     do await this.#time.yieldTurn()
-    while (!this.#data.collectTombstonesBefore(this.#data.watermark, forgottenCountMax))
-    this.#isForgetting = false
+    while (!this.#data.collectTombstonesBefore(this.#data.watermark, collectedCountMax))
+    this.#isCollecting = false
   }
 }

@@ -45,7 +45,7 @@ function machineOn(data: CrdtMap): CrdtMachine {
   return new CrdtMachine({ data, clock, run: 1, acceptors, writer, placed, followLog: () => () => true })
 }
 
-test('a transaction that throws leaves data, indexes and digests as they were, and nobody hears of it', async (t) => {
+test('a transaction that throws leaves data, indexes and digests as they were, and replicates nothing', async (t) => {
   const { store } = await open(t)
   const run = (line: string): unknown => store.execute(line.split(' '))
   const writes = [

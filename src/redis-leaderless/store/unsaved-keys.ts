@@ -1,11 +1,11 @@
 import { StringSet } from '../../base/util/index.ts'
 
-/** Of more changes the keys are not kept, and every key counts as unsaved. */
+/** Beyond so many changes, every key counts as unsaved. */
 const countMax = 100_000
 
-/** The keys with changes that are not durable. To note one is cheap; only a full disk makes somebody ask. */
+/** The keys with changes that are not durable. Adding one is cheap, and lookups happen only while the disk is full. */
 export class UnsavedKeys {
-  /** Those of the entries that are being written, and of later ones. */
+  /** The keys of the entries that are being written, and of later ones. */
   #written: string[] = []
   #waiting: string[] = []
   #all: StringSet | undefined

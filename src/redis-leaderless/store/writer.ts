@@ -1,13 +1,13 @@
 import type { Actor, Timestamp } from '../../redis/clocks/index.ts'
 import type { WriterIdentity } from '../cas/index.ts'
 
-/** Who writes on this member, and the last write of everybody that it knows. */
+/** The actor ids with which this node writes, and the last known write of every actor. */
 export class Writer implements WriterIdentity {
-  /** The durable one. */
+  /** The actor id on the disk. */
   actor: Actor
   startedAt: Timestamp = 0
   /**
-   * The next write is in a slot that this member does not serve. It may have dropped its own increments there, and new ones of
+   * The next write is hinted: this node does not serve its slot. It may have dropped its own increments there, and new ones of
    * the same actor would replace them.
    */
   isHinted = false
@@ -16,7 +16,7 @@ export class Writer implements WriterIdentity {
   readonly #unused: () => Actor
   readonly #latest = new Map<Actor, Timestamp>()
 
-  /** `unused` returns an actor that nobody has ever been. */
+  /** `unused` returns an actor id that was never used. */
   constructor(actor: Actor, unused: () => Actor) {
     this.actor = actor
     this.#own = unused()
@@ -30,7 +30,7 @@ export class Writer implements WriterIdentity {
     return this.#hintActor
   }
 
-  /** Writes of the guest are gone from here, so the next one is another. */
+  /** The hinted writes were dropped, so the next one needs a new actor id. */
   dropHintActor(): void {
     this.#hintActor = undefined
   }

@@ -38,7 +38,7 @@ test('a client that has gone or waited long enough gets nothing', async (t) => {
   assert.equal(await last.read('$1\r\n1\r\n'), '*3 $4 jobs $1 a $1 1')
 })
 
-test('what comes after the end of a client stays for others', async (t) => {
+test('an element that arrives after a client has left stays for others', async (t) => {
   const open = await serveRedis(t)
   const [worker, writer] = [await open(), await open()]
   const id = (await worker.run('CLIENT ID')).slice(1)
@@ -47,7 +47,7 @@ test('what comes after the end of a client stays for others', async (t) => {
   assert.equal(await writer.run(`CLIENT KILL ID ${id}`, 'ZADD jobs 1 a', 'ZCARD jobs'), ':1 :1 :1')
 })
 
-test('nobody waits for what is refused', async (t) => {
+test('a pop that the store refuses does not block', async (t) => {
   const error = 'ERR Lists can only be changed while the data has one member'
   const open = await serveRedis(t, {
     change: (execute) => (args) => (/^LPOP$/.test(args[0] ?? '') ? { error } : execute(args)),
@@ -57,7 +57,7 @@ test('nobody waits for what is refused', async (t) => {
   assert.equal(await client.run('MULTI', 'BLPOP jobs 0', 'EXEC'), `+OK +QUEUED *1 -${error}`)
 })
 
-test('nobody waits in a transaction or a script', async (t) => {
+test('no command blocks in a transaction or a script', async (t) => {
   const client = await (await serveRedis(t))()
   assert.equal(await client.run('MULTI', 'BZPOPMIN jobs 0', 'EXEC'), '+OK +QUEUED *1 *-1')
   assert.match(

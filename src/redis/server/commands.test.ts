@@ -47,7 +47,7 @@ const cases: readonly (readonly [request: string, answer: string | RegExp])[] = 
   ['RESET', '+RESET'],
 ]
 
-test('each command has its answer at a connection', async (t) => {
+test('each command has its reply over a connection', async (t) => {
   const client = await (await serveRedis(t))()
   for (const [request, answer] of cases) {
     const found = await client.run(request)

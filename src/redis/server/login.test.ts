@@ -34,9 +34,9 @@ test('clients log in with the users of the cluster', async (t) => {
   const open = await serveRedis(t, { access: { control, authenticator } })
   const client = await open()
   client.send('GET app/a\r\nHELLO 3\r\nAUTH ann wrong\r\nAUTH nobody x\r\nAUTH ann pencil\r\nACL WHOAMI\r\n')
-  const answers = await client.read('ann\r\n')
-  assert.ok(answers.startsWith(`${noLogin} -NOAUTH HELLO must be called`), answers)
-  assert.ok(answers.endsWith(`${wrongPassword} ${wrongPassword} +OK $3 ann`), answers)
+  const replies = await client.read('ann\r\n')
+  assert.ok(replies.startsWith(`${noLogin} -NOAUTH HELLO must be called`), replies)
+  assert.ok(replies.endsWith(`${wrongPassword} ${wrongPassword} +OK $3 ann`), replies)
   assert.equal(await client.run('AUTH simple', 'ACL WHOAMI'), '+OK $7 default')
   const modern = await open()
   modern.send('HELLO 3 AUTH root secret SETNAME me\r\n')
@@ -110,7 +110,7 @@ test('before access control is on, everybody may do everything, and known passwo
   )
 })
 
-test('blocked clients and queued commands get nothing when their permissions have ended', async (t) => {
+test('blocked clients and queued commands get nothing when their permissions are revoked', async (t) => {
   const access = await usersWithAnn()
   const { users: control, authenticator } = access
   const open = await serveRedis(t, { access: { control, authenticator } })

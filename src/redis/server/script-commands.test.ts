@@ -7,7 +7,7 @@ import { utf8Encode } from '../../base/util/index.ts'
 
 const tooLarge = "redis.call('set', 'large', ('x'):rep(17 * 2 ^ 20))"
 
-test('nobody sees a write or a message of a script that was ended, and the rest of its transaction stays', async (t) => {
+test('no client sees a write or a message of an aborted script, and the rest of its transaction stays', async (t) => {
   const open = await serveRedis(t)
   const [client, subscriber, waiter] = [await open(), await open(), await open()]
   subscriber.send('SUBSCRIBE news\r\n')
@@ -26,7 +26,7 @@ test('nobody sees a write or a message of a script that was ended, and the rest 
   assert.equal(await waiter.read('kept\r\n'), '*2 $4 jobs $4 kept')
 })
 
-test('a script that is ended in the middle of a long command leaves its keys whole', async (t) => {
+test('a script that is aborted in the middle of a long command leaves its keys whole', async (t) => {
   const client = await (await serveRedis(t, { time: { ...time, monotonicMs: () => 0 } }))()
   await client.run(`EVAL "for i = 1, 500 do redis.call('hset', 'h', i, i) end" 0`)
   // The clock stands still, so only steps count. With each size, they end in another place.

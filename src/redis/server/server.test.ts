@@ -3,7 +3,7 @@ import test from 'node:test'
 import { serveRedis } from '../../../test/support/redis-lines.ts'
 import { QuorateError } from '../../base/util/index.ts'
 
-test('requests that are sent together are answered in their order', async (t) => {
+test('pipelined requests get their replies in order', async (t) => {
   const client = await (await serveRedis(t))()
   assert.equal(
     await client.run('SET a 1', 'INCR a', 'GET a', 'SADD s x', 'NONE', 'PING'),
@@ -96,7 +96,7 @@ test('what is no client of Redis is refused, and writes nothing', async (t) => {
   assert.equal(await good.run('GET a'), '$-1')
 })
 
-test('short requests that make very long texts wait for the disk', async (t) => {
+test('short requests that make very long strings wait for the disk', async (t) => {
   let [inTurn, most] = [0, 0]
   const open = await serveRedis(t, {
     change: (execute) => (args) => {
@@ -106,12 +106,12 @@ test('short requests that make very long texts wait for the disk', async (t) => 
     },
   })
   const client = await open()
-  const answers = await client.run(...Array.from({ length: 20 }, () => 'SETRANGE a 1048575 x'))
-  assert.equal(answers, Array.from({ length: 20 }, () => ':1048576').join(' '))
+  const replies = await client.run(...Array.from({ length: 20 }, () => 'SETRANGE a 1048575 x'))
+  assert.equal(replies, Array.from({ length: 20 }, () => ':1048576').join(' '))
   assert.ok(most < 20, `${most} at once`)
 })
 
-test('an answer that is longer than any text ends only its connection, also after a request that needs time', async (t) => {
+test('a reply that is longer than any string closes only its connection, also after a pending request', async (t) => {
   const open = await serveRedis(t)
   const [client, other] = [await open(), await open()]
   await client.run('SETRANGE a 1048575 x')
@@ -132,7 +132,7 @@ test('while a request needs time, those after it wait, and other clients do not'
   one.send('SET a 1\r\nGET slow\r\nINCR a\r\n')
   assert.equal(await one.read('\r\n'), '+OK')
   one.send('MULTI\r\nINCR a\r\nWAIT 1 0\r\nGET slow\r\nEXEC\r\nQUIT\r\n')
-  // More than the connection keeps: it reads on when the request has its answer.
+  // More than the connection keeps: it reads on when the request has its reply.
   one.send('PING\r\n'.repeat(500_000))
   assert.equal(await other.run('GET a'), '$1 1')
   await other.run('MSET other 1 slow late')
@@ -143,13 +143,13 @@ test('while a request needs time, those after it wait, and other clients do not'
   )
 })
 
-test('what follows QUIT gets no answer, also if it is malformed', async (t) => {
+test('a request after QUIT gets no reply, also if it is malformed', async (t) => {
   const client = await (await serveRedis(t))()
   client.send('PING\r\nQUIT\r\n*x\r\n')
   assert.equal(await client.closed(), '+PONG\r\n+OK\r\n')
 })
 
-test('a client that ends after its requests gets all answers', async (t) => {
+test('a client that half-closes after its requests gets all replies', async (t) => {
   const open = await serveRedis(t)
   const client = await open()
   client.send('SET a 1\r\nBLPOP none 0\r\nBLPOP none 0\r\nINCR a\r\n')
@@ -157,7 +157,7 @@ test('a client that ends after its requests gets all answers', async (t) => {
   assert.equal((await client.closed()).replaceAll('\r\n', ' '), '+OK *-1 *-1 :2 ')
 })
 
-test('a request that fails later is answered with an error', async (t) => {
+test('a request that fails later gets an error reply', async (t) => {
   const open = await serveRedis(t, {
     execute: async () => {
       throw new QuorateError('timeout', 'no member has answered')
@@ -176,7 +176,7 @@ test('clients that hold too much memory together lose the largest of them', asyn
   assert.equal(await small.read('hello\r\n'), '$5 hello')
 })
 
-test('INFO and CLIENT tell the truth, and clients can be ended', async (t) => {
+test('INFO and CLIENT tell the truth, and clients can be killed', async (t) => {
   const open = await serveRedis(t)
   const [one, other] = [await open(), await open()]
   assert.equal(

@@ -93,7 +93,7 @@ test('a client is served within the pipeline of another one, and never within it
   assert.equal(await orderAround('MULTI', ...many, 'EXEC'), 'ab')
 })
 
-test('what is being taken for a blocked client reaches it, also if its time ends meanwhile', async (t) => {
+test('a popped element reaches its blocked client, also if the timeout fires meanwhile', async (t) => {
   const timeout = Promise.withResolvers<() => void>()
   let pushed: (() => void) | undefined
   const open = await serveRedis(t, {

@@ -3,7 +3,7 @@ import test from 'node:test'
 import { finish } from '../../base/util/index.ts'
 import { WaitingClients } from './waiting-clients.ts'
 
-/** Lists as counts of their elements, and clients by name. `log` has who got something from where. */
+/** Lists as counts of their elements, and clients by name. `log` records which client popped from which key. */
 function start(): {
   push(key: string, count?: number): void
   wait(name: string, keys: string, type?: string, moveTo?: string): () => void
@@ -43,7 +43,7 @@ function start(): {
   }
 }
 
-test('who has waited for longest is served first, as long as there is something', () => {
+test('blocked clients are served in FIFO order, as long as there are elements', () => {
   const { push, wait, serve, clients } = start()
   wait('ann', 'a')
   wait('bob', 'a')
@@ -69,7 +69,7 @@ test('a client that waits for several keys gets the one that was changed first, 
   assert.equal(serve(), '')
 })
 
-test('a client with another type or one that has gone holds nobody up', () => {
+test('a client with another type or one that has left delays no other', () => {
   const { push, wait, serve } = start()
   wait('ann', 'a', 'zset')
   wait('bob', 'a')()
@@ -78,7 +78,7 @@ test('a client with another type or one that has gone holds nobody up', () => {
   assert.equal(serve(), 'cid<a')
 })
 
-test('what is moved to another list serves those who wait for that one', () => {
+test('an element that moves to another list serves the clients that are blocked on it', () => {
   const { push, wait, serve } = start()
   wait('end', 'c')
   wait('second', 'b', 'list', 'c')

@@ -6,6 +6,7 @@ import {
   type NodeId,
   QuorateError,
 } from '../../base/util/index.ts'
+import { rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Actor } from '../../redis/clocks/index.ts'
 import {
   type Reply,
@@ -20,31 +21,30 @@ import {
 } from '../paxos/index.ts'
 
 const version = 1
-const questionKind = 6
 
-/** What one member asks another. */
-export interface Question {
+/** An RPC to the acceptors of another node. */
+export interface Rpc {
   /**
-   * A read changes nothing: its answer is that of a promise. A copy asks what was accepted from a slot on, and has an answer of
-   * its own.
+   * `read` changes nothing, and has the response of a prepare. `copy` fetches the accepted proposals from a slot on, and has a
+   * response of its own.
    */
   readonly request:
     | SlotRequest
     | { readonly kind: 'read'; readonly slot: number }
     | { readonly kind: 'copy'; readonly slot: number; readonly from: NodeId }
-    /** Asks for the last write of an actor that the member knows. Has an answer of its own, too. */
+    /** Asks for the last write of an actor that the node knows. It has a response of its own too. */
     | { readonly kind: 'known'; readonly actor: Actor }
-  /** The answer brings their places. */
+  /** The response has their registers. */
   readonly keys: readonly string[]
-  /** The clock of the member that asks. An old question has no answer. */
+  /** The clock of the sender. An old request is refused. */
   readonly wallMs: number
-  /** Of the members that it counts. */
+  /** The epoch of the sender. */
   readonly epoch: number
 }
 
-export interface Answer {
+export interface RpcResponse {
   readonly reply: Reply<Updates>
-  /** The clock of the member. */
+  /** The clock of the responder. */
   readonly wallMs: number
   readonly found: Updates
 }
@@ -54,34 +54,34 @@ export interface Answer {
  * for type 0, `varint slot` for a read, 1, `varint slot | u64 from` for a copy, 2, and `varint actor` for what is known, 3. The
  * list begins with its length, a varint, and each key is sized.
  */
-export function encodeQuestion({ request, keys, wallMs, epoch }: Question): Uint8Array {
+export function encodeRpc({ request, keys, wallMs, epoch }: Rpc): Uint8Array {
   const writer = new ByteWriter()
   writer.u8(version)
-  writer.u8(questionKind)
+  writer.u8(rpcKinds.paxos)
   writer.u53(Math.max(0, Math.floor(wallMs)))
   writer.u53(epoch)
-  writeAsked(writer, request)
+  writeOperation(writer, request)
   writer.varint(keys.length)
   for (const key of keys) writer.sized(bytesFromLatin1(key))
   return writer.copy()
 }
 
 /** Errors: `frame-malformed`, `format-unsupported`. */
-export function decodeQuestion(bytes: Uint8Array): Question {
+export function decodeRpc(bytes: Uint8Array): Rpc {
   const reader = new ByteReader(bytes)
-  if (reader.u8() !== version || reader.u8() !== questionKind) {
-    throw new QuorateError('format-unsupported', 'a question about keys needs a newer build')
+  if (reader.u8() !== version || reader.u8() !== rpcKinds.paxos) {
+    throw new QuorateError('format-unsupported', 'a Paxos request needs a newer build')
   }
   const wallMs = reader.u53()
   const epoch = reader.u53()
-  const request = readAsked(reader)
+  const request = readOperation(reader)
   const keys: string[] = []
   for (let left = reader.varint(); left > 0; left--) keys.push(latin1FromBytes(reader.sized()))
-  reader.finish('a question about keys')
+  reader.finish('a Paxos request')
   return { request, keys, wallMs, epoch }
 }
 
-function writeAsked(writer: ByteWriter, request: Question['request']): void {
+function writeOperation(writer: ByteWriter, request: Rpc['request']): void {
   if (request.kind === 'read') {
     writer.u8(1)
     writer.varint(request.slot)
@@ -98,7 +98,7 @@ function writeAsked(writer: ByteWriter, request: Question['request']): void {
   }
 }
 
-function readAsked(reader: ByteReader): Question['request'] {
+function readOperation(reader: ByteReader): Rpc['request'] {
   const type = reader.u8()
   if (type === 1) return { kind: 'read', slot: reader.varint() }
   if (type === 2) return { kind: 'copy', slot: reader.varint(), from: reader.u64() }
@@ -107,7 +107,7 @@ function readAsked(reader: ByteReader): Question['request'] {
 }
 
 /** Shape: `u53 wallMs | reply of paxos | list of updates`. */
-export function encodeAnswer({ reply, wallMs, found }: Answer): Uint8Array {
+export function encodeResponse({ reply, wallMs, found }: RpcResponse): Uint8Array {
   const writer = new ByteWriter()
   writer.u53(Math.max(0, Math.floor(wallMs)))
   writeReply(writer, reply)
@@ -116,10 +116,10 @@ export function encodeAnswer({ reply, wallMs, found }: Answer): Uint8Array {
 }
 
 /** Errors: `frame-malformed`. */
-export function decodeAnswer(bytes: Uint8Array): Answer {
+export function decodeResponse(bytes: Uint8Array): RpcResponse {
   const reader = new ByteReader(bytes)
   const wallMs = reader.u53()
-  const answer = { wallMs, reply: readReply(reader), found: readUpdates(reader) }
-  reader.finish('an answer about keys')
-  return answer
+  const response = { wallMs, reply: readReply(reader), found: readUpdates(reader) }
+  reader.finish('a Paxos response')
+  return response
 }
