@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { silentLogger } from '../../src/base/io/index.ts'
 import { type NodeId, present, QuorateError, SeededRandom } from '../../src/base/util/index.ts'
+import { Liveness } from '../../src/cluster/liveness/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { slotCount } from '../../src/redis/crdt/index.ts'
 import { type RedisAccess, RedisServer } from '../../src/redis/server/index.ts'
@@ -140,8 +141,10 @@ export class LeaderlessCluster {
       list: () => this.knownBy(member),
       ask: (to, bytes, options) => this.#ask({ member, process }, to, bytes, options),
     }
+    const node = { lastingVoters: undefined, unreachableMs: () => 0, fail: failed }
+    const liveness = new Liveness({ time, rpc: { call: members.ask }, nodes: members, node })
     const data = await openRedisData({
-      ...{ time, logger: silentLogger, random: () => random.unit(), failed, server, members },
+      ...{ time, logger: silentLogger, random: () => random.unit(), failed, server, members, liveness },
       ...{ copies: this.copies, zone: this.zoneOf(member.id), hasJoined: member.hasJoined },
       node: this.#nodeOf(member, process),
       placement: this.#placementAt(member),

@@ -1,9 +1,10 @@
-import { type Logger, sleep } from '../../base/io/index.ts'
+import { type Logger, sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
+import type { Liveness } from '../../cluster/liveness/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
 import type { ForwardedRequests } from '../../redis/server/index.ts'
-import type { AntiEntropy } from '../anti-entropy/index.ts'
+import type { AntiEntropy, Members } from '../anti-entropy/index.ts'
 import type { Replicas } from '../ring/index.ts'
 import type { LocalStore } from '../store/index.ts'
 import {
@@ -15,9 +16,11 @@ import {
   writeResponse,
 } from './forwarded-batch.ts'
 import { mayWrite, needsNoReplica } from './plan.ts'
-import { Presence, type PresenceOptions } from './presence.ts'
 
-export interface ForwarderOptions extends PresenceOptions {
+export interface ForwarderOptions {
+  readonly members: Members
+  readonly liveness: Pick<Liveness, 'isReachable' | 'whileReachable' | 'suspect'>
+  readonly time: Time
   readonly store: Pick<LocalStore, 'data' | 'durable' | 'isDiskBehind' | 'isDiskFull'>
   readonly antiEntropy: Pick<AntiEntropy, 'replicas' | 'epoch' | 'isSharded' | 'waitForHandoff'>
   readonly logger: Logger
@@ -60,15 +63,9 @@ export const problems = {
 /** Sends batches to other nodes, and runs the batches that they send. */
 export class Forwarder {
   readonly #options: ForwarderOptions
-  readonly #presence: Presence
 
   constructor(options: ForwarderOptions) {
     this.#options = options
-    this.#presence = new Presence(options)
-  }
-
-  stop(): void {
-    this.#presence.stop()
   }
 
   get self(): NodeId {
@@ -201,17 +198,17 @@ export class Forwarder {
     forwarded: ForwardedBatch,
     extraMs = 0,
   ): Promise<Delivered | Failure> {
-    const { store, antiEntropy, members } = this.#options
+    const { store, antiEntropy, members, liveness } = this.#options
     const bytes = writeForwardedBatch(condition, forwarded)
     if (bytes.length > messageBytesMax) return { reply: problems.request, member: this.self }
-    if (!(await this.#presence.isThere(member))) return 'unsent'
+    if (!(await liveness.isReachable(member))) return 'unsent'
     // Read-your-writes: hinted writes must reach the replica first.
     const keys = forwarded.kind === 'run' ? forwarded.requests.flatMap((request) => request.routingKeys) : []
     if (keys.some((key) => store.data.key(key) !== undefined))
       await antiEntropy.waitForHandoff(member, handoffMsMax)
     try {
       const pending = members.ask(member, bytes, { timeoutMs: responseMsMax + extraMs, isSentOnce: true })
-      const response = await this.#presence.whileThere(member, pending)
+      const response = await liveness.whileReachable(member, pending)
       if (response === undefined) return 'lost'
       const reply = readResponse(response)
       return reply === undefined ? 'unmet' : { reply, member }
@@ -221,7 +218,7 @@ export class Forwarder {
       if (error.code === 'disk-full') return 'unsent'
       if (error.code !== 'no-leader' && error.code !== 'unimplemented') return 'lost'
       // There is no connection, or the node has only just started.
-      this.#presence.silence(member)
+      liveness.suspect(member)
       return 'unsent'
     }
   }

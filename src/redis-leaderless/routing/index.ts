@@ -13,5 +13,5 @@
  *
  * Files in reading order: `router`, `plan`, `forwarder`, `forwarded-batch`, `all-keys`, `all-subscribers`.
  */
-export { Forwarder } from './forwarder.ts'
+export { Forwarder, type ForwarderOptions } from './forwarder.ts'
 export { Router } from './router.ts'

@@ -14,7 +14,7 @@ import {
   writeStatus,
 } from '../rebalance/index.ts'
 import type { ReplicationFactor } from '../ring/index.ts'
-import { Forwarder, Router } from '../routing/index.ts'
+import { Forwarder, type ForwarderOptions, Router } from '../routing/index.ts'
 import {
   areReadsCurrent,
   Coordinator,
@@ -41,6 +41,7 @@ export interface RedisDataOptions extends Pick<LocalStoreOptions, 'node' | 'hasJ
   readonly copies: RedisCopies
   readonly zone: string
   readonly members: Members
+  readonly liveness: ForwarderOptions['liveness']
   readonly placement: StoredPlacement
   /** Whether this node is on the side of a network partition that must not serve clients. */
   readonly isCutOff?: (() => boolean) | undefined
@@ -134,7 +135,7 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
       return kind === rpcKinds.paxos ? paxos.handle(bytes) : antiEntropy.handle(bytes)
     },
     stop: () => {
-      for (const part of [backups, placer, forwarder, antiEntropy, paxos]) part.stop()
+      for (const part of [backups, placer, antiEntropy, paxos]) part.stop()
     },
   }
 }

@@ -10,12 +10,14 @@ import {
 } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId, SeededRandom } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { Liveness } from '../../cluster/liveness/index.ts'
+import type { NodeTable } from '../../cluster/nodes/index.ts'
 import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import { type RedisAccess, RedisServer, type RedisServerOptions } from '../../redis/server/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
+import type { Members } from '../anti-entropy/index.ts'
 import { type BackupPart, collectRedisData } from '../backup/index.ts'
 import { placementInCatalog, readRequest, requestDrain, writeDrainResponse } from '../rebalance/index.ts'
-import type { MemberIds } from '../ring/index.ts'
 import { LocalClient, withProgramUser } from './local-client.ts'
 import { openRedisData, type RedisCopies, type RedisData, redisRpcKinds } from './redis-data.ts'
 
@@ -61,10 +63,8 @@ export interface RedisEnvironment
 interface RedisParts {
   readonly node: QuorateNode<unknown>
   readonly catalog: Catalog
-  /** Says whether this side of a split cluster goes on. */
-  readonly gossip?: { readonly goesOn: boolean }
-  /** Everybody who has the data. Default: the members of group 0. */
-  readonly members?: { list(): MemberIds }
+  readonly nodes: Pick<NodeTable, 'list'>
+  readonly liveness: Liveness
   readonly rpc: NodeRpc
   /** Default: there are no users, and all requests are allowed. */
   readonly access?: RedisAccess
@@ -151,13 +151,15 @@ export function drain(rpc: NodeRpc, member: NodeId): Promise<void> {
 
 /** The Redis data of the whole cluster: see `collectRedisData`. */
 export function redisBackup(
-  { node, rpc, members }: Pick<RedisParts, 'node' | 'rpc' | 'members'>,
+  parts: Pick<RedisParts, 'node' | 'rpc' | 'nodes'>,
   { entropy, time }: Pick<RedisEnvironment, 'entropy' | 'time'>,
 ): AsyncIterable<BackupPart> {
-  const { group } = node
-  const list = (): MemberIds => members?.list() ?? node.memberIds
   const scan = Number(BigInt.asUintN(53, randomU64(entropy)))
-  return collectRedisData({ self: group.nodeId, list, ask: rpc.call.bind(rpc) }, time, scan)
+  return collectRedisData(membersOf(parts), time, scan)
+}
+
+function membersOf({ node, rpc, nodes }: Pick<RedisParts, 'node' | 'rpc' | 'nodes'>): Members {
+  return { self: node.group.nodeId, list: () => nodes.list(), ask: rpc.call.bind(rpc) }
 }
 
 async function waitUntilLoaded(data: RedisData, time: Time): Promise<void> {
@@ -168,22 +170,18 @@ async function waitUntilLoaded(data: RedisData, time: Time): Promise<void> {
 async function openData(
   { redisCopies, zone, redisSplitRule = 'keep-all', joinAddresses = [] }: RedisConfig,
   { logger, time, entropy, budget }: RedisEnvironment,
-  { node, catalog, rpc, gossip, members, monitor }: RedisParts,
+  { node, catalog, rpc, nodes, liveness, monitor }: RedisParts,
   server: RedisServer,
 ): Promise<RedisData> {
   const random = new SeededRandom(randomU32(entropy))
   const { group, hasJoined } = node
   const data = await openRedisData({
-    ...{ node, hasJoined, server, zone, time, logger },
+    ...{ node, hasJoined, liveness, server, zone, time, logger },
     ...(budget && { budget }),
     copies: redisCopies,
-    members: {
-      self: group.nodeId,
-      list: () => members?.list() ?? node.memberIds,
-      ask: rpc.call.bind(rpc),
-    },
+    members: membersOf({ node, rpc, nodes }),
     placement: placementInCatalog(catalog, joinAddresses.length === 0 ? group : undefined),
-    isCutOff: redisSplitRule === 'keep-all' ? undefined : () => gossip?.goesOn === false,
+    isCutOff: redisSplitRule === 'keep-all' ? undefined : () => liveness.isCutOff,
     hasOldMembers: () => group.status().clusterVersion < redisClusterVersion && joinAddresses.length === 0,
     random: () => random.unit(),
     failed: (error) => {

@@ -30,7 +30,7 @@ export interface RedisServerOptions {
   readonly time: Time
   readonly logger?: Logger
   /** The SHA-1 of a byte string, in lowercase hexadecimal. */
-  readonly sha1?: (bytes: string) => string
+  readonly sha1: (bytes: string) => string
   /** Default: there are no users, and all requests are allowed. */
   readonly access?: RedisAccess
   /** Bytes of memory that the process can still use: a script that takes half of them is ended. */

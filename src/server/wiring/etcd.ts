@@ -48,7 +48,7 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
       },
       read: (partition, range) => backups.read(partition, range),
     },
-    redisBackup: () => redisBackup({ node, rpc, members: nodes }, platform),
+    redisBackup: () => redisBackup({ node, rpc, nodes }, platform),
     readLog: async (first, end, bytesMax) =>
       (await node.log.read(0, first, end, bytesMax)).entries.map(loggedEntry),
     maintenance: {

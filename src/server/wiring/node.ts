@@ -137,7 +137,6 @@ export class WiredNode implements GroupZero {
         ...cluster,
         node,
         catalog,
-        members: cluster.nodes,
         access,
         monitor: this,
       }),
