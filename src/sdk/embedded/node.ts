@@ -231,7 +231,10 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination> {
     return this.#calls.run(signal, async () => {
       await this.#server.node.group.readBarrier({ timeoutMs })
       const remainingSeconds = await this.#requests.askAboutLease('remaining', id, timeoutMs)
-      const found = this.#server.core.lease(id, this.#environment.time.monotonicMs())
+      const { core, node } = this.#server
+      // A large command is applied over several turns, and the keys of a lease are incomplete in between.
+      while (core.isApplying) await node.group.waitApplied(() => !core.isApplying, { timeoutMs })
+      const found = core.lease(id, this.#environment.time.monotonicMs())
       if (remainingSeconds === undefined || found === undefined) return undefined
       return { id, ttlSeconds: found.grantedSeconds, remainingSeconds, keys: found.keys.map(copyBytes) }
     })
