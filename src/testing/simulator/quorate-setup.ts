@@ -139,16 +139,16 @@ function logLeaseCommands({ leaderTasks }: ConsistentCore, logger: Logger): void
 
 /** Imitates another build: the same rules, but another command version. It stops at a command that is newer. */
 function buildOf(core: ConsistentCore, commandVersion: number): ConsistentCore {
-  const apply: ConsistentCore['apply'] = (entry) => {
+  const applyInSteps: ConsistentCore['applyInSteps'] = (entry) => {
     const needed = core.clusterVersionFor(entry.command)
-    if (needed <= commandVersion) return core.apply(entry)
+    if (needed <= commandVersion) return core.applyInSteps(entry)
     const text = `a command of version ${needed} reached a build that knows ${commandVersion}`
     throw new QuorateError('format-unsupported', text)
   }
   return new Proxy(core, {
     get: (target, key) => {
       if (key === 'commandVersion') return commandVersion
-      if (key === 'apply') return apply
+      if (key === 'applyInSteps') return applyInSteps
       const value: unknown = Reflect.get(target, key)
       return typeof value === 'function' ? value.bind(target) : value
     },
