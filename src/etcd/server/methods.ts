@@ -4,7 +4,7 @@
  */
 
 import type { Time } from '../../base/io/index.ts'
-import { type LeaseId, QuorateError } from '../../base/util/index.ts'
+import { isQuorateError, type LeaseId, QuorateError } from '../../base/util/index.ts'
 import {
   type CallMetadata,
   type GrpcCall,
@@ -235,7 +235,13 @@ export function propose<Kind extends Outcome['kind']>(
   session?: SessionStamp,
 ): Promise<{ revision: number; result: Extract<Outcome, { kind: Kind }> }> {
   const attempt = (number: number): ReturnType<typeof propose<Kind>> => {
-    checkWrite(node, call, write, session)
+    try {
+      checkWrite(node, call, write, session)
+    } catch (error) {
+      if (number > 1 || !isQuorateError(error, 'permission-denied')) throw error
+      // This member may lag behind the grant of the permission.
+      return confirmState(node, call).then(() => attempt(number + 1))
+    }
     const accessVersion = currentAccessVersion(node.core.catalog)
     node.quota?.reserve(costOf(write))
     const command = encodeCommand({ session, accessVersion, write })
@@ -253,6 +259,13 @@ export function propose<Kind extends Outcome['kind']>(
     )
   }
   return attempt(1)
+}
+
+/** A read barrier before a write. Its errors say that the write has had no effect. */
+function confirmState(node: EtcdNode, call: GrpcCall): Promise<unknown> {
+  return node.group.readBarrier(waitOptions(node, call)).catch((error: unknown) => {
+    throw isQuorateError(error, 'timeout') ? new QuorateError('leader-wait-timeout', error.message) : error
+  })
 }
 
 function outcomeOf<Kind extends Outcome['kind']>(

@@ -94,8 +94,7 @@ export class Administrator {
       if (result === undefined || this.#isLate) return
       const isRefused =
         result.kind === 'failed' && ['permission-denied', 'user-name-empty'].includes(result.code)
-      if (isAllowed && isRefused && method === 'Range')
-        this.#report(accessPromises.allowed, `${method} of ${key} ${when}`)
+      if (isAllowed && isRefused) this.#report(accessPromises.allowed, `${method} of ${key} ${when}`)
       if (result.kind !== 'answered') return
       if (isAllowed) this.#cluster.mark('guest allowed')
       else this.#report(accessPromises.refused, `${method} of ${key} ${when}`)
