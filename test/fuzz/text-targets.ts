@@ -1,7 +1,7 @@
 import { utf8Decode, utf8Encode } from '../../src/base/util/index.ts'
 import { parseAddress } from '../../src/replication/groups/peer-url.ts'
-import { configFromFlags, type ServerConfig } from '../../src/server/main/config.ts'
-import { parseFlags } from '../../src/server/main/flags.ts'
+import { configFromFlags, type ServerConfig } from '../../src/server/config/config.ts'
+import { parseFlags } from '../../src/server/config/flags.ts'
 import type { FuzzTarget } from './target.ts'
 
 const textOf = (input: Uint8Array): string => utf8Decode(input) ?? Buffer.from(input).toString('latin1')

@@ -5,7 +5,11 @@ import { createClientHandler, createReflectionServices, Gateway } from '../../et
 import { askAboutLeases } from '../../etcd/server/index.ts'
 import { createHealthServices } from '../../net/grpc/index.ts'
 import { createGrpcServer, defaultLimits, type GrpcServer } from '../../net/grpc-server/index.ts'
+import type { ServerConfig } from '../config/index.ts'
+import { type ClientAddress, parseClientUrl, placeOf, wantsFreePort } from '../config/index.ts'
 import { createPageHandler, type LeaseSource, LockFinder, type TopicSource } from '../console/index.ts'
+import type { HttpHandler, ServerMonitor } from '../monitor/index.ts'
+import { MemberReports, withSlowCallsLogged } from '../monitor/index.ts'
 import {
   etcdServicesOf,
   type Parts,
@@ -13,14 +17,8 @@ import {
   storageVersion,
   type WiredNode,
 } from '../wiring/index.ts'
-import { type ClientAddress, parseClientUrl, placeOf, wantsFreePort } from './advertised-urls.ts'
-import type { ServerConfig } from './config.ts'
 import type { ServerEnvironment } from './environment.ts'
-import { MemberReports } from './member-reports.ts'
-import type { ServerMonitor } from './monitor.ts'
-import { withSlowCallsLogged } from './slow-calls.ts'
 import { openDownload } from './snapshot-download.ts'
-import type { HttpHandler } from './status-http.ts'
 
 /** The web console shows locks without their TTL if the leader does not respond by then. */
 const leaseTimeoutMs = 1_000

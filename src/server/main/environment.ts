@@ -15,7 +15,7 @@ import {
 import { QuorateError } from '../../base/util/index.ts'
 import { openLmdbStore } from '../../replication/lmdb/index.ts'
 import type { StoreBackend } from '../../replication/tables/index.ts'
-import type { ServerConfig } from './config.ts'
+import type { ServerConfig } from '../config/index.ts'
 
 /** The I/O of a server. `createEnvironment` returns the real one; an embedded node in memory replaces the disk. */
 export interface ServerEnvironment {

@@ -1,7 +1,7 @@
 import type { Address, Listener, Network } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { placeOf } from './advertised-urls.ts'
-import type { ServerConfig } from './config.ts'
+import type { ServerConfig } from '../config/index.ts'
+import { placeOf } from '../config/index.ts'
 
 /** The flags with which a data member listens. */
 type ListenFlag = 'listen-peer-urls' | 'listen-metrics-urls' | 'listen-client-urls' | 'listen-redis-urls'

@@ -7,23 +7,25 @@ import { costOf, type TransactRecords } from '../../etcd/server/index.ts'
 import type { TopicBroker } from '../../kafka/broker/index.ts'
 import type { LocalReply } from '../../redis-leaderless/service/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
+import { createDiskGauge, createMemoryGauge, fittingSegmentBytes, MeasuredBudget } from '../budget/index.ts'
+import type { ServerConfig } from '../config/index.ts'
+import { type ClientAddress, withChosenPorts } from '../config/index.ts'
+import type { ServerStatus } from '../monitor/index.ts'
+import {
+  createHttpHandler,
+  type HttpHandler,
+  Instruments,
+  listenHttp,
+  ServerMonitor,
+} from '../monitor/index.ts'
+import { createTlsServer } from '../tls/index.ts'
 import { Parts, WiredNode } from '../wiring/index.ts'
-import { type ClientAddress, withChosenPorts } from './advertised-urls.ts'
-import { fittingSegmentBytes, MeasuredBudget } from './budget.ts'
 import { createClientServer, listenForClients } from './client-server.ts'
-import type { ServerConfig } from './config.ts'
 import { topicsForConsole } from './console-topics.ts'
-import { createDiskGauge } from './disk-gauge.ts'
 import { createEnvironment, type ServerEnvironment } from './environment.ts'
-import { Instruments } from './instruments.ts'
-import { createMemoryGauge } from './memory-gauge.ts'
-import { ServerMonitor } from './monitor.ts'
 import { createPlatform } from './platform.ts'
 import { ReservedPorts } from './reserved-ports.ts'
 import { removeOldDownloads } from './snapshot-download.ts'
-import type { ServerStatus } from './status.ts'
-import { createHttpHandler, type HttpHandler, listenHttp } from './status-http.ts'
-import { createTlsServer } from './tls.ts'
 
 export interface ServerEvents {
   /** The node has failed permanently and has stopped. */

@@ -9,9 +9,9 @@ import {
   type TlsSettings,
 } from '../../base/platform/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
+import type { TlsConfig, TlsFile } from '../config/index.ts'
 import { revokedSerials } from './revocation-list.ts'
 import { addressRefusalOf } from './tls-addresses.ts'
-import type { TlsConfig, TlsFile } from './tls-config.ts'
 
 const dayMs = 86_400_000
 

@@ -1,4 +1,4 @@
-import type { BudgetStatus } from './budget.ts'
+import type { BudgetStatus } from '../budget/index.ts'
 import type { Family } from './metric-text.ts'
 
 export function budgetFamilies({ memory, disk, shortages }: BudgetStatus): readonly Family[] {

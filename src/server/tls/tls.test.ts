@@ -15,10 +15,10 @@ import {
   type KeyPair,
   type TlsServer,
 } from '../../base/platform/index.ts'
-import { configFromFlags, parseFlags } from './index.ts'
+import { configFromFlags, parseFlags } from '../config/index.ts'
+import type { TlsConfig } from '../config/tls-config.ts'
 import { revokedSerials } from './revocation-list.ts'
 import { createTlsServer } from './tls.ts'
-import type { TlsConfig } from './tls-config.ts'
 import { secureNetwork } from './tls-networks.ts'
 
 const hourMs = 3_600_000

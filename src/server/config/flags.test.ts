@@ -10,7 +10,7 @@ import { configFromFlags, flagHelp, parseFlags, type ServerConfig } from './inde
 
 const defaults = configFromFlags(parseFlags([], {}))
 
-runTestdata('src/server/main/testdata', () => (command) => {
+runTestdata('src/server/config/testdata', () => (command) => {
   const [first, ...rest] = wordsOf(command)
   if (first === 'known') return rest.filter((name) => !isKnown(name)).join(' ')
   const words = [first ?? '', ...rest]

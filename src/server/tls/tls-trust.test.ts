@@ -10,7 +10,7 @@ import test, { after, type TestContext } from 'node:test'
 import { connect } from 'node:tls'
 import { silentLogger } from '../../base/io/index.ts'
 import { clientNameOf, type TlsServer } from '../../base/platform/index.ts'
-import { configFromFlags, parseFlags } from './index.ts'
+import { configFromFlags, parseFlags } from '../config/index.ts'
 import { createTlsServer } from './tls.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'tls-trust-'))

@@ -14,7 +14,7 @@ import {
   type KeyPair,
 } from '../../base/platform/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
-import { configFromFlags, parseFlags } from './index.ts'
+import { configFromFlags, parseFlags } from '../config/index.ts'
 import { createTlsServer } from './tls.ts'
 import { peerNetwork } from './tls-networks.ts'
 

@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import test from 'node:test'
 import { ManualTime } from '../../../test/support/etcd-api.ts'
 import type { KnownMember } from '../../cluster/liveness/index.ts'
+import { budgetConfigOf } from '../config/budget-config.ts'
+import { parseFlags } from '../config/flags.ts'
 import { fittingSegmentBytes, MeasuredBudget } from './budget.ts'
-import { budgetConfigOf } from './budget-config.ts'
 import { diskReserveBytes } from './budget-rules.ts'
 import { createDiskGauge } from './disk-gauge.ts'
-import { parseFlags } from './flags.ts'
 
 const mebibyte = 1024 * 1024
 const gibibyte = 1024 * mebibyte

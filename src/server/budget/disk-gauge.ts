@@ -1,7 +1,6 @@
 import { readdir, stat } from 'node:fs/promises'
 import type { Disk, Time } from '../../base/io/index.ts'
 import { type DiskSpace, diskReserveBytes, diskReserveBytesMax } from './budget-rules.ts'
-import type { ServerConfig } from './config.ts'
 
 /** Resolves with undefined if the disk does not tell. Its writes then report what is wrong. */
 export type DiskGauge = () => Promise<DiskSpace | undefined>
@@ -13,7 +12,11 @@ const reuseFactor = 10
 
 /** Measures what the node may still write: the free space of the file system, or the rest of `--disk-budget` if that is less. */
 export function createDiskGauge(
-  config: Pick<ServerConfig, 'dataDirectory' | 'diskBudgetBytes' | 'segmentBytesMax'>,
+  config: {
+    readonly dataDirectory: string
+    readonly diskBudgetBytes: number
+    readonly segmentBytesMax: number
+  },
   { disk, time }: { readonly disk: Pick<Disk, 'freeBytes'>; readonly time: Pick<Time, 'monotonicMs'> },
 ): DiskGauge {
   const { dataDirectory, diskBudgetBytes, segmentBytesMax: segmentBytes } = config

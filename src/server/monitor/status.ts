@@ -1,7 +1,7 @@
 import type { Alarm, MembersView } from '../../etcd/server/index.ts'
 import type { GroupStatus } from '../../replication/groups/index.ts'
 import type { LogGauges } from '../../replication/wal/index.ts'
-import type { BudgetStatus } from './budget.ts'
+import type { BudgetStatus } from '../budget/index.ts'
 import type { LoopLag } from './loop-lag.ts'
 import type { TopicCounts } from './topic-measures.ts'
 

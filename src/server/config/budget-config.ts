@@ -1,5 +1,5 @@
+import { machineMemoryBytes } from '../budget/index.ts'
 import { type FlagName, type FlagValues, invalid } from './flags.ts'
-import { machineMemoryBytes } from './memory-gauge.ts'
 
 export interface BudgetConfig {
   readonly memoryBudgetBytes: number

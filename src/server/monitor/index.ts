@@ -1,0 +1,16 @@
+/**
+ * monitor: what a server reports about itself: /status, /metrics, the probes, and its part of the web console's cluster view.
+ * Reading a report changes nothing.
+ *
+ * Files in reading order:
+ * - `monitor`, `status`, `status-http`, `probes`: the data and its HTTP routes.
+ * - `metrics`, `budget-metrics`, `redis-metrics`, `topic-metrics`: the metric families, in the format of `metric-text`.
+ * - `instruments`, `loop-lag`, `operation-counts`, `topic-measures`, `slow-calls`: measurements.
+ * - `member-reports`: the RPC with which the web console collects the status of all members.
+ */
+export { Instruments, instrumented } from './instruments.ts'
+export { MemberReports } from './member-reports.ts'
+export { ServerMonitor } from './monitor.ts'
+export { withSlowCallsLogged } from './slow-calls.ts'
+export type { ServerStatus } from './status.ts'
+export { createHttpHandler, type HttpHandler, listenHttp } from './status-http.ts'

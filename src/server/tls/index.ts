@@ -1,0 +1,7 @@
+/**
+ * tls: certificates for clients and peers, which are reloaded when their files change.
+ *
+ * Files in reading order: `tls`, `revocation-list`, `tls-networks` (connections), `tls-addresses` (where a peer may come from).
+ */
+export { createTlsServer } from './tls.ts'
+export { peerNetwork, secureNetwork } from './tls-networks.ts'
