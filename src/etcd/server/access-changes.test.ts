@@ -151,6 +151,22 @@ test('a member that lags behind serves no administrator who has lost the role', 
   }
 })
 
+test('a member that lags behind a grant accepts the write', async () => {
+  const api = await openGuardedApi()
+  await enable(api)
+  const { group } = api
+  const readBarrier = group.readBarrier.bind(group)
+  group.readBarrier = async () => {
+    group.readBarrier = readBarrier
+    await change(api, 'RoleGrantPermission', '{name: app, perm: {permType: 2, key: b}}')
+  }
+  const request = encodeText('PutRequest', '{key: b, value: 1}')
+  assert.equal(
+    (await api.call('/etcdserverpb.KV/Put', request, new Map([tokenOf('alice')]))).error,
+    undefined,
+  )
+})
+
 test('without a majority, only what concerns one member is served', async () => {
   const api = await openGuardedApi()
   await enable(api)
