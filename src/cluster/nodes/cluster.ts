@@ -55,7 +55,7 @@ export interface Cluster {
 
 export function openCluster(options: ClusterOptions): Cluster {
   const { node, time, logger, entropy, name, peerUrls, isDataMember } = options
-  const rpc = new NodeRpc(node.group)
+  const rpc = new NodeRpc(node.rpc)
   const gossip = gossipOver(rpc, options, () => nodes.listed)
   const nodes: NodeTable = new NodeTable({ ...options, gossip })
   const liveness = new Liveness({ time, rpc, node, nodes, gossip })

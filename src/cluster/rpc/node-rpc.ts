@@ -1,7 +1,7 @@
 import { assert, type NodeId, QuorateError } from '../../base/util/index.ts'
-import type { AskOptions, Group } from '../../replication/groups/index.ts'
+import type { AskOptions, PeerRpc } from '../../replication/groups/index.ts'
 
-/** The numbers are in the messages between nodes, so they never change. */
+/** The numbers are in the messages between nodes, so they never change. The first three go to the leader of group 0. */
 export const rpcKinds = {
   renewLeases: 1,
   remainingLeases: 2,
@@ -17,14 +17,13 @@ export const rpcKinds = {
 } as const
 export type RpcKind = (typeof rpcKinds)[keyof typeof rpcKinds]
 
-/** Gets the whole request, with version and kind. Its QuorateErrors are sent to the caller. */
-type RpcHandler = (request: Uint8Array) => Uint8Array | Promise<Uint8Array>
-
-type Transport = Pick<Group<unknown>, 'nodeId' | 'askReplica' | 'setQuestionHandler'>
-
 const version = 1
 export const rpcHeaderBytes = 2
 
+/** Gets the whole request, with its header, and may get it more than once. Its QuorateErrors are sent to the caller. */
+export type KindHandler = (request: Uint8Array) => Uint8Array | Promise<Uint8Array>
+
+/** Shape: `u8 version = 1 | u8 kind | body`. */
 export function requestOf(kind: RpcKind, body: Uint8Array): Uint8Array {
   const request = new Uint8Array(rpcHeaderBytes + body.length)
   request.set([version, kind])
@@ -32,37 +31,36 @@ export function requestOf(kind: RpcKind, body: Uint8Array): Uint8Array {
   return request
 }
 
-/**
- * Every request begins with `u8 version = 1 | u8 kind`. A node refuses a kind without a handler as `unimplemented`: it has an
- * older build, or is still starting.
- */
-export class NodeRpc {
-  readonly #transport: Transport
-  readonly #handlers = new Map<number, RpcHandler>()
+/** Runs the handler for the kind of `request`. Error `unimplemented`: this node has an older build, or is still starting. */
+export async function dispatch(
+  handlers: ReadonlyMap<number, KindHandler | undefined>,
+  request: Uint8Array,
+): Promise<Uint8Array> {
+  const [given, kind = 0] = request
+  if (given !== version) throw new QuorateError('format-unsupported', `an RPC of version ${given}`)
+  const handler = handlers.get(kind)
+  if (handler === undefined) throw new QuorateError('unimplemented', `no handler for RPCs of kind ${kind}`)
+  return handler(request)
+}
 
-  constructor(transport: Transport) {
-    this.#transport = transport
-    transport.setQuestionHandler((request) => this.#dispatch(request))
+export class NodeRpc {
+  readonly #peers: PeerRpc
+  readonly #handlers = new Map<number, KindHandler>()
+
+  constructor(peers: PeerRpc) {
+    this.#peers = peers
+    peers.setHandler((request) => dispatch(this.#handlers, request))
   }
 
   /** `to` may be this node. Errors: those of the handler, `no-leader` if the node cannot be reached, `overloaded`, `timeout`. */
   call(to: NodeId, request: Uint8Array, options: AskOptions): Promise<Uint8Array> {
-    return to === this.#transport.nodeId
-      ? this.#dispatch(request)
-      : this.#transport.askReplica(to, request, options)
+    return to === this.#peers.nodeId
+      ? dispatch(this.#handlers, request)
+      : this.#peers.call(to, request, options)
   }
 
-  /** `handler` may get a request more than once, because the caller retries until it has a response. */
-  handle(kind: RpcKind, handler: RpcHandler): void {
+  handle(kind: RpcKind, handler: KindHandler): void {
     assert(!this.#handlers.has(kind), 'a kind of RPC has one handler')
     this.#handlers.set(kind, handler)
-  }
-
-  async #dispatch(request: Uint8Array): Promise<Uint8Array> {
-    const [given, kind = 0] = request
-    if (given !== version) throw new QuorateError('format-unsupported', `an RPC of version ${given}`)
-    const handler = this.#handlers.get(kind)
-    if (handler === undefined) throw new QuorateError('unimplemented', `no handler for RPCs of kind ${kind}`)
-    return handler(request)
   }
 }

@@ -30,7 +30,7 @@
  * differences.
  */
 
-import { NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
+import { dispatch, type KindHandler, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { GrpcServices } from '../../net/grpc/index.ts'
 import { authService } from './auth.ts'
 import { backupService } from './backup.ts'
@@ -96,10 +96,12 @@ export function createEtcdServices(node: EtcdNode): GrpcServices {
 }
 
 function handleRpcs(node: EtcdNode): void {
-  const { group, maintenance, rpc = new NodeRpc(group) } = node
-  const answerLeases = (question: Uint8Array): Promise<Uint8Array> =>
-    answerLeaseQuestion(node, question, { timeoutMs: questionTimeoutMs })
-  rpc.handle(rpcKinds.renewLeases, answerLeases)
-  rpc.handle(rpcKinds.remainingLeases, answerLeases)
-  if (maintenance.answerAlarms) rpc.handle(rpcKinds.alarms, maintenance.answerAlarms)
+  const leases: KindHandler = (request) =>
+    answerLeaseQuestion(node, request, { timeoutMs: questionTimeoutMs })
+  const handlers = new Map([
+    [rpcKinds.renewLeases, leases],
+    [rpcKinds.remainingLeases, leases],
+    [rpcKinds.alarms, node.maintenance.answerAlarms],
+  ])
+  node.group.setQuestionHandler((request) => dispatch(handlers, request))
 }

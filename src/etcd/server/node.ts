@@ -1,7 +1,6 @@
 import type { Entropy, Time } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { AccessControl, Authenticator } from '../../cluster/auth/index.ts'
-import type { NodeRpc } from '../../cluster/rpc/index.ts'
 import type { CallOptions, Group, LoggedEntry } from '../../replication/groups/index.ts'
 import type { MembersViewResponse } from '../codec/index.ts'
 import type { Applied, ConsistentCoreReads, TransactionOperation, TransactionResult } from '../mvcc/index.ts'
@@ -10,8 +9,6 @@ import type { Applied, ConsistentCoreReads, TransactionOperation, TransactionRes
 export interface EtcdNode {
   /** Replicates writes, and confirms that reads are linearizable. */
   readonly group: Group<Applied>
-  /** Where other modules also answer questions. Default: the services answer alone. */
-  readonly rpc?: NodeRpc
   /** The state machine of this member. The services only read it. */
   readonly core: ConsistentCoreReads
   readonly time: Time

@@ -119,7 +119,7 @@ export interface Group<Result> {
   askLeader(request: Uint8Array, options: CallOptions): Promise<Uint8Array>
   /** An RPC to another replica of this group, leader or not. Errors: those of `PeerRpc.call`. */
   askReplica(replica: NodeId, request: Uint8Array, options: AskOptions): Promise<Uint8Array>
-  /** `handler` serves `askLeader` while this node leads, and `askReplica`. */
+  /** `handler` serves `askLeader` while this node leads, and `askReplica`. In group 0, `PeerRpc` serves the latter. */
   setQuestionHandler(handler: RpcHandler): void
 
   members(): readonly Member[]

@@ -296,7 +296,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
 
   setQuestionHandler(handler: RpcHandler): void {
     this.#handleAsLeader('api', handler)
-    this.#rpc.handle('replica', handler)
+    if (this.#context.sharedRpc === undefined) this.#rpc.handle('replica', handler)
   }
 
   #callLeader(audience: Audience, request: Uint8Array, options: AskOptions): Promise<Uint8Array> {

@@ -30,7 +30,6 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
   const { backups } = wired.broker
   return {
     group: node.group,
-    rpc,
     viewMembers: () => membersViewOf(gossip, nodes),
     dataMembers: nodes,
     drain: (id) => drain(rpc, id),
