@@ -1,4 +1,4 @@
-/** Committed entries on their way into the state: `Applier` applies them, and `StoreFlusher` makes the result durable. */
+/** `Applier` applies committed entries, and `StoreFlusher` makes the result durable. */
 
 import { type Maybe, sleep, type Time } from '../../base/io/index.ts'
 import { assert, isQuorateError, isSteps, present, RingQueue, type Steps } from '../../base/util/index.ts'

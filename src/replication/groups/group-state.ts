@@ -155,7 +155,7 @@ export class GroupState<Result> {
   async stop(): Promise<void> {
     this.applier.stop()
     this.flusher.rejectWaiting()
-    // A mark that a full disk refuses is no longer repeated, so an installation that waits for it ends, too.
+    // A mark that a full disk refuses is no longer retried, so an installation that waits for it ends, too.
     const isMarked = this.condition.stop()
     await Promise.all([this.#options.storage.settle(), this.writer.settle(), this.#transfer.stop(), isMarked])
     await this.flusher.drain()

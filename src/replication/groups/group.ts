@@ -426,7 +426,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     if (this.#condition.phase !== 'serving') return
     if (this.#readers.size > 0) this.#readers.applied(this.#context.machine.appliedIndex)
     // At the end, because a snapshot that is about to replace the state is in the storage queue by now.
-    if (this.#state.comparison.hasNews && this.#state.discardIfWrong()) this.#stateLost()
+    if (this.#state.comparison.hasNewDigest && this.#state.discardIfWrong()) this.#stateLost()
     else this.#state.flusher.poll()
   }
 

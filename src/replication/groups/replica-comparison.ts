@@ -35,7 +35,7 @@ export interface ReplicaComparisonOptions {
  */
 export class ReplicaComparison {
   /** A digest was added since the last call of `judge`. */
-  hasNews = false
+  hasNewDigest = false
   readonly #options: ReplicaComparisonOptions
   readonly #digests = new DigestComparison()
   /** No majority of the voters has the same state. This node is about to stop. */
@@ -58,7 +58,7 @@ export class ReplicaComparison {
   applied(index: number): void {
     const { digest } = this.#options.machine
     this.#digests.own(index, digest)
-    this.hasNews = true
+    this.hasNewDigest = true
     this.#latest = { index, digest }
     this.#sendLatest()
   }
@@ -71,7 +71,7 @@ export class ReplicaComparison {
 
   reported(from: NodeId, report: { index: number; digest: number }): void {
     this.#digests.reported(from, report)
-    this.hasNews = true
+    this.hasNewDigest = true
   }
 
   /** A snapshot has replaced the state, so its earlier digests no longer count. */
@@ -85,7 +85,7 @@ export class ReplicaComparison {
    * `replica-corrupt` if it is wrong again after a repair.
    */
   judge(): string | undefined {
-    this.hasNews = false
+    this.hasNewDigest = false
     const { raft, nodeId, condition } = this.#options
     const verdict = this.#digests.judge(raft.configuration.voters, nodeId)
     switch (verdict?.kind) {

@@ -96,7 +96,7 @@ export class SnapshotWriter<Result> {
     const isChosen = entries > 0 && this.#options.maybe?.('snapshot')
     const isPinning = !this.#isWriting && (this.#isPinning() || this.#owesSnapshot())
     if (isPinning) this.#options.flusher.flush()
-    // One new entry is enough: none is added while another one is on its way.
+    // One new entry is enough: none is added while another one is in flight.
     const isQuiet = raft.lastIndex === this.#options.applier.appliedEnd.index
     if (isPinning && entries === 0 && isQuiet && raft.isSettledLeader) raft.proposeNoop()
     if (this.#isWriting || entries === 0) return
