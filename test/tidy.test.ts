@@ -21,6 +21,7 @@ const patternPagesMin = 30
 /** The parts of each page in docs/patterns. */
 const patternHeadings = ['In Quorate', 'The test that fails without it']
 const patternWordsMax = 200
+const manualWordsMax = 65_000
 
 /** Names of the world: clock, timers, randomness, network, process. Banned in pure and async modules alike. */
 const worldGlobals = [
@@ -204,11 +205,11 @@ test('every relative link of the documents leads somewhere', () => {
   assert.deepEqual(errors, [])
 })
 
-test('every page of docs/internals/formats is linked', (t) => {
+test('every page of docs/internals/formats is linked', () => {
   const pages = filesBelow('docs/internals/formats', '.md').filter(
     (path) => path !== 'docs/internals/formats/README.md',
   )
-  if (pages.length === 0) t.diagnostic('docs/internals/formats holds no page yet')
+  assert.ok(pages.length > 0, 'no page seen')
   const linked = new Set<string>()
   for (const source of ['docs/internals/formats/README.md', 'docs/ARCHITECTURE.md'].filter((path) =>
     existsSync(path),
@@ -220,6 +221,26 @@ test('every page of docs/internals/formats is linked', (t) => {
     pages.filter((page) => !linked.has(page)),
     [],
   )
+})
+
+test('every page of docs that the code names exists', { todo: true }, () => {
+  const named = [...allTypeScript, 'docs/quorate.proto'].flatMap((path) =>
+    [...readFileSync(path, 'utf8').matchAll(/(?<![\w/.-])docs\/[\w/.-]*\w(?![\w/.-]*\$)/g)].map(([page]) => ({
+      path,
+      page,
+    })),
+  )
+  assert.ok(named.length > 0, 'no page seen')
+  assert.deepEqual(
+    named.filter(({ page }) => !existsSync(page)).map(({ path, page }) => `${path}: ${page}`),
+    [],
+  )
+})
+
+test(`the manual has at most ${manualWordsMax} words`, () => {
+  const pages = ['README.md', ...filesBelow('docs', '.md')]
+  const words = pages.reduce((sum, path) => sum + wordCount(readFileSync(path, 'utf8')), 0)
+  assert.ok(words <= manualWordsMax, `${words} words: shorten a page before you add one`)
 })
 
 test('every test that test/patterns.md names exists, and what is not proven says where it will be', () => {
