@@ -28,61 +28,61 @@ export interface AntiEntropyOptions {
   readonly logger: Logger
   /** A number in [0, 1). */
   readonly random: () => number
-  /** A client of another member has published a message. */
+  /** Called for a Pub/Sub message that a client of another node has published. */
   readonly published: (message: Published) => void
-  /** The exchange has failed and does nothing any more. */
+  /** Called when replication has stopped for good. */
   readonly failed: (error: unknown) => void
 }
 
 const tickMs = 1_000
-/** Without writes, a member makes a mark durable now and then, because the horizon waits for it. */
+/** An idle node makes a mark durable at this interval, because the GC watermark waits for it. */
 const markMs = 5_000
-/** A member that has not been up to date for so long is a problem. */
+/** A peer that has been behind for this long is reported to the operator. */
 const awayMs = 5 * 60_000
-/** Attempts to get an answer that is not too old. */
+/** Attempts to get a response with a current GC watermark and epoch. */
 const fetchesMax = 5
-/** Another member knows another placement. They learn a new one within about a second. */
+/** The pause before a retry when a peer has another placement. Nodes learn a new one within about a second. */
 const epochPauseMs = 400
-/** The digests of one answer. What else the slots have is sent without a comparison. */
+/** Register digests in one response. The caller sends the registers beyond them without a comparison. */
 const digestsMax = 1024 * 1024
-/** A message between members that is larger than 64 MiB ends their connection, and raft needs that, too. */
+/** A message above 64 MiB closes the connection between two nodes, which Raft also uses. */
 const responseBytesMax = 32 * 1024 * 1024
 
-/** What follows from a list of members and a placement. */
+/** Derived from a member list and a placement. */
 interface Cluster {
   readonly list: MemberIds
   readonly placement: Placement
-  /** Those that exchange data. */
+  /** The nodes that take part in replication. */
   readonly members: readonly NodeId[]
   readonly epoch: number
   readonly replicas: Replicas
 }
 
-/** A client that waits until other members have its writes. */
+/** A caller that waits for its writes to be replicated. */
 interface Waiting {
   readonly isReached: () => boolean
   readonly timer: Timer
   readonly end: () => void
 }
 
-/** Keeps the data of this member and of all others equal. */
+/** Replicates this node's CRDTs to its peers, and serves their requests. */
 export class AntiEntropy {
   readonly #options: AntiEntropyOptions
   readonly #links = new Map<NodeId, Link>()
-  /** What the other members have said about themselves. */
+  /** The last progress that each peer has reported. */
   readonly #progress = new Map<NodeId, Progress>()
-  /** The last question with messages of each run, because questions can arrive twice. */
+  /** The last `changes` request of each peer, to detect duplicates. */
   readonly #lastNumbers = new Map<NodeId, { readonly run: number; readonly number: number }>()
   readonly #waiting = new Set<Waiting>()
-  /** Members whose clocks are too far ahead. */
+  /** Peers whose clocks are too far ahead. */
   readonly #ahead = new Set<NodeId>()
   #logged: readonly string[] = []
   #known: Cluster | undefined
-  /** The epoch that the links know. */
+  /** The epoch for which the links were set up. */
   #followed: number | undefined
   /**
-   * This member may have data of slots that it does not keep, up to this stamp. Undefined if it has none. It came here before the
-   * keepers changed, or while none of them could be reached.
+   * This node may hold hints up to this timestamp: data of slots of which it is no replica. They were written before the
+   * placement changed, or while no replica was reachable. Undefined if it holds none.
    */
   #hintsThrough: Timestamp | undefined
   #isDropping = false
@@ -94,22 +94,22 @@ export class AntiEntropy {
     this.#tick()
   }
 
-  /** No other member has a copy of the data. */
+  /** No other node replicates the data. */
   get isAlone(): boolean {
     return this.#cluster().members.length < 2
   }
 
-  /** A number for the members of the cluster, for those that were removed, and for the placement. */
+  /** Identifies the current members, the removed ones and the placement. */
   get epoch(): number {
     return this.#cluster().epoch
   }
 
-  /** Other members keep keys that this one does not have. */
+  /** Some keys are stored only on other nodes. */
   get isSharded(): boolean {
     return isSharded(this.#options.own.placement) && !this.isAlone
   }
 
-  /** Whether this member has everything at a key, also what it has written there itself. */
+  /** Whether this node is a serving replica of the key, and so has all of it, including its own writes. */
   serves(key: string): boolean {
     return this.replicas.serves(this.#options.members.self, slotOf(key))
   }
@@ -118,24 +118,24 @@ export class AntiEntropy {
     return this.#cluster().replicas
   }
 
-  /** Whether another member has what this one had of its slots when the epoch began, and the own writes up to `timestamp`. */
+  /** Whether a peer has the data that this node held for it when the epoch began, and the local writes up to `timestamp`. */
   isReplicatedTo(member: NodeId, timestamp: Timestamp = 1): boolean {
     return (this.#links.get(member)?.ackedIn(this.epoch) ?? 0) >= timestamp
   }
 
-  /** All keepers have what this member had when the epoch began. */
+  /** All replicas have the data that this node held when the epoch began. */
   get isSynced(): boolean {
     return this.#acked > 0
   }
 
-  /** Compares with all other members now. `isReplicatedTo` with the returned stamp says who has everything that is here. */
+  /** Starts anti-entropy with all peers. Pass the result to `isReplicatedTo` to learn which of them have all local data. */
   syncAll(): Timestamp {
     this.#followMembers()
     for (const link of this.#links.values()) link.compareNow()
     return this.#options.own.mark()
   }
 
-  /** For operators, with the next steps. */
+  /** Messages for operators, each with its remedy. */
   get problems(): readonly string[] {
     const { members, time } = this.#options
     const { ids } = members.list()
@@ -151,7 +151,7 @@ export class AntiEntropy {
     return found
   }
 
-  /** A client of this member has changed something. */
+  /** Queues a register that a local client has changed for its replicas. */
   changed(register: RegisterName): void {
     if (this.#links.size === 0) return
     const { own, members } = this.#options
@@ -165,14 +165,14 @@ export class AntiEntropy {
     if (!all.includes(members.self)) this.#hintsThrough = own.mark()
   }
 
-  /** Tells the clients of all other members. */
+  /** Forwards a Pub/Sub message to all peers. */
   publish(message: Published): void {
     for (const link of this.#links.values()) link.publish(message)
   }
 
   /**
-   * Resolves with the number of members that have all writes that this member has taken so far, itself included: as soon as there
-   * are `count`, or after `timeoutMs`. When members keep parts of the data, each write has at least as many copies.
+   * Resolves with the number of nodes, including this one, that have all local writes so far: as soon as it reaches `count`, or
+   * after `timeoutMs`. With sharding, the number is a lower bound for each write.
    */
   async waitForReplicas(count: number, timeoutMs: number): Promise<number> {
     const timestamp = this.#options.own.lastWrite
@@ -182,11 +182,11 @@ export class AntiEntropy {
 
   #replicaCountOf(timestamp: Timestamp): number {
     const missing = [...this.#links.keys()].filter((id) => !this.isReplicatedTo(id, timestamp)).length
-    // Any of those that lack something could be keepers of a write.
+    // Each lagging peer could be a replica of some write.
     return Math.max(1, this.#replicationFactor - missing)
   }
 
-  /** The fewest keepers that a slot has. */
+  /** The smallest replication factor of any slot. */
   get #replicationFactor(): number {
     const { now, next = now } = this.#cluster().placement
     return Math.min(
@@ -196,8 +196,8 @@ export class AntiEntropy {
   }
 
   /**
-   * Resolves with true as soon as enough keepers of a slot have all writes so far, and with false after `timeoutMs`.
-   * Without a slot, the writes can be anywhere.
+   * Resolves with true once a quorum of the slot's replicas has all local writes so far, and with false after `timeoutMs`.
+   * Without a slot, the writes can be in any.
    */
   waitForQuorum(slot: number | undefined, quorum: Quorum, timeoutMs: number): Promise<boolean> {
     const timestamp = this.#options.own.lastWrite
@@ -216,8 +216,8 @@ export class AntiEntropy {
   }
 
   /**
-   * Resolves with true when these members have everything that this one has sent so far, as far as they keep it. That includes
-   * what a majority has decided. False: not within `timeoutMs`.
+   * Resolves with true once the receivers have everything that this node has queued for them, including Paxos commits, and with
+   * false after `timeoutMs`.
    */
   async deliverTo(receivers: readonly NodeId[], timeoutMs: number): Promise<boolean> {
     const { own, members } = this.#options
@@ -229,7 +229,7 @@ export class AntiEntropy {
     return this.#until(() => others.every((id) => this.isReplicatedTo(id, timestamp)), timeoutMs)
   }
 
-  /** Resolves when another member has the writes that this one took for slots of others, or after `timeoutMs`. */
+  /** Resolves once `member` has this node's hints, or after `timeoutMs`. */
   async waitForHandoff(member: NodeId, timeoutMs: number): Promise<void> {
     const timestamp = this.#options.own.lastWrite
     await this.#until(
@@ -239,8 +239,9 @@ export class AntiEntropy {
   }
 
   /**
-   * Merges what other keepers have at some keys, which have the same keepers. Resolves with true when enough of them, this one
-   * included, have everything that it shows now, so no later read of as many can show less. False: too few have answered in time.
+   * A quorum read with read repair: merges the state of the keys from their replicas, which must be the same for all keys.
+   * Resolves with true once a quorum, including this node, has the merged state, so that no later quorum read returns an older
+   * one. False: too few replicas responded in time.
    */
   async readRepair(keys: readonly string[], quorum: Quorum, timeoutMs: number): Promise<boolean> {
     const { own, members, time } = this.#options
@@ -259,7 +260,7 @@ export class AntiEntropy {
     return this.#waitForQuorum(own.mark(), slot, quorum, Math.max(0, endMs - time.monotonicMs()))
   }
 
-  /** Merges what one member has at some keys, and tells whether it was the same. Undefined: no answer in time. */
+  /** Merges one peer's state of the keys, and tells whether it differed. Undefined: no usable response in time. */
   async #fetch(
     member: NodeId,
     keys: readonly string[],
@@ -272,11 +273,11 @@ export class AntiEntropy {
       const request = new RequestWriter(this.#header(), { kind: 'keys', keys: known }).bytes()
       const response = await callMember(members, member, request, timeoutMs)
       while (own.isHeld) await own.released()
-      // What only this member has from a removed one would be forgotten before the others have it.
+      // A tombstone that only this node got from a removed peer would be collected before the others have it.
       if (response === undefined || !this.#cluster().members.includes(member)) return undefined
       this.#heard(response.header)
       if (response.refusal === 'epoch') await sleep(time, epochPauseMs)
-      // An older answer could bring back what was removed and forgotten meanwhile.
+      // A response from before the current GC watermark could resurrect deleted data.
       if (response.refusal !== 'none' || response.header.watermark < this.#watermark) continue
       if (this.replicas.isSharded && this.epoch !== epoch) continue
       if (!this.#acceptAll(response.updates)) return undefined
@@ -286,7 +287,7 @@ export class AntiEntropy {
     return undefined
   }
 
-  /** Resolves with true when other members have enough, and with false after `timeoutMs`. */
+  /** Resolves with true once `isReached` holds, and with false after `timeoutMs`. */
   #until(isReached: () => boolean, timeoutMs: number): Promise<boolean> {
     const { own, time } = this.#options
     if (isReached()) return own.durable().then(() => true)
@@ -316,13 +317,13 @@ export class AntiEntropy {
     this.follow()
     this.#logProblems()
     const isMarkDue = this.#links.size > 0 && own.durableMark < timestampAt(time.wallMs() - markMs)
-    // A member without data of its own counts for that of the others.
+    // With sharding, even an empty node holds back the GC watermark of the others.
     if (isMarkDue && (!own.data.isEmpty || this.replicas.isSharded)) own.keepMark()
     this.#dropHints().catch(this.#options.failed)
     this.#advanceWatermark()
   }
 
-  /** Begins with what a change of the members or of the placement needs. Otherwise that happens within a second. */
+  /** Reacts at once to a change of the members or the placement. Otherwise the next tick does. */
   follow(): void {
     const { epoch } = this
     if (epoch !== this.#followed) this.syncAll()
@@ -399,22 +400,22 @@ export class AntiEntropy {
     }
   }
 
-  /** All own writes up to here are durable on every member that keeps them. */
+  /** All local writes up to this timestamp are durable on all their replicas. */
   get #stable(): Timestamp {
     const { own, members } = this.#options
     if (this.#cluster().members.every((id) => id === members.self)) return own.mark()
-    // Nobody tells this member what was removed in slots of others.
+    // A node gets no tombstones for its hints, so the GC watermark must wait until they are dropped.
     return this.#hintsThrough === undefined ? Math.min(own.durableMark, this.#acked) : 0
   }
 
-  /** All own writes up to here are durable on every other member that keeps them. */
+  /** All peers have acknowledged their share of the local writes up to this timestamp. */
   get #acked(): Timestamp {
     const { members, epoch } = this.#cluster()
     const others = members.filter((id) => id !== this.#options.members.self)
     return Math.min(...others.map((id) => this.#links.get(id)?.ackedIn(epoch) ?? 0))
   }
 
-  /** Drops what only others keep, when they have it. */
+  /** Completes hinted handoff: deletes the hints once every replica has them. */
   async #dropHints(): Promise<void> {
     const { own, members, time } = this.#options
     const cluster = this.#cluster()
@@ -423,13 +424,13 @@ export class AntiEntropy {
     this.#isDropping = true
     const task = new LongTask(time)
     for (let slot = 0; slot < slotCount; slot++) {
-      // The keepers have changed, or a client has written something.
+      // The placement has changed, or a client has written a new hint.
       if (this.#cluster() !== cluster || this.#hintsThrough !== last) break
       if (own.data.digestOf(slot) === 0 || this.#stores(members.self, slot)) continue
       own.drop(slot)
       await task.yieldIfDue()
     }
-    // After a crash before that, the data is here again.
+    // Until the drop is durable, a crash brings the hints back.
     await own.durable()
     this.#isDropping = false
     if (this.#hintsThrough === last) this.#hintsThrough = undefined
@@ -443,7 +444,7 @@ export class AntiEntropy {
 
   #advanceWatermark(): void {
     const { members } = this.#options
-    // Before it has joined, a member knows nobody.
+    // A node that has not joined yet knows no peers.
     if (!this.#isMember) return
     const { members: all, epoch } = this.#cluster()
     const stable = this.#stable
@@ -457,11 +458,11 @@ export class AntiEntropy {
     this.#options.own.collectTombstonesBefore(watermark)
   }
 
-  /** Answers another member. Errors: `frame-malformed`, `format-unsupported`, `request-too-large`, `disk-full`. */
+  /** Serves a peer's request. Errors: `frame-malformed`, `format-unsupported`, `request-too-large`, `disk-full`. */
   async handle(bytes: Uint8Array): Promise<Uint8Array> {
     const { own } = this.#options
     while (own.isHeld) await own.released()
-    // The others would send change after change, and all would wait in memory.
+    // Otherwise the peers' changes would pile up in memory.
     if (own.isDiskFull) throw new QuorateError('disk-full', 'the disk of this member is full')
     const { header, request } = readRequest(bytes)
     const refusal = this.#refusalOf(header, request)
@@ -477,7 +478,7 @@ export class AntiEntropy {
     const written = writeResponse(this.#header(), response)
     if (written.length > responseBytesMax)
       throw new QuorateError('request-too-large', 'a key is too large to be sent at once')
-    // The other member relies on what it hears, also after a crash of this one.
+    // The peer relies on the response, even if this node crashes.
     await own.durable()
     return written
   }
@@ -492,7 +493,8 @@ export class AntiEntropy {
     this.#ahead.delete(header.from)
     this.#heard(header)
     const { replicas, epoch } = this.#cluster()
-    // The two would not mean the same slots, and an old message could bring back what was removed before this member kept it.
+    // The two nodes would compare different slots, and an old request could resurrect data that was deleted before this node
+    // became a replica.
     if (replicas.isSharded && header.epoch !== epoch) return 'epoch'
     if (request.kind !== 'changes') return 'none'
     if (request.receiver !== own.run) return 'run'
@@ -500,7 +502,7 @@ export class AntiEntropy {
     return this.#acceptAll(request.updates) ? 'none' : 'clock'
   }
 
-  /** Returns false if a stamp is too far ahead. */
+  /** Returns false if a timestamp is too far ahead. */
   #acceptAll(updates: readonly Update[]): boolean {
     const { own } = this.#options
     return updates.every(({ register }) => register.seen.every(({ through }) => own.accept(through)))
@@ -530,7 +532,7 @@ export class AntiEntropy {
     return { numbers: [differing.length], updates }
   }
 
-  /** A question can arrive twice, and its messages must not. */
+  /** Delivers the Pub/Sub messages of a request once, even if the request arrives twice. */
   #deliver({ from, run }: Header, { number, published }: Extract<Request, { kind: 'changes' }>): void {
     const last = this.#lastNumbers.get(from)
     if (last?.run === run && number <= last.number) return
@@ -539,7 +541,7 @@ export class AntiEntropy {
   }
 }
 
-/** Asks all keepers. Resolves with true as soon as enough have answered, and with false when that cannot happen any more. */
+/** Calls all replicas. Resolves with true once a quorum has responded, and with false once that is impossible. */
 function callQuorum(
   quorum: Quorum,
   replicas: SlotReplicas,

@@ -3,32 +3,32 @@ import type { Actor, Timestamp } from '../../redis/clocks/index.ts'
 import type { CrdtMap, Update } from '../../redis/crdt/index.ts'
 import type { MemberIds, Placement } from '../ring/index.ts'
 
-/** The data of this member, in memory and on its disk. */
+/** This node's replica, in memory and on disk. */
 export interface LocalReplica {
   readonly data: CrdtMap
-  /** The last one that this member has heard of. It is durable before anything that follows from it. */
+  /** The latest placement that this node knows. It is durable before any of its effects. */
   readonly placement: Placement
-  /** A random number of this process. */
+  /** A random id of this process. */
   readonly run: number
-  /** A stamp after those of all own writes so far, and before those of all later ones. */
+  /** A timestamp after all local writes so far, and before all later ones. */
   mark(): Timestamp
-  /** The stamp of the last own write. */
+  /** The timestamp of the last local write. */
   readonly lastWrite: Timestamp
-  /** After a crash, too, all own writes get later stamps than this. */
+  /** All future local writes get later timestamps, even after a crash. */
   readonly durableMark: Timestamp
   /** Changes wait in memory until there is space. */
   readonly isDiskFull: boolean
-  /** Makes a later `durableMark`. */
+  /** Advances `durableMark`. */
   keepMark(): void
-  /** Learns a stamp of another member. Returns false if it is too far ahead of the clock of this machine. */
+  /** Advances the clock to a peer's timestamp. Returns false if that is too far ahead of the wall clock. */
   accept(timestamp: Timestamp): boolean
   /** A transaction is open over several turns. Nothing may be merged until `released` resolves. */
   readonly isHeld: boolean
   released(): Promise<void>
   merge(updates: readonly Update[]): void
-  /** Forgets tombstones from before the horizon. Many take several turns. */
+  /** Garbage-collects the tombstones below the watermark, over several turns if there are many. */
   collectTombstonesBefore(watermark: Timestamp): void
-  /** Forgets everything in a slot, because others keep it. */
+  /** Deletes a slot of which this node is no replica, without tombstones. */
   drop(slot: number): void
   /** Resolves when everything that was changed or merged so far is durable. */
   durable(): Promise<void>
@@ -37,7 +37,7 @@ export interface LocalReplica {
 export interface Members {
   readonly self: NodeId
   list(): MemberIds
-  /** The answer may be lost, and the question may arrive more than once, unless `isSentOnce`. Its errors are QuorateErrors. */
+  /** An RPC. The response may be lost, and the request may arrive more than once unless `isSentOnce`. Throws QuorateErrors. */
   ask(
     member: NodeId,
     request: Uint8Array,
@@ -45,7 +45,7 @@ export interface Members {
   ): Promise<Uint8Array>
 }
 
-/** The first number of a member in stamps. A member that lost its data has another id when it comes back. */
+/** A node's first actor id. A node that has lost its data rejoins with another node id. */
 export function actorOf(id: NodeId): Actor {
   return Number(BigInt.asUintN(31, id))
 }

@@ -1,7 +1,7 @@
 import type { Time } from '../../base/io/index.ts'
 import { type CrdtMap, digestOfRegister } from '../../redis/crdt/index.ts'
 
-/** Consecutive ranges of as many slots each. */
+/** `count` consecutive ranges of `size` slots. */
 export interface SlotRanges {
   readonly firstSlot: number
   readonly count: number
@@ -11,12 +11,12 @@ export interface SlotRanges {
 type TurnTime = Pick<Time, 'monotonicMs' | 'yieldTurn'>
 
 const turnMsMax = 5
-/** Slots between two looks at the clock. */
+/** Slots between two reads of the clock. */
 const slotsPerCheck = 16
-/** Places between two looks at the clock. */
+/** Registers between two reads of the clock. */
 export const registersPerCheck = 256
 
-/** A long task that lets other work have its turn. */
+/** Splits long work into turns of the event loop. */
 export class LongTask {
   readonly #time: TurnTime
   #beganMs: number
@@ -26,7 +26,7 @@ export class LongTask {
     this.#beganMs = time.monotonicMs()
   }
 
-  /** Call it often. It waits when the task has taken its turn. */
+  /** Call it often. It yields once the task has used up its turn. */
   async yieldIfDue(): Promise<void> {
     if (this.#time.monotonicMs() - this.#beganMs <= turnMsMax) return
     await this.#time.yieldTurn()
@@ -35,8 +35,8 @@ export class LongTask {
 }
 
 /**
- * A digest for each range: a number below 2^53 that is equal if the data is, and 0 without data. Slots for which `counts` returns
- * false are left out. The digests of a slot are made when somebody asks for them first.
+ * The digest of each range: the XOR of its slots' digests, below 2^53, and 0 without data. It skips the slots that `counts`
+ * rejects.
  */
 export async function digestsOf(
   data: CrdtMap,
@@ -63,7 +63,7 @@ export async function digestsOf(
   return digests
 }
 
-/** The digests of the first `countMax` places in these slots. */
+/** The digests of the first `countMax` registers in these slots. */
 export async function digestsOfRegisters(
   data: CrdtMap,
   slots: readonly number[],

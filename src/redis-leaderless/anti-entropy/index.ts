@@ -1,30 +1,33 @@
 /**
- * shared-exchange: keeps the data of Redis clients equal on all members of a cluster, while each of them accepts writes.
- *
- * Every member sends what its clients change to each other keeper, in batches. After a start, a change of the members, or when
- * too much waits, it compares digests with the other one instead, and sends what that one lacks. `shared-data` has the rules by
- * which changes merge. So members that can reach each other have the same data soon, whatever happened before.
+ * anti-entropy: leaderless replication of the Redis CRDTs. Every node accepts writes, and nodes that can reach each other
+ * converge.
+ * - Push: a node sends the registers that its clients change to the other replicas, in batches. They carry state, not operations,
+ *   so they may be repeated or reordered.
+ * - Anti-entropy: after a start, a change of the members or a queue overflow, and about every 30 s, a node compares digests with
+ *   each peer (of 64 slot ranges, then slots, then registers) and sends what the peer lacks.
+ * - Hinted handoff: a node that holds writes for a slot of which it is no replica sends them on, and then drops them.
+ * - Tombstone GC: each node reports its stable timestamp, and their minimum is the GC watermark.
+ * - Quorum writes, and quorum reads with read repair, where the operator asks for them.
  *
  * Terms
- * - link: what a member does to keep one other member up to date. There is one in each direction.
- * - sweep: all changes that waited on a link at one moment.
- * - settled: all own writes up to this stamp are durable on every member.
- * - horizon: all members have all removals up to this stamp, so that they can forget them.
- * - epoch: a number that stands for the members of the cluster, for those that were removed, and for the keepers.
- * - keeper: a member that keeps a slot. `ring` says who that is.
+ * - link: the replication from this node to one peer.
+ * - mark: a timestamp that separates a node's earlier writes from its later ones.
+ * - stable timestamp: all writes of a node up to it are durable on all their replicas.
+ * - epoch: a hash of the members, the removed members and the placement version.
+ * - run: a random id of a process.
  *
  * Invariants
- * 1. Nothing leaves a member before it is durable there, and it counts as copied when it is durable at the other one.
- * 2. A message shows places as they are when it is written, never as they were. A member that has forgotten removals takes
- *    changes only from one that knows the same horizon. So no old message brings back what was removed.
- * 3. The horizon only grows. A member counts for it as long as it belongs to the cluster, also while it is away.
- * 4. A stamp that is too far ahead is refused before anything of its message is merged.
- * 5. Messages of channels arrive once or not at all, and after the changes that were made before them.
- * 6. Who has data of a slot that it does not keep drops it when all keepers have it. Until then the horizon waits, because nobody
- *    tells this member what was removed there.
+ * 1. A write is durable locally before it is sent, and counts as replicated once it is durable on the peer.
+ * 2. A request carries the current state of its registers, and a node rejects changes from peers with an older GC watermark. So a
+ *    delayed request never resurrects deleted data.
+ * 3. The GC watermark only grows. Every member holds it back, even while it is down.
+ * 4. A request with a timestamp that is too far ahead is rejected before any of it is merged.
+ * 5. Pub/Sub messages arrive at most once, and after the changes that preceded them.
+ * 6. A node deletes its hints for a slot once every replica has them. Until then the GC watermark waits, because the node gets no
+ *    tombstones for that slot.
  *
- * Files in reading order: `contract`, `copy-count`, `watermark`, `digests`, `messages`, `waiting-places`, `link`, `problems`,
- * `antiEntropy`.
+ * Files in reading order: `contract`, `quorum`, `watermark`, `digests`, `messages`, `pending-registers`, `link`, `problems`,
+ * `anti-entropy`.
  */
 
 export { AntiEntropy, type AntiEntropyOptions } from './anti-entropy.ts'

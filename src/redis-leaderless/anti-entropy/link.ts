@@ -27,61 +27,61 @@ export interface LinkOptions {
   readonly time: Time
   /** A number in [0, 1). */
   readonly random: () => number
-  /** What this member says about itself now. */
+  /** The current header of this node. */
   readonly header: () => Header
-  /** The other member has said something about itself. */
+  /** Called with the header of each response. */
   readonly heard: (header: Header) => void
-  /** The other member has more of the own writes than before. */
+  /** Called when the peer has acknowledged more local writes. */
   readonly acked: () => void
-  /** Whether the other member keeps a slot. */
+  /** Whether the peer is a replica of a slot. */
   readonly stores: (slot: number) => boolean
 }
 
 const responseMsMax = 5_000
 const retryMs = 500
-/** Without changes, members still tell each other how far they are. */
+/** An idle link still exchanges headers at this interval. */
 const silenceMsMax = 5_000
 const batchBytesMax = 256 * 1024
-/** The other member merges a batch in one turn. */
+/** The peer merges a batch in one turn. */
 const batchCountMax = 2_000
-/** Messages of channels that wait for the next batch. They are sent in one question. */
+/** Pub/Sub messages that wait for the next batch. They are sent in one request. */
 const publishedCountMax = 10_000
 const publishedBytesMax = 8 * 1024 * 1024
-/** Time between two comparisons that nobody has asked for. They find what no rule foresees, and what arrived by other members. */
+/** The mean interval of periodic anti-entropy. It repairs unforeseen differences, and spreads data received from third nodes. */
 const comparisonMs = 30_000
-/** They are compared together: first all ranges, then the slots of those that differ. */
+/** Slots per range. A comparison checks all ranges, then the slots of those that differ. */
 const rangeSlots = 256
-/** After a refusal, the question is written anew with what its answer has told. */
+/** A refused request is rebuilt with the header of the response, and retried. */
 const refusalsMax = 5
-/** So many places are sent before the next ones are looked for. */
+/** A comparison sends the missing registers in groups of this size. */
 const missingCountMax = 10_000
 
-/** Keeps one other member up to date: sends what has changed, and compares when it cannot know what that member lacks. */
+/** Replicates to one peer: pushes changed registers, and runs anti-entropy when it cannot know what the peer lacks. */
 export class Link {
-  /** The clock here is too far ahead for the other member. */
+  /** The peer finds this node's clock too far ahead. */
   isRefused = false
-  /** When the other member last had everything, on the monotonic clock. */
+  /** When the peer was last up to date, on the monotonic clock. */
   upToDateMs: number
   readonly #options: LinkOptions
   readonly #waiting = new PendingRegisters()
   #published: Published[] = []
   #publishedBytes = 0
-  /** The process that the other member is now. */
+  /** The peer's current run. */
   #receiver = 0
   #lastNumber = 0
   #epoch = 0
-  /** All own writes up to here are durable on the other member. */
+  /** All local writes up to this timestamp are durable on the peer. */
   #acked: Timestamp = 0
-  /** What is left to compare: the first slots of ranges. Undefined before a comparison. */
+  /** The first slots of the ranges that are left to compare. Undefined before a comparison. */
   #ranges: number[] | undefined
-  /** Grows when a comparison must begin anew. */
+  /** Incremented when a comparison must restart. */
   #comparison = 0
-  /** `#waiting` has everything that the other member may lack of the own writes. */
+  /** `#waiting` has all local writes that the peer may lack. */
   #isPendingComplete = false
   #nextComparisonMs = 0
-  /** A comparison under way goes on then. */
+  /** A paused comparison continues at this time. */
   #continueMs = 0
-  /** Somebody waits to learn how much the other member has. */
+  /** A caller waits for a fresh acknowledgement. */
   #isAckWanted = false
   #isStopped = false
   #pause: { readonly timer: Timer; readonly end: () => void } | undefined
@@ -92,8 +92,7 @@ export class Link {
   }
 
   /**
-   * All own writes up to here are durable on the other member, and so is what this one has of removed members. 0 if that is
-   * unknown.
+   * All local writes up to this timestamp are durable on the peer, and so is the data that came from removed nodes. 0 if unknown.
    */
   ackedIn(epoch: number): Timestamp {
     return this.#epoch === epoch ? this.#acked : 0
@@ -104,13 +103,13 @@ export class Link {
     this.#pause?.end()
   }
 
-  /** Finds out now whether the other member has everything that is here, also what has come from others. */
+  /** Starts a comparison now. It also covers the data that this node received from others. */
   compareNow(): void {
     this.#compareAgain()
     this.#pause?.end()
   }
 
-  /** Brings `ackedIn` up to date soon, also if nothing has changed. */
+  /** Updates `ackedIn` soon, even if nothing has changed. */
   confirmNow(): void {
     this.#isAckWanted = true
     this.#pause?.end()
@@ -142,7 +141,7 @@ export class Link {
     }
   }
 
-  /** Until the comparison may go on. */
+  /** The time until the comparison may continue. */
   get #leftMs(): number {
     return Math.max(0, this.#continueMs - this.#options.time.monotonicMs())
   }
@@ -155,14 +154,13 @@ export class Link {
     return this.#waiting.size > 0 || this.#published.length > 0 || this.#isAckWanted
   }
 
-  /** Everything is compared from the start. */
   #compareAgain(): void {
     this.#comparison++
     this.#ranges = undefined
     this.#isPendingComplete = false
   }
 
-  /** Ends early when there is something to send. */
+  /** Sleeps for `limitMs`, or until there is something to send. */
   async #rest(limitMs: number): Promise<void> {
     if (limitMs === 0) return
     const { time } = this.#options
@@ -171,18 +169,18 @@ export class Link {
     })
     this.#pause?.timer.cancel()
     this.#pause = undefined
-    // Other requests of this turn may join.
+    // Lets the other writes of this turn join the batch.
     await time.yieldTurn()
   }
 
-  /** Sends everything that waits now. Returns false if the other member does not take it. */
+  /** Sends all pending changes. Returns false if the peer does not accept them. */
   async #sendChanges(): Promise<boolean> {
     const { own, header, acked, time } = this.#options
     // The changes of a transaction travel together.
     while (own.isHeld) await own.released()
     const { epoch } = header()
     if (epoch !== this.#epoch) {
-      // The other member may lack what a removed one has told only this one.
+      // The peer may lack data that a removed node sent only to this one.
       this.#epoch = epoch
       this.#acked = 0
       this.#compareAgain()
@@ -206,8 +204,8 @@ export class Link {
   }
 
   /**
-   * Sends places as they are now, and messages at most once. Returns the epoch of the other member when it has all of them. What
-   * it has not taken waits again.
+   * Sends the current state of the registers, and Pub/Sub messages at most once. Returns the peer's epoch once it has them all.
+   * Otherwise the remaining registers are queued again.
    */
   async #send(
     registers: readonly RegisterName[],
@@ -243,7 +241,7 @@ export class Link {
     return undefined
   }
 
-  /** Compares some slots if it is time, and sends what the other member lacks. Returns false if it does not answer. */
+  /** Runs one step of the comparison if it is due. Returns false if the peer does not respond. */
   async #compare(): Promise<boolean> {
     const { time, random } = this.#options
     if (!this.#isComparing) {
@@ -269,7 +267,7 @@ export class Link {
     return true
   }
 
-  /** Returns false if the other member does not take everything. */
+  /** Sends the registers of one range that the peer lacks. Returns false if it does not accept them all. */
   async #compareRange(firstSlot: number): Promise<boolean> {
     const { own, time } = this.#options
     const beganMs = time.monotonicMs()
@@ -290,20 +288,20 @@ export class Link {
       }
     }
     if (missing.length > 0 && (await this.#send(missing, [])) === undefined) return false
-    // Half of the time is for other work.
+    // Anti-entropy takes at most half of the time.
     const nowMs = time.monotonicMs()
     this.#continueMs = nowMs + (nowMs - beganMs)
     return true
   }
 
-  /** The first slots of the ranges in which this member has something else than the other one. `isEmpty`: that has nothing. */
+  /** The first slots of the ranges in which this node has data and the peer's digest differs. `isEmpty`: the peer has none. */
   async #differing(
     ranges: SlotRanges,
   ): Promise<readonly { readonly slot: number; readonly isEmpty: boolean }[] | undefined> {
     const { own, time, stores } = this.#options
     const theirs = await this.#numbers({ kind: 'digests', ...ranges })
     if (theirs === undefined) return undefined
-    // What only the other member keeps differs as well, if this one has some of it.
+    // Hints for the peer make a range differ as well.
     const digests = await digestsOf(own.data, ranges, time, stores)
     return digests.flatMap((digest, i) =>
       digest === 0 || digest === theirs[i]
@@ -328,7 +326,7 @@ export class Link {
   }
 }
 
-/** Undefined if there is no answer in time. */
+/** Undefined if there is no response in time. */
 export async function callMember(
   members: Pick<Members, 'ask'>,
   member: NodeId,
@@ -343,7 +341,7 @@ export async function callMember(
   }
 }
 
-/** Undefined if the place was forgotten: then the other member has the removal. */
+/** Undefined if the register was garbage-collected. The peer has its tombstone then. */
 function updateOf({ data }: LocalReplica, { key, part, field }: RegisterName): Update | undefined {
   const register = data.key(key)?.register(part, field)
   return register === undefined || register.seen.length === 0

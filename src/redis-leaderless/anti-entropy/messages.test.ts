@@ -15,7 +15,7 @@ const headHex =
   '0200000000000000 0700000000000000 0300000000000000 0400000000000000 0600000000000000 0500000000000000'
 const register = { seen: [{ actor: 1, through: 9 }], values: [] }
 
-/** The examples of docs/internals/formats/shared-data.md. */
+/** The examples of the page on formats. */
 const questions: readonly (readonly [Request, string])[] = [
   [{ kind: 'digests', firstSlot: 256, count: 256, size: 1 }, `01 05 02 ${headHex} 8002 8002 01`],
   [{ kind: 'registers', slots: [1, 300] }, `01 05 03 ${headHex} 02 01 ac02`],
@@ -32,7 +32,7 @@ const questions: readonly (readonly [Request, string])[] = [
   ],
 ]
 
-test('questions and answers have the bytes of their page', () => {
+test('requests and responses have the documented bytes', () => {
   for (const [request, hex] of questions) {
     const bytes = new RequestWriter(header, request).bytes()
     assert.equal(hexFromBytes(bytes), hex.replaceAll(' ', ''))
@@ -43,7 +43,7 @@ test('questions and answers have the bytes of their page', () => {
   assert.deepEqual(readResponse(response), { header, refusal: 'watermark', numbers: [258], updates: [] })
 })
 
-test('a question of a later build is refused', () => {
+test('a request of a later build is refused', () => {
   for (const hex of ['0205', '010509']) {
     assert.throws(() => readRequest(bytesFromHex(hex)), { code: 'format-unsupported' })
   }

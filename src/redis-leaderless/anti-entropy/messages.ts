@@ -11,24 +11,24 @@ import { readUpdate, type Update, writeUpdate } from '../../redis/crdt/index.ts'
 import type { SlotRanges } from './digests.ts'
 import type { Progress } from './watermark.ts'
 
-/** Every question and every answer begins with this. */
+/** Begins every request and response. */
 export interface Header extends Progress {
   readonly from: NodeId
-  /** Of the process. */
+  /** The sender's process. */
   readonly run: number
-  /** The clock of the sender. */
+  /** The sender's hybrid logical clock. */
   readonly clock: Timestamp
   readonly watermark: Timestamp
 }
 
-/** A message that a client has published. */
+/** A Pub/Sub message. */
 export interface Published {
   readonly channel: string
   readonly text: string
 }
 
 export type Request =
-  /** `receiver` is the run that the sender means. `number` grows with each such question of a run. */
+  /** `receiver` is the run that the sender addresses. `number` increases with each such request of the sender's run. */
   | {
       readonly kind: 'changes'
       readonly receiver: number
@@ -37,9 +37,9 @@ export type Request =
       readonly updates: readonly Update[]
     }
   | ({ readonly kind: 'digests' } & SlotRanges)
-  /** Asks for the digests of all places in these slots. */
+  /** Asks for the digests of all registers in these slots. */
   | { readonly kind: 'registers'; readonly slots: readonly number[] }
-  /** Asks for the places of the keys whose digests differ. */
+  /** Asks for the registers of the keys whose digests differ. */
   | { readonly kind: 'keys'; readonly keys: readonly KeyDigest[] }
 
 export interface KeyDigest {
@@ -49,8 +49,8 @@ export interface KeyDigest {
 
 export const refusals = ['none', 'watermark', 'clock', 'run', 'stranger', 'epoch'] as const
 /**
- * Why a question was not answered: the sender must first learn the horizon or the run from the head, its clock is too far ahead,
- * it does not belong to the cluster, or the two know other keepers.
+ * Why a request was refused: the sender must first learn the GC watermark or the run from the header, its clock is too far ahead,
+ * it is no member, or the two nodes have different epochs.
  */
 export type Refusal = (typeof refusals)[number]
 
@@ -59,11 +59,11 @@ const rpcKind = 5
 const kinds = ['changes', 'digests', 'registers', 'keys'] as const
 
 /**
- * Shape: `u8 version | u8 5 | u8 kind | head | body`.
- * - head: `u64 from | u53 run | u53 epoch | u53 settled | u53 clock | u53 horizon`
- * - changes (1): `u53 receiver | varint number | varint count | (sized channel | sized text)* | update*`
+ * Shape: `u8 version | u8 5 | u8 kind | header | body`.
+ * - header: `u64 from | u53 run | u53 epoch | u53 stable | u53 clock | u53 watermark`
+ * - changes (1): `u53 receiver | varint number | varint count | (sized channel | sized message)* | update*`
  * - digests (2): `varint first slot | varint count of ranges | varint slots in each`
- * - places (3): `varint count | varint slot*`
+ * - registers (3): `varint count | varint slot*`
  * - keys (4): `varint count | (sized key | u53 digest)*`
  */
 export class RequestWriter {
@@ -104,7 +104,7 @@ export class RequestWriter {
     return this.#writer.size
   }
 
-  /** Only for a question with changes. */
+  /** Only for a `changes` request. */
   add(update: Update): void {
     writeUpdate(this.#writer, update)
   }
@@ -158,7 +158,7 @@ export interface Response {
   readonly updates: readonly Update[]
 }
 
-/** Shape: `u8 refusal | head | varint count | u53 number* | update*`. */
+/** Shape: `u8 refusal | header | varint count | u53 number* | update*`. */
 export function writeResponse(
   header: Header,
   { refusal = 'none', numbers = [], updates = [] }: Partial<Omit<Response, 'header'>> = {},

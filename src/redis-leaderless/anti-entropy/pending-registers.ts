@@ -1,10 +1,10 @@
 import { StringMap } from '../../base/util/index.ts'
 import { idOf, type RegisterName } from '../../redis/crdt/index.ts'
 
-/** More of them would take more memory and time than a comparison. */
+/** A longer queue would cost more memory and time than anti-entropy. */
 const countMax = 100_000
 
-/** Places that another member may not have as they are now. Each is here once, however often it changes. */
+/** The registers whose current state a peer may lack. Each is queued once, however often it changes. */
 export class PendingRegisters {
   #registers = new StringMap<RegisterName>()
 

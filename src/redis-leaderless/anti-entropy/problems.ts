@@ -2,8 +2,8 @@ import { formatId, type NodeId } from '../../base/util/index.ts'
 import { actorOf } from './contract.ts'
 
 /**
- * The members that exchange data. Two ids can give the same number in stamps, one pair in two thousand million. Writes of such
- * a pair would replace each other unseen, so only the lower id takes part.
+ * The nodes that take part in replication. One pair of node ids in two billion maps to the same actor id. Their writes would
+ * silently replace each other, so only the lower id takes part.
  */
 export function participantsOf(members: readonly NodeId[]): readonly NodeId[] {
   const lowest = new Map<number, NodeId>()
@@ -14,10 +14,10 @@ export function participantsOf(members: readonly NodeId[]): readonly NodeId[] {
   return members.filter((id) => lowest.get(actorOf(id)) === id)
 }
 
-/** Why the data of a member is not that of the others, or will not be. */
+/** Why a node does not converge with the others. */
 export type ProblemKind = 'twin' | 'ahead' | 'behind' | 'away'
 
-/** For the operator, with the next step. */
+/** A message for the operator, with the remedy. */
 export function describeProblem(kind: ProblemKind, member: NodeId): string {
   const id = formatId(member)
   const replace = `remove it (etcdctl member remove ${id}) and add it again with an empty data directory`

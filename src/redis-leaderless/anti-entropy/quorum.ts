@@ -1,7 +1,7 @@
 import type { NodeId } from '../../base/util/index.ts'
 import type { SlotReplicas } from '../ring/index.ts'
 
-/** How many keepers take part: one, more than half, all, or a number. */
+/** A consistency level: one replica, a majority, all, or a number. */
 export type Quorum = 'one' | 'quorum' | 'all' | number
 
 export function countOf(quorum: Quorum, replicationFactor: number): number {
@@ -10,7 +10,7 @@ export function countOf(quorum: Quorum, replicationFactor: number): number {
   return quorum === 'quorum' ? Math.floor(replicationFactor / 2) + 1 : quorum
 }
 
-/** Whether enough keepers take part. While data moves, there must be enough of the old ones and enough of the new ones. */
+/** Whether the participants are a quorum. During a rebalance, they must be one of both the old and the new replicas. */
 export function isQuorum(
   quorum: Quorum,
   { sets }: SlotReplicas,

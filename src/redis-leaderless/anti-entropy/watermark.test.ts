@@ -11,19 +11,19 @@ function watermarkMs(...settledMs: readonly number[]): number {
   return wallTimeOf(watermarkOf([1n, 2n, 3n], epoch, new Map(progress)))
 }
 
-test('the horizon is as far as the slowest member, in steps of five seconds', () => {
+test('the GC watermark follows the slowest node, in steps of five seconds', () => {
   assert.equal(watermarkMs(100_000, 62_000, 99_000), 60_000)
   assert.equal(watermarkMs(100_000, 62_000), 0, 'the third one has said nothing')
 })
 
-test('what a member has said counts only among the same members', () => {
+test('the progress of a node counts only within its epoch', () => {
   const progress = new Map([[1n, { epoch, stable: timestampAt(60_000) }]])
   assert.equal(watermarkOf([1n], epochOf([1n], [2n, 3n]), progress), 0)
   assert.notEqual(epochOf([1n, 2n], []), epochOf([1n, 2n], [3n]), 'somebody has come and gone')
   assert.equal(epochOf([2n, 1n], [4n, 3n]), epochOf([1n, 2n], [3n, 4n]))
 })
 
-test('of two members whose writes could not be told apart, one takes no part', () => {
+test('of two nodes with the same actor id, one takes no part', () => {
   const twin = 2n ** 40n + 7n
   assert.deepEqual(participantsOf([twin, 8n, 7n]), [8n, 7n])
   assert.match(describeProblem('twin', twin), /etcdctl member remove 0000010000000007/)

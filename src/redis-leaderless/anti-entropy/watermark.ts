@@ -1,19 +1,19 @@
 import type { NodeId } from '../../base/util/index.ts'
 import { type Timestamp, timestampAt } from '../../redis/clocks/index.ts'
 
-/** What a member says about itself in every message. */
+/** Reported in every header. */
 export interface Progress {
   readonly epoch: number
-  /** All its writes up to here are durable on every member. 0 if it does not know. */
+  /** All writes of the node up to this timestamp are durable on all their replicas. 0 if unknown. */
   readonly stable: Timestamp
 }
 
-/** The horizon moves in steps. At each one, members refuse a few messages that were written before it. */
+/** The GC watermark moves in steps, because each step makes nodes refuse the requests that are in flight. */
 const step = timestampAt(5_000)
 
 /**
- * The horizon as far as these members know, or 0. A member counts with what it has said as long as it belongs to the same epoch:
- * before that, it may have had removals of a member that is gone, and nobody else may have them.
+ * The GC watermark: the lowest stable timestamp, or 0. A report counts only within its epoch: since then, the node may have
+ * become the only one with the tombstones of a removed node.
  */
 export function watermarkOf(
   members: readonly NodeId[],
@@ -27,7 +27,7 @@ export function watermarkOf(
   return Math.floor(Math.min(...stable) / step) * step
 }
 
-/** Changes with every member that comes or goes and with every placement, and never has an old value again. */
+/** A hash that changes with every change of the members or the placement. Its input never repeats. */
 export function epochOf(members: readonly NodeId[], removed: readonly NodeId[], placement?: number): number {
   let [low, high] = [0x811c9dc5, members.length]
   const version = placement === undefined ? [] : [0n, BigInt(placement)]

@@ -34,7 +34,7 @@ async function fill({ cluster, clientAt, scheduler }: ShardedCluster): Promise<v
   await scheduler.run(1_000)
 }
 
-test('a backup waits for writes that only another member has', async () => {
+test('a backup waits for writes that only another node has', async () => {
   const { cluster, clientAt, scheduler } = await startSharded(2, { kept: 'all' })
   const [one, two] = cluster.members as Members
   cluster.cut([one], [two])
@@ -47,7 +47,7 @@ test('a backup waits for writes that only another member has', async () => {
   assert.deepEqual(summary, { keyCount: 1, absentMembers: [] })
 })
 
-test('a backup takes each slot from one keeper, names who is down, and fails if a slot has no keeper', async () => {
+test('a backup takes each slot from one replica, names the nodes that are down, and fails if a slot has no replica', async () => {
   const spread = await startSharded(3, { kept: 2 })
   const { cluster, scheduler } = spread
   const [one, two, three] = cluster.members as Members
@@ -63,7 +63,7 @@ test('a backup takes each slot from one keeper, names who is down, and fails if 
   await assert.rejects(scheduler.complete(collect(one)), /no member that answers has \d+ of the 16384 slots/)
 })
 
-test('a new member answers LOADING and is no source until it has the data', async () => {
+test('a new node replies LOADING and is no source until it has the data', async () => {
   const spread = await startSharded(2, { kept: 'all' })
   const { cluster, scheduler, clientAt } = spread
   await fill(spread)
@@ -74,7 +74,7 @@ test('a new member answers LOADING and is no source until it has the data', asyn
   const run = await clientAt(added)
   assert.match(await run('GET key0'), /^-LOADING/)
   await assert.rejects(scheduler.complete(collect(added)), /no member that answers/)
-  // One member has everything, although it is not enough for locks.
+  // One node has everything, although it is not enough for locks.
   cluster.crash(two)
   cluster.heal()
   await cluster.until(() => added.running?.isLoading() === false, 'it has the data')

@@ -8,7 +8,7 @@ import { deliveryMsMax } from './source.ts'
 export interface RedisSummary {
   /** Each slot is counted when its scan reaches it, so the number is exact only if no client wrote. */
   readonly keyCount: number
-  /** Ids of the members whose last writes may be missing: they did not answer, or could not reach a source. */
+  /** Ids of the nodes whose last writes may be missing: they did not respond, or could not reach a source. */
   readonly absentMembers: readonly string[]
 }
 
@@ -20,18 +20,18 @@ export interface BackupPart {
 
 type Sources = ReadonlyMap<NodeId, readonly number[]>
 
-/** A member without an answer by then counts as down. */
+/** A node that has not responded by then counts as down. */
 const slotsMsMax = 3_000
 const responseMsMax = 20_000
-/** A member that has no Redis address begins to copy the data when it is first asked. */
+/** A node without a Redis address starts to load the data at its first request. */
 const loadingMsMax = 10_000
 const retryMs = 500
 
 /**
- * Yields the Redis data of the cluster in parts. It asks for the next one when the caller has taken one.
- * `members.ask` must also reach this member itself. `scan` is a random number below 2^53.
+ * Yields the Redis data of the cluster in parts, each fetched when the caller has taken the previous one. `members.ask` must also
+ * reach this node itself. `scan` is a random number below 2^53.
  *
- * Error `cluster-unhealthy`: no member that answers has some of the slots, or a source has failed.
+ * Error `cluster-unhealthy`: some slots are on no node that responds, or a source has failed.
  */
 export async function* collectRedisData(
   members: Members,
@@ -48,7 +48,7 @@ export async function* collectRedisData(
   yield { updates: emptyBytes, summary: JSON.stringify({ keyCount, absentMembers } satisfies RedisSummary) }
 }
 
-/** The answers that arrive in time, in the order of `ids`. */
+/** The responses that arrive in time, in the order of `ids`. */
 async function callAll(
   members: Members,
   ids: readonly NodeId[],
@@ -62,7 +62,7 @@ async function callAll(
   return new Map(ids.flatMap((id, at) => (responses[at] === undefined ? [] : [[id, responses[at]]])))
 }
 
-/** `served` has the members that have answered. */
+/** `served` has the slots of each node that has responded. */
 async function findSources(
   members: Members,
   ids: readonly NodeId[],
@@ -82,7 +82,7 @@ async function findSources(
   }
 }
 
-/** Each slot comes from the first member that has it. */
+/** Each slot comes from the first node that has it. */
 function chooseSources(served: ReadonlyMap<NodeId, Uint8Array>): {
   readonly sources: Sources
   readonly missingCount: number

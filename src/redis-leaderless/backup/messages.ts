@@ -3,14 +3,14 @@ import { rpcKinds } from '../../cluster/rpc/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
 import type { Piece } from './scan.ts'
 
-/** Each can arrive twice. `scan` is a random number of the member that asks. */
+/** All requests are idempotent. `scan` is a random id that the caller chooses. */
 export type Request =
-  /** Which slots do you have completely? The answer is `slots`. */
+  /** Asks for the slots that the node serves. The response is `slots`. */
   | { readonly kind: 'slots' }
-  /** Give your writes so far to these members. The answer is `u8 areDelivered`. */
+  /** Makes the node replicate its writes so far to `members`. The response is `u8 areDelivered`. */
   | { readonly kind: 'deliver'; readonly members: readonly NodeId[] }
   | { readonly kind: 'open'; readonly scan: number; readonly slots: readonly number[] }
-  /** The answer is the piece with this index. */
+  /** The response is the piece with this index. */
   | { readonly kind: 'read'; readonly scan: number; readonly index: number }
   | { readonly kind: 'close'; readonly scan: number }
 

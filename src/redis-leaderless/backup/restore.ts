@@ -3,10 +3,10 @@ import { hasValue, readUpdate } from '../../redis/crdt/index.ts'
 import { localGroupFirst } from '../../replication/groups/index.ts'
 import { snapshotHead } from '../store/index.ts'
 
-/** The log of a restored member begins after this entry. */
+/** The log of a restored node begins after this entry. */
 const position = { index: 1, term: 1 } as const
 
-/** The state with which a member of a new cluster begins. Its clock learns the stamps from the updates. */
+/** The initial snapshot of a node in a new cluster. Its clock learns the timestamps from the updates. */
 export function restoredRedisGroup(pieces: Iterable<Uint8Array>): {
   readonly group: number
   readonly index: number
@@ -21,7 +21,7 @@ function* chunksOf(pieces: Iterable<Uint8Array>): Generator<Uint8Array, void, vo
   yield* pieces
 }
 
-/** Only a cluster of one member can change these types. It decodes the whole piece. Error: `frame-malformed`. */
+/** Only a single node can write these types. Decodes the whole piece. Error: `frame-malformed`. */
 export function hasListOrStream(piece: Uint8Array): boolean {
   let isFound = false
   for (const reader = new ByteReader(piece); reader.remaining > 0; ) {

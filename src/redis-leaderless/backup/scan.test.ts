@@ -6,7 +6,7 @@ import { readUpdate, type Update } from '../../redis/crdt/index.ts'
 import { slotsWhere } from './messages.ts'
 import { Scan } from './scan.ts'
 
-/** A member whose data is scanned, and the one that gets the pieces. */
+/** A node whose data is scanned, and the one that gets the pieces. */
 class Scanned {
   readonly source = new Member()
   readonly restored = new Member(2)
@@ -34,7 +34,7 @@ class Scanned {
   }
 }
 
-test('a scan shows the data of one moment, although clients move it between slots and removals are forgotten', () => {
+test('a scan shows the data of one moment, although clients move it between slots and tombstones are collected', () => {
   const scanned = new Scanned()
   const { source, restored } = scanned
   const random = new SeededRandom(1)

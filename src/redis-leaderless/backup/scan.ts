@@ -12,17 +12,17 @@ export interface Piece {
   readonly isLast: boolean
 }
 
-/** One call of `next` reads so much of the data, which takes about a millisecond. */
+/** One call of `next` reads this much, which takes about a millisecond. */
 const stepBytes = 256 * 1024
 const stepCountMax = 1_000
 /** A piece must fit into a snapshot chunk. So it ends with the update that fills it, and a larger update gets its own. */
 const pieceBytes = 2 * 1024 * 1024
-/** Changes that the reader has not taken yet. */
+/** Bounds the changes that the reader has not taken yet. */
 const waitingPiecesMax = 32
 
 /**
- * Reads slots in small steps, and adds each change that clients make behind it. Without these changes, an element that moves from
- * a later slot to an earlier one would be in neither.
+ * Reads slots in small steps, and appends each change to a slot that it has passed. Otherwise an element that moves from a later
+ * slot to an earlier one would be in neither.
  */
 export class Scan {
   readonly #store: ScannedStore

@@ -9,7 +9,7 @@ export interface BackupSourceOptions {
   readonly self: NodeId
   readonly store: ScannedStore & Pick<LocalStore, 'placement'>
   readonly antiEntropy: Pick<AntiEntropy, 'replicas' | 'deliverTo'>
-  /** This member is new, and lacks data of the slots that it serves. */
+  /** This node is new, and lacks data of the slots that it serves. */
   readonly isLoading: () => boolean
   readonly time: Time
 }
@@ -17,18 +17,18 @@ export interface BackupSourceOptions {
 interface OpenScan {
   readonly scan: Scan
   readonly placementVersion: number
-  /** The last answer, for a question that arrives twice. */
+  /** The last response, for a duplicate request. */
   last: { readonly index: number; readonly response: Uint8Array }
   idle: Timer
 }
 
-/** A member waits so long until the sources have its writes. */
+/** How long a node waits for the sources to acknowledge its writes. */
 export const deliveryMsMax = 10_000
 const scanCountMax = 4
-/** The member that asked is gone by then, or its client is. */
+/** An idle scan is closed after this time: its caller is gone. */
 const idleMsMax = 60_000
 
-/** Answers the member that collects a backup. */
+/** Serves the node that collects a backup. */
 export class BackupSource {
   readonly #options: BackupSourceOptions
   readonly #scans = new Map<number, OpenScan>()
@@ -91,7 +91,7 @@ export class BackupSource {
         'cluster-unhealthy',
         'the member has restarted, or the backup has paused for a minute',
       )
-    // After a move, the member drops slots and hears nothing more about them.
+    // After a rebalance, the node drops slots and gets no more changes for them.
     if (open.placementVersion !== this.#options.store.placement.version) throw movedError()
     open.last = { index, response: writePiece(open.scan.next()) }
     open.idle.cancel()

@@ -1,38 +1,37 @@
 import { type Ballot, compareBallots, noBallot } from './ballot.ts'
 
-/** A change that a proposer wants to make. */
 export interface Proposal<V> {
   readonly ballot: Ballot
   readonly value: V
-  /** The proposals that this one follows, the last `earlierCountMax` of them, in their order. */
+  /** The ballots of the last `earlierCountMax` proposals that this one follows, oldest first. */
   readonly earlier: readonly Ballot[]
 }
 
-/** What a member remembers for a register. */
+/** The durable state of an acceptor for one register. */
 export interface Acceptor<V> {
   readonly promised: Ballot
-  /** The highest proposal that this member has accepted or committed. */
+  /** The highest proposal that this node has accepted or committed. */
   readonly last: Proposal<V> | undefined
-  /** The value of `last` is in the data of this member. */
+  /** The value of `last` is in the data of this node. */
   readonly isCommitted: boolean
 }
 
 export type Request<V> =
   | { readonly kind: 'prepare'; readonly ballot: Ballot }
-  /** `adopt`: another member has accepted the proposal, and this one takes over from it. No proposer hears of that. */
+  /** `adopt`: a bootstrapping node copies a proposal that another acceptor has accepted. No proposer is involved. */
   | { readonly kind: 'accept' | 'commit' | 'adopt'; readonly proposal: Proposal<V> }
 
 export type Reply<V> =
   | ({ readonly kind: 'promised' } & Pick<Acceptor<V>, 'last' | 'isCommitted'>)
   | { readonly kind: 'accepted' | 'committed' }
-  /** The member has promised this higher ballot. */
+  /** The node has promised this higher ballot. */
   | { readonly kind: 'refused'; readonly promised: Ballot }
 
 export const newAcceptor: Acceptor<never> = { promised: noBallot, last: undefined, isCommitted: false }
 
 /**
- * The answer to a request, and what the member remembers from now on. The caller makes that durable before it answers, and merges
- * the value of a commit into its data, also if a later one is there already.
+ * The acceptor's reply and its next state. The caller makes the state durable before it replies. It merges the value of a commit
+ * into its data, even if a later commit arrived first.
  */
 export function handle<V>(
   acceptor: Acceptor<V>,
@@ -56,7 +55,7 @@ export function handle<V>(
 const accepted = { kind: 'accepted' } as const
 const committed = { kind: 'committed' } as const
 
-/** A higher promise does not matter: its attempt may never be finished, and then the next one must find this proposal. */
+/** Ignores a higher promise: that round may never finish, and then the next one must find this proposal. */
 function adopt<V>(acceptor: Acceptor<V>, proposal: Proposal<V>): Acceptor<V> {
   const isKnown = acceptor.last !== undefined && compareBallots(acceptor.last.ballot, proposal.ballot) >= 0
   return isKnown ? acceptor : { ...commit(acceptor, proposal), isCommitted: false }

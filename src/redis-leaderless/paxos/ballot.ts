@@ -1,7 +1,7 @@
-/** The name of an attempt. Two attempts never have the same. */
+/** A unique, ordered id of a round. */
 export interface Ballot {
   readonly counter: number
-  /** A number that no other process has, also none that ran before on the same member. */
+  /** Unique to a process, also among earlier processes of the same node. */
   readonly proposer: number
 }
 

@@ -3,7 +3,7 @@ import { readUpdate, slotCount, type Update, writeUpdate } from '../../redis/crd
 import type { Acceptor, Proposal, Reply, Request } from './acceptor.ts'
 import type { Ballot } from './ballot.ts'
 
-/** The updates that a request or several of them have made. */
+/** The updates of one or more Redis requests. */
 export type Updates = readonly Update[]
 
 export type SlotRequest = Request<Updates> & { readonly slot: number }

@@ -2,43 +2,43 @@ import { assert, type NodeId } from '../../base/util/index.ts'
 import type { Acceptor, Proposal, Reply, Request } from './acceptor.ts'
 import { type Ballot, compareBallots } from './ballot.ts'
 
-/** An attempt that was followed by more proposals than this has an unknown outcome. */
+/** A round that more proposals than this have followed has an unknown outcome. */
 const earlierCountMax = 32
 
 export type Step<V, D> =
-  /** More answers are needed. */
+  /** More replies are needed. */
   | { readonly kind: 'wait' }
   | ({ readonly kind: 'prepared' } & Prepared<V, D>)
-  /** The change is made. All members should commit it. */
+  /** The proposal is chosen. Send the commit to all replicas. */
   | { readonly kind: 'chosen' }
-  /** Somebody else is at the register. Begin again with a ballot above `above`, after a random pause. */
+  /** Another proposer has preempted this one. Retry with a ballot higher than `above`, after a random pause. */
   | { readonly kind: 'beaten'; readonly above: Ballot }
 
-/** What a member knows about a register. `found` is what it has in its data. */
+/** The content of a promise. `found` is the acceptor's data. */
 export interface Known<V, D> extends Pick<Acceptor<V>, 'last' | 'isCommitted'> {
   readonly found: D
 }
 
-/** What a majority knows. */
+/** The result of the prepare phase. */
 export interface Prepared<V, D> {
-  /** The data of each member that has answered. */
+  /** The data of each acceptor that has promised. */
   readonly found: readonly D[]
   readonly last: Proposal<V> | undefined
   /**
-   * The value of `last`, unless a majority has it in its data. It may count already, so the next proposal contains it, and so
-   * does what the next change sees.
+   * The value of `last`, unless the whole majority has committed it. It may be chosen already, so the next change must see it and
+   * the next proposal must contain it.
    */
   readonly open: V | undefined
 }
 
-/** Sets of members. A decision needs a majority of each. There are two while a register moves. */
+/** A decision needs a majority of each set. A rebalance has two sets, as in joint consensus. */
 export type Voters = readonly (readonly NodeId[])[]
 
 const wait = { kind: 'wait' } as const
 
 /**
- * One attempt to change a register. `D` is what a member has in its data. The caller sends each request to all members, passes
- * their answers to `receive`, and gives up after a deadline of its own.
+ * One Paxos round. `D` is the data that comes with a promise. The caller sends each request to all acceptors, passes their
+ * replies to `receive`, and enforces the deadline.
  */
 export class Proposer<V, D> {
   readonly prepare: Request<V>
@@ -58,12 +58,12 @@ export class Proposer<V, D> {
     this.prepare = { kind: 'prepare', ballot }
   }
 
-  /** `found` is what the member has in its data. It comes with a promise. */
+  /** `found` is the acceptor's data. It comes with a promise. */
   receive(member: NodeId, reply: Reply<V>, found?: D): Step<V, D> {
     if (reply.kind === 'refused') return this.#refuse(member, reply.promised)
     if (reply.kind === 'promised' && this.#phase === 'prepare') {
       assert(found !== undefined, 'a promise comes with the data of its member')
-      // A second copy of a promise is older than what the member knows, or the same.
+      // A duplicate may be older than the promise that is here, and adds nothing.
       if (this.#promises.has(member)) return wait
       this.#promises.set(member, { last: reply.last, isCommitted: reply.isCommitted, found })
       if (!isMajority(this.#voters, this.#promises)) return wait
@@ -80,7 +80,7 @@ export class Proposer<V, D> {
     return wait
   }
 
-  /** The request that makes the change, when a majority is prepared. `value` contains what was open. */
+  /** The accept request, once a majority has promised. `value` must contain `Prepared.open`. */
   propose(value: V): Extract<Request<V>, { proposal: unknown }> {
     assert(this.#phase === 'prepared', 'a majority is prepared')
     this.#phase = 'accept'
@@ -102,12 +102,12 @@ export class Proposer<V, D> {
   }
 }
 
-/** Whether these members are more than half of each set. */
+/** Whether `members` are a majority of each set. */
 export function isMajority(voters: Voters, members: Pick<ReadonlySet<NodeId>, 'has'>): boolean {
   return voters.every((set) => set.filter((member) => members.has(member)).length > set.length / 2)
 }
 
-/** What the members of a majority know together. */
+/** Combines the promises of a majority. */
 export function survey<V, D>(promises: readonly Known<V, D>[]): Prepared<V, D> {
   const last = promises
     .map((one) => one.last)
@@ -121,8 +121,8 @@ function isLower(one: Proposal<unknown> | undefined, other: Proposal<unknown> | 
 }
 
 /**
- * What has become of an earlier attempt to make the same change, when a later attempt of it is prepared. `lost`: the change was
- * not made, and will not be if the later attempt is chosen.
+ * The outcome of an earlier round for the same change, as a later round finds it in its prepare phase. `lost`: the change was not
+ * made, and never will be if the later round is chosen.
  */
 export function outcomeOf(ballot: Ballot, last: Proposal<unknown> | undefined): 'made' | 'lost' | 'unknown' {
   if (last === undefined || compareBallots(last.ballot, ballot) < 0) return 'lost'

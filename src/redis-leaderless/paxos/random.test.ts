@@ -27,7 +27,7 @@ interface Member {
   data: List
 }
 
-/** Somebody who appends a name once, with as many attempts as it takes. */
+/** A client that appends a name once, with as many rounds as it takes. */
 interface Change {
   readonly name: string
   /** The positions that its attempts have proposed. */
@@ -39,7 +39,7 @@ interface Change {
   position: number
 }
 
-/** Somebody who reads the list, one member after the other. */
+/** A client that reads the list from one node after the other. */
 interface Read {
   /** How many confirmed elements there were when it began. */
   readonly atLeast: number
@@ -52,7 +52,7 @@ type Message = { readonly change: Change; readonly ballot: Ballot; readonly memb
   | { readonly reply: Reply<List>; readonly found: List }
 )
 
-/** Members and proposers whose messages are lost, repeated and delivered in any order. */
+/** Nodes and proposers whose messages are lost, repeated and delivered in any order. */
 class World {
   readonly members: Member[]
   readonly changes: Change[] = []
@@ -62,7 +62,7 @@ class World {
   readonly #random: SeededRandom
   readonly #messages: Message[] = []
   readonly #reads: Read[] = []
-  /** Every element that a member ever had. */
+  /** Every element that a node ever had. */
   readonly #elements = new Map<number, string>()
 
   constructor(random: SeededRandom, memberCount: number) {
@@ -103,7 +103,7 @@ class World {
     return this.#messages.length === 0
   }
 
-  /** Delivers one message, or asks one member for a read. */
+  /** Delivers one message, or asks one node for a read. */
   step(lossRate: number): void {
     if (this.#reads.length > 0 && this.#random.chance(0.1)) this.#continueRead()
     const index = this.#random.between(0, this.#messages.length)
@@ -247,7 +247,7 @@ test('two proposers that were both interrupted leave one value, which the next o
     kind: 'accept',
     proposal: { ballot, value, earlier: [] },
   })
-  // The first reaches one member with its value, the second another one.
+  // The first reaches one node with its value, the second another one.
   for (const member of [0, 1, 2]) ask(member, { kind: 'prepare', ballot: first })
   ask(0, accept(first, 'first'))
   for (const member of [2, 3, 4]) ask(member, { kind: 'prepare', ballot: second })
@@ -278,7 +278,7 @@ test('while a register moves, a change needs a majority of the old members and o
   assert.deepEqual(accepted, ['wait', 'wait', 'wait', 'chosen'])
 })
 
-test('a member that takes over a register keeps the last proposal, also below its promise', () => {
+test('an acceptor that adopts a proposal keeps it, even below its promise', () => {
   const [low, high] = [1, 2].map((counter) => ({ counter, proposer: 1 })) as [Ballot, Ballot]
   const proposal = { ballot: low, value: 'chosen', earlier: [] }
   const { acceptor } = handle<string>(newAcceptor, { kind: 'prepare', ballot: high })

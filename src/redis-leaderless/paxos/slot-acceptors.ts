@@ -4,11 +4,11 @@ import { type Acceptor, handle, newAcceptor, type Reply } from './acceptor.ts'
 import { compareBallots, noBallot } from './ballot.ts'
 import { type SlotRequest, type Updates, writeRequest } from './messages.ts'
 
-/** The acceptors of one member. Each slot is a register, so there is a bounded number of them and none is ever removed. */
+/** The acceptors of one node, one for each slot. Their number is bounded, so none needs garbage collection. */
 export class SlotAcceptors {
   /**
-   * False for a new member of an older cluster, which may stand in for a lost one. It answers no proposer until it has what
-   * others have accepted before.
+   * False for a new node of an existing cluster. It may replace a lost acceptor, so it votes only after it has copied the
+   * accepted proposals.
    */
   isBootstrapped: boolean
   readonly #slots = new Map<number, Acceptor<Updates>>()
@@ -17,7 +17,7 @@ export class SlotAcceptors {
     this.isBootstrapped = isBootstrapped
   }
 
-  /** Nobody has ever asked. */
+  /** No request has ever arrived. */
   get isEmpty(): boolean {
     return this.#slots.size === 0
   }
@@ -27,8 +27,8 @@ export class SlotAcceptors {
   }
 
   /**
-   * Answers a request. The caller merges `updates` into its data, and makes the request durable before it sends the reply, unless
-   * that is a refusal. After a restart, the same requests in the same order lead to the same acceptors.
+   * The caller merges `updates` into its data, and makes the request durable before it sends any reply but a refusal. Replaying
+   * the same requests in order restores the acceptors after a restart.
    */
   handle(request: SlotRequest): { readonly reply: Reply<Updates>; readonly updates: Updates } {
     const { acceptor, reply } = handle(this.of(request.slot), request)
@@ -36,7 +36,7 @@ export class SlotAcceptors {
     return { reply, updates: request.kind === 'commit' ? request.proposal.value : [] }
   }
 
-  /** Requests that lead to the present state. */
+  /** Requests whose replay gives the current state. */
   *requests(): Generator<SlotRequest, void, void> {
     for (const [slot, { promised, last }] of this.#slots) {
       const accepted = this.#acceptedAt(slot)
@@ -51,10 +51,7 @@ export class SlotAcceptors {
     return [...this.#slots].flatMap(([slot, { last, isCommitted }]) => (last && !isCommitted ? [slot] : []))
   }
 
-  /**
-   * What was accepted in the wanted slots from `firstSlot` to `nextSlot`. They are as many as fit
-   * into `bytesMax`, and one more.
-   */
+  /** The accepted proposals of the wanted slots in [firstSlot, nextSlot): as many as fit into `bytesMax`, and one more. */
   acceptedFrom(
     firstSlot: number,
     bytesMax: number,

@@ -15,17 +15,17 @@ export interface DrainOptions {
   readonly time: Time
 }
 
-/** Tools of etcd wait five seconds for the whole removal. */
+/** etcd's tools wait five seconds for the whole removal of a member. */
 const drainMsMax = 3_000
-/** A member without an answer by then counts as down. */
+/** A node that has not responded by then counts as down. */
 const pingMsMax = 1_000
-/** The removal has happened by then, or has failed. */
+/** By then, the removal has succeeded or failed. */
 const leavingMs = 20_000
 const pollMs = 50
 
 /**
- * Resolves when another member may be removed: it has handed over its data, or it is down. `members.ask` must also reach this
- * member itself. Error: `cluster-unhealthy`.
+ * Resolves once `member` may be removed: it has drained, or it is down. `members.ask` must also reach this node itself. Error:
+ * `cluster-unhealthy`.
  */
 export async function requestDrain(members: Pick<Members, 'ask'>, member: NodeId): Promise<void> {
   const ask = (request: 'ping' | 'leave', timeoutMs: number): Promise<Uint8Array | undefined> =>
@@ -41,7 +41,7 @@ export async function requestDrain(members: Pick<Members, 'ask'>, member: NodeId
   throw new QuorateError('cluster-unhealthy', `${cause}: try again, or first remove those that are lost`)
 }
 
-/** Gives what this member has to those that stay, before it is removed. */
+/** Replicates this node's data to the remaining nodes before it is removed. */
 export class Drain {
   readonly #options: DrainOptions
   #running: Promise<boolean> | undefined
@@ -51,12 +51,12 @@ export class Drain {
     this.#options = options
   }
 
-  /** This member may be removed at any moment. */
+  /** This node may be removed at any moment. */
   get isLeaving(): boolean {
     return this.#leavingUntilMs !== undefined && this.#options.time.monotonicMs() < this.#leavingUntilMs
   }
 
-  /** Resolves with whether this member may be removed. */
+  /** Resolves with whether this node may be removed. */
   run(): Promise<boolean> {
     this.#running ??= this.#drain().finally(() => {
       this.#running = undefined
@@ -66,13 +66,13 @@ export class Drain {
 
   async #drain(): Promise<boolean> {
     const { store, antiEntropy, paxos, time } = this.#options
-    // The last member cannot be removed anyway.
+    // The last node cannot be removed anyway.
     if (antiEntropy.isAlone) return true
     const endMs = time.monotonicMs() + drainMsMax
     const leftBefore = this.#leavingUntilMs
     this.#leavingUntilMs = endMs + leavingMs
     if (store.data.isEmpty && store.acceptors.isEmpty) return true
-    // A proposal can count although few have it: this member may be one of its majority.
+    // This node may be part of the only majority that has accepted a chosen proposal.
     if (await paxos.finishOpen()) {
       const timestamp = antiEntropy.syncAll()
       while (time.monotonicMs() < endMs) {
@@ -97,7 +97,7 @@ export class Drain {
     )
   }
 
-  /** Of the slots that this member keeps or has data of. */
+  /** The replica sets of the slots that this node stores or has hints for. */
   #ownReplicas(): ReadonlySet<SlotReplicas> {
     const { store, antiEntropy, members } = this.#options
     const { replicas } = antiEntropy
@@ -109,7 +109,7 @@ export class Drain {
   }
 }
 
-/** Half of the keepers that stay are enough: each of their majorities has one of them. */
+/** Half of the remaining replicas are enough: each of their majorities includes one of them. */
 function isSafe({ sets, all }: SlotReplicas, leaving: NodeId, holders: readonly NodeId[]): boolean {
   const hasHalf = (set: readonly NodeId[]): boolean =>
     set.filter((id) => holders.includes(id)).length >= set.filter((id) => id !== leaving).length / 2

@@ -1,16 +1,15 @@
 /**
- * shared-placement: moves the data of Redis clients when members come and go.
+ * rebalance: moves Redis data when nodes join or leave, and drains a node before its removal.
  *
- * The placement is an entry of the catalog. The leader of group 0 asks all members how far they are, and writes the next version;
- * `ring` has the rules. Nobody plans which slot goes when: members compare their data after each version (`shared-exchange`), and
- * after a crash they go on where it differs.
+ * The placement is a catalog entry. The leader of group 0 polls all nodes and writes the next version by the rules of `ring`.
+ * There is no transfer plan: each version starts `anti-entropy`, which copies what differs and so also resumes after a crash.
  *
  * Invariants
- * 1. A member never returns to an earlier version: it keeps the placement in the log of its data, before its effects.
- * 2. A member that runs is only removed when those that stay have its data and what it has decided. From then on, it answers a
- *    write only when another member has it.
+ * 1. A node never returns to an earlier version: it logs the placement with its data, before any of its effects.
+ * 2. A live node is removed only after the remaining nodes have its data and its Paxos decisions. Once it drains, it acknowledges
+ *    a write only when another node has it.
  *
- * Files in reading order: `messages`, `agreed-placement`, `placer`, `hand-over`.
+ * Files in reading order: `messages`, `stored-placement`, `placer`, `drain`.
  */
 
 export { Drain, requestDrain } from './drain.ts'

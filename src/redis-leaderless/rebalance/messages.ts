@@ -11,20 +11,20 @@ import { rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Members } from '../anti-entropy/index.ts'
 import type { MemberReport } from '../ring/index.ts'
 
-/** `status` has a `Status` as its answer, `leave` whether the member may be removed, and `ping` anything. */
+/** The response to `status` is a `Status`, to `leave` whether the node may be removed, and to `ping` anything. */
 export type Request = (typeof requests)[number]
 
-/** What a member says about itself. `isSettled` holds for its epoch. */
+/** A node's report. `isSettled` holds for its epoch. */
 export interface Status extends Omit<MemberReport, 'id'> {
   readonly epoch: number
-  /** It decides about locks, and is not about to be removed. */
+  /** It votes in Paxos and is not draining. */
   readonly isStaying: boolean
 }
 
 const version = 1
 const requests = ['status', 'leave', 'ping'] as const
 
-/** Shape: `u8 version | u8 9 | u8 question`. */
+/** Shape: `u8 version | u8 9 | u8 kind`. */
 export function writeRequest(request: Request): Uint8Array {
   return Uint8Array.of(version, rpcKinds.placement, requests.indexOf(request) + 1)
 }
@@ -65,7 +65,7 @@ export function writeDrainResponse(mayLeave: boolean): Uint8Array {
   return Uint8Array.of(Number(mayLeave))
 }
 
-/** Undefined if the member does not answer in time. */
+/** Undefined if the node does not respond in time. */
 export async function requestStatus(
   members: Pick<Members, 'ask'>,
   member: NodeId,

@@ -41,11 +41,11 @@ test('a member that joins gets its part, a little from each of the others, and g
     before.every((count, at) => Number(after[at]) < count),
     `${before} -> ${after}`,
   )
-  // Each of the three old keepers may send a key.
+  // Each of the three old replicas may send a key.
   assert(kept > 600 && bytes < 3 * (part - kept) * 560 + 50_000, `${bytes} bytes for ${part - kept} keys`)
 })
 
-test('the copies of a key are in different zones, and all members get everything again if they ask for it', async () => {
+test('the replicas of a key are in different zones, and all nodes get everything again if they ask for it', async () => {
   const { cluster, clientAt, placeOf } = await startSharded(6, { kept: 'all' })
   const keys = keysOf(30)
   await (await clientAt(cluster.members[0]))(['MSET', ...keys.flatMap((key) => [key, key])])
@@ -83,9 +83,9 @@ test('new keepers know a decision that only the old ones had accepted', async ()
   const locks = keysOf(20)
   const client = await clientAt(cluster.members[0])
   for (const key of locks) assert.equal(await client(`SET ${key} me NX`), '+OK')
-  // Until then, the keepers would finish open proposals by themselves.
+  // Until then, the replicas would finish open proposals by themselves.
   await scheduler.run(10_000)
-  // The owner of a lock has changed: all keepers have accepted that, and no commit has arrived or will be made up for.
+  // The owner of a lock has changed: all replicas have accepted that, and no commit has arrived or will be made up for.
   for (const key of locks) {
     const { replicas } = placeOf(key)
     const { data } = present(replicas[0]?.running, 'it runs').store

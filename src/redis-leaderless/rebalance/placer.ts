@@ -21,7 +21,7 @@ export interface PlacerOptions {
   readonly antiEntropy: AntiEntropy
   readonly paxos: PaxosNode
   readonly members: Members
-  /** What the operator of this member asks for. */
+  /** This node's `--redis-copies`. */
   readonly wanted: ReplicationFactor
   readonly zone: string
   readonly time: Time
@@ -30,15 +30,15 @@ export interface PlacerOptions {
 }
 
 const stepMs = 500
-/** While nothing is to do, the leader asks so often whether a member has started with another zone or count. */
+/** While idle, the leader polls at this interval for nodes that have restarted with another zone or replication factor. */
 const quietMs = 10_000
 const responseMsMax = 1_000
 
-/** Follows the placement on which the members agree. On the leader of group 0, it also takes the next steps. */
+/** Applies each new placement on this node. On the leader of group 0, it also writes the next version. */
 export class Placer {
   readonly #options: PlacerOptions
   readonly #stopFollowing: () => void
-  /** The last round of questions that has found nothing to do. */
+  /** Set after a poll that found nothing to do. */
   #quiet: { readonly epoch: number; readonly untilMs: number } | undefined
   #timer: Timer | undefined
   #isStopped = false
@@ -56,7 +56,7 @@ export class Placer {
     this.#timer?.cancel()
   }
 
-  /** Resolves when the member could not take it back after a crash. */
+  /** Resolves once the reported state would survive a crash. */
   async status(): Promise<Status> {
     const { store, antiEntropy, paxos, drain, wanted, zone } = this.#options
     const status = {
@@ -68,7 +68,7 @@ export class Placer {
     return status
   }
 
-  /** For operators, with the next step. */
+  /** Messages for operators, each with its remedy. */
   get problems(): readonly string[] {
     const { store, wanted } = this.#options
     const count = replicationFactorOf(store.placement.next ?? store.placement.now)
@@ -104,14 +104,14 @@ export class Placer {
 
   async #step(): Promise<void> {
     const { stored, store, antiEntropy, paxos, members, wanted, time, logger } = this.#options
-    // Members can come and go while data moves.
+    // The members can change during a rebalance.
     paxos.followCluster()
     const { epoch, replicas } = antiEntropy
     const isQuiet = this.#quiet?.epoch === epoch && time.monotonicMs() < this.#quiet.untilMs
     if (!stored.isLeader || isQuiet || (wanted === 'all' && !replicas.isSharded)) return
     try {
       const { replace } = stored.read()
-      // After a new cluster was forced, the catalog can have an earlier version than this member.
+      // After a new cluster was forced, the catalog can have an earlier version than this node.
       const { placement } = store
       const { ids } = members.list()
       const reports = await this.#collectReports(epoch)

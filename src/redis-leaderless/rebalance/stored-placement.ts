@@ -2,13 +2,13 @@ import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import { decodePlacement, encodePlacement, everywhere, type Placement } from '../ring/index.ts'
 
-/** Where the members agree on the placement. */
+/** The placement in the replicated catalog. */
 export interface StoredPlacement {
-  /** This member takes the next step. */
+  /** This node writes the next version. */
   readonly isLeader: boolean
-  /** As far as this member has heard. `replace` fails if there is a later one by then. Their errors are QuorateErrors. */
+  /** The latest version that this node has. `replace` fails if there is a later one by then. Both throw QuorateErrors. */
   read(): { readonly placement: Placement; replace(next: Placement): Promise<void> }
-  /** Returns a function that ends the calls. */
+  /** Returns a function that unsubscribes. */
   follow(changed: () => void): () => void
 }
 
@@ -20,7 +20,7 @@ const changeTimeoutMs = 5_000
  */
 const versionsPerTerm = 1_000
 
-/** Without `group`, the catalog is the copy that a data member has. */
+/** Without `group`, the catalog is a data member's copy. */
 export function placementInCatalog(
   catalog: Catalog,
   group: Pick<Group<unknown>, 'isSettledLeader' | 'term'> | undefined,

@@ -11,19 +11,19 @@ import { isLeftOut } from '../../../test/support/slow.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
 
 const keyCount = 12
-/** More stories: SEEDS=100 npm test -- shared-placement/story */
+/** More stories: SEEDS=100 npm test -- rebalance/story */
 const seedCount = Number(process.env.SEEDS ?? 4)
 
-/** Clients of all members. They note what must hold in the end, and what may. */
+/** Clients of all nodes. They note what must hold in the end, and what may. */
 class Clients {
   readonly #spread: ShardedCluster
   readonly #random: SeededRandom
-  /** Members of sets, with their keys. */
+  /** Set members, with their keys. */
   readonly #added = new Map<string, string>()
   readonly #removed = new Map<string, string>()
-  /** For each counter, the increments that were answered and those that were sent. */
+  /** For each counter, the increments that were acknowledged and those that were sent. */
   readonly #counts = new Map<string, { least: number; most: number }>()
-  /** For each counter that a majority decides, the numbers that it has given. */
+  /** For each linearizable counter, the numbers that it has returned. */
   readonly #numbers = new Map<string, number[]>()
   readonly #open = new Set<Promise<void>>()
   #lastId = 0
@@ -52,7 +52,7 @@ class Clients {
   async remove(client: Client): Promise<void> {
     if (this.#added.size === 0) return
     const [item, key] = this.#random.pick([...this.#added])
-    // Also without an answer, the removal may count.
+    // The delete may take effect even without a reply.
     this.#added.delete(item)
     if ((await client.call('SREM', key, item)) === 1) this.#removed.set(item, key)
   }
@@ -98,7 +98,7 @@ class Clients {
   }
 }
 
-/** Members are split, crash, get other clocks, join and leave while clients write. Then everything heals. */
+/** Nodes are partitioned, crash, get other clocks, join and leave while clients write. Then everything heals. */
 async function tell(
   spread: ShardedCluster,
   random: SeededRandom,
@@ -137,7 +137,7 @@ async function tell(
   await clients.check(random.pick(cluster.members))
 }
 
-/** Removes a member that runs and can be reached, if it says that it may go. */
+/** Removes a reachable node once it has drained. */
 async function leave({ scheduler, cluster }: ShardedCluster, member: SimulatedMember): Promise<void> {
   if (member.running === undefined || cluster.running.length < 2) return
   cluster.heal()
@@ -148,7 +148,7 @@ async function leave({ scheduler, cluster }: ShardedCluster, member: SimulatedMe
   if (await scheduler.complete(handedOver)) cluster.remove(member)
 }
 
-test('data moves between members that are split, crash, join and leave, and nothing is lost or comes back', async (t) => {
+test('data moves between nodes that are partitioned, crash, join and leave, and nothing is lost or resurrected', async (t) => {
   if (isLeftOut(t)) return
   for (let seed = 1; seed <= seedCount; seed++) {
     const random = new SeededRandom(seed)

@@ -20,7 +20,7 @@ const reportsOf = (ids: readonly bigint[], reports: Partial<MemberReport> = {}):
 const four = [1n, 2n, 3n, 4n]
 const placed: Placement = { version: 2, now: layoutOf(3, ...four) }
 
-test('data begins to move when all members ask for the same number of copies', () => {
+test('a rebalance begins when all nodes ask for the same replication factor', () => {
   const some = reportsOf([1n, 2n, 3n])
   assert.equal(nextPlacement(everywhere, four, some), everywhere)
   assert.equal(nextPlacement(everywhere, four, [...some, ...reportsOf([4n], { wanted: 2 })]), everywhere)
@@ -45,25 +45,25 @@ test('a move ends when every member is settled, and not before', () => {
   assert.equal(nextPlacement(placed, four, reportsOf(four)), placed)
 })
 
-test('members that join together get their parts in one move, each when it has answered', () => {
+test('nodes that join together get their shares in one rebalance, each once it has reported', () => {
   const present = [...four, 5n, 6n, 7n]
   const moving = nextPlacement(placed, present, reportsOf([1n, 5n, 6n], { wanted: 'all' }))
   assert.deepEqual(moving, { version: 3, now: placed.now, next: layoutOf(3, ...four, 5n, 6n) })
   assert.deepEqual(nextPlacement(moving, present, reportsOf(present)).next, layoutOf(3, ...present))
 })
 
-test('the data of a lost member gets new keepers, and a move to a lost one is given up', () => {
+test('the data of a lost node gets new replicas, and a rebalance to a lost node is abandoned', () => {
   assert.deepEqual(nextPlacement(placed, [1n, 2n, 3n], []).next, layoutOf(3, 1n, 2n, 3n))
   const moving: Placement = { ...placed, next: layoutOf(3, ...four, 5n) }
   assert.deepEqual(nextPlacement(moving, four, reportsOf(four)), { version: 3, now: placed.now })
 })
 
-test('a member that starts in another zone gets another part', () => {
+test('a node that starts in another zone gets another share', () => {
   const { next } = nextPlacement(placed, four, reportsOf([4n], { zone: 'east' }))
   assert.deepEqual(next !== 'all' && next?.members.at(-1), { id: 4n, zone: 'east' })
 })
 
-test('while data moves, the old keepers serve, and both the old and the new ones decide', () => {
+test('during a rebalance, the old replicas serve, and both the old and the new ones vote', () => {
   const ids = [...four, 5n, 6n]
   const members = { ids, removed: [] }
   const replicas = new Replicas(
@@ -83,7 +83,7 @@ test('while data moves, the old keepers serve, and both the old and the new ones
   assert(replicas.stores(4n, 7) && !replicas.serves(4n, 7))
 })
 
-test('a keeper counts until it is known to be removed, and a slot without keepers belongs to all', () => {
+test('a replica counts until it is known to be removed, and a slot without replicas belongs to all', () => {
   const placement: Placement = { version: 1, now: layoutOf(2, 1n, 2n) }
   const servingOf = (removed: readonly bigint[]): readonly bigint[] =>
     new Replicas(placement, { ids: [3n, 4n], removed }).of(0).serving.toSorted()

@@ -1,32 +1,29 @@
 import { compareIds, type NodeId } from '../../base/util/index.ts'
 
-/** How many members keep each slot. */
 export type ReplicationFactor = number | 'all'
 
 export interface PlacedMember {
   readonly id: NodeId
-  /** What fails together, such as a data center. '' for unknown. */
+  /** The failure domain, such as a data center. '' for unknown. */
   readonly zone: string
 }
 
-/** Says who keeps what. `all`: each member of the cluster keeps everything, also one that comes later. */
+/** `count` is the replication factor. `all`: every node stores everything, including nodes that join later. */
 export type Layout = 'all' | { readonly count: number; readonly members: readonly PlacedMember[] }
 
-/** Who keeps the data. The members agree on each version. */
+/** Determines the replicas of all slots. Each version is committed to the catalog. */
 export interface Placement {
-  /** Grows with each step. */
   readonly version: number
-  /** Its keepers have everything, and answer clients. */
+  /** Its replicas have all data and serve clients. */
   readonly now: Layout
-  /** Data moves to its keepers. Undefined: nothing moves. */
+  /** The target of a rebalance, if one is under way. */
   readonly next?: Layout
 }
 
-/** What a member has said about itself. */
 export interface MemberReport extends PlacedMember {
-  /** Its operator asks for this. */
+  /** The node's configured replication factor. */
   readonly wanted: ReplicationFactor
-  /** It knows this version, each keeper has its data, and it knows what the others had accepted in its slots. */
+  /** The node knows this version, all replicas have its data, and it has copied the accepted proposals of its slots. */
   readonly isSettled: boolean
 }
 
@@ -34,11 +31,11 @@ export interface MemberReport extends PlacedMember {
 export const everywhere: Placement = { version: 0, now: 'all' }
 
 /**
- * The next version, or the same if there is nothing to do yet. `present` are the members of the cluster, and `reports` is from
- * those that have answered.
+ * The next version, or the same if there is nothing to do yet. `present` are the members, and `reports` come from those that have
+ * responded.
  *
- * A move can begin or get another goal at any time, because the keepers of `now` take part in every decision meanwhile. It only
- * ends when every member is settled: one that knows an earlier version could decide without the new keepers.
+ * A rebalance can begin or change its target at any time, because the replicas of `now` take part in every decision meanwhile. It
+ * ends only when every node is settled: one with an earlier version could decide without the new replicas.
  */
 export function nextPlacement(
   placement: Placement,
@@ -58,14 +55,14 @@ export function replicationFactorOf(layout: Layout): ReplicationFactor {
   return layout === 'all' ? layout : layout.count
 }
 
-/** The count changes when all members ask for the same, so all of them run a build that knows placements. */
+/** The replication factor changes only when all nodes ask for the same, which shows that all builds know placements. */
 function goalOf(last: Layout, present: readonly NodeId[], reports: readonly MemberReport[]): Layout {
   const reported = present.map((id) => reports.find((one) => one.id === id))
   const [wanted, ...others] = new Set(reported.map((report) => report?.wanted))
   const count = (others.length === 0 ? wanted : undefined) ?? replicationFactorOf(last)
   if (count === 'all') return count
   const placed = last === 'all' ? [] : last.members
-  // A new member gets its part when it has answered once.
+  // A new node joins the ring after its first report.
   const members = present.flatMap((id, at) => {
     const member = reported[at] ?? placed.find((one) => one.id === id)
     return member === undefined ? [] : [{ id, zone: member.zone }]

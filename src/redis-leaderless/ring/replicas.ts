@@ -2,33 +2,31 @@ import { formatId, type NodeId } from '../../base/util/index.ts'
 import type { Layout, Placement } from './placement.ts'
 import { ringOf } from './ring.ts'
 
-/** Who belongs to the cluster, as a member knows it now. Another object after each change. */
+/** The members as this node knows them. Each change makes a new object. */
 export interface MemberIds {
-  /** Also this member. */
+  /** Includes this node. */
   readonly ids: readonly NodeId[]
   /** They never return. */
   readonly removed: readonly NodeId[]
 }
 
-/** Who has a copy of one slot. */
+/** The replicas of one slot. */
 export interface SlotReplicas {
-  /** They have everything, and answer clients. The first one is asked first. */
+  /** They have all data and serve clients. Requests go to the first one first. */
   readonly serving: readonly NodeId[]
-  /** They get all changes. */
+  /** They receive all changes. */
   readonly all: readonly NodeId[]
-  /** Each of them must have its majority or its copies: the serving keepers and, while data moves, the coming ones. */
+  /** A quorum is needed in each set: the serving replicas and, during a rebalance, the new ones. */
   readonly sets: readonly (readonly NodeId[])[]
 }
 
-/** Finds the keepers of slots. */
 export class Replicas {
   readonly isSharded: boolean
-  /** Data moves to other keepers. */
+  /** A rebalance is under way. */
   readonly isMoving: boolean
   readonly #everybody: SlotReplicas
   readonly #layouts: readonly ((slot: number) => readonly NodeId[])[]
   readonly #known = new Map<number, SlotReplicas>()
-  /** Slots with the same keepers share an object. */
   readonly #shared = new Map<string, SlotReplicas>()
 
   constructor(placement: Placement, members: MemberIds) {
@@ -40,7 +38,7 @@ export class Replicas {
     this.#layouts = (next === undefined ? [now] : [now, next]).map((layout) => finderOf(layout, members))
   }
 
-  /** Slots with the same keepers have the same object. */
+  /** Slots with the same replicas have the same object. */
   of(slot: number): SlotReplicas {
     if (!this.isSharded) return this.#everybody
     let replicas = this.#known.get(slot)
@@ -62,7 +60,7 @@ export class Replicas {
   #find(slot: number): SlotReplicas {
     const sets = this.#layouts.map((find) => find(slot)).filter((set) => set.length > 0)
     const [serving] = sets
-    // All of its keepers were removed. Until it has new ones, nobody may drop what is written there.
+    // All its replicas were removed. Until it has new ones, no node may drop its data.
     if (serving === undefined) return this.#everybody
     const name = sets.join(' ')
     const replicas = this.#shared.get(name) ?? { serving, all: [...new Set(sets.flat())], sets }
@@ -71,7 +69,7 @@ export class Replicas {
   }
 }
 
-/** Only removed members are left out. One that is merely unknown here still counts for a majority. */
+/** Only removed nodes are left out. One that is merely unknown here still counts for a majority. */
 function finderOf(layout: Layout, { ids, removed }: MemberIds): (slot: number) => readonly NodeId[] {
   if (layout === 'all') return () => ids
   const left = new Map(layout.members.flatMap(({ id }) => (removed.includes(id) ? [] : [[formatId(id), id]])))
@@ -82,7 +80,7 @@ function finderOf(layout: Layout, { ids, removed }: MemberIds): (slot: number) =
   return (slot) => ring(slot).flatMap(({ id }) => left.get(id) ?? [])
 }
 
-/** False: every member keeps everything. */
+/** False: every node stores everything. */
 export function isSharded({ now, next }: Placement): boolean {
   return now !== 'all' || next !== undefined
 }

@@ -60,7 +60,7 @@ test('the members are listed in any order, also two that have the same point', (
 })
 
 test('a slot has the members that a walk around the whole ring finds, also at a point and behind the last one', () => {
-  // The last member has points at the very positions of some slots.
+  // The last node has points at the very positions of some slots.
   const members = [...membersOf(3), { id: 'member 2447', zone: '' }]
   const points = pointsOf(members)
   const lastPosition = Math.max(...points.map(({ position }) => position))
@@ -95,7 +95,7 @@ function idsOf(members: readonly RingMember[]): string {
   return members.map(({ id }) => id).join()
 }
 
-/** `index` is that of the member. */
+/** `index` is that of the node. */
 function pointsOf(
   members: readonly RingMember[],
 ): readonly { readonly index: number; readonly position: number }[] {
@@ -104,7 +104,7 @@ function pointsOf(
   )
 }
 
-/** A copy of the hash. It may never change, because members of different builds must find the same keepers. */
+/** A copy of the hash. It may never change, because nodes of different builds must find the same replicas. */
 function positionOf(text: string): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)

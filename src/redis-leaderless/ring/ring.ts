@@ -2,7 +2,7 @@ import { assert } from '../../base/util/index.ts'
 
 export interface RingMember {
   readonly id: string
-  /** What fails together, such as a data center. '' for unknown. */
+  /** The failure domain, such as a data center. '' for unknown. */
   readonly zone: string
 }
 
@@ -11,16 +11,18 @@ interface Point {
   readonly member: RingMember
 }
 
-/** How many copies of a slot are in zones of their own, and how many have to share one. */
+/** How many replicas of a slot have their own zone, and how many must share one. */
 interface ZoneCounts {
   readonly apart: number
   readonly shared: number
 }
 
-/** With fewer points, some members would have much more to do than others. */
+/** Virtual nodes. With fewer, the load would be uneven. */
 const pointsPerMember = 256
 
-/** Returns a function that names the keepers of a slot in their order: fewer than `replicationFactor` if there are not enough. */
+/**
+ * Returns the function from a slot to its preference list, which is shorter than `replicationFactor` if there are too few nodes.
+ */
 export function ringOf(
   members: readonly RingMember[],
   replicationFactor: number,
@@ -45,7 +47,7 @@ function choose(
   { apart, shared }: ZoneCounts,
 ): readonly RingMember[] {
   const chosen: RingMember[] = []
-  /** Members in a zone that has a copy already. */
+  /** Nodes in a zone that already has a replica. */
   const spare: RingMember[] = []
   const first = firstAt(points, position)
   for (let i = 0; i < points.length && (chosen.length < apart || spare.length < shared); i++) {
@@ -69,7 +71,7 @@ function firstAt(points: readonly Point[], position: number): number {
   return low
 }
 
-/** A position on the ring. FNV-1a alone would leave similar texts close together. */
+/** A position on the ring. FNV-1a alone would leave similar strings close together. */
 function positionOf(text: string): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)

@@ -1,16 +1,16 @@
 import { assert } from '../../base/util/index.ts'
 import type { Timestamp } from './hybrid-clock.ts'
 
-/** A number below 2^31 that stands for one data directory. */
+/** The id of a writer, below 2^31. It belongs to one data directory. */
 export type Actor = number
 
-/** Everything that `actor` has written up to `through`. */
+/** An entry of a version vector: it covers all writes of `actor` up to `through`. */
 export interface Seen {
   readonly actor: Actor
   readonly through: Timestamp
 }
 
-/** A value with the write that made it. */
+/** A value with its dot: the actor and timestamp of its write. */
 export interface DottedValue<T> {
   readonly actor: Actor
   readonly timestamp: Timestamp
@@ -18,22 +18,22 @@ export interface DottedValue<T> {
 }
 
 /**
- * What one place in the data holds: its value, or several if they were written without knowledge of each other. After a removal
- * only `seen` is left: it tells an old copy from a new write.
+ * A multi-value register: one value, or the siblings of concurrent writes. A tombstone has only the version vector `seen`, which
+ * tells a stale value from a new write.
  *
- * `seen` is in the order of the actors and covers all values. `values` are in the order of their stamps, then of the actors.
+ * `seen` is sorted by actor and covers all values. `values` are sorted by timestamp, then by actor.
  */
 export interface DottedValues<T> {
   readonly seen: readonly Seen[]
   readonly values: readonly DottedValue<T>[]
 }
 
-/** A place that was never written. */
+/** A register that was never written. */
 export const nothing: DottedValues<never> = { seen: [], values: [] }
 
 /**
- * The usual place: one write, and no other actor has ever written here. Millions of keys have nothing else, so it needs a third
- * of the memory of the lists.
+ * The compact form of the common register: one value, and only one actor has ever written. It needs a third of the memory of the
+ * lists.
  */
 export class LoneValue<T> implements DottedValues<T>, DottedValue<T> {
   readonly actor: Actor
@@ -55,7 +55,7 @@ export class LoneValue<T> implements DottedValues<T>, DottedValue<T> {
   }
 }
 
-/** `seen` covers all values and is in the order of the actors. */
+/** The register in its smallest form. `seen` covers all values and is sorted by actor. */
 export function dottedValuesOf<T>(seen: readonly Seen[], values: readonly DottedValue<T>[]): DottedValues<T> {
   const [value] = values
   if (
@@ -70,8 +70,8 @@ export function dottedValuesOf<T>(seen: readonly Seen[], values: readonly Dotted
 }
 
 /**
- * Adds a value that replaces those in `context`: what the writer had read, or `register.seen` if it wants to replace everything
- * that is here. The stamp is the next one of this actor's clock.
+ * Adds a value that replaces those covered by `context`: the version vector that the writer has read, or `register.seen` to
+ * replace all. The timestamp must be new for its actor.
  */
 export function writeValue<T>(
   register: DottedValues<T>,
@@ -81,9 +81,9 @@ export function writeValue<T>(
   return addValue(removeSeen(register, context), write)
 }
 
-/** Replaces everything that is here. */
+/** Replaces all values. */
 export function replaceValues<T>(register: DottedValues<T>, write: DottedValue<T>): DottedValues<T> {
-  // Most places have one writer.
+  // Most registers have one writer.
   const isLone =
     register === nothing ||
     (register instanceof LoneValue && register.actor === write.actor && register.timestamp < write.timestamp)
@@ -91,7 +91,7 @@ export function replaceValues<T>(register: DottedValues<T>, write: DottedValue<T
   return writeValue(register, register.seen, write)
 }
 
-/** Adds a value beside all others, except for `replaced`: one of the values that are here. */
+/** Adds a sibling. It replaces only `replaced`, which is one of the register's values. */
 export function addValue<T>(
   register: DottedValues<T>,
   write: DottedValue<T>,
@@ -105,13 +105,13 @@ export function addValue<T>(
   ])
 }
 
-/** Removes the values in `context`, and keeps those that were written without knowledge of them. */
+/** Removes the values that `context` covers, and keeps the concurrent ones. */
 export function removeSeen<T>(register: DottedValues<T>, context: readonly Seen[]): DottedValues<T> {
   const left = register.values.filter((value) => !isSeen(context, value))
   return dottedValuesOf(mergeSeen(register.seen, context), left)
 }
 
-/** A value is left if both copies have it, or if the copy without it has never seen it. */
+/** A value survives if both sides have it, or if the side without it has never seen it. */
 export function mergeValues<T>(left: DottedValues<T>, right: DottedValues<T>): DottedValues<T> {
   if (left === nothing) return right
   if (left instanceof LoneValue && right instanceof LoneValue && left.actor === right.actor) {
@@ -128,7 +128,7 @@ export function isSeen(seen: readonly Seen[], { actor, timestamp }: DottedValue<
   return seen.some((one) => one.actor === actor && timestamp <= one.through)
 }
 
-/** For each actor the higher stamp of the two. */
+/** The pointwise maximum of two version vectors. */
 export function mergeSeen(left: readonly Seen[], right: readonly Seen[]): readonly Seen[] {
   if (right.every(({ actor, through }) => isSeen(left, { actor, timestamp: through, value: undefined })))
     return left

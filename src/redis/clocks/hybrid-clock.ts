@@ -1,36 +1,36 @@
 import { assert } from '../../base/util/index.ts'
 
 /**
- * A point in time that orders writes: milliseconds since 1970, times 2,048, plus a count of the stamps within the millisecond.
- * It is a safe integer until the year 2109.
+ * A hybrid logical clock (HLC) timestamp: Unix milliseconds times 2,048, plus a logical counter. It is a safe integer until the
+ * year 2109.
  */
 export type Timestamp = number
 
 const timestampsPerMs = 2_048
 
-/** The first stamp of a millisecond. */
+/** The first timestamp of a millisecond. */
 export function timestampAt(wallMs: number): Timestamp {
   return Math.floor(wallMs) * timestampsPerMs
 }
 
-/** Milliseconds since 1970. */
+/** Unix milliseconds. */
 export function wallTimeOf(timestamp: Timestamp): number {
   return Math.floor(timestamp / timestampsPerMs)
 }
 
 /**
- * A clock whose stamps only grow, and stay close to the wall clock. Where the wall clock stands still or goes back, the stamps
- * count on from the last one.
+ * A hybrid logical clock: its timestamps only grow, and stay close to the wall clock. While the wall clock stands still or goes
+ * back, the logical counter advances.
  *
- * No stamp may be used twice, also not after a crash. So the clock only issues stamps below `reservedEnd`, which its owner has
- * made durable before. A restart begins there, and the owner lets the clock accept the stamps that it has stored.
+ * No timestamp may be used twice, even after a crash. So the clock issues only timestamps below `reservedEnd`, which its owner
+ * has made durable. A restart begins there, and the owner passes the stored timestamps to `accept`.
  */
 export class HybridClock {
   readonly #aheadMsMax: number
   #last: Timestamp
   #reservedEnd: Timestamp
 
-  /** `reservedEnd` is the durable one of the last run, or 0. Stamps of other actors may be `aheadMsMax` ahead of this machine. */
+  /** `reservedEnd` is the durable one of the last run, or 0. `aheadMsMax` is the clock skew that `accept` tolerates. */
   constructor(reservedEnd: Timestamp, aheadMsMax: number) {
     assert(aheadMsMax >= 0, 'a clock accepts stamps from the present')
     this.#last = reservedEnd
@@ -38,12 +38,12 @@ export class HybridClock {
     this.#aheadMsMax = aheadMsMax
   }
 
-  /** The latest stamp that this clock has issued or accepted. */
+  /** The latest timestamp that this clock has issued or accepted. */
   get last(): Timestamp {
     return this.#last
   }
 
-  /** A new stamp, or undefined if the reserved ones are used up: `reserve` must come first. */
+  /** A new timestamp, or undefined if the reserved ones are used up: `reserve` must come first. */
   next(wallMs: number): Timestamp | undefined {
     const timestamp = Math.max(this.#last + 1, timestampAt(wallMs))
     if (timestamp >= this.#reservedEnd) return undefined
@@ -67,8 +67,7 @@ export class HybridClock {
   }
 
   /**
-   * Learns a stamp of another actor, so that later ones of this clock are higher. Returns false, and learns nothing, if it is too
-   * far ahead of this machine.
+   * Advances the clock to a timestamp of another actor. Returns false, and changes nothing, if that is too far ahead of `wallMs`.
    */
   accept(timestamp: Timestamp, wallMs: number): boolean {
     if (!Number.isSafeInteger(timestamp) || timestamp < 0) return false

@@ -1,23 +1,17 @@
 /**
- * versions: clocks for data that several members write at the same time, and values that remember which writes they have seen.
- * Pure: the time of the machine is an input.
+ * clocks: hybrid logical clocks and dotted version vectors, which order the writes of several nodes and detect concurrent ones.
+ * Pure: the wall clock is an input.
  *
- * Terms
- * - actor: a writer, by a number that is never used again. A member that lost its data, or a part of it, is another actor.
- * - stamp: a time of a hybrid clock. It names a write: no actor uses a stamp twice.
- * - seen: for each actor, the highest stamp that a value knows. It covers all earlier stamps of that actor.
- * - time bounds: between which times the present lies, for clocks that differ.
- * - siblings: values that were written without knowledge of each other.
+ * The counters of the version vectors are HLC timestamps. So a dot, (actor, timestamp), both identifies a write and gives
+ * siblings a last-writer-wins order. An actor id is never reused: a node that has lost any of its data becomes a new actor.
  *
  * Invariants
- * 1. The stamps of an actor only grow, also across restarts and when its wall clock is set back.
- * 2. A stamp that was made after another one was known is higher than it.
- * 3. A clock that runs ahead by more than the limit is refused and moves no other clock.
- * 4. A write replaces exactly what its context has seen. Other values stay beside it as siblings.
- * 5. Merging is commutative, associative and idempotent. So members that have merged the same writes, in any order, any number of
- *    times, have equal values.
- *
- * Invariant 5 needs whole values: a copy that an actor sends contains everything that this actor has written to it before.
+ * 1. The timestamps of an actor only grow, even across restarts and when its wall clock is set back.
+ * 2. A timestamp is higher than every timestamp that its clock knew before.
+ * 3. A timestamp that is too far ahead is rejected and moves no other clock.
+ * 4. A write replaces exactly the values that its context covers. The others stay as siblings.
+ * 5. Merging is commutative, associative and idempotent, so replicas with the same writes are equal. This needs whole registers:
+ *    the state that an actor sends includes all its earlier writes to that register.
  *
  * Files in reading order: `hybrid-clock`, `time-bounds`, `dotted-values`.
  *

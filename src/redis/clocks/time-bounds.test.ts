@@ -11,7 +11,7 @@ test('a lock has no second owner, although the clocks of its members differ and 
     const random = new SeededRandom(seed)
     const offsets = Array.from({ length: 3 }, () => random.between(0, errorMsMax))
     const start = Date.UTC(2026, 11, 24)
-    /** The clock of the member that grants the lock, and later that of another one. */
+    /** The clock of the node that grants the lock, and later that of another one. */
     const clock = (realMs: number): number => start + realMs + random.pick(offsets)
     const expiresAt = boundsOf([clock(0)], errorMsMax).latestMs + durationMs
     let realMs = durationMs - 2_000

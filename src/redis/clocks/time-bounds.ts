@@ -1,20 +1,17 @@
-/** Between which times the present lies, for clocks that differ. Milliseconds since 1970. */
+/** The uncertainty interval of the current time under clock skew, in Unix milliseconds. */
 export interface TimeBounds {
   readonly earliestMs: number
   readonly latestMs: number
 }
 
-/**
- * The bounds from the clocks of the members that were asked, at least one. `errorMsMax` is how far two clocks can differ, or one
- * of them can be moved.
- */
+/** The interval for one or more clock readings. `errorMsMax` bounds the skew between two clocks, and a jump of one. */
 export function boundsOf(clocks: readonly number[], errorMsMax: number): TimeBounds {
   return { earliestMs: Math.min(...clocks) - errorMsMax, latestMs: Math.max(...clocks) }
 }
 
 /**
- * What belongs to an owner until `expiresAt`, such as a lock, has ended for the owner when any clock may have passed that time.
- * Others must wait until every clock has, or there would be two owners. In between it belongs to nobody.
+ * A lock has expired for its owner once any clock may have passed `expiresAt`. Others must wait until every clock has, or there
+ * could be two owners. In between it has no owner.
  */
 export function hasExpired(
   expiresAt: number,

@@ -55,7 +55,7 @@ test('requests that were read ahead count as held, and come before a problem tha
   assert.deepEqual([reader.problem, reader.heldBytes], ['invalid multibulk length', 0])
 })
 
-test('words of all lengths keep their bytes', () => {
+test('arguments of all lengths keep their bytes', () => {
   const args = Array.from({ length: 80 }, (_, length) =>
     Array.from({ length }, (_, at) => String.fromCharCode((251 * length + 7 * at) % 256)).join(''),
   )
@@ -72,7 +72,7 @@ test('a typed command has words, quotes and escapes', () => {
   for (const [line, args] of lines) assert.deepEqual(read(`${line}\n`), { requests: [args] }, line)
 })
 
-test('a malformed request ends with the text of Redis, and nothing after it is read', () => {
+test('a malformed request ends with the error message of Redis, and nothing after it is read', () => {
   const problems = {
     '*1\r\n+PING\r\n': "expected '$', got '+'",
     '*1\r\n$-5\r\n': 'invalid bulk length',

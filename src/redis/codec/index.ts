@@ -1,12 +1,12 @@
 /**
- * redis-codec: the bytes of the Redis protocol (RESP2 and RESP3), as a server reads and writes them. Pure.
+ * codec: RESP2 and RESP3, the Redis wire protocol, as a server reads and writes it. Pure.
  *
- * Text is binary-safe: each character is a byte.
+ * Strings are binary-safe: each character is a byte.
  *
  * Invariants
- * 1. A request is the same, however its bytes are cut into chunks.
- * 2. A reader never holds more than the largest request, and reserves memory only for bytes that have arrived.
- * 3. After a malformed request nothing more is read: its end is unknown.
+ * 1. A request parses the same, however its bytes are split into chunks.
+ * 2. A reader never holds more than the largest request, and allocates only for bytes that have arrived.
+ * 3. Reading stops at a malformed request, because its end is unknown.
  *
  * Files in reading order: `request-reader`, `inline-request`, `reply`, `long-reply`.
  *

@@ -1,8 +1,8 @@
 const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' }
 
 /**
- * The words of a command that somebody has typed, as into telnet. Words can have quotes: double ones allow escapes such as `\n`
- * and `\x00`, single ones only `\'`. Returns undefined if quotes are not balanced.
+ * The arguments of an inline command, as typed into telnet. Double quotes allow escapes such as `\n` and `\x00`, single quotes
+ * only `\'`. Returns undefined if the quotes are unbalanced.
  */
 export function splitInline(line: string): readonly string[] | undefined {
   const args: string[] = []
@@ -28,7 +28,7 @@ export function splitInline(line: string): readonly string[] | undefined {
   }
 }
 
-/** The text up to the closing quote, and the position after it. */
+/** The string up to the closing quote, and the position after it. */
 function readQuoted(line: string, first: number, quote: string): { text: string; end: number } | undefined {
   let text = ''
   let at = first

@@ -1,12 +1,12 @@
 import type { Steps } from '../../base/util/index.ts'
 import { type Aggregate, headOf, listIn, type Reply, writeReply } from './reply.ts'
 
-/** So many bytes are written in one step. */
+/** The bytes that one step writes. */
 const chunkSize = 32 * 1024
 /** No reply is shorter on the wire. */
 const replySizeMin = 3
 
-/** At most the size of a reply on the wire. It stops counting after `sizeMax`. */
+/** A lower bound of a reply's size on the wire. Counting stops after `sizeMax`. */
 export function sizeOfReply(reply: Reply, sizeMax: number): number {
   if (typeof reply === 'string') return replySizeMin + reply.length
   if (typeof reply !== 'object' || reply === null) return replySizeMin

@@ -1,8 +1,6 @@
 /**
- * What a server answers.
- *
- * A plain text is a bulk string, a number an integer, null the missing value, and a list an array. The others have a field that
- * names their type. RESP2 does not have all types: `writeReply` sends the closest one, as Redis does.
+ * A plain string is a bulk string, a number an integer, null the null reply, and a list an array. The other replies have a field
+ * that names their type. RESP2 lacks some types: `writeReply` sends the closest one, as Redis does.
  */
 export type Reply =
   | string
@@ -15,20 +13,20 @@ export type Reply =
   | { readonly error: string }
   | { readonly double: number }
   | { readonly boolean: boolean }
-  /** Keys and values in turn. */
+  /** Alternating keys and values. */
   | { readonly map: readonly Reply[] }
   | { readonly set: readonly Reply[] }
-  /** Two values that belong together, in turn. RESP3 has a list for each pair, RESP2 one list for all. */
+  /** Flattened pairs. RESP3 has an array for each pair, RESP2 one flat array. */
   | { readonly pairs: readonly Reply[] }
-  /** Names and their values in turn. RESP3 has a map, RESP2 a list for each pair. */
+  /** Alternating names and values. RESP3 has a map, RESP2 an array for each pair. */
   | { readonly named: readonly Reply[] }
-  /** A message that no request has asked for. */
+  /** An out-of-band message. */
   | { readonly push: readonly Reply[] }
   /** Text for people. Its format has three characters; the default is `txt`. */
   | { readonly verbatim: string; readonly format?: string }
   /** The digits of an integer of any size. */
   | { readonly bigNumber: string }
-  /** A missing list: RESP2 tells it from a missing text. */
+  /** The null array, which RESP2 distinguishes from the null bulk string. */
   | { readonly noList: true }
 
 /** The bytes of a reply. `version` is that of the protocol: 2, or 3 after HELLO 3. */
@@ -92,7 +90,7 @@ function writeList(type: string, items: readonly Reply[], version: 2 | 3): strin
   return text
 }
 
-/** The shortest digits that give the number back, or `inf`, `-inf` or `nan`. */
+/** The shortest digits that round-trip, or `inf`, `-inf` or `nan`. */
 export function formatDouble(number: number): string {
   if (Number.isFinite(number)) return Object.is(number, -0) ? '-0' : `${number}`
   return Number.isNaN(number) ? 'nan' : number > 0 ? 'inf' : '-inf'

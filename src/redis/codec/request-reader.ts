@@ -2,27 +2,25 @@ import { latin1FromRange } from '../../base/util/index.ts'
 import { splitInline } from './inline-request.ts'
 
 export interface RequestLimits {
-  /** The longest single text, in bytes. */
+  /** The longest single string, in bytes. */
   readonly stringSizeMax: number
-  /** How many words a request can have, with its name. */
+  /** The most arguments of a request, including the command name. */
   readonly argumentCountMax: number
 }
 
 type Arguments = readonly string[]
 
-/** The longest line: a command that was typed, or the length of a text. */
+/** The longest line: an inline command, or a length prefix. */
 const lineSizeMax = 64 * 1024
 const shortLineSizeMax = 8
 const [star, dollar, minus, zero, carriageReturn, lineFeed] = [0x2a, 0x24, 0x2d, 0x30, 0x0d, 0x0a]
-/** So many are exact in a number. */
+/** Numbers with this many digits are exact. */
 const digitCountMax = 15
 const noBytes = new Uint8Array()
 const noRequests: readonly Arguments[] = []
 const nameSizeMax = 32
 
-/**
- * Cuts the bytes of a client into requests. Call `push` with each chunk, then `next` until it returns undefined.
- */
+/** Parses a client's bytes into requests. Call `push` with each chunk, then `next` until it returns undefined. */
 export class RequestReader {
   /** Change it when the client has logged in. */
   limits: RequestLimits
@@ -31,37 +29,37 @@ export class RequestReader {
   #ahead: readonly Arguments[] = []
   #aheadPosition = 0
   #aheadBytes = 0
-  /** The first word of the last request. Most repeat it, and a text that is used again need not be hashed again. */
+  /** The last command name. Most requests repeat it, and V8 need not hash a reused string again. */
   #lastName = ''
   /** Bytes that are not read yet: those of `#bytes` in [#position, #end). */
   #bytes: Uint8Array = noBytes
-  /** Whether this reader has made `#bytes`, and may write into them. */
+  /** Whether this reader allocated `#bytes`, and so may write into it. */
   #isOwn = false
   #position = 0
   #end = 0
-  /** The request that is being read: its words so far, and how many are missing. */
+  /** The request that is being read: its arguments so far, and how many are missing. */
   #args: string[] = []
   #missing = 0
-  /** The length of the next word, or -1 if its line has not come. */
+  /** The length of the next argument, or -1 if its line has not come. */
   #argSize = -1
-  /** Of the words so far. */
+  /** The total size of `#args`. */
   #argBytes = 0
 
   constructor(limits: RequestLimits) {
     this.limits = limits
   }
 
-  /** What the reader holds of requests that are not read. */
+  /** The bytes of the requests that `next` has not returned yet. */
   get heldBytes(): number {
     return this.#end - this.#position + this.#argBytes + this.#aheadBytes
   }
 
-  /** Of the request that is not complete. */
+  /** The arguments so far of the incomplete request. */
   get argumentCount(): number {
     return this.#args.length
   }
 
-  /** The next request is malformed: the text of the error with which Redis ends such a connection. */
+  /** Set if the next request is malformed: the error message with which Redis closes such a connection. */
   get problem(): string | undefined {
     return this.#aheadPosition < this.#ahead.length ? undefined : this.#problem
   }
@@ -77,7 +75,7 @@ export class RequestReader {
       return
     }
     if (this.#end + chunk.length > this.#bytes.length || !this.#isOwn) {
-      // Twice the size, so that a long text is copied a few times and not with each chunk.
+      // Twice the size, so that a long string is copied a few times and not with each chunk.
       const larger = new Uint8Array(Math.max(2 * left, left + chunk.length))
       larger.set(this.#bytes.subarray(this.#position, this.#end))
       this.#bytes = larger
@@ -89,7 +87,7 @@ export class RequestReader {
     this.#end += chunk.length
   }
 
-  /** The words of the next request, or undefined if it is not complete. An empty request is left out, as Redis does. */
+  /** The arguments of the next request, or undefined if it is not complete. An empty request is left out, as Redis does. */
   next(): Arguments | undefined {
     if (this.#aheadPosition === this.#ahead.length) return this.#read()
     const args = this.#ahead[this.#aheadPosition++]
@@ -97,7 +95,7 @@ export class RequestReader {
     return args
   }
 
-  /** What `next` will return, if it was read ahead. */
+  /** The next request, if it was read ahead. */
   peek(): Arguments | undefined {
     return this.#ahead[this.#aheadPosition]
   }
@@ -192,7 +190,7 @@ export class RequestReader {
     return this.#lastName
   }
 
-  /** Returns the end of the text in the line, or -1 if the line is not complete. `problem` is for one that is too long. */
+  /** Returns the end of the line's content, or -1 if the line is incomplete. `problem` is the error for an overlong line. */
   #skipLine(problem: string): number {
     const end = this.#lineFeedPosition()
     if ((end < 0 ? this.#end : end) - this.#position > lineSizeMax) {
@@ -215,7 +213,7 @@ export class RequestReader {
   }
 }
 
-/** The whole number in [first, end), or undefined if there is something else. Making a text first would take twice the time. */
+/** The integer in [first, end), or undefined. Making a string first would take twice the time. */
 function numberIn(bytes: Uint8Array, first: number, end: number): number | undefined {
   const isNegative = bytes[first] === minus
   const firstDigit = isNegative ? first + 1 : first

@@ -17,7 +17,7 @@ interface Range {
 
 const wrongOffset: Reply = { error: 'ERR bit offset is not an integer or out of range' }
 
-/** The bits of a text, from the highest one of its first byte on. */
+/** Bit 0 is the most significant bit of a string's first byte. */
 export const bitCommands: Readonly<Record<string, Command>> = {
   GETBIT: {
     ...read,
@@ -57,7 +57,7 @@ function setBit(keyspace: Keyspace, [key = '', arg = '', bit = '']: readonly str
   if (!/^[01]$/.test(bit)) return { error: 'ERR bit is not an integer or out of range' }
   const at = Math.floor(offset / 8)
   const before = keyspace.string(key) ?? ''
-  // Other members may have another bit there. Otherwise nothing changes, also for WATCH.
+  // Another replica may have a different bit. On a single node this changes nothing, so it must not break a WATCH.
   if (keyspace.isOnlyWriter && at < before.length && bitAt(before, offset) === Number(bit)) return Number(bit)
   const value = before.padEnd(at + 1, '\0')
   const mask = 0x80 >> (offset % 8)
@@ -79,7 +79,7 @@ function findBit(keyspace: Keyspace, [key = '', arg = '', ...args]: readonly str
     if (value.charCodeAt(Math.floor(offset / 8)) === without) offset += 7 - (offset % 8)
     else if (bitAt(value, offset) === bit) return offset
   }
-  // Without an end, the text is followed by zeros.
+  // Without an end argument, the string counts as followed by zeros.
   return bit === 0 && args.length < 2 && range.first < range.end ? range.end : -1
 }
 
@@ -132,7 +132,7 @@ function readOffset(keyspace: Keyspace, arg: string): number | undefined {
   return offset === undefined || offset < 0 || offset >= keyspace.stringSizeMax * 8 ? undefined : offset
 }
 
-/** The bits [first, end) of the text. `args`: the first and last byte, or bits with the word BIT. */
+/** The bits [first, end) of the string. `args`: the first and last byte, or bit if BIT follows. */
 function readRange(
   [first, last, unit = 'BYTE', ...rest]: readonly string[],
   value: string,

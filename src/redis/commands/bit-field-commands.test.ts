@@ -4,7 +4,7 @@ import { Member } from '../../../test/support/redis-member.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { execute } from './execute.ts'
 
-test('BITFIELD and BITOP take as many words as a request can have', (t) => {
+test('BITFIELD and BITOP take as many arguments as a request can have', (t) => {
   if (isLeftOut(t)) return
   const member = new Member()
   const fields = Array.from({ length: 250_000 }, () => ['SET', 'u1', '0', '1']).flat()

@@ -11,15 +11,15 @@ export const bitFieldCommands: Readonly<Record<string, Command>> = {
   BITFIELD_RO: { ...read, arity: -2, run: (keyspace, args) => run(keyspace, args, false) },
 }
 
-/** A whole number within a text. */
+/** An integer within a string. */
 interface Field {
   readonly isSigned: boolean
   readonly size: number
-  /** Of its first bit. */
+  /** In bits. */
   readonly offset: number
 }
 
-/** What happens with a result that does not fit. */
+/** The handling of a result that does not fit. */
 type Overflow = 'WRAP' | 'SAT' | 'FAIL'
 
 interface Action {
@@ -50,14 +50,14 @@ function* run(keyspace: Keyspace, [key = '', ...args]: readonly string[], mayWri
   const replies = yield* mapInSteps(actions, ({ name, field, amount, overflow }): Reply => {
     const number = readField(bits, field)
     if (name === 'GET') return number
-    // Redis takes a negative number for a very large one here.
+    // Redis reads a negative number as a very large unsigned one here.
     const given = field.isSigned ? amount : BigInt.asUintN(64, amount)
     const next = fit(name === 'SET' ? given : number + amount, field, overflow)
     if (next === undefined) return null
     writeField(bits, field, next)
     return name === 'SET' ? number : next
   })
-  // As in Redis, the text also grows if no number fits.
+  // As in Redis, the string also grows if no number fits.
   const after = writes.length > 0 ? latin1FromBytes(bits) : undefined
   if (after !== undefined && (after !== before || !keyspace.isOnlyWriter))
     keyspace.setString(key, after, 'keep')
@@ -105,7 +105,7 @@ function readFieldName(type: string, position: string, stringSizeMax: number): F
   return { isSigned, size, offset }
 }
 
-/** Bits after the end of the text are zeros. */
+/** Bits after the end of the string are zeros. */
 function readField(bits: Uint8Array, { isSigned, size, offset }: Field): bigint {
   let number = 0n
   for (let at = offset; at < offset + size; at++) {

@@ -5,11 +5,9 @@ import type { Keyspace } from './keyspace.ts'
 
 /** One command of the protocol. */
 export interface Command {
-  /**
-   * How many words a request has, with the name: exactly that many, or at least as many if it is negative.
-   */
+  /** As in COMMAND INFO: the number of arguments including the name, or the minimum if it is negative. */
   readonly arity: number
-  /** Positions of the keys among the words: the first, the last (-1 is the last word), and the step between them. */
+  /** Positions of the keys among the arguments: the first, the last (-1 is the last argument), and the step between them. */
   readonly keys?: readonly [first: number, last: number, step: number]
   /** The type that all existing keys of the request must have. Any type if it is missing. */
   readonly type?: TypeName
@@ -20,7 +18,7 @@ export interface Command {
 
 export type Refusal = { readonly error: string }
 
-/** The names of the types, as clients know them. */
+/** The names that TYPE returns. */
 export const typeNames: Readonly<Record<TypeName, string>> = {
   string: 'string',
   set: 'set',
@@ -30,7 +28,7 @@ export const typeNames: Readonly<Record<TypeName, string>> = {
   stream: 'stream',
 }
 
-/** Errors that several commands share, in the words of Redis: clients compare them. */
+/** Errors that several commands share. They have Redis's wording, because clients compare them. */
 export const errors: Readonly<Record<ErrorName, Refusal>> = {
   syntax: { error: 'ERR syntax error' },
   notInteger: { error: 'ERR value is not an integer or out of range' },
@@ -39,7 +37,7 @@ export const errors: Readonly<Record<ErrorName, Refusal>> = {
   noKey: { error: 'ERR no such key' },
   overflow: { error: 'ERR increment or decrement would overflow' },
   notPositive: { error: 'ERR value is out of range, must be positive' },
-  // Not of Redis.
+  // These do not exist in Redis.
   tooMuchWork: { error: 'ERR The request repeats too much work. Ask for less at a time.' },
   keyTooLong: { error: 'ERR The name of the key is too long for so many elements' },
   noLists: {

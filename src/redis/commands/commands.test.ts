@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { heal, Member } from '../../../test/support/redis-member.ts'
 import { slotCount, slotOf } from '../crdt/index.ts'
 
-test('a session ends with its time, and nothing of it comes back with the next one', () => {
+test('a session expires, and nothing of it comes back with the next one', () => {
   const member = new Member()
   member.run('HSET', 'session', 'user', 'ada', 'cart', '3')
   member.run('EXPIRE', 'session', '10')
@@ -16,7 +16,7 @@ test('a session ends with its time, and nothing of it comes back with the next o
   assert.equal(member.run('TTL', 'session'), ':-1')
 })
 
-test('DBSIZE and KEYS leave out keys that have ended and are not swept yet', () => {
+test('DBSIZE and KEYS leave out expired keys that are not deleted yet', () => {
   const member = new Member()
   member.run('SET', '{a}short', 'x', 'PX', '10')
   member.run('SET', '{a}long', 'x', 'PX', '11')
@@ -27,7 +27,7 @@ test('DBSIZE and KEYS leave out keys that have ended and are not swept yet', () 
   assert.deepEqual([member.run('DBSIZE'), member.run('KEYS', '*')], [':1', '*1 $7 {a}long'])
 })
 
-test('ended keys free their memory, unless another member may have prolonged them', () => {
+test('expired keys free their memory, unless another node may have extended their TTL', () => {
   const member = new Member()
   for (let i = 0; i < 1_000; i++) {
     member.run('SET', `session:${i}`, 'x', 'PX', `${i + 1}`)
@@ -52,7 +52,7 @@ test('ended keys free their memory, unless another member may have prolonged the
   assert.equal(member.run('EXISTS', 'session:999'), ':1')
 })
 
-test('who keeps the updates has the same keys', () => {
+test('a replica that merges the updates has the same keys', () => {
   const member = new Member()
   for (const line of [
     'SET a 1',
@@ -104,7 +104,7 @@ test('a score that is set again stays, also if the member is removed elsewhere a
   assert.deepEqual([left.run('ZSCORE', 'online', 'ada'), right.run('ZCARD', 'online')], ['$1 5', ':1'])
 })
 
-test('a new key does not end with the one that was removed before, although another member has set its end', () => {
+test('a new key does not expire with a deleted one, although another node has set its expiry', () => {
   const [left, right] = [new Member(1), new Member(2)]
   left.run('SET', 'job', '1')
   heal(left, right)
@@ -115,7 +115,7 @@ test('a new key does not end with the one that was removed before, although anot
   assert.equal(left.run('TTL', 'job'), ':-1')
 })
 
-test('a set without members is gone, with the text that was written to its key elsewhere', () => {
+test('an empty set is gone, with the string that was written to its key elsewhere', () => {
   const [left, right] = [new Member(1), new Member(2)]
   left.run('SET', 'thing', 'text')
   right.run('SADD', 'thing', 'x', 'y')

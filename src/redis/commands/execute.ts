@@ -23,7 +23,7 @@ import { streamReads } from './stream-reads.ts'
 import { stringCommands } from './string-commands.ts'
 import { versionCommands } from './version-commands.ts'
 
-/** All commands that read or change keys, by their names in capital letters. */
+/** All commands that read or write keys, by their uppercase names. */
 const commands: ReadonlyMap<string, Command> = new Map(
   Object.entries({
     ...stringCommands,
@@ -63,7 +63,7 @@ export function findCommand(name: string): Command | undefined {
   return commands.get(name) ?? commands.get(name.toUpperCase())
 }
 
-/** Runs one request without a pause. Its first word is the name of the command, in any letter case. */
+/** Runs one request without a pause. Its first argument is the name of the command, in any letter case. */
 export function execute(keyspace: Keyspace, args: readonly string[]): Reply {
   return finish(start(keyspace, args))
 }
@@ -122,7 +122,7 @@ function refusalOf(
   return fits || !mayGrow(args) ? undefined : errors.keyTooLong
 }
 
-/** What is wrong with the form of a request, before it runs. `arity` is that of a command that is not in this module. */
+/** The error for an unknown command or a wrong arity. `arity` is for a command of another module. */
 export function requestProblem(args: readonly string[], arity?: number): readonly [Reply] | undefined {
   const [name = '', ...rest] = args
   const crdtKey = arity ?? findCommand(name)?.arity
@@ -159,12 +159,12 @@ export function keysOf({ keys }: Command, args: readonly string[]): readonly str
   return args.filter((_, at) => at >= first && at <= end && (at - first) % step === 0)
 }
 
-/** As Redis: it shows how the request began, because a wrong client is the likely cause. */
+/** As in Redis, the error shows the first arguments, because a wrong client is the likely cause. */
 function unknownCommand(name: string, args: readonly string[]): Reply {
   let shown = ''
   for (const arg of args) {
     if (shown.length >= 128) break
-    // Redis takes a zero byte for the end of the text.
+    // Redis takes a zero byte for the end of the string.
     shown += `'${arg.split('\0', 1)[0]?.slice(0, 128 - shown.length)}' `
   }
   return { error: `ERR unknown command '${name.slice(0, 128)}', with args beginning with: ${shown}` }

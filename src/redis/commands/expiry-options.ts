@@ -2,7 +2,7 @@ import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../crdt/index.ts'
 import { errors } from './command.ts'
 
-/** How commands give a time: seconds or milliseconds, from now or since 1970. */
+/** The expiry options: a TTL or a Unix time, in seconds or milliseconds. */
 const units: Readonly<Record<string, { readonly scale: bigint; readonly isRelative: boolean }>> = {
   EX: { scale: 1_000n, isRelative: true },
   PX: { scale: 1n, isRelative: true },
@@ -14,13 +14,13 @@ export function isTimeOption(arg: string): boolean {
   return Object.hasOwn(units, arg)
 }
 
-/** Milliseconds since 1970, or the error. `command` is its name in lower case. */
+/** The expiry in Unix milliseconds, or the error. `command` is the lowercase name for the error. */
 export function readExpiry(unit: string, text: string, nowMs: number, command: string): number | Reply {
   const { scale, isRelative } = units[unit] as (typeof units)[string]
   const amount = parseInteger(text)
   if (amount === undefined) return errors.notInteger
   const expiry = amount * scale + (isRelative ? BigInt(nowMs) : 0n)
-  // Beyond these, Redis would calculate with wrapped numbers.
+  // Beyond these, Redis's 64-bit arithmetic would overflow.
   if (expiry > 2n ** 63n - 1n || expiry < -(2n ** 63n)) {
     return { error: `ERR invalid expire time in '${command}' command` }
   }

@@ -1,7 +1,7 @@
 /** For each byte, whether it matches: 1 or 0. */
 type ByteSet = Uint8Array
 
-/** What stands between two stars. It matches strings of one size. */
+/** The part of a pattern between two stars. It matches strings of one size. */
 interface Segment {
   /** Literal strings, and a set for each `?` or `[...]`. */
   readonly tokens: (string | ByteSet)[]
@@ -10,16 +10,16 @@ interface Segment {
 
 /** Stars, question marks and classes of one pattern. */
 const wildcardCountMax = 4_096
-/** Of all segments between stars that have a `?` or a class. The search for them costs a step for each 32 bytes of them. */
+/** Bounds the total size of the inner segments with a `?` or a class. Searching them costs a step per 32 bytes. */
 const wildSizeMax = 1_024
-/** Up to so many comparisons, to try each position costs less than a table. */
+/** Up to this many comparisons, a naive search is cheaper than building a table. */
 const plainSearchCostMax = 16_384
 const anyByte: ByteSet = new Uint8Array(256).fill(1)
 const tooComplex = { error: 'ERR The pattern has too many wildcards' }
 
-/** A pattern of Redis: `*`, `?`, `[a-z]`, `[^a]` and `\` before a character that stands for itself. */
+/** A Redis glob pattern: `*`, `?`, `[a-z]`, `[^a]`, and `\` to escape. */
 export class Glob {
-  /** About how much memory it takes. */
+  /** Its approximate memory use. */
   readonly heldBytes: number
   readonly #segments: readonly Segment[]
 
@@ -35,7 +35,7 @@ export class Glob {
     this.heldBytes = segments.reduce((sum, { tokens, size }) => sum + size + 400 * tokens.length, 0)
   }
 
-  /** Takes linear time: the leftmost place of a segment leaves the most for the later ones, so none is tried again. */
+  /** Takes linear time: the leftmost match of a segment leaves the most room for the later ones, so there is no backtracking. */
   matches(text: string): boolean {
     const segments = this.#segments
     const first = segments[0] as Segment

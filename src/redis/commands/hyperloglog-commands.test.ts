@@ -13,7 +13,7 @@ test('PFCOUNT knows about how many different elements there were', () => {
   assert.equal(member.run('PFCOUNT', 'monday', 'tuesday'), ':2001')
 })
 
-test('other text is no HyperLogLog, and a made-up one has a number, too', () => {
+test('another string is no HyperLogLog, and a made-up one has a count, too', () => {
   const member = new Member()
   member.run('SET', 'text', 'hello')
   assert.equal(member.run('PFADD', 'text', 'a'), '-WRONGTYPE Key is not a valid HyperLogLog string value.')

@@ -5,25 +5,23 @@ import type { Keyspace } from './keyspace.ts'
 import { distinct } from './set-commands.ts'
 
 /**
- * HyperLogLog: about how many different elements there were, in at most 16 KiB.
- *
- * The hash of an element names a register, and the register keeps the longest run of zeros that the rest of such hashes begins
- * with. Long runs mean many elements. The hash and the estimate are those of Redis, so the numbers are the same.
+ * HyperLogLog: estimates the number of distinct elements in at most 16 KiB. The hash and the estimator are those of Redis, so the
+ * counts are the same.
  *
  * Source: Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches", algorithm 6.
  */
 const registerCount = 16_384
 const indexBits = 14n
-/** Of a hash without its index. */
+/** The bits of a hash without its index. */
 const runMax = 50
 
 const mask = 2n ** 64n - 1n
 const factor = 0xc6a4a7935bd1e995n
 const seed = 0xadc83b19n
 
-/** A text begins with it, then come the registers that are not 0: two bytes for the place, one for the run. */
+/** The sparse encoding: this mark, then `u16 index | u8 run` for each register that is not 0. */
 const sparseMark = 'HYLLf'
-/** Or all registers follow, with a byte for each. */
+/** The dense encoding: this mark, then a byte for each register. */
 const denseMark = 'HYLLa'
 const sparseCountMax = registerCount / 3
 
@@ -68,7 +66,7 @@ function* add(keyspace: Keyspace, [key = '', ...elements]: readonly string[]): S
   return Number(isChanged)
 }
 
-/** The longest runs of several keys. Undefined if one has other text. */
+/** The union of the sketches at the keys. Undefined if a key holds another string. */
 function* merged(keyspace: Keyspace, keys: readonly string[]): Steps<Uint8Array | undefined> {
   const registers = new Uint8Array(registerCount)
   const raise = (index: number, run: number): void => {
@@ -125,7 +123,7 @@ function* hashOf(value: string): Steps<bigint> {
   return hash ^ (hash >> 47n)
 }
 
-/** The lowest byte comes first. */
+/** Little-endian. */
 function numberAt(value: string, first: number, end: number): bigint {
   let number = 0n
   for (let at = end - 1; at >= first; at--) number = (number << 8n) | BigInt(value.charCodeAt(at))

@@ -1,19 +1,17 @@
 /**
- * redis: the commands of Redis, on keys that several members can change at the same time. Pure: requests in, replies and updates
- * out.
+ * commands: the Redis commands that read and write keys, on top of the CRDTs of `redis/crdt`. Pure: requests in, replies and
+ * updates out.
  *
- * Terms
- * - keyspace: the keys as commands see them.
- * - word: one text of a request. The first one is the name of the command.
+ * To add a command, add a `Command` to the table of its type, such as `stringCommands`. `execute` lists the tables.
  *
  * Invariants
- * 1. A command that answers with an error has changed nothing.
- * 2. Replies and errors have the words of Redis, because clients compare them.
- * 3. Work that grows with a request or with the data is done in steps, and other work of the node can run between them.
+ * 1. A command that replies with an error has changed nothing.
+ * 2. Replies and errors have Redis's wording, because clients compare them.
+ * 3. Work that grows with a request or with the data is done in steps, between which the node does other work.
  *
  * Files in reading order: `command`, `journal`, `keyspace`, `watches`, `execute`, `request-keys`, then the commands of each type.
- * They share `numbers`, `long-double`, `glob`, `reply-list`, `expiry-options` and `random-members`.
- * Those of streams begin with `stream`. `version-commands` has those that Redis does not have.
+ * They share `numbers`, `long-double`, `glob`, `reply-list`, `expiry-options` and `random-members`. Stream commands begin with
+ * `stream`. `version-commands` has VGET, VSET and VDEL, which Redis does not have.
  *
  * Source: the command reference of Redis.
  */

@@ -1,7 +1,7 @@
 import { LoneValue } from '../clocks/index.ts'
 import { type CrdtMap, hasValue, type Register, type Update } from '../crdt/index.ts'
 
-/** A write is larger than it may be. `Journal` has undone nothing yet when it throws this. */
+/** A write exceeds a limit. `Journal` has undone nothing yet when it throws this. */
 export class TooLargeError extends Error {}
 
 /**
@@ -9,18 +9,18 @@ export class TooLargeError extends Error {}
  * into a snapshot chunk of 16 MiB.
  */
 const valueBytesMax = 16 * 1024 * 1024 - 4 * 1024
-/** What one command, script or transaction writes. Deletes do not count: the data itself bounds them. */
+/** Bounds the writes of one command, script or transaction. Deletes do not count: the data itself bounds them. */
 const writtenBytesDefault = 512 * 1024 * 1024
-/** Any node allows so much, so most writes need not ask. */
+/** Every node allows this much, so most writes skip the budget. */
 const writtenBytesMin = 16 * 1024 * 1024
-/** What a change takes besides its strings. */
+/** The overhead of a change besides its strings. */
 const changeBytes = 64
 
-/** Makes the changes of a keyspace, and can undo those of a transaction until it has ended. */
+/** Applies the changes of a keyspace, with an undo log for open transactions. */
 export class Journal {
   readonly #data: CrdtMap
   readonly #keep: (update: Update) => void
-  /** The changes of the open transactions, and what each has replaced. */
+  /** The changes of the open transactions, and the registers that they replaced. */
   #updates: Update[] = []
   #replaced: Register<unknown>[] = []
   /** Where the changes of the innermost transaction begin. -1 outside of one. */
@@ -64,12 +64,12 @@ export class Journal {
     if (this.isTooMuch(this.#bytes)) throw tooMuchWritten()
   }
 
-  /** Whether one transaction may not write so many bytes. */
+  /** Whether this is more than one transaction may write. */
   isTooMuch(bytes: number): boolean {
     return bytes > writtenBytesMin && bytes > this.shareOf(writtenBytesDefault)
   }
 
-  /** If `run` throws, its changes are undone and nobody hears of them. Transactions can be nested. */
+  /** If `run` throws, its changes are undone and never reach `keep`. Transactions can be nested. */
   transact<Result>(run: () => Result): Result {
     const outer = this.#first
     this.#first = this.#updates.length
@@ -107,7 +107,7 @@ export function tooMuchWritten(): TooLargeError {
   )
 }
 
-/** 0 for a delete. Of concurrent values, only the last one counts. */
+/** 0 for a delete. Among siblings, only the last one counts. */
 function bytesOf({ key, field, register }: Update): number {
   if (!hasValue(register)) return 0
   const value = register instanceof LoneValue ? register.value : register.values.at(-1)?.value

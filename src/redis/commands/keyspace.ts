@@ -37,50 +37,50 @@ import { Watches } from './watches.ts'
 /** The types with members, fields or elements. */
 export type FieldsName = Exclude<TypeName, 'string'>
 
-/** What a command needs from the member that runs it. */
+/** The node that runs the commands. */
 export interface KeyspaceOwner {
-  /** Milliseconds since 1970. Commands of one transaction see the same time. */
+  /** Unix milliseconds. Commands of one transaction see the same time. */
   readonly nowMs: number
-  /** The longest text, in bytes. */
+  /** The longest string, in bytes. */
   readonly stringSizeMax: number
-  /** No other member changes the data. Lists need this, because they cannot merge. */
+  /** No other node writes the data. Lists and streams need this, because they do not merge. */
   readonly isOnlyWriter?: boolean
   /** A number in [0, 1). */
   random(): number
-  /** A new name for a write. */
+  /** The dot for a new write. */
   nextWrite(): Write
-  /** Keeps a change on disk and sends it to the other replicas. */
+  /** Persists a change and sends it to the other replicas. */
   keep(update: Update): void
-  /** No member's clock shows an earlier time. Only for requests that several members decide. */
+  /** No node's clock shows an earlier time. Only set for linearizable requests. */
   readonly earliestMs?: number
 }
 
-/** A key with more elements is removed in steps. */
+/** A key with more elements is deleted in steps. */
 const smallCountMax = 256
 /** Each change of an element stores the name of its key. For a long name, this limits name times elements. */
 const [shortNameSizeMax, repeatedNameBytesMax] = [1_024, 256 * 1024 * 1024]
-/** A sweep removes so many elements of large keys for each key that it may look at. */
+/** `expireSome` deletes this many elements of large keys for each key that it may scan. */
 const expiredElementsPerKey = 10
 
-/** Whether a key with this name may have so many elements. */
+/** Whether a key with this name may have `count` elements. */
 export function fitsName(key: string, count: number): boolean {
   return key.length <= shortNameSizeMax || key.length * count <= repeatedNameBytesMax
 }
 
-/** The removal of an expired key, which takes several sweeps. It is void when the key has another expiry. */
+/** The deletion of a large expired key, over several calls of `expireSome`. It is void once the key has another expiry. */
 interface Expiring {
   readonly key: string
   readonly expiry: CrdtKey['expiry']
   readonly steps: Steps<void>
 }
 
-/** The keys as commands see them: with one type each, and without those whose time is over. */
+/** The keys as commands see them: each has one type, and expired keys are hidden. */
 export class Keyspace {
   /** All changes go through it. */
   readonly journal: Journal
   readonly #data: CrdtMap
   readonly #owner: KeyspaceOwner
-  /** As in Redis, they hear of a write that changes something, and of each write of a string or a field. */
+  /** As in Redis, a watch breaks on a write that changes something, and on every write of a string or a field. */
   readonly watches: Watches
   /** Large keys that a string has replaced. It hides their elements until `removeReplaced`. */
   #replaced: string[] = []
@@ -111,18 +111,18 @@ export class Keyspace {
     return this.#owner.random()
   }
 
-  /** The type of a key, or undefined if there is no such key. That counts as a use of the key. */
+  /** The type of a key, or undefined if it does not exist. Resets the key's idle time. */
   typeOf(key: string): TypeName | undefined {
     this.#data.use(key, this.#second())
     return this.peekType(key)
   }
 
-  /** The same, without a use. */
+  /** The same, without resetting the idle time. */
   peekType(key: string): TypeName | undefined {
     return this.#live(key)?.type
   }
 
-  /** Since the last use of the key on this member, or since its first request. */
+  /** The time since the key's last access on this node, or since the node's first request. */
   idleSeconds(key: string): number {
     return Math.max(0, this.#second() - this.#data.lastUse(key))
   }
@@ -132,18 +132,18 @@ export class Keyspace {
     return ((this.nowMs - this.#firstMs) / 1_000) | 0
   }
 
-  /** Whether others must leave the key alone. That is so for a while after its end, because the clocks of the members differ. */
+  /** Whether the key exists for a competing client. It does until its expiry plus the clock-skew margin. */
   isTaken(key: string): boolean {
     const crdtKey = this.#data.key(key)
     return crdtKey?.type !== undefined && crdtKey.expiresAt > (this.#owner.earliestMs ?? this.nowMs)
   }
 
-  /** The text of a key that is taken, also after its end. */
+  /** The string of a key that `isTaken`, even after its expiry. */
   takenString(key: string): string {
     return stringOf(this.#data.key(key)?.register('string', '') ?? emptyRegister) ?? ''
   }
 
-  /** When the key ends, in milliseconds since 1970: Infinity for never, undefined if there is no such key. */
+  /** The expiry in Unix milliseconds: Infinity for none, undefined if the key does not exist. */
   expiryOf(key: string): number | undefined {
     const crdtKey = this.#live(key)
     return crdtKey?.type === undefined ? undefined : crdtKey.expiresAt
@@ -179,24 +179,24 @@ export class Keyspace {
     }
   }
 
-  /** Whether a write must first remove many elements that have expired. */
+  /** Whether a write must first delete many expired elements. */
   isLargeAndExpired(key: string): boolean {
     const crdtKey = this.#data.key(key)
     return crdtKey !== undefined && crdtKey.elementCount > smallCountMax && crdtKey.expiresAt <= this.nowMs
   }
 
-  /** All texts that were written to the key without knowledge of each other, and what they have replaced. */
+  /** The string's register, with its siblings and version vector. */
   stringRegister(key: string): StringRegister {
     return this.#register(key, 'string', '')
   }
 
   /**
-   * Replaces the texts of a key by `value`, or removes them, except for `kept`: some of those in `stringRegister`. The end of the
-   * key stays.
+   * Replaces the siblings of a string by `value`, or deletes them, except for `kept`: some of those in `stringRegister`. The key
+   * keeps its TTL.
    */
   replaceStrings(key: string, kept: readonly DottedValue<string>[], value: string | undefined): void {
     const crdtKey = this.#writable(key)
-    // A type that is hidden could show when the last write is gone.
+    // A hidden type could reappear when the last write is gone.
     if (crdtKey !== undefined && value === undefined) {
       this.#removeParts(key, crdtKey, (part) => part !== 'string' && part !== 'expiry')
     }
@@ -218,7 +218,7 @@ export class Keyspace {
     return stringOf(this.#register(key, 'hash', field))
   }
 
-  /** Adds to the number in the text of a key or field, and returns the sum or what is wrong. */
+  /** Increments the integer in a string or hash field. Returns the result, or the problem. */
   add(
     key: string,
     part: 'string' | 'hash',
@@ -259,26 +259,26 @@ export class Keyspace {
     return this.#set(key, 'sortedSet', member, score)
   }
 
-  /** Returns the new score, or undefined if it is no number: opposite infinities. */
+  /** Returns the new score, or undefined if it is NaN: opposite infinities. */
   addToScore(key: string, member: string, amount: number): number | undefined {
     this.#writable(key)
     const before = this.#register(key, 'sortedSet', member)
     const name = this.#owner.nextWrite()
     const added = addToScore(before, name, amount)
     if (added === undefined) return undefined
-    // A sum that merges rounds in another order than Redis does. The only writer needs none.
+    // A counter rounds in another order than Redis does. A single writer needs none.
     const register = this.isOnlyWriter ? write(before, name, (scoreOf(before) ?? 0) + amount) : added
     if (scoreOf(register) !== scoreOf(before)) this.watches.touch(key)
     this.#change(key, 'sortedSet', member, register)
     return scoreOf(register)
   }
 
-  /** The members of a sorted set by their scores. It follows the changes of the set. */
+  /** A live view of a sorted set, by score. */
   order(key: string): ScoreOrder {
     return this.#live(key)?.order ?? orderByScore([])
   }
 
-  /** The elements of a list. They follow its changes. */
+  /** A live view of a list. */
   elements(key: string): Elements {
     return this.#live(key)?.elements ?? orderElements([])
   }
@@ -292,12 +292,12 @@ export class Keyspace {
     this.removeField(key, 'list', `${position}`)
   }
 
-  /** The entries of a stream. They follow its changes. */
+  /** A live view of a stream's entries. */
   entries(key: string): StreamEntries {
     return this.#live(key)?.entries ?? orderEntries()
   }
 
-  /** The groups of a stream by their names. They follow its changes. */
+  /** A live view of a stream's consumer groups, by name. */
   groups(key: string): ReadonlyMap<string, StreamGroup> {
     return this.#live(key)?.groups ?? new Map()
   }
@@ -328,7 +328,7 @@ export class Keyspace {
     }
   }
 
-  /** The members or fields by the hashes of their names. It follows the changes of the key. */
+  /** A live view of the members or fields, in hash order. */
   *byHash(key: string, part: FieldsName): Steps<HashOrder> {
     const crdtKey = this.#live(key)
     return crdtKey === undefined ? orderByHash([]) : yield* crdtKey.byHash(part)
@@ -341,12 +341,12 @@ export class Keyspace {
     if (crdtKey === undefined || !hasValue(register)) return false
     if (part !== 'stream' || isEntryField(field)) this.watches.touch(key)
     this.#change(key, part, field, this.#tombstoneOf(register))
-    // A key without members is gone, with its expiry and what was hidden.
+    // An empty collection is deleted, with its expiry and its hidden types.
     if (crdtKey.count(part) === 0) this.#removeParts(key, crdtKey, () => true)
     return true
   }
 
-  /** Returns whether the key was there. What is left of an expired one goes, too. */
+  /** Returns whether the key existed. Also deletes the elements of a large expired key. */
   *remove(key: string): Steps<boolean> {
     const isThere = this.typeOf(key) !== undefined
     if (isThere) this.watches.touch(key)
@@ -357,11 +357,10 @@ export class Keyspace {
   }
 
   /**
-   * Removes keys that have ended, so that they need no memory, and looks at about `countMax` keys. Returns false if there is more
-   * to do.
+   * Active expiry: scans about `countMax` keys and deletes the expired ones. Returns false if there is more to do.
    *
-   * `watermarkMs`: this member has all changes that others have made up to then. One of them may have prolonged a key that ended
-   * later.
+   * `watermarkMs`: this node has all writes that other nodes made up to then. A key that expired later stays, because another
+   * node may have extended its TTL.
    */
   expireSome(watermarkMs: number, countMax: number): boolean {
     if (this.#expiring !== undefined) {
@@ -386,10 +385,10 @@ export class Keyspace {
     return isAll && this.#expiring === undefined && this.journal.changeCount < last
   }
 
-  /** Infinity for never. */
+  /** Infinity for none. */
   setExpiry(key: string, expiresAt: number): void {
     const register = this.#register(key, 'expiry', '')
-    // Without an end, there is nothing to write down.
+    // The key has no expiry to clear.
     if (expiresAt === Number.POSITIVE_INFINITY && register.values.length === 0) return
     this.watches.touch(key)
     this.#change(key, 'expiry', '', write(register, this.#owner.nextWrite(), expiresAt))
@@ -419,8 +418,8 @@ export class Keyspace {
   }
 
   /**
-   * The key for a write. What is left of an ended one is removed first, or it would come back with the new life. So is the end of
-   * a removed one: another member may have set it meanwhile.
+   * Prepares a key for a write. It first deletes the remains of an expired key, which would otherwise reappear, and the expiry of
+   * a deleted key, which another node may have set concurrently.
    */
   #writable(key: string): CrdtKey | undefined {
     const crdtKey = this.#data.key(key)
@@ -446,7 +445,7 @@ export class Keyspace {
           this.#change(key, part, field, this.#tombstoneOf(crdtKey.register(part, field)))
       }
       if (part === 'string' || part === 'expiry') removeAt(['', crdtKey.register(part, '')])
-      // It can still have many places that were removed before.
+      // A part without values can still have many tombstones.
       else if (crdtKey.count(part) > 0) yield* eachInSteps(crdtKey.registers(part), removeAt)
     }
   }

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { Member } from '../../../test/support/redis-member.ts'
 import { SeededRandom } from '../../base/util/index.ts'
 
-test('inserts at the same place never run out of room', () => {
+test('inserts at the same position never run out of room', () => {
   const member = new Member()
   const expected = ['first', 'last']
   member.run('RPUSH', 'list', ...expected)
@@ -38,7 +38,7 @@ test('random changes leave the same elements as in an array, also far from the s
   assert.deepEqual(member.reply('LRANGE', 'list', '0', '-1'), expected, `seed ${seed}`)
 })
 
-test('while several members change the data, lists can only be read', () => {
+test('while several nodes write the data, lists can only be read', () => {
   const member = new Member()
   member.run('RPUSH', 'list', 'a', 'b')
   member.isOnlyWriter = false

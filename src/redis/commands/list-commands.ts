@@ -9,7 +9,7 @@ import { firstExisting, readPopFirst } from './pop-first.ts'
 const read = { keys: [1, 1, 1], type: 'list' } as const
 const change = { ...read, isWrite: true } as const
 
-/** How many elements are looked at in one go. */
+/** The elements that one step of a search compares. */
 const batchSize = 500
 
 type Side = 'LEFT' | 'RIGHT'
@@ -174,7 +174,7 @@ function move(keyspace: Keyspace, from: End, to: End): Reply {
   const elements = keyspace.elements(from.key)
   const element = elements.at(from.side === 'LEFT' ? 0 : elements.count - 1) as Element
   const value = valueIn(element)
-  // First the new place: a list that has no element for a moment would lose its expiry.
+  // Push first: a list that is empty for a moment would lose its expiry.
   pushOne(keyspace, to.key, value, to.side)
   keyspace.removeElement(from.key, element.position)
   return value
@@ -246,11 +246,11 @@ const rankIsZero =
 interface Search {
   readonly value: string
   readonly isReverse: boolean
-  /** How many elements are looked at, or 0 for all. */
+  /** The most elements to compare, or 0 for all. */
   readonly compared?: number
 }
 
-/** Visits the elements with a text, from one end to the other, until `visit` returns true. */
+/** Visits the elements that equal `value`, from one end to the other, until `visit` returns true. */
 function* search(
   elements: Elements,
   { value, isReverse, compared = 0 }: Search,

@@ -123,7 +123,7 @@ test('a short request cannot make the node copy or write gigabytes', () => {
   assert.match(member.run('HMGET', 'h', ...often('f', 40_000)), /^-ERR The reply would be too large/)
 })
 
-test('a large key that has expired is removed over several sweeps, and never a new one of its name', () => {
+test('a large expired key is deleted over several calls, and never a new one of its name', () => {
   const member = new Member()
   const sweep = (): boolean => member.keyspace.expireSome(member.nowMs, 20)
   for (const key of ['gone', 'again']) {
@@ -139,7 +139,7 @@ test('a large key that has expired is removed over several sweeps, and never a n
   assert.equal(member.run('SCARD', 'again'), `:${count}`)
 })
 
-test('tombstones can be forgotten in portions', () => {
+test('tombstones can be collected in batches', () => {
   const member = new Member()
   member.run('MSET', ...twice)
   member.run('FLUSHALL')

@@ -22,7 +22,7 @@ const decimalExponentMax = 11_000
 const decimalPlaceCount = 17
 const zero: Binary = { digits: 0n, exponent: 0 }
 
-/** Undefined if the text is no number, or one out of range. */
+/** Undefined if the string is no number, or one out of range. */
 export function parseLongDouble(text: string): LongDouble | undefined {
   if (text.length > inputSizeMax) return undefined
   if (/^[+-]?inf(inity)?$/i.test(text)) return 'infinite'

@@ -7,12 +7,12 @@ export function parseIndex(text: string): number | undefined {
   return number === undefined ? undefined : Number(number)
 }
 
-/** A fraction, also as `1e3`, `inf` or `-Infinity`, or undefined. */
+/** A float, also as `1e3`, `inf` or `-Infinity`, or undefined. */
 export function parseFloatArgument(text: string): number | undefined {
   if (/^[+-]?inf(inity)?$/i.test(text)) {
     return text.startsWith('-') ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY
   }
-  // Each digit has one place in the pattern. Otherwise a long text of digits would be tried in very many ways.
+  // The pattern is unambiguous. Otherwise a long string of digits would cause catastrophic backtracking.
   if (!/^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)(e[+-]?[0-9]+)?$/i.test(text)) return undefined
   const number = Number(text)
   return Number.isFinite(number) ? number : undefined

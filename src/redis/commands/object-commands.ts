@@ -7,10 +7,10 @@ export const objectCommands: Readonly<Record<string, Command>> = {
   OBJECT: { keys: [2, 2, 1], arity: -2, run: describe },
 }
 
-/** Above these sizes, Redis stores a key in another way. */
+/** Above these sizes, Redis uses another encoding. */
 const [embeddedSizeMax, listpackValueSizeMax, smallCount, smallSortedCount] = [44, 64, 512, 128]
 
-/** Tools show the encoding. Quorate stores keys in one way only. */
+/** Tools show the encoding, so this reports Redis's. It says nothing about how Quorate stores the key. */
 function describe(keyspace: Keyspace, [what = '', key, ...rest]: readonly string[]): Reply {
   const name = what.toLowerCase()
   if (!/^(encoding|freq|idletime|refcount)$/.test(name)) {

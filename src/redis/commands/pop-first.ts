@@ -9,7 +9,7 @@ interface PopFirst<End> {
   readonly count: number
 }
 
-/** The words of LMPOP and ZMPOP: how many keys, the keys, an end, and perhaps COUNT. */
+/** The arguments of LMPOP and ZMPOP: how many keys, the keys, an end, and perhaps COUNT. */
 export function readPopFirst<End extends string>(
   [keyCount = '', ...args]: readonly string[],
   ends: readonly End[],

@@ -7,12 +7,12 @@ import { pairsOf } from './reply-list.ts'
 
 /** How many members one reply can have if they may repeat. Without a limit, a short request could fill the memory. */
 const repeatedCountMax = 1_000_000
-/** Up to this size, all members are looked at. Larger collections have an order, in which each position is random. */
+/** A collection up to this size is scanned. A larger one is sampled by rank in hash order. */
 const smallCountMax = 128
 
 /**
- * Answers SRANDMEMBER, HRANDFIELD and ZRANDMEMBER. `rest` has the words after the key: a count, below 0 if members may repeat,
- * and `option` if the client also wants what belongs to each member.
+ * The reply to SRANDMEMBER, HRANDFIELD and ZRANDMEMBER. `rest` has the arguments after the key: a count, below 0 if members may
+ * repeat, and `option` if the client also wants their values or scores.
  */
 export function* pickRandom(
   keyspace: Keyspace,
@@ -37,7 +37,7 @@ export function* pickRandom(
   return 'error' in pairs ? pairs : { pairs }
 }
 
-/** Different members, each with the same chance. */
+/** Distinct members, uniformly chosen. */
 export function* randomFields(
   keyspace: Keyspace,
   key: string,
@@ -60,7 +60,7 @@ export function* randomFields(
   return picked
 }
 
-/** Takes other positions where one comes again. `count` is much smaller than the collection, so that is seldom. */
+/** Rejection sampling. `count` is much smaller than the collection, so collisions are rare. */
 function* scatteredFields(
   keyspace: Keyspace,
   key: string,

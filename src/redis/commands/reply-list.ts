@@ -2,7 +2,7 @@ import { type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Refusal } from './command.ts'
 
-/** No client could be sent a reply that takes so much memory. */
+/** No client could receive a reply that takes this much memory. */
 const heldBytesMax = 128 * 1024 * 1024
 const itemBytes = 16
 /** Longer strings are shared with the data. Shorter ones can be packed there, and are copied for each read. */

@@ -2,7 +2,7 @@ import { findCommand, keysOf } from './execute.ts'
 import { readSortOptions } from './sort-commands.ts'
 import { readStreamsRequest } from './stream-requests.ts'
 
-/** Commands that name their keys after the number of them, with the position of that number. */
+/** Commands with a `numkeys` argument, and its position. */
 const countPositions: ReadonlyMap<string, number> = new Map([
   ...['SINTERCARD', 'ZINTERCARD', 'ZUNION', 'ZINTER', 'ZDIFF', 'LMPOP', 'ZMPOP'].map(
     (name) => [name, 1] as const,
@@ -12,7 +12,9 @@ const countPositions: ReadonlyMap<string, number> = new Map([
   ),
 ])
 
-/** The keys that a request names, also one with a script. Undefined: it names none, can touch any key, or is not known here. */
+/**
+ * The keys of a request, including those that a script declares. Undefined: it names none, can touch any key, or is unknown here.
+ */
 export function requestKeys(args: readonly string[]): readonly string[] | undefined {
   const name = (args[0] ?? '').toUpperCase()
   if (name === 'XREAD' || name === 'XREADGROUP') {

@@ -7,7 +7,7 @@ import type { FieldsName, Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { listOf, pairsOf, ReplyList } from './reply-list.ts'
 
-/** Collections up to this size are answered in one go, as Redis does. */
+/** A collection up to this size is returned in one reply, as in Redis. */
 const smallCountMax = 128
 
 export const scanCommands: Readonly<Record<string, Command>> = {
@@ -17,7 +17,10 @@ export const scanCommands: Readonly<Record<string, Command>> = {
   ZSCAN: scanWith('sortedSet', (keyspace, key, member) => formatDouble(keyspace.score(key, member) ?? 0)),
 }
 
-/** The cursor is the next slot. A key never changes its slot, so a complete scan finds each key that was there all the time. */
+/**
+ * The cursor is the next slot, which is also how other nodes read it. So a reply has whole slots, however large. A key never
+ * changes its slot, so a full scan finds each key that existed throughout.
+ */
 function* scanKeys(keyspace: Keyspace, [cursor = '', ...args]: readonly string[]): Steps<Reply> {
   if (!isCursor(cursor)) return invalidCursor
   const options = readOptions(args)
@@ -63,7 +66,7 @@ function scanWith(
   }
 }
 
-/** The cursor is the next hash. What stays has the same one, so a complete scan finds it. */
+/** The cursor is the next hash. A field's hash never changes, so a full scan finds each field that existed throughout. */
 function* fieldsFrom(
   keyspace: Keyspace,
   key: string,
@@ -77,7 +80,7 @@ function* fieldsFrom(
   const order = yield* keyspace.byHash(key, part)
   const first = order.countBefore(({ hash }) => hash < cursor)
   const last = order.at(Math.min(first + count, order.count) - 1)
-  // With all that have the same hash, because the next step begins after it.
+  // Includes all fields with the same hash, because the next call begins after it.
   const end = last === undefined ? first : order.countBefore(({ hash }) => hash <= last.hash)
   return {
     fields: order.slice(first, end).map(({ field }) => field),

@@ -13,26 +13,25 @@ export const sortCommands: Readonly<Record<string, Command>> = {
 }
 
 export interface SortOptions {
-  /** Names the keys whose texts are compared instead of the elements. */
+  /** The BY pattern: it names the keys whose values are compared instead of the elements. */
   readonly by: string | undefined
   readonly isReverse: boolean
-  /** As texts, not as numbers. */
+  /** Compare as strings, not as numbers. */
   readonly isAlpha: boolean
   readonly limit: readonly [offset: number, count: number]
-  /** What is shown for each element. */
+  /** The GET patterns. */
   readonly shown: readonly string[]
-  /** The key for the result. */
+  /** The STORE key. */
   readonly target: string | undefined
 }
 
-/** How many texts GET can show. Without a limit, a short request could fill the memory. */
+/** Bounds the values that the GET patterns return. Otherwise a short request could fill the memory. */
 const shownCountMax = 5_000_000
-/** The bytes of all names that patterns stand for. */
+/** Bounds the total size of the key names that the patterns expand to. */
 const namedBytesMax = 512 * 1024 * 1024
 
 interface Item {
   readonly element: string
-  /** What counts for the order. */
   readonly sortKey: string | undefined
   readonly number: number
 }
@@ -158,7 +157,7 @@ function compare(one: Item, other: Item, { isAlpha }: SortOptions): number {
       : 1
 }
 
-/** A missing text comes first. */
+/** A missing string comes first. */
 function compareStrings(one: string | undefined, other: string | undefined): number {
   if (one === other) return 0
   return one === undefined || (other !== undefined && one < other) ? -1 : 1
@@ -169,7 +168,7 @@ function cut(items: readonly Item[], [offset, count]: SortOptions['limit']): rea
   return items.slice(first, count < 0 ? items.length : first + count)
 }
 
-/** `#` is the element, `name:*` a text, and `name:*->field` a field of a hash. */
+/** `#` is the element, `name:*` a string, and `name:*->field` a field of a hash. */
 function lookUp(keyspace: Keyspace, pattern: string, element: string): string | undefined {
   if (pattern === '#') return element
   const star = pattern.indexOf('*')

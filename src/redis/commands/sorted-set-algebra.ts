@@ -27,7 +27,7 @@ interface Source {
   readonly weight: number
 }
 
-/** A key counts each time that it is named, with another weight. So many members may be read again in one request. */
+/** A repeated key is read again, because it has its own weight. This bounds the members that one request rereads. */
 const repeatedCountMax = 10_000_000
 
 const joins: Readonly<Record<string, Join>> = {

@@ -56,7 +56,7 @@ export const sortedSetCommands: Readonly<Record<string, Command>> = {
   },
 }
 
-/** Members and scores in turn, as RESP2 sends them. RESP3 has a list for each. */
+/** Members with their scores: a flat array in RESP2, pairs in RESP3. */
 export function* scoredReply(members: readonly Scored[]): Steps<Reply> {
   return { pairs: yield* scoredPairs(members) }
 }
@@ -145,7 +145,7 @@ function* addScores(keyspace: Keyspace, [key = '', ...args]: readonly string[]):
       continue
     }
     if (isAddition) keyspace.addToScore(key, member, number as number)
-    // Also the same score again: another member may be removing this one.
+    // Writes even an unchanged score: another node may be removing the member concurrently.
     else keyspace.setScore(key, member, score)
     if (isAddition) return { double: keyspace.score(key, member) ?? score }
     if (before === undefined) added++

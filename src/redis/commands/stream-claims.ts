@@ -11,10 +11,10 @@ import { nameProblem } from './stream-requests.ts'
 
 const read = { keys: [1, 1, 1], type: 'stream' } as const
 const change = { ...read, isWrite: true } as const
-/** XAUTOCLAIM looks at so many deliveries for each that it may take. */
+/** XAUTOCLAIM scans this many pending entries for each one that it may claim. */
 const attemptsPerClaim = 10
 
-/** What consumers have got and not acknowledged. */
+/** The commands on the pending entries list (PEL): entries that were delivered and not acknowledged. */
 export const streamClaims: Readonly<Record<string, Command>> = {
   XACK: { ...change, arity: -4, run: acknowledge },
   XPENDING: { ...read, arity: -3, run: listPending },
@@ -55,7 +55,7 @@ function* listPending(keyspace: Keyspace, [key = '', group = '', ...args]: reado
   return shown
 }
 
-/** How many there are, the first and the last one, and how many each consumer has. */
+/** The count, the first and last id, and the count of each consumer. */
 function summary({ deliveries, consumers }: StreamGroup): Reply {
   const [first, last] = [deliveries.at(0), deliveries.at(deliveries.count - 1)]
   if (first === undefined || last === undefined) return [0, null, null, { noList: true }]
@@ -119,7 +119,7 @@ function* claim(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
     const before = found.deliveries.find({ id, consumer, atMs: 0, count: 0 })
     const entry = findEntry(keyspace, key, id)
     if (entry === undefined) {
-      // A deleted entry is nobody's work.
+      // A deleted entry leaves the pending list.
       if (before !== undefined) keyspace.removeField(key, 'stream', deliveryField(group, id))
       continue
     }
@@ -200,7 +200,7 @@ function* claimNext(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
   return [next, claimed, deleted]
 }
 
-/** The consumer has the entry now, and nobody else. */
+/** Makes the consumer the only owner of a pending entry. */
 export function deliver(keyspace: Keyspace, name: GroupName, delivery: Delivery): void {
   touchConsumer(keyspace, name, delivery.consumer)
   keyspace.setStreamValue(name.key, deliveryField(name.group, delivery.id), encodeDelivery(delivery))

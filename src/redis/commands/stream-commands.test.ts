@@ -17,7 +17,7 @@ test('an entry costs the same in a long stream as in a short one', () => {
   assert.ok(long < 3 * short, `${long} steps instead of ${short}`)
 })
 
-test('ids and counts go on after the last entry was removed, also on a copy', () => {
+test('ids and counts go on after the last entry was removed, also on a replica', () => {
   const [member, copy] = [new Member(), new Member(2)]
   member.run('XADD', 's', '5-1', 'f', 'v')
   member.run('XADD', 's', '5-*', 'f', 'v')
@@ -41,7 +41,7 @@ test('ids follow the clock, and also the last entry while the clock is behind', 
   assert.equal(member.run('XADD', 's', '*', 'f', 'v'), '$9 1000002-0')
 })
 
-test('with ~, portions of a hundred entries go', () => {
+test('with ~, trimming removes batches of a hundred entries', () => {
   const member = new Member()
   for (let i = 0; i < 250; i++) member.run('XADD', 's', '*', 'f', 'v')
   assert.equal(member.run('XTRIM', 's', 'MAXLEN', '~', '10', 'LIMIT', '150'), ':100')
@@ -49,7 +49,7 @@ test('with ~, portions of a hundred entries go', () => {
   assert.equal(member.run('XLEN', 's'), ':50')
 })
 
-test('while several members change the data, streams can only be read', () => {
+test('while several nodes write the data, streams can only be read', () => {
   const member = new Member()
   member.run('XADD', 's', '1-1', 'f', 'v')
   member.isOnlyWriter = false
@@ -58,7 +58,7 @@ test('while several members change the data, streams can only be read', () => {
   assert.equal(member.run('XLEN', 's'), ':1')
 })
 
-test('the answer for a stream that is named very often has an end', (t) => {
+test('the reply for a stream that is named very often is bounded', (t) => {
   if (isLeftOut(t)) return
   const member = new Member()
   for (let i = 0; i < 2_000; i++) member.run('XADD', 's', '*', 'f', 'v')

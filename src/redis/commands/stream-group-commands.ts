@@ -15,7 +15,7 @@ import {
 import { noId, readId, readLooseId } from './stream-ids.ts'
 import { nameProblem } from './stream-requests.ts'
 
-/** How many words follow the name of the group, at least. */
+/** How many arguments follow the name of the group, at least. */
 const argumentCounts: Readonly<Record<string, number>> = {
   CREATE: 1,
   SETID: 1,

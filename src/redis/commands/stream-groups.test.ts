@@ -22,7 +22,7 @@ test('the consumers of a group share the entries, and one takes over what anothe
   assert.equal(run(member, 'XPENDING jobs workers'), '*4 :1 $3 2-1 $3 2-1 *1 *2 $3 bob $1 1')
 })
 
-test('a copy that gets the places in another order knows the same about groups', () => {
+test('a replica that gets the registers in another order has the same groups', () => {
   const [member, copy] = [new Member(), new Member(2)]
   for (const id of ['1-1', '2-1', '3-1', '4-1']) run(member, `XADD jobs ${id} do it`)
   for (const group of ['one', 'two']) {

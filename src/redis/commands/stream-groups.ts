@@ -4,16 +4,16 @@ import type { Keyspace } from './keyspace.ts'
 import { pack, type StreamState, stateOf, unpack } from './stream.ts'
 import { firstId } from './stream-ids.ts'
 
-/** A group of consumers. */
+/** Identifies a consumer group. */
 export interface GroupName {
   readonly key: string
   readonly group: string
 }
 
 interface GroupState {
-  /** The last entry that a consumer got as a new one. */
+  /** The last-delivered id. */
   readonly lastId: string
-  /** How many entries of the stream it has passed. Undefined if nobody knows. */
+  /** Redis's `entries-read`. Undefined if unknown. */
   readonly readCount: number | undefined
 }
 
@@ -32,14 +32,14 @@ export function saveGroup(keyspace: Keyspace, { key, group }: GroupName, state: 
   keyspace.setStreamValue(key, groupField(group), pack([state.lastId, `${state.readCount ?? ''}`]))
 }
 
-/** Notes that the consumer has got something or asked for it. Returns whether it is new. */
+/** Updates the consumer's seen-time. Returns whether it is new. */
 export function touchConsumer(keyspace: Keyspace, { key, group }: GroupName, consumer: string): boolean {
   const [seen, now] = [keyspace.groups(key).get(group)?.consumers.get(consumer)?.value, `${keyspace.nowMs}`]
   if (seen !== now) keyspace.setStreamValue(key, consumerField(group, consumer), now)
   return seen === undefined
 }
 
-/** Returns how many deliveries it had. Others get them no more. */
+/** Returns the number of its pending entries, which are dropped. */
 export function* removeConsumer(
   keyspace: Keyspace,
   { key, group }: GroupName,
@@ -64,7 +64,7 @@ export function* removeGroup(keyspace: Keyspace, name: GroupName): Steps<boolean
   return keyspace.removeField(name.key, 'stream', groupField(name.group))
 }
 
-/** What is known about a stream when its entries are counted. */
+/** A stream's state with its length and first id. */
 export interface Counted extends StreamState {
   readonly count: number
   readonly firstEntry: string

@@ -1,6 +1,6 @@
 /**
  * Ids of streams have two numbers of 64 bits, such as `1700000000000-0`. Here, each number begins with a letter for the count of
- * its digits, as in `m1700000000000a0`: so ids sort as texts.
+ * its digits, as in `m1700000000000a0`: so ids sort as strings.
  */
 const largest = '18446744073709551615'
 
@@ -10,7 +10,7 @@ export const noId: { readonly error: string } = {
 export const firstId = 'a0a0'
 export const lastId: string = orderable(largest) + orderable(largest)
 
-/** Milliseconds and a number. Both are digits without leading zeros. */
+/** Milliseconds and a sequence number, as digits without leading zeros. */
 type Parts = readonly [ms: string, number: string]
 
 function orderable(digits: string): string {
@@ -26,12 +26,12 @@ export function partsOf(id: string): Parts {
   return [id.slice(1, end), id.slice(end + 1)]
 }
 
-/** As clients know it. */
+/** The form that clients use. */
 export function showId(id: string): string {
   return partsOf(id).join('-')
 }
 
-/** `missing`: the second number of an id that has only the first. Undefined if the text is no id. */
+/** `missing`: the second number of an id that has only the first. Undefined if the string is no id. */
 export function readId(text: string, missing: '0' | 'largest' = '0'): string | undefined {
   const [, ms, number = missing === '0' ? '0' : largest] = /^([0-9]+)(?:-([0-9]+))?$/.exec(text) ?? []
   const parts = [ms, number].map(readNumber)

@@ -56,7 +56,7 @@ function describeStream(keyspace: Keyspace, key: string): Reply {
 
 function headOf(keyspace: Keyspace, key: string): readonly Reply[] {
   const stream = countsOf(keyspace, key)
-  // There is no such tree here. Clients expect the numbers.
+  // Quorate has no radix tree, but clients expect these numbers.
   const nodeCount = Math.ceil(stream.count / 100)
   return [
     ...['length', stream.count],

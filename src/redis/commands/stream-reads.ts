@@ -17,7 +17,7 @@ import {
 import { lastId, nextId, noId, readId, showId } from './stream-ids.ts'
 import { readStreamsRequest, type StreamsRequest } from './stream-requests.ts'
 
-/** They answer at once. redis-server waits, where a request wants that. */
+/** They reply at once. `redis/server` implements BLOCK. */
 export const streamReads: Readonly<Record<string, Command>> = {
   XREAD: { arity: -4, run: (keyspace, args) => readStreams(keyspace, ['XREAD', ...args]) },
   XREADGROUP: {
@@ -27,7 +27,7 @@ export const streamReads: Readonly<Record<string, Command>> = {
   },
 }
 
-/** A request can name a stream very often. No client could read an answer with more entries than this. */
+/** A request can repeat a stream very often. No client could read a reply with more entries than this. */
 const entryCountMax = 1_100_000
 
 type Show = (entry: StreamEntry) => Reply
@@ -62,7 +62,7 @@ function* readStreams(keyspace: Keyspace, args: readonly string[]): Steps<Reply>
       ? mapInSteps(entriesAfter(keyspace, stream, request), show)
       : readForGroup(keyspace, stream, { ...request, reader }, show)
     count += entries.length
-    // What a consumer got earlier is an answer also if that is nothing.
+    // A read of the pending entries lists its stream even if there are none.
     const isHistory = reader !== undefined && stream.after !== '>'
     if (entries.length > 0 || isHistory) found.push(stream.key, entries)
     yield
@@ -116,7 +116,7 @@ function* readForGroup(
   }
   let state = groupState(found)
   const entries = entriesAfter(keyspace, { key: stream.key, after: showId(state.lastId) }, request)
-  // Without a change: a waiting consumer asks again after each one.
+  // Must change nothing: a blocked consumer retries after each change.
   if (entries.length === 0) return []
   touchConsumer(keyspace, name, consumer)
   const counts = countsOf(keyspace, stream.key)
@@ -128,7 +128,7 @@ function* readForGroup(
   return yield* mapInSteps(entries, show)
 }
 
-/** What the consumer has got and not acknowledged. */
+/** The consumer's pending entries. */
 function* readAgain(
   keyspace: Keyspace,
   name: GroupName,

@@ -1,15 +1,15 @@
 import { errors, type Refusal } from './command.ts'
 import { parseIndex } from './numbers.ts'
 
-/** What XREAD or XREADGROUP wants. */
+/** A parsed XREAD or XREADGROUP. */
 export interface StreamsRequest {
   /** 0 for all. */
   readonly countMax: number
-  /** 0 for ever. Undefined: it does not wait. */
+  /** 0 for no timeout. Undefined: it does not block. */
   readonly blockMs: number | undefined
-  /** Of XREADGROUP. */
+  /** Only for XREADGROUP. */
   readonly reader: { readonly group: string; readonly consumer: string } | undefined
-  /** What the consumer gets counts as acknowledged. */
+  /** NOACK. */
   readonly isAcknowledged: boolean
   readonly streams: readonly { readonly key: string; readonly after: string }[]
 }
@@ -26,7 +26,7 @@ export function nameProblem(...names: readonly string[]): Refusal | undefined {
   return names.some(({ length }) => length > nameSizeMax) ? longName : undefined
 }
 
-/** Other errors than those about names are those of Redis. */
+/** The errors are those of Redis, except the one about long names. */
 export function readStreamsRequest([command = '', ...args]: readonly string[]): StreamsRequest | Refusal {
   const name = command.toUpperCase()
   let options: Options = { countMax: 0, blockMs: undefined, reader: undefined, isAcknowledged: false }
@@ -57,7 +57,7 @@ export function readStreamsRequest([command = '', ...args]: readonly string[]): 
   }
 }
 
-/** `size`: how many words the option has. */
+/** `size`: how many arguments the option has. */
 function readOption(
   command: string,
   option: string,

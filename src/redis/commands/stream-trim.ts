@@ -5,20 +5,20 @@ import { parseIndex } from './numbers.ts'
 import { removeEntries } from './stream.ts'
 import { noId, readId } from './stream-ids.ts'
 
-/** What XADD and XTRIM say before their other words. */
+/** The leading options of XADD and XTRIM. */
 export interface TrimOptions {
-  /** How many entries stay at most, or the first id that stays. */
+  /** MAXLEN or MINID. */
   readonly keep: number | string | undefined
-  /** With `~`, entries go only in portions, and at most `limit` of them. */
+  /** With `~`, entries are removed only in whole batches, and at most `limit` of them. */
   readonly isApproximate: boolean
   readonly limit: number
-  /** XADD adds nothing if there is no stream. */
+  /** NOMKSTREAM. */
   readonly needsStream: boolean
-  /** The words after these options. */
+  /** The arguments after these options. */
   readonly rest: readonly string[]
 }
 
-/** As in Redis, so that a stream with MAXLEN ~ is as long as there. */
+/** Redis's node size, so that MAXLEN ~ leaves the same length. */
 const batchSize = 100
 const limitDefault = 100 * batchSize
 
@@ -26,7 +26,7 @@ const both = 'ERR syntax error, MAXLEN and MINID options at the same time are no
 const limitAlone = 'ERR syntax error, LIMIT cannot be used without specifying a trimming strategy'
 const limitExact = 'ERR syntax error, LIMIT cannot be used without the special ~ option'
 
-/** Reads the options of XADD up to the first other word, or those of XTRIM, which has nothing else. */
+/** Reads the options of XADD up to the first other argument, or those of XTRIM, which has nothing else. */
 export function readTrimOptions(args: readonly string[], command: 'XADD' | 'XTRIM'): TrimOptions | Refusal {
   let [keep, limit]: [TrimOptions['keep'], number | undefined] = [undefined, undefined]
   let [isApproximate, needsStream] = [false, false]

@@ -4,7 +4,7 @@ import { emptyRegister, type StreamEntry, stringOf } from '../crdt/index.ts'
 import type { Keyspace } from './keyspace.ts'
 import { firstId, showId } from './stream-ids.ts'
 
-/** What a stream knows beside its entries. */
+/** A stream's metadata. */
 export interface StreamState {
   /** The highest id so far. New entries have higher ones. */
   readonly lastId: string
@@ -14,7 +14,7 @@ export interface StreamState {
   readonly deletedId: string
 }
 
-/** Several texts in one: their lengths, then the texts. */
+/** Several strings in one: their lengths, then the strings. */
 export function pack(values: readonly string[]): string {
   return `${values.map(({ length }) => length).join()} ${values.join('')}`
 }
@@ -31,13 +31,13 @@ export function unpack(packed = ''): readonly string[] {
   return values
 }
 
-/** The first text of a packed one. The others can be many. */
+/** The first string of a packed one. The others can be many. */
 function firstValue(packed = ''): string {
   const at = packed.indexOf(' ') + 1
   return packed.slice(at, at + Number.parseInt(packed, 10))
 }
 
-/** An entry also holds how many were added with it. So to add one is a single change, as long as it stays. */
+/** Each entry also stores the stream's added count. So XADD is a single update, and the last entry carries the state. */
 export function stateOf(keyspace: Keyspace, key: string): StreamState {
   const [lastId = firstId, addedCount = 0, deletedId = firstId] = unpack(keyspace.streamValue(key, ''))
   const entries = keyspace.entries(key)
@@ -50,7 +50,7 @@ export function saveState(keyspace: Keyspace, key: string, state: StreamState): 
   keyspace.setStreamValue(key, '', pack([state.lastId, `${state.addedCount}`, state.deletedId]))
 }
 
-/** Entries that exist. */
+/** All `ids` must exist. */
 export function* removeEntries(keyspace: Keyspace, key: string, ids: readonly string[]): Steps<void> {
   const state = stateOf(keyspace, key)
   // The last entry holds the state, and a stream without entries still exists.

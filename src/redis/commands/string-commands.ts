@@ -226,7 +226,7 @@ function getRange(keyspace: Keyspace, [key = '', first = '', last = '']: readonl
   const value = keyspace.string(key) ?? ''
   const start = from < 0 ? Math.max(0, value.length + from) : from
   const end = to < 0 ? value.length + to : to
-  // Both are before the text: Redis gives nothing, although the limits would leave the first character.
+  // Both indexes are negative and reversed: Redis returns nothing, although clamping would leave the first character.
   if (from < 0 && to < 0 && from > to) return ''
   return value.slice(start, Math.max(0, end) + 1)
 }

@@ -10,13 +10,13 @@ function read(member: Member, key = 'cart'): { readonly context: string; readonl
   return { context, texts: versions.map(([text]) => text) }
 }
 
-/** What a client can make if it knows the format. */
+/** A context as a client could forge it. */
 function forge(key: string, seen: readonly Seen[]): string {
   const text = seen.map(({ actor, through }) => `${actor.toString(36)}.${through.toString(36)}.`).join('')
   return text + crc32c(bytesFromLatin1(`${text} ${key}`)).toString(36)
 }
 
-test('texts that two members wrote at the same time are both there, until a write has seen both', () => {
+test('strings that two nodes wrote concurrently are both there, until a write has seen both', () => {
   const [left, right] = [new Member(1), new Member(2)]
   left.run('SET', 'cart', 'apple')
   right.run('VSET', 'cart', read(right).context, 'pear')
@@ -29,7 +29,7 @@ test('texts that two members wrote at the same time are both there, until a writ
   assert.deepEqual([read(left).texts, read(right).texts], [['both'], ['both']])
 })
 
-test('a write or removal keeps what its context has not seen, also from the same member', () => {
+test('a write or delete keeps what its context has not seen, also from the same node', () => {
   const member = new Member()
   member.run('SET', 'cart', 'first')
   const { context } = read(member)
@@ -46,7 +46,7 @@ test('a write or removal keeps what its context has not seen, also from the same
   assert.equal(member.run('EXISTS', 'cart'), ':0')
 })
 
-test('a context replaces older texts on a member that is behind, and what arrives later stays', () => {
+test('a context replaces older strings on a node that is behind, and what arrives later stays', () => {
   const [left, right] = [new Member(1), new Member(2)]
   left.run('SET', 'cart', 'first')
   heal(left, right)
@@ -121,7 +121,7 @@ test('a counter is one version, and only a context that has seen its increments 
   assert.deepEqual(read(right).texts, ['101'])
 })
 
-test('the versions of a key share its end, which a write keeps unless it names another', () => {
+test('the versions of a key share its expiry, which a write keeps unless it sets another', () => {
   const member = new Member()
   member.run('VSET', 'cart', '', 'first', 'ex', '10')
   const { context } = read(member)
@@ -134,7 +134,7 @@ test('the versions of a key share its end, which a write keeps unless it names a
   assert.equal(member.run('TTL', 'cart'), ':-1')
 })
 
-test('a context from before a removal that was forgotten brings nothing back and removes nothing new', () => {
+test('a context from before a collected tombstone resurrects nothing and removes nothing new', () => {
   const member = new Member()
   member.run('SET', 'cart', 'first')
   const { context } = read(member)
@@ -147,7 +147,7 @@ test('a context from before a removal that was forgotten brings nothing back and
   assert.deepEqual(read(member).texts, ['second', 'third'])
 })
 
-test('a type that is hidden does not show when the last of several texts is removed', () => {
+test('a hidden type does not reappear when the last of several siblings is removed', () => {
   const [left, middle, right] = [new Member(1), new Member(2), new Member(3)]
   left.run('SET', 'cart', 'first')
   middle.run('SADD', 'cart', 'x')
@@ -159,7 +159,7 @@ test('a type that is hidden does not show when the last of several texts is remo
   assert.equal(right.run('GET', 'cart'), '$5 first')
 })
 
-test('1,000 writes of four clients through random members leave at most four versions, a short context, and lose no item', () => {
+test('1,000 writes of four clients through random nodes leave at most four versions, a short context, and lose no item', () => {
   const random = new SeededRandom(7)
   const members = [1, 2, 3].map((actor) => new Member(actor))
   const anyMember = (): Member => members[Math.floor(random.unit() * members.length)] as Member

@@ -1,7 +1,7 @@
-// Commands that Redis does not have: they show all texts that were written to a key without knowledge of each other.
+// VGET, VSET and VDEL, which Redis does not have. They expose the siblings of a string with a causal context, as in Dynamo.
 //
-// A context comes from a client, so nothing of it is stored. It only selects among the texts that this member has. So a forged
-// one can do no more than SET or DEL: it removes no later write, moves no clock and adds no actor.
+// A context comes from a client, so none of it is stored. It only selects among this node's siblings. A forged one can thus do no
+// more than SET or DEL: it removes no later write, moves no clock and adds no actor.
 import { bytesFromLatin1, crc32c, finish } from '../../base/util/index.ts'
 import { type DottedValue, isSeen, type Seen, type Timestamp, wallTimeOf } from '../clocks/index.ts'
 import type { Reply } from '../codec/index.ts'
@@ -10,7 +10,7 @@ import { type Command, errors } from './command.ts'
 import { isTimeOption, readExpiry } from './expiry-options.ts'
 import type { Keyspace } from './keyspace.ts'
 
-/** A client that never reads would add a version with each write. Their bytes together are limited like those of one text. */
+/** A client that never reads would add a sibling with each write. Their total size has the limit of one string. */
 const versionCountMax = 100
 /** Enough for 3,000 actors. */
 const contextSizeMax = 64 * 1024
@@ -30,18 +30,18 @@ export const versionCommands: Readonly<Record<string, Command>> = {
   VDEL: { arity: 3, keys: [1, 1, 1], type: 'string', isWrite: true, run: removeVersions },
 }
 
-/** Shape: `[context, [[text, milliseconds since 1970], ...]]`. The last version is the one that GET returns. */
+/** Shape: `[context, [[value, Unix milliseconds], ...]]`. The last version is the one that GET returns. */
 function getVersions(keyspace: Keyspace, [key = '']: readonly string[]): Reply {
   const register = keyspace.stringRegister(key)
   const versions = register.values.slice(0, -1).map(({ value, timestamp }) => [value, wallTimeOf(timestamp)])
   const text = stringOf(register)
-  // Increments do not conflict. They count on top of the last text.
+  // Increments do not conflict. They count on top of the last string.
   const timestamps = [...register.values, ...incrementsOf(register)].map(({ timestamp }) => timestamp)
   if (text !== undefined) versions.push([text, wallTimeOf(Math.max(...timestamps))])
   return [writeContext(key, register.seen), versions]
 }
 
-/** `VSET key context text [EX | PX | EXAT | PXAT time]` returns how many versions the key has afterwards. */
+/** `VSET key context value [EX | PX | EXAT | PXAT time]` returns how many versions the key has afterwards. */
 function setVersion(
   keyspace: Keyspace,
   [key = '', context = '', text = '', ...options]: readonly string[],
@@ -70,7 +70,7 @@ function removeVersions(keyspace: Keyspace, [key = '', context = '']: readonly s
   return kept.length
 }
 
-/** The texts that stay, or an error. A sum cannot be replaced in part, because only its last total is known. */
+/** The siblings that stay, or an error. A sum cannot be replaced in part, because only its last total is known. */
 function unseenValues(
   register: StringRegister,
   context: readonly Seen[] | undefined,
@@ -89,7 +89,7 @@ function incrementsOf({
   return sums.filter(({ timestamp, replacedThrough }) => replacedThrough < timestamp)
 }
 
-/** Milliseconds since 1970, an error, or undefined without an option. */
+/** Unix milliseconds, an error, or undefined without an option. */
 function readExpiryOption(options: readonly string[], nowMs: number): number | Reply | undefined {
   if (options.length === 0) return undefined
   const [unit, time = ''] = [(options[0] ?? '').toUpperCase(), options[1]]
@@ -101,14 +101,14 @@ function readExpiryOption(options: readonly string[], nowMs: number): number | R
 
 /**
  * Shape: `(actor "." through ".")* checksum`, with numbers in base 36. The checksum also covers the key: the context of another
- * key would remove versions that nobody has seen.
+ * key would remove versions that the client has not seen.
  */
 function writeContext(key: string, seen: readonly Seen[]): string {
   const text = seen.map(({ actor, through }) => `${actor.toString(36)}.${through.toString(36)}.`).join('')
   return text + crc32c(bytesFromLatin1(`${text} ${key}`)).toString(36)
 }
 
-/** An empty text has seen nothing. Undefined: `writeContext` has not made it for this key. */
+/** An empty context covers nothing. Undefined: `writeContext` did not make it for this key. */
 function readContext(key: string, context: string): readonly Seen[] | undefined {
   if (context === '') return []
   if (context.length > contextSizeMax) return undefined

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { Member } from '../../../test/support/redis-member.ts'
 
-/** Whether `after` breaks a watch of the key `k`. `wait` lets a second pass and sweeps; `idle` does not sweep. */
+/** Whether `after` breaks a watch of the key `k`. `wait` lets a second pass and runs active expiry; `idle` does not run it. */
 function breaks(before: string, after: string): boolean {
   const member = new Member()
   const run = (lines: string): void => {

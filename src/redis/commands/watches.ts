@@ -6,7 +6,7 @@ export interface Watch {
   add(key: string): void
   /** A key has changed or expired since it was added, or the watch has ended. */
   readonly isBroken: boolean
-  /** About how much memory it takes. */
+  /** Its approximate memory use. */
   readonly heldBytes: number
   end(): Steps<void>
 }
@@ -16,10 +16,10 @@ interface Watcher {
   brokenAtMs: number
 }
 
-/** What a watched key takes in the tables besides its name. */
+/** The overhead of a watched key besides its name. */
 const keyBytes = 400
 
-/** Who watches which key. */
+/** The watchers of each key. */
 export class Watches {
   readonly #data: CrdtMap
   readonly #byKey = new StringMap<Set<Watcher>>()
@@ -56,7 +56,7 @@ export class Watches {
     return watch
   }
 
-  /** The key has changed. Its watchers need not hear of it again. */
+  /** Breaks the watches of a key that has changed. */
   touch(key: string): void {
     const watchers = this.#byKey.size === 0 ? undefined : this.#byKey.get(key)
     if (watchers === undefined) return

@@ -7,8 +7,8 @@ const entryCountMin = 4
 const noEntries = new Int32Array(2)
 
 /**
- * Finds cells by the hashes of their keys: tables with linear probing. An entry is a hash, and an address plus one, so that new
- * memory has only free entries. A search reads one cache line of a table, and then only cells with the same hash.
+ * An open-addressing hash index of cells, with linear probing. An entry is a hash and an address plus one, so that zeroed memory
+ * is free. A lookup reads one cache line of a table, and then only cells with the same hash.
  */
 export class CellIndex {
   readonly #tables: Int32Array[] = new Array(2 ** tableBits).fill(noEntries)
@@ -22,7 +22,7 @@ export class CellIndex {
     return (table[at + 1] as number) - 1
   }
 
-  /** Reads where the search for this hash begins. */
+  /** Prefetches the start of the probe sequence. */
   touch(hash: number): number {
     const table = this.#tableOf(hash)
     return table[homeOf(table, hash)] as number
@@ -42,7 +42,7 @@ export class CellIndex {
     const table = this.#tableOf(hash)
     const mask = table.length - 1
     let gap = positionOf(table, hash, address)
-    // A search ends at a free entry. So each later one that is found over the gap moves into it.
+    // Backward-shift deletion: a probe stops at a free entry, so each later entry whose probe crosses the gap moves into it.
     for (let at = nextOf(table, gap); table[at + 1] !== 0; at = nextOf(table, at)) {
       if (((at - homeOf(table, table[at] as number)) & mask) < ((at - gap) & mask)) continue
       table[gap] = table[at] as number

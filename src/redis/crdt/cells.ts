@@ -1,4 +1,4 @@
-/** Names a cell: the number of its size class, and its place among the cells of that size. */
+/** Identifies a cell: its size class, and its position in that class. */
 export type Address = number
 
 export const noAddress: Address = -1
@@ -12,7 +12,7 @@ export interface Page {
 interface SizeClass {
   readonly size: number
   readonly pages: Page[]
-  /** The first so many cells are in use. */
+  /** The first `count` cells are in use. */
   count: number
 }
 
@@ -33,8 +33,8 @@ const pageBits = 10
 const pageCellCount = 2 ** pageBits
 
 /**
- * Memory outside the heap for millions of small records. The cells of one size lie one after the other, without gaps: the last
- * one fills the place of a freed one. So memory returns when records go, also if later ones have other sizes.
+ * A slab allocator outside the heap for millions of small records. Each size class stays compact: its last cell moves into a
+ * freed one. So freed memory is returned, even if later records have other sizes.
  */
 export class Cells {
   readonly #classes: (SizeClass | undefined)[] = sizes.map(() => undefined)
@@ -74,7 +74,7 @@ export class Cells {
     return last === address ? noAddress : last
   }
 
-  /** Reads the first and the last byte of a cell. */
+  /** Prefetches a cell. */
   touch(address: Address): number {
     const { bytes } = this.pageOf(address)
     const first = this.offsetOf(address)
@@ -100,7 +100,7 @@ function classOf(size: number): number {
   return classBySteps[Math.ceil(size / sizeStep)] as number
 }
 
-/** For one more cell. The first page grows with its cells, because many sizes are rare. */
+/** Makes room for one more cell. The first page grows with its cells, because many sizes are rare. */
 function makeRoom({ size, pages, count }: SizeClass): void {
   const number = count >> pageBits
   const full = pages[number]?.bytes
@@ -110,7 +110,7 @@ function makeRoom({ size, pages, count }: SizeClass): void {
   pages[number] = pageWith(bytes)
 }
 
-/** After a cell was freed. Not as soon as the room is empty: the next record would need it again. */
+/** Shrinks after a cell was freed, with some slack, so that the next record does not allocate again. */
 function returnRoom({ size, pages, count }: SizeClass): void {
   if (count < (pages.length - 1.5) * pageCellCount) pages.pop()
   const { bytes } = pages[0] as Page

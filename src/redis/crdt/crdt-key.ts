@@ -10,9 +10,9 @@ import type { StreamGroup } from './stream-groups.ts'
 import { orderEntries, type StreamEntries, StreamRegisters } from './stream-registers.ts'
 import { type StringRegister, stringOf } from './string.ts'
 
-/** The places of each part. */
+/** The register type of each part. */
 export interface PartRegisters {
-  /** One place, with the field ''. */
+  /** One register, with the field ''. */
   readonly string: StringRegister
   readonly set: Register<true, never>
   readonly hash: StringRegister
@@ -21,12 +21,12 @@ export interface PartRegisters {
   readonly list: StringRegister
   /** `StreamRegisters` explains the fields. */
   readonly stream: StringRegister
-  /** One place, with the field ''. Milliseconds since 1970, or Infinity. */
+  /** One register, with the field ''. Unix milliseconds, or Infinity. */
   readonly expiry: Register<number, never>
 }
 
 export type PartName = keyof PartRegisters
-/** The parts that are a type of Redis. A key shows one of them. */
+/** The parts that are a Redis type. Clients see one of them. */
 export type TypeName = Exclude<PartName, 'expiry'>
 
 type SinglePart = 'string' | 'expiry'
@@ -37,25 +37,25 @@ interface FieldUpdate {
   readonly register: Register<unknown>
 }
 
-/** The places of one type with members or fields. */
+/** The registers of one collection. */
 interface Part {
   readonly registers: StringMap<Register<unknown>> | HashRegisters | ListRegisters | StreamRegisters
-  /** How many places have a value. */
+  /** How many registers have a value. */
   liveCount: number
-  /** The last write that clients see. Undefined if it was removed, until somebody asks. */
+  /** The last visible write. Undefined after its deletion, until it is computed again. */
   last: Timestamp | undefined
-  /** Of a sorted set, since somebody has asked for it or it has become large. */
+  /** The score index of a sorted set. It is built on first use, or when the set becomes large. */
   order?: ScoreOrder
-  /** Since somebody has asked for it. */
+  /** Built on first use. */
   byHash?: HashOrder
   /** `byHash` has all fields. It is built in steps. */
   isHashed?: true
 }
 
-/** To sort more members at the first request for a range would stall the node. */
+/** Sorting more members at the first range query would stall the node. */
 const unorderedCountMax = 1_024
 
-/** Everything that is known about one key. It has no `#` methods, because V8 would give each key a field for them. */
+/** All registers of one key, including tombstones. It has no `#` methods, because V8 would give each key a field for them. */
 export class CrdtKey {
   /** See `CrdtMap.use`. */
   lastUse = 0
@@ -68,7 +68,7 @@ export class CrdtKey {
     this.#expiry = expiry
   }
 
-  /** The place of the text, if the key has no places with fields. */
+  /** The string's register, if the key has no collections. */
   get onlyString(): StringRegister | undefined {
     return this.#parts === undefined ? this.#string : undefined
   }
@@ -77,15 +77,15 @@ export class CrdtKey {
     return this.#expiry
   }
 
-  /** The place of a field, or an empty one. */
+  /** The register of a field, or an empty one. */
   register<P extends PartName>(part: P, field: string): PartRegisters[P] {
     const register = isSingle(part) ? this.single(part) : this.#parts?.get(part)?.registers.get(field)
     return (register ?? emptyRegister) as PartRegisters[P]
   }
 
   /**
-   * Merges an update into its place, and returns the places before and after. `isSuccessor`: it was made from the one that is
-   * here, so nothing of that is missing in it. `seed` is that of `PackedKeys`.
+   * Merges an update into its register. `isSuccessor`: the update was derived from the current state, and so simply replaces it.
+   * `seed` is for `PackedKeys`.
    */
   merge({ part, field, register: update }: FieldUpdate, isSuccessor: boolean, seed: number): RegisterChange {
     if (isSingle(part)) {
@@ -116,13 +116,13 @@ export class CrdtKey {
     return { before, after }
   }
 
-  /** These fields of the hash will be asked for soon. */
+  /** Prefetches fields of the hash. */
   prefetch(fields: readonly string[]): void {
     const registers = this.#parts?.get('hash')?.registers
     if (registers instanceof HashRegisters) registers.prefetch(fields)
   }
 
-  /** Forgets a removed place. Returns false if it has a value or does not exist. */
+  /** Garbage-collects a tombstone. Returns false if the register has a value or does not exist. */
   purge(part: PartName, field: string): boolean {
     const own = this.#parts?.get(part)
     const register = isSingle(part) ? this.single(part) : own?.registers.get(field)
@@ -150,10 +150,11 @@ export class CrdtKey {
     return type
   }
 
-  /** Removals must not count: members forget them at different times. */
+  /** Tombstones must not count: replicas collect them at different times. */
   private isLater(one: TypeName, other: TypeName): boolean {
     const difference = this.lastWrite(one) - this.lastWrite(other)
-    // Two members can write in the same moment. Then the names decide, because the order of the parts differs between members.
+    // Two nodes can write with the same timestamp. The type names break the tie, because the order of the parts differs between
+    // replicas.
     return difference > 0 || (difference === 0 && one < other)
   }
 
@@ -168,12 +169,12 @@ export class CrdtKey {
     return part.last
   }
 
-  /** The text that clients see. */
+  /** The string that clients see. */
   get string(): string | undefined {
     return this.#string === undefined ? undefined : stringOf(this.#string)
   }
 
-  /** When the key ends, in milliseconds since 1970: Infinity for never. */
+  /** The expiry in Unix milliseconds, or Infinity. Among siblings, the latest expiry wins. */
   get expiresAt(): number {
     if (this.#expiry === undefined) return Number.POSITIVE_INFINITY
     if (this.#expiry instanceof LoneValue) return this.#expiry.value
@@ -181,7 +182,7 @@ export class CrdtKey {
     return values.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...values.map(({ value }) => value))
   }
 
-  /** The members of the sorted set by their scores. It follows all later changes. */
+  /** A live view of the sorted set, by score. */
   get order(): ScoreOrder {
     const own = this.#parts?.get('sortedSet')
     if (own === undefined) return orderByScore([])
@@ -194,7 +195,7 @@ export class CrdtKey {
     return own.order
   }
 
-  /** The members or fields by the hashes of their names. It follows all later changes. */
+  /** A live view of the members or fields, in hash order. */
   *byHash(part: Exclude<PartName, SinglePart>): Steps<HashOrder> {
     const own = this.#parts?.get(part)
     if (own === undefined) return orderByHash([])
@@ -209,19 +210,19 @@ export class CrdtKey {
     return order
   }
 
-  /** The elements of the list. They follow all later changes. */
+  /** A live view of the list. */
   get elements(): Elements {
     const registers = this.#parts?.get('list')?.registers
     return registers instanceof ListRegisters ? registers.elements : orderElements([])
   }
 
-  /** The entries of the stream. They follow all later changes. */
+  /** A live view of the stream's entries. */
   get entries(): StreamEntries {
     const registers = this.#parts?.get('stream')?.registers
     return registers instanceof StreamRegisters ? registers.entries : orderEntries()
   }
 
-  /** The groups of the stream. They follow all later changes. */
+  /** A live view of the stream's consumer groups. */
   get groups(): ReadonlyMap<string, StreamGroup> {
     const registers = this.#parts?.get('stream')?.registers
     return registers instanceof StreamRegisters ? registers.groups : new Map()
@@ -239,7 +240,7 @@ export class CrdtKey {
     return count
   }
 
-  /** All places of a part, also the removed ones, with their fields. */
+  /** All registers of a part with their fields, including tombstones. */
   registers<P extends PartName>(part: P): Iterable<[string, PartRegisters[P]]> {
     const single = isSingle(part) ? this.single(part) : undefined
     const registers = single === undefined ? (this.#parts?.get(part)?.registers ?? []) : [['', single]]

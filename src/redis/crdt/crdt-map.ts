@@ -7,23 +7,23 @@ import { PackedKeys } from './packed-keys.ts'
 import { emptyRegister, hasValue, lastChange, type Register } from './register.ts'
 import { slotCount, slotOf } from './slot.ts'
 
-/** The new content of a place. Merging it twice, or after a later one, changes nothing. */
+/** A delta: the new state of one register. Merging it twice, or after a later one, changes nothing. */
 export interface Update<P extends PartName = PartName> {
   /** Each character is a byte. */
   readonly key: string
   readonly part: P
-  /** The member of a set or sorted set, or the field of a hash. '' for the other parts. */
+  /** The member of a set or sorted set, the field of a hash, or the element of a list or stream. '' for the other parts. */
   readonly field: string
   readonly register: PartRegisters[P]
 }
 
-/** Where a place is. */
+/** Identifies a register. */
 export type RegisterName = Pick<Update, 'key' | 'part' | 'field'>
 
 interface Slot {
-  /** Those that are not packed. */
+  /** The keys that are not packed. */
   keys: StringMap<CrdtKey> | undefined
-  /** No key ends before this time. An index of all ends would need memory for each key. */
+  /** No key expires before this time. An expiry index would need memory for each key. */
   firstExpiry: number
   /** All keys of a large slot, in an order in which a walk can pause. One hash tag can put millions of keys into a slot. */
   index: HashOrder | undefined
@@ -40,48 +40,45 @@ interface KeyPage {
 /** `crdtKey` can be missing for a packed key, which always has a value. */
 type KeyFilter = (expiresAt: number, crdtKey?: CrdtKey) => boolean
 
-/** Removals are forgotten together if they were made in the same second. */
+/** Tombstones of the same second are collected together. */
 const tombstoneBucketSpan = timestampAt(1_000)
 
 /** A slot with more keys gets an index, and is walked in pages. Evenly spread keys reach this at 67 million. */
 const unindexedCountMax = 4_096
 const pageSize = 256
 
-/** More would leave the cache of the processor again before their turn. */
+/** More would be evicted from the CPU cache before their use. */
 const prefetchedCountMax = 1_000
 
-/** All keys of one member, in slots. */
+/** The CRDTs of all keys of one replica, by slot. */
 export class CrdtMap {
   readonly #slots: (Slot | undefined)[] = new Array(slotCount).fill(undefined)
   readonly #packed: PackedKeys
   readonly #seed: number
-  /** By the number of their step. Each is here once, also if clients write and remove it all the time. */
+  /** By bucket. A register is listed once, however often clients write and delete it. */
   readonly #tombstones = new Map<number, StringMap<RegisterName>>()
   /**
-   * Digests of new slots follow their changes from the start. Otherwise that begins when somebody asks, which takes a second for
-   * a slot with a million places.
+   * New slots maintain their digests from the start. Otherwise the first `digestOf` computes one, which takes a second for a slot
+   * with a million registers.
    */
   keepsDigests = false
   #digests: SlotDigests | undefined
-  /** The last one of `collectTombstonesBefore`. */
+  /** The last argument of `collectTombstonesBefore`. */
   watermark: Timestamp = 0
-  /** The slot in which `expiredKeys` goes on. */
+  /** The slot at which `expiredKeys` continues. */
   #expirySlot = 0
-  /** The key that was asked for last, also a missing one: a command asks for the same key several times. */
+  /** Caches the last lookup, even a miss: a command looks up the same key several times. */
   #lastKey: string | undefined
   #lastCrdtKey: CrdtKey | undefined
   #isLastObject = false
 
-  /** `seed` is a random number that clients must not know. Nothing but the speed depends on it. */
+  /** `seed` is a secret random number against hash flooding. Only the speed depends on it. */
   constructor(seed = 0) {
     this.#packed = new PackedKeys(seed, slotOf)
     this.#seed = seed
   }
 
-  /**
-   * What is known about a key, also about a removed one. Undefined if there is nothing. It follows the changes of the key until
-   * another one is asked for.
-   */
+  /** The state of a key, even of a deleted one, or undefined. It reflects changes only until the next lookup of another key. */
   key(key: string): CrdtKey | undefined {
     if (key !== this.#lastKey) {
       const packed = this.#packed.get(key)
@@ -93,7 +90,7 @@ export class CrdtMap {
     return this.#lastCrdtKey
   }
 
-  /** Notes when a client has used a key, in seconds since any start. It stays in the memory of this member. */
+  /** Records an access for OBJECT IDLETIME, in seconds since any start. It is neither stored nor replicated. */
   use(key: string, second: number): void {
     const crdtKey = this.key(key)
     if (crdtKey === undefined) return
@@ -107,7 +104,7 @@ export class CrdtMap {
     return crdtKey === undefined || this.#isLastObject ? (crdtKey?.lastUse ?? 0) : this.#packed.lastUse(key)
   }
 
-  /** These places will be asked for soon. Nothing but the speed depends on it. */
+  /** Brings registers into the CPU cache. Only the speed depends on it. */
   prefetch(registers: readonly Pick<RegisterName, 'key' | 'field'>[]): void {
     const [first] = registers
     if (registers.some(({ key }) => key !== first?.key))
@@ -119,7 +116,7 @@ export class CrdtMap {
     return this.#packed.size === 0 && !this.#slots.some((slot) => (slot?.keys?.size ?? 0) > 0)
   }
 
-  /** `isSuccessor`: the place was made from the one that is here, so nothing of that is missing in it. */
+  /** `isSuccessor`: the update was derived from the current state, and so simply replaces it. */
   merge(update: Update, isSuccessor = false): RegisterChange {
     const { key, part, field } = update
     const found = this.key(key)
@@ -134,7 +131,7 @@ export class CrdtMap {
     return change
   }
 
-  /** Undoes a merge that nobody has seen: `update` has the place as it was before. */
+  /** Undoes an uncommitted merge. `update` has the register's earlier state. */
   restore(update: Update): void {
     this.merge(update, true)
     if (update.register.seen.length === 0) this.#purge(this.key(update.key) as CrdtKey, update)
@@ -170,12 +167,12 @@ export class CrdtMap {
     this.#digests.follow(slot, registers)
   }
 
-  /** Of a key that is known. */
+  /** The key must exist. */
   #slotOf(key: string): Slot {
     return this.#slots[slotOf(key)] as Slot
   }
 
-  /** Keeps the key that was asked for last in the form that suits it after a change. */
+  /** Stores the key of the last lookup after a change: packed if possible, otherwise as an object. */
   #store(key: string, crdtKey: CrdtKey): void {
     const isObject = !this.#packed.set(key, crdtKey.onlyString, crdtKey.expiry) && !crdtKey.isEmpty
     this.#lastCrdtKey = crdtKey.isEmpty ? undefined : crdtKey
@@ -197,10 +194,10 @@ export class CrdtMap {
   }
 
   /**
-   * Forgets removals from before `watermark`, to the second. Only when all copies of the data have them, and nothing older can
-   * arrive: an older copy would bring the value back. Copies that have forgotten up to the same horizon have equal digests.
+   * Garbage-collects the tombstones below `watermark`, rounded down to the second. All replicas must have them, and no older
+   * state may still arrive: it would resurrect the value. Replicas at the same watermark have equal digests.
    *
-   * Returns false if it has stopped after `countMax` removals. Call it again then.
+   * Returns false if it has stopped after `countMax` tombstones. Call it again then.
    */
   collectTombstonesBefore(watermark: Timestamp, countMax: number = Number.POSITIVE_INFINITY): boolean {
     this.watermark = watermark
@@ -233,7 +230,7 @@ export class CrdtMap {
     if (slot.index?.remove(hashed(tombstone.key)) === true && slot.index.count === 0) slot.index = undefined
   }
 
-  /** Forgets everything in a slot, because only other members keep it. Returns false if there was nothing. */
+  /** Deletes a slot without tombstones, because only other nodes store it. Returns false if it was empty. */
   drop(slot: number): boolean {
     const keys = [...this.#keysOf(slot, () => true)]
     for (const key of keys) {
@@ -298,7 +295,7 @@ export class CrdtMap {
     return { keys: keys.filter(accepts), last: page[pageSize - 1] }
   }
 
-  /** The keys of a slot whose end `isWanted` accepts, also removed ones. No key may change before the last one is taken. */
+  /** The keys of a slot that `isWanted` accepts, including deleted ones. No key may change during the iteration. */
   *#keysOf(slot: number, isWanted: KeyFilter): Iterable<string> {
     assert(slot >= 0 && slot < slotCount, 'a slot is below 16,384')
     yield* this.#packed.keysOf(slot, isWanted)
@@ -307,9 +304,8 @@ export class CrdtMap {
   }
 
   /**
-   * Keys that end at `cutoffMs` or before, also removed ones. Each call goes on where the last one has stopped, and looks at
-   * about `countMax` keys, or at one page with more. The caller deletes each of them or calls `expireLater`.
-   * `isAll`: it has looked at all slots.
+   * Keys that expire at `cutoffMs` or before. Each call continues where the last one stopped, and scans about `countMax` keys, or
+   * one page with more. The caller deletes each key or calls `expireLater`. `isAll`: the call has covered all slots.
    */
   expiredKeys(
     cutoffMs: number,
@@ -339,13 +335,13 @@ export class CrdtMap {
     return { keys, isAll: true }
   }
 
-  /** `expiredKeys` has named the key, and it is still there. */
+  /** Makes `expiredKeys` return a key again. */
   expireLater(key: string): void {
     this.#noteExpiry(key, this.key(key)?.expiresAt ?? Number.POSITIVE_INFINITY)
   }
 
   /**
-   * All places of a slot. Who merges them has everything that this slot knew when the first one was taken. Keys may change
+   * All registers of a slot. Together they include everything that the slot had when the iteration began. Keys may change
    * meanwhile.
    */
   *updatesOf(slot: number): Iterable<Update> {
@@ -355,7 +351,7 @@ export class CrdtMap {
     }
   }
 
-  /** All places of a key. */
+  /** All registers of a key. */
   *updatesOfKey(key: string): Iterable<Update> {
     for (const part of this.key(key)?.parts ?? []) {
       // The key may have changed since the last part.
@@ -364,12 +360,12 @@ export class CrdtMap {
     }
   }
 
-  /** A number below 2^53 that is equal if everything at the key is. */
+  /** A hash of all registers of a key, below 2^53. */
   digestOfKey(key: string): number {
     return digestOfRegisters(this.updatesOfKey(key))
   }
 
-  /** A number below 2^53 that is equal if the slots of two members are. 0 for a slot without keys. */
+  /** A hash of all registers of a slot, below 2^53. 0 for an empty slot. */
   digestOf(slot: number): number {
     if (this.#slots[slot] === undefined) return 0
     if (this.#digests?.of(slot) === undefined) this.#followDigest(slot, this.updatesOf(slot))
@@ -381,12 +377,12 @@ function isLiveAt(nowMs: number): KeyFilter {
   return (expiresAt, crdtKey) => expiresAt > nowMs && (crdtKey === undefined || crdtKey.type !== undefined)
 }
 
-/** A text that no other place has. */
+/** A unique id of a register. */
 export function idOf({ key, part, field }: RegisterName): string {
   return `${part} ${key.length} ${key}${field}`
 }
 
-/** The step in which a place was removed last. Undefined if it has a value, or never had one. */
+/** The bucket of a tombstone. Undefined if the register has a value, or never had one. */
 function tombstoneBucketOf(register: Register<unknown>): number | undefined {
   return hasValue(register) || register.seen.length === 0
     ? undefined

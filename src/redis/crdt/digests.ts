@@ -4,7 +4,7 @@ import { finish, mixNumber, mixString } from './hash.ts'
 import type { Register } from './register.ts'
 import { slotCount } from './slot.ts'
 
-/** Where a place is. */
+/** Identifies a register. */
 interface Name {
   readonly key: string
   readonly part: string
@@ -16,10 +16,7 @@ type RegisterContent = Name & { readonly register: Register<unknown> }
 /** A digest has two halves of 32 bits, each from a hash with its own seed. */
 const [lowSeed, highSeed] = [0x811c9dc5, 0x9747b28c]
 
-/**
- * The digests of slots, which follow their changes. They lie side by side, so that a change finds its digest in the cache of the
- * processor.
- */
+/** Incrementally maintained digests of slots. They are in one array, which stays in the CPU cache. */
 export class SlotDigests {
   readonly #halves = new Int32Array(2 * slotCount)
   readonly #isFollowed = new Uint8Array(slotCount)
@@ -48,7 +45,7 @@ export class SlotDigests {
   }
 }
 
-/** A number below 2^53 that is equal if the places are, in any order. */
+/** An order-independent hash of the registers, below 2^53. */
 export function digestOfRegisters(registers: Iterable<RegisterContent>): number {
   return numberOf(...halvesOf(registers))
 }
@@ -57,12 +54,12 @@ export function digestOfRegister(register: RegisterContent): number {
   return digestOfRegisters([register])
 }
 
-/** Whether the place has something else after the change. */
+/** Whether a merge has changed the register. */
 export function isChanged(change: RegisterChange): boolean {
   return differenceOf(lowSeed, change) !== 0 || differenceOf(highSeed, change) !== 0
 }
 
-/** The hashes of all places, added bit by bit without carry. So their order, which differs between members, does not matter. */
+/** The XOR of the hashes of all registers. So their order, which differs between replicas, does not matter. */
 function halvesOf(registers: Iterable<RegisterContent>): [low: number, high: number] {
   let [low, high] = [0, 0]
   for (const content of registers) {
@@ -85,13 +82,13 @@ function hashOfName(seed: number, { key, part, field }: Name): number {
   return mixString(mixString(mixString(seed, key), part === 'string' ? 'text' : part), field)
 }
 
-/** The stamps stand for the values: no two writes have the same. */
+/** Hashes the dots instead of the values: a dot identifies its write. */
 function hashOf(seed: number, register: Register<unknown>): number {
   if (register instanceof LoneValue) {
     const { actor, timestamp } = register
     return finish(mixWrite(mixWrite(seed, actor, timestamp), actor, timestamp))
   }
-  // There is no such place.
+  // The register was never written.
   if (register.seen.length === 0) return 0
   let hash = seed
   for (const { actor, through } of register.seen) hash = mixWrite(hash, actor, through)

@@ -7,7 +7,7 @@ export interface Hashed {
   readonly hash: number
 }
 
-/** Fields in an order that never changes for those that stay. So a scan can continue after changes, and each rank is random. */
+/** Fields sorted by hash. The order is stable under changes, so a scan can continue, and a random rank gives a random field. */
 export type HashOrder = Order<Hashed>
 
 export function orderByHash(fields: Iterable<string>): HashOrder {

@@ -3,12 +3,12 @@ import { hashOfString } from './hash.ts'
 import { PackedKeys } from './packed-keys.ts'
 import type { StringRegister } from './string.ts'
 
-/** For fewer fields, a table of their own would need more memory than it saves. */
+/** For fewer fields, packing would need more memory than it saves. */
 const objectCountMax = 512
 /** A walk over the fields lists the names of one chain at a time. */
 const chainCount = 64
 
-/** The places of a hash by their fields. In a large one, the usual places are packed. */
+/** The registers of a hash by their fields. A large hash packs them where it can. */
 export class HashRegisters {
   /** A field that is here never moves into a cell. */
   readonly #objects = new StringMap<StringRegister>()
@@ -43,7 +43,7 @@ export class HashRegisters {
     this.#packed?.prefetch(fields)
   }
 
-  /** Fields may change meanwhile. None that stays is left out, because fields only move to the objects, which come last. */
+  /** Fields may change meanwhile. No surviving field is missed, because fields only move to `#objects`, which come last. */
   *[Symbol.iterator](): Iterator<[string, StringRegister]> {
     for (let chain = 0; this.#packed !== undefined && chain < chainCount; chain++) {
       for (const field of [...this.#packed.keysOf(chain, () => true)]) {

@@ -1,9 +1,9 @@
-/** A number below 2^31 for a text. Similar texts have very different ones. */
+/** A well-mixed hash below 2^31. */
 export function hashOfString(text: string): number {
   return finish(mixString(0, text)) >>> 1
 }
 
-/** 32 bits for a table in memory. Each character changes high and low bits, so which texts collide depends on the seed. */
+/** A 32-bit hash for in-memory tables. Each character changes high and low bits, so collisions depend on the seed. */
 export function seededHashOf(seed: number, text: string): number {
   let hash = seed
   for (let i = 0; i < text.length; i++) {
@@ -25,7 +25,7 @@ export function mixNumber(seed: number, number: number): number {
   return Math.imul(high, 0xc2b2ae35)
 }
 
-/** Spreads each bit over all others. */
+/** The avalanche step. */
 export function finish(hash: number): number {
   let mixed = Math.imul(hash ^ (hash >>> 16), 0x21f0aaad)
   mixed = Math.imul(mixed ^ (mixed >>> 15), 0x735a2d97)

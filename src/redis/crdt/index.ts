@@ -1,39 +1,36 @@
 /**
- * shared-data: the data of Redis clients, in a form that several members can change at the same time without asking each other.
- * Pure: the current time is an input.
+ * crdt: Redis data as delta-state CRDTs, which several nodes can write without coordination. Pure: the current time is an input.
+ *
+ * Every string, hash field, set member, score, list element, stream entry and expiry is a multi-value register with a dotted
+ * version vector (`redis/clocks`). A delete leaves a tombstone, which is garbage-collected at a watermark.
+ *
+ * Concurrent writes
+ * 1. Strings and hash values are read last-writer-wins (LWW). A float increment is such a write.
+ * 2. Integer increments form a counter like a PN-counter, with a signed sum for each actor. They all count while the string is an
+ *    integer. A write resets only the increments that it has seen.
+ * 3. Sets, sorted sets, hashes and the keys themselves are add-wins (observed-remove): a delete removes only what it has seen.
+ * 4. A score is LWW, with a counter for its increments.
+ * 5. The later expiry wins. A write without a TTL clears only an expiry that it has seen, so its value can still expire by a
+ *    concurrent EXPIRE.
+ * 6. A key has the type of its last write. Other types that were written concurrently are hidden, and go with the next delete.
+ *
+ * Lists and streams have no rule, so only one node may write them: a merged list would have an order that no client made, and a
+ * stream reader would miss entries that are merged in behind its position.
  *
  * Terms
- * - part: what a key has of one type (text, set, hash, sorted set, list, stream), and its expiry.
- * - place: one element of a part: the text of a key, a member of its set, a field of its hash, an
- *   element of its list. versions explains what it holds.
- * - update: the new content of one place. Members send each other updates, and keep them on disk.
- * - packed: kept as bytes in a cell outside the heap, not as objects. Nothing outside this module can tell.
- * - slot: one of 16,384 portions of the keys, by a hash of the key.
- *
- * Rules for changes that were made without knowledge of each other
- * 1. Text, and the value of a field: the last write wins.
- * 2. Increments by whole numbers all count, as long as the text is a number. A write of the text replaces those that it has seen.
- *    An increment by a fraction is such a write.
- * 3. Members of sets and sorted sets, fields, and whole keys: a removal takes only what it has seen, so what was added meanwhile
- *    stays.
- * 4. Scores: the last write wins, and increments all count.
- * 5. Expiry: of two ends that were set, the later one wins. A write without an end only undoes one that it has seen, so a text
- *    that one member writes for good can end because another member has set an end meanwhile.
- * 6. A key has one type: that of its last write. Whatever else was written to it meanwhile is hidden, and goes with the next
- *    removal of the key.
- *
- * Lists have no such rule: the order of elements that several members have moved is not that of anybody. Neither have streams:
- * their readers go on after the last entry that they have seen. So only one member may change them.
+ * - part: the registers of one type within a key, or its expiry.
+ * - update: a delta, the new state of one register. Nodes send and log updates.
+ * - packed: stored as bytes in a cell outside the heap. Other modules cannot tell.
  *
  * Invariants
- * 1. Copies that have merged the same updates, in any order, any number of times, answer alike and have equal digests.
- * 2. The digest of a slot covers all its places, also the removed ones. Two copies with the same digest need no comparison.
+ * 1. Replicas that have merged the same updates, in any order and any number of times, give the same replies and digests.
+ * 2. The digest of a slot covers all its registers, including tombstones.
  *
- * Files in reading order: `register`, `text`, `score`, `order`, `score-order`, `hash`, `hash-order`, `list-places`,
- * `list-positions`, `stream-groups`, `stream-places`, `cells`, `cell-index`, `packed-keys`, `hash-places`, `shared-key`,
- * `digests`, `shared-data`, `slot`, `update-codec`.
+ * Files in reading order: `register`, `string`, `score`, `crdt-key`, `crdt-map`, `slot`, `digests`, `update-codec`. Indexes:
+ * `order`, `score-order`, `hash-order`, `hash`. Collections: `hash-registers`, `list-*`, `stream-*`. Packing: `cells`,
+ * `cell-index`, `packed-keys`.
  *
- * Source of the rules: the documentation of Active-Active databases of Redis.
+ * Source of the rules: the documentation of Redis's Active-Active databases.
  */
 
 export { type CrdtKey, isLinearizable, type PartName, type PartRegisters, type TypeName } from './crdt-key.ts'

@@ -26,7 +26,7 @@ export function spread(
     const low = elements.at(first - 1)?.position ?? (elements.at(first)?.position ?? 0) - count
     const high = elements.at(end)?.position ?? (elements.at(end - 1)?.position ?? 0) + count
     const step = (high - low) / (count + 1)
-    // The distance of two neighbouring numbers is not larger.
+    // At least the distance between two adjacent doubles in this range.
     const smallest = Math.max(Math.abs(low), Math.abs(high)) * Number.EPSILON
     if (step > 16 * count * smallest || count === elements.count) {
       return { first, positions: Array.from({ length: count }, (_, i) => low + (i + 1) * step) }

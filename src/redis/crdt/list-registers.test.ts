@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ListRegisters } from './list-registers.ts'
 import { emptyRegister, remove, write } from './register.ts'
 
-test('who reads the places of a list gets every element that stays, while others leave', () => {
+test('an iteration over the registers of a list gets every element that stays, while others leave', () => {
   const list = new ListRegisters()
   const count = 2_000
   for (let i = 0; i < count; i++) list.set(`${i}`, write(emptyRegister, { actor: 1, timestamp: i + 1 }, 'x'))

@@ -4,8 +4,8 @@ import { emptyRegister, hasValue } from './register.ts'
 import type { StringRegister } from './string.ts'
 
 /**
- * An element of a list. Positions are numbers that only say which element comes first, so that an element keeps its position
- * while others come and go.
+ * An element of a list. Positions only order the elements (fractional indexing), so one keeps its position while others come and
+ * go.
  */
 export interface Element {
   readonly position: number
@@ -19,7 +19,7 @@ export function orderElements(elements: Iterable<Element>): Elements {
   return new Order((one, other) => one.position - other.position, elements)
 }
 
-/** The places of a list by their fields, which are the positions as text. */
+/** The registers of a list by their fields, which are the positions as strings. */
 export class ListRegisters implements Iterable<[string, StringRegister]> {
   readonly elements: Elements = orderElements([])
   readonly #removed = new StringMap<StringRegister>()

@@ -1,13 +1,12 @@
-/** Half of it is what a chunk has after it was cut. */
+/** A larger chunk is split in half. */
 const chunkSizeMax = 512
 
 /** Negative if `one` comes first, positive if `other` does, 0 for the same item. */
 export type Compare<T> = (one: T, other: T) => number
 
 /**
- * Different items in their order, with positions from 0.
- *
- * They are in chunks, so that a change moves few of them: a million items are in some thousand chunks.
+ * A sorted set of distinct items with ranks from 0. It is a chunked array, so a change moves few items: a million of them are in
+ * a few thousand chunks.
  */
 export class Order<T> implements Iterable<T> {
   readonly #compare: Compare<T>
@@ -47,7 +46,7 @@ export class Order<T> implements Iterable<T> {
     if (chunk.length > chunkSizeMax) this.#chunks.splice(at + 1, 0, chunk.splice(chunkSizeMax / 2))
   }
 
-  /** The same item in the order, if there is one. */
+  /** The stored item that compares equal to `one`. */
   find(one: T): T | undefined {
     const chunk = this.#chunks[this.#chunkOf((first) => this.#compare(first, one) <= 0)] ?? []
     const found = chunk[countWhile(chunk, (other) => this.#compare(other, one) < 0)]
@@ -67,7 +66,7 @@ export class Order<T> implements Iterable<T> {
     return true
   }
 
-  /** How many items come before the first one that is not `isBefore`. All that are come first. */
+  /** The number of items that satisfy `isBefore`, which must hold for a prefix of the order. */
   countBefore(isBefore: (one: T) => boolean): number {
     const at = this.#chunkOf(isBefore)
     if (at < 0) return 0
@@ -128,7 +127,7 @@ export class Order<T> implements Iterable<T> {
   }
 }
 
-/** How many items fulfil a condition that first all do and then none. */
+/** Binary search: the length of the prefix that satisfies `condition`. */
 function countWhile<T>(items: readonly T[], condition: (item: T) => boolean): number {
   let [low, high] = [0, items.length]
   while (low < high) {

@@ -18,7 +18,7 @@ const removed = <Value>(value: Value): Register<Value, never> =>
 const textAt = (packed: PackedKeys, key: string): string | undefined =>
   packed.get(key)?.string.values[0]?.value
 
-test('texts, counters and ends come back as they were', () => {
+test('strings, counters and expiries come back as they were', () => {
   const packed = new PackedKeys(1, slotOf)
   const allBytes = String.fromCharCode(...Array.from({ length: 256 }, (_, byte) => byte))
   const keys: Record<string, PackedRegisters> = {
@@ -131,7 +131,7 @@ test('the memory of cells returns when most of them are freed, wherever those ar
   assert(cells.heldBytes <= 3 * 1_024 * 400)
 })
 
-test('who reads a slot over several turns gets each key that stays, as it is then, while cells move', () => {
+test('an iteration over a slot in several turns gets the current state of each key that stays, while cells move', () => {
   const data = new CrdtMap()
   const set = (key: string, string: string, later: number): void => {
     data.merge({ key, part: 'string', field: '', register: new LoneValue(7, timestamp + later, string) })

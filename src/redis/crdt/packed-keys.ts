@@ -6,13 +6,13 @@ import { seededHashOf } from './hash.ts'
 import { LoneSum, type Register } from './register.ts'
 import type { StringRegister } from './string.ts'
 
-/** All places of a packed key. */
+/** All registers of a packed key. */
 export interface PackedRegisters {
   readonly string: StringRegister
   readonly expiry: Register<number, never> | undefined
 }
 
-/** Where the fields of a key are in its cell. The text follows the name. For a counter, `f64 since | i64 total` does. */
+/** The layout of a cell. The string follows the name; a counter has `f64 since | i64 total` there. */
 const at = {
   /** i32. The neighbours are keys of the same chain. */
   hash: 0,
@@ -22,7 +22,7 @@ const at = {
   chain: 12,
   nameSize: 14,
   stringSize: 16,
-  /** i32. That of the end is `noActor` if the key has no such place. */
+  /** i32. `expiryActor` is `noActor` if the key has no expiry register. */
   actor: 20,
   expiryActor: 24,
   /** f64 */
@@ -47,8 +47,9 @@ interface Chain {
 }
 
 /**
- * The usual keys, as bytes outside the heap: a short text or a counter, and perhaps an end, each from one actor. As objects, a
- * key needs 200 bytes more, a search waits for memory seven times instead of twice, and the garbage collector moves each text.
+ * The common keys as bytes outside the heap: a short string or a counter, perhaps with an expiry, each from one actor. As
+ * objects, a key needs 200 bytes more, a lookup has seven cache misses instead of two, and the garbage collector moves each
+ * string.
  */
 export class PackedKeys {
   readonly #cells = new Cells()
@@ -59,12 +60,12 @@ export class PackedKeys {
   #size = 0
   /** Without a use of what `prefetch` reads, V8 could leave out the reads. */
   prefetched = 0
-  /** The key that was searched last: a change follows its search. */
+  /** Caches the last lookup: a change follows its lookup. */
   #key: string | undefined
   #hash = 0
   #address = noAddress
 
-  /** Who knows `seed` can choose keys that make the search slow. `chainOf` returns a number below 65,536. */
+  /** `seed` must be secret, or clients could choose colliding keys. `chainOf` returns a number below 65,536. */
   constructor(seed: number, chainOf: (key: string) => number) {
     this.#seed = seed | 0
     this.#chainOf = chainOf
@@ -75,8 +76,7 @@ export class PackedKeys {
   }
 
   /**
-   * Brings what a search for these keys reads into the cache of the processor. It waits for many reads from memory at once if
-   * they follow each other closely, and none depends on another.
+   * Loads the keys' index entries and cells into the CPU cache. The CPU overlaps reads that are close together and independent.
    */
   prefetch(keys: readonly string[]): void {
     const hashes = keys.map((key) => (key.length > prefetchedSizeMax ? 0 : seededHashOf(this.#seed, key)))
@@ -116,7 +116,7 @@ export class PackedKeys {
     }
   }
 
-  /** Keeps the places of a key. If they are not of the usual kind, this returns false and has the key no longer. */
+  /** Stores the registers of a key. If they cannot be packed, it deletes the key and returns false. */
   set(key: string, string: Register<unknown> | undefined, expiry: Register<unknown> | undefined): boolean {
     if (!isPackableString(string) || !(expiry === undefined || isPackableValue<number>(expiry))) {
       this.delete(key)
@@ -160,7 +160,7 @@ export class PackedKeys {
     this.#link(this.#chainAt(address), address, this.#read(address, at.next))
   }
 
-  /** Of a key that is here. */
+  /** The key must exist. */
   use(key: string, second: number): void {
     this.#write(this.#find(key), at.used, second)
   }
@@ -173,7 +173,7 @@ export class PackedKeys {
     return this.#chains.get(chain)?.count ?? 0
   }
 
-  /** The keys of a chain whose end `isWanted` accepts. No key may change before the last one is taken. */
+  /** The keys of a chain whose expiry `isWanted` accepts. No key may change during the iteration. */
   *keysOf(chain: number, isWanted: (expiresAt: number) => boolean): Iterable<string> {
     const first = this.#chains.get(chain)?.first ?? noAddress
     for (let address = first; address !== noAddress; address = this.#read(address, at.next)) {
@@ -207,7 +207,7 @@ export class PackedKeys {
     return true
   }
 
-  /** The cell of the key if it has the right size, or a new one in its place. */
+  /** The key's cell if it has the right size, or a new one that replaces it. */
   #cellFor(key: string, size: number): Address {
     const old = this.#find(key)
     if (old !== noAddress && this.#cells.fits(old, size)) return old
@@ -232,7 +232,7 @@ export class PackedKeys {
     return address
   }
 
-  /** Makes two keys of a chain neighbours. `noAddress` is the place before the first, and after the last. */
+  /** Links two cells of a chain. `noAddress` stands for its start or end. */
   #link(chain: number, previous: Address, next: Address): void {
     if (previous === noAddress) (this.#chains.get(chain) as Chain).first = next
     else this.#write(previous, at.next, next)

@@ -5,7 +5,7 @@ import { emptyRegister, LoneSum, mergeRegisters, remove, write } from './registe
 import { addToString, type StringRegister, stringOf } from './string.ts'
 import { readUpdate, writeUpdate } from './update-codec.ts'
 
-/** What a member knows of a number, written down in the plainest way: all changes, and those that a write or removal has seen. */
+/** The plainest model of a node's counter: all changes, and those that a write or delete has seen. */
 interface Ledger {
   readonly texts: ReadonlyMap<number, string>
   readonly additions: ReadonlyMap<number, bigint>

@@ -13,18 +13,18 @@ import {
   timestampAt,
 } from '../clocks/index.ts'
 
-/** The name of a write: who made it, and when. */
+/** A dot: the actor and timestamp that identify a write. */
 export type Write = Omit<DottedValue<unknown>, 'value'>
 
-/** What one actor has added to a number since its first addition that still counts. */
+/** One actor's share of a counter. */
 export interface Sum<N extends Amount = Amount> {
   readonly actor: Actor
-  /** The first addition. A later one begins a new sum when nothing of this one counts any more. */
+  /** The first increment. Once the whole sum is reset, the next increment begins a new one. */
   readonly since: Timestamp
-  /** The last addition. */
+  /** The last increment. */
   readonly timestamp: Timestamp
   readonly total: N
-  /** The additions up to here no longer count, because a write or a removal has seen them. */
+  /** The increments up to here are reset, because a write or a delete has seen them. */
   readonly replacedThrough: Timestamp
   /** Their part of `total`. */
   readonly replaced: N
@@ -33,14 +33,14 @@ export interface Sum<N extends Amount = Amount> {
 /** The actor of all writes that Paxos has chosen. Those of one key are totally ordered, so they can share an actor. */
 export const casActor: Actor = 0
 
-/** More than an agreement can take, with questions that arrive late. */
+/** Longer than a Paxos round can take, including delayed requests. */
 const paxosDelay = timestampAt(60_000)
 
 export type Amount = bigint | number
 
 /**
- * The values at one place, and the sums that count on top of them, in the order of their actors. Only its actor begins a sum
- * anew: it may be adding at this moment.
+ * A multi-value register with a counter on top: one sum for each actor, sorted by actor. Only its own actor restarts a sum,
+ * because it may be incrementing concurrently.
  */
 export interface Register<C, N extends Amount = Amount> extends DottedValues<C> {
   readonly sums?: readonly Sum<N>[]
@@ -50,8 +50,8 @@ export const emptyRegister: Register<never, never> = nothing
 const noValues: readonly never[] = []
 
 /**
- * The usual counter: one actor has added, and nothing else has happened here. As lists, it would be ten objects, which each
- * addition makes anew.
+ * The compact form of the common counter: one actor has incremented, and nothing else has happened. The lists would be ten
+ * objects, allocated anew by each increment.
  */
 export class LoneSum<N extends Amount> implements Register<never, N> {
   readonly actor: Actor
@@ -80,7 +80,7 @@ export class LoneSum<N extends Amount> implements Register<never, N> {
   }
 }
 
-/** The place with these values and sums, in its smallest form. */
+/** The register with these values and sums, in its smallest form. */
 export function withSums<C, N extends Amount>(
   register: DottedValues<C>,
   sums: readonly Sum<N>[] | undefined,
@@ -96,18 +96,18 @@ export function withSums<C, N extends Amount>(
   return isLone ? new LoneSum(sum, sum.since, sum.total) : { seen, values, sums }
 }
 
-/** Whether clients see something here. */
+/** False for a tombstone or an empty register. */
 export function hasValue(register: Register<unknown>): boolean {
   if (register instanceof LoneValue || register instanceof LoneSum) return true
   return register.values.length > 0 || (register.sums?.some(counts) ?? false)
 }
 
-/** The sums that count. */
+/** The sums that are not fully reset. */
 export function countingSums<N extends Amount>({ sums }: Register<unknown, N>): readonly Sum<N>[] {
   return sums?.filter(counts) ?? []
 }
 
-/** Replaces everything that is here. */
+/** Replaces all values and resets the counter. */
 export function write<C, N extends Amount>(
   register: Register<C, N>,
   { actor, timestamp }: Write,
@@ -116,7 +116,7 @@ export function write<C, N extends Amount>(
   return withSums(replaceValues(register, { actor, timestamp, value }), register.sums?.map(replace))
 }
 
-/** Removes everything that is here. The removal has a name, so that members can tell who has it. */
+/** The register's tombstone. The delete has its own dot, so the GC watermark can tell when all replicas have it. */
 export function remove<C, N extends Amount>(
   register: Register<C, N>,
   { actor, timestamp }: Write,
@@ -125,7 +125,7 @@ export function remove<C, N extends Amount>(
   return withSums(removeSeen(register, seen), register.sums?.map(replace))
 }
 
-/** The last write or addition that clients see here, or 0. */
+/** The timestamp of the last visible write or increment, or 0. */
 export function lastWrite(register: Register<unknown>): Timestamp {
   if (register instanceof LoneValue || register instanceof LoneSum) return register.timestamp
   const { values, sums } = register
@@ -136,8 +136,7 @@ export function lastWrite(register: Register<unknown>): Timestamp {
 }
 
 /**
- * The last write or removal, or 0. What a majority has agreed on counts some time after its stamp, because that is from before
- * the agreement.
+ * The time of the last write or delete, or 0. A Paxos write counts later than its timestamp, which was taken before the round.
  */
 export function lastChange({ seen }: Register<unknown>): Timestamp {
   return seen.reduce(
@@ -146,7 +145,7 @@ export function lastChange({ seen }: Register<unknown>): Timestamp {
   )
 }
 
-/** Adds to the sum of an actor. */
+/** Increments the actor's sum. */
 export function add<C, N extends Amount>(
   register: Register<C, N>,
   { actor, timestamp }: Write,
@@ -165,7 +164,7 @@ export function add<C, N extends Amount>(
   return withSums(values, inOrder([...sums.filter((one) => one !== own), after]))
 }
 
-/** Everything that both copies know. */
+/** The join of two states. */
 export function mergeRegisters<C, N extends Amount>(
   left: Register<C, N>,
   right: Register<C, N>,
@@ -180,7 +179,7 @@ export function mergeRegisters<C, N extends Amount>(
   return withSums(values, inOrder([...merged.values()]))
 }
 
-/** The later sum, or of the same one the later total and the later replaced part. */
+/** The newer sum wins. For the same sum, the later total and the later reset win. */
 function mergeSums<N extends Amount>(one: Sum<N>, other: Sum<N>): Sum<N> {
   if (one.since !== other.since) return one.since > other.since ? one : other
   const { actor, timestamp, total } = one.timestamp >= other.timestamp ? one : other

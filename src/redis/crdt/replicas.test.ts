@@ -23,7 +23,7 @@ import {
   writeUpdate,
 } from './index.ts'
 
-/** A member of a cluster that a test cuts and heals. It applies each change at once and keeps it for the others. */
+/** A replica that a test partitions and heals. It applies each change at once and keeps it for the others. */
 class Replica {
   readonly data = new CrdtMap()
   readonly log: Update[] = []
@@ -132,7 +132,7 @@ class Replica {
 }
 
 let clock = 1_000
-/** Everybody gets everything, as after the end of a cut. */
+/** Every replica gets every update, as after a network partition. */
 function heal(...replicas: readonly Replica[]): void {
   const updates = replicas.flatMap(({ log }) => log)
   for (const { data } of replicas) for (const update of updates) data.merge(update)
@@ -142,7 +142,7 @@ function pair(): [Replica, Replica] {
   return [new Replica(1), new Replica(2)]
 }
 
-test('the later of two texts wins', () => {
+test('the later of two strings wins', () => {
   const [left, right] = pair()
   left.set('name', 'first')
   right.set('name', 'second')
@@ -150,7 +150,7 @@ test('the later of two texts wins', () => {
   assert.deepEqual([left.text('name'), right.text('name')], ['second', 'second'])
 })
 
-test('increments on both sides of a cut add up, also after another text', () => {
+test('increments on both sides of a network partition add up, also after another string', () => {
   const [left, right] = pair()
   left.set('visits', '10')
   heal(left, right)
@@ -226,7 +226,7 @@ test('of two types that were written in the same moment, all members show the sa
   assert.equal(left.data.key('thing')?.type, right.data.key('thing')?.type)
 })
 
-test('the type of a key does not depend on removals, because members forget them at different times', () => {
+test('the type of a key does not depend on tombstones, because replicas collect them at different times', () => {
   const [left, right] = pair()
   left.addMember('thing', 'first')
   left.addMember('thing', 'second')
@@ -253,7 +253,7 @@ test('scores that have grown to infinity, up here and down there, leave a number
   assert.deepEqual([left.score('game', 'ada'), right.score('game', 'ada')], [0, 0])
 })
 
-test('an update that no member can have written is refused', () => {
+test('an update that no node can have written is refused', () => {
   const seen = [{ actor: 1, through: 5 }]
   const sum = { actor: 1, since: 3, timestamp: 5, total: 2, replacedThrough: 0, replaced: 0 }
   const updates: readonly unknown[] = [
@@ -291,14 +291,14 @@ test('a removed key is forgotten when all members know the removal', () => {
   assert.equal(replica.text('again'), 'w')
 })
 
-test('keys with the same text in braces share a slot, and slots are those of Redis Cluster', () => {
+test('keys with the same hash tag share a slot, and slots are those of Redis Cluster', () => {
   assert.equal(slotOf('123456789'), 0x31c3)
   assert.equal(slotOf('{user7}:name'), slotOf('{user7}:cart'))
   assert.notEqual(slotOf('foo{}{bar}'), slotOf('bar'))
   assert.equal(slotOf('foo{{bar}}zap'), slotOf('{bar'))
 })
 
-test('random changes on three members, merged in any order: all answer alike, and no increment is lost', () => {
+test('random changes on three replicas, merged in any order: all converge, and no increment is lost', () => {
   for (let seed = 1; seed <= (isThorough ? 40 : 10); seed++) {
     const random = new SeededRandom(seed)
     const replicas = [new Replica(1), new Replica(2), new Replica(3)]
@@ -348,7 +348,7 @@ test('random changes on three members, merged in any order: all answer alike, an
   }
 })
 
-test('the short forms of a text, a counter and a score have the bytes of their lists', () => {
+test('the compact forms of a string, a counter and a score have the bytes of their lists', () => {
   const replica = new Replica(1)
   replica.set('string', 'v')
   for (const amount of [5n, -12n]) replica.add('counter', amount)
@@ -365,7 +365,7 @@ test('the short forms of a text, a counter and a score have the bytes of their l
   }
 })
 
-test('the digest of a place is the same in every build, because members compare it', () => {
+test('the digest of a register is the same in every build, because nodes compare it', () => {
   const by = (actor: number, later: number): Write => ({ actor, timestamp: 2 ** 51 + later })
   const text = write(emptyRegister, by(7, 1), 'x')
   const registers = [
@@ -391,7 +391,7 @@ function decoded(update: Update): Update {
   return read
 }
 
-test('a key that is written and removed all the time is remembered as one removal', () => {
+test('a key that is written and deleted all the time has one tombstone', () => {
   const data = new CrdtMap()
   const name = { key: 'lock', part: 'string', field: '' } as const
   for (let second = 1; second <= 1_000; second++) {

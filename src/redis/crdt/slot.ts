@@ -1,4 +1,4 @@
-/** How many portions the keys have. Redis Cluster has the same, so its clients know them. */
+/** As in Redis Cluster. */
 export const slotCount = 16_384
 
 const table = Uint16Array.from({ length: 256 }, (_, byte) => {
@@ -8,8 +8,8 @@ const table = Uint16Array.from({ length: 256 }, (_, byte) => {
 })
 
 /**
- * The slot of a key, as in Redis Cluster: CRC-16/XMODEM of its bytes, modulo 16,384. If the key has text between braces, only the
- * text in the first pair counts, so that keys can be kept together: `{user7}:name` and `{user7}:cart`.
+ * The slot of a key, as in Redis Cluster: CRC-16/XMODEM modulo 16,384. If the key has a hash tag, only the tag counts, so
+ * `{user7}:name` and `{user7}:cart` share a slot.
  */
 export function slotOf(key: string): number {
   let first = 0

@@ -1,11 +1,11 @@
 import { Order } from './order.ts'
 
-/** An entry that a consumer has got and not acknowledged. */
+/** A pending entry: delivered to a consumer, and not acknowledged. */
 export interface Delivery {
-  /** Of the entry. */
+  /** The entry's id. */
   readonly id: string
   readonly consumer: string
-  /** Of the last delivery, in milliseconds since 1970. */
+  /** The last delivery, in Unix milliseconds. */
   readonly atMs: number
   readonly count: number
 }
@@ -14,7 +14,7 @@ export interface Delivery {
 export type Deliveries = Order<Delivery>
 
 export interface StreamConsumer {
-  /** What is kept about it. Undefined if it does not exist. */
+  /** The value of its register. Undefined if it does not exist. */
   readonly value: string | undefined
   readonly deliveries: Deliveries
 }
@@ -44,7 +44,6 @@ export function consumerField(group: string, consumer: string): string {
   return `C${group.length} ${group}${consumer}`
 }
 
-/** `id`: of the entry. */
 export function deliveryField(group: string, id: string): string {
   return `D${id}${group}`
 }
@@ -53,7 +52,7 @@ export function encodeDelivery({ atMs, count, consumer }: Omit<Delivery, 'id'>):
   return `${atMs} ${count} ${consumer}`
 }
 
-/** The groups of a stream by their names. Their places arrive in any order. */
+/** The groups of a stream by their names. Their registers arrive in any order. */
 export class StreamGroups {
   readonly byName: ReadonlyMap<string, StreamGroup>
   readonly #groups = new Map<string, OwnGroup>()
@@ -62,7 +61,7 @@ export class StreamGroups {
     this.byName = this.#groups
   }
 
-  /** `value` is undefined if the place has no value. */
+  /** `value` is undefined if the register has no value. */
   set(field: string, value: string | undefined): void {
     if (field.startsWith('G')) this.#change(field.slice(1), (group) => setValue(group, value))
     const [start, length] = consumerStart.exec(field) ?? []
@@ -118,7 +117,6 @@ function newConsumer(): OwnConsumer {
   return { value: undefined, deliveries: new Order<Delivery>(compare, []) }
 }
 
-/** Forgets what has neither a text nor deliveries. */
 function pruneIfEmpty<One extends OwnConsumer>(all: Map<string, One>, name: string, one: One): void {
   if (one.value === undefined && one.deliveries.count === 0) all.delete(name)
 }

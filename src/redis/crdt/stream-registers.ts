@@ -6,9 +6,7 @@ import { type StringRegister, stringOf } from './string.ts'
 
 /** An entry of a stream. */
 export interface StreamEntry {
-  /**
-   * Its two numbers, such as `m1700000000000a0`. Each begins with a letter for the count of its digits, so ids sort as texts.
-   */
+  /** Encoded as in `m1700000000000a0`: a letter gives the digit count of each number, so ids sort as strings. */
   readonly id: string
   readonly register: StringRegister
 }
@@ -27,7 +25,7 @@ export function orderEntries(): StreamEntries {
   return new Order<StreamEntry>((one, other) => (one.id < other.id ? -1 : one.id > other.id ? 1 : 0), [])
 }
 
-/** The places of a stream by their fields: the id of an entry, '' for the stream itself, or one of `stream-groups`. */
+/** The registers of a stream by their fields: the id of an entry, '' for the stream itself, or one of `stream-groups`. */
 export class StreamRegisters implements Iterable<[string, StringRegister]> {
   readonly entries: StreamEntries = orderEntries()
   readonly #groups = new StreamGroups()

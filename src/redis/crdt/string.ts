@@ -1,22 +1,22 @@
 import { LoneValue } from '../clocks/index.ts'
 import { add, countingSums, LoneSum, type Register, type Write } from './register.ts'
 
-/** Text of which each character is a byte, and additions to the number in it. */
+/** A byte string, with the increments to the integer in it. */
 export type StringRegister = Register<string, bigint>
 
 const smallest = -(2n ** 63n)
 const largest = 2n ** 63n - 1n
 
-/** The text that clients see, or undefined if there is none. */
+/** The string that clients see, or undefined if there is none. */
 export function stringOf(register: StringRegister): string | undefined {
   if (register instanceof LoneValue) return register.value
   const value = register.values.at(-1)?.value
   if (countingSums(register).length === 0) return value
-  // Somebody can add to a number while somebody else replaces it by other text.
+  // One node can increment while another writes a non-integer.
   return integerIn(register)?.toString() ?? value
 }
 
-/** The number in `register`, 0 if there is nothing, or undefined if there is other text. */
+/** The register's integer: 0 if it is empty, undefined if it holds another string. */
 export function integerIn(register: StringRegister): bigint | undefined {
   if (register instanceof LoneSum) return clamp(register.total)
   const start = parseInteger(register.values.at(-1)?.value ?? '0')
@@ -25,7 +25,7 @@ export function integerIn(register: StringRegister): bigint | undefined {
   return clamp(sums.reduce((number, { total, replaced }) => number + total - replaced, start))
 }
 
-/** Adds to the number in `register`. Undefined if there is other text, or if the result needs more than 64 bits. */
+/** Increments the register's integer. Undefined if it holds another string, or if the result needs more than 64 bits. */
 export function addToString(
   register: StringRegister,
   write: Write,

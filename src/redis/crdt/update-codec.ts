@@ -4,7 +4,7 @@ import type { PartName } from './crdt-key.ts'
 import type { Update } from './crdt-map.ts'
 import { type Amount, LoneSum, type Sum, withSums } from './register.ts'
 
-/** The number of a part in the format is its place here plus one. */
+/** A part is encoded as its index here plus one. */
 const parts: readonly PartName[] = ['string', 'set', 'hash', 'sortedSet', 'expiry', 'list', 'stream']
 
 const float = new DataView(new ArrayBuffer(8))
@@ -25,11 +25,11 @@ const contentOf: Record<PartName, Content> = {
 /**
  * Shape: `u8 part | sized key | sized field | list of seen | list of values | list of sums`. A list begins with its length, a
  * varint.
- * - seen: `varint actor | varint through`, in the order of the actors
- * - value: `varint index of its actor in the first list | varint through minus stamp | content`. The content is `sized text` for
- *   text and fields, `f64` for scores and the expiry, and nothing for members of a set.
- * - sum: `varint actor | varint since | varint stamp | amount total | varint replacedThrough | amount replaced`. An amount is
- *   `sized` decimal digits for text and fields, and `f64` for scores.
+ * - seen: `varint actor | varint through`, sorted by actor
+ * - value: `varint index of its actor in the first list | varint through minus timestamp | content`. The content is `sized` bytes
+ *   for strings and fields, `f64` for scores and the expiry, and nothing for set members.
+ * - sum: `varint actor | varint since | varint timestamp | amount total | varint replacedThrough | amount replaced`. An amount is
+ *   `sized` decimal digits for strings and fields, and `f64` for scores.
  */
 export function writeUpdate(writer: ByteWriter, { key, part, field, register }: Update): void {
   writer.u8(parts.indexOf(part) + 1)

@@ -11,10 +11,10 @@ import {
   type Value,
 } from './values.ts'
 
-/** What a function of a library adds to `CallStack.depth`: it can call a script again. Sorting needs most of the stack. */
+/** The `CallStack.depth` of a library function, which can call back into the script. Sorting needs the most stack. */
 const libraryDepth = 6
 
-/** The values of one call of a library function. They count from 1, as in the errors about them. */
+/** The arguments of a call to a library function. They count from 1, as in Lua's errors. */
 export class Arguments {
   readonly machine: Machine
   readonly values: readonly Value[]
@@ -50,7 +50,7 @@ export class Arguments {
     return asNumber(value) ?? this.#typeError(at, 'number')
   }
 
-  /** Fractions are cut off. */
+  /** Truncates a float. */
   integer(at: number, otherwise?: number): number {
     if (otherwise !== undefined && !this.has(at)) return otherwise
     const number = Math.trunc(this.number(at))
@@ -69,7 +69,7 @@ export class Arguments {
 
   wrong(at: number, text: string): LuaError {
     const { name, isMethod } = calleeOf(this.machine.stack.siteAt(1))
-    // A method does not count its object.
+    // The position does not count a method's `self`.
     if (!isMethod) return this.machine.error(`bad argument #${at} to '${name}' (${text})`)
     const subject = at === 1 ? `calling '${name}' on bad self` : `bad argument #${at - 1} to '${name}'`
     return this.machine.error(`${subject} (${text})`)

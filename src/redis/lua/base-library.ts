@@ -6,10 +6,10 @@ import { errorAt } from './sites.ts'
 import { translate } from './translator.ts'
 import { LuaError, type LuaFunction, none, type Result, Table, typeName, type Value } from './values.ts'
 
-/** What V8 needs for a character of the translated code, to check it and later to compile it. */
+/** V8's cost to parse and later compile one character of the translated code. */
 const stepsPerCodeByte = 60
 
-/** Makes a function of a script. Errors: `LuaError`, with the words of Lua. `chunk` names it in errors. */
+/** Compiles a script. Errors: `LuaError`, with Lua's wording. `chunk` names the script in errors. */
 export function compile(machine: Machine, source: string, chunk: string): LuaFunction {
   const { meter, usesCoroutines } = machine
   meter.spend(50 * costs.error)
@@ -23,7 +23,7 @@ export function compile(machine: Machine, source: string, chunk: string): LuaFun
   }
 }
 
-/** The functions without a library, such as `pairs`. They become global names. */
+/** The global functions, such as `pairs`. */
 export function makeBaseLibrary(machine: Machine): Table {
   const next = (args: Arguments): Result => {
     const found = args.table(1).after(args.value(2), machine.meter)
@@ -57,7 +57,7 @@ export function makeBaseLibrary(machine: Machine): Table {
       throw new LuaError(raised, machine.location)
     },
     pcall: (args) => {
-      // A function of the library has no place there.
+      // Errors get no location from a library function, so the site is ''.
       const [callee, values] = [args.any(1), args.values.slice(1)]
       return protect(machine, () => machine.call(callee, '', values), machine.showCaught)
     },
@@ -86,7 +86,7 @@ export function makeBaseLibrary(machine: Machine): Table {
       const [isRead, source] = machine.all(protect(machine, read, (error) => error))
       return isRead === true ? load(machine, source as string, name) : [undefined, source]
     },
-    // The memory is that of the process, and its own business.
+    // V8 manages the memory, so this is a stub.
     collectgarbage: (args) => {
       const option = args.has(1) ? args.string(1) : 'collect'
       if (!/^(stop|restart|collect|count|step|setpause|setstepmul)$/.test(option))
@@ -125,7 +125,7 @@ function load(machine: Machine, source: string, name: string): Result {
   }
 }
 
-/** The name of a chunk in errors. Without a sign before it, it is a source. Each operator has it, so it must be short. */
+/** The name of a chunk in errors. Without a leading `=` or `@`, it is the source. Every site repeats it, so it must be short. */
 function shownName(name: string): string {
   if (name.startsWith('=')) return name.slice(1, 80)
   if (name.startsWith('@')) return name.length > 73 ? `...${name.slice(-72)}` : name.slice(1)
@@ -170,7 +170,7 @@ const conversions: Library = {
   },
 }
 
-/** As `strtoul` of C: too large a number becomes the largest one, and a negative one counts down from there. */
+/** As C's `strtoul`: an overflow saturates, and a negative number wraps around. */
 function parseUnsigned(text: string, base: number): number | undefined {
   const [, sign, word] = /^[ \t-\r]*([-+]?)([0-9a-z]+)[ \t-\r]*$/i.exec(text) ?? []
   if (word === undefined) return undefined

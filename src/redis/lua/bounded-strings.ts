@@ -2,13 +2,13 @@ import type { Machine } from './machine.ts'
 import { costs, type Meter } from './meter.ts'
 
 /**
- * Methods of texts that count their work while they run. Those of JavaScript cannot be ended, and some need very long, or memory
- * for a list of all matches.
+ * String operations that count their work while they run. JavaScript's own cannot be interrupted, and some take very long or
+ * build a list of all matches.
  */
 
-/** Longer texts are searched for by this beginning: JavaScript compares them again and again. */
+/** `indexOf` searches only for this much of a needle, because its worst case is quadratic. */
 const headSizeMax = 200
-/** So much is searched in one go. */
+/** The bytes that one `indexOf` searches. */
 const windowSize = 64 * 1024
 
 /** As `text.replace(form, change)`. `form` has the flag `g`. */

@@ -4,7 +4,7 @@ import type { Machine } from './machine.ts'
 import { costs } from './meter.ts'
 import { type Body, LuaError, type Table, Userdata, type Value } from './values.ts'
 
-/** What the way into a coroutine takes of the stack. */
+/** The stack depth of entering a coroutine. */
 const resumeDepth = 4
 
 interface Coroutine {

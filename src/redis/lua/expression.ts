@@ -1,17 +1,17 @@
-/** JavaScript for an expression of Lua. */
+/** The JavaScript code of a Lua expression. */
 export interface Expression {
   readonly code: string
   /** A call or `...` can stand for several values, `boolean` is true or false in JavaScript as well. */
   readonly kind: 'value' | 'constant' | 'boolean' | 'call' | 'varargs'
-  /** For the text of errors, such as `local 'x'`. */
+  /** For error messages, such as `local 'x'`. */
   readonly name?: string
-  /** Of a call: its code after `return`. */
+  /** For a call: its code after `return`. */
   readonly tailCall?: string
   /** Set if something can be assigned: a local variable has only its code, others an object and a key. */
   readonly target?: { readonly object: string; readonly key: string; readonly site: string } | 'local'
 }
 
-/** How tightly an operator binds to its left and right, and the method of `Machine` for it. */
+/** The left and right precedence of each operator, and its method of `Machine`. */
 export const binaryOperators: Readonly<
   Record<string, readonly [left: number, right: number, method: string]>
 > = {

@@ -109,13 +109,13 @@ function signOf(isNegative: boolean, flags: string): string {
   return flags.includes('+') ? '+' : flags.includes(' ') ? ' ' : ''
 }
 
-/** The same without a sign. Negative numbers count from the largest one down. */
+/** `toInteger` without a sign. Negative numbers wrap around. */
 function toUnsigned(number: number): bigint {
   if (number >= 2 ** 64) return 0n
   return BigInt.asUintN(64, number >= 2 ** 63 ? BigInt(number) : toInteger(number))
 }
 
-/** As a processor converts to 64 bits: what does not fit becomes the smallest number. */
+/** As x86 converts to 64 bits: an out-of-range value becomes the smallest integer. */
 export function toInteger(number: number): bigint {
   const isInRange = number >= -(2 ** 63) && number < 2 ** 63
   return isInRange ? BigInt(Math.trunc(number)) : -(2n ** 63n)

@@ -1,28 +1,28 @@
 /**
- * lua: runs scripts in the language Lua 5.1. Pure.
+ * lua: Lua 5.1, compiled to JavaScript. Pure.
  *
- * A script is translated to JavaScript once, so it runs about as fast as the code around it, and texts need no conversion: each
- * character is a byte.
+ * A script is translated once, so it runs about as fast as the code around it. Strings need no conversion: each character is a
+ * byte.
  *
  * Terms
- * - machine: what the translated code calls for everything that JavaScript does differently.
+ * - machine: the runtime that the generated code calls wherever Lua and JavaScript differ.
  * - step: the unit of work, about a nanosecond. Operators, library functions and the translator count theirs on the meter, which
- *   asks the host several times in a millisecond whether the script may go on.
- * - site: where an operator stands in the source, for the text of errors.
- * - resumable: a function that is translated to a generator. Only scripts that name `coroutine` have them.
+ *   asks the host several times a millisecond whether the script may continue.
+ * - site: the source location of an operator and the names of its operands, for error messages.
+ * - resumable: a function that is translated to a generator. Only scripts that mention `coroutine` have them.
  *
  * Invariants
- * 1. A script reaches only what is in the table of global names. It is text of the script that never becomes code of the host:
- *    names get numbers, and everything else is quoted. No source, object or address of the host becomes a value.
- * 2. Endless loops and endless recursion end with an error, and no text is longer than the limit.
- * 3. Calls end long before the stack of JavaScript is full, because an overflow inside of the host could leave half of a change.
+ * 1. A script reaches only its table of globals. Its source never becomes host code verbatim: names get a numeric suffix, and
+ *    everything else is quoted. No source, object or address of the host becomes a Lua value.
+ * 2. Infinite loops and infinite recursion end with an error, and no string exceeds the limit.
+ * 3. The call depth stays far below JavaScript's stack limit, because an overflow inside the host could leave half of a change.
  *
- * Left out: compiled chunks, weak tables, everything about files and processes, and `getfenv`, `setfenv` and `newproxy`, which
+ * Left out: binary chunks, weak tables, the libraries for files and processes, and `getfenv`, `setfenv` and `newproxy`, which
  * Redis has removed for security.
  *
  * Files in reading order: `values`, `meter`, `sites`, `call-stack`, `machine`, `lexer`, `tokens`, `scopes`, `expression`,
- * `translator`, then the libraries: `args`, `base-library` with `coroutine-library`, `text-library` with `patterns` and
- * `format`, `table-library` with `sort`, `math-library`. They share `numbers` and `bounded-texts`.
+ * `translator`, then the libraries: `arguments`, `base-library` with `coroutine-library`, `string-library` with `patterns` and
+ * `format`, `table-library` with `sort`, `math-library`. They share `numbers` and `bounded-strings`.
  *
  * Source: the reference manual of Lua 5.1.
  */

@@ -8,7 +8,7 @@ export interface Token {
   readonly type: 'name' | 'number' | 'string' | 'symbol' | 'end'
   /** As in the source, but without the escapes of a string. */
   readonly source: string
-  /** What a number or text stands for. */
+  /** The value of a number or string. */
   readonly value: number | string
   readonly line: number
 }
@@ -37,7 +37,6 @@ const escapes: Readonly<Record<string, string>> = {
   v: '\v',
 }
 
-/** Cuts the source of a script into tokens. */
 export class Lexer {
   readonly #source: string
   /** Name of the script, for errors. */
@@ -52,7 +51,7 @@ export class Lexer {
     this.#chunk = chunk
   }
 
-  /** Errors are those of a `LuaError`, as `unfinished string near 'x'`. */
+  /** Errors: `LuaError`, such as `unfinished string near 'x'`. */
   next(): Token {
     this.#skip()
     const line = this.#line
@@ -123,7 +122,7 @@ export class Lexer {
     return true
   }
 
-  /** Text in long brackets: `[[...]]` or `[==[...]==]`. */
+  /** A string in long brackets: `[[...]]` or `[==[...]==]`. */
   #longString(what: string): string | undefined {
     const opening = this.#match(longOpening)
     if (opening === undefined) return undefined

@@ -10,7 +10,7 @@ import {
   makeTableLibrary,
 } from './index.ts'
 
-/** The values that a script returns, or the text of its error. */
+/** The values that a script returns, or its error message. */
 function run(source: string, stepsMax = 2_000_000): unknown {
   let steps = 0
   const check = (more: number): void => {
@@ -30,7 +30,7 @@ function run(source: string, stepsMax = 2_000_000): unknown {
   }
 }
 
-test('numbers, texts and tables behave as in Lua, not as in JavaScript', () => {
+test('numbers, strings and tables behave as in Lua, not as in JavaScript', () => {
   const cases: readonly (readonly [string, readonly unknown[]])[] = [
     ['return 10 / 2 .. "", 7 % -3, "5" + 1, 0.1 .. "", 1e15 .. ""', ['5', -2, 6, '0.1', '1e+15']],
     ['return 0 and "zero", "" and "empty", nil or false, not nil', ['zero', 'empty', false, true]],
@@ -66,7 +66,7 @@ test('errors name the line and the variable', () => {
   for (const [source, text] of Object.entries(cases)) assert.equal(run(source), text, source)
 })
 
-test('a script that does not end by itself is ended, also within pcall', () => {
+test('an endless script is aborted, also within pcall', () => {
   for (const source of [
     'while true do end',
     'pcall(function() while true do end end) return 1',
@@ -107,7 +107,7 @@ test('tables are built and walked as in Lua', () => {
   for (const [source, values] of cases) assert.deepEqual(run(source), values, source)
 })
 
-test('recursion and texts have a limit that a script can catch', () => {
+test('recursion and strings have a limit that a script can catch', () => {
   assert.equal(run('local function f() return 1 + f() end return f()'), 'script:1: stack overflow')
   assert.deepEqual(run('local function f() return 1 + f() end return (pcall(f))', 1e8), [false])
   assert.deepEqual(run('local s = "x" return (pcall(function() while true do s = s .. s end end))'), [false])

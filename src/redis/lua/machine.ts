@@ -17,47 +17,46 @@ import {
 } from './values.ts'
 
 export interface Limits {
-  /** The longest text that a script can make, in bytes. */
+  /** The longest string that a script can make, in bytes. */
   readonly stringSizeMax: number
   readonly check: Check
 }
 
 type TailCall = readonly [callee: LuaFunction, site: string, values: readonly Value[]]
 
-/** What the way to a metamethod adds to the depth, and what a call of a `Body` does. */
+/** The stack depth of calling a metamethod, and of calling a `Body`. */
 const methodDepth = 2
 const bodyDepth = 3
 /** Values that a function can return, as in Lua. */
 export const unpackedMax = 7_999
 /** Values of one call: they are on the stack, too. */
 const valueCountMax = 10_000
-/** Tables that stand for each other by `__index`, as in Lua. */
+/** The longest `__index` chain, as in Lua. */
 const chainMax = 100
 /** V8 hashes a longer string by its length alone, so a table compares it with its other keys of that length. */
 const hashedSizeMax = 16_383
-/** What a function returns when its caller must make its tail call. */
+/** A function returns this when its caller must make its tail call (a trampoline). */
 const tailCallPending: readonly Value[] = []
 
-/** Runs what `translate` has made of a script: its code calls the operators of Lua here. `sites` explains their `site`. */
+/** The runtime of translated scripts: their code calls Lua's operators here. `sites` explains the parameter `site`. */
 export class Machine {
   readonly meter: Meter
-  /** The table of global names. */
   readonly globals: Table = new Table()
   /** The methods of strings, and the metatable that has them as `__index`. No script may change either. */
   strings: Table = new Table()
   readonly stringMetatable: Table = new Table()
-  /** The function of that name: loops over tables are told by it. */
+  /** The global `next`, by which `iterate` recognises a loop over a table. */
   next: Value
-  /** What `pcall` returns for an error: the host can change it. */
+  /** Converts an error for `pcall`. The host can replace it. */
   showCaught: (error: Value) => Value = (error) => error
   readonly none: readonly Value[] = none
-  /** That of the coroutine that runs. */
+  /** The stack of the running coroutine. */
   stack: CallStack = new CallStack()
   /** The script that runs has resumable functions, so what it loads must have them, too. */
   usesCoroutines = false
   readonly #stringSizeMax: number
   #tailCall: TailCall | undefined
-  /** What `tostring` shows. Real addresses would tell a client about the process. */
+  /** The fake addresses of `tostring`. Real ones would leak the memory layout of the process. */
   #addresses: Map<Value, number> | undefined
   #longKeyBytes = 0
 
@@ -72,7 +71,7 @@ export class Machine {
     return this.call(script, '', none)
   }
 
-  /** Forgets the last script, after its result or error has been read. Returns what `Meter.reset` does. */
+  /** Resets the machine after a script's result or error has been read. Returns the result of `Meter.reset`. */
   reset(): number {
     this.stack = new CallStack()
     this.#addresses = undefined
@@ -87,7 +86,7 @@ export class Machine {
     return errorAt(this.stack.siteAt(1), text)
   }
 
-  /** The place of the innermost call that the script itself has made. */
+  /** The location of the innermost call that the script itself has made. */
   get location(): string {
     const { sites, count } = this.stack
     let at = count - 1
@@ -105,14 +104,14 @@ export class Machine {
   }
 
   /**
-   * Generated code calls as `call2` does, with any number of values. So each call has a place of its own in JavaScript, where V8
+   * Generated code calls as `call2` does, with any number of values. So each Lua call is its own JavaScript call site, where V8
    * can inline the callee.
    */
   callable(callee: Value): LuaFunction {
     return typeof callee === 'function' ? callee : this.#standIn(callee)
   }
 
-  /** Begins a call when its values are made. Returns the last of them. */
+  /** Begins a call once its arguments are evaluated. Returns the last of them. */
   enter(site: string, last: Value): Value {
     this.stack.push(site, 1)
     this.meter.spend(costs.call)
@@ -124,7 +123,7 @@ export class Machine {
     return result === tailCallPending ? this.#makeTailCalls() : result
   }
 
-  /** `callable` for `return f()`. Deep in the stack it leaves the call to the caller, so any number takes the room of one. */
+  /** `callable` for `return f()`. Deep in the stack it defers the call to the caller, so tail calls need constant space. */
   tailCallable(callee: Value): LuaFunction {
     return this.stack.isHalfFull && typeof callee === 'function'
       ? this.#deferred(callee)
@@ -176,7 +175,7 @@ export class Machine {
     return yield* this.callYielding(callee, site, values)
   }
 
-  /** What is called for a value that is no function. */
+  /** Calls a value that is no function through its `__call`. */
   #standIn(callee: Value): LuaFunction {
     return (...values) => {
       const [method, site] = [this.metamethod(callee, '__call'), this.stack.siteAt(1)]
@@ -363,7 +362,7 @@ export class Machine {
     return asString(value)
   }
 
-  /** Call it before making a text of this size. `added` is what has to be copied for it. */
+  /** Call it before making a string of this size. `added` is the number of bytes to copy. */
   checkSize(size: number, added: number = size, site?: string): void {
     if (!(size <= this.#stringSizeMax)) throw errorAt(site ?? this.stack.siteAt(1), 'string length overflow')
     this.meter.expect(size)
@@ -446,7 +445,7 @@ export class Machine {
     const table = Table.constructed(list)
     for (let i = 0; i < pairs.length; i += 2) {
       const key = pairs[i]
-      // A value in its place wins over one with its number.
+      // A positional value wins over one with the same explicit index.
       const isTaken = typeof key === 'number' && key >= 1 && key <= count && key % 1 === 0
       if (!isTaken) this.setRaw(table, key, pairs[i + 1], site)
     }
@@ -460,7 +459,7 @@ export class Machine {
     return this.is(this.#callMethod(method, site, a, b))
   }
 
-  /** A bound or the step of a loop that counts. */
+  /** A bound or the step of a numeric `for`. */
   bound(value: Value, name: string, site: string): number {
     if (typeof value === 'number') return value
     this.meter.spend(costs.conversion)
@@ -469,11 +468,11 @@ export class Machine {
     return number
   }
 
-  /** What a loop with `in` calls for the next values. Nothing is left when the first one is nil. */
+  /** The iterator of a generic `for`. It is done when its first value is nil. */
   iterate(values: readonly Value[], site: string): () => readonly Value[] {
     const [callee, object] = values
     let control = values[2]
-    // The usual loop over a table, without looking for the last key again and again.
+    // The fast path for `pairs`, which need not look up the last key each time.
     if (callee === this.next && object instanceof Table && control === undefined)
       return object.entries(this.meter)
     return () => {

@@ -73,7 +73,7 @@ export function makeMathLibrary(machine: Machine, random: RandomNumbers): Table 
   })
 }
 
-/** Unlike in `Math.max`, a NaN wins only in the first place. */
+/** Unlike in `Math.max`, a NaN wins only as the first argument. */
 function extreme(args: Arguments, isBetter: (number: number, best: number) => boolean): number {
   let best = args.number(1)
   for (let at = 2; at <= args.values.length; at++) {
@@ -83,7 +83,7 @@ function extreme(args: Arguments, isBetter: (number: number, best: number) => bo
   return best
 }
 
-/** A factor from 0.5 up to 1, and the power of two that it is multiplied with. */
+/** `frexp`: a mantissa in [0.5, 1) and its power of two. */
 function split(number: number): readonly [number, number] {
   if (number === 0 || !Number.isFinite(number)) return [number, 0]
   let exponent = Math.max(-1_023, Math.floor(Math.log2(Math.abs(number))) + 1)

@@ -1,15 +1,15 @@
-/** A script has used more than it may. It cannot catch this. */
+/** A script has exceeded a limit. It cannot catch this. */
 export class LimitError extends Error {}
 
 /**
- * Called again and again while a script runs, and throws a `LimitError` to end it. `steps` is the work since the last call.
+ * Called periodically while a script runs, and throws a `LimitError` to abort it. `steps` is the work since the last call.
  * `aheadSteps` of them are not done yet, and cannot be interrupted once they begin.
  */
 export type Check = (steps: number, aheadSteps: number) => void
 
-/** What work costs, in steps. A step takes about a nanosecond. */
+/** The cost of work in steps. A step takes about a nanosecond. */
 export const costs = {
-  /** Of Lua's own: reading or writing a field, a call, `..`, and a new table or function. */
+  /** Lua's own operations: a field access, a call, `..`, and a new table or function. */
   field: 10,
   call: 8,
   concatenation: 25,
@@ -35,7 +35,7 @@ const hiddenWorkMax = 2 ** 31
 export class Meter {
   readonly #check: Check
   #interval = stepsBetweenChecks
-  /** Steps until the next check, and what they were after the last one. */
+  /** The steps until the next check, and their value after the last one. */
   #left = stepsBetweenChecks
   #granted = stepsBetweenChecks
 
@@ -43,7 +43,7 @@ export class Meter {
     this.#check = check
   }
 
-  /** After a script. Returns the steps that no check has heard of. */
+  /** Call it after a script. Returns the steps since the last check. */
   reset(): number {
     const steps = this.#granted - this.#left
     this.#interval = stepsBetweenChecks
@@ -52,21 +52,21 @@ export class Meter {
     return steps
   }
 
-  /** Call it before the work. `steps` is a whole number. */
+  /** Call it before the work. `steps` is an integer. */
   spend(steps: number): void {
-    // Also if it is NaN. The counter stays a small integer, which V8 keeps without an object.
+    // NaN leads to a check, too. The counter stays a small integer, which V8 does not box.
     if (steps <= this.#left) this.#left = (this.#left - steps) | 0
     else this.#report(steps)
   }
 
-  /** Copying or comparing so many bytes. */
+  /** Counts copying or comparing `size` bytes. */
   copy(size: number): void {
     this.spend(Math.ceil(size * costs.copiedByte))
   }
 
   /**
-   * Any later operation may handle so many bytes unnoticed: V8 joins the pieces of a string when it is first read. So the checks
-   * come more often.
+   * Makes the checks more frequent, because any later operation may handle `size` bytes uncounted: V8 flattens a concatenated
+   * string when it is first read.
    */
   expect(size: number): void {
     if (size * this.#interval <= hiddenWorkMax) return

@@ -1,4 +1,4 @@
-/** Each digit has one place in these. Otherwise a long text would be tried in very many ways. */
+/** These patterns are unambiguous. Otherwise a long string would cause catastrophic backtracking. */
 const hexadecimalForm = /(?:[0-9a-f]+(?:\.[0-9a-f]*)?|\.[0-9a-f]+)(?:p[-+]?[0-9]+)?/.source
 const decimalForm = /(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:e[-+]?[0-9]+)?/.source
 const numberForm = new RegExp(
@@ -6,10 +6,10 @@ const numberForm = new RegExp(
   'i',
 )
 
-/** Nobody writes longer numbers. A script could read a very long one again and again in one step. */
+/** No sensible numeral is longer. Without a limit, a script could parse a huge one repeatedly at the cost of one step. */
 const numberSizeMax = 2_000
 
-/** The number that a text stands for, as `strtod` of C reads it, or undefined. */
+/** The number that a string stands for, as `strtod` of C reads it, or undefined. */
 export function parseNumber(text: string): number | undefined {
   if (text.length > numberSizeMax) return undefined
   const match = numberForm.exec(text)
@@ -20,7 +20,7 @@ export function parseNumber(text: string): number | undefined {
   return sign === '-' ? -size : size
 }
 
-/** What follows `0x`: digits, perhaps with a point, and perhaps a power of two. */
+/** Parses the part after `0x`: digits, perhaps with a point and a binary exponent. */
 function parseHexadecimal(text: string): number {
   const [digits = '', exponent = '0'] = text.split(/p/i)
   const [whole = '', fraction = ''] = digits.split('.')
@@ -82,7 +82,7 @@ export function formatExponent(number: number, precision: number): string {
 }
 
 function formatSpecial(number: number): string | undefined {
-  // Processors make a negative one from 0/0, and C shows the sign.
+  // x86 gives a negative NaN for 0/0, and C shows the sign.
   if (Number.isNaN(number)) return '-nan'
   if (number === Number.POSITIVE_INFINITY) return 'inf'
   return number === Number.NEGATIVE_INFINITY ? '-inf' : undefined

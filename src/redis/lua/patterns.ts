@@ -2,7 +2,7 @@ import type { Machine } from './machine.ts'
 import { costs } from './meter.ts'
 import { none, type Value } from './values.ts'
 
-/** Part of the text that a pattern in parentheses has matched. */
+/** Part of the string that a pattern in parentheses has matched. */
 interface Capture {
   readonly first: number
   /** -1 while it is open, and -2 if it is only a position. */
@@ -10,7 +10,7 @@ interface Capture {
 }
 
 const captureCountMax = 32
-/** Parts of a pattern that wait for the rest of it. */
+/** The recursion limit of a match. */
 const levelMax = 200
 const [percent, open, close, bracket, closeBracket, caret, dollar, dot, star, plus, minus, question] =
   codesOf('%()[]^$.*+-?')
@@ -19,7 +19,7 @@ function codesOf(text: string): readonly number[] {
   return Array.from(text, (character) => character.charCodeAt(0))
 }
 
-/** Matches a pattern of Lua against places of a text. */
+/** Matches a Lua pattern at positions of a string. */
 export class Matcher {
   readonly #machine: Machine
   readonly #text: string
@@ -33,14 +33,14 @@ export class Matcher {
     this.#pattern = pattern
   }
 
-  /** The end of the match that begins at `first`, or -1. `hasAnchor`: a `^` at the start is no character of the text. */
+  /** The end of the match that begins at `first`, or -1. `hasAnchor`: a leading `^` is an anchor, not a literal. */
   matchAt(first: number, hasAnchor = true): number {
     this.#captures = []
     this.#level = 0
     return this.#match(first, hasAnchor && this.#pattern.charCodeAt(0) === caret ? 1 : 0)
   }
 
-  /** What the last match has captured: without parentheses, all of it or nothing. */
+  /** The captures of the last match. A pattern without any gives the whole match if `isWhole`, and otherwise none. */
   captures(first: number, end: number, isWhole: boolean): readonly Value[] {
     if (this.#captures.length === 0) return isWhole ? [this.#text.slice(first, end)] : none
     return this.#captures.map(({ first, size }) => {
@@ -114,7 +114,7 @@ export class Matcher {
     return at
   }
 
-  /** As many as possible first, or as few for a minus. */
+  /** Greedy, or lazy for `-`. */
   #repeat(first: number, item: number, end: number, suffix: number): number {
     const text = this.#text
     let at = first
@@ -153,7 +153,7 @@ export class Matcher {
     return end
   }
 
-  /** `%1`: the text of a capture once more. */
+  /** `%1`: a back reference. */
   #repeated(at: number, digit: string): number {
     const capture = this.#captures[Number(digit) - 1]
     if (capture === undefined || capture.size === -1) throw this.#machine.error('invalid capture index')

@@ -7,15 +7,15 @@ export interface Variable {
   readonly kind: 'local' | 'upvalue'
 }
 
-/** What is known about a function while it is translated. */
+/** The state of a function during its translation. */
 export class FunctionScope {
-  /** Where it begins, or 0 for the script itself. */
+  /** The line where it begins, or 0 for the main chunk. */
   readonly line: number
   hasVarargs = false
   /** Whether `...` is in its body, and whether its variable `arg` is. */
   usesVarargs = false
   namesArg = false
-  /** How many variables have a name at the current place. */
+  /** The locals that are in scope. */
   localCount = 0
   loopCount = 0
   /** How many variables it has in all its blocks: each takes room in every frame. */
@@ -27,13 +27,13 @@ export class FunctionScope {
     this.line = line
   }
 
-  /** Values that wait for a call. */
+  /** Counts temporaries: values that are live across a call. */
   addWaiting(count: number): void {
     this.#waiting += count
     this.#waitingMost = Math.max(this.#waitingMost, this.#waiting)
   }
 
-  /** What a frame counts in addition to the unit of each call. */
+  /** The stack depth of a frame, in addition to the unit of each call. */
   get weight(): number {
     return Math.floor((this.variableCount + this.#waitingMost) / registersPerUnit)
   }
@@ -45,7 +45,7 @@ interface Declared {
   readonly owner: FunctionScope
 }
 
-/** The variables that a name can mean at the current place of the source. */
+/** The variables in scope at the current position of the source. */
 export class Scopes {
   /** In the order of their declarations, and the same by their names. */
   readonly #variables: Declared[] = []
@@ -83,7 +83,7 @@ export class Scopes {
     return code
   }
 
-  /** A name that nothing else has. */
+  /** A fresh JavaScript name. */
   unique(): string {
     this.function.variableCount++
     return `$${++this.#lastNumber}`
@@ -96,7 +96,7 @@ export class Scopes {
     return { code: found.code, kind: found.owner === this.function ? 'local' : 'upvalue' }
   }
 
-  /** For `release`, which forgets the variables of this function that were declared after it. */
+  /** For `release`, which ends the scope of the variables declared after it. */
   mark(): number {
     return this.#variables.length
   }

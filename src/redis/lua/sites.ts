@@ -1,6 +1,6 @@
 /**
- * A site tells where an operator stands, for the text of an error: its place, such as `user_script:1`, then the names of its
- * operands, such as `local 'x'`, each after a `|`. Library functions have the site ''.
+ * A site describes an operator for error messages: its location, such as `user_script:1`, then the names of its operands, such as
+ * `local 'x'`, each after a `|`. Library functions have the site ''.
  */
 import { LuaError, typeName, type Value } from './values.ts'
 

@@ -2,7 +2,7 @@ import type { Arguments } from './arguments.ts'
 import { costs } from './meter.ts'
 import { none, type Result, type Value } from './values.ts'
 
-/** What sorting adds to `CallStack.depth`, beyond other functions. */
+/** The additional `CallStack.depth` of sorting. */
 const sortDepth = 10
 
 type IsBefore = (a: Value, b: Value) => boolean

@@ -36,7 +36,7 @@ export function makeStringLibrary(machine: Machine): Table {
     },
     rep: (args) => {
       const [text, count] = [args.string(1), Math.max(0, args.integer(2))]
-      // Infinitely many of them are no text, too.
+      // The empty string stays empty, even for an infinite count.
       if (text.length === 0) return ''
       machine.checkSize(text.length * count)
       return text.repeat(count)
@@ -70,7 +70,7 @@ function changeCase(args: Arguments, letters: RegExp, change: (text: string) => 
   return notAscii.test(text) ? replaceEach(machine, text, letters, ([found]) => change(found)) : change(text)
 }
 
-/** The text and the half-open range that the second and third value name. Negative ones count from the end. */
+/** The string, and the half-open range of the second and third argument. Negative ones count from the end. */
 function part(args: Arguments, from: number, to: number): readonly [string, number, number] {
   const text = args.string(1)
   const { length } = text
@@ -124,7 +124,7 @@ function substitute(args: Arguments): Result {
   const { machine } = args
   const matcher = new Matcher(machine, text, pattern)
   let result = ''
-  /** Up to there, the text is in the result. */
+  /** The input up to this position is in `result`. */
   let done = 0
   let count = 0
   let at = 0

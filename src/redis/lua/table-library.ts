@@ -61,7 +61,7 @@ function insert(args: Arguments): Result {
   if (at >= 1 && at <= list.length && !table.isReadonly) {
     machine.meter.spend(list.length - at)
     list.splice(at - 1, 0, value)
-    // The list may have reached a key that was alone before.
+    // The longer list may now reach a key in the hash part.
     const last = list.pop()
     table.set(list.length + 1, last)
   } else {

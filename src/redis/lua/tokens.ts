@@ -7,12 +7,12 @@ const stepsPerToken = 600
 /** A byte of a string can become six of code. */
 const stepsPerByte = 30
 
-/** The tokens of a script, one at a time, and the errors of a parser about them. */
+/** The token stream of a script, with the parser's errors. */
 export class Tokens {
   current: Token
-  /** Line of the last token that was taken. */
+  /** The line of the last consumed token. */
   lastLine = 1
-  /** How many were taken. */
+  /** The number of consumed tokens. */
   count = 0
   readonly #lexer: Lexer
   readonly #meter: Meter
@@ -40,7 +40,7 @@ export class Tokens {
     return this.#following
   }
 
-  /** The current token if it is a keyword or sign, or ''. */
+  /** The current token if it is a keyword or operator, or ''. */
   keyword(): string {
     return this.current.type === 'symbol' ? this.current.source : ''
   }

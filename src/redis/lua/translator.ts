@@ -15,15 +15,17 @@ import { Tokens } from './tokens.ts'
 
 /** Nested blocks and expressions, as in Lua. */
 const levelMax = 200
-/** Variables of a function at one place, as in Lua. JavaScript has a limit for those in parentheses. */
+/** The locals in scope in one function, as in Lua. JavaScript also limits the number of parameters. */
 const localCountMax = 200
-/** What a call keeps in the frame while its values are made, and what an operator or a table does. */
+/** The temporaries of a call while its arguments are evaluated, and those of an operator or a table. */
 const waitingForCall = 8
 const waitingForOperator = 4
 /** Operators in a row. JavaScript nests them, and its own parser has a limit. */
 const chainMax = 1_000
 
-/** What a pass of a loop or function costs, and a step more for so many tokens. Operators that do more count for themselves. */
+/**
+ * A pass through a loop or function costs `passSteps`, and a step per `tokensPerStep`. Costlier operators count for themselves.
+ */
 const passSteps = 3
 const tokensPerStep = 4
 
@@ -31,15 +33,15 @@ export interface TranslateOptions {
   /** Names the script in errors. */
   readonly chunk: string
   readonly meter: Meter
-  /** Its functions must be resumable, also if it does not ask for that itself. */
+  /** Makes its functions resumable, even if the script does not mention `coroutine`. */
   readonly usesCoroutines: boolean
 }
 
 /**
- * The body of a JavaScript function that takes a `Machine` as `$` and returns the function that the script is.
+ * The body of a JavaScript function that takes a `Machine` as `$` and returns the script's main function.
  *
- * Only names, numbers and quoted texts of the script get into that code. A name gets a number, so it is never one of JavaScript.
- * Errors are those of the parser of Lua, as `LuaError`.
+ * Only names, numbers and quoted strings of the script get into that code. A name gets a numeric suffix, so it is never one of
+ * JavaScript's. Errors: `LuaError`, with the wording of Lua's parser.
  */
 export function translate(source: string, options: TranslateOptions): string {
   const translator = new Translator(source, options)
@@ -72,7 +74,7 @@ class Translator {
     return `$m.spend(${passSteps + Math.floor((this.#tokens.count - first) / tokensPerStep)}); `
   }
 
-  /** Where an operator stands and the names of its operands, as `Machine` reads them. */
+  /** The site of an operator, as a JavaScript literal. */
   #site(line: number, ...operands: readonly Expression[]): string {
     const names = operands.map(({ name = '' }) => `|${name}`).join('')
     return JSON.stringify(`${this.#chunk}:${line}${names.replace(/\|+$/, '')}`)
@@ -258,7 +260,7 @@ class Translator {
     return `${before}let ${variables.map((variable, at) => `${variable} = ${codes[at]}`).join(', ')}${after}`
   }
 
-  /** Codes for exactly `count` values, what has to run before them, and what after. All in the order of the source. */
+  /** The code of exactly `count` values, and the code to run before and after them, all in source order. */
   #adjust(
     values: readonly Expression[],
     count: number,
@@ -309,7 +311,7 @@ class Translator {
     return `{${fixed.map(([code]) => code).join('')}${before}const ${constants}${after}; ${assigned.join('; ')}}`
   }
 
-  /** Code that finds the object and the key before the values are known, and the target with their names. */
+  /** Code that evaluates the target's object and key before the values, and the target with their temporaries. */
   #fix(expression: Expression): readonly [string, Expression] {
     const { target } = expression
     if (target === undefined || target === 'local') return ['', expression]

@@ -1,11 +1,9 @@
 import { costs, type Meter } from './meter.ts'
 
-/**
- * A value of Lua: nil is undefined, and each character of a text is a byte.
- */
+/** A value of Lua: nil is undefined, and each character of a string is a byte. */
 export type Value = undefined | boolean | number | string | Table | LuaFunction | Userdata
 
-/** What a function returns: one value as it is, any other number of them as a list. */
+/** A function's result: one value as it is, any other number of them as a list. */
 export type Result = Value | readonly Value[]
 
 export type LuaFunction = (...values: Value[]) => Result
@@ -32,7 +30,7 @@ export class Userdata {
 /** An error that a script can catch. */
 export class LuaError {
   readonly value: Value
-  /** Where it was thrown, as in `user_script:1`. */
+  /** Such as `user_script:1`. */
   readonly location: string
 
   constructor(value: Value, location: string) {
@@ -49,18 +47,18 @@ interface Cursor {
   readonly rest: IterableIterator<[Value, Value]>
 }
 
-/** Walks with `next` through one table that can go on after their key was removed. */
+/** The traversals of one table with `next` that can continue after their key was removed. */
 const cursorCountMax = 4
 
 export class Table {
-  /** The values of the keys 1, 2 and so on. The last one is never nil, and `map` does not have the key after it. */
+  /** The array part: the values of the keys 1, 2 and so on. The last is never nil, and `map` lacks the key after it. */
   readonly list: Value[]
   map: Map<Value, Value> | undefined
   metatable: Table | undefined
   isReadonly = false
-  /** Where the last calls of `next` stopped in `map`, the newest last. */
+  /** The positions of the last calls of `next` in `map`, the newest last. */
   #cursors: Cursor[] | undefined
-  /** The longest that `list` was before it lost its end. */
+  /** The greatest length of `list` before it shrank. */
   #formerLength = 0
 
   /** Owns `list`. */
@@ -69,7 +67,7 @@ export class Table {
     this.#trim()
   }
 
-  /** What `{...}` makes of these values. If the last one is nil, Lua finds the length by bisection, and may stop at a gap. */
+  /** The table constructor `{...}`. If the last value is nil, Lua finds the length by bisection, and may stop at a gap. */
   static constructed(list: Value[]): Table {
     return list.length === 0 || list[list.length - 1] !== undefined ? new Table(list) : Table.#bisected(list)
   }
@@ -96,7 +94,7 @@ export class Table {
     return this.map?.get(key)
   }
 
-  /** Without the metatable. The key is neither nil nor no number. */
+  /** Without the metatable. The key is neither nil nor NaN. */
   set(key: Value, value: Value): void {
     const { list } = this
     if (typeof key === 'number' && key > 0 && key <= list.length + 1 && key % 1 === 0) {
@@ -115,7 +113,7 @@ export class Table {
     if (value === undefined) this.map?.delete(key)
     else {
       this.map ??= new Map()
-      // A new key ends all walks, as in Lua. It may be one that a cursor knows from an earlier place.
+      // A new key ends all traversals, as in Lua. A cursor may know it from an earlier position.
       if (this.#cursors !== undefined && !this.map.has(key)) this.#cursors = undefined
       this.map.set(key, value)
     }
@@ -136,7 +134,7 @@ export class Table {
     while (list.length > 0 && list[list.length - 1] === undefined) list.pop()
   }
 
-  /** Calls for one key and its value after the other. Keys may lose their values meanwhile. */
+  /** An iterator over the keys and values. Keys may be set to nil meanwhile. */
   entries(meter: Meter): () => readonly Value[] {
     let index = 0
     let rest: IterableIterator<[Value, Value]> | undefined
@@ -153,7 +151,10 @@ export class Table {
     }
   }
 
-  /** The entry after `key`, none at the end, or undefined if there is no such key. It may have lost its value since `after`. */
+  /**
+   * The entry after `key`, none at the end, or undefined if there is no such key. The key may have been set to nil since `after`
+   * returned it.
+   */
   after(key: Value, meter: Meter): readonly Value[] | undefined {
     const { list } = this
     const at = this.#cursors?.findLastIndex((cursor) => cursor.key === key) ?? -1

@@ -1,6 +1,6 @@
 import { type Arguments, type Machine, makeLibrary, type Table } from '../lua/index.ts'
 
-/** The library `bit`: numbers are taken as 32 bits, and results have a sign. */
+/** The library `bit` (Lua BitOp): 32-bit operations with signed results. */
 export function makeBitLibrary(machine: Machine): Table {
   const bits = (args: Arguments, at: number): number => toBits(args.number(at))
   const combine = (operation: (a: number, b: number) => number) => (args: Arguments) => {
@@ -36,7 +36,7 @@ export function makeBitLibrary(machine: Machine): Table {
   })
 }
 
-/** A number of this size has no digits after the point, so adding it rounds a half to the even number, as the original does. */
+/** A double of this size has no fractional digits, so adding it rounds half to even, as Lua BitOp does. */
 const rounder = 2 ** 52 + 2 ** 51
 
 function toBits(number: number): number {

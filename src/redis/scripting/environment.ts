@@ -15,14 +15,14 @@ import type { ScriptRun } from './script-run.ts'
 import { makeStructLibrary } from './struct-library.ts'
 
 interface Host {
-  /** The script that runs. */
+  /** The running script. */
   readonly run: () => ScriptRun
-  /** Those of its user. */
+  /** The settings of the script's user. */
   readonly jsonSettings: () => JsonSettings
   readonly log: (level: number, text: string) => void
 }
 
-/** Gives a machine the global names that Redis has for scripts. No script can change them. */
+/** Installs the globals that Redis gives scripts, read-only. */
 export function installGlobals(machine: Machine, { run, jsonSettings, log }: Host): void {
   const { globals } = machine
   machine.showCaught = (error) => errorMessage(error) ?? error

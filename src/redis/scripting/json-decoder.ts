@@ -12,7 +12,7 @@ export interface DecodeOptions {
   readonly depthMax: number
   /** `nan`, `inf`, hexadecimal numbers, and numbers with a `+` or a leading zero. */
   readonly takesInvalidNumbers: boolean
-  /** What `null` becomes. */
+  /** The value of `null`. */
   readonly missing: Userdata
 }
 
@@ -29,12 +29,12 @@ const unescapes: Readonly<Record<string, string>> = {
 const spaces = /[ \t\r\n]*/y
 const unescaped = /[^"\\\0]*/y
 const literal = /true|false|null/y
-/** What `strtod` of C reads, and the beginnings that JSON does not allow. */
+/** The numbers that C's `strtod` reads, and the prefixes that JSON does not allow. */
 const numeral = /[-+]?(?:0x[0-9a-f]+|(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:e[-+]?[0-9]+)?|inf(?:inity)?|nan)/iy
 const invalidNumeral = /\+|-?(?:0[0-9x]|inf|nan)/iy
 const unicodeEscape = /\\u[0-9a-fA-F]{4}/y
 
-/** What the original calls the signs of a text. */
+/** The names of the tokens in cjson's errors. */
 const tokenNames: Readonly<Record<string, string>> = {
   '': 'T_END',
   '\0': 'T_END',
@@ -46,7 +46,7 @@ const tokenNames: Readonly<Record<string, string>> = {
   ':': 'T_COLON',
 }
 
-/** `cjson.decode`. Errors: `LuaError`, with the words of the original. */
+/** `cjson.decode`. Errors: `LuaError`, with cjson's wording. */
 export function decodeJson(machine: Machine, text: string, options: DecodeOptions): Value {
   if (text.length >= 2 && (text[0] === '\0' || text[1] === '\0'))
     throw machine.error('JSON parser does not support UTF-16 or UTF-32')
@@ -58,7 +58,7 @@ class Decoder {
   readonly #text: string
   readonly #options: DecodeOptions
   #position = 0
-  /** Of the last token: where it begins or is wrong, and what it stands for. */
+  /** The position of the last token or its error, and the token's value. */
   #first = 0
   #scalar: Value
 
@@ -128,7 +128,7 @@ class Decoder {
     return this.#text.slice(first, this.#position)
   }
 
-  /** The name of the next token, or what is wrong with it. */
+  /** The name of the next token, or its error. */
   #next(): string {
     this.#machine.meter.spend(costs.item)
     if (this.#text.charCodeAt(this.#position) <= 32) this.#match(spaces)
@@ -193,7 +193,7 @@ class Decoder {
       : undefined
   }
 
-  /** NaN if there is none. */
+  /** A UTF-16 code unit, or NaN. */
   #unit(): number {
     this.#machine.meter.spend(costs.conversion)
     return Number.parseInt(this.#match(unicodeEscape).slice(2), 16)

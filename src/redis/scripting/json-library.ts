@@ -31,16 +31,16 @@ const escapes: Readonly<Record<string, string>> = {
 const special = /["\\/]|[^ -~\x80-\xff]/g
 
 export interface JsonSettings {
-  /** Lists with many holes become objects, instead of an error. */
+  /** Sparse arrays become objects instead of an error. */
   convertsSparse: boolean
-  /** A list is sparse if it is so many times as long as it has values, and longer than `safeSize`. */
+  /** An array is sparse if its length exceeds both `safeSize` and this multiple of its value count. */
   sparseRatio: number
   safeSize: number
   /** Digits of a number. */
   precision: number
   encodeDepthMax: number
   decodeDepthMax: number
-  /** It changes nothing here. */
+  /** Has no effect here. */
   keepsBuffer: boolean
   /** NaN and the infinities. */
   encodesInvalidNumbers: boolean | 'null'
@@ -167,7 +167,7 @@ class Encoder {
     return `{${joinStrings(this.#machine, fields, ',')}}`
   }
 
-  /** The largest key if all are numbers of a list. 0 for an object. */
+  /** The largest key if all are positive integers. 0 for an object. */
   #listSize({ list, map }: Table): number {
     let size = list.length
     let count = 0

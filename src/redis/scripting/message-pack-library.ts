@@ -77,7 +77,7 @@ function pack(machine: Machine, value: Value, level: number): string {
   return head(texts.length / 2, 0x80, 16, [undefined, 0xde, 0xdf]) + joinStrings(machine, texts, '')
 }
 
-/** The type and size of a text, list or map: small sizes are part of the type. */
+/** The type and size of a string, list or map: small sizes are part of the type. */
 function head(
   size: number,
   small: number,

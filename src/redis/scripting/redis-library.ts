@@ -18,7 +18,7 @@ const redisVersion = '7.0.0'
 const levels = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 }
 const replicationFlags = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 }
 
-/** The library `redis`. `log` gets the level and the text of `redis.log`. */
+/** The library `redis`. `log` gets the level and the message of `redis.log`. */
 export function makeRedisLibrary(
   machine: Machine,
   run: () => ScriptRun,
@@ -29,7 +29,7 @@ export function makeRedisLibrary(
     const request = requestOf(args)
     if (typeof request === 'string') return errorTable(`ERR ${request}`)
     const reply = run().call(request)
-    // No count is exact for every command, so the limit has a look after each.
+    // The step count of a command is only an estimate, so the limit is checked after each.
     machine.meter.checkNow()
     return valueFromReply(machine, reply, run().version)
   }
@@ -82,7 +82,7 @@ export function makeRedisLibrary(
       run().version = version
       return []
     },
-    // All changes of a script are sent to the other members, however it runs.
+    // The effects of a script are always replicated, never its source.
     replicate_commands: () => true,
     set_repl: (args) => {
       if (args.values.length !== 1) throw fail('redis.set_repl() requires two arguments.')
@@ -103,7 +103,7 @@ export function makeRedisLibrary(
   })
 }
 
-/** The request that a script has given, or what is wrong with it. */
+/** The request in a script's arguments, or an error message. */
 function requestOf({ values, machine }: Arguments): readonly string[] | string {
   if (values.length === 0) return 'Please specify at least one argument for this redis lib call'
   const request: string[] = []
@@ -113,7 +113,7 @@ function requestOf({ values, machine }: Arguments): readonly string[] | string {
     else if (Number.isSafeInteger(value) && !Object.is(value, -0)) request.push(`${value}`)
     else {
       machine.meter.spend(6 * costs.conversion)
-      // With 17 digits, no two numbers look the same.
+      // 17 digits identify every double.
       request.push(formatGeneral(value, 17, false))
     }
   }
@@ -133,7 +133,7 @@ function withoutLineEnds(text: string): string {
   return text.slice(first, end)
 }
 
-/** Errors of commands are tables with a text. */
+/** The message of a command's error, which is a table with the field `err`. */
 export function errorMessage(value: Value): string | undefined {
   const text = value instanceof Table ? value.get('err') : undefined
   return typeof text === 'string' ? text : undefined

@@ -2,15 +2,15 @@ import { formatDouble, type Reply } from '../codec/index.ts'
 import { costs, type Machine, type Meter, Table, toInteger, type Value } from '../lua/index.ts'
 import { aborted } from './script-limit.ts'
 
-/** A table within a table, and so on. */
+/** The nesting limit of tables in a reply. */
 const levelMax = 100
 /** No client may have more unread replies. A table can hold one long string many times. */
 const replyBytesMax = 32 * 1024 * 1024
-/** What an element costs here and in the codec, and the least that it takes there. */
+/** An element's cost here and in the codec, and its least size on the wire. */
 const elementSteps = 100
 const elementBytesMin = 3
 
-/** What a script sees of a reply. `version` is that of the protocol, which a script can choose. */
+/** Converts a reply to a Lua value. `version` is the RESP version that the script has chosen. */
 export function valueFromReply(machine: Machine, reply: Reply, version: 2 | 3): Value {
   machine.meter.spend(costs.item)
   if (typeof reply === 'string') machine.meter.expect(reply.length)
@@ -47,7 +47,7 @@ type Typed = Exclude<
   | { noList: true }
 >
 
-/** Version 3 of the protocol names the types that Lua does not have by the only key of a table. */
+/** In RESP3, a type that Lua lacks becomes a table whose only key names the type. */
 function typedFrom(machine: Machine, reply: Typed): Value {
   if ('double' in reply) return tableWith('double', reply.double)
   if ('boolean' in reply) return reply.boolean
@@ -89,7 +89,7 @@ function tableWith(key: string, value: Value): Table {
   return table
 }
 
-/** What a client gets for the value that a script returns. Errors: `LimitError`; a table that contains itself has no end. */
+/** Converts a script's result to a reply. Errors: `LimitError`, also for a cyclic table. */
 export function replyFromValue(meter: Meter, result: Value, version: 2 | 3): Reply {
   let bytes = 0
   const counted = (text: string): string => {
@@ -112,7 +112,7 @@ export function replyFromValue(meter: Meter, result: Value, version: 2 | 3): Rep
     if (map instanceof Table) return { map: entriesOf(meter, map).flatMap((entry) => entry.map(inner)) }
     if (set instanceof Table) return { set: entriesOf(meter, set).map(([member]) => inner(member)) }
     const items: Reply[] = []
-    // Redis takes the first nil for the end.
+    // As in Redis, an array ends at its first nil.
     for (const item of value.list) {
       if (item === undefined) break
       items.push(inner(item))
@@ -137,7 +137,7 @@ function scalarFrom(table: Table, counted: (text: string) => string): Reply | un
     : undefined
 }
 
-/** Fractions are cut off. */
+/** Truncates a float. */
 function integerFrom(number: number): Reply {
   const whole = Math.trunc(number)
   return Number.isSafeInteger(whole) ? whole || 0 : toInteger(number)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { ScriptCache } from './script-cache.ts'
 
-test('the script that was not used for longest goes first, also if clients use it by its hash', () => {
+test('the least recently used script is evicted first, also if clients use it by its hash', () => {
   const cache = new ScriptCache({ countMax: 3, bytesMax: () => 400 })
   const known = (): string =>
     ['a', 'b', 'c', 'd', 'e'].filter((sha) => cache.find(sha) !== undefined).join('')

@@ -10,17 +10,17 @@ export interface Script {
 
 interface CacheLimits {
   readonly countMax: number
-  /** Asked with each new script. */
+  /** Read with each new script. */
   readonly bytesMax: () => number
 }
 
 /** The most that a translated script takes for a byte of its source. */
 const bytesPerSourceByte = 40
 
-/** Scripts by source and by hash. Clients send a missing one again, so the one that was not used for longest can go. */
+/** An LRU cache of scripts by source and by SHA-1. Eviction is safe, because clients send a missing script again. */
 export class ScriptCache {
   readonly #limits: CacheLimits
-  /** The one that was used last comes last. */
+  /** The most recently used comes last. */
   readonly #bySource = new Map<string, Script>()
   readonly #bySha = new Map<string, Script>()
   #sourceBytes = 0
@@ -49,7 +49,7 @@ export class ScriptCache {
     return script
   }
 
-  /** A script that is not there yet. */
+  /** The script must be new. */
   add(script: Script): void {
     this.#bySource.set(script.source, script)
     this.#bySha.set(script.sha, script)

@@ -17,7 +17,7 @@ function ticking(stepMs: number): () => number {
   }
 }
 
-test('a script that is ended has no effect, also if it catches errors', () => {
+test('an aborted script has no effect, also if it catches errors', () => {
   const { run } = startScripts()
   for (const source of [`${debit} ${useSteps}`, `${debit} pcall(function() ${useSteps} end)`])
     assert.deepEqual(run(source), tooLong)
@@ -71,7 +71,7 @@ test('work that no step has counted ends a script by its CPU time', () => {
   assert.deepEqual(run("for i = 1, 10 do redis.call('keys', '*') end"), tooLong)
 })
 
-test('a script is ended when it takes more memory than the budget has for it', () => {
+test('a script is aborted when it takes more memory than the budget has for it', () => {
   const used = ticking(100 * 1024 * 1024)
   const options = { monotonicMs: ticking(1), freeBytes: () => 2 ** 40 - used() }
   const source = "for i = 1, 5 do redis.call('set', 'a', i) end"

@@ -1,41 +1,41 @@
 import { LimitError } from '../lua/index.ts'
 
-/** What a node can tell about itself. */
 export interface Gauges {
-  /** Milliseconds of a clock that never goes back. */
   readonly monotonicMs: () => number
   /** The CPU time of this process so far, in milliseconds. */
   readonly cpuMs: () => number
   /** Bytes of memory that this process can still use. */
   readonly freeBytes: () => number
-  /** The most that one script may take of them. */
+  /** The most memory that one script may take. */
   readonly scriptBytesMax: () => number
-  /** Followers start an election after so long without a heartbeat. */
+  /** The Raft election timeout. */
   readonly electionMs: number
 }
 
-/** What every script may do, however long a busy machine needs for it: about half a second of CPU time. */
+/** Every script may do this many steps, however busy the machine is: about half a second of CPU time. */
 const stepsMax = 400_000_000
 const stepsPerMs = 1_000_000
 /** A script may take this share of the election timeout. The last heartbeat can be a fifth of it old when it begins. */
 const electionShare = 0.75
-/** The time limit under any election timeout. Counting steps slows a script by up to 40 %, so this holds 1 s of pure work. */
+/**
+ * The most time under any election timeout. Counting steps slows a script by up to 40 %, so this holds 1 s of work and its undo.
+ */
 const limitMsMax = 2_000
 /** A single node has no elections, but must keep its leases: the shortest lasts 2 s, and clients renew it after a third. */
 const aloneMs = 1_250
 /** A single node reserves at most this much for the undo, so a script always gets a full second. */
 const aloneReservedMsMax = 250
-/** Undoing a write takes up to so many times its steps. */
+/** Undoing a write takes up to this multiple of its steps. */
 const undoFactor = 2
-/** The gauges cost more than a check, so they are read this seldom. Most scripts end before. */
+/** The gauges cost more than a check, so they are read at this interval. Most scripts end before the first reading. */
 const readingIntervalMs = 1
 
 /**
- * Decides when a script is ended. Nothing else runs on its node meanwhile, so it must end before heartbeats are missed.
+ * Decides when to abort a script. Nothing else runs on its node meanwhile, so it must end before heartbeats are missed.
  *
- * A script is ended when it has used its steps and its time is over. So a busy machine ends no short script, and a quiet one does
- * as much as it can. Steps only estimate work, and V8 runs some code many times slower than other. So a script whose time is over
- * is also ended if it really had the CPU for that long.
+ * A script is aborted when it has used both its steps and its time. So a busy machine aborts no short script, and a quiet one
+ * does as much as it can. Steps only estimate work, and V8 runs some code many times slower than other code. So a script is also
+ * aborted once its CPU time exceeds the time limit.
  */
 export class ScriptLimit {
   readonly #gauges: Gauges
@@ -47,7 +47,7 @@ export class ScriptLimit {
   #first: { readonly cpuMs: number; readonly freeBytesMin: number } | undefined
   #error: LimitError | undefined
 
-  /** `isAlone`: no other member waits for this one. */
+  /** `isAlone`: the cluster has no other node. */
   constructor(gauges: Gauges, isAlone: boolean) {
     this.#gauges = gauges
     this.#isAlone = isAlone
@@ -55,7 +55,7 @@ export class ScriptLimit {
     this.#readMs = this.#startMs
   }
 
-  /** Keeps time for what follows the script in the same turn: its writes, which took `steps`, are stored or undone. */
+  /** Reserves time to store or undo writes that took `steps`, which happens in the same turn as the script. */
   reserve(steps: number): void {
     this.#reservedSteps += undoFactor * steps
   }

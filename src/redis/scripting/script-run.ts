@@ -4,11 +4,11 @@ import { isWriteRequest } from '../commands/index.ts'
 import { costs, type Meter } from '../lua/index.ts'
 import type { ScriptLimit } from './script-limit.ts'
 
-/** The client that has sent a script, and its data. */
+/** The client that has sent a script, with access to the data. */
 export interface Caller {
   /** Undefined without a login. */
   readonly user: string | undefined
-  /** No other member waits for this one. */
+  /** The cluster has no other node. */
   readonly isAlone: boolean
   /** Runs a command with the permissions that the client has now. */
   call(args: readonly string[]): Reply | Steps<Reply>
@@ -25,13 +25,13 @@ interface RunOptions {
   readonly meter: Meter
   readonly limit: ScriptLimit
   readonly isReadOnly: boolean
-  /** Its shebang has settled whether it may write while memory is short. */
+  /** The shebang has already decided whether it may write while memory is short. */
   readonly ignoresShortage: boolean
   /** A number in [0, 1). */
   readonly random: () => number
 }
 
-/** What a command costs: to start it, for each word, and for each of its own steps. */
+/** The cost of a command: to start it, for each argument, and for each of its own steps. */
 const commandSteps = 600
 const argumentSteps = 60
 const writtenArgumentSteps = 400
@@ -42,11 +42,11 @@ const writeRefused: Reply = { error: 'ERR Write commands are not allowed from re
 /** One run of a script. */
 export class ScriptRun {
   readonly caller: Caller
-  /** Version of the protocol in which the script sees replies. */
+  /** The RESP version in which the script sees replies. */
   version: 2 | 3 = 2
   readonly #options: RunOptions
   #hasWritten = false
-  /** That of `drand48`, once the script has set it. */
+  /** The state of `drand48`, once the script has seeded it. */
   #randomState: bigint | undefined
 
   constructor(options: RunOptions) {
@@ -80,7 +80,7 @@ export class ScriptRun {
     const steps = function* (): Steps<void> {
       result = yield* reply
     }
-    // If the script is ended, the loop closes the command.
+    // If the script is aborted, the loop closes the command's generator.
     for (const _ of steps()) spend(stepsPerYield)
     return result
   }

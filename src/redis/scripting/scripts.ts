@@ -17,12 +17,12 @@ export interface ScriptsOptions extends Pick<Gauges, 'monotonicMs' | 'freeBytes'
   readonly cpuMs?: Gauges['cpuMs'] | undefined
   /** Default: 1,000. */
   readonly electionMs?: number | undefined
-  /** That of the node. */
+  /** The node's memory budget. */
   readonly budget?: { bufferBytesMax(usualBytes: number): number } | undefined
   /** A number in [0, 1). */
   readonly random: () => number
   readonly sha1?: Sha1 | undefined
-  /** Gets the level and the text of `redis.log`. */
+  /** Gets the level and the message of `redis.log`. */
   readonly log: (level: number, text: string) => void
 }
 
@@ -34,10 +34,10 @@ const scriptBytesDefault = 2 * 1024 * 1024 * 1024
 const cacheBytesDefault = 320 * 1024 * 1024
 /** Garbage counts until V8 collects it, which it need not do for less than this. */
 const scriptBytesMin = 128 * 1024 * 1024
-/** A request of the kind that adds data. */
+/** Stands for any request that adds data. */
 const anyWrite = ['SET', '', '']
 
-/** Runs the scripts of clients. The first one makes the libraries. */
+/** Runs the scripts of clients. The libraries are built for the first one. */
 export class Scripts {
   readonly #options: ScriptsOptions
   readonly #gauges: Gauges
@@ -45,7 +45,7 @@ export class Scripts {
   /** By user, because they change what other scripts compute. */
   readonly #jsonSettings = new Map<string | undefined, JsonSettings>()
   #machine: Machine | undefined
-  /** That of the script that is compiled or runs, or of all scripts in `together`. */
+  /** The limit of the current script, or of all scripts in `together`. */
   #limit: ScriptLimit | undefined
   #run: ScriptRun | undefined
 
@@ -80,7 +80,7 @@ export class Scripts {
     })
   }
 
-  /** All scripts of `run` share the limit of one, because nothing else runs between them. Those after its end fail at once. */
+  /** All scripts of `run` share one limit, because nothing else runs between them. Once it is used up, the rest fail at once. */
   together<Result>(run: () => Result, isAlone = false): Result {
     if (this.#limit !== undefined) return run()
     this.#limit = new ScriptLimit(this.#gauges, isAlone)
@@ -101,8 +101,8 @@ export class Scripts {
   }
 
   /**
-   * Whether a script may write a key only if nobody else has, as scripts for locks do. `script` is a source, or the hash of a
-   * known one.
+   * A heuristic: whether a script looks like a lock script, which sets a key only if it is free. `script` is a source, or the
+   * SHA-1 of a cached one.
    */
   takesKeys(script: string): boolean {
     const source = this.#cache.find(script)?.source ?? script
@@ -116,7 +116,7 @@ export class Scripts {
     this.#jsonSettings.clear()
   }
 
-  /** The reply of `run`, or why it was ended. */
+  /** The reply of `run`, or the reason why it was aborted. */
   #limited(isAlone: boolean, run: () => Reply): Reply {
     const machine = this.#open()
     return this.together(() => {

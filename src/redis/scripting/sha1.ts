@@ -8,7 +8,7 @@ const stepsPerBlock = 500
 const words = new Int32Array(80)
 
 /**
- * The SHA-1 hash of a text in hexadecimal digits: the name of a script.
+ * The SHA-1 hash of a string in hexadecimal digits: the name of a script.
  *
  * Source: FIPS 180-4, section 6.1.
  */

@@ -1,4 +1,4 @@
-/** What a script says about itself in a first line such as `#!lua flags=no-writes`. */
+/** The flags of a first line such as `#!lua flags=no-writes`. */
 export interface ScriptFlags {
   /** Without such a line, Redis finds out what a script does while it runs. */
   readonly hasShebang: boolean

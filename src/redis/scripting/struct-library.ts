@@ -11,7 +11,7 @@ import {
 /** One letter of a format, as in `>I2`. */
 interface Item {
   readonly letter: string
-  /** Bytes of a number or text. 0 for a text up to its end. */
+  /** Bytes of a number or string. 0 for a string up to its end. */
   readonly size: number
   readonly isLittle: boolean
   /** Bytes before it, so that its position is a multiple of its size. */
@@ -35,7 +35,7 @@ const sizes: Readonly<Record<string, number>> = {
 const integerSizeMax = 32
 const numberForm = /[0-9]*/y
 
-/** The library `struct`: numbers and texts as bytes, by a format. */
+/** The library `struct`: numbers and strings as bytes, by a format. */
 export function makeStructLibrary(machine: Machine): Table {
   return makeLibrary(machine, {
     pack: (args) => pack(machine, args),
@@ -52,7 +52,7 @@ export function makeStructLibrary(machine: Machine): Table {
   })
 }
 
-/** `position` is asked for each item, because alignment depends on it. */
+/** `position` is called for each item, because alignment depends on it. */
 function* itemsOf(args: Arguments, position: () => number): Iterable<Item> {
   const [{ machine }, format] = [args, args.string(1)]
   let isLittle = true
@@ -120,7 +120,7 @@ function unpack(machine: Machine, args: Arguments): Result {
   const values: Value[] = []
   for (const { letter, size, isLittle, padding } of itemsOf(args, () => at)) {
     at += padding
-    // A text without a size has the one that was read before it.
+    // `c0` takes its size from the previous value.
     const length = letter === 'c' && size === 0 ? Number(values.pop()) : size
     if (Number.isNaN(length)) throw machine.error("format 'c0' needs a previous size")
     if (length < 0 || at + length > text.length) throw args.wrong(2, 'data string too short')
