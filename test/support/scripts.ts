@@ -77,6 +77,6 @@ export function startMachine(limits: ConstructorParameters<typeof Machine>[0]): 
     return run
   }
   const settings = defaultJsonSettings()
-  installGlobals(machine, { run: open, jsonSettings: () => settings, log: () => undefined })
+  installGlobals(machine, { run: open, jsonSettings: () => settings, log: () => undefined, sha1 })
   return machine
 }

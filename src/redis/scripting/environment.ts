@@ -10,20 +10,17 @@ import {
 import { makeBitLibrary } from './bit-library.ts'
 import { type JsonSettings, makeJsonLibrary } from './json-library.ts'
 import { makeMessagePackLibrary } from './message-pack-library.ts'
-import { errorMessage, makeRedisLibrary } from './redis-library.ts'
-import type { ScriptRun } from './script-run.ts'
+import { errorMessage, makeRedisLibrary, type RedisHost } from './redis-library.ts'
 import { makeStructLibrary } from './struct-library.ts'
 
-interface Host {
-  /** The running script. */
-  readonly run: () => ScriptRun
+interface Host extends RedisHost {
   /** The settings of the script's user. */
   readonly jsonSettings: () => JsonSettings
-  readonly log: (level: number, text: string) => void
 }
 
 /** Installs the globals that Redis gives scripts, read-only. */
-export function installGlobals(machine: Machine, { run, jsonSettings, log }: Host): void {
+export function installGlobals(machine: Machine, host: Host): void {
+  const { run, jsonSettings } = host
   const { globals } = machine
   machine.showCaught = (error) => errorMessage(error) ?? error
   for (const [name, value] of makeBaseLibrary(machine).map ?? []) globals.set(name, value)
@@ -35,7 +32,7 @@ export function installGlobals(machine: Machine, { run, jsonSettings, log }: Hos
     cjson: makeJsonLibrary(machine, jsonSettings),
     cmsgpack: makeMessagePackLibrary(machine),
     struct: makeStructLibrary(machine),
-    redis: makeRedisLibrary(machine, run, log),
+    redis: makeRedisLibrary(machine, host),
     _G: globals,
     _VERSION: 'Lua 5.1',
   }

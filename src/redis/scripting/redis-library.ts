@@ -12,18 +12,22 @@ import {
 } from '../lua/index.ts'
 import { valueFromReply } from './replies.ts'
 import type { ScriptRun } from './script-run.ts'
-import { sha1 } from './sha1.ts'
 
 const redisVersion = '7.0.0'
+const [sha1Steps, sha1StepsPerByte] = [2_000, 3]
 const levels = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 }
 const replicationFlags = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 }
 
-/** The library `redis`. `log` gets the level and the message of `redis.log`. */
-export function makeRedisLibrary(
-  machine: Machine,
-  run: () => ScriptRun,
-  log: (level: number, text: string) => void,
-): Table {
+export interface RedisHost {
+  /** The running script. */
+  readonly run: () => ScriptRun
+  /** Gets the level and the message of `redis.log`. */
+  readonly log: (level: number, text: string) => void
+  readonly sha1: (bytes: string) => string
+}
+
+/** The library `redis`. */
+export function makeRedisLibrary(machine: Machine, { run, log, sha1 }: RedisHost): Table {
   const fail = (text: string): LuaError => new LuaError(errorTable(`ERR ${text}`), machine.location)
   const call = (args: Arguments): Value => {
     const request = requestOf(args)
@@ -64,7 +68,9 @@ export function makeRedisLibrary(
     },
     sha1hex: (args) => {
       if (args.values.length !== 1) throw fail('wrong number of arguments')
-      return sha1(machine.stringOf(args.value(1)) ?? '', machine.meter)
+      const bytes = machine.stringOf(args.value(1)) ?? ''
+      machine.meter.spend(sha1Steps + sha1StepsPerByte * bytes.length)
+      return sha1(bytes)
     },
     log: (args) => {
       if (args.values.length < 2) throw fail('redis.log() requires two arguments or more.')

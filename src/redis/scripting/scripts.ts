@@ -9,7 +9,6 @@ import { replyFromValue } from './replies.ts'
 import { type Script, ScriptCache } from './script-cache.ts'
 import { aborted, type Gauges, ScriptLimit } from './script-limit.ts'
 import { type Caller, ScriptRun } from './script-run.ts'
-import { type Sha1, sha1 } from './sha1.ts'
 import { readShebang } from './shebang.ts'
 
 export interface ScriptsOptions extends Pick<Gauges, 'monotonicMs' | 'freeBytes'> {
@@ -21,7 +20,8 @@ export interface ScriptsOptions extends Pick<Gauges, 'monotonicMs' | 'freeBytes'
   readonly budget?: { bufferBytesMax(usualBytes: number): number } | undefined
   /** A number in [0, 1). */
   readonly random: () => number
-  readonly sha1?: Sha1 | undefined
+  /** The SHA-1 of a byte string, in lowercase hexadecimal. */
+  readonly sha1: (bytes: string) => string
   /** Gets the level and the message of `redis.log`. */
   readonly log: (level: number, text: string) => void
 }
@@ -193,7 +193,7 @@ export class Scripts {
     const machine = this.#open()
     try {
       const main = compile(machine, head.code, 'user_script')
-      const script = { sha: sha1(source, machine.meter), source, flags: head.flags, main }
+      const script = { sha: this.#options.sha1(source), source, flags: head.flags, main }
       this.#cache.add(script)
       return script
     } catch (error) {
@@ -212,7 +212,7 @@ export class Scripts {
       this.#jsonSettings.set(user, settings)
       return settings
     }
-    installGlobals(machine, { run, jsonSettings, log: this.#options.log })
+    installGlobals(machine, { run, jsonSettings, log: this.#options.log, sha1: this.#options.sha1 })
     this.#machine = machine
     return machine
   }
