@@ -511,7 +511,7 @@ export class AntiEntropy {
   #digests(ranges: SlotRanges, caller: NodeId): Promise<readonly number[]> {
     const { own, time, members } = this.#options
     if (ranges.firstSlot + ranges.count * ranges.size > slotCount) {
-      throw new QuorateError('frame-malformed', 'a question names slots that do not exist')
+      throw new QuorateError('frame-malformed', 'a request names slots that do not exist')
     }
     const isCommon = (slot: number): boolean => this.#stores(caller, slot) && this.#stores(members.self, slot)
     return digestsOf(own.data, ranges, time, ranges.size === 1 ? () => true : isCommon)
@@ -520,7 +520,7 @@ export class AntiEntropy {
   #registersOf(slots: readonly number[]): Promise<readonly number[]> {
     const { own, time } = this.#options
     if (slots.some((slot) => slot >= slotCount)) {
-      throw new QuorateError('frame-malformed', 'a question names a slot that does not exist')
+      throw new QuorateError('frame-malformed', 'a request names a slot that does not exist')
     }
     return digestsOfRegisters(own.data, slots, digestsMax, time)
   }

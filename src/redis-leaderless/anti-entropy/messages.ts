@@ -118,10 +118,10 @@ export class RequestWriter {
 export function readRequest(bytes: Uint8Array): { readonly header: Header; readonly request: Request } {
   const reader = new ByteReader(bytes)
   if (reader.u8() !== version || reader.u8() !== rpcKind) {
-    throw new QuorateError('format-unsupported', 'this is no question about shared data of version 1')
+    throw new QuorateError('format-unsupported', 'this is no anti-entropy request of version 1')
   }
   const kind = kinds[reader.u8() - 1]
-  if (kind === undefined) throw new QuorateError('format-unsupported', 'a later build knows this question')
+  if (kind === undefined) throw new QuorateError('format-unsupported', 'a later build knows this request')
   return { header: readHeader(reader), request: readBody(reader, kind) }
 }
 

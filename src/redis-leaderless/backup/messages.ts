@@ -56,7 +56,7 @@ export function readRequest(bytes: Uint8Array): Request {
     case 'close':
       return { kind, scan: reader.u53() }
     default:
-      throw new QuorateError('format-unsupported', 'a later build knows this question')
+      throw new QuorateError('format-unsupported', 'a later build knows this request')
   }
 }
 

@@ -54,7 +54,7 @@ export function readReply(reader: ByteReader): Reply<Updates> {
   if (kind === 1) return { kind: 'promised', ...readKnown(reader) }
   if (kind === 2) return { kind: 'refused', promised: readBallot(reader) }
   if (kind === 3 || kind === 4) return { kind: kind === 3 ? 'accepted' : 'committed' }
-  throw new QuorateError('frame-malformed', 'an acceptor has given an unknown answer')
+  throw new QuorateError('frame-malformed', 'an acceptor has sent an unknown reply')
 }
 
 /** Shape: a list of updates, which begins with its length, a varint. */

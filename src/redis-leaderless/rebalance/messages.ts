@@ -32,7 +32,7 @@ export function writeRequest(request: Request): Uint8Array {
 /** Errors: `format-unsupported`. */
 export function readRequest([, , number = 0]: Uint8Array): Request {
   const request = requests[number - 1]
-  if (request === undefined) throw new QuorateError('format-unsupported', 'a later build knows this question')
+  if (request === undefined) throw new QuorateError('format-unsupported', 'a later build knows this request')
   return request
 }
 

@@ -27,7 +27,7 @@ export function ringOf(
   members: readonly RingMember[],
   replicationFactor: number,
 ): (slot: number) => readonly RingMember[] {
-  assert(replicationFactor > 0, 'a slot has at least one copy')
+  assert(replicationFactor > 0, 'a slot has at least one replica')
   const points: Point[] = members.flatMap((member) =>
     Array.from({ length: pointsPerMember }, (_, index) => ({
       position: positionOf(`${member.id}#${index}`),

@@ -97,7 +97,7 @@ export function addValue<T>(
   write: DottedValue<T>,
   replaced?: DottedValue<T>,
 ): DottedValues<T> {
-  assert(!isSeen(register.seen, write), 'a stamp names one write')
+  assert(!isSeen(register.seen, write), 'a dot identifies one write')
   const others = register.values.filter((value) => value !== replaced)
   return dottedValuesOf(mergeSeen(register.seen, [{ actor: write.actor, through: write.timestamp }]), [
     ...others,

@@ -1,6 +1,6 @@
 import { eachInSteps, latin1FromBytes, type Steps, StringMap, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type Command, errors } from './command.ts'
+import { type Command, errors, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 
@@ -15,7 +15,7 @@ interface Range {
   readonly end: number
 }
 
-const wrongOffset: Reply = { error: 'ERR bit offset is not an integer or out of range' }
+export const wrongOffset: Refusal = { error: 'ERR bit offset is not an integer or out of range' }
 
 /** Bit 0 is the most significant bit of a string's first byte. */
 export const bitCommands: Readonly<Record<string, Command>> = {
@@ -133,10 +133,7 @@ function readOffset(keyspace: Keyspace, arg: string): number | undefined {
 }
 
 /** The bits [first, end) of the string. `args`: the first and last byte, or bit if BIT follows. */
-function readRange(
-  [first, last, unit = 'BYTE', ...rest]: readonly string[],
-  value: string,
-): Range | { readonly error: string } {
+function readRange([first, last, unit = 'BYTE', ...rest]: readonly string[], value: string): Range | Refusal {
   if (rest.length > 0) return errors.syntax
   const [from, to] = [parseIndex(first ?? '0'), parseIndex(last ?? '-1')]
   if (from === undefined || to === undefined) return errors.notInteger

@@ -1,6 +1,7 @@
 import { latin1FromBytes, mapInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../crdt/index.ts'
+import { wrongOffset } from './bit-commands.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 
@@ -32,7 +33,6 @@ interface Action {
 const wrongType: Refusal = {
   error: 'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.',
 }
-const wrongOffset: Refusal = { error: 'ERR bit offset is not an integer or out of range' }
 
 function* run(keyspace: Keyspace, [key = '', ...args]: readonly string[], mayWrite: boolean): Steps<Reply> {
   const actions = yield* readActions(keyspace, args)

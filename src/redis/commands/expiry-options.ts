@@ -26,3 +26,16 @@ export function readExpiry(unit: string, text: string, nowMs: number, command: s
   }
   return Number(expiry)
 }
+
+/** The same for SET and its relatives, which refuse a time that is not positive. */
+export function readPositiveExpiry(
+  unit: string,
+  text: string,
+  nowMs: number,
+  command: string,
+): number | Reply {
+  const amount = parseInteger(text)
+  if (amount !== undefined && amount <= 0n)
+    return { error: `ERR invalid expire time in '${command}' command` }
+  return readExpiry(unit, text, nowMs, command)
+}

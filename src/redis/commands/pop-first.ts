@@ -1,5 +1,5 @@
 import type { Steps } from '../../base/util/index.ts'
-import { errors } from './command.ts'
+import { errors, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 
@@ -13,7 +13,7 @@ interface PopFirst<End> {
 export function readPopFirst<End extends string>(
   [keyCount = '', ...args]: readonly string[],
   ends: readonly End[],
-): PopFirst<End> | { readonly error: string } {
+): PopFirst<End> | Refusal {
   const number = parseIndex(keyCount)
   if (number === undefined || number < 1) return { error: 'ERR numkeys should be greater than 0' }
   const from = ends.find((end) => end === args[number]?.toUpperCase())

@@ -1,7 +1,7 @@
 import { filterInSteps, mapInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import { formatDouble, type Reply } from '../codec/index.ts'
 import { slotCount } from '../crdt/index.ts'
-import { type Command, errors, typeNames } from './command.ts'
+import { type Command, errors, type Refusal, typeNames } from './command.ts'
 import { Glob } from './glob.ts'
 import type { FieldsName, Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
@@ -100,7 +100,7 @@ interface ScanOptions {
   readonly type: string | undefined
 }
 
-function readOptions(options: readonly string[]): ScanOptions | { readonly error: string } {
+function readOptions(options: readonly string[]): ScanOptions | Refusal {
   let [count, pattern, type]: [number, string | undefined, string | undefined] = [10, undefined, undefined]
   for (let i = 0; i < options.length; i += 2) {
     const value = options[i + 1]

@@ -9,7 +9,7 @@ import {
 } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Scored } from '../crdt/index.ts'
-import { type Command, errors } from './command.ts'
+import { type Command, errors, type Refusal } from './command.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseFloatArgument, parseIndex } from './numbers.ts'
 import { distinct, subtract } from './set-commands.ts'
@@ -91,7 +91,7 @@ function* calculate(
   [count = '', ...args]: readonly string[],
   command: string,
   combine: Combine,
-): Steps<{ readonly scores: Scores } | { readonly error: string }> {
+): Steps<{ readonly scores: Scores } | Refusal> {
   const number = parseIndex(count)
   if (number === undefined) return errors.notInteger
   if (number < 1) return { error: `ERR at least 1 input key is needed for '${command}' command` }
@@ -130,7 +130,7 @@ function readOptions(
   args: readonly string[],
   keyCount: number,
   command: string,
-): { readonly weights: readonly number[]; readonly join: Join } | { readonly error: string } {
+): { readonly weights: readonly number[]; readonly join: Join } | Refusal {
   let weights: readonly (number | undefined)[] = Array.from({ length: keyCount }, () => 1)
   let join = joins.SUM as Join
   for (let i = 0; i < args.length; ) {

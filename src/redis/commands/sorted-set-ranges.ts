@@ -1,7 +1,7 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Scored, ScoreOrder } from '../crdt/index.ts'
-import { type Command, errors } from './command.ts'
+import { type Command, errors, type Refusal } from './command.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { memberBound, notFloat, notLexRange, scoreBound } from './range-bounds.ts'
@@ -98,7 +98,7 @@ function readOptions(
   args: readonly string[],
   allowed: string,
   given: Partial<RangeOptions>,
-): RangeOptions | { readonly error: string } {
+): RangeOptions | Refusal {
   const options: RangeOptions = {
     by: 'position',
     isReverse: false,
@@ -161,12 +161,7 @@ function select(
 type Positions = { readonly first: number; readonly end: number }
 
 /** The positions [first, end) of a range, or the error. */
-function positionsOf(
-  order: ScoreOrder,
-  first: string,
-  last: string,
-  by: By,
-): Positions | { readonly error: string } {
+function positionsOf(order: ScoreOrder, first: string, last: string, by: By): Positions | Refusal {
   if (by !== 'position') {
     const boundOf = by === 'score' ? scoreBound : memberBound
     const [isBefore, isWithin] = [boundOf(first, false), boundOf(last, true)]

@@ -1,6 +1,6 @@
 import { filterInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type Command, errors, ok } from './command.ts'
+import { type Command, errors, ok, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { listOf } from './reply-list.ts'
@@ -59,7 +59,7 @@ function* add(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps
 }
 
 /** The id for a new entry. `arg`: an id, `*`, or milliseconds with `-*`. */
-function idAfter(last: string, arg: string, nowMs: number): string | { readonly error: string } {
+function idAfter(last: string, arg: string, nowMs: number): string | Refusal {
   const following = nextId(last)
   if (following === undefined) {
     return { error: 'ERR The stream has exhausted the last possible ID, unable to add more items' }

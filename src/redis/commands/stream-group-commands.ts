@@ -1,6 +1,6 @@
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type Command, errors, ok } from './command.ts'
+import { type Command, errors, ok, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { saveState, stateOf } from './stream.ts'
@@ -72,10 +72,7 @@ interface GroupOptions {
 const noOptions: GroupOptions = { makesStream: false, readCount: undefined }
 
 /** Undefined if there is an unknown one. */
-function readGroupOptions(
-  args: readonly string[],
-  isNew: boolean,
-): GroupOptions | { readonly error: string } | undefined {
+function readGroupOptions(args: readonly string[], isNew: boolean): GroupOptions | Refusal | undefined {
   let { makesStream, readCount } = noOptions
   for (let i = 0; i < args.length; i++) {
     const option = (args[i] as string).toUpperCase()
@@ -109,6 +106,6 @@ function setId(keyspace: Keyspace, name: GroupName, arg: string, { readCount }: 
   return ok
 }
 
-export function noGroupFor({ key, group }: GroupName): { readonly error: string } {
+export function noGroupFor({ key, group }: GroupName): Refusal {
   return { error: `NOGROUP No such consumer group '${group}' for key name '${key}'` }
 }

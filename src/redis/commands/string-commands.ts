@@ -2,49 +2,36 @@ import { eachInSteps, finish, type Steps, someInSteps } from '../../base/util/in
 import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../crdt/index.ts'
 import { type Command, errors, ok } from './command.ts'
-import { isTimeOption, readExpiry } from './expiry-options.ts'
+import { isTimeOption, readPositiveExpiry } from './expiry-options.ts'
 import type { Keyspace } from './keyspace.ts'
 import { formatSum, parseLongDouble } from './long-double.ts'
 import { parseIndex } from './numbers.ts'
 import { listOf } from './reply-list.ts'
 
+const read = { keys: [1, 1, 1], type: 'string' } as const
+const change = { ...read, isWrite: true } as const
+/** A write that replaces a key of any type. */
+const overwrite = { keys: [1, 1, 1], isWrite: true } as const
+
 const tooLong = { error: 'ERR string exceeds maximum allowed size (proto-max-bulk-len)' }
 
 export const stringCommands: Readonly<Record<string, Command>> = {
-  GET: {
-    arity: 2,
-    keys: [1, 1, 1],
-    type: 'string',
-    run: (keyspace, [key = '']) => keyspace.string(key) ?? null,
-  },
-  SET: { arity: -3, keys: [1, 1, 1], isWrite: true, run: set },
+  GET: { ...read, arity: 2, run: (keyspace, [key = '']) => keyspace.string(key) ?? null },
+  SET: { ...overwrite, arity: -3, run: set },
   SETNX: {
+    ...overwrite,
     arity: 3,
-    keys: [1, 1, 1],
-    isWrite: true,
     run: (keyspace, [key = '', value = '']) => {
       if (keyspace.isTaken(key)) return 0
       keyspace.setString(key, value)
       return 1
     },
   },
-  SETEX: {
-    arity: 4,
-    keys: [1, 1, 1],
-    isWrite: true,
-    run: (keyspace, args) => setFor(keyspace, args, 'EX', 'setex'),
-  },
-  PSETEX: {
-    arity: 4,
-    keys: [1, 1, 1],
-    isWrite: true,
-    run: (keyspace, args) => setFor(keyspace, args, 'PX', 'psetex'),
-  },
+  SETEX: { ...overwrite, arity: 4, run: (keyspace, args) => setFor(keyspace, args, 'EX', 'setex') },
+  PSETEX: { ...overwrite, arity: 4, run: (keyspace, args) => setFor(keyspace, args, 'PX', 'psetex') },
   GETSET: {
+    ...change,
     arity: 3,
-    keys: [1, 1, 1],
-    type: 'string',
-    isWrite: true,
     run: (keyspace, [key = '', value = '']) => {
       const before = keyspace.string(key) ?? null
       keyspace.setString(key, value)
@@ -52,17 +39,15 @@ export const stringCommands: Readonly<Record<string, Command>> = {
     },
   },
   GETDEL: {
+    ...change,
     arity: 2,
-    keys: [1, 1, 1],
-    type: 'string',
-    isWrite: true,
     run: (keyspace, [key = '']) => {
       const value = keyspace.string(key) ?? null
       finish(keyspace.remove(key))
       return value
     },
   },
-  GETEX: { arity: -2, keys: [1, 1, 1], type: 'string', isWrite: true, run: getAndExpire },
+  GETEX: { ...change, arity: -2, run: getAndExpire },
   MGET: {
     arity: -2,
     keys: [1, -1, 1],
@@ -81,17 +66,10 @@ export const stringCommands: Readonly<Record<string, Command>> = {
     isWrite: true,
     run: (keyspace, args) => setMany(keyspace, args, 'msetnx'),
   },
-  STRLEN: {
-    arity: 2,
-    keys: [1, 1, 1],
-    type: 'string',
-    run: (keyspace, [key = '']) => (keyspace.string(key) ?? '').length,
-  },
+  STRLEN: { ...read, arity: 2, run: (keyspace, [key = '']) => (keyspace.string(key) ?? '').length },
   APPEND: {
+    ...change,
     arity: 3,
-    keys: [1, 1, 1],
-    type: 'string',
-    isWrite: true,
     run: (keyspace, [key = '', value = '']) => {
       const joined = (keyspace.string(key) ?? '') + value
       if (joined.length > keyspace.stringSizeMax) return tooLong
@@ -99,38 +77,22 @@ export const stringCommands: Readonly<Record<string, Command>> = {
       return joined.length
     },
   },
-  GETRANGE: { arity: 4, keys: [1, 1, 1], type: 'string', run: getRange },
-  SUBSTR: { arity: 4, keys: [1, 1, 1], type: 'string', run: getRange },
-  SETRANGE: { arity: 4, keys: [1, 1, 1], type: 'string', isWrite: true, run: setRange },
-  INCR: {
-    arity: 2,
-    keys: [1, 1, 1],
-    type: 'string',
-    isWrite: true,
-    run: (keyspace, [key = '']) => add(keyspace, key, 1n),
-  },
-  DECR: {
-    arity: 2,
-    keys: [1, 1, 1],
-    type: 'string',
-    isWrite: true,
-    run: (keyspace, [key = '']) => add(keyspace, key, -1n),
-  },
+  GETRANGE: { ...read, arity: 4, run: getRange },
+  SUBSTR: { ...read, arity: 4, run: getRange },
+  SETRANGE: { ...change, arity: 4, run: setRange },
+  INCR: { ...change, arity: 2, run: (keyspace, [key = '']) => add(keyspace, key, 1n) },
+  DECR: { ...change, arity: 2, run: (keyspace, [key = '']) => add(keyspace, key, -1n) },
   INCRBY: {
+    ...change,
     arity: 3,
-    keys: [1, 1, 1],
-    type: 'string',
-    isWrite: true,
     run: (keyspace, [key = '', amount = '']) => {
       const number = parseInteger(amount)
       return number === undefined ? errors.notInteger : add(keyspace, key, number)
     },
   },
   DECRBY: {
+    ...change,
     arity: 3,
-    keys: [1, 1, 1],
-    type: 'string',
-    isWrite: true,
     run: (keyspace, [key = '', amount = '']) => {
       const number = parseInteger(amount)
       if (number === undefined) return errors.notInteger
@@ -138,7 +100,7 @@ export const stringCommands: Readonly<Record<string, Command>> = {
       return add(keyspace, key, -number)
     },
   },
-  INCRBYFLOAT: { arity: 3, keys: [1, 1, 1], type: 'string', isWrite: true, run: addFloat },
+  INCRBYFLOAT: { ...change, arity: 3, run: addFloat },
 }
 
 function set(keyspace: Keyspace, [key = '', value = '', ...options]: readonly string[]): Reply {
@@ -185,13 +147,6 @@ function setFor(
   if (typeof expiry !== 'number') return expiry
   keyspace.setString(key, value, expiry)
   return ok
-}
-
-function readPositiveExpiry(unit: string, value: string, nowMs: number, command: string): number | Reply {
-  const amount = parseInteger(value)
-  if (amount !== undefined && amount <= 0n)
-    return { error: `ERR invalid expire time in '${command}' command` }
-  return readExpiry(unit, value, nowMs, command)
 }
 
 function* setMany(keyspace: Keyspace, args: readonly string[], command: 'mset' | 'msetnx'): Steps<Reply> {

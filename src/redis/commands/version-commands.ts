@@ -3,11 +3,11 @@
 // A context comes from a client, so none of it is stored. It only selects among this node's siblings. A forged one can thus do no
 // more than SET or DEL: it removes no later write, moves no clock and adds no actor.
 import { bytesFromLatin1, crc32c, finish } from '../../base/util/index.ts'
-import { type DottedValue, isSeen, type Seen, type Timestamp, wallTimeOf } from '../clocks/index.ts'
+import { type DottedValue, isSeen, type Seen, wallTimeOf } from '../clocks/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type StringRegister, stringOf } from '../crdt/index.ts'
+import { countingSums, type StringRegister, stringOf } from '../crdt/index.ts'
 import { type Command, errors } from './command.ts'
-import { isTimeOption, readExpiry } from './expiry-options.ts'
+import { isTimeOption, readPositiveExpiry } from './expiry-options.ts'
 import type { Keyspace } from './keyspace.ts'
 
 /** A client that never reads would add a sibling with each write. Their total size has the limit of one string. */
@@ -36,7 +36,7 @@ function getVersions(keyspace: Keyspace, [key = '']: readonly string[]): Reply {
   const versions = register.values.slice(0, -1).map(({ value, timestamp }) => [value, wallTimeOf(timestamp)])
   const text = stringOf(register)
   // Increments do not conflict. They count on top of the last string.
-  const timestamps = [...register.values, ...incrementsOf(register)].map(({ timestamp }) => timestamp)
+  const timestamps = [...register.values, ...countingSums(register)].map(({ timestamp }) => timestamp)
   if (text !== undefined) versions.push([text, wallTimeOf(Math.max(...timestamps))])
   return [writeContext(key, register.seen), versions]
 }
@@ -64,7 +64,7 @@ function removeVersions(keyspace: Keyspace, [key = '', context = '']: readonly s
   const kept = unseenValues(register, readContext(key, context))
   if (!Array.isArray(kept)) return kept as Reply
   if (kept.length === 0) finish(keyspace.remove(key))
-  else if (kept.length < register.values.length || incrementsOf(register).length > 0) {
+  else if (kept.length < register.values.length || countingSums(register).length > 0) {
     keyspace.replaceStrings(key, kept, undefined)
   }
   return kept.length
@@ -76,17 +76,10 @@ function unseenValues(
   context: readonly Seen[] | undefined,
 ): DottedValue<string>[] | Reply {
   if (context === undefined) return foreignContext
-  const areSumsSeen = incrementsOf(register).every(({ actor, timestamp }) =>
+  const areSumsSeen = countingSums(register).every(({ actor, timestamp }) =>
     isSeen(context, { actor, timestamp, value: 0 }),
   )
   return areSumsSeen ? register.values.filter((value) => !isSeen(context, value)) : unseenIncrements
-}
-
-/** The sums that count. */
-function incrementsOf({
-  sums = [],
-}: StringRegister): readonly { readonly actor: number; readonly timestamp: Timestamp }[] {
-  return sums.filter(({ timestamp, replacedThrough }) => replacedThrough < timestamp)
 }
 
 /** Unix milliseconds, an error, or undefined without an option. */
@@ -94,9 +87,7 @@ function readExpiryOption(options: readonly string[], nowMs: number): number | R
   if (options.length === 0) return undefined
   const [unit, time = ''] = [(options[0] ?? '').toUpperCase(), options[1]]
   if (options.length !== 2 || !isTimeOption(unit)) return errors.syntax
-  const expiresAt = readExpiry(unit, time, nowMs, 'vset')
-  const isPositive = typeof expiresAt !== 'number' || Number(time) > 0
-  return isPositive ? expiresAt : { error: "ERR invalid expire time in 'vset' command" }
+  return readPositiveExpiry(unit, time, nowMs, 'vset')
 }
 
 /**

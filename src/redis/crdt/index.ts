@@ -42,6 +42,7 @@ export { type Element, type Elements, orderElements } from './list-registers.ts'
 export {
   type Amount,
   casActor,
+  countingSums,
   emptyRegister,
   hasValue,
   type Register,

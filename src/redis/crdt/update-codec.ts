@@ -124,7 +124,7 @@ export function readUpdate(reader: ByteReader): Update {
   const register = dottedValuesOf(seen, values)
   const sums = readSums(reader, contentOf[part])
   if (sums.length > 0 && part === 'expiry') {
-    throw new QuorateError('frame-malformed', 'an update adds to the end of a key')
+    throw new QuorateError('frame-malformed', 'an update increments an expiry')
   }
   return { key, part, field, register: sums.length === 0 ? register : withSums(register, sums) } as Update
 }
@@ -144,7 +144,7 @@ function readSums(reader: ByteReader, content: Content): Sum[] {
       throw new QuorateError('frame-malformed', 'the sums of an update are not in order')
     }
     if (sum.replacedThrough > sum.timestamp) {
-      throw new QuorateError('frame-malformed', 'an update replaces additions that it does not have')
+      throw new QuorateError('frame-malformed', 'an update resets increments that it does not have')
     }
     sums.push(sum)
   }
