@@ -270,7 +270,7 @@ function storedTargets(updates: readonly Update[], requests: readonly SlotReques
 function newMachine(): stored.CrdtMachine {
   return new stored.CrdtMachine({
     data: new CrdtMap(),
-    clock: new HybridClock(0, 60_000),
+    clock: new HybridClock(60_000),
     run: 1,
     acceptors: new SlotAcceptors(),
     writer: new Writer(1, () => 2),

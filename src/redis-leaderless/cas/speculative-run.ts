@@ -1,4 +1,4 @@
-import { ByteWriter, latin1FromBytes, present, type Steps } from '../../base/util/index.ts'
+import { ByteWriter, latin1FromBytes, type Steps } from '../../base/util/index.ts'
 import { HybridClock, hasExpired, type TimeBounds } from '../../redis/clocks/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { Keyspace, type KeyspaceOwner } from '../../redis/commands/index.ts'
@@ -36,8 +36,7 @@ export function* speculate(
   { time, stringSizeMax, random }: SpeculativeRunOptions,
 ): Steps<SpeculativeRun> {
   const data = new CrdtMap()
-  const clock = new HybridClock(0, 0)
-  clock.reserve(Number.MAX_SAFE_INTEGER)
+  const clock = new HybridClock(0)
   for (const update of found.flat()) {
     data.merge(update)
     for (const { through } of update.register.seen) clock.accept(through, Number.POSITIVE_INFINITY)
@@ -55,7 +54,7 @@ export function* speculate(
     stringSizeMax,
     isOnlyWriter: true,
     random,
-    nextWrite: () => ({ actor: casActor, timestamp: present(clock.next(time.latestMs), 'a timestamp') }),
+    nextWrite: () => ({ actor: casActor, timestamp: clock.next(time.latestMs) }),
     keep: (update) => updates.set(registerName(update), update),
   }
   const keyspace = new Keyspace(data, owner)

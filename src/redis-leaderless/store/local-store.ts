@@ -113,7 +113,7 @@ export class LocalStore implements LocalReplica {
   /** `#begin` sets its fields, because V8 is slow with getters in object literals. */
   readonly #owner: KeyspaceOwner & { nowMs: number; isOnlyWriter: boolean }
   /** No write leaves this node before it is durable, so after a crash the clock can continue from the stored timestamps. */
-  readonly #clock = new HybridClock(0, aheadMsMax)
+  readonly #clock = new HybridClock(aheadMsMax)
   #others: OtherReplicas | undefined
   #group: Group<void> | undefined
   /** Updates for the next entries. The last one is still open. */
@@ -192,7 +192,6 @@ export class LocalStore implements LocalReplica {
     this.#logger = logger
     this.run = Math.floor(random() * Number.MAX_SAFE_INTEGER)
     this.data = new CrdtMap(this.run % 2 ** 32)
-    this.#clock.reserve(Number.MAX_SAFE_INTEGER)
     this.#writer = new Writer(actorOf(node.group.nodeId), () => 1 + Math.floor(random() * actorsMax))
     this.#owner = {
       nowMs: 0,
@@ -200,7 +199,7 @@ export class LocalStore implements LocalReplica {
       isOnlyWriter: true,
       random,
       nextWrite: () => {
-        this.lastWrite = present(this.#clock.next(this.#owner.nowMs), 'a timestamp')
+        this.lastWrite = this.#clock.next(this.#owner.nowMs)
         return { actor: this.#writer.current, timestamp: this.lastWrite }
       },
       keep: (update) => {
@@ -230,7 +229,7 @@ export class LocalStore implements LocalReplica {
   }
 
   mark(): Timestamp {
-    return present(this.#clock.next(this.#wallMs()), 'a timestamp')
+    return this.#clock.next(this.#wallMs())
   }
 
   keepMark(): void {

@@ -40,7 +40,7 @@ async function open(
 }
 
 function machineOn(data: CrdtMap): CrdtMachine {
-  const [clock, acceptors, writer] = [new HybridClock(0, 0), new SlotAcceptors(true), new Writer(1, () => 2)]
+  const [clock, acceptors, writer] = [new HybridClock(0), new SlotAcceptors(true), new Writer(1, () => 2)]
   const placed = { placement: everywhere }
   return new CrdtMachine({ data, clock, run: 1, acceptors, writer, placed, followLog: () => () => true })
 }

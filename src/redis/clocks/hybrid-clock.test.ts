@@ -4,18 +4,10 @@ import { SeededRandom } from '../../base/util/index.ts'
 import { HybridClock, type Timestamp, timestampAt, wallTimeOf } from './hybrid-clock.ts'
 
 const start = Date.UTC(2026, 11, 24)
-const forever = Number.MAX_SAFE_INTEGER
-
-function next(clock: HybridClock, wallMs: number): Timestamp {
-  const timestamp = clock.next(wallMs)
-  assert(timestamp !== undefined)
-  return timestamp
-}
 
 test('a stamp tells the time, and thousands fit into a millisecond', () => {
-  const clock = new HybridClock(0, 500)
-  clock.reserve(forever)
-  const timestamps = Array.from({ length: 5_000 }, () => next(clock, start))
+  const clock = new HybridClock(500)
+  const timestamps = Array.from({ length: 5_000 }, () => clock.next(start))
   assert.equal(wallTimeOf(timestamps[0] as Timestamp), start)
   assert.equal(new Set(timestamps).size, 5_000)
   assert.equal(wallTimeOf(timestamps.at(-1) as Timestamp), start + 2)
@@ -25,13 +17,12 @@ test('a stamp tells the time, and thousands fit into a millisecond', () => {
 test('while all wall clocks stand still, a write is later than everything that its member has heard of', () => {
   const random = new SeededRandom(2)
   const members = Array.from({ length: 3 }, () => {
-    const clock = new HybridClock(0, 500)
-    clock.reserve(forever)
+    const clock = new HybridClock(500)
     return { clock, heard: 0 }
   })
   for (let step = 0; step < 1_000; step++) {
     const [from, to] = [random.pick(members), random.pick(members)]
-    const timestamp = next(from.clock, 0)
+    const timestamp = from.clock.next(0)
     assert(timestamp > from.heard, `step ${step}: ${timestamp} after ${from.heard}`)
     from.heard = timestamp
     assert(to.clock.accept(timestamp, 0))
@@ -40,20 +31,18 @@ test('while all wall clocks stand still, a write is later than everything that i
 })
 
 test('a wall clock that is set back by an hour does not stop the stamps from growing', () => {
-  const clock = new HybridClock(0, 500)
-  clock.reserve(forever)
-  const before = next(clock, start)
-  const after = next(clock, start - 3_600_000)
+  const clock = new HybridClock(500)
+  const before = clock.next(start)
+  const after = clock.next(start - 3_600_000)
   assert(after > before)
   assert.equal(wallTimeOf(after), start)
-  assert.equal(wallTimeOf(next(clock, start + 10)), start + 10)
+  assert.equal(wallTimeOf(clock.next(start + 10)), start + 10)
 })
 
 test('a stamp of another actor moves the clock, unless it is too far ahead', () => {
-  const clock = new HybridClock(0, 500)
-  clock.reserve(forever)
+  const clock = new HybridClock(500)
   assert(clock.accept(timestampAt(start + 400), start))
-  assert(next(clock, start) > timestampAt(start + 400))
+  assert(clock.next(start) > timestampAt(start + 400))
   const last = clock.last
   for (const timestamp of [
     timestampAt(start + 501),
@@ -68,41 +57,27 @@ test('a stamp of another actor moves the clock, unless it is too far ahead', () 
 })
 
 test('a clock that was ahead itself still accepts what it has already reached', () => {
-  const clock = new HybridClock(0, 500)
-  clock.reserve(forever)
-  const ahead = next(clock, start + 3_600_000)
+  const clock = new HybridClock(500)
+  const ahead = clock.next(start + 3_600_000)
   assert(clock.accept(ahead - 1, start))
 })
 
 test('stamps only grow over restarts, jumps of the wall clock and messages', () => {
   const random = new SeededRandom(1)
   for (let run = 0; run < 50; run++) {
-    let durableEnd = 0
-    let clock = new HybridClock(durableEnd, 500)
+    let clock = new HybridClock(500)
     let wallMs = start
     let highest = 0
     for (let step = 0; step < 300; step++) {
       wallMs += random.chance(0.02) ? random.between(-3_600_000, 3_600_000) : random.between(0, 50)
-      if (random.chance(0.05)) clock = new HybridClock(durableEnd, 500)
+      if (random.chance(0.05)) {
+        clock = new HybridClock(500)
+        clock.accept(highest, Number.POSITIVE_INFINITY)
+      }
       if (random.chance(0.2)) clock.accept(timestampAt(wallMs + random.between(-1_000, 1_000)), wallMs)
       const timestamp = clock.next(wallMs)
-      if (timestamp !== undefined) {
-        assert(timestamp > highest, `run ${run}, step ${step}`)
-        highest = timestamp
-      }
-      const end = clock.reservationFor(wallMs, 1_000)
-      if (end === undefined) assert(clock.next(wallMs) !== undefined, 'half of the reservation is left')
-      else durableEnd = Math.max(durableEnd, end)
-      // A crash can come between the durable write and this call.
-      if (end !== undefined && random.chance(0.9)) clock.reserve(end)
+      assert(timestamp > highest, `run ${run}, step ${step}`)
+      highest = timestamp
     }
   }
-})
-
-test('a clock issues no stamp that is not reserved', () => {
-  const clock = new HybridClock(0, 500)
-  assert.equal(clock.next(start), undefined)
-  clock.reserve(timestampAt(start + 1_000))
-  assert.equal(clock.next(start + 999), timestampAt(start + 999))
-  assert.equal(clock.next(start + 1_000), undefined)
 })

@@ -22,19 +22,16 @@ export function wallTimeOf(timestamp: Timestamp): number {
  * A hybrid logical clock: its timestamps only grow, and stay close to the wall clock. While the wall clock stands still or goes
  * back, the logical counter advances.
  *
- * No timestamp may be used twice, even after a crash. So the clock issues only timestamps below `reservedEnd`, which its owner
- * has made durable. A restart begins there, and the owner passes the stored timestamps to `accept`.
+ * No timestamp may be used twice, even after a crash. So after a restart, the owner passes every timestamp that it has stored to
+ * `accept`.
  */
 export class HybridClock {
   readonly #aheadMsMax: number
-  #last: Timestamp
-  #reservedEnd: Timestamp
+  #last: Timestamp = 0
 
-  /** `reservedEnd` is the durable one of the last run, or 0. `aheadMsMax` is the clock skew that `accept` tolerates. */
-  constructor(reservedEnd: Timestamp, aheadMsMax: number) {
-    assert(aheadMsMax >= 0, 'a clock accepts stamps from the present')
-    this.#last = reservedEnd
-    this.#reservedEnd = reservedEnd
+  /** `aheadMsMax` is the clock skew that `accept` tolerates. */
+  constructor(aheadMsMax: number) {
+    assert(aheadMsMax >= 0, 'a clock accepts timestamps from the present')
     this.#aheadMsMax = aheadMsMax
   }
 
@@ -43,27 +40,10 @@ export class HybridClock {
     return this.#last
   }
 
-  /** A new timestamp, or undefined if the reserved ones are used up: `reserve` must come first. */
-  next(wallMs: number): Timestamp | undefined {
+  next(wallMs: number): Timestamp {
     const timestamp = Math.max(this.#last + 1, timestampAt(wallMs))
-    if (timestamp >= this.#reservedEnd) return undefined
     this.#last = timestamp
     return timestamp
-  }
-
-  /**
-   * The end of a reservation that lasts for `durationMs`, or undefined if at least half of that is left. The owner makes it
-   * durable, and then calls `reserve`.
-   */
-  reservationFor(wallMs: number, durationMs: number): Timestamp | undefined {
-    const present = Math.max(this.#last, timestampAt(wallMs))
-    if (this.#reservedEnd - present >= timestampAt(durationMs / 2)) return undefined
-    return present + timestampAt(durationMs)
-  }
-
-  /** Call it when `end` is durable. */
-  reserve(end: Timestamp): void {
-    this.#reservedEnd = Math.max(this.#reservedEnd, end)
   }
 
   /**
