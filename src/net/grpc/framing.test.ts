@@ -12,7 +12,6 @@ import {
   formatTimeout,
   isGrpcContentType,
   parseTimeout,
-  statusFromHttp,
   unknownMethodText,
 } from './wire-text.ts'
 
@@ -66,8 +65,6 @@ runTestdata(relative('.', join(import.meta.dirname, 'testdata')), () => {
         return args.map((arg) => `${arg} = ${decodeGrpcMessage(arg)}`).join('\n')
       case 'content-type':
         return args.map((arg) => `${arg} ${isGrpcContentType(arg) ? 'is gRPC' : 'is not'}`).join('\n')
-      case 'http-status':
-        return args.map((arg) => `${arg} ${statusName(statusFromHttp(Number(arg)))}`).join('\n')
       case 'path':
         return args.map((arg) => unknownMethodText(arg, (service) => service === 'test.Known')).join('\n')
       default:

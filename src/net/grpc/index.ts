@@ -24,7 +24,7 @@
  * unary calls, and what the metrics count), stream-call, framing (messages), wire-text (header values); local-call (calls from
  * within the process); health.
  *
- * Sources: grpc/doc/PROTOCOL-HTTP2.md, http-grpc-status-mapping.md, health-checking.md. Error texts equal those of grpc-go,
+ * Sources: grpc/doc/PROTOCOL-HTTP2.md, health-checking.md. Error texts equal those of grpc-go,
  * because clients compare them.
  *
  * Not implemented: compressed responses (optional, and responses are small), server reflection.

@@ -1,5 +1,4 @@
 import { utf8Decode, utf8Encode } from '../../base/util/index.ts'
-import { type GrpcStatus, grpcStatus } from './service.ts'
 
 /** Milliseconds per unit of `grpc-timeout`. Source: grpc/doc/PROTOCOL-HTTP2.md, "TimeoutUnit". */
 const timeoutUnits: Readonly<Record<string, number>> = {
@@ -55,31 +54,6 @@ export function decodeGrpcMessage(encoded: string): string {
     }
   }
   return utf8Decode(Uint8Array.from(bytes)) ?? encoded
-}
-
-/**
- * The status that a client reports for a response that is not gRPC, for example of a proxy.
- *
- * Source: grpc/doc/http-grpc-status-mapping.md.
- */
-export function statusFromHttp(httpStatus: number): GrpcStatus {
-  switch (httpStatus) {
-    case 400:
-      return grpcStatus.internal
-    case 401:
-      return grpcStatus.unauthenticated
-    case 403:
-      return grpcStatus.permissionDenied
-    case 404:
-      return grpcStatus.unimplemented
-    case 429:
-    case 502:
-    case 503:
-    case 504:
-      return grpcStatus.unavailable
-    default:
-      return grpcStatus.unknown
-  }
 }
 
 /** Accepts application/grpc, also with a suffix (+proto) or parameters. */
