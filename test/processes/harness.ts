@@ -15,11 +15,10 @@ export {
 export { eventually } from './harness/eventually.ts'
 export {
   growLog,
-  type NodeStatus,
   nodeOfCommand,
   ProcessNode,
   smallFiles,
   waitReady,
 } from './harness/node.ts'
-export { compileCache, type Exit, exitOnSignals, Program, runToEnd, startProgram } from './harness/program.ts'
+export { compileCache, exitOnSignals, Program, runToEnd, startProgram } from './harness/program.ts'
 export { SupervisedCluster } from './harness/supervised-cluster.ts'

@@ -2,7 +2,7 @@ import { stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Logger, silentLogger } from '../io/index.ts'
-import { isQuorateError, QuorateError } from '../util/index.ts'
+import { isQuorateError, messageOf, QuorateError } from '../util/index.ts'
 import { guardDirectory, type Ownership, unguardDirectory } from './disk.ts'
 import { isLocalFileSystem } from './file-system.ts'
 import { refuseForeignDirectory } from './foreign-directory.ts'
@@ -179,6 +179,5 @@ class HeldLock implements DirectoryLock, Ownership {
 
 function diskError(action: string, directory: string, cause: unknown): QuorateError {
   if (cause instanceof QuorateError) return cause
-  const text = cause instanceof Error ? cause.message : String(cause)
-  return new QuorateError('disk-failed', `${action} ${directory}: ${text}`, { cause })
+  return new QuorateError('disk-failed', `${action} ${directory}: ${messageOf(cause)}`, { cause })
 }

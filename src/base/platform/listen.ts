@@ -1,7 +1,7 @@
 import { lstatSync, unlinkSync } from 'node:fs'
 import { connect, createServer, isIP, type Server, type ServerOpts } from 'node:net'
 import type { Address } from '../io/index.ts'
-import { isQuorateError, QuorateError } from '../util/index.ts'
+import { isQuorateError, messageOf, QuorateError, systemCodeOf } from '../util/index.ts'
 
 /** With port 0, this many free ports are tried until one is free at every address of the name. */
 const freePortAttempts = 20
@@ -45,7 +45,7 @@ async function listenAtPath(server: Server, path: string): Promise<Listening> {
   try {
     return { port: await listen(server, { path }), close }
   } catch (cause) {
-    const isSocket = codeOf(cause) === 'EADDRINUSE' && lstatSync(path).isSocket()
+    const isSocket = systemCodeOf(cause) === 'EADDRINUSE' && lstatSync(path).isSocket()
     const isLeftOver = isSocket && !(await isServed(path))
     if (!isLeftOver) throw pathError(path, cause)
   }
@@ -65,12 +65,12 @@ function isServed(path: string): Promise<boolean> {
       socket.destroy()
       resolve(true)
     })
-    socket.on('error', (error) => resolve(codeOf(error) !== 'ECONNREFUSED'))
+    socket.on('error', (error) => resolve(systemCodeOf(error) !== 'ECONNREFUSED'))
   })
 }
 
 function pathError(path: string, cause: unknown): QuorateError {
-  const isUsed = codeOf(cause) === 'EADDRINUSE'
+  const isUsed = systemCodeOf(cause) === 'EADDRINUSE'
   const reason = isUsed ? 'another process uses it, or it is no socket' : messageOf(cause)
   const code = isUsed ? 'address-in-use' : 'address-invalid'
   return new QuorateError(code, `cannot listen on the Unix socket ${path}: ${reason}`, { cause })
@@ -142,18 +142,18 @@ function listen(server: Server, address: Address | { readonly path: string }): P
 
 /** Whether the machine lacks the address or its protocol. */
 function isAbsent(cause: unknown): boolean {
-  return ['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EINVAL'].includes(codeOf(cause))
+  return ['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EINVAL'].includes(systemCodeOf(cause))
 }
 
 function listenError(address: Address, name: string, cause: unknown): QuorateError {
   const host = address.host.includes(':') ? `[${address.host}]` : address.host
   const where = `${host}:${address.port}${name === address.host ? '' : ` (${name})`}`
-  const code = codeOf(cause) === 'EADDRINUSE' ? 'address-in-use' : 'address-invalid'
+  const code = systemCodeOf(cause) === 'EADDRINUSE' ? 'address-in-use' : 'address-invalid'
   return new QuorateError(code, `cannot listen on ${where}: ${reasonOf(cause)}`, { cause })
 }
 
 function reasonOf(cause: unknown): string {
-  switch (codeOf(cause)) {
+  switch (systemCodeOf(cause)) {
     case 'EADDRINUSE':
       return 'the address is already in use; end what listens there, or take another port'
     case 'EADDRNOTAVAIL':
@@ -167,12 +167,4 @@ function reasonOf(cause: unknown): string {
     default:
       return messageOf(cause)
   }
-}
-
-function messageOf(cause: unknown): string {
-  return cause instanceof Error ? cause.message : String(cause)
-}
-
-function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : ''
 }

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { chown, link, open, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { QuorateError } from '../util/index.ts'
+import { QuorateError, systemCodeOf } from '../util/index.ts'
 import {
   describeOwner,
   findOwnerProcess,
@@ -104,7 +104,7 @@ class HeldLockFile implements LockFile {
       if ((await lockNumbers(directory)).at(-1) === this.#number) return undefined
     } catch (error) {
       // An error of the disk does not mean that the lock is lost.
-      if (codeOf(error) !== 'ENOENT') return undefined
+      if (systemCodeOf(error) !== 'ENOENT') return undefined
     }
     const owner = await newestOwner(directory).catch(() => undefined)
     const what = owner === undefined ? 'its lock file is gone' : `${describeOwner(owner)} took it`
@@ -118,7 +118,7 @@ class HeldLockFile implements LockFile {
       await overwrite(pathOf(this.#directory, this.#number), text.padEnd(JSON.stringify(this.#owner).length))
     } catch (error) {
       // The directory was removed, so there is nothing to release.
-      if (codeOf(error) !== 'ENOENT') throw error
+      if (systemCodeOf(error) !== 'ENOENT') throw error
     }
   }
 }
@@ -155,7 +155,7 @@ async function createLock(directory: string, number: number, owner: Owner): Prom
     return true
   } catch (error) {
     // ENOENT: the owner of a newer lock has removed the draft.
-    if (codeOf(error) === 'EEXIST' || codeOf(error) === 'ENOENT') return false
+    if (systemCodeOf(error) === 'EEXIST' || systemCodeOf(error) === 'ENOENT') return false
     throw error
   } finally {
     await rm(draft, { force: true })
@@ -214,7 +214,7 @@ async function readOwner(directory: string, number: number): Promise<Owner | 'go
   try {
     return parseOwner(await readFile(pathOf(directory, number), 'utf8')) ?? 'unreadable'
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return 'gone'
+    if (systemCodeOf(error) === 'ENOENT') return 'gone'
     throw error
   }
 }
@@ -225,8 +225,4 @@ function pathOf(directory: string, number: number): string {
 
 function draftPath(directory: string): string {
   return join(directory, `${draftPrefix}${process.pid}.${randomBytes(6).toString('hex')}`)
-}
-
-function codeOf(error: unknown): unknown {
-  return error instanceof Error && 'code' in error ? error.code : undefined
 }

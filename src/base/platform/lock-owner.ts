@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { readFileSync, readlinkSync } from 'node:fs'
 import { hostname, uptime } from 'node:os'
+import { systemCodeOf } from '../util/index.ts'
 
 /**
  * The owner of a data directory, as its lock file describes it in JSON. The other fields are missing in files of builds that did
@@ -120,7 +121,7 @@ export function findOwnerProcess(owner: Owner): ProcessStatus {
     process.kill(owner.pid, 0)
   } catch (error) {
     // EPERM: the process exists and belongs to another user.
-    if (error instanceof Error && 'code' in error && error.code === 'ESRCH') return 'none'
+    if (systemCodeOf(error) === 'ESRCH') return 'none'
   }
   const found = readProcess(owner.pid)
   if (found === undefined) return isThisProcess(owner) ? 'owner' : 'unknown'

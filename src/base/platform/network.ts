@@ -8,7 +8,7 @@ import type {
   Logger,
   Network,
 } from '../io/index.ts'
-import { assert, freeMemory, QuorateError } from '../util/index.ts'
+import { assert, freeMemory, messageOf, QuorateError } from '../util/index.ts'
 import { type ListenAt, listenAt } from './listen.ts'
 import { clientNameOf } from './tls-server.ts'
 
@@ -265,10 +265,4 @@ function guard(connection: Connection, logger: Logger, handler: string, run: () 
     logger.log('error', 'connection-handler-failed', fields)
     connection.destroy()
   }
-}
-
-/** The message of an error. If a connect failed at each address of a name, the messages of all. */
-function messageOf(error: unknown): string {
-  if (error instanceof AggregateError) return error.errors.map(messageOf).join('; ')
-  return error instanceof Error ? error.message : String(error)
 }

@@ -1,5 +1,5 @@
 /**
- * base: utilities that every module may import: assertions, error codes, byte formats, the checksum, seeded random
+ * base/util: utilities that every module may import: assertions, error codes, byte formats, the checksum, seeded random
  * numbers, a bounded queue, a map for any strings, and work in steps. Pure: no clock, no network, no disk.
  */
 export { AssertionError, assert, present, unreachable } from './assert.ts'
@@ -27,7 +27,7 @@ export {
 export { crc32c } from './crc32c.ts'
 export { type ErrorCode, errorCodes } from './error-codes.ts'
 export { ErrorWithoutStack } from './error-without-stack.ts'
-export { isQuorateError, QuorateError } from './errors.ts'
+export { isQuorateError, messageOf, QuorateError, stackOf, systemCodeOf } from './errors.ts'
 export { freeMemory } from './free-memory.ts'
 export { type ClusterId, compareIds, formatId, type LeaseId, type NodeId, noNode } from './ids.ts'
 export { SeededRandom } from './random.ts'

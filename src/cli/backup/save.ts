@@ -6,7 +6,7 @@ import { decodeRangeResponse, encodeRangeRequest, plainRangeRequest } from '../.
 import { openTopicBackup, removeUnused } from '../../kafka/backup/index.ts'
 import type { MemberClient } from '../../sdk/client/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
-import { connectMember } from '../shared/member-flags.ts'
+import { connectMember, endpointsOf } from '../shared/member-flags.ts'
 import { saveKeys } from './keys-part.ts'
 import {
   format,
@@ -24,8 +24,6 @@ import { addTopicsPart } from './topics-part.ts'
 
 /** Runs `work` with a new connection and a new token, because a part can take longer than the token's TTL. */
 type WithClient = <Result>(work: (client: MemberClient) => Promise<Result>) => Promise<Result>
-
-const defaultEndpoint = 'http://127.0.0.1:2379'
 
 /**
  * Saves everything into the directory. The previous backup stays intact until the new one is complete. Errors:
@@ -82,13 +80,11 @@ async function saveParts(
 
 /** Finds the first endpoint that serves a linearizable read, and therefore has all acknowledged keys. */
 async function findMember(args: ClientArguments): Promise<{ withClient: WithClient; cluster: string }> {
-  const { QUORATE_ENDPOINTS, ETCDCTL_ENDPOINTS } = process.env
-  const endpoints = args.text('endpoints') ?? (QUORATE_ENDPOINTS || ETCDCTL_ENDPOINTS || defaultEndpoint)
   const request = encodeRangeRequest({ ...plainRangeRequest, key: Uint8Array.of(0), countOnly: true })
   const failures: string[] = []
-  for (const endpoint of endpoints.split(',')) {
+  for (const endpoint of endpointsOf(args)) {
     const withClient: WithClient = (work) => {
-      const client = connectMember(args, { address: endpoint.trim() })
+      const client = connectMember(args, { address: endpoint })
       return work(client).finally(() => client.close())
     }
     try {

@@ -10,7 +10,7 @@ import {
   statSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { QuorateError } from '../../base/util/index.ts'
+import { messageOf, QuorateError } from '../../base/util/index.ts'
 import { type Backup, changesAfter, openBackup } from '../../etcd/backup/index.ts'
 import type { BoltSource } from '../../etcd/bbolt/index.ts'
 import { Progress } from '../shared/output.ts'
@@ -165,9 +165,6 @@ function openFile(path: string): number {
   try {
     return openSync(path, 'r')
   } catch (error) {
-    throw new QuorateError(
-      'file-not-found',
-      `cannot open the backup: ${error instanceof Error ? error.message : error}`,
-    )
+    throw new QuorateError('file-not-found', `cannot open the backup: ${messageOf(error)}`)
   }
 }

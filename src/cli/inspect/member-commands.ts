@@ -10,7 +10,7 @@ import {
   type StatusResponse,
 } from '../../etcd/codec/index.ts'
 import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
-import { connectMember } from '../shared/member-flags.ts'
+import { callMember } from '../shared/member-flags.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { livenessCells, livenessOf } from './member-liveness.ts'
 
@@ -31,7 +31,7 @@ export async function runMembers(args: KeyArguments): Promise<void> {
       : (['/etcdserverpb.Cluster/MemberRemove', encodeMemberIdRequest({ id: memberId(name) })] as const)
   // Send the change to one member, and never retry it: its outcome can be unknown.
   const { endpoint } = await listMembers(args)
-  await call(args, endpoint, path, request)
+  await callMember(args, endpoint, path, request)
 }
 
 function memberId(text: string): bigint {
@@ -110,7 +110,7 @@ async function statusOf(
   const [url] = member.clientUrls
   if (url === undefined) return { problem: 'has not started yet' }
   try {
-    const response = await call(args, url, '/etcdserverpb.Maintenance/Status')
+    const response = await callMember(args, url, '/etcdserverpb.Maintenance/Status')
     return { status: decodeStatusResponse(response) }
   } catch (error) {
     if (!isQuorateError(error)) throw error
@@ -135,7 +135,7 @@ async function listMembers(
   let failure: unknown
   for (const endpoint of args.endpoints) {
     try {
-      const response = await call(args, endpoint, '/etcdserverpb.Cluster/MemberList')
+      const response = await callMember(args, endpoint, '/etcdserverpb.Cluster/MemberList')
       return { members: decodeMembersResponse(response).members, endpoint }
     } catch (error) {
       failure = error
@@ -147,23 +147,9 @@ async function listMembers(
 /** Undefined if the member runs etcd or an older version. */
 async function viewFrom(args: KeyArguments, endpoint: string): Promise<MembersViewResponse | undefined> {
   try {
-    return decodeMembersViewResponse(await call(args, endpoint, '/quorate.Members/View'))
+    return decodeMembersViewResponse(await callMember(args, endpoint, '/quorate.Members/View'))
   } catch (error) {
     if (!isQuorateError(error, 'unimplemented')) throw error
     return undefined
-  }
-}
-
-async function call(
-  args: KeyArguments,
-  address: string,
-  path: string,
-  request: Uint8Array = new Uint8Array(0),
-): Promise<Uint8Array> {
-  const server = connectMember(args, { address })
-  try {
-    return await server.call(path, request)
-  } finally {
-    server.close()
   }
 }

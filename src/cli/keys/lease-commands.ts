@@ -3,7 +3,7 @@ import { decodeLeaseLeasesResponse } from '../../etcd/codec/index.ts'
 import type { CallOptions } from '../../sdk/api/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
 import { hexId, type KeyArguments, shownText } from '../shared/key-arguments.ts'
-import { connectMember } from '../shared/member-flags.ts'
+import { callMember } from '../shared/member-flags.ts'
 import { onStop, printJson, printTable } from '../shared/output.ts'
 
 const renewalsPerTtl = 3
@@ -68,20 +68,15 @@ export async function runShow(client: Client, args: KeyArguments): Promise<void>
 }
 
 export async function runList(client: Client, args: KeyArguments): Promise<void> {
-  const server = connectMember(args, { address: args.endpoints[0] })
-  try {
-    const response = await server.call('/etcdserverpb.Lease/LeaseLeases', new Uint8Array(0))
-    const leases = await Promise.all(
-      decodeLeaseLeasesResponse(response).leases.map(({ id }) => client.getLease(id, callOptions(args))),
-    )
-    const rows = leases.flatMap((lease) => {
-      if (lease === undefined) return []
-      const { ttlSeconds, remainingSeconds, keys } = lease
-      return [{ id: hexId(lease.id), ttlSeconds, remainingSeconds, keys: keys.length }]
-    })
-    if (args.isJson) for (const row of rows) printJson(row)
-    else printTable(['ID', 'TTL', 'LEFT', 'KEYS'], rows.map(Object.values))
-  } finally {
-    server.close()
-  }
+  const response = await callMember(args, args.endpoints[0], '/etcdserverpb.Lease/LeaseLeases')
+  const leases = await Promise.all(
+    decodeLeaseLeasesResponse(response).leases.map(({ id }) => client.getLease(id, callOptions(args))),
+  )
+  const rows = leases.flatMap((lease) => {
+    if (lease === undefined) return []
+    const { ttlSeconds, remainingSeconds, keys } = lease
+    return [{ id: hexId(lease.id), ttlSeconds, remainingSeconds, keys: keys.length }]
+  })
+  if (args.isJson) for (const row of rows) printJson(row)
+  else printTable(['ID', 'TTL', 'LEFT', 'KEYS'], rows.map(Object.values))
 }

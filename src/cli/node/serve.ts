@@ -1,4 +1,5 @@
 import { isIPv6 } from 'node:net'
+import { messageOf } from '../../base/util/index.ts'
 import {
   configFromFlags,
   createEnvironment,
@@ -23,7 +24,7 @@ export async function runServe(args: readonly string[]): Promise<void> {
   let server: Server | undefined
   let isStopping = false
   const fail = (error: unknown): void => {
-    process.stderr.write(`quorate: ${error instanceof Error ? error.message : String(error)}\n`)
+    process.stderr.write(`quorate: ${messageOf(error)}\n`)
     process.exit(exitCodeOf(error))
   }
   const stop = (timeoutMs: number): void => {

@@ -3,7 +3,7 @@ import { type ParseArgsConfig, parseArgs } from 'node:util'
 import type { Address } from '../../base/io/index.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { createNodeNetwork, createNodeTime, type NodeNetworkOptions } from '../../base/platform/index.ts'
-import { QuorateError } from '../../base/util/index.ts'
+import { messageOf, QuorateError } from '../../base/util/index.ts'
 import { type ClientLogin, KafkaClient, passwordLogin, tokenLogin } from '../../kafka/client/index.ts'
 import { nearest } from '../../server/main/index.ts'
 import { readPassword } from './passwords.ts'
@@ -12,18 +12,22 @@ import { scramLogin } from './scram-login.ts'
 type Flag = { readonly type: 'string' | 'boolean'; readonly multiple?: boolean; readonly short?: string }
 export type Flags = Readonly<Record<string, Flag>>
 
-/** The flags of all commands for topics. */
-const commonFlags = {
-  brokers: { type: 'string' },
+/** The flags of every command that connects to a server. */
+export const connectionFlags: Flags = {
   timeout: { type: 'string' },
-  json: { type: 'boolean' },
+  user: { type: 'string' },
+  'password-file': { type: 'string' },
   'ca-file': { type: 'string' },
   'cert-file': { type: 'string' },
   'key-file': { type: 'string' },
-  user: { type: 'string' },
-  'password-file': { type: 'string' },
+}
+/** The flags of all commands for topics. */
+const commonFlags: Flags = {
+  brokers: { type: 'string' },
+  json: { type: 'boolean' },
+  ...connectionFlags,
   'sasl-mechanism': { type: 'string' },
-} as const satisfies Flags
+}
 
 /** The CA that a client trusts, and its own certificate and key. */
 interface TlsFiles {
@@ -103,7 +107,7 @@ export class ClientArguments {
     try {
       return path === undefined ? undefined : readFileSync(path)
     } catch (error) {
-      throw new QuorateError('flag-invalid', `--${flag}: ${error instanceof Error ? error.message : error}`)
+      throw new QuorateError('flag-invalid', `--${flag}: ${messageOf(error)}`)
     }
   }
 

@@ -1,5 +1,5 @@
 // Text that users pass in files and on standard input, as editors and shells of all systems save it.
-import { QuorateError } from '../../base/util/index.ts'
+import { QuorateError, systemCodeOf } from '../../base/util/index.ts'
 
 const lineBytesMax = 128 * 1024 * 1024
 const lineFeed = 10
@@ -85,7 +85,6 @@ async function* untilClosed(input: Chunks): Chunks {
   try {
     yield* input
   } catch (error) {
-    if (!(error instanceof Error && 'code' in error && error.code === 'ERR_STREAM_PREMATURE_CLOSE'))
-      throw error
+    if (systemCodeOf(error) !== 'ERR_STREAM_PREMATURE_CLOSE') throw error
   }
 }

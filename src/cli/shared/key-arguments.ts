@@ -2,7 +2,7 @@ import { QuorateError, utf8Decode } from '../../base/util/index.ts'
 import { connect } from '../../sdk/client/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
 import { ClientArguments, type Flags } from './client-arguments.ts'
-import { etcdClientFlags, loginOf } from './member-flags.ts'
+import { endpointsOf, etcdClientFlags, loginOf } from './member-flags.ts'
 
 const defaultEndpoints = '127.0.0.1:2379'
 const defaultTimeoutSeconds = 10
@@ -13,11 +13,8 @@ export class KeyArguments extends ClientArguments {
     super(args, flags, { ...etcdClientFlags, json: { type: 'boolean' } })
   }
 
-  /** Members of the cluster; one is enough. etcdctl's variable counts, too. */
   get endpoints(): readonly string[] {
-    const { QUORATE_ENDPOINTS, ETCDCTL_ENDPOINTS } = process.env
-    const text = this.text('endpoints') ?? (QUORATE_ENDPOINTS || ETCDCTL_ENDPOINTS || defaultEndpoints)
-    return text.split(',').map((part) => part.trim())
+    return endpointsOf(this, defaultEndpoints)
   }
 
   get timeoutMs(): number {

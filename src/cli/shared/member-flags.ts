@@ -1,21 +1,13 @@
-import { QuorateError } from '../../base/util/index.ts'
+import { emptyBytes, QuorateError } from '../../base/util/index.ts'
 import { type Endpoint, MemberClient } from '../../sdk/client/index.ts'
-import type { ClientArguments, Flags } from './client-arguments.ts'
+import { type ClientArguments, connectionFlags, type Flags } from './client-arguments.ts'
 import { readPassword } from './passwords.ts'
 
 const defaultEndpoint = 'http://127.0.0.1:2379'
 const defaultTimeoutSeconds = 30
 
 /** The flags of commands that connect to a server of etcd's API. */
-export const etcdClientFlags: Flags = {
-  endpoints: { type: 'string' },
-  timeout: { type: 'string' },
-  user: { type: 'string' },
-  'password-file': { type: 'string' },
-  'ca-file': { type: 'string' },
-  'cert-file': { type: 'string' },
-  'key-file': { type: 'string' },
-}
+export const etcdClientFlags: Flags = { endpoints: { type: 'string' }, ...connectionFlags }
 
 interface MemberFlags {
   readonly server?: string
@@ -40,6 +32,24 @@ export function connectMember(
     timeoutMs: timeoutSeconds * 1_000,
     timeoutText: `no answer for ${timeoutSeconds} s (--timeout)`,
   })
+}
+
+/** Makes one call on a connection of its own. */
+export function callMember(
+  args: ClientArguments,
+  address: string | undefined,
+  path: string,
+  request: Uint8Array = emptyBytes,
+): Promise<Uint8Array> {
+  const member = connectMember(args, { address })
+  return member.call(path, request).finally(() => member.close())
+}
+
+/** The members from --endpoints or the environment. etcdctl's variable counts, too. */
+export function endpointsOf(args: ClientArguments, fallback: string = defaultEndpoint): readonly string[] {
+  const { QUORATE_ENDPOINTS, ETCDCTL_ENDPOINTS } = process.env
+  const text = args.text('endpoints') ?? (QUORATE_ENDPOINTS || ETCDCTL_ENDPOINTS || fallback)
+  return text.split(',').map((part) => part.trim())
 }
 
 /** Returns the credentials from the flags or, without a prefix, from the environment. Error: `flag-invalid`. */

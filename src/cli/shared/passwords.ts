@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { QuorateError } from '../../base/util/index.ts'
+import { messageOf, QuorateError } from '../../base/util/index.ts'
 import type { Credentials, ScramMechanism, ScramVerifier } from '../../cluster/auth/index.ts'
 import { saltPassword, scramVerifier } from '../../cluster/authenticator/index.ts'
 import { textOf } from './input-text.ts'
@@ -26,7 +26,7 @@ export function readPassword(file: string): string {
   try {
     text = textOf(readFileSync(file))
   } catch (error) {
-    throw new QuorateError('flag-invalid', `the password: ${error instanceof Error ? error.message : error}`)
+    throw new QuorateError('flag-invalid', `the password: ${messageOf(error)}`)
   }
   if (text === undefined)
     throw new QuorateError('flag-invalid', `the password in ${file} is not text in UTF-8`)

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { sleep } from '../../base/io/index.ts'
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { isQuorateError, messageOf, QuorateError } from '../../base/util/index.ts'
 import {
   commitOffsets,
   committedOffsets,
@@ -307,7 +307,7 @@ function secretFromFile(args: ClientArguments): string | undefined {
   try {
     text = readFileSync(path, 'utf8')
   } catch (error) {
-    throw new QuorateError('flag-invalid', `--secret-file: ${error instanceof Error ? error.message : error}`)
+    throw new QuorateError('flag-invalid', `--secret-file: ${messageOf(error)}`)
   }
   const secrets = text.split(/\s+/).filter((secret) => secret !== '')
   const problem = problemOf('--secret-file', secretsProblem(secrets.join(',')))

@@ -2,6 +2,7 @@ import type { ServerHttp2Session, ServerOptions } from 'node:http2'
 import type { Socket } from 'node:net'
 import type { Logger } from '../../base/io/index.ts'
 import { clientNameOf } from '../../base/platform/index.ts'
+import { stackOf } from '../../base/util/index.ts'
 import type { Calls } from '../grpc/index.ts'
 import { headerList } from '../http2/index.ts'
 import { NodeStream } from './node-stream.ts'
@@ -43,8 +44,7 @@ export class NodeSession implements Session {
     const callContext = calls.context(peer, clientNameOf(socket))
     this.#endStreams = () => calls.endStreams(callContext)
     const onError = (error: unknown): void => {
-      const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
-      logger.log('error', 'grpc-dispatch-failed', { peer, error: text })
+      logger.log('error', 'grpc-dispatch-failed', { peer, error: stackOf(error) })
     }
     session.on('stream', (stream, _headers, _flags, rawHeaders) => {
       this.#openCallCount++

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Logger, Time } from '../../base/io/index.ts'
 import { clientNameOf } from '../../base/platform/index.ts'
+import { stackOf } from '../../base/util/index.ts'
 import type { CallContext, Calls } from '../grpc/index.ts'
 import {
   type ConnectionListener,
@@ -261,8 +262,10 @@ export class OwnSession implements Session, ConnectionListener {
 
   /** A bug of the server ends this connection and no other. */
   #onInternalError(error: unknown): void {
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
-    this.#context.logger.log('error', 'grpc-dispatch-failed', { peer: peerOf(this.#socket), error: text })
+    this.#context.logger.log('error', 'grpc-dispatch-failed', {
+      peer: peerOf(this.#socket),
+      error: stackOf(error),
+    })
     this.#socket.destroy()
   }
 

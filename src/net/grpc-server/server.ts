@@ -9,7 +9,7 @@ import {
   unlimitedBudget,
 } from '../../base/io/index.ts'
 import { type ListenAt, listenAt, type TlsServer } from '../../base/platform/index.ts'
-import { assert } from '../../base/util/index.ts'
+import { assert, stackOf } from '../../base/util/index.ts'
 import { CallCounts, Calls, type GrpcServices } from '../grpc/index.ts'
 import { ClientListener } from '../listener/index.ts'
 import { AddressPenalties } from './address-penalties.ts'
@@ -76,7 +76,7 @@ export interface GrpcGauges {
 
 /** Creates a gRPC server that also serves HTTP/1 on the same port. */
 export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
-  const { services, callCounts = new CallCounts(), time, logger, onHttp1Request } = options
+  const { services, callCounts = new CallCounts(), time, logger } = options
   const limits: GrpcLimits = { ...defaultLimits, ...options.limits }
   const counts = { refused: 0 }
   const calls = new Calls({ ...limits, services, counts: callCounts, time, logger, defer, gunzip })
@@ -94,20 +94,8 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     close: (connection) => connection.destroy(),
   })
   const openRequests = new WeakSet<IncomingMessage>()
-  const listenWith = options.listenAt ?? listenAt
-  const shared = {
-    limits,
-    time,
-    logger,
-    startSession,
-    penalties,
-    counts,
-    listener,
-    onBuffered: enforceOncePerTurn(listener),
-    onHttp1Request,
-    openRequests,
-    listenWith,
-  }
+  const onBuffered = enforceOncePerTurn(listener)
+  const shared = { ...options, limits, startSession, penalties, counts, listener, onBuffered, openRequests }
   return {
     calls,
     keepOpen: (request) => void openRequests.add(request),
@@ -158,16 +146,13 @@ function enforceOncePerTurn(listener: ClientListener<ClientConnection>): Connect
 }
 
 interface Shared
-  extends Pick<
-    ConnectionContext,
-    'limits' | 'time' | 'logger' | 'startSession' | 'penalties' | 'onBuffered'
-  > {
+  extends GrpcServerOptions,
+    Pick<ConnectionContext, 'startSession' | 'penalties' | 'onBuffered'> {
+  readonly limits: GrpcLimits
   readonly counts: { refused: number }
   readonly listener: ClientListener<ClientConnection>
-  readonly onHttp1Request: GrpcServerOptions['onHttp1Request']
   /** HTTP/1 requests whose bodies may stay open. */
   readonly openRequests: WeakSet<IncomingMessage>
-  readonly listenWith: ListenAt
 }
 
 async function startListening(
@@ -205,7 +190,7 @@ async function startListening(
   const port = await listener.listen<Socket>({
     async bind(accept) {
       server.on('connection', accept)
-      const listening = await shared.listenWith(server, address, socketOptions)
+      const listening = await (shared.listenAt ?? listenAt)(server, address, socketOptions)
       return {
         address: { host: address.host, port: listening.port },
         async close() {
@@ -262,8 +247,7 @@ function createHttp1Server(shared: Shared): Server {
     try {
       onHttp1Request?.(request, response)
     } catch (error) {
-      const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
-      logger.log('error', 'http-handler-failed', { path: request.url, error: text })
+      logger.log('error', 'http-handler-failed', { path: request.url, error: stackOf(error) })
       request.socket.destroy()
     }
   })

@@ -4,7 +4,7 @@
  */
 
 import type { Logger, Time, Timer } from '../../base/io/index.ts'
-import { assert } from '../../base/util/index.ts'
+import { assert, stackOf } from '../../base/util/index.ts'
 import {
   type HeaderList,
   type Http2ErrorCode,
@@ -338,9 +338,8 @@ export class Call implements GrpcUnaryCall, StreamListener {
   }
 
   logError(error: unknown): void {
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
     const { logger, peer } = this.#context
-    logger.log('error', 'grpc-handler-failed', { path: this.path, peer, error: text })
+    logger.log('error', 'grpc-handler-failed', { path: this.path, peer, error: stackOf(error) })
   }
 
   defer(run: () => void): void {

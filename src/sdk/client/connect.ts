@@ -1,9 +1,8 @@
-import { createNodeTime } from '../../base/platform/index.ts'
+import { createNodeEntropy, createNodeTime } from '../../base/platform/index.ts'
 import { createQuietTime, describe, invalid, optional, readFields } from '../embedded/index.ts'
 import { type Client, createCoordination } from '../recipes/index.ts'
 import type { ClientTlsOptions } from './dial.ts'
 import { readEndpoints } from './endpoints.ts'
-import { entropy } from './entropy.ts'
 import { Members } from './members.ts'
 import { RemoteStore } from './remote-store.ts'
 
@@ -36,7 +35,7 @@ export function connect(members: string | URL | readonly (string | URL)[], optio
     store,
     time: createNodeTime(),
     backgroundTime: createQuietTime(),
-    entropy,
+    entropy: createNodeEntropy(),
     closing: closing.signal,
   })
   return Object.assign(store, recipes)

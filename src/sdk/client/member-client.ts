@@ -1,5 +1,5 @@
 import { isIP, type Socket } from 'node:net'
-import { type ErrorCode, QuorateError } from '../../base/util/index.ts'
+import { type ErrorCode, messageOf, QuorateError } from '../../base/util/index.ts'
 import { grpcStatus } from '../../net/grpc/index.ts'
 import type { CallEnd } from './call-end.ts'
 import { Connection } from './connection.ts'
@@ -115,8 +115,7 @@ export class MemberClient {
       const pace = { tickMs: timeoutMs / 3, callTicks: 1, idleTicks: 1, pingDistanceTicks: 0, timeoutText }
       return new Connection(socket, () => undefined, pace)
     } catch (error) {
-      const errors: unknown[] = error instanceof AggregateError ? error.errors : [error]
-      throw this.#error('connection-lost', errors.map((each) => (each as Error).message).join('; '))
+      throw this.#error('connection-lost', messageOf(error))
     }
   }
 

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { QuorateError } from '../../base/util/index.ts'
+import { messageOf, QuorateError } from '../../base/util/index.ts'
 import { Connection } from './connection.ts'
 import { type ClientTlsOptions, dial } from './dial.ts'
 import type { Endpoint } from './endpoints.ts'
@@ -81,7 +81,7 @@ export class Members {
       try {
         return await this.#connect(endpoint)
       } catch (error) {
-        const text = error instanceof Error ? error.message : String(error)
+        const text = messageOf(error)
         reasons.push(text.includes(endpoint.text) ? text : `${endpoint.text}: ${text}`)
         this.#preferNext()
       }

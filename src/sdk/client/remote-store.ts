@@ -1,4 +1,5 @@
 import { randomU64 } from '../../base/io/index.ts'
+import { createNodeEntropy } from '../../base/platform/index.ts'
 import { copyBytes, isQuorateError, type LeaseId, QuorateError } from '../../base/util/index.ts'
 import type { RangeResponse } from '../../etcd/codec/index.ts'
 import type { KeyValue, TransactionOperation, TransactionResult, WatchEvent } from '../../etcd/mvcc/index.ts'
@@ -41,7 +42,6 @@ import {
 } from '../embedded/index.ts'
 import type { Client, Coordination } from '../recipes/index.ts'
 import { Credentials, type Login } from './credentials.ts'
-import { entropy } from './entropy.ts'
 import { ClientLease } from './leases.ts'
 import { readLongList } from './long-list.ts'
 import type { Members } from './members.ts'
@@ -222,7 +222,7 @@ export class RemoteStore implements Omit<Client, keyof Coordination> {
 
   /** The client chooses the id, so it can retry the request: a lease with this id can only be its own. */
   async #grant(wait: WaitOptions, ttlSeconds: number): Promise<{ id: LeaseId; ttlSeconds: number }> {
-    const id = BigInt.asUintN(62, randomU64(entropy)) + 1n
+    const id = BigInt.asUintN(62, randomU64(createNodeEntropy())) + 1n
     try {
       const { ttl } = await this.#call(methods.grantLease, { id, ttl: ttlSeconds }, 'idempotent', wait)
       return { id, ttlSeconds: ttl }
