@@ -1,5 +1,5 @@
 /**
- * etcd: the services of the etcd v3 API. They decode and check a request, call the Raft group (`node.group`) or read the
+ * server: the services of the etcd v3 API. They decode and check a request, call the Raft group (`node.group`) or read the
  * state machine (`node.core`), and encode the response. Only open streams have state here.
  *
  * Invariants:
@@ -10,18 +10,18 @@
  *    arrived. If its leadership is in doubt, the client gets an error and never a wrong number.
  * 4. A slow client blocks only its own stream. The responses that wait for it are bounded; the state machine keeps the
  *    rest.
- * 5. Every error has a code of base/error-codes.ts and a row in error-map.ts. A failed write reports in the trailer
+ * 5. Every error has a code of base/util/error-codes.ts and a row in error-map.ts. A failed write reports in the trailer
  *    `quorate-outcome` whether it may have been applied.
  * 6. While access control is on, nobody reads or writes without permission. A method without an access rule is refused.
  *
  * Reading order:
- * - node.ts: what the services need from their node. methods.ts: the steps that all methods share.
- * - access.ts: who may call which method, and the checks of reads and writes. watch-access.ts: the same for watchers.
+ * - node.ts: the needs of the services. methods.ts: the steps that all methods share.
+ * - access.ts: the permission for each method, and the checks of reads and writes. watch-access.ts: the same for watchers.
  * - One file for each service: kv.ts with range-stream.ts, watch.ts, lease.ts, cluster.ts, maintenance.ts, auth.ts.
  *   records.ts, backup.ts and log.ts are Quorate's own.
  * - lock.ts, election.ts: services that call the others for their client. contenders.ts has the recipe, inner-calls.ts the calls.
- * - read-scheduler.ts: keeps large reads from blocking the event loop. transaction-reads.ts: what a transaction may read.
- * - lease-question.ts, cluster-alarms.ts: questions that members ask their leader.
+ * - read-scheduler.ts: keeps large reads from blocking the event loop. transaction-reads.ts: the limit for reads.
+ * - lease-question.ts, cluster-alarms.ts: RPCs from members to their leader.
  *
  * Quorate's additions to etcd's methods travel as gRPC metadata (methods.ts): sessions, which make retries safe, and reads at a
  * minimum revision.
@@ -70,10 +70,10 @@ export {
 } from './node.ts'
 export { alarmsOfProblems } from './problems.ts'
 
-/** Time limit of the leader for a question of another member. That member has a timeout of its own. */
+/** Time limit of the leader for an RPC of another member. That member has a timeout of its own. */
 const questionTimeoutMs = 5000
 
-/** All methods of the v3 API by path. Also registers the answers to questions that other members ask their leader. */
+/** All methods of the v3 API by path. Also registers the handlers for RPCs from other members to their leader. */
 export function createEtcdServices(node: EtcdNode): GrpcServices {
   handleRpcs(node)
   const monitor = new LeaderMonitor(node)

@@ -17,7 +17,7 @@ export interface EtcdNode {
   /** Limits the size of the store. `reserve` is called before a write is proposed. Error: `disk-full`. Default: no limit. */
   readonly quota?: { reserve(bytes: number): void }
   readonly options: EtcdOptions
-  /** Who may do what. Default: the member has no users, and everybody may do everything. */
+  /** Users and permissions. Default: the member has no users, and everybody may do everything. */
   readonly access?: NodeAccess
   /** Called when a proposal fails, also when its outcome is unknown. */
   readonly proposalFailed?: () => void
