@@ -6,8 +6,8 @@ import {
   type Position,
   RecordReader,
 } from '../../kafka/client/index.ts'
-import { decompress } from '../decompress.ts'
 import { onStop } from '../shared/output.ts'
+import { decompress } from './decompress.ts'
 import type { RecordPrinter } from './record-printer.ts'
 import { groupPositions, type Start } from './start-position.ts'
 

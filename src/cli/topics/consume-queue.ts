@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { type KafkaClient, ShareConsumer } from '../../kafka/client/index.ts'
-import { decompress } from '../decompress.ts'
 import { onStop } from '../shared/output.ts'
+import { decompress } from './decompress.ts'
 import type { RecordPrinter } from './record-printer.ts'
 
 /** Consumes a topic as a member of a share group. Delivery is at least once: records are acknowledged after they are printed. */

@@ -1,10 +1,10 @@
 import { QuorateError } from '../../base/util/index.ts'
 import { type KafkaClient, RecordReader } from '../../kafka/client/index.ts'
-import { decompress } from '../decompress.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { onStop } from '../shared/output.ts'
 import { consumeInGroup } from './consume-in-group.ts'
 import { consumeQueue } from './consume-queue.ts'
+import { decompress } from './decompress.ts'
 import { RecordPrinter } from './record-printer.ts'
 import { parseStart, partitionsOf, positionsAt } from './start-position.ts'
 
