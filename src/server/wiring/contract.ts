@@ -1,6 +1,5 @@
 import type { Address, Disk, Entropy, Logger, Maybe, Network, NodeBudget, Time } from '../../base/io/index.ts'
-import type { Authenticator } from '../../cluster/auth/index.ts'
-import type { AuthenticatorOptions } from '../../cluster/authenticator/index.ts'
+import type { AccessControl, Authenticator, Credentials } from '../../cluster/auth/index.ts'
 import type { ClusterOptions } from '../../cluster/nodes/index.ts'
 import type { ConsistentCore } from '../../etcd/mvcc/index.ts'
 import type { BrokerOptions } from '../../kafka/broker/index.ts'
@@ -11,7 +10,7 @@ import type { RedisCopies, RedisEnvironment } from '../../redis-leaderless/servi
 import type { GroupLimits, InitialMember, QuorateNode } from '../../replication/groups/index.ts'
 import type { StoreBackend } from '../../replication/tables/index.ts'
 
-/** The settings of group 0 and the peer connections. */
+/** The settings of group 0 and the peer connections. Optional ones have the defaults of `openNode`. */
 export interface GroupZeroConfig {
   readonly name: string
   readonly dataDirectory: string
@@ -21,20 +20,20 @@ export interface GroupZeroConfig {
   readonly initialCluster: readonly InitialMember[]
   readonly initialToken: string
   readonly initialState: 'new' | 'existing'
-  readonly forceNewCluster: boolean
+  readonly forceNewCluster?: boolean
   /** Members of the cluster that this node joins as a data member. Empty: it has a replica of group 0. */
-  readonly joinAddresses: readonly Address[]
+  readonly joinAddresses?: readonly Address[]
   readonly dialAddresses: ReadonlyMap<string, Address>
   readonly snapshotCount: number
   readonly snapshotLogBytesMin: number
   readonly heartbeatMs: number
   readonly electionMs: number
-  readonly learnersMax: number
+  readonly learnersMax?: number
   readonly segmentBytesMax: number
 }
 
 /** The settings of a node that do not depend on its platform. */
-export interface NodeConfig extends GroupZeroConfig {
+export interface NodeConfig extends Required<GroupZeroConfig> {
   /** A failure domain, such as a data center. '' if unknown. */
   readonly zone: string
   readonly compaction: CompactionPolicy
@@ -102,7 +101,11 @@ export interface NodePlatform extends GroupZeroPlatform {
   readonly redis: RedisEnvironment
   /** Undefined: this node delivers no webhooks. */
   readonly webhooks?: { readonly hmac: Hmac; openEndpoints(): EndpointClient & { close(): void } }
-  createAuthenticator(cluster: Pick<AuthenticatorOptions, 'users' | 'keepVerifiers'>): Authenticator
+  /** `keepVerifiers` stores SCRAM verifiers for a user who has only etcd's hash. */
+  createAuthenticator(cluster: {
+    readonly users: AccessControl
+    keepVerifiers(user: string, credentials: Credentials): Promise<void>
+  }): Authenticator
   /** Records the time in which the leader responded to an RPC. */
   roundTrip?(leader: bigint, seconds: number): void
 }

@@ -29,7 +29,7 @@ export async function openGroupZero(
       electionTicks: Math.round(config.electionMs / config.heartbeatMs),
       snapshotCount: config.snapshotCount,
       snapshotLogBytesMin: config.snapshotLogBytesMin,
-      learnersMax: config.learnersMax,
+      learnersMax: config.learnersMax ?? defaultGroupLimits.learnersMax,
       ...overrides?.groupLimits,
     },
     createMachine: (backend) => {

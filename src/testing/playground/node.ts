@@ -1,9 +1,10 @@
 import { type LogFields, sleep, type Time } from '../../base/io/index.ts'
 import { present, QuorateError, type SeededRandom, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import { type Applied, type ConsistentCore, createConsistentCore, plainRange } from '../../etcd/mvcc/index.ts'
-import { defaultGroupLimits, openNode, type QuorateNode } from '../../replication/groups/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
 import { createMemoryBackend, createStore, type MemoryBackend } from '../../replication/tables/index.ts'
 import type { LogWrite } from '../../replication/wal/index.ts'
+import { openGroupZero } from '../../server/wiring/index.ts'
 import { type Scheduler, SimulatedMachine, type SimulatedNetwork } from '../simulator/index.ts'
 import { type SeeMessage, watchMessages } from './message-watcher.ts'
 
@@ -39,7 +40,7 @@ export interface RunningNode {
   nowMs(): number
 }
 
-/** A machine of the playground. It runs the same node as a server does, without the protocols for clients. */
+/** A machine of the playground. It runs group 0 as a server does, without the protocols for clients. */
 export class PlaygroundNode {
   readonly name: string
   readonly #setup: NodeSetup
@@ -132,35 +133,31 @@ export class PlaygroundNode {
     const { name, all, snapshotEntries, sees, writes, logs } = this.#setup
     const life = this.#life
     const world = this.#machine.boot()
-    let core: ConsistentCore | undefined
-    const node = await openNode<Applied>({
-      ...world,
-      network: watchMessages(world.network, sees),
-      logger: { log: (_, event, fields) => logs(event, fields) },
+    const config = {
       dataDirectory,
       name,
       peerUrls: [urlOf(name)],
-      clientUrls: [],
-      listenPeerAddresses: [{ host: name, port }],
+      advertisedClientUrls: [],
+      peerAddresses: [{ host: name, port }],
       initialCluster: all.map((member) => ({ name: member, peerUrls: [urlOf(member)] })),
       initialToken: 'playground',
       initialState: 'new',
       dialAddresses: new Map(),
-      limits: {
-        ...defaultGroupLimits,
-        tickMs: timing.heartbeatMs,
-        electionTicks: timing.electionTicks,
-        snapshotCount: snapshotEntries,
-        windowBytesMax,
-        snapshotLogBytesMin: 0,
-        snapshotLogShare: 0,
-      },
+      heartbeatMs: timing.heartbeatMs,
+      electionMs: timing.electionTicks * timing.heartbeatMs,
+      snapshotCount: snapshotEntries,
+      snapshotLogBytesMin: 0,
       segmentBytesMax,
-      openBackend: () => Promise.resolve(this.#openStore(world.time)),
-      createMachine: (backend) => {
-        core = createConsistentCore({ store: createStore(backend), leaseTtlSecondsMin: 1 })
-        return core
+    } as const
+    const { node, core } = await openGroupZero(config, {
+      ...world,
+      network: watchMessages(world.network, sees),
+      logger: { log: (_, event, fields) => logs(event, fields) },
+      overrides: {
+        groupLimits: { windowBytesMax, snapshotLogShare: 0 },
+        createCore: (backend) => createConsistentCore({ store: createStore(backend), leaseTtlSecondsMin: 1 }),
       },
+      openBackend: () => Promise.resolve(this.#openStore(world.time)),
       failed: (error) => this.#failed(life, error),
     })
     const { log } = node
@@ -170,7 +167,7 @@ export class PlaygroundNode {
       return write(one)
     }
     const nowMs = (): number => world.time.monotonicMs()
-    return { node, core: present(core, 'an open node has a state machine'), nowMs }
+    return { node, core, nowMs }
   }
 
   /** The store outlives the program, and a power cut takes from it what was not durable. */
