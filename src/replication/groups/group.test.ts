@@ -600,9 +600,9 @@ test('a member change waits until the previous one is committed', async () => {
 
 /** The next command blocks the event loop for `ms` while it is applied. */
 function slowDownNextApply({ core, time }: Fixture, ms: number): void {
-  const apply = core.apply.bind(core)
-  core.apply = (entry) => {
-    core.apply = apply
+  const apply = core.applyInSteps.bind(core)
+  core.applyInSteps = (entry) => {
+    core.applyInSteps = apply
     time.nowMs += ms
     return apply(entry)
   }
