@@ -24,7 +24,7 @@ test('a member that joins gets its part, a little from each of the others, and g
   assert(!cluster.isPlaced && keyCountAt(added) < 1_200, 'the move is under way')
   cluster.crash(added)
   assert.equal(await client('DBSIZE'), ':5000')
-  // What is still on its way to the old process does not count.
+  // Bytes that are still on their way to the old process do not count.
   await scheduler.run(30_000)
   await scheduler.complete(cluster.start(added))
   const kept = keyCountAt(added)

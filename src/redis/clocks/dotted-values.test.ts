@@ -55,7 +55,7 @@ test('a thousand clients that take turns at all members leave no siblings', () =
   assert.equal(registers[0]?.seen.length, 3)
 })
 
-/** What a node must have, by the plain sets of all writes that it knows and of those that were replaced. */
+/** A model of a node: the plain sets of all writes that it knows, and of those that were replaced. */
 interface Ledger {
   readonly known: ReadonlySet<string>
   readonly replaced: ReadonlySet<string>

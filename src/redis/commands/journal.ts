@@ -23,7 +23,7 @@ export class Journal {
   /** The changes of the open transactions, and the registers that they replaced. */
   #updates: Update[] = []
   #replaced: Register<unknown>[] = []
-  /** Where the changes of the innermost transaction begin. -1 outside of one. */
+  /** The index of the innermost transaction's first change. -1 outside of one. */
   #first = -1
   #bytes = 0
   /** Counts all changes, also those that were undone. */

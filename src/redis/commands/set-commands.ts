@@ -116,7 +116,7 @@ function* union(keyspace: Keyspace, keys: readonly string[]): Steps<readonly str
   return yield* mapInSteps(all, String)
 }
 
-/** What is left is never larger than the next set, so the work is at most the size of all sets. */
+/** The remaining members are never more than the next set has, so the work is at most the size of all sets. */
 function* intersection(keyspace: Keyspace, keys: readonly string[]): Steps<readonly string[]> {
   const sets = yield* mapInSteps(yield* distinct(keys), (key) => ({ key, count: keyspace.count(key, 'set') }))
   const smallest = sets.reduce((one, other) => (other.count < one.count ? other : one)).key

@@ -83,7 +83,7 @@ function put(table: Int32Array, hash: number, address: Address): void {
   table[at + 1] = address + 1
 }
 
-/** Where the entry of a cell is, or the first free one. */
+/** The position of a cell's entry, or of the first free one. */
 function positionOf(table: Int32Array, hash: number, address: Address): number {
   let at = homeOf(table, hash)
   while (table[at + 1] !== address + 1 && table[at + 1] !== 0) at = nextOf(table, at)

@@ -86,7 +86,6 @@ export class Cells {
     return this.#classOf(address).pages[(address & positionMask) >> pageBits] as Page
   }
 
-  /** Where the cell begins in its page. */
   offsetOf(address: Address): number {
     return (address & (pageCellCount - 1)) * this.#classOf(address).size
   }

@@ -8,7 +8,7 @@ const debit = "redis.call('set', 'from', 'debited')"
 /** Counts as all steps that a script has, and takes no time: V8 does not build a repeated string until it is read. */
 const useSteps = "for i = 1, 60 do local s = ('x'):rep(3e7) end"
 
-/** A clock that moves on by so much each time that it is read. */
+/** A clock that advances by `stepMs` with each reading. */
 function ticking(stepMs: number): () => number {
   let nowMs = 0
   return () => {
