@@ -13,6 +13,6 @@
  */
 
 export { Drain, requestDrain } from './drain.ts'
-export { readRequest, requestStatus, writeDrainResponse, writeStatus } from './messages.ts'
+export { readRequest, writeDrainResponse, writeStatus } from './messages.ts'
 export { Placer } from './placer.ts'
 export { placementInCatalog, placementName, type StoredPlacement } from './stored-placement.ts'
