@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import type { LogFields, Logger } from '../../src/base/io/index.ts'
 import { present, SeededRandom, utf8Encode } from '../../src/base/util/index.ts'
 import type { Catalog, CatalogChange } from '../../src/cluster/catalog/index.ts'
+import { Liveness } from '../../src/cluster/liveness/index.ts'
 import { type Applied, type ConsistentCore, createConsistentCore } from '../../src/etcd/mvcc/index.ts'
 import { catalogOf, type TransactRecords } from '../../src/etcd/server/index.ts'
 import { type Topic, TopicBroker } from '../../src/kafka/broker/index.ts'
@@ -199,6 +200,12 @@ export class TopicMachines {
       ...environment,
       node,
       catalog,
+      liveness: new Liveness({
+        time: environment.time,
+        node,
+        nodes: { list: () => node.memberIds },
+        rpc: { call: () => assert.fail('a broker sends no probes') },
+      }),
       dataDirectory: '/data',
       eventGroupsMax: this.#eventGroupsMax,
     })

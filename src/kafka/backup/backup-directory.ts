@@ -77,7 +77,7 @@ export async function checkTopicBackup(
   return topicBackupStatus(backup)
 }
 
-/** What the list says. */
+/** The status of a backup, according to its list of files. */
 export function topicBackupStatus({ rows, revision }: TopicBackup): TopicBackupStatus {
   const groups = new Set<string>()
   let bytes = 0

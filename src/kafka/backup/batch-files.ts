@@ -3,7 +3,7 @@ import { concatBytes, crc32c, QuorateError } from '../../base/util/index.ts'
 import { batchHeaderBytes, batchSize, readBatchHeader, splitBatches } from '../codec/index.ts'
 import type { BatchFile, PartitionRow } from './rows.ts'
 
-/** What the name of a file says about its content. */
+/** The content of a file, as its name gives it. */
 export interface FileRange {
   readonly name: string
   readonly first: number

@@ -4,9 +4,9 @@ import { segmentPath } from '../segments/index.ts'
 import { RestoredLog, type SegmentAppend, type UndecidedTransactions } from '../state/index.ts'
 import type { Advance, TopicBackup } from './backup-directory.ts'
 import { readBatches } from './batch-files.ts'
-import type { EventGroupRow, HeadRow, PartitionRow } from './rows.ts'
+import type { HeadRow, PartitionGroupRow, PartitionRow } from './rows.ts'
 
-/** An event group of the new cluster: its state after the last entry of a log that is not there. */
+/** A partition Raft group of the new cluster: its state after the last entry of a log that is not there. */
 export interface RestoredGroup {
   readonly group: number
   readonly index: number
@@ -36,8 +36,8 @@ export function restoredCatalog(
 }
 
 /**
- * Writes the partition files below `directory`, one event group after the other, and returns the state of each. All members get
- * the same. Errors: `data-damaged`, those of the disk.
+ * Writes the partition files below `directory`, one partition Raft group after the other, and returns the state of each. All
+ * members get the same. Errors: `data-damaged`, those of the disk.
  */
 export async function* restoreTopics(
   disk: Disk,
@@ -47,7 +47,7 @@ export async function* restoreTopics(
 ): AsyncGenerator<RestoredGroup, void, void> {
   const [head] = backup.rows
   if (head?.kind !== 'head') throw new QuorateError('data-damaged', 'the backup of topics has no head')
-  const groups = backup.rows.filter((row): row is EventGroupRow => row.kind === 'eventGroup')
+  const groups = backup.rows.filter((row): row is PartitionGroupRow => row.kind === 'eventGroup')
   // A transaction has the index of the entry that began it, in the log of the first group.
   const lastTransaction = groups.find(({ number }) => number === firstGroup)?.index ?? 0
   for (const { number: group, index, term } of groups) {

@@ -11,7 +11,7 @@ import {
 export type BackupRow =
   | HeadRow
   | CatalogRow
-  | EventGroupRow
+  | PartitionGroupRow
   | PartitionRow
   | {
       readonly kind: 'offset'
@@ -38,7 +38,7 @@ export interface HeadRow {
   readonly cluster: string
   /** The id of the data directory of each member that has started, by the id of the member. All are in hex. */
   readonly directories?: Readonly<Record<string, string>>
-  /** Of the keys that were saved before. Only in a directory. */
+  /** The revision of the keys that were saved before. Only in a directory. */
   readonly revision?: number
   /** Producers have ids of this size. */
   readonly producerId: number
@@ -52,7 +52,7 @@ export interface CatalogRow {
   readonly value: string
 }
 
-export interface EventGroupRow {
+export interface PartitionGroupRow {
   readonly kind: 'eventGroup'
   readonly number: number
   /** Last entry of its log. */

@@ -29,7 +29,7 @@ class Member implements BackupSource {
   start = 0
   isCompacted = false
   isDeleted = false
-  /** What the last save asked for. */
+  /** The offsets that the last save requested. */
   readonly asked: number[] = []
   #batches: Uint8Array[] = []
 
@@ -91,7 +91,7 @@ async function save(disk: Disk, source: Member): Promise<void> {
   await saveTopics({ disk, directory, source, revision: 5, advance: () => undefined })
 }
 
-/** What a restore would read. */
+/** The content that a restore would read. */
 async function contentOf(disk: Disk): Promise<string> {
   const backup = await openTopicBackup(disk, directory)
   await checkTopicBackup(disk, backup, () => undefined)

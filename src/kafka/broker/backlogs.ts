@@ -2,13 +2,13 @@ import type { Time } from '../../base/io/index.ts'
 import { startOfShare } from '../share-groups/index.ts'
 import { type EventLog, type PartitionState, startOfLast, unreadBytes } from '../state/index.ts'
 import { type BacklogStore, partitionName, type Topic } from './contract.ts'
-import type { EventGroup } from './event-group.ts'
+import type { EventGroup } from './partition-group.ts'
 import type { Traffic } from './traffic.ts'
 
 export interface BacklogsOptions {
   readonly time: Pick<Time, 'monotonicMs'>
   readonly traffic: Traffic
-  /** The event group with the committed offsets. */
+  /** The partition Raft group with the committed offsets. */
   coordinator(): Pick<EventLog, 'consumerGroups' | 'clockMs'> | undefined
   /** Error: `not-leader`. */
   leaderOf(topic: Topic, partition: number): LeadingGroup
@@ -50,7 +50,7 @@ interface Readers {
   readonly slowest: number | undefined
 }
 
-/** What consumer groups have not read of the partitions that this node leads. */
+/** The records that consumer groups have not read, in the partitions that this node leads. */
 export class Backlogs implements BacklogStore {
   readonly #options: BacklogsOptions
   readonly #readers = new Map<string, Readers>()
@@ -96,7 +96,7 @@ export class Backlogs implements BacklogStore {
     const group = leaderOf(topic, partition)
     const state = group.partition(name)
     const startOffset = startOfLast(bytesMax, state)
-    // What was committed a moment ago must not count as dropped.
+    // Records that were committed a moment ago must not count as dropped.
     const slowest = this.#slowest(name, group, state, 0)
     const first = Math.max(state.startOffset, slowest ?? startOffset)
     if (startOffset <= first) return

@@ -45,7 +45,7 @@ test('the partitions of a deleted topic are deleted, and a new topic of the same
   await machines.stop()
 })
 
-test('partitions of a topic that is created again return to their event groups, so their leader epochs never fall', async () => {
+test('partitions of a topic that is created again return to their Raft groups, so their leader epochs never fall', async () => {
   const machines = new TopicMachines(['n1'], {}, 4)
   await machines.start()
   const broker = machines.brokerOf('n1')

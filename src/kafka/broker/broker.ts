@@ -1,6 +1,7 @@
 import type { Disk, Entropy, Logger, Time, Timer } from '../../base/io/index.ts'
 import { formatId, hexFromBytes, isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { Liveness } from '../../cluster/liveness/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { noCompression, type RecordCompression } from '../compression/index.ts'
 import type {
@@ -28,12 +29,11 @@ import {
   type TopicConfiguration,
 } from './contract.ts'
 import { CoordinatorStore } from './coordinator-store.ts'
-import type { EventGroup } from './event-group.ts'
-import { EventGroups } from './event-groups.ts'
 import { firstGroupNumber, GroupPlanner } from './group-planner.ts'
 import { runHousekeeping } from './housekeeping.ts'
-import { offlineBrokers } from './offline-brokers.ts'
 import { Outbox } from './outbox.ts'
+import type { EventGroup } from './partition-group.ts'
+import { PartitionGroups } from './partition-groups.ts'
 import { ProducerIds } from './producer-ids.ts'
 import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-check.ts'
 import { PartitionShares } from './share-store.ts'
@@ -46,6 +46,7 @@ import { Waiters } from './waiters.ts'
 export interface BrokerOptions {
   readonly node: QuorateNode<unknown>
   readonly catalog: Catalog
+  readonly liveness: Pick<Liveness, 'offline'>
   readonly disk: Disk
   readonly time: Time
   readonly entropy: Entropy
@@ -53,23 +54,23 @@ export interface BrokerOptions {
   readonly dataDirectory: string
   /** Default: none. Then only uncompressed batches pass `checkRecords`. */
   readonly compression?: RecordCompression
-  /** Memory for the last batches of all event groups. Default: 48 MiB. */
+  /** Memory for the last batches of all partition Raft groups. Default: 48 MiB. */
   readonly recentBytesMax?: number
-  /** Event groups that new topics use, at most. Default: 32. */
+  /** Partition Raft groups that new topics use, at most. Default: 32. */
   readonly eventGroupsMax?: number
 }
 
-const defaultEventGroups = 32
+const defaultPartitionGroups = 32
 const tickMs = 100
 const housekeepingTicks = 100
 const registerTimeoutMs = 5_000
 const registerRetryMs = 1_000
-/** With twelve event groups, batches of 256 KiB still fit into the memory that is used again. */
+/** With twelve partition Raft groups, batches of 256 KiB still fit into the memory that is used again. */
 const defaultRecentBytes = 48 * 1024 * 1024
 
 /**
- * The topics on this node. Topics, event groups and brokers are in the catalog of group 0. The records are in event groups, which
- * every member runs.
+ * The topics on this node. Topics, partition Raft groups and brokers are in the catalog of group 0. The records are in partition
+ * Raft groups, which every member runs.
  */
 export class TopicBroker implements Broker {
   readonly groups: CoordinatorStore
@@ -87,7 +88,7 @@ export class TopicBroker implements Broker {
   readonly #listeners = new AppendListeners()
   readonly #waiters: Waiters
   readonly #inspector: BatchInspector
-  readonly #eventGroups: EventGroups
+  readonly #eventGroups: PartitionGroups
   readonly #planner: GroupPlanner
   readonly #producerIds: ProducerIds
   readonly #endWatch: () => void
@@ -95,7 +96,7 @@ export class TopicBroker implements Broker {
   /** Runs between two attempts to register. */
   #registration: Timer | undefined
   #ticks = 0
-  /** Event groups that this node led at the last tick. */
+  /** Partition Raft groups that this node led at the last tick. */
   #led: readonly number[] = []
   #housekeeping: Promise<void> | undefined
   #isHousekeepingDue = false
@@ -103,7 +104,7 @@ export class TopicBroker implements Broker {
   #compacting: Promise<void> | undefined
   #isStopped = false
 
-  /** Starts the event groups that the catalog names, now and later. */
+  /** Starts the partition Raft groups that the catalog names, now and later. */
   constructor(options: BrokerOptions) {
     this.#options = options
     const { catalog, time, dataDirectory, recentBytesMax = defaultRecentBytes } = options
@@ -112,7 +113,7 @@ export class TopicBroker implements Broker {
     this.#clientQuotas = new ConfigurationTable('client-quota/', catalog, options.logger)
     this.#waiters = new Waiters(time)
     this.#inspector = new BatchInspector(options.compression ?? noCompression, time)
-    this.#eventGroups = new EventGroups({
+    this.#eventGroups = new PartitionGroups({
       ...options,
       recentBytesMax,
       directory: `${dataDirectory}/topics`,
@@ -122,7 +123,7 @@ export class TopicBroker implements Broker {
     this.#planner = new GroupPlanner({
       ...options,
       table: this.#table,
-      groupsMax: options.eventGroupsMax ?? defaultEventGroups,
+      groupsMax: options.eventGroupsMax ?? defaultPartitionGroups,
     })
     this.#compactor = new Compactor({
       compression: noCompression,
@@ -150,20 +151,20 @@ export class TopicBroker implements Broker {
       traffic: this.traffic,
       topic: (name) => this.topic(name),
       segmentsOf,
-      eventGroup: (number) => this.#eventGroups.get(number),
+      partitionGroup: (number) => this.#eventGroups.get(number),
       awaitGroup: (number, timeoutMs) => this.awaitGroup(number, timeoutMs),
     })
     this.backups = new TopicBackups(options, this, () => this.#compacting)
     this.#endWatch = catalog.onChange((names) => {
       if (!Outbox.owns(names)) this.#catalogChanged()
       this.outbox.changed(names)
-      // Whoever deletes a topic may need its disk space at once.
+      // A client that deletes a topic may need its disk space at once.
       this.#isHousekeepingDue ||= deletesTopic(names)
     })
     this.#catalogChanged()
   }
 
-  /** The event groups stop with the node. */
+  /** The partition Raft groups stop with the node. */
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#endWatch()
@@ -193,14 +194,16 @@ export class TopicBroker implements Broker {
   }
 
   offlineBrokers(): ReadonlySet<number> {
-    return offlineBrokers(this.#options.node, this.#table.brokers)
+    const { brokers } = this.#table
+    const offline = this.#options.liveness.offline(brokers.map(({ member }) => member))
+    return new Set(brokers.filter(({ member }) => offline.has(member)).map(({ id }) => id))
   }
 
   confirmCatalog(timeoutMs: number): Promise<void> {
     return this.#options.node.group.readBarrier({ timeoutMs })
   }
 
-  /** Publishes where clients reach this node. Repeats that until the cluster knows it. */
+  /** Publishes where clients reach this node. Retries until the cluster knows it. */
   register(address: { readonly host: string; readonly port: number }): void {
     this.#register(address).catch((error: unknown) => {
       if (!isQuorateError(error)) throw error
@@ -350,9 +353,9 @@ export class TopicBroker implements Broker {
     this.#waiters.poll()
   }
 
-  // ---- event groups -----------------------------------------------------------------------------------------------
+  // ---- partition Raft groups -----------------------------------------------------------------------------------------------
 
-  /** Those that run on this node. */
+  /** The groups that run on this node. */
   get eventGroups(): Iterable<EventGroup> {
     return this.#eventGroups.all
   }
@@ -417,7 +420,7 @@ export class TopicBroker implements Broker {
       const isLed = group?.leader === this.#options.node.group.nodeId ? group.isReady : group?.hasLeader
       return isLed === true ? group : undefined
     }
-    return this.#waiters.wait(find, timeoutMs, `the first leader of event group ${number}`)
+    return this.#waiters.wait(find, timeoutMs, `the first leader of partition Raft group ${number}`)
   }
 
   /** Clients use a new topic at once. If its leaders take longer, they ask again. */

@@ -9,7 +9,7 @@ import {
 } from '../segments/index.ts'
 import type { PartitionName } from '../state/index.ts'
 import type { Topic } from './contract.ts'
-import type { EventGroup } from './event-group.ts'
+import type { EventGroup } from './partition-group.ts'
 import { compactionSettingsOf, hasPolicy } from './topic-cleanup.ts'
 
 export interface CompactorOptions {

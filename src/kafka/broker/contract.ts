@@ -14,7 +14,7 @@ import type {
 } from '../state/index.ts'
 import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-check.ts'
 
-/** Where clients reach a node that serves topics. */
+/** The advertised address of a node that serves topics. */
 export interface BrokerAddress {
   /** Kafka's node id: 1 and up. */
   readonly id: number
@@ -26,7 +26,7 @@ export interface Topic {
   readonly name: string
   /** 32 hex digits. A topic that is created again has another id. */
   readonly id: string
-  /** The event group of each partition. */
+  /** The partition Raft group of each partition. */
   readonly partitions: readonly number[]
   /** Only what differs from the defaults. Names are those of Kafka, such as `retention.ms`. */
   readonly configuration: TopicConfiguration
@@ -41,7 +41,7 @@ export type Configuration = Readonly<Record<string, string>>
 export interface PartitionLeader {
   /** Undefined while there is none, or while it has not published its address. */
   readonly broker: BrokerAddress | undefined
-  /** Kafka's leader epoch: the Raft term of the event group. */
+  /** Kafka's leader epoch: the Raft term of the partition Raft group. */
   readonly epoch: number
 }
 
@@ -132,8 +132,8 @@ export interface Broker {
   replicasOf(topic: Topic, partition: number): readonly number[]
 
   /**
-   * Resolves when the batches are durable on a majority and applied. All of them belong to the same event group. Results have the
-   * order of `appends`. Batches of successive calls keep their order within a partition.
+   * Resolves when the batches are durable on a majority and applied. All of them belong to the same partition Raft group. Results
+   * have the order of `appends`. Batches of successive calls keep their order within a partition.
    */
   append(appends: readonly Append[], timeoutMs: number): Promise<readonly AppendResult[]>
   /** Reads all records of a batch that `checkProducedBatch` has accepted. */
@@ -171,7 +171,7 @@ export interface Broker {
    */
   onAppended(partitions: readonly PartitionName[], listener: () => void): () => void
 
-  /** The coordinator of all consumer groups. Creates the first event group if there is none. */
+  /** The coordinator of all consumer groups. Creates the first partition Raft group if there is none. */
   coordinator(timeoutMs: number): Promise<PartitionLeader>
   readonly groups: GroupStore
   readonly transactions: TransactionStore
@@ -181,7 +181,7 @@ export interface Broker {
   producerId(timeoutMs: number): Promise<number>
 }
 
-/** What consumer groups have not read. Calls fail with `not-leader` unless this node leads the partition. */
+/** The records that consumer groups have not read. Calls fail with `not-leader` unless this node leads the partition. */
 export interface BacklogStore {
   /** About as much as the slowest group has not read. 0 without a group. Groups that stopped reading do not count. */
   bytes(topic: Topic, partition: number): number
@@ -189,7 +189,7 @@ export interface BacklogStore {
   drop(topic: Topic, partition: number, bytesMax: number, timeoutMs: number): Promise<void>
 }
 
-/** What the cluster keeps of consumer groups. Only the coordinator may call it; otherwise calls fail with `not-leader`. */
+/** The replicated state of consumer groups. Only the coordinator may call it; otherwise calls fail with `not-leader`. */
 export interface GroupStore {
   /**
    * Calls `listener` with the saved groups when this node has become the coordinator and knows everything that was acknowledged
@@ -229,7 +229,7 @@ export interface ShareStore {
   find(topic: Topic, partition: number, group: string): SavedShare | undefined
   /** How many groups have begun. */
   count(topic: Topic, partition: number): number
-  /** All of them in the partitions that this node leads. Those that begin meanwhile may be among them. */
+  /** All of them in the partitions that this node leads. Shares that begin meanwhile may be included. */
   led(): Iterable<PlacedShare>
   /**
    * Calls `listener`, which must not throw, when this node has begun to lead partitions and knows everything that was

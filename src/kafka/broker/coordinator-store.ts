@@ -1,16 +1,16 @@
 import { QuorateError } from '../../base/util/index.ts'
 import type { CommittedOffset, PartitionName, StoredOffset } from '../state/index.ts'
 import type { GroupStore } from './contract.ts'
-import type { EventGroup } from './event-group.ts'
+import type { EventGroup } from './partition-group.ts'
 
-/** The part of an event group that is used here. */
+/** The part of a partition Raft group that is used here. */
 type Coordinating = Pick<EventGroup, 'log' | 'term' | 'isReady' | 'requireReady' | 'confirm' | 'propose'>
 
 type Listener = (saved: ReadonlyMap<string, Uint8Array> | undefined) => void
 
 /**
- * Consumer groups in the state of the first event group. Its leader is the coordinator of all consumer groups, so that a group
- * keeps its coordinator when event groups are added.
+ * Consumer groups in the state of the first partition Raft group. Its leader is the coordinator of all consumer groups, so that a
+ * group keeps its coordinator when partition Raft groups are added.
  */
 export class CoordinatorStore implements GroupStore {
   readonly #firstGroup: () => Coordinating | undefined
@@ -67,7 +67,7 @@ export class CoordinatorStore implements GroupStore {
     const hasUnused = (group: string): boolean =>
       log.consumerGroups.unusedOffsets(group, log.clockMs, unusedMs).length > 0
     const expired = [...log.groupsWithOffsets()].filter((group) => !hasMembers(group) && hasUnused(group))
-    // Whoever joins or commits meanwhile keeps its offsets: the command checks it again.
+    // A group that joins or commits meanwhile keeps its offsets: the command checks it again.
     for (const group of expired)
       await this.#coordinated().propose({ kind: 'expireOffsets', group, unusedMs }, 'done', timeoutMs)
     const left = new Set(log.groupsWithOffsets())
@@ -84,7 +84,7 @@ export class CoordinatorStore implements GroupStore {
 
   #coordinated(): Coordinating {
     const group = this.#firstGroup()
-    if (group === undefined) throw new QuorateError('not-leader', 'there is no event group yet')
+    if (group === undefined) throw new QuorateError('not-leader', 'there is no partition Raft group yet')
     group.requireReady()
     return group
   }

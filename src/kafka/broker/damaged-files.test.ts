@@ -31,7 +31,7 @@ async function createMachines(names: readonly string[]): Promise<{
   return { machines, topic, values }
 }
 
-test('a member whose snapshots of an event group are damaged gets the state and the records from the others', async () => {
+test('a member whose snapshots of a Raft group are damaged gets the state and the records from the others', async () => {
   // In the second half of the runs, not even the voters of the group are known.
   for (const share of [0.5, 0.1]) {
     const { machines, topic, values } = await createMachines(['n1', 'n2', 'n3'])
@@ -55,7 +55,7 @@ test('a member whose snapshots of an event group are damaged gets the state and 
   }
 })
 
-test('a single node whose snapshots of an event group are damaged says that only a backup helps', async () => {
+test('a single node whose snapshots of a partition Raft group are damaged says that only a backup helps', async () => {
   const { machines } = await createMachines(['n1'])
   machines.kill('n1')
   machines.damage('n1', snapshots, 0.5)

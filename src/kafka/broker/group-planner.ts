@@ -4,7 +4,7 @@ import type { Catalog, CatalogChange } from '../../cluster/catalog/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { Topic } from './contract.ts'
 import { type PlacedGroup, placeLeaders, placePartitions } from './placement.ts'
-import { type EventGroupEntry, groupChange, type TopicTable } from './topic-table.ts'
+import { groupChange, type PartitionGroupEntry, type TopicTable } from './topic-table.ts'
 
 export interface GroupPlannerOptions {
   readonly node: Pick<QuorateNode<unknown>, 'group' | 'raft' | 'lastingVoters'>
@@ -23,7 +23,7 @@ export const firstGroupNumber = 1
 const groupsPerVoter = 4
 const updateTimeoutMs = 5_000
 
-/** Plans the event groups in the catalog: how many there are, who should lead them, and which partitions they get. */
+/** Plans the partition Raft groups in the catalog: how many there are, who should lead them, and which partitions they get. */
 export class GroupPlanner {
   readonly #options: GroupPlannerOptions
   #spreading: Promise<void> | undefined
@@ -33,8 +33,8 @@ export class GroupPlanner {
   }
 
   /**
-   * The event groups of the next `count` partitions of a topic that has partitions in `present`, and the changes that create the
-   * missing groups.
+   * The partition Raft groups of the next `count` partitions of a topic that has partitions in `present`, and the changes that
+   * create the missing groups.
    *
    * A partition returns to the group in `former`, which it had in a deleted topic of the same name. Its leader epoch is the term
    * of its group, and librdkafka ignores a leader whose epoch is lower than the one that it knows for this name.
@@ -94,7 +94,7 @@ export class GroupPlanner {
   }
 
   /** Stores these leaders, and the groups that are new. */
-  #changesFor(groups: readonly EventGroupEntry[], leaders: ReadonlyMap<number, NodeId>): CatalogChange[] {
+  #changesFor(groups: readonly PartitionGroupEntry[], leaders: ReadonlyMap<number, NodeId>): CatalogChange[] {
     const { table } = this.#options
     return groups.flatMap((group) => {
       const version = table.versionOfGroup(group.number)
@@ -105,7 +105,7 @@ export class GroupPlanner {
   }
 }
 
-function withPartitions(groups: readonly EventGroupEntry[], topics: readonly Topic[]): PlacedGroup[] {
+function withPartitions(groups: readonly PartitionGroupEntry[], topics: readonly Topic[]): PlacedGroup[] {
   const counts = new Map<number, number>()
   for (const topic of topics) {
     for (const number of topic.partitions) counts.set(number, (counts.get(number) ?? 0) + 1)

@@ -2,7 +2,7 @@ import type { Logger, Time } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import { type EventCommand, expiredBefore, type PartitionName, type Trim } from '../state/index.ts'
 import type { Topic } from './contract.ts'
-import type { EventGroup } from './event-group.ts'
+import type { EventGroup } from './partition-group.ts'
 import { retentionOf } from './topic-cleanup.ts'
 
 export interface HousekeepingOptions {

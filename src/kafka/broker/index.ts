@@ -1,37 +1,40 @@
 /**
- * broker: the topics on this node. Its interface does not depend on a protocol.
+ * kafka/broker: the topics on this node. It does not decode requests, but it stores Kafka's record batches, and its results carry
+ * Kafka's error codes.
  *
  * Terms
- * - event group: a group of the node that holds partitions. Every member of the cluster runs all event groups.
- * - topic table: the topics, event groups and brokers in the catalog of group 0.
- * - coordinator: the leader of the first event group. It also has the consumer groups and the transactions.
+ * - partition Raft group (`PartitionGroup`): a Raft group that holds many partitions. Formats, metrics and log events call it an
+ *   event group. Every member of the cluster runs all partition Raft groups.
+ * - topic table: the topics, partition Raft groups and brokers in the catalog of group 0.
+ * - coordinator: the leader of the first partition Raft group. It also has the consumer groups and the transactions.
  *
  * Invariants
  * 1. An append is acknowledged when it is durable in the logs of a majority and applied here.
- * 2. A partition is served only by the leader of its event group, and only when that has applied everything that earlier leaders
- *    acknowledged.
+ * 2. A partition is served only by the leader of its partition Raft group, and only when that has applied everything that earlier
+ *    leaders acknowledged.
  * 3. A transaction has the same outcome in all partitions, whatever fails while it ends.
  * 4. Members may have compacted a partition differently far. Each has the newest record of every key.
  * 5. Records of a transaction on keys are appended if and only if the keys were changed, and in the order of their revisions.
  * 6. Partitions are deleted when their topic is known to be deleted, never because this node does not know it yet.
  *
  * Files in reading order:
- * - `contract`: what callers see. `broker` implements it.
+ * - `contract`: the interface. `broker` implements it.
  * - `topic-table`: the entries of the catalog
  * - `configuration-table`: the configurations of consumer groups and the quotas of clients, also in the catalog
- * - `placement`: the rules that spread partitions over event groups, and these over the members. `group-planner` applies them.
- * - `event-groups` starts the groups. `event-group` is one of them: its log, its state and its files.
+ * - `placement`: the rules that spread partitions over partition Raft groups, and these over the members. `group-planner` applies
+ *   them.
+ * - `partition-groups` starts the groups. `partition-group` is one of them: its log, its state and its files.
  * - `batch-inspector` reads inside batches, for searches by time and for `record-check`. `append-commands` packs batches.
- * - `coordinator-store`, `producer-ids`: what the first event group keeps for all
+ * - `coordinator-store`, `producer-ids`: the state that the first group keeps for all
  * - `share-store`: how far share groups are in partitions
- * - `transaction-coordinator`: ends transactions across event groups
- * - `backlogs`: what consumer groups have not read
+ * - `transaction-coordinator`: ends transactions across partition Raft groups
+ * - `backlogs`: the records that consumer groups have not read
  * - `outbox`: appends the records of transactions on keys; `topic-records` makes batches of them
  * - `housekeeping`: deletes expired records and the partitions of deleted topics
  * - `waiters`, `append-listeners`: calls that wait. `traffic`: counters for the metrics
- * - `compactor`: compacts the partitions of all event groups. `topic-cleanup`: what a topic says about old records
+ * - `compactor`: compacts the partitions of all partition Raft groups. `topic-cleanup`: the retention settings of a topic
  *
- * The record batches on disk are in `partition-files`.
+ * The record batches on disk are in `kafka/segments`.
  */
 export { storedBatchBytesMax } from './append-commands.ts'
 export { type BrokerOptions, TopicBroker } from './broker.ts'
@@ -51,8 +54,8 @@ export {
   type TopicConfiguration,
   type TransactionStore,
 } from './contract.ts'
-export type { EventGroup } from './event-group.ts'
 export type { Outbox, StoredRecord } from './outbox.ts'
+export type { EventGroup } from './partition-group.ts'
 export type { RecordRules, RefusedRecords } from './record-check.ts'
 export { hasPolicy } from './topic-cleanup.ts'
 export type { TopicRecord } from './topic-records.ts'

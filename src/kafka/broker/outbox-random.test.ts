@@ -1,5 +1,5 @@
-// Transactions with keys and records, with every step in any order. Each node believes that it leads all event groups, knows only
-// the beginning of each log, and may get no answer. Nodes restart between any two steps.
+// Transactions with keys and records, with every step in any order. Each node believes that it leads all partition Raft groups,
+// knows only the beginning of each log, and may get no response. Nodes restart between any two steps.
 
 import assert from 'node:assert/strict'
 import test from 'node:test'
@@ -44,11 +44,11 @@ class Logs {
   term = 1
   timeMs = 0
 
-  commit(proposal: Proposal, isAnswered: boolean): void {
+  commit(proposal: Proposal, hasResponse: boolean): void {
     this.proposals = this.proposals.filter((other) => other !== proposal)
     const { group, command } = proposal
-    this.entries[group]?.push({ command, term: this.term, proposal: isAnswered ? proposal : undefined })
-    if (!isAnswered) proposal.reject(new QuorateError('outcome-unknown', ''))
+    this.entries[group]?.push({ command, term: this.term, proposal: hasResponse ? proposal : undefined })
+    if (!hasResponse) proposal.reject(new QuorateError('outcome-unknown', ''))
   }
 }
 
@@ -58,7 +58,7 @@ class Node {
   readonly #logs: Logs
   readonly #events = groups.map(() => new EventLog({ recentBytesMax: 1_000_000, appended: () => undefined }))
   #waiters: { readonly isReached: () => boolean; readonly resolve: () => void }[] = []
-  /** What the node believes, for all event groups. */
+  /** The view of the node, for all partition Raft groups. */
   isLeader = true
   outbox: Outbox
   readonly #group: Parameters<typeof catalogOf>[0] = {
@@ -80,7 +80,7 @@ class Node {
     return recordTransactions({ outbox: this.outbox, group: this.#group, catalog: this.core.catalog })
   }
 
-  /** The new process has the same replicas, and nobody waits for an answer. */
+  /** The new process has the same replicas, and nobody waits for a response. */
   restart(): void {
     this.#logs.proposals = this.#logs.proposals.filter(({ node }) => node !== this)
     for (const entry of this.#logs.entries.flat())
@@ -119,7 +119,7 @@ class Node {
   }
 
   #createOutbox(): Outbox {
-    const eventGroup = (number: number): OutboxGroup => ({
+    const partitionGroup = (number: number): OutboxGroup => ({
       log: this.#log(number),
       isReady: this.isLeader,
       propose: async <Kind extends EventResult['kind']>(command: EventCommand) =>
@@ -140,8 +140,8 @@ class Node {
       traffic: new Traffic(),
       topic: () => topic,
       segmentsOf: () => ({ segmentBytesMax: 1_000_000 }),
-      eventGroup,
-      awaitGroup: async (number) => eventGroup(number),
+      partitionGroup,
+      awaitGroup: async (number) => partitionGroup(number),
     })
   }
 }
@@ -184,7 +184,7 @@ for (const seed of seeds)
       }
       await otherWork()
     }
-    // Nobody leads now, so everybody does the rest.
+    // The group has no leader now, so every node does the rest.
     for (const node of nodes) node.isLeader = false
     for (let isOver = false; !isOver; logs.timeMs += 500) {
       for (const proposal of logs.proposals) logs.commit(proposal, true)

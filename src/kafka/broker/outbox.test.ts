@@ -35,11 +35,11 @@ function putNew(key: string): TransactionOperation {
   return { kind: 'transaction', compare: [compare], success: [put], failure: [] }
 }
 
-/** What a test knows of one call. */
+/** The test's record of one call. */
 interface Attempt {
   readonly key: string
   readonly partitions: readonly number[]
-  answer?: Awaited<ReturnType<TransactRecords>>
+  response?: Awaited<ReturnType<TransactRecords>>
   error?: ErrorCode
 }
 
@@ -55,14 +55,14 @@ class OutboxMachines extends TransactionMachines {
     return cluster
   }
 
-  /** Begins a transaction with a record for each of the partitions. A node that is killed gives no answer. */
+  /** Begins a transaction with a record for each of the partitions. A node that is killed gives no response. */
   send(name: string, key: string, chosen: readonly number[]): Attempt {
     const attempt: Attempt = { key, partitions: chosen }
     this.attempts.push(attempt)
     const records = chosen.map((partition) => ({ topic: 'orders', partition, value: utf8Encode(key) }))
     this.transactOn(name)(putNew(key), records, { timeoutMs }).then(
-      (answer) => {
-        attempt.answer = answer
+      (response) => {
+        attempt.response = response
       },
       (error: unknown) => {
         if (!isQuorateError(error)) throw error
@@ -103,19 +103,20 @@ class OutboxMachines extends TransactionMachines {
       assert.deepEqual(await this.valuesOf(this.topic, partition), expected, `partition ${partition}`)
     }
     const isRefused = (code: ErrorCode): boolean => code !== 'outcome-unknown' && code !== 'records-pending'
-    for (const { key, answer, error } of this.attempts) {
-      if (answer !== undefined || error === 'records-pending') assert.ok(keys.has(key), `${key} has happened`)
+    for (const { key, response, error } of this.attempts) {
+      if (response !== undefined || error === 'records-pending')
+        assert.ok(keys.has(key), `${key} has happened`)
       if (error !== undefined && isRefused(error)) assert.ok(!keys.has(key), `${key}: ${error}`)
     }
   }
 }
 
-test('the answer comes when both can be seen, and names revision and offsets', async () => {
+test('the response comes when both can be seen, and names revision and offsets', async () => {
   const cluster = await OutboxMachines.start()
   const attempts = cluster.names.map((name, i) => cluster.send(name, `k${i}`, [0, 2]))
   for (const attempt of attempts) {
-    await cluster.until(() => attempt.answer !== undefined, 'there is an answer')
-    const { revision, records } = present(attempt.answer, 'there is an answer')
+    await cluster.until(() => attempt.response !== undefined, 'there is an answer')
+    const { revision, records } = present(attempt.response, 'there is an answer')
     for (const { partition, offset } of records) {
       const broker = cluster.brokerOf(await cluster.leader(partition))
       const [batch] = await cluster.run(() =>
@@ -130,8 +131,8 @@ test('the answer comes when both can be seen, and names revision and offsets', a
   assert.equal(traffic?.recordsIn, 2, 'the metrics count the records')
   // The compares no longer hold, so there are no records.
   const repeated = cluster.send('n1', 'k0', [0, 1, 2])
-  await cluster.until(() => repeated.answer !== undefined, 'there is an answer')
-  assert.deepEqual([repeated.answer?.result.succeeded, repeated.answer?.records], [false, []])
+  await cluster.until(() => repeated.response !== undefined, 'there is an answer')
+  assert.deepEqual([repeated.response?.result.succeeded, repeated.response?.records], [false, []])
   cluster.attempts.pop()
   await cluster.check()
   await cluster.stop()
@@ -158,7 +159,10 @@ for (const seed of isThorough ? Array.from({ length: 20 }, (_, i) => i + 1) : []
     }
     if (killed !== undefined) await cluster.start([killed])
     await cluster.check()
-    assert.ok(cluster.attempts.filter(({ answer }) => answer !== undefined).length > 10, 'some had an answer')
+    assert.ok(
+      cluster.attempts.filter(({ response }) => response !== undefined).length > 10,
+      'some had an answer',
+    )
     await cluster.stop()
   })
 
@@ -166,7 +170,7 @@ test('an error says whether the transaction has happened', async () => {
   const topic = { name: 'orders', id: 'orders', partitions: [1], configuration: {} }
   const core = openTestCore()
   let hasLeader = false
-  const eventGroup = {
+  const partitionGroup = {
     log: new EventLog({ recentBytesMax: 1_000, appended: () => undefined }),
     isReady: false,
     propose: () => Promise.reject(new QuorateError('not-leader', '')),
@@ -181,9 +185,9 @@ test('an error says whether the transaction has happened', async () => {
     traffic: new Traffic(),
     topic: () => topic,
     segmentsOf: () => ({ segmentBytesMax: 1_000 }),
-    eventGroup: () => eventGroup,
+    partitionGroup: () => partitionGroup,
     awaitGroup: async () => {
-      if (hasLeader) return eventGroup
+      if (hasLeader) return partitionGroup
       throw new QuorateError('timeout', '')
     },
   })

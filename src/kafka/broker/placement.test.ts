@@ -90,7 +90,7 @@ test('whatever members come and go, the leaders are spread evenly with the fewes
   }
 })
 
-/** Each voter keeps what it leads up to its share. Those that lead the most have the larger shares. */
+/** Each voter keeps what it leads up to its share. The members that lead the most have the larger shares. */
 function fewestMoves(groups: readonly PlacedGroup[], voters: readonly NodeId[]): number {
   const counts = voters.map((id) => groups.filter(({ leader }) => leader === id).length)
   counts.sort((left, right) => right - left)

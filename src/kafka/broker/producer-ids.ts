@@ -1,4 +1,4 @@
-import type { EventGroup } from './event-group.ts'
+import type { EventGroup } from './partition-group.ts'
 
 /** Number of ids that this node reserves at once. Unused ones are lost when it stops. */
 const reservedCount = 1_000

@@ -74,14 +74,14 @@ function termOf(epoch: string): number {
   return Number(epoch.split(' ')[1])
 }
 
-/** One idempotent producer for each partition, which repeats a record until that is acknowledged. */
+/** One idempotent producer for each partition, which retries a record until that is acknowledged. */
 class Writing {
   readonly machines: TopicMachines
-  /** Answers of members that do not lead. */
+  /** Responses of members that do not lead. */
   refusals = 0
   readonly #topic: Topic
   readonly #acknowledged: number[] = all.map(() => 0)
-  /** Where each producer sends, as it has learned from some member. */
+  /** The leader to which each producer sends, as it has learned from some member. */
   readonly #known: (string | undefined)[] = all.map(() => undefined)
   /** When the request that is on its way was sent. */
   readonly #sentMs: (number | undefined)[] = all.map(() => undefined)
@@ -198,7 +198,7 @@ class Writing {
     return isOwned && Math.max(...shares) - Math.min(...shares) <= 1
   }
 
-  /** Every acknowledged record is there once, and in order. Of the others, only the last one can be. */
+  /** Every acknowledged record is there once, and in order. Only the last of the other records may be present. */
   async checkRecords(): Promise<void> {
     this.#isOver = true
     for (const partition of all) {

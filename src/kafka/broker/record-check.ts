@@ -1,5 +1,5 @@
 /**
- * What the records of a produced batch must fulfil. A consumer cannot get past a batch that it cannot read, so each record is
+ * The validation of the records in a produced batch. A consumer cannot get past a batch that it cannot read, so each record is
  * parsed before the batch is stored.
  *
  * Source: LogValidator of Kafka 4. Kafka renumbers compressed records with wrong offsets; they are refused here.
@@ -59,7 +59,7 @@ class RecordCheck {
   readonly #cursor: RecordCursor
   readonly #rules: RecordRules
   readonly #errors: ProduceResponseRecordError[] = []
-  /** Of the present record. */
+  /** The index of the current record. */
   #index = -1
   #headersLeft = 0
 

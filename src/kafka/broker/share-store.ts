@@ -1,17 +1,17 @@
 import { QuorateError } from '../../base/util/index.ts'
 import type { PartitionState, PlacedShare, SavedShare } from '../state/index.ts'
 import { partitionName, type ShareStore, type Topic } from './contract.ts'
-import type { EventGroup } from './event-group.ts'
-import type { EventGroups } from './event-groups.ts'
+import type { EventGroup } from './partition-group.ts'
+import type { PartitionGroups } from './partition-groups.ts'
 
-/** Each share group's place in a partition, kept in the event group of the partition. */
+/** Each share group's place in a partition, kept in the partition Raft group of the partition. */
 export class PartitionShares implements ShareStore {
-  readonly #groups: Pick<EventGroups, 'get' | 'all'>
+  readonly #groups: Pick<PartitionGroups, 'get' | 'all'>
   readonly #listeners: ((shares: Iterable<PlacedShare>) => void)[] = []
-  /** Terms of the event groups that this node leads. */
+  /** Terms of the partition Raft groups that this node leads. */
   readonly #terms = new Map<number, number>()
 
-  constructor(groups: Pick<EventGroups, 'get' | 'all'>) {
+  constructor(groups: Pick<PartitionGroups, 'get' | 'all'>) {
     this.#groups = groups
   }
 
@@ -32,7 +32,7 @@ export class PartitionShares implements ShareStore {
     for (const group of this.#groups.all) if (this.#terms.has(group.number)) listener(group.log.shares())
   }
 
-  /** Notices that this node has begun to lead an event group. */
+  /** Notices that this node has begun to lead a partition Raft group. */
   poll(): void {
     for (const { number, isReady, term, log } of this.#groups.all) {
       if (!isReady) this.#terms.delete(number)

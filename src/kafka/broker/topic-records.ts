@@ -11,13 +11,13 @@ export interface TopicRecord extends NewRecord {
   readonly partition?: number | undefined
 }
 
-/** Where a record goes: to a partition, and there into a batch. */
+/** A record with its partition and its batch there. */
 export interface PlannedRecord {
   readonly topic: string
   readonly partition: number
-  /** Event group of the partition. */
+  /** Partition Raft group of the partition. */
   readonly group: number
-  /** Place of its batch among those of the event group. */
+  /** Place of its batch among those of the partition Raft group. */
   readonly batchAt: number
   /** Place of the record in the batch. */
   readonly recordAt: number
@@ -30,7 +30,7 @@ export interface PlannedAppend extends Append {
 export interface RecordPlan {
   /** In the order of the given records. */
   readonly records: readonly PlannedRecord[]
-  /** The batches for each event group, one for each partition. */
+  /** The batches for each partition Raft group, one for each partition. */
   readonly appends: ReadonlyMap<number, readonly PlannedAppend[]>
 }
 

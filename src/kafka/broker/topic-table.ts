@@ -4,8 +4,8 @@ import type { CatalogChange, CatalogEntry, CatalogReads } from '../../cluster/ca
 import type { BrokerAddress, Topic } from './contract.ts'
 
 /**
- * The topics, the event groups and the brokers of the cluster, as the catalog of group 0 has them. Values are JSON, so that a
- * later release can add fields. docs/internals/formats/catalog.md has the names and fields.
+ * The topics, the partition Raft groups and the brokers of the cluster, as the catalog of group 0 has them. Values are JSON, so
+ * that a later release can add fields. docs/internals/formats/catalog.md has the names and fields.
  */
 const topicPrefix = 'topic/'
 const groupPrefix = 'event-group/'
@@ -13,10 +13,13 @@ const brokersName = 'brokers'
 const deletedTopicsName = 'deleted-topics'
 const deletedTopicsMax = 100
 const formerPrefix = 'former-partitions/'
-/** What is kept of deleted topics. A deletion removes the oldest entries beyond that, but not more than a command can hold. */
+/**
+ * The limits for the tombstones of deleted topics. A deletion removes the oldest entries beyond that, but not more than a command
+ * can hold.
+ */
 const formerLimits = { count: 2_000, bytes: 4 * 1024 * 1024, removals: 500 } as const
 
-export interface EventGroupEntry {
+export interface PartitionGroupEntry {
   readonly number: number
   /** The voters at the creation of the group. */
   readonly voters: readonly NodeId[]
@@ -38,7 +41,7 @@ export class TopicTable {
   readonly #decoded = new Map<string, { readonly version: number; readonly topic: Topic }>()
   #byId = new Map<string, Topic>()
   #topics: readonly Topic[] = []
-  #groups: readonly EventGroupEntry[] = []
+  #groups: readonly PartitionGroupEntry[] = []
   #brokers: readonly RegisteredBroker[] = []
   #deletedTopics: readonly string[] = []
   /** Names of the entries that this build cannot read. */
@@ -66,7 +69,7 @@ export class TopicTable {
     return this.#topics
   }
 
-  get groups(): readonly EventGroupEntry[] {
+  get groups(): readonly PartitionGroupEntry[] {
     this.#read()
     return this.#groups
   }
@@ -92,7 +95,7 @@ export class TopicTable {
     return this.#byId.get(id)
   }
 
-  /** Whether the catalog has this event group, also in an entry that cannot be read. */
+  /** Whether the catalog has this partition Raft group, also in an entry that cannot be read. */
   hasGroup(number: number): boolean {
     return this.#catalog.get(groupPrefix + number) !== undefined
   }
@@ -102,7 +105,7 @@ export class TopicTable {
     return this.#versionOf(topicPrefix + topicName)
   }
 
-  /** The same for the entry of an event group. */
+  /** The same for the entry of a partition Raft group. */
   versionOfGroup(number: number): number {
     return this.#versionOf(groupPrefix + number)
   }
@@ -112,7 +115,7 @@ export class TopicTable {
     return this.#versionOf(brokersName)
   }
 
-  /** The event groups in which deleted topics of this name last had their partitions. */
+  /** The partition Raft groups in which deleted topics of this name last had their partitions. */
   formerPartitions(topicName: string): readonly number[] {
     const entry = this.#catalog.get(formerPrefix + topicName)
     try {
@@ -214,7 +217,7 @@ export function topicChange(topic: Topic, expected: number): CatalogChange {
 }
 
 export function groupChange(
-  { number, voters, leader, ...others }: EventGroupEntry,
+  { number, voters, leader, ...others }: PartitionGroupEntry,
   expected: number,
 ): CatalogChange {
   const hexLeader = leader === undefined ? undefined : hexOf(leader)
@@ -245,7 +248,7 @@ function decodeTopic(entry: CatalogEntry): Topic {
   return { ...topic, configuration: topic.configuration ?? {}, name: entry.name.slice(topicPrefix.length) }
 }
 
-function decodeGroup(entry: CatalogEntry): EventGroupEntry {
+function decodeGroup(entry: CatalogEntry): PartitionGroupEntry {
   const { voters, leader, ...others } = decode<{ voters: string[]; leader?: string }>(entry)
   const number = Number(entry.name.slice(groupPrefix.length))
   const known = { ...others, number, voters: voters.map(idOf) }

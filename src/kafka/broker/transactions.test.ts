@@ -1,4 +1,4 @@
-// Transactions across event groups on simulated machines. Nodes are killed between all steps.
+// Transactions across partition Raft groups on simulated machines. Nodes are killed between all steps.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isThorough } from '../../../test/support/slow.ts'
@@ -80,7 +80,7 @@ for (const seed of isThorough ? [1, 2] : [1])
     await cluster.stop()
   })
 
-/** What a consumer of committed records gets. */
+/** The values that a read-committed consumer gets. */
 async function committedValues(cluster: TransactionMachines, partition: number): Promise<string[]> {
   const { topic } = cluster
   const broker = cluster.brokerOf(await cluster.leader(partition))
@@ -99,7 +99,7 @@ async function committedValues(cluster: TransactionMachines, partition: number):
   })
 }
 
-/** Repeats every request until it has an answer. Nodes are killed while it waits. */
+/** Retries every request until it has a response. Nodes are killed while it waits. */
 class PatientClient {
   kills = 0
   readonly #cluster: TransactionMachines
@@ -126,11 +126,11 @@ class PatientClient {
       isCommitted,
       hasNewEpoch: true,
     } as const
-    const result = await this.#repeat(async () => {
+    const result = await this.#retry(async () => {
       const { coordinator } = this.#cluster
       if (coordinator === undefined) return undefined
-      const answer = await this.#cluster.brokerOf(coordinator).transactions.change(command, timeoutMs)
-      return answer.errorCode === errorCodes.notCoordinator ? undefined : answer
+      const response = await this.#cluster.brokerOf(coordinator).transactions.change(command, timeoutMs)
+      return response.errorCode === errorCodes.notCoordinator ? undefined : response
     })
     assert.equal(result.errorCode, 0)
     this.#producer = result.producer
@@ -148,7 +148,7 @@ class PatientClient {
       baseSequence: 0,
       isTransactional: true,
     })
-    const errorCode = await this.#repeat(async () => {
+    const errorCode = await this.#retry(async () => {
       const leader = this.#cluster.leaderOf(topic, partition)
       if (leader === undefined) return undefined
       const broker = this.#cluster.brokerOf(leader)
@@ -166,14 +166,14 @@ class PatientClient {
     this.#killed = undefined
   }
 
-  async #repeat<T>(request: () => Promise<T | undefined>): Promise<T> {
+  async #retry<T>(request: () => Promise<T | undefined>): Promise<T> {
     const { scheduler, names } = this.#cluster
     for (let attempt = 0; attempt < 100; attempt++) {
-      let answer: T | undefined
+      let response: T | undefined
       let isOver = false
       request().then(
         (value) => {
-          answer = value
+          response = value
           isOver = true
         },
         () => {
@@ -186,9 +186,9 @@ class PatientClient {
         this.#cluster.kill(this.#killed)
         this.kills++
       }
-      // A killed node gives no answer.
+      // A killed node gives no response.
       await scheduler.runUntil(() => isOver, scheduler.now + timeoutMs)
-      if (answer !== undefined) return answer
+      if (response !== undefined) return response
       await scheduler.run(100)
     }
     return assert.fail('there is an answer in time')

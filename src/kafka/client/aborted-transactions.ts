@@ -1,7 +1,7 @@
 import { type FetchResponseAbortedTransaction, readBatchHeader, readMarker } from '../codec/index.ts'
 
 /**
- * Tells which batches in an answer belong to aborted transactions. The server names the producers with their first offsets,
+ * Tells which batches in a response belong to aborted transactions. The server names the producers with their first offsets,
  * and the end of each transaction is in a marker among the batches.
  */
 export class AbortedTransactions {

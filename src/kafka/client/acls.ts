@@ -3,7 +3,7 @@ import { calls } from './calls.ts'
 import type { KafkaClient } from './client.ts'
 import { check } from './refusals.ts'
 
-/** Allows or denies something. The words are those of `aclNumbers`. */
+/** Allows or denies something. The names are those of `aclNumbers`. */
 export interface AccessRule {
   readonly permission: keyof typeof aclNumbers.permission
   /** `*` means all users. */
@@ -20,7 +20,7 @@ export interface AccessRule {
 export async function createAccessRule(client: KafkaClient, rule: AccessRule): Promise<void> {
   const { pattern, ...numbers } = numbersOf(rule)
   const creations = [{ ...numbers, resourceName: rule.name, resourcePatternType: pattern }]
-  await client.repeat(async () => {
+  await client.retry(async () => {
     const { results } = await client.callAny(calls.createAcls, { creations })
     for (const { errorCode, errorMessage } of results) check(errorCode, 'access rule', errorMessage)
   })
@@ -35,7 +35,7 @@ export async function deleteAccessRule(client: KafkaClient, rule: AccessRule): P
     patternTypeFilter: pattern,
   }
   const filters = [{ ...others, ...filter, principalFilter: principal, hostFilter: host }]
-  return await client.repeat(async () => {
+  return await client.retry(async () => {
     const { filterResults } = await client.callAny(calls.deleteAcls, { filters })
     for (const { errorCode, errorMessage } of filterResults) check(errorCode, 'access rule', errorMessage)
     return filterResults.some(({ matchingAcls }) => matchingAcls.length > 0)
@@ -53,7 +53,7 @@ function numbersOf({ permission, user, host, operation, resource, isPrefix }: Ac
   }
 }
 
-/** Those that have names here: Kafka can have others. */
+/** The rules that have names here: Kafka can have others. */
 export async function accessRules(client: KafkaClient): Promise<readonly AccessRule[]> {
   const { any: every } = aclNumbers
   const nothing = { resourceNameFilter: undefined, principalFilter: undefined, hostFilter: undefined }
@@ -64,7 +64,7 @@ export async function accessRules(client: KafkaClient): Promise<readonly AccessR
     operation: every,
     permissionType: every,
   }
-  return await client.repeat(async () => {
+  return await client.retry(async () => {
     const { errorCode, errorMessage, resources } = await client.callAny(calls.describeAcls, all)
     check(errorCode, 'access rules', errorMessage)
     return resources.flatMap(({ resourceType, resourceName: name, patternType, acls }) =>

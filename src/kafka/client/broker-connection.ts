@@ -24,7 +24,7 @@ export interface ConnectionOptions {
 }
 
 /** A Fetch response may exceed what was asked for by one batch, and a batch has at most 100 MiB in any configuration seen. */
-const answerBytesMax = 256 * 1024 * 1024
+const responseBytesMax = 256 * 1024 * 1024
 const sizeBytes = 4
 
 /** Every server understands this version, so the client can learn which others there are. */
@@ -48,13 +48,13 @@ interface VersionRange {
 }
 
 interface Waiting {
-  answer(reader: KafkaReader): void
+  onResponse(reader: KafkaReader): void
   fail(error: QuorateError): void
   readonly timer: Timer
 }
 
 /**
- * A connection to one server. Requests are sent at once, and answers arrive in the same order. After any error on the wire the
+ * A connection to one server. Requests are sent at once, and responds arrive in the same order. After any error on the wire the
  * connection is closed, and all requests that wait get that error.
  */
 export class BrokerConnection {
@@ -67,7 +67,7 @@ export class BrokerConnection {
   #requests = 0
   #chunks: Uint8Array[] = []
   #receivedBytes = 0
-  /** Received bytes that complete what is read next: the size of an answer, or the answer with its size. */
+  /** Received bytes that complete what is read next: the size of a response, or the response with its size. */
   #wantedBytes = sizeBytes
   #closed: QuorateError | undefined
 
@@ -145,12 +145,12 @@ export class BrokerConnection {
     call.write(this.#writer, request, apiVersion)
     return new Promise((resolve, reject) => {
       this.#waiting.set(correlationId, {
-        // Later answers would wait for the late one, so the connection is of no more use.
+        // Later responses would wait for the late one, so the connection is of no more use.
         timer: this.#options.time.startTimer(timeoutMs, () =>
           this.#fail(new QuorateError('timeout', `${this.#address} did not answer within ${timeoutMs} ms`)),
         ),
         fail: reject,
-        answer(reader) {
+        onResponse(reader) {
           readResponseHeader(reader, header)
           resolve(call.read(reader, apiVersion))
         },
@@ -165,7 +165,7 @@ export class BrokerConnection {
     while (this.#receivedBytes >= this.#wantedBytes && this.isOpen) {
       const received = concatBytes(this.#chunks)
       const size = new DataView(received.buffer, received.byteOffset).getInt32(0)
-      if (size < sizeBytes || size > answerBytesMax) {
+      if (size < sizeBytes || size > responseBytesMax) {
         const text = `${this.#address} does not answer like a Kafka server`
         this.#fail(new QuorateError('frame-malformed', text))
         return
@@ -176,22 +176,20 @@ export class BrokerConnection {
       const rest = isComplete ? received.subarray(end) : received
       this.#chunks = rest.length === 0 ? [] : [rest]
       this.#receivedBytes = rest.length
-      if (isComplete) this.#answer(received.subarray(sizeBytes, end))
+      if (isComplete) this.#onResponse(received.subarray(sizeBytes, end))
     }
   }
 
   /** The first field of every response is the number of its request. */
-  #answer(response: Uint8Array): void {
+  #onResponse(response: Uint8Array): void {
     const correlationId = new DataView(response.buffer, response.byteOffset).getInt32(0)
     const waiting = this.#waiting.get(correlationId)
     if (waiting === undefined) {
-      this.#fail(
-        new QuorateError('frame-malformed', `${this.#address} answered a question that nobody asked`),
-      )
+      this.#fail(new QuorateError('frame-malformed', `${this.#address} sent a response without a request`))
       return
     }
     try {
-      waiting.answer(new KafkaReader(response))
+      waiting.onResponse(new KafkaReader(response))
       waiting.timer.cancel()
       this.#waiting.delete(correlationId)
     } catch (error) {
@@ -224,8 +222,8 @@ async function logIn(connection: BrokerConnection, login: ClientLogin, timeoutMs
   )
   const next = login.begin()
   for (let message = await next(emptyBytes); message !== undefined; ) {
-    const answer = await connection.call(calls.saslAuthenticate, { authBytes: message }, timeoutMs)
-    check(answer.errorCode, 'login', answer.errorMessage)
-    message = await next(answer.authBytes)
+    const response = await connection.call(calls.saslAuthenticate, { authBytes: message }, timeoutMs)
+    check(response.errorCode, 'login', response.errorMessage)
+    message = await next(response.authBytes)
   }
 }

@@ -194,7 +194,7 @@ interface Calls {
   readonly alterShareGroupOffsets: KafkaCall<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse>
 }
 
-/** What this client asks. Later versions name topics by id, or have one request for several groups. */
+/** The requests that this client sends. Later versions name topics by id, or have one request for several groups. */
 export const calls: Calls = {
   describeAcls: call(apiKeys.describeAcls, writeDescribeAclsRequest, readDescribeAclsResponse),
   deleteAcls: call(apiKeys.deleteAcls, writeDeleteAclsRequest, readDeleteAclsResponse),

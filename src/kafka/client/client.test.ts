@@ -1,4 +1,4 @@
-// The client against the server of the product, on a network inside this process that can lose answers.
+// The client against the server of the product, on a network inside this process that can lose responses.
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { MemoryBroker } from '../../../test/support/kafka/memory-broker.ts'
@@ -27,10 +27,10 @@ import {
 const address: Address = { host: 'localhost', port: 9092 }
 const decompress = (): Uint8Array => emptyBytes
 
-/** Loses the connection when the next answer with at least this many bytes arrives. */
+/** Loses the connection when the next response with at least this many bytes arrives. */
 class LossyNetwork implements Network {
   readonly #network: Network
-  losesAnswer = false
+  losesResponse = false
 
   constructor(network: Network) {
     this.#network = network
@@ -45,8 +45,8 @@ class LossyNetwork implements Network {
       setHandlers.call(connection, {
         ...handlers,
         onData: (bytes) => {
-          if (!this.losesAnswer) return handlers.onData(bytes)
-          this.losesAnswer = false
+          if (!this.losesResponse) return handlers.onData(bytes)
+          this.losesResponse = false
           connection.destroy()
         },
       })
@@ -105,10 +105,10 @@ test('records arrive once and in order, although an acknowledgement is lost and 
   }
   add(values.slice(0, 20))
   await producer.flush()
-  network.losesAnswer = true
+  network.losesResponse = true
   add(values.slice(20, 40))
   await producer.flush()
-  assert.equal(network.losesAnswer, false, 'the test lost an answer')
+  assert.equal(network.losesResponse, false, 'the test lost an answer')
   broker.appendError = new QuorateError('not-leader', 'another node leads')
   add(values.slice(40))
   await producer.flush()

@@ -3,12 +3,12 @@ import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { apiKeys, type MetadataResponseTopic, zeroUuid } from '../codec/index.ts'
 import { BrokerConnection, type ConnectionOptions } from './broker-connection.ts'
 import { calls, type KafkaCall } from './calls.ts'
-import { canPass, check, refusalOf } from './refusals.ts'
+import { check, isRetriableError, refusalOf } from './refusals.ts'
 
 export interface KafkaClientOptions extends ConnectionOptions {
-  /** Where the client first asks. The servers then say where the others are. */
+  /** The bootstrap brokers. The servers then say where the others are. */
   readonly brokers: readonly Address[]
-  /** An operation that fails is repeated for this long, unless its error cannot pass. */
+  /** An operation that fails is retried for this long, if its error is retriable. */
   readonly timeoutMs: number
 }
 
@@ -35,26 +35,26 @@ export interface ClusterTopic {
 
 const backoffMsMin = 50
 const backoffMsMax = 1_000
-/** A server that does not answer for this long is left, and another one is asked. */
-const answerMsMax = 10_000
-/** Servers that demand a login close the connections of other clients without a word. A restart can look like that, too. */
+/** A server that does not respond for this long is left, and another one is asked. */
+const responseMsMax = 10_000
+/** Servers that demand a login close the connections of other clients silently. A restart can look like that, too. */
 const refusedMax = 3
 
-/** A request after whose failure it is unknown whether it was done must not be repeated: the second answer would mislead. */
+/** A request with an unknown outcome must not be retried: the second response would mislead. */
 const refusedCodes = ['not-leader', 'no-leader', 'overloaded'] as const
 
-/** The servers of a Kafka cluster: connections, leaders and coordinators, and repetition until a deadline. */
+/** The servers of a Kafka cluster: connections, leaders and coordinators, and retries until a deadline. */
 export class KafkaClient {
   readonly #options: KafkaClientOptions
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
-  /** By node id. Empty before the first answer. */
+  /** By node id. Empty before the first response. */
   #brokers: ReadonlyMap<number, Address> = new Map()
   /** Topics whose leaders are probably still the same. */
   readonly #topics = new Map<string, ClusterTopic>()
-  /** It is asked first, because another one may not answer at all. */
-  #lastAnswered: Address | undefined
+  /** It is asked first, because another one may not respond at all. */
+  #lastResponder: Address | undefined
   #isClosed = false
-  /** Connections that servers closed instead of answering, before any answer. */
+  /** Connections that servers closed before their first response. */
   #refusedCount = 0
   #isServed = false
 
@@ -84,7 +84,7 @@ export class KafkaClient {
 
   /** The topics with these names, or all. Error: `topic-not-found`. */
   topics(names?: readonly string[]): Promise<readonly ClusterTopic[]> {
-    return this.repeat(async () => {
+    return this.retry(async () => {
       const wanted = names?.map((name) => ({ topicId: zeroUuid, name }))
       const { brokers, topics } = await this.callAny(calls.metadata, {
         topics: wanted,
@@ -114,37 +114,37 @@ export class KafkaClient {
   }
 
   /** Asks the coordinator of a consumer group, and again while there is none. `ask` throws if it is no longer that. */
-  atCoordinator<Answer>(group: string, ask: (broker: number) => Promise<Answer>): Promise<Answer> {
-    return this.repeat(async () => await ask(await this.coordinator(group)))
+  atCoordinator<Response>(group: string, ask: (broker: number) => Promise<Response>): Promise<Response> {
+    return this.retry(async () => await ask(await this.coordinator(group)))
   }
 
   /**
    * Asks the leaders of these partitions, and again while they change. `ask` gets the partitions of one leader and returns their
-   * answers, or their errors, in the same order. So does this method.
+   * responses, or their errors, in the same order. So does this method.
    */
-  async atLeaders<Item extends TopicPartition, Answer>(
+  async atLeaders<Item extends TopicPartition, Response>(
     items: readonly Item[],
-    ask: (broker: number, items: readonly Item[]) => Promise<readonly (Answer | QuorateError)[]>,
-  ): Promise<readonly Answer[]> {
-    const answers = new Map<Item, Answer>()
-    await this.repeat(async () => {
-      const byLeader = await this.byLeader(items.filter((item) => !answers.has(item)))
-      const asked = [...byLeader].map(async ([broker, theirs]) => {
+    ask: (broker: number, items: readonly Item[]) => Promise<readonly (Response | QuorateError)[]>,
+  ): Promise<readonly Response[]> {
+    const responses = new Map<Item, Response>()
+    await this.retry(async () => {
+      const byLeader = await this.byLeader(items.filter((item) => !responses.has(item)))
+      const requested = [...byLeader].map(async ([broker, theirs]) => {
         const results = await (broker === undefined
           ? noLeader(theirs)
           : ask(broker, theirs).catch((error: unknown) => theirs.map(() => ownError(error))))
         return theirs.map((item, i) => ({ item, result: results[i] }))
       })
       let failure: QuorateError | undefined
-      for (const { item, result } of (await Promise.all(asked)).flat()) {
-        if (!(result instanceof QuorateError)) answers.set(item, result as Answer)
+      for (const { item, result } of (await Promise.all(requested)).flat()) {
+        if (!(result instanceof QuorateError)) responses.set(item, result as Response)
         else if (failure === undefined || failure.retriable) failure = result
       }
       if (failure === undefined) return
       this.forgetLeaders()
       throw failure
     })
-    return items.map((item) => answers.get(item) as Answer)
+    return items.map((item) => responses.get(item) as Response)
   }
 
   /** The next request to a leader asks for the leaders first. */
@@ -152,7 +152,7 @@ export class KafkaClient {
     this.#topics.clear()
   }
 
-  /** The partitions of each leader. Those without a leader are under undefined. Error: `topic-not-found`. */
+  /** The partitions of each leader. Partitions without a leader are under undefined. Error: `topic-not-found`. */
   async byLeader<Item extends TopicPartition>(
     items: readonly Item[],
   ): Promise<ReadonlyMap<number | undefined, readonly Item[]>> {
@@ -177,43 +177,43 @@ export class KafkaClient {
     broker: number,
     call: KafkaCall<Request, Response>,
     request: Request,
-    answerMs: number = this.#answerMs,
+    responseMs: number = this.#responseMs,
   ): Promise<Response> {
     const address = this.#brokers.get(broker)
     if (address === undefined) throw new QuorateError('no-leader', `node ${broker} is not in the cluster`)
-    return await this.#callAt(address, call, request, answerMs)
+    return await this.#callAt(address, call, request, responseMs)
   }
 
   /** Asks any server that can be reached. */
   async callAny<Request, Response>(call: KafkaCall<Request, Response>, request: Request): Promise<Response> {
-    const known = [this.#lastAnswered, ...this.#brokers.values(), ...this.#options.brokers]
+    const known = [this.#lastResponder, ...this.#brokers.values(), ...this.#options.brokers]
     const addresses = new Map(known.flatMap((address) => (address ? [[nameOf(address), address]] : [])))
     let failure: unknown
     for (const address of addresses.values()) {
       try {
         const response = await this.#callAt(address, call, request)
-        this.#lastAnswered = address
+        this.#lastResponder = address
         return response
       } catch (error) {
-        if (!canPass(error)) throw error
+        if (!isRetriableError(error)) throw error
         failure = error
       }
     }
     throw failure
   }
 
-  /** Repeats `attempt` while its error can pass. The last error is thrown when the time is over. */
-  repeat<Result>(attempt: () => Promise<Result>): Promise<Result> {
-    return this.#repeatIf(canPass, attempt)
+  /** Retries `attempt` while its error is retriable. The last error is thrown when the time is over. */
+  retry<Result>(attempt: () => Promise<Result>): Promise<Result> {
+    return this.#retryIf(isRetriableError, attempt)
   }
 
-  /** Like `repeat`, for a request that must not be done twice: it is repeated only if it was refused. */
-  repeatRefused<Result>(attempt: () => Promise<Result>): Promise<Result> {
-    return this.#repeatIf((error) => isQuorateError(error, ...refusedCodes), attempt)
+  /** Like `retry`, for a request that must not be done twice: it is retried only if it was refused. */
+  retryRefused<Result>(attempt: () => Promise<Result>): Promise<Result> {
+    return this.#retryIf((error) => isQuorateError(error, ...refusedCodes), attempt)
   }
 
-  async #repeatIf<Result>(
-    isRepeated: (error: unknown) => boolean,
+  async #retryIf<Result>(
+    isRetriable: (error: unknown) => boolean,
     attempt: () => Promise<Result>,
   ): Promise<Result> {
     const { time, timeoutMs } = this.#options
@@ -222,10 +222,10 @@ export class KafkaClient {
       try {
         return await attempt()
       } catch (error) {
-        // Nobody has ever answered, so the address is probably wrong. The user should know at once.
+        // No server has ever responded, so the address is probably wrong. The user should know at once.
         const isUnknown = this.#brokers.size === 0 && isQuorateError(error, 'connect-failed')
         const isLate = time.monotonicMs() + backoffMs >= deadlineMs
-        if (this.#isClosed || isUnknown || isLate || !isRepeated(error)) throw error
+        if (this.#isClosed || isUnknown || isLate || !isRetriable(error)) throw error
       }
       await sleep(time, backoffMs)
     }
@@ -235,14 +235,14 @@ export class KafkaClient {
     address: Address,
     call: KafkaCall<Request, Response>,
     request: Request,
-    answerMs: number = this.#answerMs,
+    responseMs: number = this.#responseMs,
   ): Promise<Response> {
-    // Answers keep the order of their requests, and servers answer Fetch only when there are records. Other calls must not wait
-    // for that.
+    // Responses keep the order of their requests, and servers respond to Fetch only when there are records. Other calls must not
+    // wait for that.
     const isLongPoll = call.key === apiKeys.fetch
     const connection = await this.#connect(address, isLongPoll)
     try {
-      const response = await connection.call(call, request, answerMs)
+      const response = await connection.call(call, request, responseMs)
       this.#isServed = true
       return response
     } catch (error) {
@@ -253,8 +253,8 @@ export class KafkaClient {
     }
   }
 
-  get #answerMs(): number {
-    return Math.min(answerMsMax, this.#options.timeoutMs)
+  get #responseMs(): number {
+    return Math.min(responseMsMax, this.#options.timeoutMs)
   }
 
   async #connect(address: Address, isLongPoll: boolean): Promise<BrokerConnection> {
@@ -266,7 +266,7 @@ export class KafkaClient {
     // Another caller may have begun to connect while this one waited.
     const next = this.#connections.get(name)
     if (next !== undefined && next !== last) return await next
-    const opening = BrokerConnection.open(this.#options, address, this.#answerMs)
+    const opening = BrokerConnection.open(this.#options, address, this.#responseMs)
     this.#connections.set(name, opening)
     return await opening
   }

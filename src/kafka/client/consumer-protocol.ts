@@ -1,5 +1,5 @@
 /**
- * What members of a consumer group tell each other through the coordinator, which does not read it.
+ * The messages that members of a consumer group exchange through the coordinator, which does not read them.
  *
  * Subscription: i16 version | array of string topics | bytes user data; later versions add fields.
  * Assignment:   i16 version | array of (string topic | array of i32 partition) | bytes user data.

@@ -7,7 +7,7 @@ import { readAssignment, readSubscription, writeAssignment, writeSubscription } 
 import type { Committer } from './groups.ts'
 import { check } from './refusals.ts'
 
-/** What a member reads until the group divides the partitions anew. */
+/** The assignment of a member until the next rebalance. */
 export interface Generation extends Committer {
   readonly partitions: readonly TopicPartition[]
   /** Resolves when the member has to join again. */

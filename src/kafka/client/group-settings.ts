@@ -19,7 +19,7 @@ export async function groupSettings(
     configurationKeys: undefined,
   }))
   const request = { resources, includeSynonyms: false, includeDocumentation: false }
-  return await client.repeat(async () => {
+  return await client.retry(async () => {
     const { results } = await client.callAny(calls.describeConfigs, request)
     return results.map(({ errorCode, errorMessage, resourceName, configs }) => {
       check(errorCode, `configuration of group ${resourceName}`, errorMessage)
@@ -44,7 +44,7 @@ export async function configureGroup(
     value,
   }))
   const resources = [{ resourceType: groupResource, resourceName: group, configs }]
-  await client.repeat(async () => {
+  await client.retry(async () => {
     const { responses } = await client.callAny(calls.alterConfigs, { resources, validateOnly: false })
     for (const { errorCode, errorMessage } of responses)
       check(errorCode, `configuration of group ${group}`, errorMessage)

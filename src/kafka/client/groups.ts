@@ -15,7 +15,7 @@ import { byTopic, findOffsets, offsetAt } from './topics.ts'
 
 export interface ListedGroup {
   readonly name: string
-  /** Kafka's word for it, such as "Stable" or "Empty". */
+  /** Kafka's name for it, such as "Stable" or "Empty". */
   readonly state: string
 }
 
@@ -30,7 +30,7 @@ export interface DescribedGroup extends ListedGroup {
   readonly members: readonly GroupMember[]
 }
 
-/** What a group has still to read of a partition. */
+/** The records of a partition that a group has yet to read. */
 export interface Lag extends TopicPartition {
   /** Undefined if the group has committed none. */
   readonly committed: number | undefined
@@ -43,7 +43,7 @@ export interface Lag extends TopicPartition {
 
 export async function listGroups(client: KafkaClient): Promise<readonly ListedGroup[]> {
   const request = { statesFilter: [], typesFilter: [] }
-  return await client.repeat(async () => {
+  return await client.retry(async () => {
     await client.topics([])
     const groups = new Map<string, ListedGroup>()
     for (const broker of client.brokerIds()) {
@@ -102,7 +102,7 @@ function groupMember(member: DescribeGroupsResponseMember): GroupMember {
   return { id: memberId, clientId, host: clientHost, partitions: readAssignment(memberAssignment) }
 }
 
-/** `metadata` is any text of the consumer about this place. */
+/** `metadata` is any string that the consumer stores with the offset. */
 export interface CommittedPosition extends Position {
   readonly metadata?: string
 }
@@ -129,7 +129,7 @@ export async function committedOffsets(
   })
 }
 
-/** Who commits: a member in a generation, or anybody while the group has no members. */
+/** The committer: a member in a generation, or anybody while the group has no members. */
 export interface Committer {
   readonly generation: number
   readonly memberId: string

@@ -2,18 +2,13 @@
  * kafka/client: the client side of the Kafka protocol. The command line uses it, and so does a node for its webhooks and its web
  * console. It works with Quorate and Kafka.
  *
- * Terms
- * - broker: a server, named by its node id.
- * - leader: the broker that serves a partition.
- * - coordinator: the broker that manages a consumer group.
- *
  * Invariants
- * 1. Every request has a deadline. What fails is repeated until then if the error can pass and repeating is harmless.
+ * 1. Every request has a deadline. A failed request is retried until then if its error is retriable and a retry is harmless.
  * 2. A record that `Producer` acknowledged is in the topic exactly once.
  * 3. `RecordReader` returns the records of a partition in their order, without gaps and without those of aborted transactions.
  *
  * Files in reading order: `calls` (requests that the client knows), `refusals` (errors in responses), `broker-connection`,
- * `login`, `client` (leaders, repetition), `topics`, `acls`, `producer`, `record-reader`, `groups`; `share-consumer` and
+ * `login`, `client` (leaders, retries), `topics`, `acls`, `producer`, `record-reader`, `groups`; `share-consumer` and
  * `share-groups`.
  *
  * Not included: transactions, and compression of what is sent. The caller supplies TLS with its network, SCRAM as a

@@ -3,13 +3,13 @@ import { errorCodes, type NewRecord, partitionOfKey, writeBatch } from '../codec
 import { calls } from './calls.ts'
 import type { KafkaClient, TopicPartition } from './client.ts'
 import { refusalOf } from './refusals.ts'
-import { unanswered } from './topics.ts'
+import { noResponse } from './topics.ts'
 
 /** Below the smallest limit that servers have in practice (1 MB), also for many small records. */
 const batchBytesMax = 512 * 1024
 /** Records that wait. Above it, `add` asks the caller to wait. */
 const queuedBytesMax = 8 * 1024 * 1024
-/** What a record needs besides its key, value and headers; usually about half of it. */
+/** The bytes of a record besides its key, value and headers; usually about half of it. */
 const recordOverheadBytes = 16
 
 /** Sequence numbers begin again at 0 after the largest int32. */
@@ -29,7 +29,7 @@ interface Batch extends TopicPartition {
 }
 
 /**
- * Sends records to one topic, each exactly once: the server recognises a batch that is repeated. Records of a partition keep
+ * Sends records to one topic, each exactly once: the server recognises a retried batch. Records of a partition keep
  * their order. While a batch of a partition is under way, further records collect for the next one.
  */
 export class Producer {
@@ -56,10 +56,10 @@ export class Producer {
       producerId: -1,
       producerEpoch: -1,
     }
-    const producer = await client.repeat(async () => {
+    const producer = await client.retry(async () => {
       const { errorCode, producerId, producerEpoch } = await client.callAny(calls.initProducerId, request)
       const refusal = refusalOf(errorCode, 'a new producer id')
-      // Whoever may write to any topic gets one.
+      // Every client that may write to any topic gets one.
       if (refusal?.code === 'permission-denied')
         throw new QuorateError(refusal.code, `no permission to write to the topic ${topic}`)
       if (refusal !== undefined) throw refusal
@@ -135,11 +135,11 @@ export class Producer {
     this.#roundEnded = Promise.withResolvers()
   }
 
-  /** Sends one batch for each partition that has records, and repeats those that fail. */
+  /** Sends one batch for each partition that has records, and retries those that fail. */
   async #sendRound(): Promise<void> {
     const batches = this.#queues.filter(({ records }) => records.length > 0).map((queue) => this.#take(queue))
     this.#keyless = (this.#keyless + 1) % this.#queues.length
-    await this.#client.atLeaders(batches, (broker, asked) => this.#produce(broker, asked))
+    await this.#client.atLeaders(batches, (broker, requested) => this.#produce(broker, requested))
     for (const { recordCount } of batches) this.acknowledgedCount += recordCount
   }
 
@@ -178,7 +178,7 @@ export class Producer {
     )
     return batches.map((batch) => {
       const result = results.get(batch.partition)
-      if (result === undefined) return unanswered(batch)
+      if (result === undefined) return noResponse(batch)
       // The batch had arrived before, and only its acknowledgement was lost.
       if (result.errorCode === errorCodes.duplicateSequenceNumber) return true
       const what = `records for partition ${batch.partition} of ${batch.topic}`

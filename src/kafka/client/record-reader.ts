@@ -25,14 +25,14 @@ export interface Position extends TopicPartition {
   readonly offset: number
 }
 
-/** Decompresses the records of a batch. `codec` is a value of `compressionCodec` of kafka-codec. */
+/** Decompresses the records of a batch. `codec` is a value of `compressionCodec` of `kafka/codec`. */
 export type Decompress = (codec: number, bytes: Uint8Array) => Uint8Array
 
 export interface ReadOptions {
   readonly decompress: (...args: Parameters<Decompress>) => Uint8Array | Promise<Uint8Array>
   /** How much of a partition the reader asks for at once. A larger batch comes as a whole. Default: 1 MiB. */
   readonly partitionBytesMax?: number
-  /** A server answers after this time, even if there are no new records. Below the timeout of the client. Default: 500. */
+  /** A server responds after this time, even if there are no new records. Below the timeout of the client. Default: 500. */
   readonly waitMs?: number
   /** Called for a batch that is damaged. The caller should then stop the reader. Without this method, `read` throws the error. */
   unreadable?(position: Position, error: QuorateError): void
@@ -42,18 +42,18 @@ export interface ReadOptions {
 
 const waitMsDefault = 500
 const partitionBytesDefault = 1024 * 1024
-const answerBytesMax = 8 * 1024 * 1024
+const responseBytesMax = 8 * 1024 * 1024
 const backoffMs = 100
 /** Other work runs after this many bytes of records. */
 const turnBytesMax = 256 * 1024
 
-/** What all Fetch requests have in common. Level 1: no records of transactions that are open or aborted. */
+/** The fields that all Fetch requests share. Level 1: no records of transactions that are open or aborted. */
 export const fetchRequest: Omit<FetchRequest, 'maxWaitMs' | 'topics'> = {
   clusterId: undefined,
   replicaId: -1,
   replicaState: undefined,
   minBytes: 1,
-  maxBytes: answerBytesMax,
+  maxBytes: responseBytesMax,
   isolationLevel: 1,
   sessionId: 0,
   sessionEpoch: -1,
@@ -64,12 +64,12 @@ export const fetchRequest: Omit<FetchRequest, 'maxWaitMs' | 'topics'> = {
 interface Place extends TopicPartition {
   offset: number
   /** The leader that is being asked. */
-  asked: number | undefined
+  requested: number | undefined
 }
 
-interface Answered {
+interface Fetched {
   readonly broker: number
-  /** What was asked for. */
+  /** The requested positions. */
   readonly places: readonly Place[]
   readonly results: readonly { readonly place: Place; readonly result: FetchResponsePartition }[]
   readonly error: QuorateError | undefined
@@ -77,24 +77,24 @@ interface Answered {
 
 /**
  * Reads partitions from given offsets on, and then waits for new records. It asks each leader for all its partitions at once, and
- * has at most one answer of each that the caller has not taken yet. Records of aborted transactions are left out.
+ * has at most one response of each that the caller has not taken yet. Records of aborted transactions are left out.
  */
 export class RecordReader {
   readonly #client: KafkaClient
   readonly #options: ReadOptions
   readonly #places: readonly Place[]
-  readonly #answers = new Map<number, Promise<Answered>>()
-  /** A new one for each answer: a promise that stays open keeps some memory for every `Promise.race` with it. */
+  readonly #responses = new Map<number, Promise<Fetched>>()
+  /** A new one for each response: a promise that stays open keeps some memory for every `Promise.race` with it. */
   #stopped = Promise.withResolvers<undefined>()
   #isStopped = false
 
   constructor(client: KafkaClient, positions: readonly Position[], options: ReadOptions) {
     this.#client = client
     this.#options = options
-    this.#places = positions.map((position) => ({ ...position, asked: undefined }))
+    this.#places = positions.map((position) => ({ ...position, requested: undefined }))
   }
 
-  /** Where reading continues: after everything that `read` has returned. */
+  /** The next positions to read: after everything that `read` has returned. */
   get positions(): readonly Position[] {
     return this.#places
   }
@@ -106,7 +106,7 @@ export class RecordReader {
   }
 
   /**
-   * The records of one batch at a time, and an empty array after each answer of a server: at least once in `waitMs`, unless all
+   * The records of one batch at a time, and an empty array after each response of a server: at least once in `waitMs`, unless all
    * are gone. Errors: `offset-out-of-range`, `topic-not-found`, and errors that have not passed after the timeout of the client.
    */
   async *read(): AsyncGenerator<readonly ReceivedRecord[], void, undefined> {
@@ -117,12 +117,12 @@ export class RecordReader {
       let failure: QuorateError | undefined
       try {
         await this.#ask()
-        const answer = await Promise.race([this.#stopped.promise, ...this.#answers.values()])
-        if (answer === undefined) return
-        this.#answers.delete(answer.broker)
-        for (const place of answer.places) place.asked = undefined
-        failure = answer.error
-        for (const { place, result } of answer.results) {
+        const response = await Promise.race([this.#stopped.promise, ...this.#responses.values()])
+        if (response === undefined) return
+        this.#responses.delete(response.broker)
+        for (const place of response.places) place.requested = undefined
+        failure = response.error
+        for (const { place, result } of response.results) {
           failure ??= refusalOfPartition(place, result)
           yield* this.#take(place, result)
         }
@@ -146,21 +146,21 @@ export class RecordReader {
 
   /** Asks the leaders of all partitions for which no request is under way. */
   async #ask(): Promise<void> {
-    const idle = this.#places.filter(({ asked }) => asked === undefined)
+    const idle = this.#places.filter(({ requested }) => requested === undefined)
     if (idle.length === 0) return
     for (const [broker, places] of await this.#client.byLeader(idle)) {
       // A partition without a leader waits, and so does one whose leader still has a request.
-      if (broker === undefined || this.#answers.has(broker)) continue
-      for (const place of places) place.asked = broker
-      this.#answers.set(broker, this.#fetch(broker, places))
+      if (broker === undefined || this.#responses.has(broker)) continue
+      for (const place of places) place.requested = broker
+      this.#responses.set(broker, this.#fetch(broker, places))
     }
     const [first] = idle
-    if (this.#answers.size === 0 && first !== undefined)
+    if (this.#responses.size === 0 && first !== undefined)
       throw new QuorateError('no-leader', `partition ${first.partition} of ${first.topic} has no leader`)
   }
 
   /** Never rejects. */
-  async #fetch(broker: number, places: readonly Place[]): Promise<Answered> {
+  async #fetch(broker: number, places: readonly Place[]): Promise<Fetched> {
     const topics = byTopic(places).map(([topic, theirs]) => ({
       topic,
       topicId: zeroUuid,
@@ -193,7 +193,7 @@ export class RecordReader {
     }
   }
 
-  /** Steps through the batches in an answer, and moves the place with each of them. */
+  /** Steps through the batches in a response, and moves the place with each of them. */
   async *#take(
     place: Place,
     { records, abortedTransactions }: FetchResponsePartition,

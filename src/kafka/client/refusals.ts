@@ -64,6 +64,6 @@ function wordsOf(name: string): string {
 }
 
 /** Whether another node may do what this one did not. */
-export function canPass(error: unknown): error is QuorateError {
+export function isRetriableError(error: unknown): error is QuorateError {
   return isQuorateError(error) && error.retriable
 }

@@ -26,7 +26,7 @@ export interface ShareConsumerOptions {
   readonly decompress: ReadOptions['decompress']
 }
 
-/** What the member has to say about its records, by offset. */
+/** The pending acknowledgements of the member, by offset. */
 type Acknowledgements = Map<number, number>
 
 /** Requests to one leader have numbers. */
@@ -35,7 +35,7 @@ interface Session {
   readonly acknowledgements: Map<number, Acknowledgements>
 }
 
-interface Answered {
+interface Fetched {
   readonly broker: number
   readonly response: ShareFetchResponse | QuorateError
 }
@@ -44,7 +44,7 @@ const types = { gap: 0, accept: 1 } as const
 /** Never more records than wanted. Older servers send whole batches. */
 const recordLimit = 1
 const waitMs = 500
-const answerBytesMax = 8 * 1024 * 1024
+const responseBytesMax = 8 * 1024 * 1024
 const recordsMax = 500
 const heartbeatMsMin = 100
 /** Until the member knows its partitions. Kafka first has to prepare those of a new group. */
@@ -55,14 +55,14 @@ const leaving = -1
 const lastOfSession = -1
 
 /**
- * A member of a share group that takes records of one topic. Nobody else works on them until the member has accepted them, hangs
+ * A member of a share group that takes records of one topic. No other member gets them until this one has accepted them, hangs
  * for too long, or leaves.
  */
 export class ShareConsumer {
   readonly #client: KafkaClient
   readonly #options: ShareConsumerOptions
   readonly #sessions = new Map<number, Session>()
-  readonly #answers = new Map<number, Promise<Answered>>()
+  readonly #responses = new Map<number, Promise<Fetched>>()
   readonly #stopped = Promise.withResolvers<undefined>()
   #topic: ClusterTopic | undefined
   /** The partitions from which it may take records. */
@@ -99,23 +99,23 @@ export class ShareConsumer {
       let failure: QuorateError | undefined
       try {
         await this.#ask(Math.min(countMax(), recordsMax))
-        if (this.#answers.size === 0) {
+        if (this.#responses.size === 0) {
           await Promise.race([sleep(time, backoffMs), this.#stopped.promise])
           continue
         }
-        const answer = await Promise.race([this.#stopped.promise, ...this.#answers.values()])
-        if (answer === undefined) return
-        this.#answers.delete(answer.broker)
-        const { response } = answer
+        const fetched = await Promise.race([this.#stopped.promise, ...this.#responses.values()])
+        if (fetched === undefined) return
+        this.#responses.delete(fetched.broker)
+        const { response } = fetched
         failure =
           response instanceof QuorateError ? response : refusalOf(response.errorCode, 'taking records')
         const results = response instanceof QuorateError ? [] : response.responses
         for (const result of results.flatMap(({ partitions }) => partitions)) {
           failure ??= refusalOf(result.errorCode, `partition ${result.partitionIndex}`, result.errorMessage)
-          const records = await this.#recordsOf(answer.broker, result)
+          const records = await this.#recordsOf(fetched.broker, result)
           if (records.length > 0) yield records
         }
-        if (failure !== undefined) this.#sessions.delete(answer.broker)
+        if (failure !== undefined) this.#sessions.delete(fetched.broker)
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error
         failure = error
@@ -142,7 +142,7 @@ export class ShareConsumer {
   async leave(): Promise<void> {
     this.#heartbeat?.cancel()
     // The last request of a session has to follow all others.
-    await Promise.all(this.#answers.values())
+    await Promise.all(this.#responses.values())
     const { group, memberId } = this.#options
     for (const [broker, session] of this.#sessions) {
       const topics = this.#topicsOf(session, false)
@@ -171,7 +171,7 @@ export class ShareConsumer {
     const { group, memberId, topic } = this.#options
     const isJoining = this.#memberEpoch === joining
     await this.#client.atCoordinator(group, async (broker) => {
-      const answer = await this.#client.callBroker(broker, calls.shareGroupHeartbeat, {
+      const response = await this.#client.callBroker(broker, calls.shareGroupHeartbeat, {
         groupId: group,
         memberId,
         memberEpoch: this.#memberEpoch,
@@ -179,17 +179,18 @@ export class ShareConsumer {
         subscribedTopicNames: isJoining ? [topic] : undefined,
       })
       const isForgotten =
-        answer.errorCode === errorCodes.unknownMemberId || answer.errorCode === errorCodes.fencedMemberEpoch
+        response.errorCode === errorCodes.unknownMemberId ||
+        response.errorCode === errorCodes.fencedMemberEpoch
       if (this.#memberEpoch === leaving) return
-      if (!isForgotten) check(answer.errorCode, `share group ${group}`, answer.errorMessage)
-      this.#memberEpoch = isForgotten ? joining : answer.memberEpoch
-      const topics = answer.assignment?.topicPartitions
+      if (!isForgotten) check(response.errorCode, `share group ${group}`, response.errorMessage)
+      this.#memberEpoch = isForgotten ? joining : response.memberEpoch
+      const topics = response.assignment?.topicPartitions
       if (topics !== undefined)
         this.#assigned = topics.flatMap(({ topicId, partitions }) =>
           topicId === this.#topic?.id ? partitions : [],
         )
       const isWaiting = isForgotten || this.#assigned.length === 0
-      const delayMs = isWaiting ? joiningHeartbeatMs : Math.max(answer.heartbeatIntervalMs, heartbeatMsMin)
+      const delayMs = isWaiting ? joiningHeartbeatMs : Math.max(response.heartbeatIntervalMs, heartbeatMsMin)
       this.#heartbeat = this.#client.time.startTimer(delayMs, () => {
         // Without the coordinator, the member can still take records.
         this.#beat().catch((error: unknown) => {
@@ -206,7 +207,7 @@ export class ShareConsumer {
     const { topic: name, group, memberId } = this.#options
     const places = this.#assigned.map((partition) => ({ topic: name, partition }))
     for (const [broker, theirs] of await this.#client.byLeader(places)) {
-      if (broker === undefined || this.#answers.has(broker)) continue
+      if (broker === undefined || this.#responses.has(broker)) continue
       let session = this.#sessions.get(broker)
       const partitions = theirs.map(({ partition }) => partition)
       const isSame = partitions.every((partition) => session?.acknowledgements.has(partition))
@@ -223,7 +224,7 @@ export class ShareConsumer {
         shareSessionEpoch: session.epoch++,
         maxWaitMs: waitMs,
         minBytes: 1,
-        maxBytes: answerBytesMax,
+        maxBytes: responseBytesMax,
         maxRecords,
         batchSize: maxRecords,
         shareAcquireMode: recordLimit,
@@ -231,14 +232,14 @@ export class ShareConsumer {
         topics: this.#topicsOf(session, session.epoch === 1),
         forgottenTopicsData: [],
       }
-      const asked = this.#client.callBroker(broker, calls.shareFetch, request)
-      this.#answers.set(broker, settled(broker, asked))
+      const requested = this.#client.callBroker(broker, calls.shareFetch, request)
+      this.#responses.set(broker, settled(broker, requested))
     }
-    if (this.#answers.size === 0 && places.length > 0)
+    if (this.#responses.size === 0 && places.length > 0)
       throw new QuorateError('no-leader', `topic ${name} has no leader`)
   }
 
-  /** What the member says about its records. The first request of a session names all partitions. */
+  /** The acknowledgements of the member, by topic. The first request of a session names all partitions. */
   #topicsOf({ acknowledgements }: Session, isFirst: boolean): ShareFetchRequestTopic[] {
     const partitions = Array.from(acknowledgements, ([partitionIndex, offsets]) => {
       return { partitionIndex, acknowledgementBatches: batchesOf(offsets) }
@@ -247,7 +248,7 @@ export class ShareConsumer {
     return partitions.length === 0 ? [] : [{ topicId: this.#topic?.id ?? '', partitions }]
   }
 
-  /** The answer can have whole batches, with records of others. */
+  /** The response can have whole batches, with records of others. */
   async #recordsOf(broker: number, result: ShareFetchResponsePartition): Promise<readonly ReceivedRecord[]> {
     const { partitionIndex: partition, acquiredRecords } = result
     const { topic, decompress } = this.#options
@@ -262,7 +263,7 @@ export class ShareConsumer {
       const decompressed = isPlain ? undefined : await decompress(codec, batch.subarray(batchHeaderBytes))
       records.push(...readRecords(batch, decompressed))
     }
-    // What is left has no record.
+    // The remaining offsets have no record.
     return records
       .filter(({ offset }) => gaps?.delete(offset))
       .map((record) => ({ topic, partition, ...record }))
@@ -270,9 +271,9 @@ export class ShareConsumer {
 }
 
 /** Never rejects. */
-async function settled(broker: number, asked: Promise<ShareFetchResponse>): Promise<Answered> {
+async function settled(broker: number, requested: Promise<ShareFetchResponse>): Promise<Fetched> {
   try {
-    return { broker, response: await asked }
+    return { broker, response: await requested }
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error
     return { broker, response: error }

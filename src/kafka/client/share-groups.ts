@@ -62,11 +62,11 @@ export async function moveShareGroup(
     partitions: theirs.map(({ partition, offset }) => ({ partitionIndex: partition, startOffset: offset })),
   }))
   await client.atCoordinator(name, async (broker) => {
-    const answer = await client.callBroker(broker, calls.alterShareGroupOffsets, { groupId: name, topics })
-    if (answer.errorCode === errorCodes.nonEmptyGroup)
+    const response = await client.callBroker(broker, calls.alterShareGroupOffsets, { groupId: name, topics })
+    if (response.errorCode === errorCodes.nonEmptyGroup)
       throw new QuorateError('invalid-argument', `group ${name} has members; stop them first`)
-    check(answer.errorCode, `share group ${name}`, answer.errorMessage)
-    for (const { topicName, partitions } of answer.responses)
+    check(response.errorCode, `share group ${name}`, response.errorMessage)
+    for (const { topicName, partitions } of response.responses)
       for (const { partitionIndex, errorCode, errorMessage } of partitions)
         check(errorCode, `partition ${partitionIndex} of ${topicName}`, errorMessage)
   })

@@ -30,12 +30,12 @@ export async function createTopic(client: KafkaClient, topic: NewTopic): Promise
   const configs = [...configuration].map(([key, value]) => ({ name: key, value }))
   const wanted = { name, numPartitions: partitions, replicationFactor: replicas, assignments: [], configs }
   const request = { topics: [wanted], timeoutMs: client.timeoutMs, validateOnly: false }
-  await client.repeatRefused(async () => {
+  await client.retryRefused(async () => {
     const { topics } = await client.callAny(calls.createTopics, request)
     for (const { errorCode, errorMessage } of topics) check(errorCode, `topic ${name}`, errorMessage)
   })
   // The other servers learn of it a little later, and elect leaders.
-  const started = client.repeat(async () => {
+  const started = client.retry(async () => {
     const [created] = await client.topics([name])
     const hasLeaders = created?.partitions.every(({ leader }) => leader !== undefined)
     if (hasLeaders !== true) throw new QuorateError('no-leader', `topic ${name} has no leaders yet`)
@@ -45,7 +45,7 @@ export async function createTopic(client: KafkaClient, topic: NewTopic): Promise
 
 export async function deleteTopic(client: KafkaClient, name: string): Promise<void> {
   const request = { topics: [], topicNames: [name], timeoutMs: client.timeoutMs }
-  await client.repeatRefused(async () => {
+  await client.retryRefused(async () => {
     const { responses } = await client.callAny(calls.deleteTopics, request)
     for (const { errorCode, errorMessage } of responses) {
       if (errorCode === errorCodes.unknownTopicOrPartition)
@@ -59,7 +59,7 @@ export async function deleteTopic(client: KafkaClient, name: string): Promise<vo
 export async function setPartitionCount(client: KafkaClient, name: string, count: number): Promise<void> {
   const topics = [{ name, count, assignments: undefined }]
   const request = { topics, timeoutMs: client.timeoutMs, validateOnly: false }
-  await client.repeatRefused(async () => {
+  await client.retryRefused(async () => {
     const { results } = await client.callAny(calls.createPartitions, request)
     for (const { errorCode, errorMessage } of results) check(errorCode, `topic ${name}`, errorMessage)
   })
@@ -71,7 +71,7 @@ export async function topicConfiguration(
 ): Promise<readonly ConfigurationValue[]> {
   const resource = { resourceType: topicResource, resourceName: name, configurationKeys: undefined }
   const request = { resources: [resource], includeSynonyms: false, includeDocumentation: false }
-  return await client.repeat(async () => {
+  return await client.retry(async () => {
     const { results } = await client.callAny(calls.describeConfigs, request)
     return results.flatMap(({ errorCode, errorMessage, configs }) => {
       check(errorCode, `configuration of topic ${name}`, errorMessage)
@@ -96,7 +96,7 @@ export async function configureTopic(
     value,
   }))
   const resource = { resourceType: topicResource, resourceName: name, configs }
-  await client.repeat(async () => {
+  await client.retry(async () => {
     const { responses } = await client.callAny(calls.alterConfigs, {
       resources: [resource],
       validateOnly: false,
@@ -118,8 +118,8 @@ export async function findOffsets(
   partitions: readonly TopicPartition[],
   timestamp: number,
 ): Promise<readonly number[]> {
-  const offsets = await client.atLeaders(partitions, async (broker, asked) => {
-    const topics = byTopic(asked).map(([name, theirs]) => ({
+  const offsets = await client.atLeaders(partitions, async (broker, requested) => {
+    const topics = byTopic(requested).map(([name, theirs]) => ({
       name,
       partitions: theirs.map(({ partition }) => ({
         partitionIndex: partition,
@@ -139,7 +139,7 @@ export async function findOffsets(
         found.set(`${name}-${partitionIndex}`, refusal ?? offset)
       }
     }
-    return asked.map((item) => found.get(`${item.topic}-${item.partition}`) ?? unanswered(item))
+    return requested.map((item) => found.get(`${item.topic}-${item.partition}`) ?? noResponse(item))
   })
   const late = partitions.filter((_, i) => offsets[i] === -1)
   if (late.length === 0 || timestamp === offsetAt.end) return offsets
@@ -160,6 +160,6 @@ export function byTopic<Item extends TopicPartition>(items: readonly Item[]): [s
   return [...topics]
 }
 
-export function unanswered({ topic, partition }: TopicPartition): QuorateError {
+export function noResponse({ topic, partition }: TopicPartition): QuorateError {
   return new QuorateError('no-leader', `the server did not answer for partition ${partition} of ${topic}`)
 }

@@ -1,6 +1,5 @@
 /**
- * kafka-codec: the messages of the Kafka protocol. The server reads requests and writes responses; clients in tests and in the
- * simulator do the reverse.
+ * kafka/codec: the messages of the Kafka protocol. The server reads requests and writes responses; clients do the reverse.
  *
  * Terms
  * - An *API* is a kind of request with its response, such as Produce. It has a key and versions.
@@ -13,6 +12,7 @@
  *   `apis`, then for example `readProduceRequest(reader, header.apiVersion)`.
  * - Response: `writer.begin()`, `writeResponseHeader(writer, header)`, then for example `writeProduceResponse(writer, response,
  *   header.apiVersion)`. `writer.finish()` returns the bytes to send.
+ * - `reader.readSlice` and `writer.writeInSlices` do the same with pauses, for messages that may have many elements.
  *
  * Invariants
  * 1. The only error of a reader is `frame-malformed`, with the name of the field. A reader never reads outside of its input,

@@ -184,7 +184,7 @@ export function withRecords(
   putInt32(bytes, at.length, bytes.length - at.leaderEpoch)
   putInt16(bytes, at.attributes, (int16At(bytes, at.attributes) & ~attribute.codec) | codec)
   putInt32(bytes, at.recordCount, recordCount)
-  // Nobody who searches for a time should find an empty batch.
+  // A search by time must not find an empty batch.
   if (recordCount === 0) putInt64(bytes, at.maxTimestamp, absent)
   putInt32(bytes, at.checksum, crc32c(bytes, 0, at.attributes))
   return bytes
@@ -301,7 +301,7 @@ function malformed(problem: string): QuorateError {
   return new QuorateError('frame-malformed', `record batch: ${problem}`)
 }
 
-/** What a producer sends: the fields that are left out are empty, and the timestamp is that of the batch. */
+/** A record to produce: the fields that are left out are empty, and the timestamp is that of the batch. */
 export interface NewRecord {
   readonly key?: Uint8Array | undefined
   readonly value?: Uint8Array | undefined

@@ -1,4 +1,4 @@
-/** UUIDs as text: 32 hexadecimal digits, which work as keys of a Map. Kafka's own tools show them in base64. */
+/** UUIDs as strings: 32 hexadecimal digits, which work as keys of a Map. Kafka's own tools show them in base64. */
 import { assert } from '../../base/util/index.ts'
 
 /** Kafka uses it for "no id". */

@@ -12,7 +12,7 @@ import { uuidToBytes } from './uuid.ts'
 const slabSize = 64 * 1024
 /** Record batches up to this size are copied: the socket needs more time for another part than the copy takes. */
 const copiedRecordsBytesMax = 1024
-/** Up to this size, text that is ASCII is written by a loop, which is faster than the native encoder. */
+/** Up to this size, an ASCII string is written by a loop, which is faster than the native encoder. */
 const textByLoopBytesMax = 256
 /** The size of the frame, before its first byte. */
 const framePrefixBytes = 4
@@ -235,7 +235,7 @@ export class KafkaWriter {
 
   // ---- parts ------------------------------------------------------------------------------------------------
 
-  /** Writes the text if it is ASCII. */
+  /** Writes the string if it is ASCII. */
   #ascii(value: string): boolean {
     const size = value.length
     const before = this.#position - this.#start

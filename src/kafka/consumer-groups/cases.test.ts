@@ -6,21 +6,21 @@ import { errorCodes } from '../codec/index.ts'
 import { GroupCoordinator } from './coordinator.ts'
 import {
   defaultGroupLimits,
-  type JoinAnswer,
   type JoinRequest,
+  type JoinResult,
   type MemberRequest,
   type RebalanceEvent,
-  type SyncAnswer,
+  type SyncResult,
 } from './index.ts'
 import { SaveQueue } from './save-queue.ts'
 
 runTestdata('src/kafka/consumer-groups/testdata', createHandler)
 
-/** What a client knows about itself. */
+/** The state of a client. */
 interface Client {
   memberId: string
   generationId: number
-  waiting: ((answer: JoinAnswer) => void) | ((answer: SyncAnswer) => void) | undefined
+  waiting: ((response: JoinResult) => void) | ((response: SyncResult) => void) | undefined
 }
 
 const limits = {
@@ -90,14 +90,14 @@ function createHandler(): CaseHandler {
         .map((name) => ({ name, metadata: utf8Encode(expand(words.get('topics', 't'))) })),
       reason: words.find('reason')?.replaceAll('_', ' '),
     }
-    const answer = (result: JoinAnswer): void => {
-      if (client.waiting === answer) client.waiting = undefined
+    const response = (result: JoinResult): void => {
+      if (client.waiting === response) client.waiting = undefined
       output.push(`${words.name}: ${describeJoin(result)}`)
       client.memberId = result.errorCode === errorCodes.unknownMemberId ? '' : result.memberId
       if (result.errorCode === 0) client.generationId = result.generationId
     }
-    client.waiting = answer
-    coordinator.join(request, nowMs, answer)
+    client.waiting = response
+    coordinator.join(request, nowMs, response)
   }
 
   const commands: Record<string, (words: Words) => void> = {
@@ -117,16 +117,16 @@ function createHandler(): CaseHandler {
         const other = clients.get(name)
         return other === undefined ? [] : [{ memberId: other.memberId, assignment: utf8Encode(expand(text)) }]
       })
-      const answer = (result: SyncAnswer): void => {
-        if (client.waiting === answer) client.waiting = undefined
+      const response = (result: SyncResult): void => {
+        if (client.waiting === response) client.waiting = undefined
         const assignment = latin1FromBytes(result.assignment)
         output.push(
           `${words.name}: ${result.errorCode === 0 ? `assigned ${assignment}` : nameOfCode(result.errorCode)}`,
         )
       }
-      client.waiting = answer
+      client.waiting = response
       const protocols = { protocolType: words.find('type'), protocolName: words.find('protocol') }
-      coordinator.sync({ ...memberOf(words), ...protocols, assignments }, nowMs, answer)
+      coordinator.sync({ ...memberOf(words), ...protocols, assignments }, nowMs, response)
     },
     heartbeat: (words) => output.push(nameOfCode(coordinator.heartbeat(memberOf(words), nowMs))),
     commit: (words) => output.push(nameOfCode(coordinator.checkCommit(memberOf(words), nowMs))),
@@ -140,8 +140,8 @@ function createHandler(): CaseHandler {
           .map((name) => ({ memberId: clientOf(name).memberId, groupInstanceId: undefined, reason })),
         ...instances.map((groupInstanceId) => ({ memberId: '', groupInstanceId, reason })),
       ]
-      const answer = coordinator.leave({ groupId: words.get('group', 'g'), members }, nowMs)
-      output.push(`left: ${answer.members.map(({ errorCode }) => nameOfCode(errorCode)).join(' ')}`)
+      const response = coordinator.leave({ groupId: words.get('group', 'g'), members }, nowMs)
+      output.push(`left: ${response.members.map(({ errorCode }) => nameOfCode(errorCode)).join(' ')}`)
     },
     // The connection of the waiting request of this client ends.
     disconnect: (words) => {
@@ -217,7 +217,7 @@ function createHandler(): CaseHandler {
   }
 }
 
-/** The words after a command: names, and `key=value`. */
+/** The arguments after a command: names, and `key=value`. */
 class Words {
   readonly #words: readonly string[]
 
@@ -257,14 +257,14 @@ function expand(text: string): string {
   return unit.repeat(Number(count))
 }
 
-function describeJoin(answer: JoinAnswer): string {
-  if (answer.errorCode !== 0) return nameOfCode(answer.errorCode)
-  const members = answer.members.map(
+function describeJoin(response: JoinResult): string {
+  if (response.errorCode !== 0) return nameOfCode(response.errorCode)
+  const members = response.members.map(
     ({ memberId, metadata }) => `${memberId}:${latin1FromBytes(metadata).slice(0, 20)}`,
   )
   const leads = members.length > 0 ? `, sees ${members.join(' ')}` : ''
-  const skips = answer.skipAssignment ? ', skips the assignment' : ''
-  const { generationId, memberId, protocolName, leader } = answer
+  const skips = response.skipAssignment ? ', skips the assignment' : ''
+  const { generationId, memberId, protocolName, leader } = response
   return `in generation ${generationId} as ${memberId}, ${protocolName}, led by ${leader}${leads}${skips}`
 }
 

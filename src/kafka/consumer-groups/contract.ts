@@ -1,5 +1,5 @@
 /**
- * Requests and answers of the classic group protocol. Fields have the names and meanings of Kafka's messages JoinGroup,
+ * Requests and responds of the classic group protocol. Fields have the names and meanings of Kafka's messages JoinGroup,
  * SyncGroup, Heartbeat, LeaveGroup, ListGroups and DescribeGroups. Times are in milliseconds.
  */
 
@@ -8,7 +8,7 @@ export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' 
 
 export interface GroupProtocol {
   readonly name: string
-  /** What the member tells the leader, such as its topics. Opaque to the server. */
+  /** The member's metadata for the leader, such as its topics. Opaque to the server. */
   readonly metadata: Uint8Array
 }
 
@@ -30,7 +30,7 @@ export interface JoinRequest {
   readonly reason: string | undefined
 }
 
-export interface JoinAnswer {
+export interface JoinResult {
   readonly errorCode: number
   /** -1 with an error. */
   readonly generationId: number
@@ -65,7 +65,7 @@ export interface SyncRequest extends MemberRequest {
   readonly assignments: readonly { readonly memberId: string; readonly assignment: Uint8Array }[]
 }
 
-export interface SyncAnswer {
+export interface SyncResult {
   readonly errorCode: number
   readonly protocolType: string | undefined
   readonly protocolName: string | undefined
@@ -82,8 +82,8 @@ export interface LeaveRequest {
   }[]
 }
 
-export interface LeaveAnswer {
-  /** Of the whole request. Before version 3, the client gets the code of its only member instead, if this one is 0. */
+export interface LeaveResult {
+  /** The error of the whole request. Before version 3, the client gets the code of its only member instead, if this one is 0. */
   readonly errorCode: number
   readonly members: readonly {
     readonly memberId: string

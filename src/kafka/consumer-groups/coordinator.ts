@@ -5,8 +5,8 @@ import type {
   DescribedGroup,
   GroupLimits,
   JoinRequest,
-  LeaveAnswer,
   LeaveRequest,
+  LeaveResult,
   ListedGroup,
   MemberRequest,
   RebalanceEvent,
@@ -14,12 +14,12 @@ import type {
 } from './contract.ts'
 import { epochGroupVersion } from './epoch-state-codec.ts'
 import { ConsumerGroup, type GroupEnvironment } from './group.ts'
-import { type AnswerJoin, type AnswerSync, joinError, syncError } from './member.ts'
+import { joinError, type RespondToJoin, type RespondToSync, syncError } from './member.ts'
 import type { SaveQueue } from './save-queue.ts'
 import { shareGroupVersion } from './share-group.ts'
 import { decodeGroup } from './state-codec.ts'
 
-/** What the coordinators of all protocols need. */
+/** The options of the coordinators of all protocols. */
 export interface CoordinatorOptions {
   /** Last saved state of each group. Groups of other protocols are ignored. */
   readonly saved: ReadonlyMap<string, Uint8Array>
@@ -44,7 +44,7 @@ const pauseMsMin = 1000
 /**
  * The coordinator of consumer groups in the classic protocol.
  *
- * Every `answer` is called once, during the call or later, and it must not call the coordinator itself. `nowMs` is monotonic.
+ * Every `respond` is called once, during the call or later, and it must not call the coordinator itself. `nowMs` is monotonic.
  * After each call, `dueMs` can be earlier than before.
  */
 export class GroupCoordinator {
@@ -103,31 +103,33 @@ export class GroupCoordinator {
     for (const group of this.#preparing) yield* group.awaited()
   }
 
-  join(request: JoinRequest, nowMs: number, answer: AnswerJoin): void {
+  join(request: JoinRequest, nowMs: number, respond: RespondToJoin): void {
     const { groupId, memberId, sessionTimeoutMs } = request
     const { sessionTimeoutMsMin, sessionTimeoutMsMax } = this.#options.limits
     if (groupId === '') {
-      answer(joinError(errorCodes.invalidGroupId, memberId))
+      respond(joinError(errorCodes.invalidGroupId, memberId))
     } else if (sessionTimeoutMs < sessionTimeoutMsMin || sessionTimeoutMs > sessionTimeoutMsMax) {
-      answer(joinError(errorCodes.invalidSessionTimeout, memberId))
+      respond(joinError(errorCodes.invalidSessionTimeout, memberId))
     } else {
       const group = this.#groups.get(groupId) ?? (memberId === '' ? this.#create(groupId, nowMs) : undefined)
       if (group === undefined) {
-        answer(joinError(memberId === '' ? errorCodes.policyViolation : errorCodes.unknownMemberId, memberId))
+        respond(
+          joinError(memberId === '' ? errorCodes.policyViolation : errorCodes.unknownMemberId, memberId),
+        )
         return
       }
-      group.join(request, nowMs, answer)
+      group.join(request, nowMs, respond)
       this.#settle(group)
     }
   }
 
-  sync(request: SyncRequest, nowMs: number, answer: AnswerSync): void {
+  sync(request: SyncRequest, nowMs: number, respond: RespondToSync): void {
     const group = this.#groups.get(request.groupId)
     if (group === undefined) {
-      answer(syncError(errorOfMissing(request.groupId)))
+      respond(syncError(errorOfMissing(request.groupId)))
       return
     }
-    group.sync(request, nowMs, answer)
+    group.sync(request, nowMs, respond)
     this.#settle(group)
   }
 
@@ -147,12 +149,12 @@ export class GroupCoordinator {
     return request.generationId < 0 ? errorCodes.none : errorCodes.illegalGeneration
   }
 
-  leave(request: LeaveRequest, nowMs: number): LeaveAnswer {
+  leave(request: LeaveRequest, nowMs: number): LeaveResult {
     const group = this.#groups.get(request.groupId)
     if (group !== undefined) {
-      const answer = group.leave(request, nowMs)
+      const result = group.leave(request, nowMs)
       this.#settle(group)
-      return answer
+      return result
     }
     if (request.groupId === '') return { errorCode: errorCodes.invalidGroupId, members: [] }
     const members = request.members.map(({ memberId, groupInstanceId }) => {
@@ -162,13 +164,13 @@ export class GroupCoordinator {
   }
 
   /**
-   * The connection of a waiting JoinGroup or SyncGroup has ended, so `answer` is not called any more. The member has its
+   * The connection of a waiting JoinGroup or SyncGroup has ended, so `respond` is not called any more. The member has its
    * session timeout to come back, and until then it holds up no one: it counts as joined, but does not become the leader.
    */
-  cancel(groupId: string, answer: AnswerJoin | AnswerSync, nowMs: number): void {
+  cancel(groupId: string, respond: RespondToJoin | RespondToSync, nowMs: number): void {
     const group = this.#groups.get(groupId)
     if (group === undefined) return
-    group.cancel(answer, nowMs)
+    group.cancel(respond, nowMs)
     this.#settle(group)
   }
 
@@ -205,7 +207,7 @@ export class GroupCoordinator {
     return errorCodes.none
   }
 
-  /** Answers all waiting requests with the error code, because another node is the coordinator now, for example. */
+  /** Responds to all waiting requests with the error code, because another node is the coordinator now, for example. */
   close(errorCode: number): void {
     for (const group of this.#groups.values()) group.close(errorCode)
     this.#groups.clear()
@@ -235,7 +237,7 @@ export class GroupCoordinator {
     if (!isUnused) this.#options.saves.add(group.id, undefined, () => undefined)
   }
 
-  /** After each change of a group. One that nobody could join, or whose first member never came, is forgotten. */
+  /** After each change of a group. A group that no member could join, or whose first member never came, is removed. */
   #settle(group: ConsumerGroup): void {
     if (group.state === 'PreparingRebalance') this.#preparing.add(group)
     else this.#preparing.delete(group)

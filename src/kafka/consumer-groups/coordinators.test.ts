@@ -9,9 +9,9 @@ const { none, coordinatorNotAvailable, notCoordinator } = errorCodes
 /** A coordinator whose saves end when the test says so. */
 class Setup {
   readonly saves: string[] = []
-  readonly answers: number[] = []
+  readonly responses: number[] = []
   heartbeatIntervalMs = 0
-  /** What an administrator has set. */
+  /** The interval that an administrator has set. */
   setIntervalMs: number | undefined
   nowMs = 0
   bytesMax = Infinity
@@ -47,7 +47,7 @@ class Setup {
       clientHost: '::1',
     }
     this.coordinators.heartbeat(request, this.nowMs, ({ errorCode, heartbeatIntervalMs }) => {
-      this.answers.push(errorCode)
+      this.responses.push(errorCode)
       this.heartbeatIntervalMs = heartbeatIntervalMs
     })
   }
@@ -60,7 +60,7 @@ class Setup {
   }
 
   delete(): void {
-    this.coordinators.delete('g', this.nowMs, (errorCode) => this.answers.push(errorCode))
+    this.coordinators.delete('g', this.nowMs, (errorCode) => this.responses.push(errorCode))
   }
 
   /** Ends the save that is under way. */
@@ -68,9 +68,9 @@ class Setup {
     this.coordinators.saved('g', errorCode, this.nowMs)
   }
 
-  /** What was saved and answered since the last call. */
-  take(): { saves: string[]; answers: number[] } {
-    return { saves: this.saves.splice(0), answers: this.answers.splice(0) }
+  /** The saves and responses since the last call. */
+  take(): { saves: string[]; responses: number[] } {
+    return { saves: this.saves.splice(0), responses: this.responses.splice(0) }
   }
 }
 
@@ -80,27 +80,27 @@ function emptyGroup(): Setup {
   setup.end(none)
   setup.leave()
   setup.end(none)
-  assert.deepEqual(setup.take(), { saves: ['save g', 'save g'], answers: [none] })
+  assert.deepEqual(setup.take(), { saves: ['save g', 'save g'], responses: [none] })
   return setup
 }
 
-test('a deletion is answered when it is durable', () => {
+test('a deletion gets its response when it is durable', () => {
   const setup = emptyGroup()
   setup.delete()
   setup.delete()
-  assert.deepEqual(setup.take(), { saves: ['delete g'], answers: [] })
+  assert.deepEqual(setup.take(), { saves: ['delete g'], responses: [] })
   setup.end(none)
-  assert.deepEqual(setup.take(), { saves: [], answers: [none, none] })
+  assert.deepEqual(setup.take(), { saves: [], responses: [none, none] })
   setup.delete()
-  assert.deepEqual(setup.take(), { saves: [], answers: [errorCodes.groupIdNotFound] })
+  assert.deepEqual(setup.take(), { saves: [], responses: [errorCodes.groupIdNotFound] })
 })
 
-test('a deletion that failed is repeated, with growing pauses', () => {
+test('a deletion that failed is retried, with growing pauses', () => {
   const setup = emptyGroup()
   const { coordinators } = setup
   setup.delete()
   setup.end(coordinatorNotAvailable)
-  assert.deepEqual(setup.take(), { saves: ['delete g'], answers: [coordinatorNotAvailable] })
+  assert.deepEqual(setup.take(), { saves: ['delete g'], responses: [coordinatorNotAvailable] })
   const pauses: number[] = []
   while (coordinators.dueMs < Infinity) {
     pauses.push(coordinators.dueMs - setup.nowMs)
@@ -109,10 +109,10 @@ test('a deletion that failed is repeated, with growing pauses', () => {
     if (setup.take().saves.length > 0) setup.end(coordinatorNotAvailable)
   }
   assert.deepEqual(pauses, [1000, 2000, 4000, 8000, 16_000, 32_000, 60_000, 60_000, 60_000, 60_000])
-  // The client may repeat its request at any time.
+  // The client may retry its request at any time.
   setup.delete()
   setup.end(none)
-  assert.deepEqual(setup.take(), { saves: ['delete g'], answers: [none] })
+  assert.deepEqual(setup.take(), { saves: ['delete g'], responses: [none] })
 })
 
 test('a group whose last member left is saved again after a failure', () => {
@@ -121,7 +121,7 @@ test('a group whose last member left is saved again after a failure', () => {
   setup.end(none)
   setup.leave()
   setup.end(coordinatorNotAvailable)
-  assert.deepEqual(setup.take(), { saves: ['save g', 'save g'], answers: [none] })
+  assert.deepEqual(setup.take(), { saves: ['save g', 'save g'], responses: [none] })
   setup.nowMs = setup.coordinators.dueMs
   setup.coordinators.tick(setup.nowMs)
   assert.deepEqual(setup.take().saves, ['save g'])
@@ -129,12 +129,12 @@ test('a group whose last member left is saved again after a failure', () => {
   assert.equal(setup.coordinators.dueMs, Infinity)
 })
 
-test('a deletion that is under way when the coordinator ends has an answer', () => {
+test('a deletion that is under way when the coordinator ends has a response', () => {
   const setup = emptyGroup()
   setup.delete()
   setup.coordinators.close(notCoordinator)
   setup.end(none)
-  assert.deepEqual(setup.take(), { saves: ['delete g'], answers: [notCoordinator] })
+  assert.deepEqual(setup.take(), { saves: ['delete g'], responses: [notCoordinator] })
 })
 
 test('a group without members changes its protocol, and its states are saved in order', () => {
@@ -152,31 +152,31 @@ test('a group without members changes its protocol, and its states are saved in 
     protocols: [{ name: 'range', metadata: emptyBytes }],
     reason: undefined,
   }
-  const answer = ({ errorCode }: { errorCode: number }): unknown => setup.answers.push(errorCode)
-  setup.coordinators.join(join, setup.nowMs, answer)
+  const response = ({ errorCode }: { errorCode: number }): unknown => setup.responses.push(errorCode)
+  setup.coordinators.join(join, setup.nowMs, response)
   const member = { groupId: 'g', memberId: 'b-1', generationId: 1, groupInstanceId: undefined }
   const sync = { ...member, protocolType: 'consumer', protocolName: 'range', assignments: [] }
-  setup.coordinators.classic.sync(sync, setup.nowMs, answer)
-  assert.deepEqual(setup.take(), { saves: ['delete g'], answers: [none] })
+  setup.coordinators.classic.sync(sync, setup.nowMs, response)
+  assert.deepEqual(setup.take(), { saves: ['delete g'], responses: [none] })
   setup.end(none)
-  assert.deepEqual(setup.take(), { saves: ['save g'], answers: [] })
+  assert.deepEqual(setup.take(), { saves: ['save g'], responses: [] })
   setup.end(none)
-  assert.deepEqual(setup.take(), { saves: [], answers: [none] })
+  assert.deepEqual(setup.take(), { saves: [], responses: [none] })
   setup.join()
-  assert.deepEqual(setup.take(), { saves: [], answers: [errorCodes.groupIdNotFound] })
+  assert.deepEqual(setup.take(), { saves: [], responses: [errorCodes.groupIdNotFound] })
 })
 
-test('an answer without news waits until the last change is durable', () => {
+test('a response without news waits until the last change is durable', () => {
   const setup = new Setup()
   setup.join()
   setup.join()
-  assert.deepEqual(setup.take(), { saves: ['save g'], answers: [] })
+  assert.deepEqual(setup.take(), { saves: ['save g'], responses: [] })
   setup.end(coordinatorNotAvailable)
-  assert.deepEqual(setup.take(), { saves: [], answers: [coordinatorNotAvailable, coordinatorNotAvailable] })
+  assert.deepEqual(setup.take(), { saves: [], responses: [coordinatorNotAvailable, coordinatorNotAvailable] })
   setup.join()
-  assert.deepEqual(setup.take(), { saves: ['save g'], answers: [] })
+  assert.deepEqual(setup.take(), { saves: ['save g'], responses: [] })
   setup.end(none)
-  assert.deepEqual(setup.take(), { saves: [], answers: [none] })
+  assert.deepEqual(setup.take(), { saves: [], responses: [none] })
 })
 
 test('with more members, each one sends fewer heartbeats', () => {
@@ -202,7 +202,7 @@ test('while memory is short, groups go on and no further one begins', () => {
   setup.join('b', 'other')
   setup.join('b')
   setup.end(none)
-  assert.deepEqual(setup.take().answers, [none, coordinatorNotAvailable, none])
+  assert.deepEqual(setup.take().responses, [none, coordinatorNotAvailable, none])
 })
 
 test('empty protocols count against the memory of a group', () => {
@@ -213,7 +213,7 @@ test('empty protocols count against the memory of a group', () => {
     protocolType: 'consumer',
     protocols: new Array(30_000).fill({ name: '', metadata: emptyBytes }),
   }
-  const answers: number[] = []
-  coordinators.join(request, 0, ({ errorCode }) => answers.push(errorCode))
-  assert.deepEqual(answers, [errorCodes.messageTooLarge])
+  const responses: number[] = []
+  coordinators.join(request, 0, ({ errorCode }) => responses.push(errorCode))
+  assert.deepEqual(responses, [errorCodes.messageTooLarge])
 })

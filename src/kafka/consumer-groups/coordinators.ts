@@ -2,8 +2,8 @@ import { errorCodes } from '../codec/index.ts'
 import type {
   GroupLimits,
   JoinRequest,
-  LeaveAnswer,
   LeaveRequest,
+  LeaveResult,
   ListedGroup,
   MemberRequest,
   RebalanceEvent,
@@ -18,8 +18,8 @@ import type {
   TopicTable,
 } from './epoch-contract.ts'
 import { EpochGroupCoordinator } from './epoch-coordinator.ts'
-import { type AnswerHeartbeat, refuse } from './epoch-group.ts'
-import { type AnswerJoin, joinError } from './member.ts'
+import { type RespondToHeartbeat, refuse } from './epoch-group.ts'
+import { joinError, type RespondToJoin } from './member.ts'
 import { SaveQueue } from './save-queue.ts'
 import { ShareGroupCoordinator } from './share-coordinator.ts'
 
@@ -30,7 +30,7 @@ export interface GroupCoordinatorsOptions {
   readonly epochLimits: EpochGroupLimits
   epochSettingsOf(groupId: string): EpochGroupSettings
   shareSettingsOf(groupId: string): EpochGroupSettings
-  /** No further group begins while all together need more memory. Those that exist go on. Default: only `limits`. */
+  /** No further group begins while all together need more memory. Existing groups continue. Default: only `limits`. */
   bytesMax?(): number
   readonly topics: TopicTable
   /** The coordinator begins at this time. */
@@ -89,45 +89,45 @@ export class GroupCoordinators {
   }
 
   /** JoinGroup, with which clients of the classic protocol begin. */
-  join(request: JoinRequest, nowMs: number, answer: AnswerJoin): void {
+  join(request: JoinRequest, nowMs: number, respond: RespondToJoin): void {
     const { groupId, memberId } = request
     if (!this.#hasRoomFor(groupId)) {
-      answer(joinError(noRoom.errorCode, memberId))
+      respond(joinError(noRoom.errorCode, memberId))
       return
     }
     const isTaken =
       this.shares.has(groupId) ||
       (memberId === '' && this.epochs.delete(groupId) === errorCodes.nonEmptyGroup)
-    if (isTaken) answer(joinError(errorCodes.inconsistentGroupProtocol, memberId))
-    else this.classic.join(request, nowMs, answer)
+    if (isTaken) respond(joinError(errorCodes.inconsistentGroupProtocol, memberId))
+    else this.classic.join(request, nowMs, respond)
   }
 
   /** ConsumerGroupHeartbeat, with which clients of the newer protocol do everything. */
-  heartbeat(request: EpochHeartbeatRequest, nowMs: number, answer: AnswerHeartbeat): void {
+  heartbeat(request: EpochHeartbeatRequest, nowMs: number, respond: RespondToHeartbeat): void {
     const { groupId, memberEpoch } = request
     if (!this.#hasRoomFor(groupId)) {
-      answer(noRoom)
+      respond(noRoom)
       return
     }
     const isShared = this.shares.has(groupId)
     const isTaken = memberEpoch === 0 && this.classic.delete(groupId) === errorCodes.nonEmptyGroup
     const text = `the group "${groupId}" still has members that use the classic protocol`
-    if (isShared) answer(refuse(errorCodes.groupIdNotFound, `"${groupId}" is a share group`))
-    else if (isTaken) answer(refuse(errorCodes.groupIdNotFound, text))
-    else this.epochs.heartbeat(request, nowMs, answer)
+    if (isShared) respond(refuse(errorCodes.groupIdNotFound, `"${groupId}" is a share group`))
+    else if (isTaken) respond(refuse(errorCodes.groupIdNotFound, text))
+    else this.epochs.heartbeat(request, nowMs, respond)
   }
 
   /** ShareGroupHeartbeat, from members of a share group. */
-  heartbeatShare(request: ShareHeartbeatRequest, nowMs: number, answer: AnswerHeartbeat): void {
+  heartbeatShare(request: ShareHeartbeatRequest, nowMs: number, respond: RespondToHeartbeat): void {
     const { groupId } = request
     const isTaken = this.classic.has(groupId) || this.epochs.has(groupId)
     if (isTaken)
-      answer(refuse(errorCodes.groupIdNotFound, `"${groupId}" is a consumer group, and no share group`))
-    else if (this.#hasRoomFor(groupId)) this.shares.heartbeat(request, nowMs, answer)
-    else answer(noRoom)
+      respond(refuse(errorCodes.groupIdNotFound, `"${groupId}" is a consumer group, and no share group`))
+    else if (this.#hasRoomFor(groupId)) this.shares.heartbeat(request, nowMs, respond)
+    else respond(noRoom)
   }
 
-  leave(request: LeaveRequest, nowMs: number): LeaveAnswer {
+  leave(request: LeaveRequest, nowMs: number): LeaveResult {
     const coordinator = this.epochs.has(request.groupId) ? this.epochs : this.classic
     return coordinator.leave(request, nowMs)
   }
@@ -161,27 +161,27 @@ export class GroupCoordinators {
     ]
   }
 
-  /** Deletes a group without members. `answer` gets an error code when that is durable. */
-  delete(groupId: string, nowMs: number, answer: (errorCode: number) => void): void {
+  /** Deletes a group without members. `respond` gets an error code when that is durable. */
+  delete(groupId: string, nowMs: number, respond: (errorCode: number) => void): void {
     const results = [this.classic, this.epochs, this.shares].map((each) => each.delete(groupId))
     const isMissing = !results.includes(errorCodes.none)
-    if (results.includes(errorCodes.nonEmptyGroup)) answer(errorCodes.nonEmptyGroup)
-    else if (isMissing && this.#saves.isDurable(groupId)) answer(errorCodes.groupIdNotFound)
-    else this.#saves.confirm(groupId, nowMs, this.#answerOnce(answer))
+    if (results.includes(errorCodes.nonEmptyGroup)) respond(errorCodes.nonEmptyGroup)
+    else if (isMissing && this.#saves.isDurable(groupId)) respond(errorCodes.groupIdNotFound)
+    else this.#saves.confirm(groupId, nowMs, this.#respondOnce(respond))
   }
 
-  /** Creates a share group without members, unless it exists. `answer` gets an error code when that is durable. */
-  createShareGroup(groupId: string, nowMs: number, answer: (errorCode: number) => void): void {
-    if (groupId === '') answer(errorCodes.invalidGroupId)
-    else if (this.classic.has(groupId) || this.epochs.has(groupId)) answer(errorCodes.groupIdNotFound)
-    else this.shares.create(groupId, nowMs, this.#answerOnce(answer))
+  /** Creates a share group without members, unless it exists. `respond` gets an error code when that is durable. */
+  createShareGroup(groupId: string, nowMs: number, respond: (errorCode: number) => void): void {
+    if (groupId === '') respond(errorCodes.invalidGroupId)
+    else if (this.classic.has(groupId) || this.epochs.has(groupId)) respond(errorCodes.groupIdNotFound)
+    else this.shares.create(groupId, nowMs, this.#respondOnce(respond))
   }
 
-  /** The save answers, or `close` does. */
-  #answerOnce(answer: (errorCode: number) => void): (errorCode: number) => void {
-    this.#waiting.add(answer)
+  /** The save responds, or `close` does. */
+  #respondOnce(respond: (errorCode: number) => void): (errorCode: number) => void {
+    this.#waiting.add(respond)
     return (errorCode) => {
-      if (this.#waiting.delete(answer)) answer(errorCode)
+      if (this.#waiting.delete(respond)) respond(errorCode)
     }
   }
 
@@ -198,19 +198,19 @@ export class GroupCoordinators {
     this.#saves.ended(groupId, errorCode, nowMs)
   }
 
-  /** Ends sessions and rebalances whose time is over, and repeats failed saves. */
+  /** Ends sessions and rebalances whose time is over, and retries failed saves. */
   tick(nowMs: number): void {
     for (const each of [this.classic, this.epochs, this.shares, this.#saves])
       if (each.dueMs <= nowMs) each.tick(nowMs)
   }
 
-  /** Answers all waiting requests with the error code, because another node is the coordinator now, for example. */
+  /** Responds to all waiting requests with the error code, because another node is the coordinator now, for example. */
   close(errorCode: number): void {
     this.classic.close(errorCode)
     this.epochs.close(errorCode)
     this.shares.close(errorCode)
     this.#saves.clear()
-    for (const answer of this.#waiting) answer(errorCode)
+    for (const respond of this.#waiting) respond(errorCode)
     this.#waiting.clear()
   }
 }

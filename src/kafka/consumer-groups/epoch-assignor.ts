@@ -6,7 +6,7 @@ export interface Subscriber {
   readonly id: string
   readonly instanceId: string | undefined
   readonly topics: readonly string[]
-  /** What it was to have until now. */
+  /** Its previous target assignment. */
   readonly target: Partitions
 }
 

@@ -5,7 +5,7 @@ import { errorCodes } from '../codec/index.ts'
 import { EpochGroupCoordinator } from './epoch-coordinator.ts'
 import {
   defaultEpochGroupLimits,
-  type EpochHeartbeatAnswer,
+  type EpochHeartbeatResult,
   type TopicPartitions,
   type TopicTable,
 } from './index.ts'
@@ -13,13 +13,13 @@ import { SaveQueue } from './save-queue.ts'
 
 runTestdata('src/kafka/consumer-groups/testdata/epoch', createHandler)
 
-/** What a client knows about itself. */
+/** The state of a client. */
 interface Client {
   readonly memberId: string
   epoch: number
-  /** What it uses. */
+  /** The partitions that it uses. */
   owned: readonly TopicPartitions[]
-  /** What the server wants it to use. */
+  /** The partitions that the server has assigned to it. */
   assigned: readonly TopicPartitions[]
 }
 
@@ -64,11 +64,11 @@ function createHandler(): CaseHandler {
     const { name } = words
     const client = clients.get(name) ?? { memberId: name, epoch: 0, owned: [], assigned: [] }
     clients.set(name, client)
-    // A client that is busy has not given up anything yet.
+    // A client that is busy has not revoked anything yet.
     if (isJoining) client.owned = []
     else if (!words.has('busy')) client.owned = client.assigned
-    const answer = (result: EpochHeartbeatAnswer): void => {
-      output.push(`${name}: ${describeAnswer(result)}`)
+    const response = (result: EpochHeartbeatResult): void => {
+      output.push(`${name}: ${describeResponse(result)}`)
       if (result.errorCode !== 0) return
       client.epoch = result.memberEpoch
       client.assigned = result.assignment?.topicPartitions ?? client.assigned
@@ -88,7 +88,7 @@ function createHandler(): CaseHandler {
       clientId: name,
       clientHost: '127.0.0.1',
     }
-    coordinator.heartbeat(request, nowMs, answer)
+    coordinator.heartbeat(request, nowMs, response)
   }
 
   const commands: Record<string, (words: Words) => void> = {
@@ -100,7 +100,7 @@ function createHandler(): CaseHandler {
       coordinator.setTopics(topics)
     },
     join: (words) => send(words, 0, true),
-    // The client has done what the last answer said. With `busy`, it has not yet.
+    // The client has done what the last response said. With `busy`, it has not yet.
     beat: (words) => send(words, clients.get(words.name)?.epoch ?? 0, false),
     leave: (words) => send(words, -1, false),
     away: (words) => send(words, -2, false),
@@ -161,7 +161,7 @@ function createHandler(): CaseHandler {
   }
 }
 
-/** The words after a command: names, and `key=value`. */
+/** The arguments after a command: names, and `key=value`. */
 class Words {
   readonly #words: readonly string[]
 
@@ -196,7 +196,12 @@ function idOf(name: string): string {
   return name.charCodeAt(0).toString(16).padEnd(32, '0')
 }
 
-function describeAnswer({ errorCode, errorMessage, memberEpoch, assignment }: EpochHeartbeatAnswer): string {
+function describeResponse({
+  errorCode,
+  errorMessage,
+  memberEpoch,
+  assignment,
+}: EpochHeartbeatResult): string {
   if (errorCode !== 0) return `${nameOfCode(errorCode)}: ${errorMessage}`
   const text = assignment === undefined ? '' : `, assigned ${describePartitions(assignment.topicPartitions)}`
   return `epoch ${memberEpoch}${text}`

@@ -1,5 +1,5 @@
 /**
- * Requests and answers of the newer group protocol (KIP-848), in which the server assigns the partitions. Fields have the names
+ * Requests and responds of the newer group protocol (KIP-848), in which the server assigns the partitions. Fields have the names
  * and meanings of Kafka's messages ConsumerGroupHeartbeat and ConsumerGroupDescribe. Topic ids are 32 hexadecimal digits.
  */
 
@@ -28,19 +28,19 @@ export interface EpochHeartbeatRequest {
   readonly subscribedTopicNames: readonly string[] | undefined
   readonly subscribedTopicRegex: string | undefined
   readonly serverAssignor: string | undefined
-  /** What the member owns now. */
+  /** The partitions that the member owns now. */
   readonly topicPartitions: readonly TopicPartitions[] | undefined
   readonly clientId: string
   readonly clientHost: string
 }
 
-export interface EpochHeartbeatAnswer {
+export interface EpochHeartbeatResult {
   readonly errorCode: number
   readonly errorMessage: string | undefined
   readonly memberId: string | undefined
   readonly memberEpoch: number
   readonly heartbeatIntervalMs: number
-  /** Undefined: unchanged. The member gives up everything else that it owns. */
+  /** Undefined: unchanged. The member revokes all other partitions that it owns. */
   readonly assignment: { readonly topicPartitions: readonly TopicPartitions[] } | undefined
 }
 
@@ -113,7 +113,7 @@ export interface EpochGroupLimits {
   readonly bytesMax: number
 }
 
-/** What an administrator has set for one group. Undefined: the limits of all groups apply. */
+/** The settings of one group. Undefined: the limits of all groups apply. */
 export interface EpochGroupSettings {
   readonly sessionTimeoutMs: number | undefined
   readonly heartbeatIntervalMs: number | undefined

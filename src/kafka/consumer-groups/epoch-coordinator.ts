@@ -1,7 +1,7 @@
 /** All groups of one coordinator whose partitions the server assigns. */
 import { isQuorateError } from '../../base/util/index.ts'
 import { errorCodes } from '../codec/index.ts'
-import type { LeaveAnswer, LeaveRequest, ListedGroup, MemberRequest, RebalanceEvent } from './contract.ts'
+import type { LeaveRequest, LeaveResult, ListedGroup, MemberRequest, RebalanceEvent } from './contract.ts'
 import type { CoordinatorOptions } from './coordinator.ts'
 import { assignors } from './epoch-assignor.ts'
 import type {
@@ -11,11 +11,11 @@ import type {
   EpochHeartbeatRequest,
   TopicTable,
 } from './epoch-contract.ts'
-import { type AnswerHeartbeat, EpochGroup, type EpochGroupEnvironment, refuse } from './epoch-group.ts'
+import { EpochGroup, type EpochGroupEnvironment, type RespondToHeartbeat, refuse } from './epoch-group.ts'
 import { decodeEpochGroup, epochGroupVersion } from './epoch-state-codec.ts'
 import { compilePattern } from './topic-pattern.ts'
 
-/** What the coordinators need that assign partitions themselves. */
+/** The options of coordinators that assign partitions themselves. */
 export interface AssigningOptions extends CoordinatorOptions {
   readonly limits: EpochGroupLimits
   /** A change applies from the next heartbeat of each member on. */
@@ -42,15 +42,15 @@ const tickDistanceMs = 100
 const pauseMsMin = 1000
 
 /**
- * The coordinator of the newer group protocol. `GroupCoordinators` knows which groups belong to it. Rules for `answer`,
+ * The coordinator of the newer group protocol. `GroupCoordinators` knows which groups belong to it. Rules for `respond`,
  * `nowMs` and `dueMs` as in `GroupCoordinator`.
  */
 export class EpochGroupCoordinator {
   readonly #options: EpochGroupCoordinatorOptions
   readonly #environment: EpochGroupEnvironment
   readonly #groups = new Map<string, EpochGroup>()
-  /** Answers that wait for a save. */
-  readonly #waiting = new Set<AnswerHeartbeat>()
+  /** Responses that wait for a save. */
+  readonly #waiting = new Set<RespondToHeartbeat>()
   #topics: TopicTable
   #dueMs = Infinity
 
@@ -90,17 +90,17 @@ export class EpochGroupCoordinator {
     this.#topics = topics
   }
 
-  heartbeat(request: EpochHeartbeatRequest, nowMs: number, answer: AnswerHeartbeat): void {
+  heartbeat(request: EpochHeartbeatRequest, nowMs: number, respond: RespondToHeartbeat): void {
     const problem = problemOf(request)
     if (problem !== undefined) {
-      answer(problem)
+      respond(problem)
       return
     }
     const { groupId, memberEpoch } = request
     const group = this.#groups.get(groupId) ?? (memberEpoch === 0 ? this.#create(groupId, nowMs) : undefined)
     if (group === undefined) {
       const isFull = memberEpoch === 0
-      answer(
+      respond(
         isFull
           ? refuse(errorCodes.policyViolation, 'there are too many consumer groups')
           : refuse(errorCodes.groupIdNotFound, `there is no group "${groupId}"`),
@@ -108,8 +108,8 @@ export class EpochGroupCoordinator {
       return
     }
     const memberId = request.memberId === '' ? this.#options.nextMemberId() : request.memberId
-    const once: AnswerHeartbeat = (result) => {
-      if (this.#waiting.delete(once)) answer(result)
+    const once: RespondToHeartbeat = (result) => {
+      if (this.#waiting.delete(once)) respond(result)
     }
     this.#waiting.add(once)
     group.heartbeat({ ...request, memberId }, this.#topics, nowMs, once)
@@ -117,7 +117,7 @@ export class EpochGroupCoordinator {
   }
 
   /** LeaveGroup, with which an administrator removes members. They themselves leave with a heartbeat. */
-  leave({ groupId, members }: LeaveRequest, nowMs: number): LeaveAnswer {
+  leave({ groupId, members }: LeaveRequest, nowMs: number): LeaveResult {
     const group = this.#groups.get(groupId)
     const errors = group?.remove(members, this.#topics, nowMs)
     return {
@@ -164,7 +164,10 @@ export class EpochGroupCoordinator {
     return this.#groups.get(groupId)?.describe()
   }
 
-  /** Whether the member may read committed offsets now: an error code, 0 for yes. Who names no member may do so at any time. */
+  /**
+   * Whether the member may read committed offsets now: an error code, 0 for yes. A request that names no member may do so at any
+   * time.
+   */
   checkFetch({ groupId, memberId, memberEpoch }: OffsetReader): number {
     const group = this.#groups.get(groupId)
     const isAnonymous = memberId === undefined && memberEpoch < 0
@@ -181,10 +184,10 @@ export class EpochGroupCoordinator {
     return errorCodes.none
   }
 
-  /** Answers all waiting requests with the error code, because another node is the coordinator now, for example. */
+  /** Responds to all waiting requests with the error code, because another node is the coordinator now, for example. */
   close(errorCode: number): void {
-    for (const answer of [...this.#waiting])
-      answer(refuse(errorCode, 'this node is no longer the coordinator'))
+    for (const respond of [...this.#waiting])
+      respond(refuse(errorCode, 'this node is no longer the coordinator'))
     for (const group of this.#groups.values()) group.close()
     this.#groups.clear()
     this.#dueMs = Infinity
@@ -217,7 +220,7 @@ export class EpochGroupCoordinator {
   }
 }
 
-/** What is wrong with the request itself. */
+/** Validates the request itself. */
 function problemOf(request: EpochHeartbeatRequest): ReturnType<typeof refuse> | undefined {
   const { version, memberId, memberEpoch, instanceId, serverAssignor, subscribedTopicRegex } = request
   const invalid = (text: string): ReturnType<typeof refuse> => refuse(errorCodes.invalidRequest, text)

@@ -8,8 +8,8 @@ import type {
   EpochGroupLimits,
   EpochGroupSettings,
   EpochGroupState,
-  EpochHeartbeatAnswer,
   EpochHeartbeatRequest,
+  EpochHeartbeatResult,
   PartitionName,
   TopicTable,
 } from './epoch-contract.ts'
@@ -39,18 +39,18 @@ import { TopicMatches } from './topic-pattern.ts'
 export interface EpochGroupEnvironment {
   readonly limits: EpochGroupLimits
   settingsOf(groupId: string): EpochGroupSettings
-  /** Of all groups together. */
+  /** The totals of all groups. */
   readonly totals: { bytes: number; members: number }
   log(event: RebalanceEvent): void
   readonly saves: SaveQueue
 }
 
-export type AnswerHeartbeat = (answer: EpochHeartbeatAnswer) => void
+export type RespondToHeartbeat = (result: EpochHeartbeatResult) => void
 
-/** What is not saved of a member. A new coordinator gives everyone the full time. */
+/** The state of a member that is not saved. A new coordinator gives everyone the full time. */
 interface Times {
   sessionEndMs: number
-  /** Until when it has to give up partitions. Infinity: nothing to give up. */
+  /** The deadline for revoking partitions. Infinity: nothing to revoke. */
   revokeEndMs: number
 }
 
@@ -72,7 +72,7 @@ export class EpochGroup {
   readonly #members = new Map<string, EpochMember>()
   readonly #times = new Map<string, Times>()
   #targets = new Map<string, Partitions>()
-  /** Who has a partition, or has still to give it up. */
+  /** The member that owns a partition, or has yet to revoke it. */
   readonly #owners = new Map<PartitionName, string>()
   #epoch = 0
   /** Subscribed topics with their partitions, as the last targets know them. */
@@ -126,22 +126,22 @@ export class EpochGroup {
     request: EpochHeartbeatRequest,
     topics: TopicTable,
     nowMs: number,
-    answer: AnswerHeartbeat,
+    respond: RespondToHeartbeat,
   ): void {
     const found = request.memberEpoch === 0 ? this.#joining(request) : this.#known(request)
     if ('errorCode' in found) {
-      answer(found)
+      respond(found)
       return
     }
     if (request.memberEpoch < 0) {
-      this.#leave(found, request.memberEpoch, topics, nowMs, answer)
+      this.#leave(found, request.memberEpoch, topics, nowMs, respond)
       return
     }
     const before = this.#members.get(found.id)
     const member = subscribe(found, request)
     const refusal = this.#refusalOf(member, before, topics)
     if (refusal !== undefined) {
-      answer(refusal)
+      respond(refusal)
       return
     }
     this.#put(member)
@@ -152,13 +152,13 @@ export class EpochGroup {
     const owned = request.topicPartitions === undefined ? undefined : partitionsOf(request.topicPartitions)
     const next = this.#advance(member, owned)
     this.#renew(next, nowMs)
-    // A client that repeats itself has lost an answer, and one that sends everything wants to know everything.
-    const isRepeated = request.memberEpoch !== member.epoch || request.rebalanceTimeoutMs >= 0
-    const isChanged = isRepeated || !areEqual(next.assigned, before?.assigned ?? noPartitions)
-    const result = this.#answerTo(next, isChanged)
-    // Without a change, the answer can still tell what an earlier request has changed.
-    if (next === before) this.#environment.saves.confirm(this.id, nowMs, answerWhenSaved(answer, result))
-    else this.#save(answerWhenSaved(answer, result))
+    // A client that retries has lost a response, and one that sends everything wants to know everything.
+    const isRetry = request.memberEpoch !== member.epoch || request.rebalanceTimeoutMs >= 0
+    const isChanged = isRetry || !areEqual(next.assigned, before?.assigned ?? noPartitions)
+    const result = this.#responseTo(next, isChanged)
+    // Without a change, the response can still tell what an earlier request has changed.
+    if (next === before) this.#environment.saves.confirm(this.id, nowMs, respondWhenSaved(respond, result))
+    else this.#save(respondWhenSaved(respond, result))
     this.#endIfSettled(nowMs)
   }
 
@@ -257,7 +257,7 @@ export class EpochGroup {
   // ---- members ------------------------------------------------------------------------------------------------
 
   /** A client that joins: a new member, one that begins again, or a static one that is back. */
-  #joining(request: EpochHeartbeatRequest): EpochMember | EpochHeartbeatAnswer {
+  #joining(request: EpochHeartbeatRequest): EpochMember | EpochHeartbeatResult {
     const { memberId, instanceId } = request
     const earlier = instanceId === undefined ? undefined : this.#instance(instanceId)
     if (earlier === undefined) return this.#members.get(memberId) ?? createMember(request)
@@ -280,7 +280,7 @@ export class EpochGroup {
     return member
   }
 
-  #known(request: EpochHeartbeatRequest): EpochMember | EpochHeartbeatAnswer {
+  #known(request: EpochHeartbeatRequest): EpochMember | EpochHeartbeatResult {
     const { memberId, instanceId, memberEpoch, topicPartitions } = request
     const static_ = instanceId === undefined ? undefined : this.#instance(instanceId)
     if (static_ !== undefined && static_.id !== memberId) {
@@ -294,12 +294,12 @@ export class EpochGroup {
       return refuse(errorCodes.unknownMemberId, `member ${memberId} is not in the group`)
     }
     if (memberEpoch < 0 || memberEpoch === member.epoch) return member
-    // The answer with the new epoch may have been lost. Then the client has no more than it was given.
-    const isRepeated =
+    // The response with the new epoch may have been lost. Then the client has no more than it was given.
+    const isRetry =
       memberEpoch === member.previousEpoch &&
       topicPartitions !== undefined &&
       isSubset(partitionsOf(topicPartitions), member.assigned)
-    if (isRepeated) return member
+    if (isRetry) return member
     const text = `member ${memberId} is in epoch ${member.epoch} and not ${memberEpoch}: it has to join again`
     return refuse(errorCodes.fencedMemberEpoch, text)
   }
@@ -308,7 +308,7 @@ export class EpochGroup {
     member: EpochMember,
     before: EpochMember | undefined,
     topics: TopicTable,
-  ): EpochHeartbeatAnswer | undefined {
+  ): EpochHeartbeatResult | undefined {
     const { limits, totals } = this.#environment
     if (before === undefined && this.#members.size >= limits.membersPerGroupMax) {
       return refuse(errorCodes.groupMaxSizeReached, `the group has ${limits.membersPerGroupMax} members`)
@@ -330,7 +330,7 @@ export class EpochGroup {
     epoch: number,
     topics: TopicTable,
     nowMs: number,
-    answer: AnswerHeartbeat,
+    respond: RespondToHeartbeat,
   ): void {
     if (epoch === awayEpoch) {
       this.#put({ ...member, epoch, revoking: noPartitions, isWaiting: false })
@@ -338,7 +338,7 @@ export class EpochGroup {
       this.#remove(member, nowMs)
       this.#retarget([causeOf(member, 'left')], topics, nowMs)
     }
-    this.#save(answerWhenSaved(answer, { ...this.#answerTo(member, false), memberEpoch: epoch }))
+    this.#save(respondWhenSaved(respond, { ...this.#responseTo(member, false), memberEpoch: epoch }))
     this.#endIfSettled(nowMs)
   }
 
@@ -488,9 +488,9 @@ export class EpochGroup {
     if (event !== undefined) this.#environment.log(event)
   }
 
-  // ---- answers ------------------------------------------------------------------------------------------------
+  // ---- responses ----------------------------------------------------------------------------------------------
 
-  #answerTo(member: EpochMember, withAssignment: boolean): EpochHeartbeatAnswer {
+  #responseTo(member: EpochMember, withAssignment: boolean): EpochHeartbeatResult {
     return {
       errorCode: errorCodes.none,
       errorMessage: undefined,
@@ -525,13 +525,13 @@ export class EpochGroup {
   }
 }
 
-/** An answer tells what the next coordinator has to know too, so it waits until that is durable. */
-export function answerWhenSaved(answer: AnswerHeartbeat, result: EpochHeartbeatAnswer): Saved {
+/** A response tells what the next coordinator has to know too, so it waits until that is durable. */
+export function respondWhenSaved(respond: RespondToHeartbeat, result: EpochHeartbeatResult): Saved {
   return (errorCode) =>
-    answer(errorCode === errorCodes.none ? result : refuse(errorCode, 'the group could not be saved'))
+    respond(errorCode === errorCodes.none ? result : refuse(errorCode, 'the group could not be saved'))
 }
 
-export function refuse(errorCode: number, errorMessage: string): EpochHeartbeatAnswer {
+export function refuse(errorCode: number, errorMessage: string): EpochHeartbeatResult {
   return {
     errorCode,
     errorMessage,

@@ -18,9 +18,9 @@ export interface EpochMember {
   /** The last epoch of the group that it has reached. `awayEpoch` for a static member that will be back soon. */
   readonly epoch: number
   readonly previousEpoch: number
-  /** What it may use. */
+  /** The partitions that it may use. */
   readonly assigned: Partitions
-  /** What it has to give up. Nobody else gets it before the member has confirmed that. */
+  /** The partitions that it must revoke. No other member gets them before this one has confirmed that. */
   readonly revoking: Partitions
   /** Others still have partitions of its target. */
   readonly isWaiting: boolean
@@ -38,7 +38,7 @@ export interface Goal {
 /**
  * The next step of the member towards its target, or the member itself if it cannot move. `owned` is what it says that it has;
  * undefined if it does not say.
- * 1. It gives up what is not in its target. Until it has confirmed that, it stays in its epoch.
+ * 1. It revokes the partitions outside its target. Until it has confirmed that, it stays in its epoch.
  * 2. It gets what is free, and reaches the epoch of the group.
  * 3. It gets the rest when the others have given it up.
  */

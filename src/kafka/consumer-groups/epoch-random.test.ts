@@ -5,7 +5,7 @@ import test from 'node:test'
 import { SeededRandom } from '../../base/util/index.ts'
 import { errorCodes } from '../codec/index.ts'
 import { EpochGroupCoordinator } from './epoch-coordinator.ts'
-import { defaultEpochGroupLimits, type EpochHeartbeatAnswer, type TopicTable } from './index.ts'
+import { defaultEpochGroupLimits, type EpochHeartbeatResult, type TopicTable } from './index.ts'
 import {
   isSubset,
   noPartitions,
@@ -154,7 +154,7 @@ class Client {
   using: Partitions = noPartitions
   isStopped = false
   pausedUntilMs = 0
-  /** The last answer was an error, so the server may not know what this client knows. */
+  /** The last response was an error, so the server may not know what this client knows. */
   #isUnsure = false
 
   constructor(world: World, id: string) {
@@ -178,14 +178,14 @@ class Client {
       return
     }
     const epoch = this.#epoch
-    this.#send(epoch, (answer) => {
-      // An answer to a request from before this client left is late.
-      if (epoch === this.#epoch) this.#handle(answer)
-      this.#world.after(answer.errorCode === 0 ? 5000 : 100, () => this.#heartbeat())
+    this.#send(epoch, (response) => {
+      // A response to a request from before this client left is late.
+      if (epoch === this.#epoch) this.#handle(response)
+      this.#world.after(response.errorCode === 0 ? 5000 : 100, () => this.#heartbeat())
     })
   }
 
-  #send(memberEpoch: number, handle: (answer: EpochHeartbeatAnswer) => void): void {
+  #send(memberEpoch: number, handle: (response: EpochHeartbeatResult) => void): void {
     const isFull = memberEpoch === 0 || this.#isUnsure
     const { coordinator, random } = this.#world
     const request = {
@@ -203,27 +203,27 @@ class Client {
       clientId: this.#id,
       clientHost: '127.0.0.1',
     }
-    let isAnswered = false
-    coordinator.heartbeat(request, this.#world.nowMs, (answer) => {
-      assert.ok(!isAnswered, 'a request has one answer')
-      isAnswered = true
-      this.#world.after(random.between(1, 50), () => handle(answer))
+    let hasResponse = false
+    coordinator.heartbeat(request, this.#world.nowMs, (response) => {
+      assert.ok(!hasResponse, 'a request has one answer')
+      hasResponse = true
+      this.#world.after(random.between(1, 50), () => handle(response))
     })
   }
 
-  #handle(answer: EpochHeartbeatAnswer): void {
-    this.#isUnsure = answer.errorCode !== 0
+  #handle(response: EpochHeartbeatResult): void {
+    this.#isUnsure = response.errorCode !== 0
     if (
-      answer.errorCode === errorCodes.fencedMemberEpoch ||
-      answer.errorCode === errorCodes.unknownMemberId
+      response.errorCode === errorCodes.fencedMemberEpoch ||
+      response.errorCode === errorCodes.unknownMemberId
     ) {
       this.#epoch = 0
       this.using = noPartitions
     }
-    if (answer.errorCode !== 0) return
-    this.#epoch = answer.memberEpoch
-    if (answer.assignment === undefined) return
-    const assigned = partitionsOf(answer.assignment.topicPartitions)
+    if (response.errorCode !== 0) return
+    this.#epoch = response.memberEpoch
+    if (response.assignment === undefined) return
+    const assigned = partitionsOf(response.assignment.topicPartitions)
     const begun = without(assigned, this.using)
     this.using = assigned
     this.#world.totals.begun += begun.size

@@ -21,7 +21,7 @@ export const epochGroupVersion = 2
 
 const flags = { instanceId: 1, rackId: 2, assignor: 4, waiting: 8, away: 16, topicPattern: 32 } as const
 
-/** What was encoded before. A change of a member replaces its object. */
+/** A cache of encoded members. A change of a member replaces its object. */
 export type EncodedMembers = WeakMap<EpochMember, { readonly target: Partitions; readonly bytes: Uint8Array }>
 
 /** A large group is saved often while it changes, so `encoded` keeps the bytes of members that stay the same. */

@@ -1,4 +1,4 @@
-/** What members of the newer protocol say about themselves, and the topics that follow from it. */
+/** The subscriptions of members of the newer protocol, and the topics that they match. */
 import type { Subscriber } from './epoch-assignor.ts'
 import type { EpochHeartbeatRequest, TopicTable } from './epoch-contract.ts'
 import type { EpochMember } from './epoch-member.ts'

@@ -5,18 +5,16 @@ import type {
   DescribedGroup,
   GroupLimits,
   GroupState,
-  JoinAnswer,
   JoinRequest,
-  LeaveAnswer,
+  JoinResult,
   LeaveRequest,
+  LeaveResult,
   MemberRequest,
   RebalanceEvent,
-  SyncAnswer,
   SyncRequest,
+  SyncResult,
 } from './contract.ts'
 import {
-  type AnswerJoin,
-  type AnswerSync,
   commonProtocols,
   createMember,
   equalProtocols,
@@ -24,6 +22,8 @@ import {
   type Member,
   membershipOf,
   metadataFor,
+  type RespondToJoin,
+  type RespondToSync,
   selectProtocol,
   sizeOfJoin,
   syncError,
@@ -34,10 +34,10 @@ import type { Saved } from './save-queue.ts'
 import { encodeGroup, type SavedGroup } from './state-codec.ts'
 import { describeChange } from './subscription.ts'
 
-/** What a group needs from its coordinator. */
+/** The services that a group gets from its coordinator. */
 export interface GroupEnvironment {
   readonly limits: GroupLimits
-  /** Of all groups together. */
+  /** The memory of all groups. */
   readonly memory: { bytes: number }
   nextMemberId(prefix: string): string
   log(event: RebalanceEvent): void
@@ -117,28 +117,28 @@ export class ConsumerGroup {
 
   // ---- JoinGroup ----------------------------------------------------------------------------------------------
 
-  join(request: JoinRequest, nowMs: number, answer: AnswerJoin): void {
+  join(request: JoinRequest, nowMs: number, respond: RespondToJoin): void {
     const { version, memberId, groupInstanceId } = request
     const refusal = this.#refusalOf(request)
     if (refusal !== errorCodes.none) {
-      answer(joinError(refusal, refusal === errorCodes.groupMaxSizeReached ? '' : memberId))
+      respond(joinError(refusal, refusal === errorCodes.groupMaxSizeReached ? '' : memberId))
       return
     }
     if (memberId !== '') {
-      this.#joinAgain(request, nowMs, answer)
+      this.#joinAgain(request, nowMs, respond)
       return
     }
     const id = this.#environment.nextMemberId(groupInstanceId ?? request.clientId)
     const earlier = this.#members.instance(groupInstanceId)
     if (earlier !== undefined) {
-      this.#replace(earlier, id, request, nowMs, answer)
+      this.#replace(earlier, id, request, nowMs, respond)
     } else if (groupInstanceId !== undefined || version < 4) {
-      this.#add(createMember(id, groupInstanceId, request), request, nowMs, answer)
+      this.#add(createMember(id, groupInstanceId, request), request, nowMs, respond)
     } else {
-      // If the answer is lost, only the id is left over, and not a member that never comes back.
+      // If the response is lost, only the id is left over, and not a member that never comes back.
       this.#members.reserve(id, nowMs + request.sessionTimeoutMs)
       if (this.#growth !== undefined) this.#growth.hasGrown = true
-      answer(joinError(errorCodes.memberIdRequired, id))
+      respond(joinError(errorCodes.memberIdRequired, id))
     }
   }
 
@@ -161,31 +161,31 @@ export class ConsumerGroup {
   }
 
   /** A client that knows its member id. */
-  #joinAgain(request: JoinRequest, nowMs: number, answer: AnswerJoin): void {
+  #joinAgain(request: JoinRequest, nowMs: number, respond: RespondToJoin): void {
     const { memberId, groupInstanceId, reason } = request
     if (groupInstanceId === undefined && this.#members.release(memberId)) {
       const member = createMember(memberId, undefined, request)
       member.canReturn = true
-      this.#add(member, request, nowMs, answer)
+      this.#add(member, request, nowMs, respond)
       return
     }
     const member = this.#members.find(request)
     if (typeof member === 'number') {
-      answer(joinError(member, memberId))
+      respond(joinError(member, memberId))
       return
     }
     const isSame = equalProtocols(member.protocols, request.protocols)
     const isLeading = this.#state === 'Stable' && memberId === this.#leaderId
     if (this.#state !== 'PreparingRebalance' && isSame && !isLeading) {
-      // The answer to its last JoinGroup was lost, or it only wants to be sure. The others need not know.
+      // The response to its last JoinGroup was lost, or it only wants to be sure. The others need not know.
       this.#members.renew(member, nowMs)
-      answer(this.#answerTo(member))
+      respond(this.#responseTo(member))
       return
     }
     const { protocols } = member
     Object.assign(member, membershipOf(request))
     this.#members.weigh(member)
-    this.#members.waitForJoin(member, answer)
+    this.#members.waitForJoin(member, respond)
     if (this.#state === 'PreparingRebalance') {
       this.#completeIfAllJoined(nowMs)
       return
@@ -195,22 +195,22 @@ export class ConsumerGroup {
     this.#prepare([causeOf(member, what, reason)], nowMs)
   }
 
-  #add(member: Member, request: JoinRequest, nowMs: number, answer: AnswerJoin): void {
+  #add(member: Member, request: JoinRequest, nowMs: number, respond: RespondToJoin): void {
     if (this.#members.size === 0) this.#protocolType = request.protocolType
     if (this.#growth !== undefined) this.#growth.hasGrown = true
     this.#members.insert(member)
-    this.#members.waitForJoin(member, answer)
+    this.#members.waitForJoin(member, respond)
     this.#changed([causeOf(member, 'joined', request.reason)], nowMs)
   }
 
   /** A static member is back after a restart of its process. It gets a new id, and whoever uses the old one is refused. */
-  #replace(earlier: Member, id: string, request: JoinRequest, nowMs: number, answer: AnswerJoin): void {
+  #replace(earlier: Member, id: string, request: JoinRequest, nowMs: number, respond: RespondToJoin): void {
     const leaderBefore = this.#leaderId
     const member = createMember(id, earlier.instanceId, request)
     member.assignment = earlier.assignment
     this.#members.remove(earlier, errorCodes.fencedInstanceId)
     this.#members.insert(member)
-    this.#members.waitForJoin(member, answer)
+    this.#members.waitForJoin(member, respond)
     if (leaderBefore === earlier.id) this.#leaderId = id
     if (this.#state === 'PreparingRebalance') {
       this.#completeIfAllJoined(nowMs)
@@ -221,43 +221,43 @@ export class ConsumerGroup {
       this.#prepare([causeOf(member, 'returned with other protocols', request.reason)], nowMs)
     } else {
       this.#save((errorCode, savedMs) => {
-        // A rebalance that began meanwhile answers the member.
+        // A rebalance that began meanwhile responds to the member.
         if (this.#state !== 'Stable' || member.join === undefined) return
         const isSaved = errorCode === errorCodes.none
         const result = isSaved
-          ? this.#answerToReturned(member, request.version, leaderBefore)
+          ? this.#respondToReturned(member, request.version, leaderBefore)
           : joinError(errorCode, '')
-        this.#members.answerJoin(member, result, savedMs)
+        this.#members.respondToJoin(member, result, savedMs)
       })
     }
   }
 
-  #answerToReturned(member: Member, version: number, leaderBefore: string | undefined): JoinAnswer {
-    const answer = this.#answerTo(member)
-    if (version >= 9) return { ...answer, skipAssignment: member.id === this.#leaderId }
+  #respondToReturned(member: Member, version: number, leaderBefore: string | undefined): JoinResult {
+    const result = this.#responseTo(member)
+    if (version >= 9) return { ...result, skipAssignment: member.id === this.#leaderId }
     // An older client that finds itself the leader would assign partitions, which nobody expects now.
-    return { ...answer, leader: leaderBefore ?? '', members: [] }
+    return { ...result, leader: leaderBefore ?? '', members: [] }
   }
 
   // ---- SyncGroup ----------------------------------------------------------------------------------------------
 
-  sync(request: SyncRequest, nowMs: number, answer: AnswerSync): void {
+  sync(request: SyncRequest, nowMs: number, respond: RespondToSync): void {
     const member = this.#memberOf(request)
     if (typeof member === 'number') {
-      answer(syncError(member))
+      respond(syncError(member))
       return
     }
     const { protocolType = this.#protocolType, protocolName = this.#protocol } = request
     if (protocolType !== this.#protocolType || protocolName !== this.#protocol) {
-      answer(syncError(errorCodes.inconsistentGroupProtocol))
+      respond(syncError(errorCodes.inconsistentGroupProtocol))
     } else if (this.#state === 'PreparingRebalance') {
-      answer(syncError(errorCodes.rebalanceInProgress))
+      respond(syncError(errorCodes.rebalanceInProgress))
     } else if (this.#state === 'Stable') {
       member.owesSync = false
       this.#members.renew(member, nowMs)
-      answer(this.#assignmentOf(member))
+      respond(this.#assignmentOf(member))
     } else {
-      this.#members.waitForSync(member, answer)
+      this.#members.waitForSync(member, respond)
       const isAssigned = this.#assignedGeneration === this.#generation
       if (member.id === this.#leaderId && !isAssigned) this.#assign(request, nowMs)
     }
@@ -295,14 +295,14 @@ export class ConsumerGroup {
     this.#state = 'Stable'
     this.#endRebalance('stable', nowMs)
     for (const member of this.#members.all())
-      this.#members.answerSync(member, this.#assignmentOf(member), nowMs)
+      this.#members.respondToSync(member, this.#assignmentOf(member), nowMs)
   }
 
   #refuseSyncs(errorCode: number, nowMs: number): void {
     for (const member of this.#members.all()) {
       member.assignment = emptyBytes
       this.#members.weigh(member)
-      this.#members.answerSync(member, syncError(errorCode), nowMs)
+      this.#members.respondToSync(member, syncError(errorCode), nowMs)
     }
   }
 
@@ -328,7 +328,7 @@ export class ConsumerGroup {
     return errorCodes.none
   }
 
-  leave(request: LeaveRequest, nowMs: number): LeaveAnswer {
+  leave(request: LeaveRequest, nowMs: number): LeaveResult {
     const causes: Cause[] = []
     const members = request.members.map(({ memberId, groupInstanceId, reason }) => {
       if (groupInstanceId === undefined && this.#members.release(memberId)) {
@@ -348,8 +348,8 @@ export class ConsumerGroup {
     return { errorCode: errorCodes.none, members }
   }
 
-  cancel(answer: AnswerJoin | AnswerSync, nowMs: number): void {
-    const member = this.#members.cancel(answer, nowMs)
+  cancel(respond: RespondToJoin | RespondToSync, nowMs: number): void {
+    const member = this.#members.cancel(respond, nowMs)
     if (member === undefined || member.canReturn) return
     this.#members.remove(member, errorCodes.unknownMemberId)
     this.#changed([causeOf(member, 'lost its connection before it had joined')], nowMs)
@@ -378,7 +378,7 @@ export class ConsumerGroup {
     }
   }
 
-  /** Answers all waiting requests. The group is not used afterwards. */
+  /** Responds to all waiting requests. The group is not used afterwards. */
   close(errorCode: number): void {
     this.#members.close(errorCode)
   }
@@ -454,7 +454,7 @@ export class ConsumerGroup {
     if (this.#growth !== undefined) return
     const members = this.#members.all()
     if (members.some(({ hasJoined }) => !hasJoined)) return
-    // Who has a reserved id is about to join with it. Without members there is nobody who could wait.
+    // A client with a reserved id is about to join with it. Without members there is nobody who could wait.
     if (this.#members.reservedCount === 0 || members.length === 0) this.#complete(nowMs)
   }
 
@@ -487,7 +487,7 @@ export class ConsumerGroup {
     this.#phaseEndMs = nowMs + timeoutMs
     for (const member of this.#members.all()) {
       member.owesSync = member.hasJoined
-      this.#members.answerJoin(member, this.#answerTo(member), nowMs)
+      this.#members.respondToJoin(member, this.#responseTo(member), nowMs)
     }
   }
 
@@ -524,7 +524,7 @@ export class ConsumerGroup {
     return request.generationId === this.#generation ? member : errorCodes.illegalGeneration
   }
 
-  #answerTo(member: Member): JoinAnswer {
+  #responseTo(member: Member): JoinResult {
     const members = member.id === this.#leaderId ? this.#members.all() : []
     return {
       errorCode: errorCodes.none,
@@ -542,7 +542,7 @@ export class ConsumerGroup {
     }
   }
 
-  #assignmentOf({ assignment }: Member): SyncAnswer {
+  #assignmentOf({ assignment }: Member): SyncResult {
     const { none } = errorCodes
     return { errorCode: none, protocolType: this.#protocolType, protocolName: this.#protocol, assignment }
   }

@@ -1,13 +1,13 @@
-/** A member of a consumer group, the answers that it can get, and the choice of a protocol that all members know. */
+/** A member of a consumer group, the responses that it can get, and the choice of a protocol that all members know. */
 import { copyBytes, emptyBytes, equalBytes } from '../../base/util/index.ts'
-import type { GroupProtocol, JoinAnswer, JoinRequest, SyncAnswer } from './contract.ts'
+import type { GroupProtocol, JoinRequest, JoinResult, SyncResult } from './contract.ts'
 
-export type AnswerJoin = (answer: JoinAnswer) => void
-export type AnswerSync = (answer: SyncAnswer) => void
+export type RespondToJoin = (result: JoinResult) => void
+export type RespondToSync = (result: SyncResult) => void
 
 export interface Member {
   readonly id: string
-  /** Of a static member: it keeps its place in the group when its process starts again. */
+  /** Set for a static member, which keeps its place in the group when its process starts again. */
   readonly instanceId: string | undefined
   readonly clientId: string
   readonly clientHost: string
@@ -21,12 +21,12 @@ export interface Member {
   canReturn: boolean
   /** It is in the generation and has not asked for its assignment. */
   owesSync: boolean
-  /** Requests that wait for their answer. */
-  join: AnswerJoin | undefined
-  sync: AnswerSync | undefined
+  /** Requests that wait for their response. */
+  join: RespondToJoin | undefined
+  sync: RespondToSync | undefined
   /** The end of its session. Infinity while a request waits, because a client sends one request at a time. */
   deadlineMs: number
-  /** What it counts in the limits for memory. */
+  /** Its size for the memory limits. */
   bytes: number
 }
 
@@ -53,7 +53,7 @@ export function createMember(id: string, instanceId: string | undefined, request
   }
 }
 
-/** What each JoinGroup sets anew. */
+/** The fields that each JoinGroup sets anew. */
 export function membershipOf(
   request: JoinRequest,
 ): Pick<Member, 'sessionTimeoutMs' | 'rebalanceTimeoutMs' | 'protocols'> {
@@ -128,7 +128,7 @@ export function selectProtocol(members: readonly Member[]): string | undefined {
   return selected
 }
 
-export function joinError(errorCode: number, memberId: string): JoinAnswer {
+export function joinError(errorCode: number, memberId: string): JoinResult {
   return {
     errorCode,
     generationId: -1,
@@ -141,6 +141,6 @@ export function joinError(errorCode: number, memberId: string): JoinAnswer {
   }
 }
 
-export function syncError(errorCode: number): SyncAnswer {
+export function syncError(errorCode: number): SyncResult {
   return { errorCode, protocolType: undefined, protocolName: undefined, assignment: emptyBytes }
 }

@@ -1,29 +1,29 @@
 /**
- * The members of one group, with their sessions and their waiting requests. A waiting request is answered exactly once:
- * with what it asked for, when its member is removed, or when its client sends another one. Only `cancel` forgets it.
+ * The members of one group, with their sessions and their waiting requests. A waiting request gets exactly one response: with
+ * what it asked for, when its member is removed, or when its client sends another one. Only `cancel` drops it.
  */
 
 import { errorCodes } from '../codec/index.ts'
-import type { GroupLimits, JoinAnswer, MemberRequest, SyncAnswer } from './contract.ts'
+import type { GroupLimits, JoinResult, MemberRequest, SyncResult } from './contract.ts'
 import {
-  type AnswerJoin,
-  type AnswerSync,
   joinError,
   type Member,
+  type RespondToJoin,
+  type RespondToSync,
   sizeOfMember,
   syncError,
 } from './member.ts'
 
 export class Members {
   readonly #limits: GroupLimits
-  /** Of all groups together. */
+  /** The memory of all groups. */
   readonly #memory: { bytes: number }
   readonly #members = new Map<string, Member>()
   /** Member ids of the static members. */
   readonly #instances = new Map<string, string>()
-  /** Ids that clients got and have not joined with yet, and when they are forgotten. */
+  /** Ids that clients got and have not joined with yet, and when they expire. */
   readonly #reservedIds = new Map<string, number>()
-  /** What this group counts in `memory`. */
+  /** The share of this group in `memory`. */
   bytes: number = 0
   /** The end of the next session, or earlier. Renewals do not change it, because they are frequent. */
   wakeMs: number = Infinity
@@ -108,44 +108,44 @@ export class Members {
 
   // ---- waiting requests ---------------------------------------------------------------------------------------
 
-  waitForJoin(member: Member, answer: AnswerJoin): void {
-    // A client sends one request at a time, so it has given up the earlier one.
+  waitForJoin(member: Member, respond: RespondToJoin): void {
+    // A client sends one request at a time, so it has abandoned the earlier one.
     member.join?.(joinError(errorCodes.rebalanceInProgress, member.id))
-    member.join = answer
+    member.join = respond
     member.hasJoined = true
     member.deadlineMs = Infinity
   }
 
-  waitForSync(member: Member, answer: AnswerSync): void {
+  waitForSync(member: Member, respond: RespondToSync): void {
     member.sync?.(syncError(errorCodes.rebalanceInProgress))
-    member.sync = answer
+    member.sync = respond
     member.owesSync = false
     member.deadlineMs = Infinity
   }
 
-  answerJoin(member: Member, answer: JoinAnswer, nowMs: number): void {
+  respondToJoin(member: Member, result: JoinResult, nowMs: number): void {
     const { join } = member
     member.hasJoined = false
     if (join === undefined) return
     member.join = undefined
     member.canReturn = true
     this.renew(member, nowMs)
-    join(answer)
+    join(result)
   }
 
-  answerSync(member: Member, answer: SyncAnswer, nowMs: number): void {
+  respondToSync(member: Member, result: SyncResult, nowMs: number): void {
     const { sync } = member
     if (sync === undefined) return
     member.sync = undefined
     this.renew(member, nowMs)
-    sync(answer)
+    sync(result)
   }
 
-  /** Forgets a waiting request without an answer. Returns its member. */
-  cancel(answer: AnswerJoin | AnswerSync, nowMs: number): Member | undefined {
+  /** Forgets a waiting request without a response. Returns its member. */
+  cancel(respond: RespondToJoin | RespondToSync, nowMs: number): Member | undefined {
     for (const member of this.#members.values()) {
-      if (member.join !== answer && member.sync !== answer) continue
-      if (member.join === answer) member.join = undefined
+      if (member.join !== respond && member.sync !== respond) continue
+      if (member.join === respond) member.join = undefined
       else member.sync = undefined
       this.renew(member, nowMs)
       return member
@@ -155,14 +155,14 @@ export class Members {
 
   // ---- sessions -----------------------------------------------------------------------------------------------
 
-  /** The session of a member does not end while it waits for an answer. */
+  /** The session of a member does not end while it waits for a response. */
   renew(member: Member, nowMs: number): void {
     if (member.join !== undefined || member.sync !== undefined) return
     member.deadlineMs = nowMs + member.sessionTimeoutMs
     this.#wakeAt(member.deadlineMs)
   }
 
-  /** The members whose sessions have ended. Reserved ids that are too old are forgotten. */
+  /** The members whose sessions have ended. Reserved ids that are too old expire. */
   expired(nowMs: number): Member[] {
     this.wakeMs = Infinity
     for (const [id, endMs] of this.#reservedIds) {
@@ -183,7 +183,7 @@ export class Members {
     this.wakeMs += byMs
   }
 
-  /** Answers everyone who waits, and frees the memory. */
+  /** Responds to all waiting requests, and frees the memory. */
   close(errorCode: number): void {
     for (const member of this.all()) this.remove(member, errorCode)
     for (const id of [...this.#reservedIds.keys()]) this.release(id)

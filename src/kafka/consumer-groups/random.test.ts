@@ -5,7 +5,7 @@ import test from 'node:test'
 import { latin1FromBytes, SeededRandom, utf8Encode } from '../../base/util/index.ts'
 import { errorCodes } from '../codec/index.ts'
 import { GroupCoordinator } from './coordinator.ts'
-import { defaultGroupLimits, type JoinAnswer, type SyncAnswer } from './index.ts'
+import { defaultGroupLimits, type JoinResult, type SyncResult } from './index.ts'
 import { SaveQueue } from './save-queue.ts'
 
 const seedCount = 150
@@ -40,11 +40,11 @@ class World {
   readonly #events: { atMs: number; run: () => void }[] = []
   readonly #disk = new Map<string, Uint8Array>()
   #saves: SaveQueue | undefined
-  /** The assignments that anyone got in a generation. A leader gives its own text to each generation. */
+  /** The assignments that anyone got in a generation. A leader gives its own string to each generation. */
   readonly #decided = new Map<number, string>()
   #clients: Client[] = []
   #idCount = 0
-  /** Requests that have to be answered. */
+  /** Requests that must get a response. */
   waitingCount = 0
   nowMs = 0
   isCalm = false
@@ -103,7 +103,7 @@ class World {
     else earlier?.stop()
   }
 
-  /** Another process has the same instance id. Whoever operates this one starts it again. */
+  /** Another process has the same instance id. The operator of this client restarts it. */
   fenced(client: Client): void {
     this.totals.fenced++
     this.after(1000, () => {
@@ -181,7 +181,7 @@ class World {
   }
 }
 
-type Answer = ((answer: JoinAnswer) => void) | ((answer: SyncAnswer) => void)
+type Response = ((response: JoinResult) => void) | ((response: SyncResult) => void)
 
 /** Does what the documentation of the protocol asks from a client. */
 class Client {
@@ -195,7 +195,7 @@ class Client {
   #topics = 't'
   #isStopped = false
   #pausedUntilMs = 0
-  #waiting: Answer | undefined
+  #waiting: Response | undefined
   /** Grows with each step, so that timers of earlier ones do nothing. */
   #step = 0
 
@@ -221,7 +221,7 @@ class Client {
     this.#pausedUntilMs = this.#world.nowMs + durationMs
   }
 
-  /** The waiting request is lost, and the client repeats it. */
+  /** The waiting request is lost, and the client retries it. */
   disconnect(): void {
     if (this.#waiting === undefined) return
     this.#cancel()
@@ -263,22 +263,22 @@ class Client {
     this.#waiting = undefined
   }
 
-  /** Handles an answer once, after the time that it needs on the network. */
-  #receive<T>(handle: (answer: T) => void): (answer: T) => void {
-    let isAnswered = false
+  /** Handles a response once, after the time that it needs on the network. */
+  #receive<T>(handle: (response: T) => void): (response: T) => void {
+    let hasResponse = false
     this.#world.waitingCount++
-    return (answer) => {
-      assert.ok(!isAnswered, 'a request has one answer')
-      isAnswered = true
+    return (response) => {
+      assert.ok(!hasResponse, 'a request has one answer')
+      hasResponse = true
       this.#world.waitingCount--
       this.#waiting = undefined
-      this.#next(() => handle(answer), this.#world.random.between(1, 50))
+      this.#next(() => handle(response), this.#world.random.between(1, 50))
     }
   }
 
   #join(): void {
-    const answer = this.#receive<JoinAnswer>((result) => this.#joined(result))
-    this.#waiting = answer
+    const response = this.#receive<JoinResult>((result) => this.#joined(result))
+    this.#waiting = response
     this.assignment = ''
     this.#world.coordinator.join(
       {
@@ -295,11 +295,11 @@ class Client {
         reason: undefined,
       },
       this.#world.nowMs,
-      answer,
+      response,
     )
   }
 
-  #joined(result: JoinAnswer): void {
+  #joined(result: JoinResult): void {
     if (result.errorCode !== errorCodes.none) {
       if (result.errorCode === errorCodes.memberIdRequired) this.memberId = result.memberId
       this.#recover(result.errorCode)
@@ -314,17 +314,17 @@ class Client {
           return { memberId, assignment: utf8Encode(`${text}/${groupInstanceId}`) }
         })
       : []
-    const answer = this.#receive<SyncAnswer>((synced) => this.#synced(synced))
-    this.#waiting = answer
+    const response = this.#receive<SyncResult>((synced) => this.#synced(synced))
+    this.#waiting = response
     const protocols = { protocolType: result.protocolType, protocolName: result.protocolName }
     this.#world.coordinator.sync(
       { ...this.#identity(), ...protocols, assignments },
       this.#world.nowMs,
-      answer,
+      response,
     )
   }
 
-  #synced(result: SyncAnswer): void {
+  #synced(result: SyncResult): void {
     if (result.errorCode !== errorCodes.none) {
       this.#recover(result.errorCode)
       return

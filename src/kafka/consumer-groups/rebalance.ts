@@ -62,7 +62,7 @@ export function nameOf({ id, instanceId }: Pick<Member, 'id' | 'instanceId'>): s
   return instanceId === undefined ? name : `${name} (instance ${shorten(instanceId, nameLengthMax)})`
 }
 
-/** Clients choose these texts, and a line of the log has to stay readable. */
+/** Clients choose these strings, and a line of the log has to stay readable. */
 export function shorten(text: string, lengthMax: number): string {
   return text.length <= lengthMax ? text : `${text.slice(0, lengthMax)}...`
 }

@@ -8,7 +8,7 @@ type Encode = (() => Uint8Array) | undefined
 interface Save {
   readonly encode: Encode
   readonly waiting: Saved[]
-  /** What has to be saved next. A newer state replaces an older one that was not begun. */
+  /** The next state to save. A newer state replaces an older one that was not begun. */
   next: { readonly encode: Encode; readonly waiting: Saved[] } | undefined
   /** Saves of this group that failed one after the other. */
   failureCount: number
@@ -16,7 +16,7 @@ interface Save {
   retryMs: number | undefined
 }
 
-/** A failed save is repeated after this time, then after twice as long, and so on. */
+/** A failed save is retried after this time, then after twice as long, and so on. */
 const retryDelayMsMin = 1000
 const retryDelayMsMax = 60_000
 /** This takes five minutes. A coordinator that could save nothing for so long is about to be replaced. */
@@ -25,7 +25,7 @@ const retryCountMax = 10
 /**
  * Saves the states of groups in order, one save of a group at a time.
  *
- * Whoever waits for a save learns that it failed. The newest state is then saved again all the same: without this, the next
+ * A caller that waits for a save learns that it failed. The newest state is then saved again all the same: without this, the next
  * coordinator would continue with members that left long ago.
  */
 export class SaveQueue {
@@ -74,7 +74,7 @@ export class SaveQueue {
     for (const done of save.waiting) done(errorCode, nowMs)
   }
 
-  /** Repeats failed saves whose time has come. */
+  /** Retries failed saves whose time has come. */
   tick(nowMs: number): void {
     this.dueMs = Infinity
     for (const [groupId, { encode, failureCount, retryMs }] of this.#saves) {

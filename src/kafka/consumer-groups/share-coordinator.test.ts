@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { hexFromBytes } from '../../base/util/index.ts'
 import { errorCodes } from '../codec/index.ts'
-import type { EpochHeartbeatAnswer, ShareHeartbeatRequest, TopicTable } from './epoch-contract.ts'
+import type { EpochHeartbeatResult, ShareHeartbeatRequest, TopicTable } from './epoch-contract.ts'
 import { defaultEpochGroupLimits } from './epoch-contract.ts'
 import { SaveQueue } from './save-queue.ts'
 import { ShareGroupCoordinator } from './share-coordinator.ts'
@@ -25,8 +25,8 @@ class Setup {
     this.coordinator = this.#create()
   }
 
-  beat(memberId: string, request: Partial<ShareHeartbeatRequest>): EpochHeartbeatAnswer {
-    let answer: EpochHeartbeatAnswer | undefined
+  beat(memberId: string, request: Partial<ShareHeartbeatRequest>): EpochHeartbeatResult {
+    let response: EpochHeartbeatResult | undefined
     const common = {
       groupId: 'g',
       memberId,
@@ -36,15 +36,18 @@ class Setup {
     }
     const client = { clientId: 'c', clientHost: '::1' }
     this.coordinator.heartbeat({ ...common, ...client, ...request }, this.nowMs, (result) => {
-      answer = result
+      response = result
     })
-    return answer ?? assert.fail('a heartbeat is answered')
+    return response ?? assert.fail('a heartbeat is answered')
   }
 
   /** How many partitions the member was told, undefined if nothing is new. */
-  assigned(answer: EpochHeartbeatAnswer): number | undefined {
-    assert.equal(answer.errorCode, errorCodes.none, answer.errorMessage)
-    return answer.assignment?.topicPartitions.reduce((count, { partitions }) => count + partitions.length, 0)
+  assigned(response: EpochHeartbeatResult): number | undefined {
+    assert.equal(response.errorCode, errorCodes.none, response.errorMessage)
+    return response.assignment?.topicPartitions.reduce(
+      (count, { partitions }) => count + partitions.length,
+      0,
+    )
   }
 
   #create(): ShareGroupCoordinator {
@@ -65,10 +68,10 @@ test('every member gets all partitions, and learns of new ones', () => {
   assert.equal(setup.assigned(setup.beat('b', { subscribedTopicNames: ['t'] })), 2)
   assert.equal(setup.assigned(setup.beat('a', { memberEpoch: 1 })), undefined, 'nothing is new')
   setup.coordinator.setTopics(new Map([['t', { id: topicId, partitionCount: 3 }]]))
-  const answer = setup.beat('a', { memberEpoch: 1 })
-  assert.equal(setup.assigned(answer), 3)
+  const response = setup.beat('a', { memberEpoch: 1 })
+  assert.equal(setup.assigned(response), 3)
   assert.equal(setup.assigned(setup.beat('a', { memberEpoch: 1 })), 3, 'the answer was lost')
-  assert.equal(setup.assigned(setup.beat('a', { memberEpoch: answer.memberEpoch })), undefined)
+  assert.equal(setup.assigned(setup.beat('a', { memberEpoch: response.memberEpoch })), undefined)
   assert.equal(setup.beat('c', { subscribedTopicNames: ['t'] }).errorCode, errorCodes.groupMaxSizeReached)
 })
 

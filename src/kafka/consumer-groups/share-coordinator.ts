@@ -7,7 +7,7 @@ import type {
   TopicTable,
 } from './epoch-contract.ts'
 import type { AssigningOptions } from './epoch-coordinator.ts'
-import { type AnswerHeartbeat, type EpochGroupEnvironment, refuse } from './epoch-group.ts'
+import { type EpochGroupEnvironment, type RespondToHeartbeat, refuse } from './epoch-group.ts'
 import type { Saved } from './save-queue.ts'
 import { ShareGroup, shareGroupVersion } from './share-group.ts'
 
@@ -16,13 +16,13 @@ const tickDistanceMs = 100
 /** A tick that is later than this means that the process was not running. */
 const pauseMsMin = 1000
 
-/** Rules for `answer`, `nowMs` and `dueMs` as in `GroupCoordinator`. */
+/** Rules for `respond`, `nowMs` and `dueMs` as in `GroupCoordinator`. */
 export class ShareGroupCoordinator {
   readonly #options: AssigningOptions
   readonly #environment: EpochGroupEnvironment
   readonly #groups = new Map<string, ShareGroup>()
-  /** Answers that wait for a save. */
-  readonly #waiting = new Set<AnswerHeartbeat>()
+  /** Responses that wait for a save. */
+  readonly #waiting = new Set<RespondToHeartbeat>()
   #topics: TopicTable
   #dueMs = Infinity
 
@@ -58,24 +58,24 @@ export class ShareGroupCoordinator {
     this.#topics = topics
   }
 
-  heartbeat(request: ShareHeartbeatRequest, nowMs: number, answer: AnswerHeartbeat): void {
+  heartbeat(request: ShareHeartbeatRequest, nowMs: number, respond: RespondToHeartbeat): void {
     const { groupId, memberEpoch } = request
     const problem = problemOf(request)
     if (problem !== undefined) {
-      answer(refuse(errorCodes.invalidRequest, problem))
+      respond(refuse(errorCodes.invalidRequest, problem))
       return
     }
     const group = this.#groups.get(groupId) ?? (memberEpoch === 0 ? this.#create(groupId) : undefined)
     if (group === undefined) {
       const isFull = memberEpoch === 0
       const code = isFull ? errorCodes.policyViolation : errorCodes.groupIdNotFound
-      answer(
+      respond(
         refuse(code, isFull ? 'there are too many share groups' : `there is no share group "${groupId}"`),
       )
       return
     }
-    const once: AnswerHeartbeat = (result) => {
-      if (this.#waiting.delete(once)) answer(result)
+    const once: RespondToHeartbeat = (result) => {
+      if (this.#waiting.delete(once)) respond(result)
     }
     this.#waiting.add(once)
     group.heartbeat(request, this.#topics, nowMs, once)
@@ -130,10 +130,10 @@ export class ShareGroupCoordinator {
     return errorCodes.none
   }
 
-  /** Answers all waiting requests with the error code, because another node is the coordinator now, for example. */
+  /** Responds to all waiting requests with the error code, because another node is the coordinator now, for example. */
   close(errorCode: number): void {
-    for (const answer of [...this.#waiting])
-      answer(refuse(errorCode, 'this node is no longer the coordinator'))
+    for (const respond of [...this.#waiting])
+      respond(refuse(errorCode, 'this node is no longer the coordinator'))
     for (const group of this.#groups.values()) group.close()
     this.#groups.clear()
     this.#dueMs = Infinity
@@ -153,7 +153,7 @@ export class ShareGroupCoordinator {
   }
 }
 
-/** What is wrong with the request itself. */
+/** Validates the request itself. */
 function problemOf({
   groupId,
   memberId,

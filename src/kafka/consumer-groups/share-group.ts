@@ -3,12 +3,17 @@ import { ByteReader, ByteWriter, utf8Encode } from '../../base/util/index.ts'
 import { errorCodes } from '../codec/index.ts'
 import type {
   DescribedShareGroup,
-  EpochHeartbeatAnswer,
+  EpochHeartbeatResult,
   ShareHeartbeatRequest,
   TopicPartitions,
   TopicTable,
 } from './epoch-contract.ts'
-import { type AnswerHeartbeat, answerWhenSaved, type EpochGroupEnvironment, refuse } from './epoch-group.ts'
+import {
+  type EpochGroupEnvironment,
+  type RespondToHeartbeat,
+  refuse,
+  respondWhenSaved,
+} from './epoch-group.ts'
 import type { Saved } from './save-queue.ts'
 import { readText } from './state-codec.ts'
 
@@ -22,12 +27,15 @@ interface ShareMember {
   readonly clientHost: string
   /** In order. */
   readonly topics: readonly string[]
-  /** Of the group, when the member got its last assignment. */
+  /** The group's epoch when the member got its last assignment. */
   readonly epoch: number
   readonly previousEpoch: number
 }
 
-/** What is not saved. A new coordinator gives everyone the full time, and tells everyone the assignment again. */
+/**
+ * The state of a member that is not saved. A new coordinator gives everyone the full time, and tells everyone the assignment
+ * again.
+ */
 interface Contact {
   sessionEndMs: number
   /** The assignment that the member knows, as `textOf` has it. */
@@ -88,17 +96,17 @@ export class ShareGroup {
     request: ShareHeartbeatRequest,
     topics: TopicTable,
     nowMs: number,
-    answer: AnswerHeartbeat,
+    respond: RespondToHeartbeat,
   ): void {
     const before = this.#members.get(request.memberId)
     const refusal = request.memberEpoch === 0 ? this.#joinRefusal(before) : epochRefusal(request, before)
     if (refusal !== undefined) {
-      answer(refusal)
+      respond(refusal)
       return
     }
     if (request.memberEpoch < 0 && before !== undefined) {
       this.#remove(before)
-      this.#save(answerWhenSaved(answer, this.#answerTo({ ...before, epoch: -1 }, undefined)))
+      this.#save(respondWhenSaved(respond, this.#responseTo({ ...before, epoch: -1 }, undefined)))
       return
     }
     const wanted = subscribe(request, before)
@@ -108,19 +116,19 @@ export class ShareGroup {
     const isChanged = isNew || (known !== undefined && known !== assigned)
     const member = isChanged ? { ...wanted, epoch: ++this.#epoch, previousEpoch: before?.epoch ?? 0 } : wanted
     if (this.#isTooLarge(member, before)) {
-      answer(refuse(errorCodes.policyViolation, 'the subscriptions need too much memory'))
+      respond(refuse(errorCodes.policyViolation, 'the subscriptions need too much memory'))
       return
     }
     this.#put(member)
     this.#renew(member, assigned, nowMs)
-    // A client that repeats itself has lost an answer.
-    const isRepeated = request.memberEpoch !== member.epoch
-    const result = this.#answerTo(
+    // A client that retries has lost a response.
+    const isRetry = request.memberEpoch !== member.epoch
+    const result = this.#responseTo(
       member,
-      isChanged || isRepeated || known === undefined ? assignmentOf(member.topics, topics) : undefined,
+      isChanged || isRetry || known === undefined ? assignmentOf(member.topics, topics) : undefined,
     )
-    if (isChanged) this.#save(answerWhenSaved(answer, result))
-    else this.#environment.saves.confirm(this.id, nowMs, answerWhenSaved(answer, result))
+    if (isChanged) this.#save(respondWhenSaved(respond, result))
+    else this.#environment.saves.confirm(this.id, nowMs, respondWhenSaved(respond, result))
   }
 
   /** Removes silent members. */
@@ -174,7 +182,7 @@ export class ShareGroup {
 
   // ---- members ------------------------------------------------------------------------------------------------
 
-  #joinRefusal(before: ShareMember | undefined): EpochHeartbeatAnswer | undefined {
+  #joinRefusal(before: ShareMember | undefined): EpochHeartbeatResult | undefined {
     const { membersPerGroupMax } = this.#environment.limits
     if (before !== undefined || this.#members.size < membersPerGroupMax) return undefined
     return refuse(errorCodes.groupMaxSizeReached, `the group has ${membersPerGroupMax} members`)
@@ -213,7 +221,7 @@ export class ShareGroup {
     this.wakeMs = Math.min(this.wakeMs, sessionEndMs)
   }
 
-  #answerTo(member: ShareMember, assigned: readonly TopicPartitions[] | undefined): EpochHeartbeatAnswer {
+  #responseTo(member: ShareMember, assigned: readonly TopicPartitions[] | undefined): EpochHeartbeatResult {
     const { limits, settingsOf } = this.#environment
     return {
       errorCode: errorCodes.none,
@@ -244,7 +252,7 @@ export class ShareGroup {
 function epochRefusal(
   { memberId, memberEpoch }: ShareHeartbeatRequest,
   member: ShareMember | undefined,
-): EpochHeartbeatAnswer | undefined {
+): EpochHeartbeatResult | undefined {
   if (member === undefined)
     return refuse(errorCodes.unknownMemberId, `member ${memberId} is not in the group`)
   if (memberEpoch < 0 || memberEpoch === member.epoch || memberEpoch === member.previousEpoch)

@@ -1,5 +1,5 @@
 /**
- * What a consumer tells in its metadata, for the log only. Other kinds of groups have other metadata, and a consumer may send
+ * Reads the metadata of a consumer, for the log only. Other kinds of groups have other metadata, and a consumer may send
  * what it likes, so nothing may depend on it.
  */
 import { isQuorateError } from '../../base/util/index.ts'
@@ -10,12 +10,12 @@ import { shorten } from './rebalance.ts'
 const topicsMax = 5
 const lengthMax = 300
 
-/** What a member did whose metadata has changed. Only the protocol that it prefers is compared. */
+/** Describes the change in a member's metadata. Only the protocol that it prefers is compared. */
 export function describeChange(before: readonly GroupProtocol[], after: readonly GroupProtocol[]): string {
   const old = topicsOf(before[0]?.metadata)
   const current = topicsOf(after[0]?.metadata)
   if (old === undefined || current === undefined) return 'changed its metadata'
-  // In cooperative rebalancing, a member does so after it has given up partitions.
+  // In cooperative rebalancing, a member does so after it has revoked partitions.
   if (old.join() === current.join()) return 'changed its metadata, but not its topics'
   return `changed its topics from ${listOf(old)} to ${listOf(current)}`
 }

@@ -9,24 +9,24 @@ import {
 import { isQuorateError, SeededRandom, utf8Decode } from '../../base/util/index.ts'
 import { createSimulatedDisk, type SimulatedDisk } from '../../testing/simulator/disk.ts'
 import { PartitionFiles } from './partition-files.ts'
-import { answerPart, copyOf } from './partition-transfer.ts'
-import type { FindCopies } from './segment-repair.ts'
+import { replicaOf, servePart } from './partition-transfer.ts'
+import type { FindReplicas } from './segment-repair.ts'
 
 interface Member {
   readonly disk: SimulatedDisk
   readonly files: PartitionFiles
-  readonly copies: FindCopies
+  readonly replicas: FindReplicas
 }
 
 /** A member with files of its own, which are compacted `times` times. A second time also removes tombstones. */
 async function createMember(
   partition: CompactedPartition,
-  copies: FindCopies,
+  replicas: FindReplicas,
   times: number,
 ): Promise<Member> {
   const disk = createSimulatedDisk({ random: new SeededRandom(1) })
   const logger = { log: () => undefined }
-  const files = new PartitionFiles({ disk: disk.mount(), logger, directory: '/events', copies })
+  const files = new PartitionFiles({ disk: disk.mount(), logger, directory: '/events', replicas })
   await partition.commit(files)
   for (let i = 0; i < times; i++) await partition.compact(files, { dirtyRatioMin: 0, deleteRetentionMs: 0 })
   const { log } = partition
@@ -35,10 +35,10 @@ async function createMember(
     segments: () => log.partition(partitionName)?.segments ?? [],
     files,
   }
-  const find: FindCopies = (name, offset) => [
-    copyOf((question) => answerPart(question, source), name, offset),
+  const find: FindReplicas = (name, offset) => [
+    replicaOf((request) => servePart(request, source), name, offset),
   ]
-  return { disk, files, copies: find }
+  return { disk, files, replicas: find }
 }
 
 function createPartition(): CompactedPartition {
@@ -66,7 +66,7 @@ test('a damaged segment that was compacted is replaced by that of another member
   assert.ok(count > 2)
   for (let i = 0; i < count; i++) {
     const partition = createPartition()
-    const member = await createMember(partition, other.copies, 1)
+    const member = await createMember(partition, other.replicas, 1)
     const whole = await readAll(partition, member.files)
     member.disk.rot(compactedPaths(member)[i] ?? '', { first: 30, end: 31 })
     assert.equal(await readAll(partition, member.files), whole)
@@ -80,7 +80,7 @@ test('a damaged segment that was compacted is replaced by that of another member
 test('a compacted segment is not taken from a member that is not as far, because a deleted value would return', async () => {
   const other = await createMember(createPartition(), () => [], 0)
   const partition = createPartition()
-  const member = await createMember(partition, other.copies, 2)
+  const member = await createMember(partition, other.replicas, 2)
   const [first = ''] = compactedPaths(member)
   member.disk.rot(first, { first: 30, end: 31 })
   await assert.rejects(

@@ -3,7 +3,7 @@ import { splitBatches } from '../codec/index.ts'
 import type { PartitionName, Segment } from '../state/index.ts'
 import type { Compaction, StoredSegment } from './compacted-segment.ts'
 import type { CompactedFile, CompactedWriter } from './compacted-writer.ts'
-import { type CompactedCopy, readGood, type SegmentCopy, type SegmentPlace } from './segment-repair.ts'
+import { type CompactedCopy, readGood, type SegmentPlace, type SegmentReplica } from './segment-repair.ts'
 
 export interface DamagedCompaction {
   readonly files: {
@@ -27,10 +27,10 @@ export interface DamagedCompaction {
  */
 export async function replaceCompacted(
   damaged: DamagedCompaction,
-  copies: readonly SegmentCopy[],
+  replicas: readonly SegmentReplica[],
 ): Promise<boolean> {
   const { files, partition, segment } = damaged
-  for (const { openCompacted } of copies) {
+  for (const { openCompacted } of replicas) {
     try {
       const copy = await openCompacted()
       const stored = files.closedSegment(partition, segment)

@@ -9,7 +9,7 @@ const coveredFrom = 16
 export const compactionBytes = 88
 
 /**
- * What compaction did to a segment. It is at the end of the file, so a file without it is not complete. Numbers are
+ * The result of compacting a segment. It is at the end of the file, so a file without it is not complete. Numbers are
  * little-endian.
  *
  *   magic[8] version:u16 0:u16 checksum:u32 contentChecksum:u32 0:u32 bytes:f64 baseOffset:f64 endOffset:f64 cleanEnd:f64
@@ -23,7 +23,7 @@ export interface Compaction {
   readonly contentChecksum: number
   /** Size of the batches. */
   readonly bytes: number
-  /** Offsets of the segment, as in the state of the event group. */
+  /** Offsets of the segment, as in the state of the partition Raft group. */
   readonly baseOffset: number
   readonly endOffset: number
   /** No record of the segment has the key of a newer one before this offset. */

@@ -3,11 +3,11 @@ import { QuorateError } from '../../base/util/index.ts'
 
 /** Other callbacks of the event loop run after this time. */
 const sliceMs = 2
-/** After each slice, compaction rests for so many times its length. So it takes at most a quarter of a processor. */
+/** After each slice, compaction rests for so many times its length. So it takes at most a quarter of a CPU. */
 const restFactor = 3
-/** A slice seems long if the system had no processor for it. */
+/** A slice seems long if the process was descheduled. */
 const restMsMax = 50
-/** What compaction may read. It writes at most as much. */
+/** The read rate of compaction. It writes at most as much. */
 const bytesPerSecondMax = 32 * 1024 * 1024
 
 /** Slows compaction down, so that clients do not notice it. */
@@ -15,7 +15,7 @@ export class CompactionPace {
   readonly #time: Time
   readonly #isStopped: () => boolean
   #sliceStartMs = 0
-  /** What was read until now is allowed at this time. */
+  /** The time at which the rate allows all reads so far. */
   #allowedMs = 0
 
   constructor(time: Time, isStopped: () => boolean) {

@@ -1,7 +1,7 @@
 /**
- * What compaction removes from the batches of a partition. The functions have no I/O.
+ * The rules for the records that compaction removes from a partition. The functions have no I/O.
  *
- * 1. Of the records with the same key, the newest one stays. It keeps its offset, its timestamp and its headers.
+ * 1. Only the newest record of each key stays. It keeps its offset, its timestamp and its headers.
  * 2. A record without a value is a tombstone: it deletes its key. It goes too when consumers had time to see it.
  * 3. Records of aborted transactions go, and never replace an older value.
  * 4. The marker of an aborted transaction stays, because consumers skip all batches of the producer up to there. The marker of a
@@ -9,7 +9,7 @@
  * 5. Records without a key go, as in Kafka. They can only be older than the configuration of the topic.
  *
  * Kafka also keeps the last batch of each producer, because it finds its sequence numbers there. Here they are in the state of
- * the event group.
+ * the partition Raft group.
  */
 import { concatBytes } from '../../base/util/index.ts'
 import { type BatchHeader, RecordCursor, readMarker } from '../codec/index.ts'

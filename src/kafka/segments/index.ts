@@ -1,5 +1,5 @@
 /**
- * partition-files: the record batches of partitions on disk, from which clients read what is no longer in memory. The log made
+ * kafka/segments: the record batches of partitions on disk, from which clients read what is no longer in memory. The log made
  * each batch durable before, so these files are written later, in large steps.
  *
  * Terms
@@ -10,7 +10,7 @@
  * 1. The files contain the segments of the state machine, with their lengths there. A start cuts or deletes everything else.
  * 2. A compacted file takes the place of the original only when it is complete and durable.
  * 3. A member that lacks files gets them from the leader, compacted or not, and never a mix of both.
- * 4. Nobody gets a damaged batch as if it were good. It is replaced from another member, or its readers get an error.
+ * 4. No reader gets a damaged batch as if it were good. It is replaced from another member, or its readers get an error.
  *
  * Files in reading order:
  * - `partition-files`: writes and reads. `partition-restore` prepares them at a start, and `partition-transfer` fetches what a
@@ -21,12 +21,11 @@
  * - `compaction-rules`: what compaction removes. `compaction-plan`: when. `partition-compaction` does it for one partition, with
  *   `newest-offsets` and `compaction-pace`; `compacted-writer`, `compacted-segment` and `compacted-files` are about the new file.
  */
-export { noCompression } from '../compression/index.ts'
 export { CompactionPace } from './compaction-pace.ts'
 export { type CompactionPlan, type CompactionSettings, planCompaction } from './compaction-plan.ts'
 export { PartitionCompaction } from './partition-compaction.ts'
 export { PartitionFiles } from './partition-files.ts'
 export { PartitionGate, PartitionThreads } from './partition-parallel.ts'
 export { segmentPath } from './partition-paths.ts'
-export { answerPart, copyOf, FetchedSegments, fetchPartitions } from './partition-transfer.ts'
-export type { FindCopies } from './segment-repair.ts'
+export { FetchedSegments, fetchPartitions, replicaOf, servePart } from './partition-transfer.ts'
+export type { FindReplicas } from './segment-repair.ts'

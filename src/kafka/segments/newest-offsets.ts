@@ -1,7 +1,7 @@
 import { type Entropy, randomU32 } from '../../base/io/index.ts'
 import { assert } from '../../base/util/index.ts'
 
-/** Of the slots, so many may be in use. More would make the search for a free one slow. */
+/** The highest load factor of the table. More would make the search for a free one slow. */
 const loadMax = 0.75
 const hashWords = 4
 
@@ -9,7 +9,7 @@ const hashWords = 4
  * The newest offset of each key, in memory of a fixed size: 24 bytes for a slot.
  *
  * It keeps a hash of 128 bits instead of the key. If two keys had the same one, a record would be lost. For a billion keys, the
- * chance of that is below 10^-20. Nobody can choose such keys, because the hash has a random key of its own. It is the inner
+ * chance of that is below 10^-20. No client can choose such keys, because the hash has a random key of its own. It is the inner
  * state of HalfSipHash-2-4 (Aumasson and Bernstein, 2012).
  */
 export class NewestOffsets {

@@ -1,5 +1,6 @@
 /**
- * The record batches of an event group on disk: a second copy of what the log made durable, in the form that consumers get.
+ * The record batches of a partition Raft group on disk: a second copy of what the log made durable, in the form that consumers
+ * get.
  *
  *   DIRECTORY/<partition name>/<base offset, 20 digits>.log               a segment: whole batches, one after the other
  *   DIRECTORY/<partition name>/<base offset>-<number, 10 digits>.log      the same after compaction: only what is left
@@ -42,7 +43,7 @@ import { readUpTo, type StoredBatch, splitWrites, storedBatchOf } from './segmen
 import { blockBytesMin } from './segment-index.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
 import { findTimestamp, readBatches } from './segment-reads.ts'
-import { type DamagedSegment, type FindCopies, SegmentRepairs } from './segment-repair.ts'
+import { type DamagedSegment, type FindReplicas, SegmentRepairs } from './segment-repair.ts'
 
 const openFilesMax = 200
 /** A read returns no more than this. So it blocks the event loop only briefly, also if the batches are tiny. */
@@ -56,19 +57,19 @@ export interface PartitionFilesOptions {
   readonly disk: Disk
   readonly logger: Logger
   readonly directory: string
-  /** Shared with the files of other event groups. Default: threads of their own. */
+  /** Shared with the files of other partition Raft groups. Default: threads of their own. */
   readonly threads?: PartitionThreads
   /** Default: there are none. */
-  readonly copies?: FindCopies
+  readonly replicas?: FindReplicas
 }
 
-/** Where the files of a partition end. */
+/** The end of the files of a partition. */
 interface FilesEnd {
   /** Base offset of the last segment. */
   readonly segment: number
   /** Size of the last segment. */
   readonly position: number
-  /** Of the next batch. */
+  /** The offset of the next batch. */
   readonly offset: number
 }
 
@@ -81,7 +82,7 @@ interface RunningRewrite {
 
 interface SegmentFile {
   readonly path: string
-  /** What can be read now. */
+  /** The end of the readable bytes. */
   readonly end: number
   /** Size of the batches when all are written. */
   readonly bytes: number
@@ -112,14 +113,14 @@ export class PartitionFiles {
   #onIdle: (() => void) | undefined
   #isClosed = false
 
-  constructor({ disk, logger, directory, threads, copies = () => [] }: PartitionFilesOptions) {
+  constructor({ disk, logger, directory, threads, replicas = () => [] }: PartitionFilesOptions) {
     this.#disk = disk
     this.#logger = logger
     this.#directory = directory
     this.#threads = threads ?? new PartitionThreads()
     this.#files = new PartitionOpenFiles(disk, openFilesMax)
     this.#indexes = new SegmentIndexes(disk, logger)
-    this.#repairs = new SegmentRepairs(logger, copies)
+    this.#repairs = new SegmentRepairs(logger, replicas)
     this.#reads = new PartitionReads({
       gate: this.#threads.reads,
       repair: (read, segment, cause) => this.#repair(read, segment, cause),
@@ -203,7 +204,7 @@ export class PartitionFiles {
           }
           if (read.end < file.bytes) break
         } catch (error) {
-          // What was read is good. The next read begins at the problem and reports it.
+          // The batches that were read are good. The next read begins at the problem and reports it.
           if (found.length > 0 && isQuorateError(error)) break
           throw error
         }
@@ -214,8 +215,8 @@ export class PartitionFiles {
 
   /**
    * Returns the first batch in the files whose maxTimestamp is at least `timestamp`; undefined if there is none. Batches that end
-   * before `startOffset` are deleted. Those from `endOffset` on are only in memory: search them before the call, because a commit
-   * may move them meanwhile. Errors: as for `read`.
+   * before `startOffset` are deleted. Batches from `endOffset` on are only in memory: search them before the call, because a
+   * commit may move them meanwhile. Errors: as for `read`.
    */
   find(
     partition: PartitionName,
@@ -241,7 +242,7 @@ export class PartitionFiles {
     })
   }
 
-  /** What the files have of a segment. */
+  /** The part of a segment that the files contain. */
   present(partition: PartitionName, segment: Segment): PresentSegment {
     const { end, compacted } = this.#fileOf(partition, segment)
     return compacted === undefined
@@ -498,7 +499,7 @@ export class PartitionFiles {
       this.#indexes.sealed(segmentPath(this.#directory, partition, before.segment))
     }
     const offset = (stored.at(-1)?.lastOffset ?? segment - 1) + 1
-    // A commit after a full disk repeats writes that had ended.
+    // A commit after a full disk retries writes that had ended.
     if (offset > this.endOffset(partition)) this.#ends.set(partition, { segment, position: end, offset })
     return end
   }
@@ -552,7 +553,8 @@ export class PartitionFiles {
       end,
       replace:
         compacted &&
-        ((copies) => replaceCompacted({ files: this, partition, segment, segments: read.segments }, copies)),
+        ((replicas) =>
+          replaceCompacted({ files: this, partition, segment, segments: read.segments }, replicas)),
       read: (position, bytes) =>
         this.#threads.reads.run(() =>
           this.#files.use(path, false, (file) => readUpTo(file, position, bytes)),

@@ -2,7 +2,7 @@ import { isQuorateError } from '../../base/util/index.ts'
 
 /**
  * Calls `action` for all items, at most `parallelMax` at a time. After an error no further call begins. Throws when all calls
- * have ended: `disk-full` only if there was no other error, because callers repeat the work after it.
+ * have ended: `disk-full` only if there was no other error, because callers retry the work after it.
  */
 export async function forEachParallel<T>(
   items: Iterable<T>,
@@ -55,8 +55,8 @@ export class PartitionGate {
 }
 
 /**
- * What the partition files of all event groups of a node do at a time. Node has four threads for all disks, and the log needs
- * them, too.
+ * The limits for concurrent work on the partition files of all partition Raft groups of a node. Node has four threads for all
+ * disks, and the log needs them, too.
  */
 export class PartitionThreads {
   readonly reads: PartitionGate = new PartitionGate(2)

@@ -33,7 +33,7 @@ export interface RestoreOptions {
  * then the segment grew and was compacted after the snapshot, and the log will append again what the file already has.
  *
  * A segment may be missing. Either its removal is in the log, which is applied again after this, or somebody deleted the file.
- * Nobody can know which before the log is applied. So this is no error, but reading the segment is one.
+ * Which one is unknown before the log is applied. So this is no error, but reading the segment is one.
  *
  * A segment that is shorter than it was is damaged, because no crash shortens durable files. Its readers repair it.
  *

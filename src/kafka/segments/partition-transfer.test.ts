@@ -11,16 +11,16 @@ import { isQuorateError, QuorateError, SeededRandom, utf8Decode } from '../../ba
 import { createSimulatedDisk } from '../../testing/simulator/disk.ts'
 import { PartitionFiles } from './partition-files.ts'
 import {
-  answerPart,
-  copyOf,
   FetchedSegments,
   fetchPartitions,
   type PartSource,
+  replicaOf,
+  servePart,
 } from './partition-transfer.ts'
 
 const directory = '/events'
 
-/** A member of an event group with its own files. */
+/** A member of a partition Raft group with its own files. */
 class Member {
   readonly machine = createSimulatedDisk({ random: new SeededRandom(1) })
   readonly disk = this.machine.mount()
@@ -47,9 +47,9 @@ class Member {
     while ((await this.partition.compact(this.files, settings)) !== undefined);
   }
 
-  answer(question: Uint8Array, files: PartSource['files'] = this.files): Promise<Uint8Array> {
+  respond(request: Uint8Array, files: PartSource['files'] = this.files): Promise<Uint8Array> {
     const { log } = this.partition
-    return answerPart(question, {
+    return servePart(request, {
       appliedIndex: () => log.appliedIndex,
       segments: (name) => log.partition(name)?.segments ?? [],
       files,
@@ -57,13 +57,13 @@ class Member {
   }
 
   /** Fetches the files for the state of `leader` and takes that state. */
-  async catchUp(leader: Member, askLeader: (question: Uint8Array) => Promise<Uint8Array>): Promise<void> {
+  async catchUp(leader: Member, askLeader: (request: Uint8Array) => Promise<Uint8Array>): Promise<void> {
     await this.install(leader.partition, askLeader)
   }
 
   async install(
     snapshot: CompactedPartition,
-    askLeader: (question: Uint8Array) => Promise<Uint8Array>,
+    askLeader: (request: Uint8Array) => Promise<Uint8Array>,
   ): Promise<void> {
     const own = this.partition.state.segments
     await fetchPartitions(
@@ -77,8 +77,8 @@ class Member {
         },
         fetched: this.#fetched,
         askLeader,
-        copies: (name, baseOffset) =>
-          this.others.map((other) => copyOf((question) => other.answer(question), name, baseOffset)),
+        replicas: (name, baseOffset) =>
+          this.others.map((other) => replicaOf((request) => other.respond(request), name, baseOffset)),
         isWanted: () => this.isWanted(),
         pause: () => Promise.resolve(),
       },
@@ -126,31 +126,31 @@ async function createMembers(): Promise<{ compacted: Member; original: Member; b
 
 test('a member that lacks compacted segments replaces earlier ones too, so that no deleted value returns', async () => {
   const { compacted, behind } = await createMembers()
-  await behind.catchUp(compacted, (question) => compacted.answer(question))
+  await behind.catchUp(compacted, (request) => compacted.respond(request))
   assert.equal(await behind.records(), 'b=1 c=2 d=1 e=1')
 })
 
 test('after any change of the leader, the files of a member fit together', async () => {
-  for (let questions = 0; questions < 12; questions++) {
+  for (let requests = 0; requests < 12; requests++) {
     for (const isCompactedFirst of [true, false]) {
       const { compacted, original, behind } = await createMembers()
       const [first, second] = isCompactedFirst ? [compacted, original] : [original, compacted]
-      let left = questions
-      await behind.catchUp(first, (question) => (left-- > 0 ? first : second).answer(question))
+      let left = requests
+      await behind.catchUp(first, (request) => (left-- > 0 ? first : second).respond(request))
       const records = await behind.records()
       const isConsistent = !records.startsWith('a=1') || records.includes('a= ')
-      assert.ok(isConsistent, `a leader change after ${questions} questions: ${records}`)
+      assert.ok(isConsistent, `a leader change after ${requests} questions: ${records}`)
       assert.match(records, /b=1.* c=2 d=1 e=1$/)
     }
   }
 })
 
 test('files from a transfer that was given up do not bring a deleted value back', async () => {
-  for (let questions = 0; questions < 12; questions++) {
+  for (let requests = 0; requests < 12; requests++) {
     const { compacted, original, behind } = await createMembers()
-    let left = questions
-    const fetching = behind.catchUp(compacted, (question) =>
-      left-- > 0 ? compacted.answer(question) : Promise.reject(new QuorateError('timeout', 'no answer')),
+    let left = requests
+    const fetching = behind.catchUp(compacted, (request) =>
+      left-- > 0 ? compacted.respond(request) : Promise.reject(new QuorateError('timeout', 'no answer')),
     )
     await fetching.catch((error: unknown) => assert.ok(isQuorateError(error, 'timeout')))
     // Then the log has everything that the member lacks.
@@ -158,51 +158,51 @@ test('files from a transfer that was given up do not bring a deleted value back'
     await behind.partition.commit(behind.files)
     await behind.restart()
     const records = await behind.records()
-    assert.ok(!records.startsWith('a=1') || records.includes('a= '), `${questions} questions: ${records}`)
+    assert.ok(!records.startsWith('a=1') || records.includes('a= '), `${requests} questions: ${records}`)
   }
 })
 
-test('a leader that does not know a segment yet answers later, and not that it was deleted', async () => {
+test('a leader that does not know a segment yet responds "later", and not that it was deleted', async () => {
   const { original, behind } = await createMembers()
-  // The new leader has applied as little as this member, and learns the rest after some questions.
+  // The new leader has applied as little as this member, and learns the rest after some RPCs.
   const leader = await Member.create(behind.partition.follower())
-  let questions = 0
-  await behind.catchUp(original, async (question) => {
-    if (++questions === 5) {
+  let requests = 0
+  await behind.catchUp(original, async (request) => {
+    if (++requests === 5) {
       leader.partition.install(original.partition)
-      await leader.catchUp(original, (asked) => original.answer(asked))
+      await leader.catchUp(original, (asked) => original.respond(asked))
     }
-    return await leader.answer(question)
+    return await leader.respond(request)
   })
-  assert.ok(questions > 5)
+  assert.ok(requests > 5)
   assert.equal(await behind.records(), 'a=1 b=1 c=1 a= c=2 d=1 e=1')
 })
 
-test('a leader that restores its own files answers later, and not that a segment was deleted', async () => {
+test('a leader that restores its own files responds "later", and not that a segment was deleted', async () => {
   const { original, behind } = await createMembers()
-  let questions = 0
+  let requests = 0
   // A read that runs when the files are restored may not find its file.
   const readPart: PartSource['files']['readPart'] = (...part) =>
-    ++questions < 4
+    ++requests < 4
       ? Promise.reject(new QuorateError('offset-out-of-range', 'its segment was removed'))
       : original.files.readPart(...part)
-  await behind.catchUp(original, (question) => original.answer(question, { readPart }))
+  await behind.catchUp(original, (request) => original.respond(request, { readPart }))
   assert.equal(await behind.records(), 'a=1 b=1 c=1 a= c=2 d=1 e=1')
 })
 
 test('a member stops asking when it needs another snapshot', async () => {
   const { original, behind } = await createMembers()
-  let questions = 0
-  behind.isWanted = () => questions < 2
+  let requests = 0
+  behind.isWanted = () => requests < 2
   const fetching = behind.catchUp(original, () => {
-    questions++
+    requests++
     return Promise.resolve(Uint8Array.of(2))
   })
   await assert.rejects(fetching, (error) => isQuorateError(error, 'leader-changed'))
 })
 
 test('records may be deleted at any moment while a member fetches their files', async () => {
-  for (let questions = 0; questions < 12; questions++) {
+  for (let requests = 0; requests < 12; requests++) {
     for (const [isCompacted, isBehindCompacted, startOffset] of [
       [true, false, 5],
       [true, true, 5],
@@ -225,13 +225,13 @@ test('records may be deleted at any moment while a member fetches their files', 
       const snapshot = partition.follower()
       const leader = await Member.create(partition)
       if (isCompacted) await leader.compact()
-      let left = questions
-      await behind.install(snapshot, async (question) => {
+      let left = requests
+      await behind.install(snapshot, async (request) => {
         if (left-- === 0) {
           partition.apply({ kind: 'trim', trims: [{ partition: partitionName, startOffset }] })
           await partition.commit(leader.files)
         }
-        return await leader.answer(question)
+        return await leader.respond(request)
       })
       behind.partition.follow(partition)
       await behind.partition.commit(behind.files)
@@ -248,7 +248,7 @@ test('a member that fetches files does not take over the damage of the leader', 
     const healthy = await Member.create(leader.partition.follower())
     if (others === 'healthy') behind.others = [leader, healthy]
     leader.machine.rot(segment, { first: 70, end: 71 })
-    await behind.catchUp(leader, (question) => leader.answer(question))
+    await behind.catchUp(leader, (request) => leader.respond(request))
     if (others === 'healthy') {
       assert.equal(await behind.records(), 'a=1 b=1 c=1 a= c=2 d=1 e=1')
       assert.deepEqual(behind.machine.cachedBytes(segment), healthy.machine.cachedBytes(segment))
@@ -263,15 +263,15 @@ test('a member that fetches files does not take over the damage of the leader', 
 
 test('a transfer that was given up continues after the last complete segment', async () => {
   const { original, behind } = await createMembers()
-  let questions = 0
+  let requests = 0
   const attempt = (questionsMax: number): Promise<void> =>
-    behind.catchUp(original, (question) =>
-      questions++ < questionsMax
-        ? original.answer(question)
+    behind.catchUp(original, (request) =>
+      requests++ < questionsMax
+        ? original.respond(request)
         : Promise.reject(new QuorateError('leader-changed', 'the leader changed before it answered')),
     )
   await assert.rejects(attempt(2))
-  questions = 0
+  requests = 0
   await attempt(1)
   assert.equal(await behind.records(), 'a=1 b=1 c=1 a= c=2 d=1 e=1')
 })

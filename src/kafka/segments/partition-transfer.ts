@@ -23,21 +23,21 @@ import {
 } from './partition-paths.ts'
 import { damagedAt, readUpTo, storedBatchAt } from './segment-batches.ts'
 import {
-  type FindCopies,
+  type FindReplicas,
   type ReadSegment,
   readGood,
   readGoodCopy,
-  type SegmentCopy,
   type SegmentPlace,
+  type SegmentReplica,
 } from './segment-repair.ts'
 
 /**
- * Copies partition files from the leader of an event group to a member that received a snapshot. All members append the same
- * bytes to the same segments, so the member requests only what it lacks at the end of each.
+ * Copies partition files from the leader of a partition Raft group to a member that received a snapshot. All members append the
+ * same bytes to the same segments, so the member requests only what it lacks at the end of each.
  *
- *   question = u8 version | u53 last entry of the snapshot | sized partition name | u53 base offset of the segment |
+ *   request  = u8 version | u53 last entry of the snapshot | sized partition name | u53 base offset of the segment |
  *              u53 file number | u53 position | u32 bytes
- *   answer   = u8 status | bytes, or u53 file number | u53 size
+ *   response = u8 status | bytes, or u53 file number | u53 size
  *
  * Each member compacts for itself, so the leader may have a compacted file. The member then gets all of that file. It must not
  * combine any two files: if a tombstone is missing in one, the value that it deleted must be missing in all earlier ones.
@@ -45,12 +45,12 @@ import {
  * the member begins with the newest segment, and takes an earlier one of its own only if that was compacted as far as the newer
  * ones need.
  *
- * The leader does not check what it sends, so the member does. What is damaged there comes from other members.
+ * The leader does not check what it sends, so the member does. Batches that are damaged there come from other replicas.
  *
  * The leader may delete a segment meanwhile. Then the member notes that, and keeps the files that it has: its own state may still
  * append to them. When the snapshot is installed, they are deleted.
  */
-const questionVersion = 1
+const requestVersion = 1
 const status = {
   /** At least one byte from the position on. */
   bytes: 0,
@@ -92,7 +92,7 @@ export interface OtherFile {
 /** Whether the file of the leader fits, or what the leader has instead. */
 type Copied = boolean | 'deleted' | OtherFile
 
-/** What the leader has. */
+/** The state and the files of the leader. */
 export interface PartSource {
   appliedIndex(): number
   segments(partition: PartitionName): readonly Segment[]
@@ -102,17 +102,17 @@ export interface PartSource {
 }
 
 /**
- * On the leader. A new leader answers before it is ready: it may need the member that asks to commit its first entry. A segment
+ * On the leader. A new leader responds before it is ready: it may need the member that asks to commit its first entry. A segment
  * that it lacks was deleted only if it has applied everything that the snapshot contains.
  */
-export async function answerPart(question: Uint8Array, source: PartSource): Promise<Uint8Array> {
-  const part = decodePart(question)
+export async function servePart(request: Uint8Array, source: PartSource): Promise<Uint8Array> {
+  const part = decodePart(request)
   const { snapshotIndex, partition, baseOffset } = part
   const find = (): Segment | undefined =>
     source.segments(partition).find((one) => one.baseOffset === baseOffset)
   const segment = find()
   try {
-    if (segment !== undefined) return encodeAnswer(await source.files.readPart(partition, segment, part))
+    if (segment !== undefined) return encodeResponse(await source.files.readPart(partition, segment, part))
   } catch (error) {
     if (!isQuorateError(error, 'offset-out-of-range')) throw error
     // The file is also missing while this member restores its own files.
@@ -121,26 +121,26 @@ export async function answerPart(question: Uint8Array, source: PartSource): Prom
   return Uint8Array.of(source.appliedIndex() < snapshotIndex ? status.later : status.deleted)
 }
 
-function encodeAnswer(answer: Uint8Array | OtherFile): Uint8Array {
-  if (answer instanceof Uint8Array)
-    return answer.length === 0
+function encodeResponse(response: Uint8Array | OtherFile): Uint8Array {
+  if (response instanceof Uint8Array)
+    return response.length === 0
       ? Uint8Array.of(status.later)
-      : concatBytes([Uint8Array.of(status.bytes), answer])
+      : concatBytes([Uint8Array.of(status.bytes), response])
   const writer = new ByteWriter(17)
   writer.u8(status.otherFile)
-  writer.u53(answer.file)
-  writer.u53(answer.size)
+  writer.u53(response.file)
+  writer.u53(response.size)
   return writer.copy()
 }
 
-function decodeOtherFile(answer: Uint8Array): OtherFile {
-  const reader = new ByteReader(answer, 1)
+function decodeOtherFile(response: Uint8Array): OtherFile {
+  const reader = new ByteReader(response, 1)
   return { file: reader.u53(), size: reader.u53() }
 }
 
-/** What a member has of a segment. */
+/** The part of a segment that a replica has. */
 export interface PresentSegment {
-  /** Of the segment as it was appended. Infinite if it has a compacted file, because that replaces all of them. */
+  /** The size of the segment as it was appended. Infinite if it has a compacted file, because that replaces all of them. */
   readonly bytes: number
   /** As in `Compaction`. 0: it has every record. */
   readonly cleanEnd: number
@@ -167,25 +167,25 @@ export class FetchedSegments {
 }
 
 /** The files of a segment on another member, which `ask` reaches. */
-export function copyOf(
-  ask: (question: Uint8Array) => Promise<Uint8Array>,
+export function replicaOf(
+  ask: (request: Uint8Array) => Promise<Uint8Array>,
   partition: PartitionName,
   baseOffset: number,
-): SegmentCopy {
-  const askPart = (part: FilePart): Promise<Uint8Array> =>
+): SegmentReplica {
+  const requestPart = (part: FilePart): Promise<Uint8Array> =>
     ask(encodePart({ snapshotIndex: 0, partition, baseOffset, ...part }))
   const readFile =
     (file: number): ReadSegment =>
     async (position, bytes) => {
-      const answer = await askPart({ file, position, bytes })
-      return answer[0] === status.bytes ? answer.subarray(1) : emptyBytes
+      const response = await requestPart({ file, position, bytes })
+      return response[0] === status.bytes ? response.subarray(1) : emptyBytes
     }
   return {
     read: readFile(0),
     openCompacted: async () => {
-      const answer = await askPart({ file: 0, position: 0, bytes: 1 })
-      if (answer[0] !== status.otherFile) return undefined
-      const { file, size } = decodeOtherFile(answer)
+      const response = await requestPart({ file: 0, position: 0, bytes: 1 })
+      if (response[0] !== status.otherFile) return undefined
+      const { file, size } = decodeOtherFile(response)
       const read = readFile(file)
       const end = await read(size - compactionBytes, compactionBytes)
       const compaction = decodeCompaction(end)
@@ -201,10 +201,10 @@ export interface FetchOptions {
   readonly directory: string
   present(partition: PartitionName, segment: Segment): PresentSegment
   readonly fetched: FetchedSegments
-  /** Error `timeout` if the leader does not answer. */
-  askLeader(question: Uint8Array): Promise<Uint8Array>
+  /** Error `timeout` if the leader does not respond. */
+  askLeader(request: Uint8Array): Promise<Uint8Array>
   /** On other members than the leader. */
-  readonly copies: FindCopies
+  readonly replicas: FindReplicas
   /** False when the member needs another snapshot instead, or ends. */
   isWanted(): boolean
   /** Resolves after a moment. */
@@ -238,7 +238,7 @@ class PartitionFetch {
   readonly #partition: PartitionName
   /** Earlier segments must be clean up to here. */
   #cleanEndMin = 0
-  /** What the leader has instead of the segment that it was last asked for. */
+  /** The leader's substitute for the segment that was requested last. */
   #instead: 'deleted' | OtherFile | undefined
 
   constructor(options: FetchOptions, partition: PartitionName) {
@@ -277,15 +277,15 @@ class PartitionFetch {
   async #copyOriginal(segment: Segment, presentBytes: number): Promise<Copied> {
     const { disk, directory } = this.#options
     if (this.#cleanEndMin > 0) {
-      const answer = await this.#ask(segment, { file: 0, position: 0, bytes: 1 })
-      return answer instanceof Uint8Array ? false : answer
+      const response = await this.#ask(segment, { file: 0, position: 0, bytes: 1 })
+      return response instanceof Uint8Array ? false : response
     }
     const path = segmentPath(directory, this.#partition, segment.baseOffset)
     const file = await disk.open(path, { create: !(await disk.exists(path)) })
     const readLeader: ReadSegment = async (position, bytes) => {
-      const answer = await this.#ask(segment, { file: 0, position, bytes })
-      this.#instead = answer instanceof Uint8Array ? undefined : answer
-      return answer instanceof Uint8Array ? answer : emptyBytes
+      const response = await this.#ask(segment, { file: 0, position, bytes })
+      this.#instead = response instanceof Uint8Array ? undefined : response
+      return response instanceof Uint8Array ? response : emptyBytes
     }
     const { baseOffset, bytes: end } = segment
     let place: SegmentPlace = {
@@ -321,8 +321,8 @@ class PartitionFetch {
   ): Promise<{ readonly bytes: Uint8Array; readonly nextOffset: number | undefined }> {
     const { baseOffset, bytes: end } = segment
     const own = { read: (position: number, bytes: number) => readUpTo(file, position, bytes) }
-    const copies = [...this.#options.copies(this.#partition, baseOffset), own]
-    const good = await readGoodCopy(copies, place, end)
+    const replicas = [...this.#options.replicas(this.#partition, baseOffset), own]
+    const good = await readGoodCopy(replicas, place, end)
     if (good !== undefined) return good
     const damaged = await readLeader(place.position, end - place.position)
     // The next batch is found if only the records are damaged.
@@ -344,12 +344,12 @@ class PartitionFetch {
       for (let position = 0; position < size; ) {
         // The end comes in a part of its own.
         const bytes = (position < endPosition ? endPosition : size) - position
-        const answer = await this.#ask(segment, { file: number, position, bytes })
-        if (!(answer instanceof Uint8Array)) return answer
-        await file.write(position, [answer])
-        if (position < endPosition) checksum = crc32c(answer, checksum)
-        else end.set(answer, position - endPosition)
-        position += answer.length
+        const response = await this.#ask(segment, { file: number, position, bytes })
+        if (!(response instanceof Uint8Array)) return response
+        await file.write(position, [response])
+        if (position < endPosition) checksum = crc32c(response, checksum)
+        else end.set(response, position - endPosition)
+        position += response.length
       }
       await file.sync()
     } finally {
@@ -382,18 +382,18 @@ class PartitionFetch {
   async #ask({ baseOffset }: Segment, part: FilePart): Promise<Uint8Array | 'deleted' | OtherFile> {
     const { snapshotIndex, askLeader, isWanted, pause } = this.#options
     const bytes = Math.min(part.bytes, partBytes)
-    const question = encodePart({ ...part, snapshotIndex, bytes, partition: this.#partition, baseOffset })
+    const request = encodePart({ ...part, snapshotIndex, bytes, partition: this.#partition, baseOffset })
     for (;;) {
-      // A new leader may need this member, with another snapshot, before it can answer anything but "later".
+      // A new leader may need this member, with another snapshot, before it can send anything but "later".
       if (!isWanted()) throw new QuorateError('leader-changed', 'the snapshot is no longer wanted')
-      const answer = await askLeader(question)
-      switch (answer[0]) {
+      const response = await askLeader(request)
+      switch (response[0]) {
         case status.bytes:
-          return answer.subarray(1)
+          return response.subarray(1)
         case status.deleted:
           return 'deleted'
         case status.otherFile:
-          return decodeOtherFile(answer)
+          return decodeOtherFile(response)
         default:
           await pause()
       }
@@ -410,7 +410,7 @@ function encodePart({
   bytes,
 }: SegmentPart): Uint8Array {
   const writer = new ByteWriter(96)
-  writer.u8(questionVersion)
+  writer.u8(requestVersion)
   writer.u53(snapshotIndex)
   writer.sized(utf8Encode(partition))
   writer.u53(baseOffset)
@@ -421,11 +421,11 @@ function encodePart({
 }
 
 /** Errors: `format-unsupported`, `frame-malformed`. */
-function decodePart(question: Uint8Array): SegmentPart {
-  const reader = new ByteReader(question)
+function decodePart(request: Uint8Array): SegmentPart {
+  const reader = new ByteReader(request)
   const version = reader.u8()
-  if (version !== questionVersion) {
-    throw new QuorateError('format-unsupported', `a question for partition files has version ${version}`)
+  if (version !== requestVersion) {
+    throw new QuorateError('format-unsupported', `a request for partition files has version ${version}`)
   }
   const snapshotIndex = reader.u53()
   const partition = utf8Decode(reader.sized())
@@ -433,6 +433,6 @@ function decodePart(question: Uint8Array): SegmentPart {
     throw new QuorateError('frame-malformed', 'the name of a partition is not UTF-8')
   const [baseOffset, file, position] = [reader.u53(), reader.u53(), reader.u53()]
   const bytes = Math.min(reader.u32(), partBytes)
-  reader.finish('a question for partition files')
+  reader.finish('a request for partition files')
   return { snapshotIndex, partition, baseOffset, file, position, bytes }
 }

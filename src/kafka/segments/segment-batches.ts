@@ -42,7 +42,7 @@ export function storedBatchAt(bytes: Uint8Array, start: number, limit: number): 
   return { baseOffset, lastOffset, maxTimestamp: maxTimestampOf(bytes, start), size }
 }
 
-/** What precedes and follows a batch in its segment. */
+/** The neighbours of a batch in its segment. */
 export interface BatchPlace {
   /** Bytes up to the end of the segment. */
   readonly limit: number

@@ -24,7 +24,7 @@ export class SegmentIndex {
   end = 0
   readonly #baseOffsets: number[] = []
   readonly #positions: number[] = []
-  /** Of all batches in the block. Timestamps need not grow. */
+  /** The largest timestamp of each block. Timestamps need not grow. */
   readonly #maxTimestamps: number[] = []
 
   get blockCount(): number {

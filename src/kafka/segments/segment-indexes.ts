@@ -6,7 +6,7 @@ import { SegmentIndex } from './segment-index.ts'
 
 /** Limit for all indexes in memory, at 24 bytes for each block. Enough for 30 GB of segments. */
 const blocksMax = 500_000
-/** What an index needs in memory besides its blocks, as a number of blocks. */
+/** The memory of an index besides its blocks, as a number of blocks. */
 const overheadBlocks = 20
 /** The index of a growing segment is saved after so many new blocks. After a crash only the bytes since then are scanned. */
 const saveEveryBlocks = 512
@@ -19,8 +19,8 @@ interface CachedIndex {
 }
 
 /**
- * The indexes of the segments, by path of the segment. Those that were used last are in memory. Only `save` writes files, so the
- * caller can be sure that none appears in a directory that it removes.
+ * The indexes of the segments, by path of the segment. The most recently used ones are in memory. Only `save` writes files, so
+ * the caller can be sure that none appears in a directory that it removes.
  */
 export class SegmentIndexes {
   readonly #disk: Disk

@@ -4,8 +4,8 @@ import { offsetsOf, PartitionWriter } from '../../../test/support/broker/batches
 import { concatBytes, isQuorateError, QuorateError, SeededRandom } from '../../base/util/index.ts'
 import { createSimulatedDisk, type SimulatedDisk } from '../../testing/simulator/disk.ts'
 import { PartitionFiles } from './partition-files.ts'
-import { answerPart, copyOf } from './partition-transfer.ts'
-import type { SegmentCopy } from './segment-repair.ts'
+import { replicaOf, servePart } from './partition-transfer.ts'
+import type { SegmentReplica } from './segment-repair.ts'
 
 const directory = '/events'
 const path = `${directory}/a-0/00000000000000000000.log`
@@ -16,26 +16,29 @@ interface Member {
   /** The log events of this member. */
   readonly events: string[]
   /** How other members read its segments. */
-  readonly copy: SegmentCopy
+  readonly copy: SegmentReplica
 }
 
-/** A member with the files of `writer`. It repairs them from the copies `others`. */
-async function createMember(writer: PartitionWriter, others: readonly SegmentCopy[] = []): Promise<Member> {
+/** A member with the files of `writer`. It repairs them from the replicas `others`. */
+async function createMember(
+  writer: PartitionWriter,
+  others: readonly SegmentReplica[] = [],
+): Promise<Member> {
   const disk = createSimulatedDisk({ random: new SeededRandom(1) })
   const events: string[] = []
   const logger = { log: (_: string, event: string) => void events.push(event) }
-  const files = new PartitionFiles({ disk: disk.mount(), logger, directory, copies: () => others })
+  const files = new PartitionFiles({ disk: disk.mount(), logger, directory, replicas: () => others })
   const appends = writer.segments.map(({ baseOffset: segment }) => ({
     ...{ partition: 'a-0', segment, position: 0 },
     batches: writer.batches.get(segment) ?? [],
   }))
   await files.commit({ restored: new Map(), removed: [], appends })
   const source = { appliedIndex: () => 1, segments: () => writer.segments, files }
-  return { disk, files, events, copy: copyOf((question) => answerPart(question, source), 'a-0', 0) }
+  return { disk, files, events, copy: replicaOf((request) => servePart(request, source), 'a-0', 0) }
 }
 
 const isDown = (): Promise<never> => Promise.reject(new QuorateError('no-leader', 'it is down'))
-const unreachable: SegmentCopy = { read: isDown, openCompacted: isDown }
+const unreachable: SegmentReplica = { read: isDown, openCompacted: isDown }
 
 test('readers do not notice a damaged byte, wherever it is: the batch comes from another member', async () => {
   const writer = new PartitionWriter('a-0')
@@ -69,7 +72,12 @@ test('a segment that lost its end, and one that is missing, are whole again afte
     else await (await disk.open(path, { create: false })).truncate(size)
     await files.close()
     const logger = { log: () => undefined }
-    const later = new PartitionFiles({ disk: disk.mount(), logger, directory, copies: () => [healthy.copy] })
+    const later = new PartitionFiles({
+      disk: disk.mount(),
+      logger,
+      directory,
+      replicas: () => [healthy.copy],
+    })
     const restored = new Map([['a-0', writer.segments]])
     await later.commit({ restored, removed: [], appends: [] })
     assert.deepEqual(offsetsOf(await later.read('a-0', writer.segments, 1, 1)), [1])
@@ -99,10 +107,10 @@ test('without a good copy, readers of a damaged batch learn what to do, and all 
 test('two members repair each other if they lack different batches', async () => {
   const writer = new PartitionWriter('a-0')
   writer.append([{}, {}, {}])
-  const copies: SegmentCopy[] = []
-  const one = await createMember(writer, copies)
+  const replicas: SegmentReplica[] = []
+  const one = await createMember(writer, replicas)
   const other = await createMember(writer, [one.copy])
-  copies.push(other.copy)
+  replicas.push(other.copy)
   one.disk.rot(path, { first: 90, end: 91 })
   other.disk.rot(path, { first: 290, end: 291 })
   for (const { files } of [one, other])

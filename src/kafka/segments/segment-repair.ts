@@ -9,7 +9,7 @@ import { nextBatchAt, storedBatchAt } from './segment-batches.ts'
 export type ReadSegment = (position: number, bytes: number) => Promise<Uint8Array>
 
 /** A segment on another member. */
-export interface SegmentCopy {
+export interface SegmentReplica {
   /** The segment as it was appended. It has no bytes if that member has compacted it. */
   readonly read: ReadSegment
   /** Undefined if that member has not compacted it. */
@@ -21,8 +21,8 @@ export interface CompactedCopy {
   readonly read: ReadSegment
 }
 
-/** Finds the copies of a segment. */
-export type FindCopies = (partition: PartitionName, baseOffset: number) => readonly SegmentCopy[]
+/** Finds the replicas of a segment. */
+export type FindReplicas = (partition: PartitionName, baseOffset: number) => readonly SegmentReplica[]
 
 /** The part of a file that has batches. */
 export interface BatchesEnd {
@@ -31,7 +31,7 @@ export interface BatchesEnd {
   readonly hasGaps?: boolean
 }
 
-/** Where the next batch begins. */
+/** The start of the next batch. */
 export interface SegmentPlace {
   readonly position: number
   /** Undefined: nobody knows which offset follows. */
@@ -72,11 +72,11 @@ export async function readGood(
 
 /** The same from the first copy that is good there. Copies that cannot be reached are left out. */
 export async function readGoodCopy(
-  copies: readonly Pick<SegmentCopy, 'read'>[],
+  replicas: readonly Pick<SegmentReplica, 'read'>[],
   place: SegmentPlace,
   end: number,
 ): ReturnType<typeof readGood> {
-  for (const { read } of copies) {
+  for (const { read } of replicas) {
     try {
       const good = await readGood(read, place, { end })
       if (good !== undefined) return good
@@ -95,7 +95,7 @@ export interface DamagedSegment {
   /** Size of its batches. */
   readonly end: number
   /** A compacted file is replaced as a whole. Returns false if no copy fits. Undefined: the segment was not compacted. */
-  readonly replace: ((copies: readonly SegmentCopy[]) => Promise<boolean>) | undefined
+  readonly replace: ((replicas: readonly SegmentReplica[]) => Promise<boolean>) | undefined
   readonly read: ReadSegment
   /** Returns false, and writes nothing, if the segment was removed or has another file by now. */
   write(position: number, batches: Uint8Array): Promise<boolean>
@@ -109,16 +109,16 @@ export class SegmentRepairs {
   /** Segments in which damage was found since the start. */
   damaged = 0
   readonly #logger: Logger
-  readonly #copies: FindCopies
+  readonly #replicas: FindReplicas
   /** Segments that are still damaged, by path, with the place of the first batch that no member had. */
   readonly #known = new Map<string, SegmentPlace | undefined>()
   /** Segments that could not be repaired, by path. */
   readonly #hopeless = new Set<string>()
   readonly #running = new Map<string, Promise<void>>()
 
-  constructor(logger: Logger, copies: FindCopies) {
+  constructor(logger: Logger, replicas: FindReplicas) {
     this.#logger = logger
-    this.#copies = copies
+    this.#replicas = replicas
   }
 
   /** Counts and logs the damage, once for each segment until it is repaired. */
@@ -143,10 +143,10 @@ export class SegmentRepairs {
 
   async #repair(segment: DamagedSegment, cause: QuorateError): Promise<void> {
     const { partition, baseOffset, path, end, replace } = segment
-    const copies = this.#copies(partition, baseOffset)
+    const replicas = this.#replicas(partition, baseOffset)
     if (replace !== undefined) {
       this.found(path, cause.message)
-      if (!(await replace(copies))) throw this.#notRepaired(path, cause, compactedAdvice)
+      if (!(await replace(replicas))) throw this.#notRepaired(path, cause, compactedAdvice)
       this.#repaired(path, end)
       return
     }
@@ -157,7 +157,7 @@ export class SegmentRepairs {
       let good = await readGoodCopy([segment], place, end)
       if (good === undefined) {
         this.found(path, cause.message)
-        good = await readGoodCopy(copies, place, end)
+        good = await readGoodCopy(replicas, place, end)
         this.#known.set(path, place)
         if (good === undefined) throw this.#notRepaired(path, cause, missingAdvice)
         if (!(await segment.write(place.position, good.bytes))) return

@@ -4,7 +4,7 @@ import { ManualTime } from '../../../test/support/kafka/manual-time.ts'
 import { MemoryAccess } from '../../../test/support/kafka/memory-access.ts'
 import { utf8Encode } from '../../base/util/index.ts'
 import { type Acl, aclChanges } from '../../cluster/auth/index.ts'
-import { currentPermissions, isStranger } from './access.ts'
+import { currentPermissions, isUnauthenticated } from './access.ts'
 import { createAcls } from './acl-admin.ts'
 import type { Call } from './call.ts'
 import { ClientSession } from './client-session.ts'
@@ -41,14 +41,14 @@ test('a client without a login is a stranger unless it may write', async () => {
     return { access, session, remote: '127.0.0.1:1' }
   }
   const caller = callerAt(false)
-  assert.equal(isStranger(callerAt(true)), true)
-  assert.equal(isStranger(caller), false)
+  assert.equal(isUnauthenticated(callerAt(true)), true)
+  assert.equal(isUnauthenticated(caller), false)
   access.request({ kind: 'enable' })
-  assert.equal(isStranger(caller), true)
+  assert.equal(isUnauthenticated(caller), true)
   const logs = { resource: 'topic', pattern: 'literal', name: 'logs', host: '*' } as const
   const acl: Acl = { ...logs, principal: 'User:ANONYMOUS', operation: 'write', permission: 'allow' }
   await access.change(() => aclChanges([], [acl]))
-  assert.equal(isStranger(caller), false)
+  assert.equal(isUnauthenticated(caller), false)
 })
 
 test('a client learns when its token ends, and can send another one on the same connection', async () => {
@@ -60,8 +60,8 @@ test('a client learns when its token ends, and can send another one on the same 
   const call = { access, session, entropy: { fill: () => undefined } } as Partial<Call> as Call
   const logIn = async (mechanism: string, message: string): Promise<number | undefined> => {
     await saslHandshake.handle(call, { mechanism })
-    const answer = await saslAuthenticate.handle(call, { authBytes: utf8Encode(message) })
-    return answer?.sessionLifetimeMs
+    const response = await saslAuthenticate.handle(call, { authBytes: utf8Encode(message) })
+    return response?.sessionLifetimeMs
   }
   const bearer = async (): Promise<string> =>
     `n,,\u0001auth=Bearer ${await access.authenticator.issueToken('ann', credentials)}\u0001\u0001`
@@ -77,7 +77,7 @@ test('a client learns when its token ends, and can send another one on the same 
   assert.equal(session.problem(access), undefined)
 })
 
-test('who loses the permission while a change of users is on its way changes nothing', async () => {
+test('a client that loses the permission while a change of users is on its way changes nothing', async () => {
   const access = new MemoryAccess(new ManualTime())
   for (const name of ['root', 'ann']) await access.addUser(name, 'pencil', ['root'])
   access.request({ kind: 'enable' })
@@ -113,7 +113,7 @@ test('who loses the permission while a change of users is on its way changes not
   assert.equal(access.users.user('eve'), undefined)
 })
 
-test('who deletes the last password for Kafka also deletes the hash of etcd', async () => {
+test('a client that deletes the last password for Kafka also deletes the hash of etcd', async () => {
   const access = new MemoryAccess(new ManualTime())
   await access.addUser('ann', 'pencil', [])
   const credentials = access.users.user('ann')?.credentials ?? assert.fail()

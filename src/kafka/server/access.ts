@@ -14,7 +14,7 @@ import { everything, type Permissions, permissionsOf } from './permissions.ts'
 export interface KafkaAccess {
   readonly users: KafkaUsers
   readonly authenticator: Authenticator
-  /** Of new passwords. */
+  /** The iteration count for new passwords. */
   readonly scramIterations: number
   /** Has the rules. */
   readonly catalog: CatalogReads
@@ -39,7 +39,7 @@ export interface KafkaUsers {
   readonly isEnabled: boolean
   /** Grows with each change of users and rules. */
   readonly version: number
-  /** What only members know. Undefined before there are users. */
+  /** A secret of the members. Undefined before there are users. */
   readonly tokenKey: Uint8Array | undefined
   user(name: string): KafkaUser | undefined
   userNames(): readonly string[]
@@ -55,7 +55,10 @@ export interface Caller {
   readonly remote: string
 }
 
-/** What the client may do now. `Call.permissions` is as of the start of the request, and some requests wait for a long time. */
+/**
+ * The current permissions of the client. `Call.permissions` is as of the start of the request, and some requests wait for a long
+ * time.
+ */
 export function currentPermissions(caller: Caller): Permissions {
   const { access, session } = caller
   if (access === undefined || !access.users.isEnabled) return everything
@@ -64,7 +67,7 @@ export function currentPermissions(caller: Caller): Permissions {
 }
 
 /** Whether the client has yet to log in before it may write. Until then it gets little memory. */
-export function isStranger(caller: Caller): boolean {
+export function isUnauthenticated(caller: Caller): boolean {
   const { access, session } = caller
   if (session.login !== undefined || session.certificateName !== undefined) return false
   if (session.isLoginRequired) return true
@@ -76,7 +79,7 @@ export function isStranger(caller: Caller): boolean {
   return !session.writing.isAllowed
 }
 
-/** Who the rules take the client for. */
+/** The principal and the host that the ACLs see. */
 export function clientOf({ access, session: { login, certificateName }, remote }: Caller): AclClient {
   // A certificate can be older than the decision to delete its user.
   const isKnown = certificateName !== undefined && access?.users.user(certificateName) !== undefined

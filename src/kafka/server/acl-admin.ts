@@ -26,7 +26,7 @@ import { forbidden } from './permissions.ts'
 import { mapInTurns } from './turns.ts'
 
 const noUsers = refusal('securityDisabled', 'this server has no users')
-/** DeleteAcls compares each filter with each rule in one step, and can answer with each pair. */
+/** DeleteAcls compares each filter with each rule in one step, and can respond with each pair. */
 const comparisonsMax = 1_000_000
 
 // ---- DescribeAcls -------------------------------------------------------------------------------------------
@@ -94,12 +94,12 @@ export const createAcls: Handler<CreateAclsRequest, CreateAclsResponse> = {
     const results = await mapInTurns(call.time, creations, aclFrom)
     const added = results.filter((result): result is Acl => !('errorCode' in result))
     const failure = await change(call, (acls) => [...acls, ...added])
-    return createAnswer(results.map((result) => ('errorCode' in result ? result : failure)))
+    return createResponse(results.map((result) => ('errorCode' in result ? result : failure)))
   },
-  fail: ({ creations }, failure) => createAnswer(creations.map(() => failure)),
+  fail: ({ creations }, failure) => createResponse(creations.map(() => failure)),
 }
 
-function createAnswer(failures: readonly Failure[]): CreateAclsResponse {
+function createResponse(failures: readonly Failure[]): CreateAclsResponse {
   const results = failures.map(({ errorCode, text }) => ({ errorCode, errorMessage: text }))
   return { throttleTimeMs: 0, results }
 }
@@ -158,17 +158,17 @@ export const deleteAcls: Handler<DeleteAclsRequest, DeleteAclsResponse> = {
       const all = new Set(deleted.flat())
       return acls.filter((acl) => !all.has(acl))
     })
-    return deleteAnswer(
+    return deleteResponse(
       await mapInTurns(call.time, parsed.entries(), ([i, filter]) => {
         const problem = 'errorCode' in filter ? filter : failure
         return { failure: problem, acls: problem === none ? (deleted[i] ?? []) : [] }
       }),
     )
   },
-  fail: ({ filters }, failure) => deleteAnswer(filters.map(() => ({ failure, acls: [] }))),
+  fail: ({ filters }, failure) => deleteResponse(filters.map(() => ({ failure, acls: [] }))),
 }
 
-function deleteAnswer(
+function deleteResponse(
   results: readonly { readonly failure: Failure; readonly acls: readonly Acl[] }[],
 ): DeleteAclsResponse {
   const filterResults = results.map(({ failure: { errorCode, text }, acls }) => ({

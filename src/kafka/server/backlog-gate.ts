@@ -10,9 +10,9 @@ import { settingOf } from './topic-configuration.ts'
 const bytesSetting = 'quorate.backlog.bytes'
 const policySetting = 'quorate.backlog.policy'
 const pollMs = 100
-/** The client gets its answer before its own timer ends, which is as long as the timeout in the request. */
+/** The client gets its response before its own timer ends, which is as long as the timeout in the request. */
 const waitShare = 0.8
-/** Part of the request memory for producers that wait. Further ones get their answer at once, so that others can go on. */
+/** Part of the request memory for producers that wait. Further ones get their response at once, so that others can go on. */
 const memoryShare = 1 / 4
 /** With the policy `drop`, a little more is deleted than necessary, so that it is not done for each batch. */
 const keptShare = 0.9

@@ -1,4 +1,4 @@
-/** What operators of Kafka set in the configuration of a broker. Each member has its own, from its flags. */
+/** The settings that Kafka has in the configuration of a broker. Each member has its own, from its flags. */
 export interface BrokerSettings {
   /** `num.partitions`: of a topic that is created without a number. */
   readonly partitionCount: number
@@ -33,7 +33,7 @@ const kafkaNames = {
   transactionTimeoutMsMax: 'transaction.max.timeout.ms',
 } as const satisfies Record<keyof BrokerSettings, string>
 
-/** What tools read before they create a topic. Every broker has a replica of every partition. */
+/** The settings that tools read before they create a topic. Every broker has a replica of every partition. */
 export function brokerConfiguration(settings: BrokerSettings, brokerCount: number): BrokerSetting[] {
   const own = (Object.keys(kafkaNames) as (keyof BrokerSettings)[]).map(
     (key): BrokerSetting => ({

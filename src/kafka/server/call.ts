@@ -12,7 +12,7 @@ import type { KafkaLimits } from './limits.ts'
 import type { Permissions } from './permissions.ts'
 import type { ShareHost } from './share-host.ts'
 
-/** What all handlers use. */
+/** The services that all handlers use. */
 export interface Services {
   readonly broker: Broker
   readonly time: Time
@@ -41,11 +41,11 @@ export interface Call extends Services, Exchange {
 /** Serves one kind of request. */
 export interface Handler<Request, Response> {
   /**
-   * Undefined: the request has no answer. A QuorateError is answered with `fail`; after an unknown outcome the client repeats
-   * such a request, so it must be harmless to do it twice.
+   * Undefined: the request has no response. `fail` makes the response for a QuorateError; after an unknown outcome the client
+   * retries such a request, so it must be harmless to do it twice.
    */
   handle(call: Call, request: Request): Promise<Response | undefined>
-  /** The answer if the whole request failed. Undefined: it has none. */
+  /** The response if the whole request failed. Undefined: it has none. */
   fail(request: Request, failure: Failure, call: Call): Response | undefined | Promise<Response | undefined>
 }
 

@@ -1,17 +1,17 @@
 import type { Connection, Time, Timer } from '../../base/io/index.ts'
 import { assert, isQuorateError, QuorateError, RingQueue } from '../../base/util/index.ts'
 import { apiKeys } from '../codec/index.ts'
-import { joinSmall, sizeOf } from './answer-parts.ts'
 import type { ClientSession } from './client-session.ts'
 import type { KafkaCounts } from './counts.ts'
 import { foreignProtocol } from './foreign-protocol.ts'
 import type { KafkaLimits } from './limits.ts'
-import type { MemoryBudget, Space } from './memory-budget.ts'
 import type { RequestBuffers } from './request-buffers.ts'
+import type { RequestMemory, Space } from './request-memory.ts'
 import { RequestReader } from './request-reader.ts'
+import { joinSmall, sizeOf } from './response-parts.ts'
 
-/** The bytes of an answer, in order. Undefined: the request has no answer. */
-export type Answer = readonly Uint8Array[] | undefined
+/** The bytes of a response, in order. Undefined: the request has no response. */
+export type ResponseBytes = readonly Uint8Array[] | undefined
 
 /** A request while it is served. */
 export interface Exchange {
@@ -20,28 +20,28 @@ export interface Exchange {
   readonly session: ClientSession
   /**
    * Says that this request only waits from now on, so the next one of its connection may start. Without this call, the next one
-   * starts after the answer.
+   * starts after the response.
    */
   passOn(): void
-  /** `listener` is called when the answer is wanted at once: the connection has closed, or the server stops. */
+  /** `listener` is called when the response is wanted at once: the connection has closed, or the server stops. */
   onHurry(listener: () => void): () => void
-  /** The same for an answer that can leave at any time. It is also wanted when a later request awaits its turn. */
+  /** The same for a response that can leave at any time. It is also wanted when a later request awaits its turn. */
   onWanted(listener: () => void): () => void
   /**
-   * Resolves when all earlier requests of the connection are answered. An answer that is made before that may be old when it
-   * leaves, because theirs leave first.
+   * Resolves when all earlier requests of the connection have their responses. A response that is made before that may be old
+   * when it leaves, because theirs leave first.
    */
   awaitTurn(): Promise<void>
   /** When it had arrived, or could have. */
   readonly receivedMs: number
   /** For this time, no further request of this connection is read or started. Returns the function that ends it earlier. */
   pause(ms: number): () => void
-  /** Nobody else refers to the memory of these bytes, so it is freed when the answer is sent. */
-  freeAfterAnswer(bytes: Uint8Array): void
-  /** Closes the connection, because the client must learn of an error for which there is no answer. */
+  /** Nothing else refers to the memory of these bytes, so it is freed when the response is sent. */
+  freeAfterResponse(bytes: Uint8Array): void
+  /** Closes the connection, because the client must learn of an error for which there is no response. */
   endConnection(cause: string): void
-  /** Reads no further request, and closes the connection when this one is answered. */
-  endAfterAnswer(cause: string): void
+  /** Reads no further request, and closes the connection after the response to this one. */
+  endAfterResponse(cause: string): void
 }
 
 export interface ClientConnectionOptions {
@@ -51,25 +51,25 @@ export interface ClientConnectionOptions {
   readonly limits: KafkaLimits
   readonly counts: KafkaCounts
   /** Request bytes of all connections. */
-  readonly requestMemory: MemoryBudget
+  readonly requestMemory: RequestMemory
   readonly requestBuffers: RequestBuffers
   /** Whether the client has yet to log in before it may write. */
-  isStranger(): boolean
-  /** Must keep nothing of `request` after its answer. A `frame-malformed` closes the connection. */
-  serve(request: Uint8Array, exchange: Exchange): Promise<Answer>
+  isUnauthenticated(): boolean
+  /** Must keep nothing of `request` after its response. A `frame-malformed` closes the connection. */
+  serve(request: Uint8Array, exchange: Exchange): Promise<ResponseBytes>
   /** The server closes the connection because of a mistake of the client or a limit. */
   onMistake(remote: string, cause: string): void
-  /** `answerBytes` has grown by at most this since the last call. */
-  onAnswersHeld(bytes: number): void
+  /** `responseBytes` has grown by at most this since the last call. */
+  onResponsesHeld(bytes: number): void
   onClosed(): void
 }
 
 interface Request extends Exchange {
   readonly bytes: Uint8Array
   readonly claim: Claim
-  /** Undefined until it is known. `sent` keeps the place of a request without an answer. */
-  answer: readonly Uint8Array[] | undefined
-  /** What `freeAfterAnswer` was called with. */
+  /** Undefined until it is known. `sent` keeps the place of a request without a response. */
+  response: readonly Uint8Array[] | undefined
+  /** The arguments of `freeAfterResponse`. */
   readonly unused: Uint8Array[]
 }
 
@@ -83,38 +83,38 @@ interface Claim {
 
 /** Other work of the event loop runs when a connection has started requests for this long. */
 const sliceMs = 2
-/** While others wait for memory, a client has this long to send a request, or to read an answer that holds up its requests. */
+/** While others wait for memory, a client has this long to send a request, or to read a response that holds up its requests. */
 const holdMsMax = 10_000
 
 /** A request that is read within this time after a pause was sent during the pause. */
 const lateMs = 1_000
 
 /**
- * One connection of a client. Requests start in their order, and answers leave in the same order. A request starts when the one
- * before it was answered or only waits (`passOn`). So producers have several batches under way, whose appends keep their order,
- * and a heartbeat does not wait for a long poll.
+ * One connection of a client. Requests start in their order, and responds leave in the same order. A request starts when the one
+ * before it has its response or only waits (`passOn`). So producers have several batches under way, whose appends keep their
+ * order, and a heartbeat does not wait for a long poll.
  *
  * Invariants
- * - A request is covered by the request memory from its first byte until its answer is known.
- * - While too many answer bytes are unsent, no request is started, so a slow reader delays only itself.
+ * - A request is covered by the request memory from its first byte until its response is known.
+ * - While too many response bytes are unsent, no request is started, so a slow reader delays only itself.
  */
 export class ClientConnection {
   readonly remote: string
   readonly #options: ClientConnectionOptions
   readonly #reader: RequestReader
-  /** All requests without a sent answer, oldest first. */
+  /** All requests without a sent response, oldest first. */
   readonly #requests: RingQueue<Request>
-  /** Those of them that have not started. */
+  /** The requests that have not started. */
   readonly #waiting: RingQueue<Request>
-  /** The last one that started, until it is answered or only waits. */
+  /** The last one that started, until it has its response or only waits. */
   #current: Request | undefined
   /** Set while the current request awaits its turn. */
   #onTurn: (() => void) | undefined
   #isStarting = false
   #isSendDue = false
-  /** Of the request that is being received. */
+  /** The claim of the request that is being received. */
   #claim: Claim | undefined
-  /** Bytes of the received requests whose answers are not known. */
+  /** Bytes of the received requests whose responses are not known. */
   #requestBytes = 0
   /** When this connection last got its turn in the event loop. */
   #sliceStartMs = 0
@@ -124,15 +124,15 @@ export class ClientConnection {
   #pause: { readonly timer: Timer; readonly untilMs: number } | undefined
   /** When the last pause began and ended. */
   #paused = { fromMs: 0, untilMs: Number.NEGATIVE_INFINITY }
-  /** Since when the client reads its answers too slowly. */
+  /** Since when the client reads its responses too slowly. */
   #blockedMs: number | undefined
   #isStopping = false
   #isClosed = false
   #isFirstData = true
-  /** Bytes of answers that wait for an earlier answer. */
+  /** Bytes of responses that wait for an earlier response. */
   #heldBytes = 0
-  /** Of the answers since the last `onAnswersHeld`. */
-  #newAnswerBytes = 0
+  /** The bytes of the responses since the last `onResponsesHeld`. */
+  #newResponseBytes = 0
   #lastTrafficMs: number
   #lastBufferedBytes = 0
   #timer: Timer | undefined
@@ -168,12 +168,12 @@ export class ClientConnection {
     return this.#requests.size > 0 ? undefined : this.#options.time.monotonicMs() - this.#lastTrafficMs
   }
 
-  /** Bytes of answers that the client has not read. */
-  get answerBytes(): number {
+  /** Bytes of responses that the client has not read. */
+  get responseBytes(): number {
     return this.#heldBytes + this.#options.connection.bufferedBytes
   }
 
-  /** How long the oldest unread answer has been in the way. */
+  /** How long the oldest unread response has been in the way. */
   get slowMs(): number {
     const sinceMs = this.#blockedMs ?? (this.#heldBytes > 0 ? this.#requests.peek()?.receivedMs : undefined)
     return sinceMs === undefined ? 0 : this.#options.time.monotonicMs() - sinceMs
@@ -209,7 +209,7 @@ export class ClientConnection {
     this.#options.connection.destroy()
   }
 
-  /** Reads no further request, and closes when all are answered. */
+  /** Reads no further request, and closes when all have their responses. */
   stop(): void {
     if (this.#isClosed) return
     this.#isStopping = true
@@ -278,11 +278,11 @@ export class ClientConnection {
     this.#read()
   }
 
-  #endForeign(foreign: { cause: string; answer: Uint8Array | undefined }): void {
+  #endForeign(foreign: { cause: string; response: Uint8Array | undefined }): void {
     const { connection, onMistake } = this.#options
     onMistake(this.remote, foreign.cause)
     this.#finish()
-    if (foreign.answer !== undefined) connection.write(foreign.answer)
+    if (foreign.response !== undefined) connection.write(foreign.response)
     connection.end()
   }
 
@@ -318,14 +318,14 @@ export class ClientConnection {
     this.#options.connection.resumeReading()
   }
 
-  /** Undefined: earlier requests have to be answered first. Error: `frame-too-large`. */
+  /** Undefined: earlier requests must finish first. Error: `frame-too-large`. */
   #claimMemory(bytes: number): Claim | undefined {
-    const { requestMemory, limits, time, isStranger } = this.#options
-    const isUnknown = isStranger()
-    if (isUnknown && bytes > limits.strangerRequestBytesMax) {
+    const { requestMemory, limits, time, isUnauthenticated } = this.#options
+    const isUnknown = isUnauthenticated()
+    if (isUnknown && bytes > limits.unauthenticatedRequestBytesMax) {
       // One of them may be its login.
       if (this.#requests.size > 0) return undefined
-      const limit = `the limit of ${limits.strangerRequestBytesMax} bytes before a login`
+      const limit = `the limit of ${limits.unauthenticatedRequestBytesMax} bytes before a login`
       throw new QuorateError('frame-too-large', `a request of ${bytes} bytes is larger than ${limit}`)
     }
     const space = requestMemory.spaceFor(bytes, isUnknown)
@@ -384,7 +384,7 @@ export class ClientConnection {
     const request: Request = {
       bytes,
       claim,
-      answer: undefined,
+      response: undefined,
       unused: [],
       remote: this.remote,
       session: this.#options.session,
@@ -394,9 +394,9 @@ export class ClientConnection {
       onWanted: (listener) => this.#listen(this.#wantedListeners, listener),
       awaitTurn: () => this.#awaitTurn(request),
       pause: (ms) => this.#pauseFor(ms),
-      freeAfterAnswer: (memory) => request.unused.push(memory),
+      freeAfterResponse: (memory) => request.unused.push(memory),
       endConnection: (cause) => this.refuse(cause),
-      endAfterAnswer: (cause) => {
+      endAfterResponse: (cause) => {
         this.#options.onMistake(this.remote, cause)
         this.stop()
       },
@@ -433,9 +433,9 @@ export class ClientConnection {
     return () => listeners.delete(listener)
   }
 
-  /** The client neither has to wait nor is behind with its answers. */
+  /** The client neither has to wait nor is behind with its responses. */
   #mayStart(): boolean {
-    const isBehind = this.#blockedMs !== undefined || this.#heldBytes > this.#options.limits.answerBytesMax
+    const isBehind = this.#blockedMs !== undefined || this.#heldBytes > this.#options.limits.responseBytesMax
     return this.#pause === undefined && !isBehind
   }
 
@@ -450,10 +450,10 @@ export class ClientConnection {
       if (request === undefined) break
       this.#current = request
       serve(request.bytes, request).then(
-        (answer) => {
+        (response) => {
           this.#release(request)
           if (isProduce(request.bytes)) requestBuffers.give(request.bytes)
-          this.#answered(request, answer)
+          this.#responded(request, response)
         },
         (error: unknown) => {
           this.#release(request)
@@ -480,22 +480,22 @@ export class ClientConnection {
     return true
   }
 
-  // ---- answers ----------------------------------------------------------------------------------------------
+  // ---- responses --------------------------------------------------------------------------------------------
 
-  #answered(request: Request, answer: Answer): void {
+  #responded(request: Request, response: ResponseBytes): void {
     if (this.#isClosed) {
       this.#passOn(request)
       return
     }
-    assert(request.answer === undefined, 'a request is answered once')
-    request.answer = answer ?? []
-    const size = sizeOf(request.answer)
+    assert(request.response === undefined, 'a request is answered once')
+    request.response = response ?? []
+    const size = sizeOf(request.response)
     this.#heldBytes += size
-    this.#newAnswerBytes += size
+    this.#newResponseBytes += size
     if (this.#current === request) this.#current = undefined
     if (this.#isSendDue) return
     this.#isSendDue = true
-    // One durable write answers several requests. The others follow before this runs, and all leave in one packet.
+    // One durable write completes several requests. The others follow before this runs, and all leave in one packet.
     void Promise.resolve().then(() => this.#sendDue())
   }
 
@@ -503,25 +503,25 @@ export class ClientConnection {
     this.#isSendDue = false
     if (this.#isClosed) return
     this.#send()
-    // The answers may have ended the connection.
+    // The responses may have ended the connection.
     if (this.#isClosed) return
-    // Also after an earlier request: the answers that waited for this one no longer hold back new requests.
+    // Also after an earlier request: the responses that waited for this one no longer hold back new requests.
     this.#start()
     this.#read()
     this.#endIfDone()
   }
 
-  /** Sends all answers that no earlier one holds back. */
+  /** Sends all responses that no earlier one holds back. */
   #send(): void {
-    const { connection, counts, onAnswersHeld, time } = this.#options
+    const { connection, counts, onResponsesHeld, time } = this.#options
     const parts: Uint8Array[] = []
     const unused: Uint8Array[] = []
-    for (let next = this.#requests.peek(); next?.answer !== undefined; next = this.#requests.peek()) {
+    for (let next = this.#requests.peek(); next?.response !== undefined; next = this.#requests.peek()) {
       this.#requests.shift()
-      const size = sizeOf(next.answer)
+      const size = sizeOf(next.response)
       this.#heldBytes -= size
       counts.bytesSent += size
-      for (const part of next.answer) parts.push(part)
+      for (const part of next.response) parts.push(part)
       for (const memory of next.unused) unused.push(memory)
       this.#lastTrafficMs = time.monotonicMs()
     }
@@ -530,9 +530,9 @@ export class ClientConnection {
       const isLast = i === joined.length - 1 && unused.length > 0
       if (!connection.write(part, isLast ? unused : undefined)) this.#blockedMs ??= time.monotonicMs()
     }
-    const newBytes = this.#newAnswerBytes
-    this.#newAnswerBytes = 0
-    onAnswersHeld(newBytes)
+    const newBytes = this.#newResponseBytes
+    this.#newResponseBytes = 0
+    onResponsesHeld(newBytes)
     if (this.#requests.peek() === this.#current) this.#beginTurn()
   }
 
@@ -565,7 +565,7 @@ export class ClientConnection {
   }
 }
 
-/** Only these requests are large, and their batches are copied into the log before the answer. */
+/** Only these requests are large, and their batches are copied into the log before the response. */
 function isProduce(request: Uint8Array): boolean {
   return request[0] === 0 && request[1] === apiKeys.produce
 }

@@ -7,7 +7,7 @@ export interface Login {
   isValid(): boolean
 }
 
-/** What a connection knows about its client. */
+/** The state of the client of a connection. */
 export class ClientSession {
   /** The address serves nobody without a login, even while there is no access control. */
   readonly isLoginRequired: boolean
@@ -28,7 +28,7 @@ export class ClientSession {
     this.certificateName = options.certificateName
   }
 
-  /** Why the client gets no answer and loses its connection, as in Kafka. Undefined: it is served. */
+  /** Why the client gets no response and loses its connection, as in Kafka. Undefined: it is served. */
   problem(access: { readonly users: { readonly isEnabled: boolean } } | undefined): string | undefined {
     if (this.login !== undefined) return this.login.isValid() ? undefined : 'its login has ended'
     // A certificate is a login, too.

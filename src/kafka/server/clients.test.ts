@@ -138,7 +138,7 @@ test('consumers of @platformatic/kafka share the partitions that the server assi
     return consumer
   }
   const consumers = [await start(), await start()]
-  // The first one gives up a partition, and the second one gets it.
+  // The first one revokes a partition, and the second one gets it.
   const partitions = consumers.map(async (consumer) => {
     for (;;) {
       const assigned = consumer.assignments?.flatMap((assignment) => assignment.partitions) ?? []

@@ -3,11 +3,11 @@ import { errorCodes, type MetadataResponsePartition } from '../codec/index.ts'
 
 type Replicas = Pick<MetadataResponsePartition, 'replicaNodes' | 'isrNodes' | 'offlineReplicas'>
 
-/** Brokers and replicas for one answer. As in Kafka, a broker that is down is not listed, and is in sync for no partition. */
+/** Brokers and replicas for one response. As in Kafka, a broker that is down is not listed, and is in sync for no partition. */
 export class ClusterView {
   readonly #broker: Broker
   readonly #offline: ReadonlySet<number>
-  /** By event group. */
+  /** By partition Raft group. */
   readonly #replicas = new Map<number | undefined, Replicas>()
 
   constructor(broker: Broker) {

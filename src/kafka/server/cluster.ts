@@ -20,10 +20,10 @@ import { topicNameProblem } from './topic-name.ts'
 import { creationRefusal } from './topics.ts'
 import { distinct, mapInTurns, sortInTurns, Turn } from './turns.ts'
 
-/** How long a Metadata request waits for the topics that it creates. Clients repeat it after LEADER_NOT_AVAILABLE. */
+/** How long a Metadata request waits for the topics that it creates. Clients retry it after LEADER_NOT_AVAILABLE. */
 const createTimeoutMs = 5_000
 const registerTimeoutMs = 5_000
-/** Partitions in one answer to DescribeTopicPartitions, as in Kafka. */
+/** Partitions in one response to DescribeTopicPartitions, as in Kafka. */
 const describedPartitionsMax = 2_000
 
 /** Every node can create and change topics, so each one calls itself the controller. */
@@ -46,10 +46,10 @@ export const metadata: Handler<MetadataRequest, MetadataResponse> = {
     const topics = await mapInTurns(call.time, found, (topic) =>
       'errorCode' in topic ? topic : describeTopic(call, request, view, topic),
     )
-    return { ...answer(call, request, view), topics }
+    return { ...emptyResponse(call, request, view), topics }
   },
   fail: (request, { errorCode }, call) => ({
-    ...answer(call, request, new ClusterView(call.broker)),
+    ...emptyResponse(call, request, new ClusterView(call.broker)),
     topics: (request.topics ?? []).map(({ name, topicId }) => ({
       ...noTopic,
       name: name ?? '',
@@ -64,7 +64,7 @@ function visibleTopics(call: Call): readonly Topic[] {
   return call.broker.topics().filter(({ name }) => forbidden(call, 'describe', 'topic', name) === undefined)
 }
 
-function answer(call: Call, request: MetadataRequest, view: ClusterView): MetadataResponse {
+function emptyResponse(call: Call, request: MetadataRequest, view: ClusterView): MetadataResponse {
   return {
     throttleTimeMs: 0,
     brokers: view.onlineBrokers().map(({ id, host, port }) => ({ nodeId: id, host, port, rack: undefined })),
@@ -117,7 +117,7 @@ function findTopic(
   const { broker, version } = call
   const { name = '', topicId } = wanted
   if (isById(wanted)) {
-    // Before version 12, an answer must have a name.
+    // Before version 12, a response must have a name.
     if (version < 12) return { ...noTopic, name: '', topicId, errorCode: errorCodes.invalidRequest }
     const found = broker.topicById(topicId)
     if (found === undefined) return { ...noTopic, topicId, errorCode: errorCodes.unknownTopicId }
@@ -141,7 +141,7 @@ async function createTopic({ broker, settings }: Call, name: string): Promise<To
     return await broker.createTopic(topic, createTimeoutMs)
   } catch (error) {
     const existing = isQuorateError(error, 'topic-exists') ? broker.topic(name) : undefined
-    // A creation that is repeated finds the topic of the first one.
+    // A retried creation finds the topic of the first one.
     return existing ?? { ...noTopic, name, errorCode: failureOf(error, true).errorCode }
   }
 }
@@ -190,7 +190,7 @@ export const describeCluster: Handler<DescribeClusterRequest, DescribeClusterRes
   fail: (_, { errorCode, text }, call) => describeClusterError(call, errorCode, text),
 }
 
-/** Whoever may not describe the cluster learns of no operation. */
+/** A client that may not describe the cluster learns of no operation. */
 function clusterOperations(
   call: Call,
   { includeClusterAuthorizedOperations: isWanted }: { readonly includeClusterAuthorizedOperations: boolean },

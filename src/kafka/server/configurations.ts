@@ -47,7 +47,7 @@ const alterTimeoutMs = 30_000
 /** Resources that a request may describe beyond those that exist. Each has dozens of settings in the response. */
 const extraResourcesMax = 1_000
 
-/** Why the client may not do this with the configuration of a resource. Those of brokers belong to the cluster. */
+/** Why the client may not do this with the configuration of a resource. The configurations of brokers belong to the cluster. */
 export function configurationRefusal(
   call: Call,
   operation: 'describe-configs' | 'alter-configs',
@@ -239,7 +239,7 @@ export const listConfigResources: Handler<ListConfigResourcesRequest, ListConfig
 /** The new configuration, or why it is refused. */
 type Change = (configuration: Configuration, rules: Rules) => Configuration | Failure
 
-/** What a kind of resource allows. */
+/** The settings that a kind of resource allows. */
 interface Rules {
   readonly settings: ReadonlyMap<
     string,

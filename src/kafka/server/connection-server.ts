@@ -9,12 +9,12 @@ import type {
   Timer,
 } from '../../base/io/index.ts'
 import { ClientListener } from '../../net/listener/index.ts'
-import { type Answer, ClientConnection, type Exchange } from './client-connection.ts'
+import { ClientConnection, type Exchange, type ResponseBytes } from './client-connection.ts'
 import { ClientSession } from './client-session.ts'
 import type { KafkaCounts } from './counts.ts'
 import type { KafkaLimits } from './limits.ts'
-import { MemoryBudget } from './memory-budget.ts'
 import { RequestBuffers } from './request-buffers.ts'
+import { RequestMemory } from './request-memory.ts'
 
 export interface ConnectionServerOptions {
   readonly network: Network
@@ -24,11 +24,11 @@ export interface ConnectionServerOptions {
   readonly budget: NodeBudget
   readonly counts: KafkaCounts
   /** True if the client must still authenticate before it may write. */
-  isStranger(session: ClientSession, remote: string): boolean
+  isUnauthenticated(session: ClientSession, remote: string): boolean
   /** Applies the quota for new connections. Returns 0 to admit one, or the milliseconds after which it is closed. */
   admit(remote: string): number
   /** Serves one request. A `frame-malformed` closes the connection. */
-  serve(request: Uint8Array, exchange: Exchange): Promise<Answer>
+  serve(request: Uint8Array, exchange: Exchange): Promise<ResponseBytes>
 }
 
 /** A client or a scanner can repeat its mistake without end, so the log gets at most this many lines in this time. */
@@ -44,7 +44,7 @@ const responseBurstFactor = 4
 /** Kafka's policy for net/listener: it throttles new connections, replaces idle ones and evicts slow readers. */
 export class ConnectionServer {
   readonly #options: ConnectionServerOptions
-  readonly #requestMemory: MemoryBudget
+  readonly #requestMemory: RequestMemory
   readonly #requestBuffers = new RequestBuffers()
   readonly #listener: ClientListener<ClientConnection>
   readonly #refused = new Map<Connection, Timer>()
@@ -59,16 +59,16 @@ export class ConnectionServer {
     const { time, budget, limits } = options
     this.#listener = new ClientListener(time, budget, {
       connectionCountMax: limits.connectionCountMax,
-      bufferedBytesMax: limits.answerBytesTotalMax,
+      bufferedBytesMax: limits.responseBytesTotalMax,
       stopGraceMs: limits.stopGraceMs,
       replace: (clients) => this.#closeIdlest(clients),
-      bufferedBytes: (client) => client.answerBytes,
+      bufferedBytes: (client) => client.responseBytes,
       evict: (client, bytesMax) =>
         client.refuse(`clients left more than ${bytesMax} bytes of answers unread, this one the most`),
       drain: (client) => client.stop(),
       close: (client) => client.close(),
     })
-    this.#requestMemory = new MemoryBudget(
+    this.#requestMemory = new RequestMemory(
       () => budget.bufferBytesMax(limits.requestBytesTotalMax),
       () => this.#reviewSoon(),
     )
@@ -114,14 +114,14 @@ export class ConnectionServer {
   }
 
   #open(connection: Connection, isLoginRequired: boolean, onClosed: () => void): ClientConnection {
-    const { time, limits, counts, serve, isStranger } = this.#options
+    const { time, limits, counts, serve, isUnauthenticated } = this.#options
     counts.connectionsAccepted++
     counts.connections++
     const session = new ClientSession({ isLoginRequired, certificateName: connection.clientName })
     const client: ClientConnection = new ClientConnection({
       connection,
       session,
-      isStranger: () => isStranger(session, connection.remote),
+      isUnauthenticated: () => isUnauthenticated(session, connection.remote),
       time,
       limits,
       counts,
@@ -129,7 +129,7 @@ export class ConnectionServer {
       requestBuffers: this.#requestBuffers,
       serve,
       onMistake: (remote, cause) => this.#logMistake(remote, cause),
-      onAnswersHeld: (bytes) => this.#onBuffered(client, bytes),
+      onResponsesHeld: (bytes) => this.#onBuffered(client, bytes),
       onClosed: () => {
         counts.connections--
         onClosed()
@@ -161,7 +161,7 @@ export class ConnectionServer {
     if (this.#responseBytes <= bytesMax || !this.#isOverBudget()) return
     this.#reviewSoon()
     this.#listener.enforceBudget(
-      Math.min(bytesMax * responseBurstFactor, this.#options.limits.answerBytesTotalMax),
+      Math.min(bytesMax * responseBurstFactor, this.#options.limits.responseBytesTotalMax),
     )
   }
 

@@ -4,22 +4,22 @@ import { ManualTime } from '../../../test/support/kafka/manual-time.ts'
 import { MemoryNetwork } from '../../../test/support/kafka/memory-network.ts'
 import { type Connection, type Logger, unlimitedBudget } from '../../base/io/index.ts'
 import { concatBytes, latin1FromBytes, QuorateError, utf8Encode } from '../../base/util/index.ts'
-import type { Answer, Exchange } from './client-connection.ts'
+import type { Exchange, ResponseBytes } from './client-connection.ts'
 import { ConnectionServer } from './connection-server.ts'
 import { createCounts } from './counts.ts'
 import { defaultKafkaLimits, type KafkaLimits } from './limits.ts'
 
 const port = 9092
 
-/** A request of the test, whose text is its body. The test answers it. */
+/** A request of the test, whose string is its body. The test responds to it. */
 interface Served {
   readonly text: string
   readonly exchange: Exchange
-  answer(text: string | undefined): void
+  respond(text: string | undefined): void
   fail(error: Error): void
 }
 
-/** A server whose requests are texts. */
+/** A server whose requests are strings. */
 async function startServer(limits: Partial<KafkaLimits> = {}, bufferedBytesMax?: number, refusedMs = 0) {
   const network = new MemoryNetwork(bufferedBytesMax)
   const time = new ManualTime()
@@ -29,7 +29,7 @@ async function startServer(limits: Partial<KafkaLimits> = {}, bufferedBytesMax?:
   }
   const started: Served[] = []
   const counts = createCounts()
-  const node = { bufferBytesMax: Number.POSITIVE_INFINITY, areStrangers: false }
+  const node = { bufferBytesMax: Number.POSITIVE_INFINITY, areUnauthenticated: false }
   const server = new ConnectionServer({
     network,
     time,
@@ -37,14 +37,14 @@ async function startServer(limits: Partial<KafkaLimits> = {}, bufferedBytesMax?:
     counts,
     limits: { ...defaultKafkaLimits, ...limits },
     budget: { ...unlimitedBudget, bufferBytesMax: (usual) => Math.min(usual, node.bufferBytesMax) },
-    isStranger: (session) => node.areStrangers && session.login === undefined,
+    isUnauthenticated: (session) => node.areUnauthenticated && session.login === undefined,
     admit: () => refusedMs,
     serve: (request, exchange) =>
-      new Promise<Answer>((resolve, reject) => {
+      new Promise<ResponseBytes>((resolve, reject) => {
         started.push({
           text: latin1FromBytes(request),
           exchange,
-          answer: (text) => resolve(text === undefined ? undefined : [utf8Encode(text)]),
+          respond: (text) => resolve(text === undefined ? undefined : [utf8Encode(text)]),
           fail: reject,
         })
       }),
@@ -94,7 +94,7 @@ async function settle(): Promise<void> {
   for (let i = 0; i < 10; i++) await new Promise((resolve) => setImmediate(resolve))
 }
 
-test('answers leave in the order of the requests, whichever is ready first', async () => {
+test('responses leave in the order of the requests, whichever is ready first', async () => {
   const { network, started, texts } = await startServer()
   const client = await Client.connect(network)
   client.send('request1', 'request2', 'request3')
@@ -103,54 +103,54 @@ test('answers leave in the order of the requests, whichever is ready first', asy
   started[0]?.exchange.passOn()
   started[1]?.exchange.passOn()
   assert.deepEqual(texts(), ['request1', 'request2', 'request3'])
-  started[2]?.answer('third ')
-  started[1]?.answer('second ')
+  started[2]?.respond('third ')
+  started[1]?.respond('second ')
   await settle()
   assert.equal(client.received, '')
-  started[0]?.answer('first ')
+  started[0]?.respond('first ')
   await settle()
   assert.equal(client.received, 'first second third ')
 })
 
-test('the memory of an answer is freed when that and all before it are sent', async () => {
+test('the memory of a response is freed when that and all before it are sent', async () => {
   const { network, started } = await startServer()
   const client = await Client.connect(network)
   client.send('request1', 'request2')
   await settle()
   const memory = utf8Encode('memory')
   started[0]?.exchange.passOn()
-  started[1]?.exchange.freeAfterAnswer(memory)
-  started[1]?.answer('second ')
+  started[1]?.exchange.freeAfterResponse(memory)
+  started[1]?.respond('second ')
   await settle()
   assert.equal(latin1FromBytes(memory), 'memory')
-  started[0]?.answer('first ')
+  started[0]?.respond('first ')
   await settle()
   assert.equal(client.received, 'first second ')
   assert.deepEqual(memory, new Uint8Array(6).fill(0xff))
 })
 
-test('requests start again when a late answer releases those behind it', async () => {
-  const { network, started } = await startServer({ answerBytesMax: 1000 })
+test('requests start again when a late response releases those behind it', async () => {
+  const { network, started } = await startServer({ responseBytesMax: 1000 })
   const client = await Client.connect(network)
   client.send('longpoll', 'request2', 'request3')
   await settle()
   started[0]?.exchange.passOn()
-  started[1]?.answer('x'.repeat(5000))
+  started[1]?.respond('x'.repeat(5000))
   await settle()
   assert.equal(started.length, 2, 'the held answer is large enough')
-  started[0]?.answer('')
+  started[0]?.respond('')
   await settle()
   assert.equal(started.length, 3)
 })
 
-test('a request without an answer leaves no gap', async () => {
+test('a request without a response leaves no gap', async () => {
   const { network, started } = await startServer()
   const client = await Client.connect(network)
   client.send('request1', 'request2')
   await settle()
-  started[0]?.answer(undefined)
+  started[0]?.respond(undefined)
   await settle()
-  started[1]?.answer('second')
+  started[1]?.respond('second')
   await settle()
   assert.equal(client.received, 'second')
 })
@@ -161,17 +161,17 @@ test('a request may arrive byte by byte, or many in one piece', async () => {
   for (const byte of concatBytes([frame('12345678'), frame('abcdefgh')]))
     client.connection.write(Uint8Array.of(byte))
   await settle()
-  started[0]?.answer('')
+  started[0]?.respond('')
   client.send('ABCDEFGH', 'IJKLMNOP')
   await settle()
   for (let i = 1; i < 4; i++) {
-    started[i]?.answer('')
+    started[i]?.respond('')
     await settle()
   }
   assert.deepEqual(texts(), ['12345678', 'abcdefgh', 'ABCDEFGH', 'IJKLMNOP'])
 })
 
-test('requests over the limit of a connection stay unread until another one is answered', async () => {
+test('requests over the limit of a connection stay unread until another one has its response', async () => {
   const { network, started, counts } = await startServer({ requestCountMax: 2 })
   const client = await Client.connect(network)
   for (let i = 0; i < 5; i++) {
@@ -182,7 +182,7 @@ test('requests over the limit of a connection stay unread until another one is a
   assert.equal(started.length, 2)
   assert.ok(client.connection.bufferedBytes > 0, 'the network has the others')
   const before = counts.bytesReceived
-  started[0]?.answer('')
+  started[0]?.respond('')
   await settle()
   started[2]?.exchange.passOn()
   assert.equal(started.length, 3)
@@ -207,14 +207,14 @@ test('requests wait for the memory that all connections share, in the order in w
   assert.equal(started.length, 2, 'small requests do not wait for large ones')
   clients[1]?.connection.destroy()
   await settle()
-  started[0]?.answer('')
+  started[0]?.respond('')
   await settle()
   assert.deepEqual(
     texts().map((text) => text[0]),
     ['0', 'h', '2'],
     'a client that left does not keep its place',
   )
-  started[2]?.answer('')
+  started[2]?.respond('')
   clients[0]?.send('3'.repeat(80_000))
   await settle()
   assert.equal(started.length, 4, 'a request that is larger than the budget is served alone')
@@ -231,8 +231,8 @@ async function announce(network: MemoryNetwork, bytes: number): Promise<Client> 
 }
 
 test('a large request before a login ends the connection, and one right behind a login is served', async () => {
-  const { network, node, started, log } = await startServer({ strangerRequestBytesMax: 1_000 })
-  node.areStrangers = true
+  const { network, node, started, log } = await startServer({ unauthenticatedRequestBytesMax: 1_000 })
+  node.areUnauthenticated = true
   assert.notEqual((await announce(network, 1_001)).closed, undefined)
   assert.match(log.join(), /limit of 1000 bytes before a login/)
   const user = await Client.connect(network)
@@ -240,7 +240,7 @@ test('a large request before a login ends the connection, and one right behind a
   await settle()
   const [login = assert.fail()] = started
   login.exchange.session.login = { user: 'ann', isValid: () => true }
-  login.answer('')
+  login.respond('')
   await settle()
   assert.equal(started.length, 2)
 })
@@ -249,9 +249,9 @@ test('producers wait neither for strangers nor for clients that announce very la
   const { network, node, started } = await startServer()
   for (let i = 0; i < 4; i++) await announce(network, 64 * 1024 * 1024)
   node.bufferBytesMax = 1_000_000
-  node.areStrangers = true
+  node.areUnauthenticated = true
   for (let i = 0; i < 4; i++) await announce(network, 500_000)
-  node.areStrangers = false
+  node.areUnauthenticated = false
   ;(await Client.connect(network)).send('x'.repeat(100_000))
   await settle()
   assert.equal(started.length, 1)
@@ -278,7 +278,7 @@ test('a request that waits for long gives its memory to one that needs it', asyn
   const [waiting, other] = [await Client.connect(network), await Client.connect(network)]
   waiting.send('j'.repeat(50_000))
   await settle()
-  started[0]?.exchange.onHurry(() => started[0]?.answer(undefined))
+  started[0]?.exchange.onHurry(() => started[0]?.respond(undefined))
   other.send('x'.repeat(30_000))
   await settle()
   time.advance(10_000)
@@ -287,7 +287,7 @@ test('a request that waits for long gives its memory to one that needs it', asyn
   assert.equal(started.length, 2)
 })
 
-test('many small unread answers count against the budget of the node', async () => {
+test('many small unread responses count against the budget of the node', async () => {
   const { network, time, node, started, counts } = await startServer({}, 1_000)
   node.bufferBytesMax = 10_000
   for (let i = 0; i < 4; i++) {
@@ -295,7 +295,7 @@ test('many small unread answers count against the budget of the node', async () 
     client.connection.pauseReading()
     client.send('request-')
     await settle()
-    started[i]?.answer('x'.repeat(4_000))
+    started[i]?.respond('x'.repeat(4_000))
     await settle()
   }
   assert.equal(counts.connections, 4, 'they have a moment to read')
@@ -321,7 +321,7 @@ test('batches that have arrived are stored although their producer has left', as
   await settle()
   client.connection.end()
   await settle()
-  started[0]?.answer(undefined)
+  started[0]?.respond(undefined)
   await settle()
   assert.deepEqual(texts(), ['\0\0batch1', '\0\0batch2'])
 })
@@ -332,7 +332,7 @@ test('a slow reader delays only itself', async () => {
   slow.connection.pauseReading()
   slow.send('slow1---', 'slow2---')
   await settle()
-  started[0]?.answer('x'.repeat(5000))
+  started[0]?.respond('x'.repeat(5000))
   await settle()
   const fast = await Client.connect(network)
   fast.send('fast1---')
@@ -345,7 +345,7 @@ test('a slow reader delays only itself', async () => {
 
 test('slow readers that hold too much memory together lose the connection that holds most', async () => {
   const { network, started, log } = await startServer(
-    { answerBytesMax: 1000, answerBytesTotalMax: 10_000 },
+    { responseBytesMax: 1000, responseBytesTotalMax: 10_000 },
     1000,
   )
   const clients = [await Client.connect(network), await Client.connect(network)]
@@ -353,7 +353,7 @@ test('slow readers that hold too much memory together lose the connection that h
     clients[i]?.connection.pauseReading()
     clients[i]?.send('request-')
     await settle()
-    started[i]?.answer('x'.repeat(size))
+    started[i]?.respond('x'.repeat(size))
     await settle()
   }
   clients[0]?.connection.resumeReading()
@@ -404,7 +404,7 @@ test('a request that cannot be decoded ends its connection and no other', async 
   await settle()
   started[0]?.fail(new QuorateError('frame-malformed', 'a Fetch request ends inside maxWaitMs'))
   await settle()
-  started[1]?.answer('fine')
+  started[1]?.respond('fine')
   await settle()
   assert.notEqual(bad.closed, undefined)
   assert.equal(good.received, 'fine')
@@ -458,7 +458,7 @@ test('idle connections and unfinished requests end in time; waiting requests do 
   await settle()
   assert.notEqual(idle.closed, undefined)
   assert.equal(waiting.closed, undefined)
-  started[0]?.answer('late')
+  started[0]?.respond('late')
   await settle()
   assert.equal(waiting.received, 'late')
   assert.deepEqual(log, [
@@ -483,7 +483,7 @@ test('a further connection replaces the one that is idle for the longest time', 
   assert.equal(counts.connections, 2)
 })
 
-test('a stop answers what has arrived and asks long polls to hurry', async () => {
+test('a stop responds to the requests that have arrived and asks long polls to hurry', async () => {
   const { network, started, server, time } = await startServer()
   const [client, stuck] = [await Client.connect(network), await Client.connect(network)]
   client.send('longpoll')
@@ -492,7 +492,7 @@ test('a stop answers what has arrived and asks long polls to hurry', async () =>
   const stopped = server.stop()
   await settle()
   // It begins to wait only now.
-  started[0]?.exchange.onHurry(() => started[0]?.answer('nothing yet'))
+  started[0]?.exchange.onHurry(() => started[0]?.respond('nothing yet'))
   time.advance(0)
   await settle()
   assert.equal(client.received, 'nothing yet')
@@ -510,16 +510,16 @@ test('a client over its quota waits; a stop ends the pause, and closes refused c
   client.send('request1', 'request2')
   await settle()
   started[0]?.exchange.pause(1_000)
-  started[0]?.answer('answer1')
+  started[0]?.respond('answer1')
   time.advance(999)
   await settle()
   assert.equal(client.received, 'answer1')
   assert.deepEqual(texts(), ['request1'])
-  // What has arrived is still answered.
+  // Requests that have arrived still get their responses.
   const stopped = server.stop()
   await settle()
   assert.deepEqual(texts(), ['request1', 'request2'])
-  started[1]?.answer('answer2')
+  started[1]?.respond('answer2')
   await stopped
   const refusing = await startServer({}, undefined, 500)
   const refused = await Client.connect(refusing.network)

@@ -1,4 +1,4 @@
-/** What the server did since its start, as plain numbers. All only grow, except `connections`. */
+/** The counters of the server since its start. All only grow, except `connections`. */
 export interface KafkaCounts {
   /** Open connections. */
   connections: number
@@ -9,7 +9,7 @@ export interface KafkaCounts {
   bytesSent: number
   /** Requests by the name of their API. */
   readonly requests: Map<string, number>
-  /** Errors in answers by their code; see `errorCodes` of kafka-codec. */
+  /** Errors in responses by their code; see `errorCodes` of `kafka/codec`. */
   readonly errors: Map<number, number>
 }
 

@@ -31,14 +31,14 @@ const timeoutMs = 10_000
 const retryMs = 1_000
 /** Bytes that are read for one batch of dead letters. */
 const readBytesMax = 1024 * 1024
-/** The texts are those of Kafka 4.4. */
+/** The messages are those of Kafka 4.4. */
 const causes: Readonly<Record<DeadRecords['cause'], string>> = {
   rejected: 'Offset rejected by client.',
   undeliverable: 'Offset delivery count exceeded the threshold.',
 }
 
 /**
- * Copies records that a share group has given up to its topic for dead letters. Only then are they done. After a failure in
+ * Copies records that a share group has abandoned to its dead-letter topic. Only then are they done. After a failure in
  * between, a record is copied again, so the topic can have it twice: the headers name its place.
  */
 export class DeadLetters {

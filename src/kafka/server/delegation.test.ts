@@ -40,8 +40,8 @@ async function startCluster() {
       const call = { broker, time, access, session, remote: '10.0.0.1:1' } as Partial<Call> as Call
       const configs = Object.entries(settings).map(([name, value]) => ({ name, value, configOperation: 0 }))
       const resources = [{ resourceType: 32, resourceName: 'billing', configs }]
-      const answer = await incrementalAlterConfigs.handle(call, { resources, validateOnly: false })
-      return answer?.responses[0]?.errorCode
+      const response = await incrementalAlterConfigs.handle(call, { resources, validateOnly: false })
+      return response?.responses[0]?.errorCode
     },
     readProblem: (topic: string) =>
       ownerProblem(access, stored(), { work: 'webhook', operation: 'read', topic }),

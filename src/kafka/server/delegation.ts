@@ -1,9 +1,10 @@
 /**
- * What the servers do for a group on behalf of a user: they deliver its webhook, and copy the dead letters of a share group.
+ * The work that the servers do for a group on behalf of a user: they deliver its webhook, and copy the dead letters of a share
+ * group.
  *
- * Whoever last wrote a setting that says where the records come from or go to is the owner of that work. The configuration has a
- * note with the owner, and each step needs the permissions that the owner has at that moment. Work without an owner was set up by
- * an anonymous client while everybody was an administrator, or by an earlier release. It has all permissions.
+ * The user who last wrote a setting that says where the records come from or go to is the owner of that work. The configuration
+ * has a note with the owner, and each step needs the permissions that the owner has at that moment. Work without an owner was set
+ * up by an anonymous client while everybody was an administrator, or by an earlier release. It has all permissions.
  */
 import type { AclClient, AclOperation } from '../../cluster/auth/index.ts'
 import type { Configuration } from '../broker/index.ts'

@@ -13,7 +13,7 @@ import {
   type ShareGroupDescribeResponse,
   type ShareGroupHeartbeatRequest,
 } from '../codec/index.ts'
-import type { EpochHeartbeatAnswer, TopicPartitions } from '../consumer-groups/index.ts'
+import type { EpochHeartbeatResult, TopicPartitions } from '../consumer-groups/index.ts'
 import type { Call, Handler } from './call.ts'
 import { hostOf } from './client-address.ts'
 import type { Failure } from './error-map.ts'
@@ -25,24 +25,24 @@ import { mapInTurns } from './turns.ts'
 /** The coordinator sorts and saves a subscription in one step. */
 const missingTopicsMax = 10_000
 
-/** Both protocols have the same answer. */
+/** Both protocols have the same response. */
 type HeartbeatHandler<Request> = Handler<Request, ConsumerGroupHeartbeatResponse>
 
 export const consumerGroupHeartbeat: HeartbeatHandler<ConsumerGroupHeartbeatRequest> = heartbeatHandler(
-  ({ groups, version }, request, answer) =>
-    groups.use((coordinators, nowMs) => coordinators.heartbeat({ ...request, version }, nowMs, answer)),
+  ({ groups, version }, request, response) =>
+    groups.use((coordinators, nowMs) => coordinators.heartbeat({ ...request, version }, nowMs, response)),
 )
 
 export const shareGroupHeartbeat: HeartbeatHandler<ShareGroupHeartbeatRequest> = heartbeatHandler(
-  ({ groups }, request, answer) =>
-    groups.use((coordinators, nowMs) => coordinators.heartbeatShare(request, nowMs, answer)),
+  ({ groups }, request, response) =>
+    groups.use((coordinators, nowMs) => coordinators.heartbeatShare(request, nowMs, response)),
 )
 
 function heartbeatHandler<Request extends { readonly subscribedTopicNames: readonly string[] | undefined }>(
   beat: (
     call: Call,
     request: Request & { readonly clientId: string; readonly clientHost: string },
-    answer: (result: EpochHeartbeatAnswer) => void,
+    response: (result: EpochHeartbeatResult) => void,
   ) => void,
 ): HeartbeatHandler<Request> {
   return {
@@ -54,10 +54,10 @@ function heartbeatHandler<Request extends { readonly subscribedTopicNames: reado
           'invalid-argument',
           `a subscription can have ${missingTopicsMax} topics more than the cluster`,
         )
-      const answer = await new Promise<EpochHeartbeatAnswer>((resolve) => {
+      const response = await new Promise<EpochHeartbeatResult>((resolve) => {
         beat(call, { ...request, clientId, clientHost: hostOf(remote) }, resolve)
       })
-      return { throttleTimeMs: 0, ...answer }
+      return { throttleTimeMs: 0, ...response }
     },
     fail: (_, { errorCode, text }) => ({
       throttleTimeMs: 0,
@@ -112,13 +112,13 @@ interface Description<Member> {
   readonly members: readonly Member[]
 }
 
-interface DescriptionAnswer<Member> extends Description<Member> {
+interface DescriptionResult<Member> extends Description<Member> {
   readonly errorCode: number
   readonly errorMessage: string | undefined
   readonly authorizedOperations: number
 }
 
-/** What a client must be allowed to see of a member. */
+/** The fields of a member that need a permission. */
 interface DescribedMember {
   readonly subscribedTopicNames: readonly string[]
   readonly assignment: DescribedAssignment
@@ -129,13 +129,13 @@ function describeHandler<Member extends DescribedMember>(
   find: (call: Call, groupId: string) => Description<Member> | undefined,
 ): DescribeHandler<{
   readonly throttleTimeMs: number
-  readonly groups: readonly DescriptionAnswer<Member>[]
+  readonly groups: readonly DescriptionResult<Member>[]
 }> {
   const refused = (
     groupId: string,
     errorCode: number,
     errorMessage: string | undefined,
-  ): DescriptionAnswer<Member> => {
+  ): DescriptionResult<Member> => {
     const nothing = { groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorName: '', members: [] }
     return { errorCode, errorMessage, groupId, ...nothing, authorizedOperations: operationsUnknown }
   }

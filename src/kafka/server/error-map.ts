@@ -4,7 +4,7 @@ import { errorCodes } from '../codec/index.ts'
 /** An error as a Kafka client sees it. */
 export interface Failure {
   readonly errorCode: number
-  /** For the answers that have a field for it. */
+  /** For the responses that have a field for it. */
   readonly text: string | undefined
 }
 
@@ -18,7 +18,7 @@ export function refusal(code: KafkaError, text: string): Failure {
 
 interface Mapping {
   readonly code: KafkaError
-  /** Whether the request was possibly done. Most codes make clients repeat a request, and this would do it twice. */
+  /** Whether the request was possibly done. Most codes make clients retry a request, and this would do it twice. */
   readonly outcome: 'none' | 'unknown'
 }
 
@@ -34,9 +34,9 @@ const unexpected: Mapping = maybeDone('unknownServerError')
 /**
  * The Kafka error of each error code.
  *
- * Clients repeat a request by themselves after LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER and KAFKA_STORAGE_ERROR, for which
- * they first look for the new leader, and after REQUEST_TIMED_OUT, for which they only pause. So an error that can pass has
- * one of these.
+ * Clients retry a request by themselves after LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER and KAFKA_STORAGE_ERROR, for which
+ * they first look for the new leader, and after REQUEST_TIMED_OUT, for which they only pause. So an error that can pass has one
+ * of these.
  */
 const mappings = {
   'invalid-argument': notDone('invalidRequest'),
@@ -74,7 +74,7 @@ const mappings = {
   'permission-denied': notDone('clusterAuthorizationFailed'),
   'auth-token-invalid': notDone('saslAuthenticationFailed'),
   'auth-failed': notDone('saslAuthenticationFailed'),
-  // The request can be repeated: users or permissions changed while it ran.
+  // The request can be retried: users or permissions changed while it ran.
   'access-changed': notDone('requestTimedOut'),
 
   'user-name-empty': unexpected,
@@ -135,14 +135,14 @@ const mappings = {
 } as const satisfies Record<ErrorCode, Mapping>
 
 /**
- * The error that the client gets. `isRepeatable` says that doing the request twice has the same effect as once. Other requests
- * with an unknown outcome get UNKNOWN_SERVER_ERROR, which no client repeats by itself: its program decides.
+ * The error that the client gets. `isRetrySafe` says that doing the request twice has the same effect as once. Other requests
+ * with an unknown outcome get UNKNOWN_SERVER_ERROR, which no client retries by itself: its program decides.
  *
  * Rethrows everything that is no QuorateError, because those are bugs.
  */
-export function failureOf(error: unknown, isRepeatable: boolean): Failure {
+export function failureOf(error: unknown, isRetrySafe: boolean): Failure {
   if (!isQuorateError(error)) throw error
   const { code, outcome } = mappings[error.code]
-  if (outcome === 'none' || isRepeatable) return refusal(code, error.message)
+  if (outcome === 'none' || isRetrySafe) return refusal(code, error.message)
   return refusal('unknownServerError', `it is unknown whether this was done: ${error.message}`)
 }

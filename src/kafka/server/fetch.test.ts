@@ -27,7 +27,7 @@ function batchCounts({ responses }: FetchResponse): unknown {
   return responses[0]?.partitions.map(({ records }) => records?.length)
 }
 
-test('when a batch does not fit into the answer, the other partitions are not read in vain', async () => {
+test('when a batch does not fit into the response, the other partitions are not read in vain', async () => {
   const calls = new DirectCalls()
   const reads = await fill(calls)
   const response = await calls.ask(fetchBatches, `Fetch {maxBytes: 2500, ${allPartitions}}`)

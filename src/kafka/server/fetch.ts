@@ -34,7 +34,7 @@ interface Position {
   readonly first: number
   /** Offset of the next batch to read. */
   next: number
-  /** Those with records in `batches`. */
+  /** The aborted transactions with records in `batches`. */
   aborted: readonly AbortedTransaction[]
   topic: Topic | undefined
   /** As of the last read. */
@@ -44,15 +44,15 @@ interface Position {
 
 /**
  * Reads whole batches, beginning with the one that contains the wanted offset; clients skip the records before it. If there are
- * fewer bytes than the client wants, the answer waits for more.
+ * fewer bytes than the client wants, the response waits for more.
  *
- * There are no fetch sessions: an answer with session id 0 makes clients send complete requests.
+ * There are no fetch sessions: a response with session id 0 makes clients send complete requests.
  */
 export const fetchBatches: Handler<FetchRequest, FetchResponse> = {
   async handle(call, request) {
     // The client continues a session of another server. With the epochs -1 and 0, a request is complete, whatever its id.
     if (request.sessionId !== 0 && request.sessionEpoch > 0)
-      return await answerWith(call, request, [], errorCodes.fetchSessionIdNotFound)
+      return await responseWith(call, request, [], errorCodes.fetchSessionIdNotFound)
     // From now on this request only reads, so it does not matter what the next one changes.
     call.passOn()
     const positions = await openAll(call, request)
@@ -63,12 +63,12 @@ export const fetchBatches: Handler<FetchRequest, FetchResponse> = {
     } finally {
       reader.release()
     }
-    return await answerWith(call, request, positions, errorCodes.none)
+    return await responseWith(call, request, positions, errorCodes.none)
   },
-  fail: (request, { errorCode }, call) => answerWith(call, request, [], errorCode),
+  fail: (request, { errorCode }, call) => responseWith(call, request, [], errorCode),
 }
 
-/** The positions of each topic. As in Kafka, a partition that the request repeats is read and answered once. */
+/** The positions of each topic. As in Kafka, a partition that the request repeats is read and returned once. */
 async function openAll(call: Call, request: FetchRequest): Promise<Position[][]> {
   const isReplica = (request.replicaState ?? request).replicaId >= 0
   const refused = isReplica ? replicaRefusal(call) : undefined
@@ -139,7 +139,7 @@ class BatchReader {
   readonly #waitMs: number
   readonly #isCommittedOnly: boolean
   #bytes = 0
-  /** Memory of all reads, also of the batches that did not fit. It is freed after the answer. */
+  /** Memory of all reads, also of the batches that did not fit. It is freed after the response. */
   #heldBytes = 0
   /** A batch did not fit. To read those of the other partitions for the space that is left would mostly be in vain. */
   #isFull = false
@@ -214,7 +214,7 @@ class BatchReader {
       Math.max(Math.min(bytesLeft, fetchMemory.freeBytes), 1),
     )
     for (const batch of batches) {
-      // Only the first batch of an answer may exceed the limits. Without it, the client would never get past a large one.
+      // Only the first batch of a response may exceed the limits. Without it, the client would never get past a large one.
       if (this.#bytes > 0 && position.bytes + batch.length > position.bytesMax) break
       this.#isFull = this.#bytes > 0 && this.#bytes + batch.length > this.#bytesMax
       if (this.#isFull) break
@@ -234,14 +234,14 @@ class BatchReader {
     { partition, next }: Position,
     bytesMax: number,
   ): Promise<readonly Uint8Array[]> {
-    const { broker, fetchMemory, freeAfterAnswer } = this.#call
+    const { broker, fetchMemory, freeAfterResponse } = this.#call
     fetchMemory.usedBytes += bytesMax
     try {
       const batches = await broker.read(topic, partition, next, bytesMax)
       for (const memory of new Set(batches.map(({ buffer }) => buffer))) {
         this.#heldBytes += memory.byteLength
         fetchMemory.usedBytes += memory.byteLength
-        if (memory.byteLength >= freedBytesMin) freeAfterAnswer(new Uint8Array(memory))
+        if (memory.byteLength >= freedBytesMin) freeAfterResponse(new Uint8Array(memory))
       }
       return batches
     } finally {
@@ -292,7 +292,7 @@ class BatchReader {
   }
 }
 
-async function answerWith(
+async function responseWith(
   call: Call,
   request: FetchRequest,
   positions: readonly (readonly Position[])[],
@@ -304,7 +304,7 @@ async function answerWith(
     positions,
     (each) => each,
     (_, position) => {
-      const partition = partitionAnswer(call, request, position)
+      const partition = partitionResponse(call, request, position)
       if (partition.currentLeader !== undefined) leaders.push(partition.currentLeader)
       return partition
     },
@@ -317,7 +317,7 @@ async function answerWith(
   return { throttleTimeMs: 0, errorCode, sessionId: 0, responses, nodeEndpoints: endpointsOf(call, leaders) }
 }
 
-function partitionAnswer(call: Call, request: FetchRequest, position: Position): FetchResponsePartition {
+function partitionResponse(call: Call, request: FetchRequest, position: Position): FetchResponsePartition {
   const { topic, partition, state, failure, batches, next } = position
   const isElsewhere = failure?.errorCode === errorCodes.notLeaderOrFollower
   // Batches may have come since the state was read.

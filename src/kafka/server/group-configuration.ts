@@ -17,7 +17,9 @@ function setting(kind: SettingKind, defaultValue: string, documentation: string)
   return { kind, defaultValue, isSensitive: false, documentation }
 }
 
-/** Of share groups. Sources: Kafka 4.2, `errors.*` of KIP-1191 and Kafka 4.4. Only the retry delay is not Kafka's. */
+/**
+ * The settings of share groups. Sources: Kafka 4.2, `errors.*` of KIP-1191 and Kafka 4.4. Only the retry delay is not Kafka's.
+ */
 const shareGroupSettings: readonly (readonly [string, GroupSetting])[] = [
   [
     'errors.deadletterqueue.copy.record.enable',
@@ -140,7 +142,7 @@ export interface MemberTimes {
   readonly heartbeatIntervalMs: number | undefined
 }
 
-/** Of the newer protocol, and of share groups. Undefined: not set. */
+/** The timeouts of the newer protocol, and of share groups. Undefined: not set. */
 export function memberTimesOf(configuration: Configuration, isShared: boolean): MemberTimes {
   const timeOf = (name: string): number | undefined => {
     const value = Number(configuration[name])

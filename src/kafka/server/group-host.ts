@@ -28,7 +28,7 @@ export interface GroupHostOptions {
   readonly budget?: NodeBudget | undefined
 }
 
-/** Of classic, newer and share groups together. */
+/** The limit for classic, newer and share groups together. */
 const groupBytesMax = defaultGroupLimits.bytesMax + 2 * defaultEpochGroupLimits.bytesMax
 const saveTimeoutMs = 10_000
 /** Kafka's defaults for `offsets.retention.minutes` and `offsets.retention.check.interval.ms`. */
@@ -45,7 +45,7 @@ export class GroupHost {
   /** Runs between two searches for offsets that have expired. */
   #expiry: Timer | undefined
   #isStopped = false
-  /** Those that end early when a group waits for their client. */
+  /** The fetches that end early when a group waits for their client. */
   readonly fetches: WaitingFetches
 
   constructor(options: GroupHostOptions) {
@@ -68,13 +68,13 @@ export class GroupHost {
     return result
   }
 
-  /** The connection of a waiting JoinGroup or SyncGroup has ended. `answer` is not called any more. */
-  cancel(groupId: string, answer: Parameters<GroupCoordinators['classic']['cancel']>[1]): void {
+  /** The connection of a waiting JoinGroup or SyncGroup has ended. `response` is not called any more. */
+  cancel(groupId: string, response: Parameters<GroupCoordinators['classic']['cancel']>[1]): void {
     if (this.#coordinators !== undefined)
-      this.use(({ classic }, nowMs) => classic.cancel(groupId, answer, nowMs))
+      this.use(({ classic }, nowMs) => classic.cancel(groupId, response, nowMs))
   }
 
-  /** Answers all waiting members, so that they look for the next coordinator. */
+  /** Responds to all waiting members, so that they look for the next coordinator. */
   stop(): void {
     this.#isStopped = true
     this.#end()
@@ -186,7 +186,7 @@ function fieldsOf({ groupId, generationId, outcome, cause, durationMs, memberCou
 }
 
 /**
- * Like `failureOf` for requests to the coordinator, which can all be repeated. Clients look for the coordinator again after these
+ * Like `failureOf` for requests to the coordinator, which can all be retried. Clients look for the coordinator again after these
  * codes.
  */
 export function coordinatorFailure(error: unknown): Failure {

@@ -27,8 +27,8 @@ test('an offset that a transaction replaces during the lookup is not called stab
   }
   const wanted = { groupId: 'g', topics: [{ name: 'orders', partitionIndexes: [0] }], groups: [] }
   const call = { broker, time: new ManualTime(), version: 7, permissions: everything } as unknown as Call
-  const answer = await offsetFetch.handle(call, { ...wanted, requireStable: true })
-  assert.equal(answer?.topics[0]?.partitions[0]?.errorCode, errorCodes.unstableOffsetCommit)
+  const response = await offsetFetch.handle(call, { ...wanted, requireStable: true })
+  assert.equal(response?.topics[0]?.partitions[0]?.errorCode, errorCodes.unstableOffsetCommit)
 })
 
 test('while the node has no memory, only groups that exist can commit', async () => {

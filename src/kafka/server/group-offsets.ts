@@ -36,9 +36,9 @@ export const offsetCommit: Handler<OffsetCommitRequest, OffsetCommitResponse> = 
     if (call.budget.shortage('kafka')?.resource === 'memory') await checkRoom(call, groupId)
     const member = { groupId, memberId, groupInstanceId, generationId }
     const refused = groups.use((coordinators, nowMs) => coordinators.checkCommit(call.version, member, nowMs))
-    if (refused !== errorCodes.none) return commitAnswer(request, () => refused)
+    if (refused !== errorCodes.none) return commitResponse(request, () => refused)
     const changes = new Map<PartitionName, CommittedOffset | undefined>()
-    const answer = commitAnswer(request, (name, committed) => {
+    const response = commitResponse(request, (name, committed) => {
       const topic = broker.topic(name)
       const errorCode = commitProblem(topic, committed)
       if (topic === undefined || errorCode !== errorCodes.none) return errorCode
@@ -50,9 +50,9 @@ export const offsetCommit: Handler<OffsetCommitRequest, OffsetCommitResponse> = 
     const removed = [...changes.keys()].filter((partition) => changes.get(partition) === undefined)
     if (offsets.length > 0) await broker.groups.commit(groupId, offsets, offsetsTimeoutMs)
     if (removed.length > 0) await broker.groups.deleteOffsets(groupId, removed, offsetsTimeoutMs)
-    return answer
+    return response
   },
-  fail: (request, { errorCode }) => commitAnswer(request, () => errorCode),
+  fail: (request, { errorCode }) => commitResponse(request, () => errorCode),
 }
 
 /** Consumers go on while memory is short, but no further group begins. Error: `overloaded`. */
@@ -76,7 +76,7 @@ function storedOffset(
   return offset < 0 ? undefined : { partition, offset, leaderEpoch, metadata }
 }
 
-function commitAnswer(
+function commitResponse(
   request: OffsetCommitRequest,
   errorOf: (topic: string, partition: OffsetCommitRequestPartition) => number,
 ): OffsetCommitResponse {
@@ -107,7 +107,7 @@ export const offsetFetch: Handler<OffsetFetchRequest, OffsetFetchResponse> = {
   async handle(call, request) {
     if (call.version < 8) {
       const offsets = await GroupOffsets.read(call, request.groupId, request.requireStable)
-      const topics = await offsets.answer(request.topics)
+      const topics = await offsets.topicsOf(request.topics)
       return { throttleTimeMs: 0, topics, errorCode: errorCodes.none, groups: [] }
     }
     const read = new Map<string, Promise<GroupOffsets>>()
@@ -124,7 +124,7 @@ export const offsetFetch: Handler<OffsetFetchRequest, OffsetFetchResponse> = {
           read.set(groupId, offsets)
           return {
             groupId,
-            topics: await (await offsets).answer(topics),
+            topics: await (await offsets).topicsOf(topics),
             errorCode: errorCodes.none,
           }
         } catch (error) {
@@ -155,7 +155,7 @@ const noOffset: OffsetFetchResponsePartition = {
   errorCode: errorCodes.none,
 }
 
-/** The offsets of one group for one request. Each is answered once, however often the request asks for it. */
+/** The offsets of one group for one request. Each is returned once, however often the request asks for it. */
 class GroupOffsets {
   readonly #call: Call
   readonly #committed: ReadonlyMap<PartitionName, CommittedOffset>
@@ -182,7 +182,9 @@ class GroupOffsets {
   }
 
   /** `wanted` undefined: of all partitions with one. */
-  async answer(wanted: readonly OffsetFetchRequestTopic[] | undefined): Promise<OffsetFetchResponseTopic[]> {
+  async topicsOf(
+    wanted: readonly OffsetFetchRequestTopic[] | undefined,
+  ): Promise<OffsetFetchResponseTopic[]> {
     const call = this.#call
     const results = await mapPartitions(
       call.time,
@@ -192,13 +194,13 @@ class GroupOffsets {
         if (!this.#isFirst(name, partitionIndex)) return undefined
         const refused = forbidden(call, 'describe', 'topic', name)
         if (refused !== undefined) return { ...noOffset, partitionIndex, errorCode: refused.errorCode }
-        return this.#answerOf(call.broker.topic(name), partitionIndex)
+        return this.#fieldsOf(call.broker.topic(name), partitionIndex)
       },
     )
     return results.map(({ topic, partitions }) => ({ name: topic.name, partitions }))
   }
 
-  /** Those that the client may know, in order. */
+  /** The topics that the client may know, in order. */
   #allTopics(): readonly OffsetFetchRequestTopic[] {
     if (this.#hasListedAll) return []
     this.#hasListedAll = true
@@ -217,7 +219,7 @@ class GroupOffsets {
     return topics.sort((left, right) => (left.name < right.name ? -1 : 1))
   }
 
-  #answerOf(topic: Topic | undefined, partitionIndex: number): OffsetFetchResponsePartition {
+  #fieldsOf(topic: Topic | undefined, partitionIndex: number): OffsetFetchResponsePartition {
     const name = topic === undefined ? '' : partitionName(topic, partitionIndex)
     if (this.#pending.has(name))
       return { ...noOffset, partitionIndex, errorCode: errorCodes.unstableOffsetCommit }

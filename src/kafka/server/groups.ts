@@ -13,7 +13,7 @@ import {
   type SyncGroupRequest,
   type SyncGroupResponse,
 } from '../codec/index.ts'
-import type { GroupCoordinators, JoinAnswer, SyncAnswer } from '../consumer-groups/index.ts'
+import type { GroupCoordinators, JoinResult, SyncResult } from '../consumer-groups/index.ts'
 import type { Call, Handler } from './call.ts'
 import { hostOf } from './client-address.ts'
 import { type Failure, refusal } from './error-map.ts'
@@ -22,14 +22,14 @@ import { forbidden } from './permissions.ts'
 
 // ---- FindCoordinator ----------------------------------------------------------------------------------------
 
-/** What a client looks for. */
+/** The kinds of coordinators. */
 const keyTypes = { group: 0, transaction: 1 } as const
 const findTimeoutMs = 10_000
 
 export const findCoordinator: Handler<FindCoordinatorRequest, FindCoordinatorResponse> = {
   async handle(call, request) {
     if (request.keyType !== keyTypes.group && request.keyType !== keyTypes.transaction)
-      return coordinatorAnswer(
+      return coordinatorResponse(
         request,
         noCoordinator(refusal('invalidRequest', `no coordinator has the key type ${request.keyType}`)),
       )
@@ -37,12 +37,12 @@ export const findCoordinator: Handler<FindCoordinatorRequest, FindCoordinatorRes
     try {
       const { broker } = await call.broker.coordinator(findTimeoutMs)
       if (broker === undefined)
-        return coordinatorAnswer(
+        return coordinatorResponse(
           request,
           noCoordinator(refusal('coordinatorNotAvailable', 'no node leads the groups now')),
         )
       const { id, host, port } = broker
-      return coordinatorAnswer(request, {
+      return coordinatorResponse(request, {
         nodeId: id,
         host,
         port,
@@ -50,14 +50,14 @@ export const findCoordinator: Handler<FindCoordinatorRequest, FindCoordinatorRes
         errorMessage: undefined,
       })
     } catch (error) {
-      return coordinatorAnswer(request, noCoordinator(coordinatorFailure(error)))
+      return coordinatorResponse(request, noCoordinator(coordinatorFailure(error)))
     }
   },
-  fail: (request, failure) => coordinatorAnswer(request, noCoordinator(failure)),
+  fail: (request, failure) => coordinatorResponse(request, noCoordinator(failure)),
 }
 
 /**
- * Clients ask every broker for the groups and transactions that it coordinates, and fail if one refuses. So the others answer
+ * Clients ask every broker for the groups and transactions that it coordinates, and fail if one refuses. So the others respond
  * with an empty list. Error: `no-leader` while there is no coordinator, because all lists would be empty.
  */
 export async function isCoordinator({ broker }: Call): Promise<boolean> {
@@ -81,7 +81,7 @@ function noCoordinator({ errorCode, text }: Failure): Coordinator {
 }
 
 /** All groups and transactions have the same coordinator. */
-function coordinatorAnswer(
+function coordinatorResponse(
   request: FindCoordinatorRequest,
   coordinator: Coordinator,
 ): FindCoordinatorResponse {
@@ -103,10 +103,10 @@ export const joinGroup: Handler<JoinGroupRequest, JoinGroupResponse> = {
   async handle(call, request) {
     const { version, clientId, remote } = call
     const joining = { ...request, version, clientId, clientHost: hostOf(remote) }
-    const answer = await wait<JoinAnswer>(call, request.groupId, (coordinators, nowMs, resolve) =>
+    const response = await wait<JoinResult>(call, request.groupId, (coordinators, nowMs, resolve) =>
       coordinators.join(joining, nowMs, resolve),
     )
-    return answer === undefined ? undefined : { throttleTimeMs: 0, ...answer }
+    return response === undefined ? undefined : { throttleTimeMs: 0, ...response }
   },
   fail: (request, { errorCode }) => ({
     throttleTimeMs: 0,
@@ -126,10 +126,10 @@ export const syncGroup: Handler<SyncGroupRequest, SyncGroupResponse> = {
     // Older versions do not have them, and then they are not checked.
     const isComplete = request.protocolType !== undefined && request.protocolName !== undefined
     if (call.version >= 5 && !isComplete) return syncRefusal(errorCodes.inconsistentGroupProtocol)
-    const answer = await wait<SyncAnswer>(call, request.groupId, ({ classic }, nowMs, resolve) =>
+    const response = await wait<SyncResult>(call, request.groupId, ({ classic }, nowMs, resolve) =>
       classic.sync(request, nowMs, resolve),
     )
-    return answer === undefined ? undefined : { throttleTimeMs: 0, ...answer }
+    return response === undefined ? undefined : { throttleTimeMs: 0, ...response }
   },
   fail: (_, { errorCode }) => syncRefusal(errorCode),
 }
@@ -144,24 +144,24 @@ function syncRefusal(errorCode: number): SyncGroupResponse {
   }
 }
 
-/** Waits for the other members of the group. Undefined: the connection has closed, so there is no answer. */
-function wait<Answer extends JoinAnswer | SyncAnswer>(
+/** Waits for the other members of the group. Undefined: the connection has closed, so there is no response. */
+function wait<Outcome extends JoinResult | SyncResult>(
   { groups, passOn, onHurry }: Call,
   groupId: string,
-  start: (coordinators: GroupCoordinators, nowMs: number, answer: (answer: Answer) => void) => void,
-): Promise<Answer | undefined> {
+  start: (coordinators: GroupCoordinators, nowMs: number, response: (response: Outcome) => void) => void,
+): Promise<Outcome | undefined> {
   return new Promise((resolve, reject) => {
-    const answer = (value: Answer): void => {
+    const response = (value: Outcome): void => {
       forget()
       resolve(value)
     }
     const forget = onHurry(() => {
       forget()
-      groups.cancel(groupId, answer as Parameters<GroupHost['cancel']>[1])
+      groups.cancel(groupId, response as Parameters<GroupHost['cancel']>[1])
       resolve(undefined)
     })
     try {
-      groups.use((coordinators, nowMs) => start(coordinators, nowMs, answer))
+      groups.use((coordinators, nowMs) => start(coordinators, nowMs, response))
       passOn()
     } catch (error) {
       forget()
@@ -183,10 +183,10 @@ export const leaveGroup: Handler<LeaveGroupRequest, LeaveGroupResponse> = {
     const { groupId, memberId } = request
     const isSingle = call.version < 3
     const members = isSingle ? [{ memberId, groupInstanceId: undefined, reason: undefined }] : request.members
-    const answer = call.groups.use((coordinators, nowMs) => coordinators.leave({ groupId, members }, nowMs))
+    const response = call.groups.use((coordinators, nowMs) => coordinators.leave({ groupId, members }, nowMs))
     const errorCode =
-      answer.errorCode === errorCodes.none && isSingle ? answer.members[0]?.errorCode : answer.errorCode
-    return { throttleTimeMs: 0, errorCode: errorCode ?? errorCodes.none, members: answer.members }
+      response.errorCode === errorCodes.none && isSingle ? response.members[0]?.errorCode : response.errorCode
+    return { throttleTimeMs: 0, errorCode: errorCode ?? errorCodes.none, members: response.members }
   },
   fail: (_, { errorCode }) => ({ throttleTimeMs: 0, errorCode, members: [] }),
 }

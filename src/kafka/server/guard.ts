@@ -33,7 +33,7 @@ export function guardWhole<Request, Response>(
   }
 }
 
-/** For a request that waits for other clients: its client may have lost the permission by the time of the answer. */
+/** For a request that waits for other clients: its client may have lost the permission by the time of the response. */
 export function guardTwice<Request, Response>(
   handler: Handler<Request, Response>,
   refusalOf: (call: Call, request: Request) => Failure | undefined,
@@ -49,7 +49,7 @@ export function guardTwice<Request, Response>(
   return guardWhole({ ...handler, handle }, refusalOf)
 }
 
-/** A name that the list `names` repeats is answered once. Otherwise a small request could have a huge answer. */
+/** A name that the list `names` repeats is in the response once. Otherwise a small request could have a huge response. */
 export function withoutRepeats<
   Names extends string,
   Request extends Record<Names, readonly string[]>,
@@ -66,17 +66,17 @@ type ElementOf<List> = NonNullable<List> extends readonly (infer Element)[] ? El
 
 /**
  * Each element of the list `items` in the request is served or refused for itself. The response has one element of the list
- * `answers` for each, in the same order. If the request has no list, the handler leaves out what the client may not see.
+ * `results` for each, in the same order. If the request has no list, the handler leaves out what the client may not see.
  */
 export function guardEach<
   Request extends object,
   Response extends object,
   Items extends keyof Request,
-  Answers extends keyof Response,
+  Results extends keyof Response,
 >(
   handler: Handler<Request, Response>,
   items: Items,
-  answers: Answers,
+  results: Results,
   refusalOf: (call: Call, item: ElementOf<Request[Items]>, request: Request) => Failure | undefined,
 ): GuardedHandler<Request, Response> {
   type Item = ElementOf<Request[Items]>
@@ -92,16 +92,16 @@ export function guardEach<
       // An empty list can mean everything.
       let response: Response | undefined
       if (allowed.length > 0) response = await handler.handle(call, withItems(request, allowed))
-      const served = listIn(response, answers) ?? []
+      const served = listIn(response, results) ?? []
       let next = 0
       const parts = await mapInTurns(call.time, all.entries(), async ([i, item]) => {
         const failure = refused[i]
         if (failure === undefined) return served.slice(next, ++next)
         const refusal = await handler.fail(withItems(request, [item]), failure, call)
         response ??= refusal
-        return listIn(refusal, answers) ?? []
+        return listIn(refusal, results) ?? []
       })
-      return response && { ...response, [answers]: parts.flat() }
+      return response && { ...response, [results]: parts.flat() }
     },
     fail: (request, failure, call) => handler.fail(request, failure, call),
   }

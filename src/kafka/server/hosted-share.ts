@@ -23,7 +23,7 @@ const saveTimeoutMs = 10_000
 /**
  * One partition for one share group, on the leader of the partition.
  *
- * Whatever members learn is durable before: who got a record, and what was acknowledged. One save is under way at a time, and
+ * Deliveries and acknowledgements are durable before members learn of them. One save is under way at a time, and
  * takes with it everything that changed since the one before. It has the whole state, which is a few bytes for each record that
  * is not done, because members mostly acknowledge in order.
  */
@@ -37,7 +37,7 @@ export class HostedShare {
   #saved: Uint8Array
   #saving: Promise<void> | undefined
   #next: Promise<void> | undefined
-  /** Somebody else may have changed the saved state. It has to be read again. */
+  /** Another writer may have changed the saved state. It has to be read again. */
   #isOutdated = false
   /** Members that wait for a record. They look for one in turn. */
   readonly #waiting = new Set<() => void>()
@@ -139,8 +139,8 @@ export class HostedShare {
   }
 
   /**
-   * There may be a record for somebody. Only one member looks, because a thousand idle ones would do the same in vain. Whoever
-   * gets something, or has no time to look, offers the rest to the next one.
+   * There may be a record for somebody. Only one member looks, because a thousand idle ones would do the same in vain. A member
+   * that gets records, or has no time to look, offers the rest to the next one.
    */
   offer(): void {
     const [wake] = this.#waiting
@@ -156,7 +156,7 @@ export class HostedShare {
     this.offer()
   }
 
-  /** This object is no longer used. Who waits here has to find the partition again. */
+  /** This object is no longer used. Waiting fetches have to find the partition again. */
   end(): void {
     for (const wake of [...this.#waiting]) wake()
   }

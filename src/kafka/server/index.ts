@@ -1,20 +1,20 @@
 /**
- * kafka: the server side of the Kafka protocol. It decodes requests, calls the `Broker`, and encodes the answers. The state is in
- * `broker` and `consumer-groups`.
+ * kafka/server: the server side of the Kafka protocol. It decodes requests, calls the `Broker`, and encodes the responses. The
+ * state is in `broker` and `consumer-groups`.
  *
  * Terms
  * - API: a kind of request, such as Fetch. Each one has a key and versions.
- * - exchange: one request of a connection with its answer.
+ * - exchange: one request of a connection with its response.
  * - coordinator: the node that manages all consumer groups and transactions.
  *
  * Invariants
- * 1. Requests of a connection start in their order, and answers leave in the same order.
- * 2. A client gets an error code that makes it repeat a request only if nothing was done or repeating it is harmless.
+ * 1. Requests of a connection start in their order, and responds leave in the same order.
+ * 2. A client gets an error code that makes it retry only if nothing was done or a retry is harmless.
  * 3. A batch is stored only if all its records can be read. They stay as the producer compressed them, unless some consumers
  *    could not read that.
  * 4. A client that reaches a limit waits. Only one that breaks the protocol, stops, or holds too much memory loses its
  *    connection.
- * 5. An error in a handler is the answer to its request, and ends nothing else.
+ * 5. An error in a handler is the response to its request, and ends nothing else.
  * 6. Every request has a rule that says what its client must be allowed to do.
  *
  * docs/reference/compatibility/kafka.md lists the requests, the limits and the differences from Kafka.
@@ -22,11 +22,11 @@
  * Files in reading order
  * - `server` finds the handler of a request. `served-apis` is the table of all APIs with what each one needs, `call` what a
  *   handler gets, `error-map` the errors.
- * - Access: `guard` and `permissions` check what a client may do. `client-session` is what a connection knows of its client,
+ * - Access: `guard` and `permissions` check what a client may do. `client-session` is the state of a client,
  *   `sasl` and `sasl-exchange` are the logins, `access` has the users and rules, `acl-admin` and `scram-admin` change them.
  *   `delegation` has the permissions of what the servers do on behalf of a user, `group-guards` those of groups.
- * - Connections: `connection-server`, `client-connection`, `request-reader`, `request-buffers`, `memory-budget`, `limits`,
- *   `answer-parts`, `foreign-protocol`, `counts`.
+ * - Connections: `connection-server`, `client-connection`, `request-reader`, `request-buffers`, `request-memory`, `limits`,
+ *   `response-parts`, `foreign-protocol`, `counts`.
  * - Records: `produce` with `produce-check` and `produce-shortage`, `fetch` with `fetch-memory`, `partitions` (offsets),
  *   `transactions`, `transaction-admin`.
  * - Large requests: `turns` divides their work, `changes` orders what they change in the catalog.
@@ -35,11 +35,11 @@
  * - Groups and their members: `groups`, `epoch-groups`, `group-offsets`, `group-admin`. `group-host` runs the rules of
  *   `consumer-groups`.
  * - Records of share groups: `share-fetch`, `share-acknowledge`, `share-sessions`, `share-offsets`, `share-settings`.
- *   `share-host` has the partitions that this node leads (`hosted-share`), `dead-letters` copies what nobody accepts, and
- *   `share-measures` is for the metrics. The rules are in `share-groups`.
+ *   `share-host` has the partitions that this node leads (`hosted-share`), `dead-letters` copies the records that no member
+ *   accepts, and `share-measures` is for the metrics. The rules are in `share-groups`.
  *
  * Sources: the message definitions and the protocol guide of Apache Kafka 4.2; KIP-511 (ApiVersions), KIP-74 (size of a Fetch
- * answer), KIP-951 (new leaders in answers), KIP-890 (transactions), KIP-932 (share groups).
+ * response), KIP-951 (new leaders in responses), KIP-890 (transactions), KIP-932 (share groups).
  */
 export type { KafkaAccess } from './access.ts'
 export type { BrokerSettings } from './broker-settings.ts'

@@ -6,17 +6,17 @@ export interface KafkaLimits {
   /** Largest request. A longer one ends its connection, as in Kafka. */
   readonly requestBytesMax: number
   /** The same for a client that has to log in before it may write. */
-  readonly strangerRequestBytesMax: number
-  /** Requests of one connection without an answer. Further ones stay unread. */
+  readonly unauthenticatedRequestBytesMax: number
+  /** Requests of one connection without a response. Further ones stay unread. */
   readonly requestCountMax: number
-  /** Bytes of the unanswered requests of all connections. Further ones stay unread, except for small ones. */
+  /** Bytes of the pending requests of all connections. Further ones stay unread, except for small ones. */
   readonly requestBytesTotalMax: number
-  /** Record bytes in the answer to one Fetch request. The client gets the rest with its next request. */
+  /** Record bytes in the response to one Fetch request. The client gets the rest with its next request. */
   readonly fetchBytesMax: number
-  /** Unread answer bytes of one connection. Above it, no further request of this client is started. */
-  readonly answerBytesMax: number
-  /** Unread answer bytes of all connections. Above it, the connection that holds most is closed. */
-  readonly answerBytesTotalMax: number
+  /** Unread response bytes of one connection. Above it, no further request of this client is started. */
+  readonly responseBytesMax: number
+  /** Unread response bytes of all connections. Above it, the connection that holds most is closed. */
+  readonly responseBytesTotalMax: number
   /** Longest time that a Fetch request may wait for records. */
   readonly fetchWaitMsMax: number
   /**
@@ -36,12 +36,12 @@ export const defaultKafkaLimits: KafkaLimits = {
   // socket.request.max.bytes of Kafka.
   requestBytesMax: 100 * 1024 * 1024,
   // sasl.server.max.receive.size of Kafka.
-  strangerRequestBytesMax: 512 * 1024,
+  unauthenticatedRequestBytesMax: 512 * 1024,
   requestCountMax: 64,
   requestBytesTotalMax: 256 * 1024 * 1024,
   fetchBytesMax: 16 * 1024 * 1024,
-  answerBytesMax: 1024 * 1024,
-  answerBytesTotalMax: 512 * 1024 * 1024,
+  responseBytesMax: 1024 * 1024,
+  responseBytesTotalMax: 512 * 1024 * 1024,
   fetchWaitMsMax: 60_000,
   connectionCountMax: 4_000,
   // connections.max.idle.ms of Kafka.

@@ -8,7 +8,7 @@ import {
 import type { Call, Handler } from './call.ts'
 import { mapInTurns } from './turns.ts'
 
-/** Where the partitions are in the data directory of a node, whose path is no business of clients. */
+/** The folder of the partitions in the data directory of a node, whose path is no business of clients. */
 const directory = 'topics'
 const unknownBytes = -1
 
@@ -33,7 +33,7 @@ export const describeLogDirs: Handler<DescribeLogDirsRequest, DescribeLogDirsRes
   fail: (_, { errorCode }) => ({ throttleTimeMs: 0, errorCode, results: [] }),
 }
 
-/** `wanted` undefined: all partitions. Those that this node does not have are left out, as in Kafka. */
+/** `wanted` undefined: all partitions. Partitions that this node does not have are left out, as in Kafka. */
 function describeTopic(
   { broker }: Call,
   topic: Topic,

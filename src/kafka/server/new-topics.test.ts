@@ -6,7 +6,7 @@ import type { Call } from './call.ts'
 import { open } from './guard.ts'
 import { withNewTopics } from './new-topics.ts'
 
-test('a node that lacks a topic catches up first, and answers also if it cannot', async () => {
+test('a node that lacks a topic catches up first, and responds also if it cannot', async () => {
   const broker = new MemoryBroker({ id: 1, host: 'localhost', port: 9092 })
   const call = { broker } as Partial<Call> as Call
   const exists = withNewTopics(

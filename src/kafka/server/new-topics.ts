@@ -2,7 +2,7 @@ import { isQuorateError } from '../../base/util/index.ts'
 import type { Call } from './call.ts'
 import type { GuardedHandler } from './guard.ts'
 
-/** After this time the node answers with what it knows. Clients retry when a topic is unknown. */
+/** After this time the node responds with what it knows. Clients retry when a topic is unknown. */
 const confirmTimeoutMs = 500
 
 /**

@@ -22,7 +22,7 @@ import { type Failure, failureOf, refusal } from './error-map.ts'
 import { topicNameLengthMax } from './topic-name.ts'
 import { mapPartitions } from './turns.ts'
 
-/** How long the other voters may take to confirm that this node still leads. Clients repeat the request after that. */
+/** How long the other voters may take to confirm that this node still leads. Clients retry the request after that. */
 const confirmTimeoutMs = 10_000
 
 /** The isolation level of consumers that read no records of open and aborted transactions. */
@@ -54,11 +54,11 @@ export function currentLeader({ broker }: Call, topic: Topic, partition: number)
   return { leaderId: leader.broker?.id ?? -1, leaderEpoch: leader.epoch }
 }
 
-/** Addresses of the leaders in an answer, so that the client can connect without asking for metadata (KIP-951). */
+/** Addresses of the leaders in a response, so that the client can connect without asking for metadata (KIP-951). */
 export function endpointsOf({ broker }: Call, leaders: Iterable<CurrentLeader | undefined>): NodeEndpoint[] {
   const ids = new Set<number>()
   for (const leader of leaders) if (leader !== undefined) ids.add(leader.leaderId)
-  // Nearly every answer. The list of brokers is decoded from that of the members.
+  // Nearly every response. The list of brokers is decoded from that of the members.
   if (ids.size === 0) return []
   return broker
     .brokers()
@@ -115,7 +115,7 @@ async function listOffset(
   if (topic === undefined || problem !== undefined)
     return offsetError(partitionIndex, problem?.errorCode ?? errorCodes.unknownTopicOrPartition)
   const { epoch } = broker.leaderOf(topic, partitionIndex)
-  const answer = (offset: number, time = -1, leaderEpoch = epoch): ListOffsetsResponsePartition => ({
+  const resultOf = (offset: number, time = -1, leaderEpoch = epoch): ListOffsetsResponsePartition => ({
     partitionIndex,
     errorCode: errorCodes.none,
     timestamp: time,
@@ -128,12 +128,12 @@ async function listOffset(
     const endOffset = isolationLevel === readCommitted ? state.stableOffset : state.endOffset
     switch (timestamp) {
       case latest:
-        return answer(endOffset)
+        return resultOf(endOffset)
       case earliest:
       case earliestLocal:
-        return answer(state.startOffset, -1, state.epochs[0]?.epoch)
+        return resultOf(state.startOffset, -1, state.epochs[0]?.epoch)
       case latestTiered:
-        return answer(-1, -1, -1)
+        return resultOf(-1, -1, -1)
     }
     const key = partitionName(topic, partitionIndex)
     const searchCount = (searches.get(key) ?? 0) + 1
@@ -142,8 +142,8 @@ async function listOffset(
       return offsetError(partitionIndex, errorCodes.invalidRequest)
     const find: FindRecord = (time) => broker.findTimestamp(topic, partitionIndex, time)
     const found = await (timestamp === maxTimestamp ? findNewest(state, find) : find(timestamp))
-    if (found === undefined || found.offset >= endOffset) return answer(-1, -1, -1)
-    return answer(found.offset, found.timestamp, found.leaderEpoch)
+    if (found === undefined || found.offset >= endOffset) return resultOf(-1, -1, -1)
+    return resultOf(found.offset, found.timestamp, found.leaderEpoch)
   } catch (error) {
     return offsetError(partitionIndex, failureOf(error, true).errorCode)
   }
@@ -210,7 +210,7 @@ function epochEnd(
   name: string,
   { partition, currentLeaderEpoch, leaderEpoch: wanted }: OffsetForLeaderEpochRequestPartition,
 ): OffsetForLeaderEpochResponsePartition {
-  const answer = (
+  const resultOf = (
     errorCode: number,
     leaderEpoch = -1,
     endOffset = -1,
@@ -221,21 +221,21 @@ function epochEnd(
     endOffset,
   })
   const topic = call.broker.topic(name)
-  if (topic === undefined) return answer(errorCodes.unknownTopicOrPartition)
+  if (topic === undefined) return resultOf(errorCodes.unknownTopicOrPartition)
   const problem = partitionProblem(call, topic, partition, currentLeaderEpoch)
-  if (problem !== undefined) return answer(problem.errorCode)
+  if (problem !== undefined) return resultOf(problem.errorCode)
   try {
     const { epochs, startOffset, endOffset } = call.broker.partition(topic, partition)
     const current = call.broker.leaderOf(topic, partition).epoch
-    if (wanted > current) return answer(errorCodes.none)
-    if (wanted === current) return answer(errorCodes.none, current, endOffset)
+    if (wanted > current) return resultOf(errorCodes.none)
+    if (wanted === current) return resultOf(errorCodes.none, current, endOffset)
     const after = epochs.findIndex(({ epoch }) => epoch > wanted)
-    if (after === 0) return answer(errorCodes.none, wanted, startOffset)
+    if (after === 0) return resultOf(errorCodes.none, wanted, startOffset)
     const before = after < 0 ? epochs.at(-1) : epochs[after - 1]
-    if (before === undefined) return answer(errorCodes.none)
-    return answer(errorCodes.none, before.epoch, after < 0 ? endOffset : epochs[after]?.startOffset)
+    if (before === undefined) return resultOf(errorCodes.none)
+    return resultOf(errorCodes.none, before.epoch, after < 0 ? endOffset : epochs[after]?.startOffset)
   } catch (error) {
-    return answer(failureOf(error, true).errorCode)
+    return resultOf(failureOf(error, true).errorCode)
   }
 }
 
@@ -286,7 +286,7 @@ async function deleteBefore(
     const lowWatermark = await call.broker.deleteRecords(topic, partitionIndex, offset, timeoutMs)
     return { partitionIndex, lowWatermark, errorCode: errorCodes.none }
   } catch (error) {
-    // -1 means all records until now, and a repeated request would delete more.
+    // -1 means all records until now, and a retried request would delete more.
     return refuse(failureOf(error, offset >= 0).errorCode)
   }
 }

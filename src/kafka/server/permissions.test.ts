@@ -14,7 +14,7 @@ interface Row {
   readonly request: string
   /** `OPERATION RESOURCE NAME`. Empty: everybody may do it. */
   readonly needs: readonly string[]
-  /** What only a client with the permission sees. Without it, the answer has an error. */
+  /** A string that only a client with the permission sees. Without it, the response has an error. */
   readonly shows?: string
 }
 
@@ -242,7 +242,7 @@ const rows: readonly Row[] = [
 
 type Rule = readonly [permission: 'allow' | 'deny', need: string]
 
-/** In some answers, the field of the error has another name, and then it is a number. */
+/** In some responses, the field of the error has another name, and then it is a number. */
 const refused = /AuthorizationFailed|ErrorCode: (29|30|31|53)\b/i
 
 test('each request needs exactly its permissions', async (t) => {
@@ -271,11 +271,13 @@ test('each request needs exactly its permissions', async (t) => {
     ]
     for (const [rules, isAllowed] of cases) {
       count++
-      const answer = await ask(rules)
-      const isServed = each.shows === undefined ? !refused.test(answer) : answer.includes(each.shows)
-      if (isServed === isAllowed && answer !== '') continue
+      const response = await ask(rules)
+      const isServed = each.shows === undefined ? !refused.test(response) : response.includes(each.shows)
+      if (isServed === isAllowed && response !== '') continue
       const text = rules.map((rule) => rule.join(' ')).join(', ')
-      wrong.push(`${each.api} ${each.request}\n  with ${text || 'nothing'}, expected ${isAllowed}: ${answer}`)
+      wrong.push(
+        `${each.api} ${each.request}\n  with ${text || 'nothing'}, expected ${isAllowed}: ${response}`,
+      )
     }
   }
   assert.deepEqual(wrong, [])

@@ -8,14 +8,14 @@ import {
 import { aclNumbers } from '../codec/index.ts'
 import { type Failure, refusal } from './error-map.ts'
 
-/** What the client of a request may do. */
+/** The permissions of the client of a request. */
 export interface Permissions {
   allows(operation: AclOperation, resource: ResourceType, name: string): boolean
   /** Whether there is any name with which the client may do this. */
   allowsAny(operation: AclOperation, resource: ResourceType): boolean
 }
 
-/** Of administrators, and of everybody while there is no access control. */
+/** The permissions of administrators, and of every client while there is no access control. */
 export const everything: Permissions = { allows: () => true, allowsAny: () => true }
 
 export function permissionsOf(rules: AclRules, client: AclClient): Permissions {
@@ -44,7 +44,7 @@ export function forbidden(
   return refusal(refusals[resource], `the client has no ${operation} permission for ${about}`)
 }
 
-/** What Kafka's tools expect for each resource. */
+/** The operations that Kafka's tools expect for each resource. */
 const operationsOn: Readonly<Record<'topic' | 'group' | 'cluster', readonly AclOperation[]>> = {
   topic: ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describe-configs', 'alter-configs'],
   group: ['read', 'delete', 'describe', 'describe-configs', 'alter-configs'],

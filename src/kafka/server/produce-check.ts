@@ -29,7 +29,7 @@ const recordErrorsMax = 1_000
 
 /** A batch that can be appended. */
 export interface AcceptedBatch extends Append {
-  /** Its producer numbers its batches, so a repeated one is recognised. */
+  /** Its producer numbers its batches, so a retried one is recognised. */
   readonly isNumbered: boolean
   readonly appendTimeMs: number
   /** Undefined: the batch belongs to no transaction. */
@@ -72,7 +72,7 @@ export class ProduceCheck {
     const hasAppendTime = settingOf(topic.configuration, 'message.timestamp.type') === 'LogAppendTime'
     const checked = await call.broker.checkRecords(batch, this.#rulesOf(topic, hasAppendTime))
     if ('errorCode' in checked) {
-      // Nobody knows how far its records were expanded.
+      // The size to which its records were expanded is unknown.
       this.#checkedBytes = checkedBytesMax
       this.#recordErrorsLeft -= checked.recordErrors.length
       return checked

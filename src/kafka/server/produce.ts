@@ -21,15 +21,15 @@ const partBytesMax = 1024 * 1024
 const partBatchesMax = 4 * itemsPerTurn
 /** Other work may run after this many bytes were copied into commands. */
 const turnBytesMax = 4 * partBytesMax
-/** Errors with a text in one response. A text is many times larger than the partition in the request. */
+/** Errors with a message in one response. A message is many times larger than the partition in the request. */
 const explainedErrorsMax = 100
 
-/** A batch that can be appended, and where its answer belongs. */
+/** A batch that can be appended, and where its response belongs. */
 interface CheckedBatch extends AcceptedBatch {
-  readonly answerAt: number
+  readonly outcomeAt: number
 }
 
-/** Clients repeat a batch sooner than this after an error that passes. */
+/** Clients retry a batch sooner than this after a retriable error. */
 const earlierBatchMs = 1_000
 /** From this version on, partitions join a transaction with their first batch (KIP-890). */
 const joinVersionMin = 12
@@ -37,8 +37,8 @@ const joinVersionMin = 12
 /**
  * Appends record batches as the client sent them. Compressed records stay compressed.
  *
- * All values of `acks` get the same safety: the answer follows when a majority has the batches on disk. With 0 there is no
- * answer, and then an error ends the connection, as in Kafka. Otherwise the client would continue to send to a node that does
+ * All values of `acks` get the same safety: the response follows when a majority has the batches on disk. With 0 there is no
+ * response, and then an error ends the connection, as in Kafka. Otherwise the client would continue to send to a node that does
  * not lead.
  */
 export const produce: Handler<ProduceRequest, ProduceResponse> = withinBudget({
@@ -46,18 +46,18 @@ export const produce: Handler<ProduceRequest, ProduceResponse> = withinBudget({
     const { acks } = request
     const refused =
       acks < -1 || acks > 1 ? refusal('invalidRequiredAcks', `acks is -1, 0 or 1, not ${acks}`) : undefined
-    const answers: ProduceResponsePartition[] = []
+    const outcomes: ProduceResponsePartition[] = []
     if (refused === undefined) {
-      const checked = await withinBacklog(call, request, await checkAll(call, request, answers), answers)
-      const batches = await joinTransactions(call, request, checked, answers)
-      await appendAll(call, request, batches, answers)
+      const checked = await withinBacklog(call, request, await checkAll(call, request, outcomes), outcomes)
+      const batches = await joinTransactions(call, request, checked, outcomes)
+      await appendAll(call, request, batches, outcomes)
     } else
       for (const { partitionData } of request.topicData)
-        for (const { index } of partitionData) answers.push(failed(index, refused))
-    return answerWith(call, request, answers)
+        for (const { index } of partitionData) outcomes.push(failed(index, refused))
+    return responseWith(call, request, outcomes)
   },
   fail: (request, failure, call) =>
-    answerWith(
+    responseWith(
       call,
       request,
       request.topicData.flatMap(({ partitionData }) =>
@@ -66,40 +66,40 @@ export const produce: Handler<ProduceRequest, ProduceResponse> = withinBudget({
     ),
 })
 
-/** `answers` are in the order of the partitions in the request. */
-function answerWith(
+/** `outcomes` are in the order of the partitions in the request. */
+function responseWith(
   call: Call,
   request: ProduceRequest,
-  answers: readonly ProduceResponsePartition[],
+  outcomes: readonly ProduceResponsePartition[],
 ): ProduceResponse | undefined {
   if (request.acks === 0) {
-    const error = answers.find(({ errorCode }) => errorCode !== errorCodes.none)
+    const error = outcomes.find(({ errorCode }) => errorCode !== errorCodes.none)
     if (error !== undefined) call.endConnection(`a Produce request with acks=0 failed: ${error.errorMessage}`)
     return undefined
   }
   let errorCount = 0
-  const shorten = (answer: ProduceResponsePartition): ProduceResponsePartition =>
-    answer.errorMessage !== undefined && ++errorCount > explainedErrorsMax
-      ? { ...answer, errorMessage: undefined }
-      : answer
+  const shorten = (response: ProduceResponsePartition): ProduceResponsePartition =>
+    response.errorMessage !== undefined && ++errorCount > explainedErrorsMax
+      ? { ...response, errorMessage: undefined }
+      : response
   let first = 0
   const responses = request.topicData.map(({ name, partitionData }) => {
-    const partitionResponses = answers.slice(first, first + partitionData.length).map(shorten)
+    const partitionResponses = outcomes.slice(first, first + partitionData.length).map(shorten)
     first += partitionData.length
     return { name, partitionResponses }
   })
   const nodeEndpoints = endpointsOf(
     call,
-    answers.map(({ currentLeader: leader }) => leader),
+    outcomes.map(({ currentLeader: leader }) => leader),
   )
   return { responses, throttleTimeMs: 0, nodeEndpoints }
 }
 
-/** Checks the batches. Those that are refused get their answer now. */
+/** Checks the batches. Refused ones get their response now. */
 async function checkAll(
   call: Call,
   request: ProduceRequest,
-  answers: ProduceResponsePartition[],
+  outcomes: ProduceResponsePartition[],
 ): Promise<CheckedBatch[]> {
   const batches: CheckedBatch[] = []
   const checks = new ProduceCheck(call)
@@ -108,25 +108,25 @@ async function checkAll(
     const topic = call.broker.topic(name) ?? unknownTopic(name)
     for (const partition of partitionData) {
       const checked = await checks.check(topic, partition)
-      if ('errorCode' in checked) answers.push(failed(partition.index, checked))
+      if ('errorCode' in checked) outcomes.push(failed(partition.index, checked))
       else {
-        batches.push({ ...checked, answerAt: answers.length })
-        // Its answer takes this place when it is known.
-        answers.push(failed(partition.index, unanswered))
+        batches.push({ ...checked, outcomeAt: outcomes.length })
+        // Its response takes this place when it is known.
+        outcomes.push(failed(partition.index, noResponse))
       }
     }
   }
   return batches
 }
 
-const unanswered = refusal('unknownServerError', 'the batch has no result')
+const noResponse = refusal('unknownServerError', 'the batch has no result')
 
-/** Waits while the consumer groups of a topic are too far behind. Batches that are then refused get their answer now. */
+/** Waits while the consumer groups of a topic are too far behind. Batches that are then refused get their response now. */
 async function withinBacklog(
   call: Call,
   request: ProduceRequest,
   batches: readonly CheckedBatch[],
-  answers: ProduceResponsePartition[],
+  outcomes: ProduceResponsePartition[],
 ): Promise<readonly CheckedBatch[]> {
   if (!batches.some(({ topic }) => hasBacklogLimit(topic))) return batches
   const admitted: CheckedBatch[] = []
@@ -135,20 +135,20 @@ async function withinBacklog(
       ? await call.backlogs.admit(call, batch, timeoutOf(request.timeoutMs))
       : undefined
     if (failure === undefined) admitted.push(batch)
-    else answers[batch.answerAt] = failed(batch.partition, failure)
+    else outcomes[batch.outcomeAt] = failed(batch.partition, failure)
   })
   return admitted
 }
 
 /**
- * Finds the transaction of each batch that has one. Batches that may not join it get their answer now. A late batch of an earlier
- * transaction is among them, or the partition refuses it.
+ * Finds the transaction of each batch that has one. Batches that may not join it get their response now. A late batch of an
+ * earlier transaction is among them, or the partition refuses it.
  */
 async function joinTransactions(
   call: Call,
   request: ProduceRequest,
   batches: readonly CheckedBatch[],
-  answers: ProduceResponsePartition[],
+  outcomes: ProduceResponsePartition[],
 ): Promise<readonly CheckedBatch[]> {
   const transactional = batches.filter(({ producer }) => producer !== undefined)
   if (transactional.length === 0) return batches
@@ -158,7 +158,7 @@ async function joinTransactions(
     const joined = await join(call, request, joining)
     for (const batch of joining) {
       if (typeof joined === 'number') transactions.set(batch, joined)
-      else answers[batch.answerAt] = failed(batch.partition, joined)
+      else outcomes[batch.outcomeAt] = failed(batch.partition, joined)
     }
   })
   return batches
@@ -189,7 +189,7 @@ async function join(
       case errorCodes.producerFenced:
         return refusal('invalidProducerEpoch', 'the producer has a newer epoch')
       case errorCodes.concurrentTransactions:
-        // After this code, all clients repeat the request.
+        // After this code, all clients retry the request.
         return refusal('notEnoughReplicas', 'the last transaction of the producer is still ending')
       case errorCodes.invalidTxnState:
         return { errorCode, text: 'the partition has not joined the transaction' }
@@ -202,8 +202,8 @@ async function join(
 }
 
 /**
- * Divides the batches into parts that are appended or refused as a whole: those of one event group, with a limited size. If a
- * part could fail after half of it was done, its client would repeat too much.
+ * Divides the batches into parts that are appended or refused as a whole: those of one partition Raft group, with a limited size.
+ * If a part could fail after half of it was done, its client would retry too much.
  */
 function partsOf(batches: readonly CheckedBatch[]): CheckedBatch[][] {
   const parts: CheckedBatch[][] = []
@@ -226,12 +226,12 @@ function partsOf(batches: readonly CheckedBatch[]): CheckedBatch[][] {
   return parts
 }
 
-/** Replaces the answers of the batches by their results. */
+/** Replaces the responses of the batches by their results. */
 async function appendAll(
   call: Call,
   request: ProduceRequest,
   batches: readonly CheckedBatch[],
-  answers: ProduceResponsePartition[],
+  outcomes: ProduceResponsePartition[],
 ): Promise<void> {
   const appendPart = async (appends: readonly CheckedBatch[]): Promise<void> => {
     try {
@@ -239,7 +239,7 @@ async function appendAll(
       for (const [i, { errorCode, baseOffset, startOffset }] of results.entries()) {
         const batch = appends[i]
         if (batch === undefined) continue
-        answers[batch.answerAt] = {
+        outcomes[batch.outcomeAt] = {
           ...failed(batch.partition, outcomeOf(errorCode, batch)),
           baseOffset,
           logAppendTimeMs: batch.appendTimeMs,
@@ -247,10 +247,10 @@ async function appendAll(
         }
       }
     } catch (error) {
-      for (const { topic, partition, answerAt, isNumbered } of appends) {
+      for (const { topic, partition, outcomeAt, isNumbered } of appends) {
         const failure = failureOf(error, isNumbered)
         const isElsewhere = failure.errorCode === errorCodes.notLeaderOrFollower
-        answers[answerAt] = {
+        outcomes[outcomeAt] = {
           ...failed(partition, failure),
           currentLeader: isElsewhere ? currentLeader(call, topic, partition) : undefined,
         }
@@ -295,14 +295,14 @@ async function appendInOrder(
   }
   if (early.length === 0) return results
   await sleep(call.time, earlierBatchMs)
-  const repeat = async ([i, batch]: [number, CheckedBatch]): Promise<void> => {
+  const retry = async ([i, batch]: [number, CheckedBatch]): Promise<void> => {
     try {
       results.splice(i, 1, ...(await call.broker.append([{ ...batch, anySequence: true }], timeoutMs)))
     } catch (error) {
       results.splice(i, 1, { ...failureOf(error, batch.isNumbered), baseOffset: -1, startOffset: -1 })
     }
   }
-  await Promise.all(early.map(repeat))
+  await Promise.all(early.map(retry))
   return results
 }
 

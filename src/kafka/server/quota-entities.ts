@@ -7,14 +7,14 @@ import type {
 import { type Failure, refusal } from './error-map.ts'
 
 /**
- * To whom a quota applies, as text: `client-id=reports`, or `client-id` for all client ids without a quota of their own. Names
- * are encoded like a part of a URL. The catalog has quotas under this text.
+ * The entity of a quota, as a string: `client-id=reports`, or `client-id` for all client ids without a quota of their own. Names
+ * are encoded like a part of a URL. The catalog has quotas under this string.
  */
 type Clients = string
 
 type Kind = 'integer' | 'unsupported'
 
-/** What a quota can limit, for each kind of client. Source: QuotaConfig of Kafka 4.2. */
+/** The rates that a quota can limit, for each kind of client. Source: QuotaConfig of Kafka 4.2. */
 const keysOf: ReadonlyMap<string, ReadonlyMap<string, Kind>> = new Map([
   [
     'client-id',

@@ -1,14 +1,15 @@
-/** What a client may use at once after a pause, as a time at its rate. */
+/** The burst that a client may use after a pause, as a time at its rate. */
 const burstMs = 1_000
 const roundingMs = 0.001
 /** A request that is far too large for its quota delays the next one by at most this time. */
 const debtMsMax = 60_000
-/** Then clients that use nothing are forgotten. */
+/** Then idle clients are evicted. */
 const clientsMax = 10_000
 
 /**
- * How much clients have used of a rate per second. Each use is allowed at once and costs the time that the rate needs for it. Who
- * has used more than there was has a debt, and waits until it is over. So no amount is too large, and the average is the rate.
+ * How much clients have used of a rate per second. Each use is allowed at once and costs the time that the rate needs for it. A
+ * client that has used more than there was has a debt, and waits until it is over. So no amount is too large, and the average is
+ * the rate.
  */
 export class QuotaRates {
   /** Until when a client has used its rate. Without an entry: it has used nothing for `burstMs`. */
@@ -19,7 +20,7 @@ export class QuotaRates {
     return Math.max(0, (this.#usedUntilMs.get(client) ?? 0) - nowMs)
   }
 
-  /** What the client can use without a debt. */
+  /** The amount that the client can use without a debt. */
   available(client: string, rate: number, nowMs: number): number {
     return Math.max(0, ((nowMs - this.#startMs(client, nowMs)) * rate) / 1_000)
   }
@@ -48,7 +49,7 @@ export class QuotaRates {
   #forget(nowMs: number): void {
     for (const [client, untilMs] of this.#usedUntilMs)
       if (untilMs <= nowMs - burstMs) this.#usedUntilMs.delete(client)
-    // All are in use. Whoever was first has its quota again.
+    // All are in use. The client that was first has its quota again.
     for (const client of this.#usedUntilMs.keys()) {
       if (this.#usedUntilMs.size <= clientsMax / 2) break
       this.#usedUntilMs.delete(client)

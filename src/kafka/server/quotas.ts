@@ -1,7 +1,7 @@
 import { errorCodes, type FetchResponse, type ProduceRequest, type ProduceResponse } from '../codec/index.ts'
 import type { Call, Handler } from './call.ts'
 
-/** A Fetch may get as much as its client can use in this time, so that there are few answers with little. */
+/** A Fetch may get as much as its client can use in this time, so that there are few responds with little. */
 const fetchedMsMin = 100
 /**
  * Longest pause of a consumer. If its debt is larger, its next Fetch gets no records and another pause. In between there is time
@@ -34,14 +34,14 @@ export function withProducerQuota(
   }
 }
 
-/** What requests for records have in common. */
+/** The fields that Fetch and ShareFetch share. */
 interface FetchedRecords {
   readonly responses: readonly {
     readonly partitions: readonly { readonly records: readonly Uint8Array[] | undefined }[]
   }[]
 }
 
-/** As `withProducerQuota`. While the client has a debt, `serveInDebt` answers without records. */
+/** As `withProducerQuota`. While the client has a debt, `serveInDebt` responds without records. */
 export function withConsumerQuota<
   Request extends { readonly maxBytes: number },
   Response extends FetchedRecords,
@@ -85,7 +85,7 @@ async function fetchWithin<Request extends { readonly maxBytes: number }, Respon
   return response && { ...response, throttleTimeMs }
 }
 
-/** The answer to a Fetch without records. Clients know it from Kafka. */
+/** The response to a Fetch without records. Clients know it from Kafka. */
 export async function fetchNothing(): Promise<FetchResponse> {
   return { throttleTimeMs: 0, errorCode: errorCodes.none, sessionId: 0, responses: [], nodeEndpoints: [] }
 }

@@ -30,7 +30,7 @@ export class RequestBuffers {
     return buffer.subarray(0, size)
   }
 
-  /** Nobody refers to the request any more. Other memory than that of `take` is ignored. */
+  /** Nothing refers to the request any more. Other memory than that of `take` is ignored. */
   give(request: Uint8Array): void {
     if (!this.#lent.delete(request.buffer)) return
     request.fill(0xff, 0, erasedBytes)

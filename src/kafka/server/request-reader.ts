@@ -55,7 +55,7 @@ export class RequestReader {
     return `after ${this.receivedBytes} of the ${this.#size} bytes of a request`
   }
 
-  /** Of the request that has begun. */
+  /** The bytes of the request that has begun. */
   get receivedBytes(): number {
     return this.#open === undefined ? this.#rest.length : this.#open.filled
   }

@@ -50,13 +50,13 @@ async function run(exchange: SaslExchange, ...messages: readonly string[]): Prom
     if ('errorCode' in step) return 'refused'
     text =
       step.proved === undefined
-        ? (utf8Decode(step.answer) ?? '')
-        : `${step.proved.user} ${utf8Decode(step.answer)}`
+        ? (utf8Decode(step.response) ?? '')
+        : `${step.proved.user} ${utf8Decode(step.response)}`
   }
   return text
 }
 
-test('SCRAM-SHA-256 gives the answers of RFC 7677', async () => {
+test('SCRAM-SHA-256 gives the responses of RFC 7677', async () => {
   const exchange = exampleExchange()
   assert.equal(
     await run(exchange, first),

@@ -9,8 +9,8 @@ import type { Authenticator, Credentials, ScramMechanism, ScramVerifier } from '
 import { type Failure, refusal } from './error-map.ts'
 
 /**
- * The server side of SASL mechanisms. A client learns nothing from an answer, nor from the time until it arrives, about whether a
- * user exists.
+ * The server side of SASL mechanisms. A client learns nothing from a response, nor from the time until it arrives, about whether
+ * a user exists.
  */
 
 /** One login. It ends with a user or a failure. */
@@ -19,7 +19,7 @@ export interface SaslExchange {
 }
 
 export interface SaslStep {
-  readonly answer: Uint8Array
+  readonly response: Uint8Array
   /** Undefined: the client has to send another message. */
   readonly proved?: Proved
 }
@@ -53,7 +53,7 @@ export function plainExchange(
       const by = await verify(user, password)
       if (by === undefined) return refused('Authentication failed: Invalid username or password')
       if (identity !== '' && identity !== user) return otherIdentity
-      return { answer: emptyBytes, proved: { user, by } }
+      return { response: emptyBytes, proved: { user, by } }
     },
   }
 }
@@ -72,7 +72,7 @@ export function tokenExchange(userOf: (token: string) => string | undefined): Sa
       if (user === undefined) return refused('the token is not valid')
       const wanted = nameFrom(identity[1] ?? '')
       return wanted === '' || wanted === user
-        ? { answer: emptyBytes, proved: { user, by: token } }
+        ? { response: emptyBytes, proved: { user, by: token } }
         : otherIdentity
     },
   }
@@ -103,9 +103,9 @@ export function scramExchange({ mechanism, authenticator, nonce, verifierOf }: S
     if (identity !== '' && nameFrom(identity) !== user) return otherIdentity
     known = verifierOf(user)
     const { verifier } = known
-    const answer = `r=${clientNonce}${nonce},s=${base64(verifier.salt)},i=${verifier.iterations}`
-    begun = { user, messages: { header, bare, answer, nonce: `${clientNonce}${nonce}` } }
-    return { answer: utf8Encode(answer) }
+    const response = `r=${clientNonce}${nonce},s=${base64(verifier.salt)},i=${verifier.iterations}`
+    begun = { user, messages: { header, bare, response, nonce: `${clientNonce}${nonce}` } }
+    return { response: utf8Encode(response) }
   }
   return {
     async next(bytes) {
@@ -120,30 +120,30 @@ export function scramExchange({ mechanism, authenticator, nonce, verifierOf }: S
         return refused(
           `Authentication failed during authentication due to invalid credentials with SASL mechanism ${mechanism}`,
         )
-      return { answer: utf8Encode(`v=${base64(signature)}`), proved: { user, by: known.credentials } }
+      return { response: utf8Encode(`v=${base64(signature)}`), proved: { user, by: known.credentials } }
     },
   }
 }
 
-/** What both sides have said before the proof. */
+/** The messages of both sides before the proof. */
 interface ScramMessages {
   readonly header: string
   readonly bare: string
-  readonly answer: string
+  readonly response: string
   readonly nonce: string
 }
 
 function readProof(
   message: string,
-  { header, bare, answer, nonce }: ScramMessages,
+  { header, bare, response, nonce }: ScramMessages,
 ): { readonly authMessage: Uint8Array; readonly proof: Uint8Array } | undefined {
   const [, withoutProof, binding, sentNonce, proof = ''] =
     /^(c=([^,]*),r=([^,]*)(?:,.*)?),p=([^,]*)$/s.exec(message) ?? []
   const bytes = bytesFromBase64(proof)
-  // librdkafka 2.0 sends its own nonce twice. As in Kafka, the end of the text counts: the server has chosen it.
-  const isAnswer = sentNonce?.endsWith(nonce) === true
-  if (binding !== base64(utf8Encode(header)) || !isAnswer || bytes === undefined) return undefined
-  return { authMessage: utf8Encode(`${bare},${answer},${withoutProof}`), proof: bytes }
+  // librdkafka 2.0 sends its own nonce twice. As in Kafka, the end of the string counts: the server has chosen it.
+  const hasNonce = sentNonce?.endsWith(nonce) === true
+  if (binding !== base64(utf8Encode(header)) || !hasNonce || bytes === undefined) return undefined
+  return { authMessage: utf8Encode(`${bare},${response},${withoutProof}`), proof: bytes }
 }
 
 /** The name that a client has written with =2C for a comma and =3D for an equals sign. Undefined: it is not valid. */

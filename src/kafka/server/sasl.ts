@@ -71,7 +71,7 @@ function scram(access: KafkaAccess, entropy: Entropy, mechanism: ScramMechanism)
     nonce: `${randomU64(entropy).toString(36)}${randomU64(entropy).toString(36)}`,
     verifierOf(user) {
       const credentials = credentialsOf(access.users, user) ?? {}
-      // Made for every user, so that the answer always takes as long.
+      // Made for every user, so that the response always takes as long.
       const verifierOfNobody = decoy(access, mechanism, user)
       return { credentials, verifier: credentials[field] ?? verifierOfNobody }
     },
@@ -99,30 +99,30 @@ export const saslHandshake: Handler<SaslHandshakeRequest, SaslHandshakeResponse>
   async handle({ access, entropy, session, version }, { mechanism }) {
     const begin = access && mechanisms.get(mechanism)
     if (access === undefined || begin === undefined)
-      return handshakeAnswer(errorCodes.unsupportedSaslMechanism)
+      return handshakeResponse(errorCodes.unsupportedSaslMechanism)
     session.exchange = begin(access, entropy)
     session.isRaw = version === 0
-    return handshakeAnswer(errorCodes.none)
+    return handshakeResponse(errorCodes.none)
   },
-  fail: (_, { errorCode }) => handshakeAnswer(errorCode),
+  fail: (_, { errorCode }) => handshakeResponse(errorCode),
 }
 
-function handshakeAnswer(errorCode: number): SaslHandshakeResponse {
+function handshakeResponse(errorCode: number): SaslHandshakeResponse {
   return { errorCode, mechanisms: [...mechanisms.keys()] }
 }
 
 export const saslAuthenticate: Handler<SaslAuthenticateRequest, SaslAuthenticateResponse> = {
   async handle(call, { authBytes }) {
-    const answer = await proceed(call, authBytes)
-    if (!('errorCode' in answer)) return authenticateAnswer(answer.bytes, undefined, answer.lifeMs)
-    call.endAfterAnswer(`its login has failed: ${answer.text}`)
-    return authenticateAnswer(emptyBytes, answer)
+    const response = await proceed(call, authBytes)
+    if (!('errorCode' in response)) return authenticateResponse(response.bytes, undefined, response.lifeMs)
+    call.endAfterResponse(`its login has failed: ${response.text}`)
+    return authenticateResponse(emptyBytes, response)
   },
-  fail: (_, failure) => authenticateAnswer(emptyBytes, failure),
+  fail: (_, failure) => authenticateResponse(emptyBytes, failure),
 }
 
 /** `lifeMs`: the client must authenticate again within this time (KIP-368). 0: its login does not end by itself. */
-function authenticateAnswer(
+function authenticateResponse(
   authBytes: Uint8Array,
   failure: Failure | undefined,
   lifeMs = 0,
@@ -135,11 +135,12 @@ function authenticateAnswer(
   }
 }
 
-/** Answers a message without a header. Error `frame-malformed`: the client must lose its connection, as in Kafka. */
-export async function answerRaw(call: LoginCall, message: Uint8Array): Promise<Uint8Array> {
-  const answer = await proceed(call, message)
-  if ('errorCode' in answer) throw new QuorateError('frame-malformed', `the login has failed: ${answer.text}`)
-  return answer.bytes
+/** Responds to a message without a header. Error `frame-malformed`: the client must lose its connection, as in Kafka. */
+export async function serveRaw(call: LoginCall, message: Uint8Array): Promise<Uint8Array> {
+  const response = await proceed(call, message)
+  if ('errorCode' in response)
+    throw new QuorateError('frame-malformed', `the login has failed: ${response.text}`)
+  return response.bytes
 }
 
 type LoginCall = Pick<Call, 'access' | 'session'>
@@ -159,12 +160,12 @@ async function proceed(
     session.isRaw = false
   }
   if ('errorCode' in step) return step
-  const { answer, proved } = step
-  if (proved === undefined) return { bytes: answer }
+  const { response, proved } = step
+  if (proved === undefined) return { bytes: response }
   if (session.login !== undefined && session.login.user !== proved.user)
     return refusal('saslAuthenticationFailed', 'a connection cannot change its user')
   session.login = loginOf(access, proved)
-  return { bytes: answer, lifeMs: lifeOf(access, proved) }
+  return { bytes: response, lifeMs: lifeOf(access, proved) }
 }
 
 /** A password is valid until it changes, and nobody knows when that is. Then the client connects anew. */

@@ -54,7 +54,7 @@ export const describeUserScramCredentials: Handler<
       let failure = none
       if (count > 1) failure = refusal('duplicateResource', `the request has ${user} more than once`)
       else if (credentialInfos.length === 0) failure = refusal('resourceNotFound', `${user} has no password`)
-      return { user, ...answerOf(failure), credentialInfos: failure === none ? credentialInfos : [] }
+      return { user, ...fieldsOf(failure), credentialInfos: failure === none ? credentialInfos : [] }
     })
     return described(
       none,
@@ -68,10 +68,10 @@ function described(
   failure: Failure,
   results: DescribeUserScramCredentialsResponse['results'],
 ): DescribeUserScramCredentialsResponse {
-  return { throttleTimeMs: 0, ...answerOf(failure), results }
+  return { throttleTimeMs: 0, ...fieldsOf(failure), results }
 }
 
-function answerOf({ errorCode, text }: Failure): { errorCode: number; errorMessage: string | undefined } {
+function fieldsOf({ errorCode, text }: Failure): { errorCode: number; errorMessage: string | undefined } {
   return { errorCode, errorMessage: text }
 }
 
@@ -130,7 +130,7 @@ async function altered(
   failureOfUser: (user: string) => Failure,
 ): Promise<AlterUserScramCredentialsResponse> {
   const users = await usersIn(call, request)
-  const results = await mapInTurns(call.time, users, (user) => ({ user, ...answerOf(failureOfUser(user)) }))
+  const results = await mapInTurns(call.time, users, (user) => ({ user, ...fieldsOf(failureOfUser(user)) }))
   return { throttleTimeMs: 0, results }
 }
 
@@ -146,7 +146,7 @@ function changeOf(
   if (user === '' || user.startsWith('\0'))
     return refusal('unacceptableCredential', 'no user can have this name')
   const before = access.users.user(user)
-  // Who has roles may do things outside of topics, and so could whoever knows the new password.
+  // A user with roles has permissions beyond topics, and anyone who knows the new password would get them.
   if (permissions !== everything && (before?.roles.length ?? 0) > 0)
     return refusal(
       'clusterAuthorizationFailed',

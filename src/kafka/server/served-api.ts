@@ -11,9 +11,9 @@ export interface Served {
   write(writer: KafkaWriter): void
 }
 
-/** A kind of request that this server answers, in all versions that the codec knows. */
+/** A kind of request that this server handles, in all versions that the codec knows. */
 export interface ServedApi extends Api {
-  /** Serves a request, whose header was read. Undefined: it has no answer. Error: `frame-malformed`. */
+  /** Serves a request, whose header was read. Undefined: it has no response. Error: `frame-malformed`. */
   serve(call: Call, reader: KafkaReader): Promise<Served | undefined>
 }
 
@@ -47,8 +47,8 @@ export function api<Request, Response extends object>(
         response = await handler.fail(request, failure, call)
       }
       if (response === undefined) return undefined
-      const answer = response
-      return { response, write: (writer) => write(writer, answer, call.version) }
+      const known = response
+      return { response, write: (writer) => write(writer, known, call.version) }
     },
   }
 }

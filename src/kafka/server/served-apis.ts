@@ -49,7 +49,7 @@ const limitedShareFetch = withConsumerQuota(shareFetch, (call, request) =>
 )
 
 /**
- * What a client must be allowed to do for each request. The rules are Kafka's. While there is no access control, everybody may do
+ * The permission that each request needs. The rules are Kafka's. While there is no access control, everybody may do
  * everything.
  */
 const guarded = {
@@ -541,7 +541,7 @@ export const servedApis: ReadonlyMap<number, ServedApi> = new Map(
   ].map((served) => [served.key, served]),
 )
 
-/** What a client can do before it has authenticated. */
+/** The requests that a client may send before it has authenticated. */
 export const loginApis: ReadonlySet<number> = new Set([
   apiKeys.apiVersions,
   apiKeys.saslHandshake,
@@ -577,7 +577,7 @@ function apiVersionsResponse(errorCode: number): ApiVersionsResponse {
 }
 
 /**
- * The answer to ApiVersions in a version that this server does not know. It has the shape of version 0, which all clients can
+ * The response to ApiVersions in a version that this server does not know. It has the shape of version 0, which all clients can
  * read.
  */
 export const unknownApiVersions: Served = {

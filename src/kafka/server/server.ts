@@ -20,18 +20,18 @@ import {
   readRequestHeader,
   writeResponseHeader,
 } from '../codec/index.ts'
-import { currentPermissions, isStranger, type KafkaAccess } from './access.ts'
+import { currentPermissions, isUnauthenticated, type KafkaAccess } from './access.ts'
 import { BacklogGate } from './backlog-gate.ts'
 import { type BrokerSettings, defaultBrokerSettings } from './broker-settings.ts'
 import type { Call, Services } from './call.ts'
-import type { Answer, Exchange } from './client-connection.ts'
+import type { Exchange, ResponseBytes } from './client-connection.ts'
 import { ClientQuotas } from './client-quotas.ts'
 import { ConnectionServer } from './connection-server.ts'
 import { countOne, createCounts, type KafkaCounts } from './counts.ts'
 import { FetchMemory } from './fetch-memory.ts'
 import { GroupHost } from './group-host.ts'
 import { defaultKafkaLimits, type KafkaLimits } from './limits.ts'
-import { answerRaw } from './sasl.ts'
+import { serveRaw } from './sasl.ts'
 import type { Served } from './served-api.ts'
 import { loginApis, servedApis, unknownApiVersions } from './served-apis.ts'
 import { ShareHost } from './share-host.ts'
@@ -63,7 +63,7 @@ export interface KafkaServer {
    * control. Errors: `address-in-use`, `address-invalid`.
    */
   listen(address: Address, isLoginRequired?: boolean): Promise<Listener>
-  /** Answers the requests that have arrived, and closes all connections. */
+  /** Responds to the requests that have arrived, and closes all connections. */
   stop(): Promise<void>
 }
 
@@ -97,7 +97,7 @@ export function createKafkaServer(options: KafkaServerOptions): KafkaServer {
     reportBug,
   }
   const requests = new RequestServer(services, counts)
-  const serve = (request: Uint8Array, exchange: Exchange): Promise<Answer> =>
+  const serve = (request: Uint8Array, exchange: Exchange): Promise<ResponseBytes> =>
     requests.serve(request, exchange)
   const admit = (remote: string): number => quotas.connect(remote)
   const connections = new ConnectionServer({
@@ -109,7 +109,7 @@ export function createKafkaServer(options: KafkaServerOptions): KafkaServer {
     counts,
     admit,
     serve,
-    isStranger: (session, remote) => isStranger({ access, session, remote }),
+    isUnauthenticated: (session, remote) => isUnauthenticated({ access, session, remote }),
   })
   return {
     counts,
@@ -129,7 +129,7 @@ export function createKafkaServer(options: KafkaServerOptions): KafkaServer {
  */
 const largeRequestBytesMin = 64 * 1024
 
-/** Finds the handler of a request, and writes its answer. */
+/** Finds the handler of a request, and writes its response. */
 class RequestServer {
   readonly #services: Services
   readonly #counts: KafkaCounts
@@ -140,29 +140,26 @@ class RequestServer {
     this.#counts = counts
   }
 
-  /** Error: `frame-malformed` for a request that has no answer. The client must then lose its connection, as in Kafka. */
-  async serve(request: Uint8Array, exchange: Exchange): Promise<Answer> {
+  /** Error: `frame-malformed` for a request that has no response. The client must then lose its connection, as in Kafka. */
+  async serve(request: Uint8Array, exchange: Exchange): Promise<ResponseBytes> {
     const { access, time } = this.#services
     const { session, remote } = exchange
-    if (session.isRaw) return rawFrame(await answerRaw({ access, session }, request))
+    if (session.isRaw) return rawFrame(await serveRaw({ access, session }, request))
     const reader = new KafkaReader(request)
     const header = readRequestHeader(reader)
     const { apiKey, apiVersion, clientId = '' } = header
     const api = servedApis.get(apiKey)
-    if (api === undefined) throw unanswerable(header, `API ${apiKey}, which is not served`)
+    if (api === undefined) throw unservable(header, `API ${apiKey}, which is not served`)
     countOne(this.#counts.requests, api.name)
     const isServed = apiVersion >= api.versionMin && apiVersion <= api.versionMax
     if (!isServed && apiKey !== apiKeys.apiVersions) {
       const served = `${api.versionMin} to ${api.versionMax}`
-      throw unanswerable(
-        header,
-        `${api.name} in version ${apiVersion}, but the versions ${served} are served`,
-      )
+      throw unservable(header, `${api.name} in version ${apiVersion}, but the versions ${served} are served`)
     }
     const isLarge = request.length >= largeRequestBytesMin && apiKey !== apiKeys.produce
     if (isLarge) await time.yieldBulkTurn()
     const problem = loginApis.has(apiKey) ? undefined : session.problem(access)
-    if (problem !== undefined) throw unanswerable(header, `${api.name}, but ${problem}`)
+    if (problem !== undefined) throw unservable(header, `${api.name}, but ${problem}`)
     const permissions = currentPermissions({ access, session, remote })
     const call: Call = { ...this.#services, ...exchange, version: apiVersion, clientId, permissions }
     const served = isServed ? await api.serve(call, reader) : unknownApiVersions
@@ -174,7 +171,7 @@ class RequestServer {
   }
 
   /** Yields between the slices of a long response. */
-  *#write(header: RequestHeader, { response, write }: Served): Generator<void, Answer, void> {
+  *#write(header: RequestHeader, { response, write }: Served): Generator<void, ResponseBytes, void> {
     const structs = [response]
     for (let count = 1, struct = structs.pop(); struct !== undefined; struct = structs.pop()) {
       this.#countErrors(struct, structs)
@@ -201,12 +198,12 @@ class RequestServer {
   }
 }
 
-function rawFrame(message: Uint8Array): Answer {
+function rawFrame(message: Uint8Array): ResponseBytes {
   const size = new Uint8Array(4)
   new DataView(size.buffer).setInt32(0, message.length)
   return [concatBytes([size, message])]
 }
 
-function unanswerable({ clientId = '' }: RequestHeader, what: string): QuorateError {
+function unservable({ clientId = '' }: RequestHeader, what: string): QuorateError {
   return new QuorateError('frame-malformed', `the client "${clientId}" asked for ${what}`)
 }

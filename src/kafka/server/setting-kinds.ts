@@ -1,4 +1,4 @@
-/** Values of configurations are text. A kind says which texts Kafka accepts for a name. */
+/** Values of configurations are strings. A kind says which strings Kafka accepts for a name. */
 export type SettingKind =
   | { readonly type: 'boolean' }
   | { readonly type: 'string' }
@@ -12,7 +12,7 @@ export interface GroupSetting {
   readonly kind: SettingKind
   /** Undefined: there is no value unless someone sets one. */
   readonly defaultValue: string | undefined
-  /** Why a value of this kind is still wrong. The text must not contain a secret. */
+  /** Why a value of this kind is still wrong. The message must not contain a secret. */
   readonly check?: (value: string) => string | undefined
   /** A secret. It is never returned, logged or listed. */
   readonly isSensitive: boolean
@@ -28,7 +28,7 @@ export const word = (...words: string[]): SettingKind => ({ type: 'word', words 
 export const int = (min: number, max: number = int32Max): SettingKind => ({ type: 'int', min, max })
 export const long = (min: number): SettingKind => ({ type: 'long', min })
 
-/** Of all values but strings. Nobody needs more, and parsing a long number is slow. */
+/** The limit for all values but strings. No setting needs more, and parsing a long number is slow. */
 export const valueLengthMax = 1_000
 const integerPattern = /^[+-]?\d+$/
 /** The decimal forms of Java's `Double.parseDouble`. */
@@ -62,7 +62,7 @@ function javaDouble(number: number): string {
   return `${digits}${digits.includes('.') ? '' : '.0'}${isPlain ? '' : `E${Number(exponent)}`}`
 }
 
-/** For a canonical value: why Kafka refuses this value; undefined if it accepts it. The text has no value if that is a secret. */
+/** For a canonical value: why Kafka refuses this value; undefined if it accepts it. The message omits a secret value. */
 export function valueProblem(
   name: string,
   kind: SettingKind,

@@ -22,7 +22,7 @@ interface AcknowledgedPartition extends SessionPartition {
 export const shareAcknowledge: Handler<ShareAcknowledgeRequest, ShareAcknowledgeResponse> = {
   async handle(call, request) {
     const session = call.shares.sessions.enter(request, call, false)
-    if (isFailure(session)) return answerWith(call, request, session, [])
+    if (isFailure(session)) return responseWith(call, request, session, [])
     const results = await mapInTurns(
       call.time,
       partitionsOf(request),
@@ -33,9 +33,9 @@ export const shareAcknowledge: Handler<ShareAcknowledgeRequest, ShareAcknowledge
       parallelItemsMax,
     )
     if (isLastOf(request)) call.shares.sessions.end(session)
-    return answerWith(call, request, none, results)
+    return responseWith(call, request, none, results)
   },
-  fail: (request, failure, call) => answerWith(call, request, failure, []),
+  fail: (request, failure, call) => responseWith(call, request, failure, []),
 }
 
 /** The partitions of a request, without their topics. */
@@ -73,7 +73,7 @@ export function readRefusal(call: Call, { topic, group }: SharePlace): Failure |
   return forbidden(client, 'read', 'topic', topic.name) ?? forbidden(client, 'read', 'group', group)
 }
 
-/** Takes over what a member says about its records. The caller saves the partition before it answers. */
+/** Takes over what a member says about its records. The caller saves the partition before it responds. */
 export async function acknowledge(
   call: Call,
   session: ShareSession,
@@ -113,19 +113,19 @@ export function leaderFor(
 }
 
 /** Puts the partitions of each topic together. */
-export function byTopic<Answer>(
-  answers: readonly { readonly topicId: string; readonly answer: Answer }[],
-): { readonly topicId: string; readonly partitions: Answer[] }[] {
-  const topics = new Map<string, Answer[]>()
-  for (const { topicId, answer } of answers) {
+export function byTopic<Outcome>(
+  outcomes: readonly { readonly topicId: string; readonly response: Outcome }[],
+): { readonly topicId: string; readonly partitions: Outcome[] }[] {
+  const topics = new Map<string, Outcome[]>()
+  for (const { topicId, response } of outcomes) {
     const partitions = topics.get(topicId)
-    if (partitions === undefined) topics.set(topicId, [answer])
-    else partitions.push(answer)
+    if (partitions === undefined) topics.set(topicId, [response])
+    else partitions.push(response)
   }
   return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }))
 }
 
-function answerWith(
+function responseWith(
   call: Call,
   { groupId = '' }: ShareAcknowledgeRequest,
   { errorCode, text }: Failure,
@@ -134,7 +134,7 @@ function answerWith(
   const responses = byTopic(
     results.map((result) => ({
       topicId: result.topicId,
-      answer: {
+      response: {
         partitionIndex: result.partition,
         errorCode: result.failure.errorCode,
         errorMessage: result.failure.text,

@@ -1,4 +1,4 @@
-// Consumers of a share group on three simulated machines. Leaders are killed while requests wait for their answers.
+// Consumers of a share group on three simulated machines. Leaders are killed while requests wait for their responses.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isThorough } from '../../../test/support/slow.ts'
@@ -28,7 +28,7 @@ interface Worker {
 class Shift {
   kills = 0
   readonly accepted = new Set<number>()
-  /** Accepted by their worker, who got no answer. */
+  /** Accepted by their worker, who got no response. */
   readonly unsure = new Set<number>()
   /** The highest delivery count of each record. */
   readonly #counts = new Map<number, number>()
@@ -89,7 +89,7 @@ class Shift {
       return shareFetch.handle(call, request)
     })
     const results = response?.responses.flatMap(({ partitions }) => partitions) ?? []
-    this.#answered(accepting, results[0]?.acknowledgeErrorCode)
+    this.#responded(accepting, results[0]?.acknowledgeErrorCode)
     for (const { acquiredRecords } of results)
       for (const { firstOffset, lastOffset, deliveryCount } of acquiredRecords)
         for (let offset = firstOffset; offset <= lastOffset; offset++) {
@@ -110,11 +110,11 @@ class Shift {
     const response = await this.#ask(worker, canKill, (call) =>
       shareAcknowledge.handle(call, { ...this.#sessionOf(worker), isRenewAck: false, topics }),
     )
-    this.#answered(held, response?.responses[0]?.partitions[0]?.errorCode)
+    this.#responded(held, response?.responses[0]?.partitions[0]?.errorCode)
   }
 
-  /** Undefined: there was no answer. */
-  #answered(offsets: readonly number[], errorCode: number | undefined): void {
+  /** Undefined: there was no response. */
+  #responded(offsets: readonly number[], errorCode: number | undefined): void {
     const outcome = errorCode === errorCodes.none ? this.accepted : this.unsure
     if (errorCode !== errorCodes.invalidRecordState) for (const offset of offsets) outcome.add(offset)
   }
@@ -130,7 +130,7 @@ class Shift {
     return { groupId: group, memberId: member, shareSessionEpoch: epoch }
   }
 
-  /** Undefined if there is no answer. The worker then begins again, as a client with a new connection does. */
+  /** Undefined if there is no response. The worker then begins again, as a client with a new connection does. */
   async #ask<Response extends { readonly errorCode: number }>(
     worker: Worker,
     canKill: boolean,

@@ -32,33 +32,33 @@ const readBytesMax = 1024 * 1024
 const deliveryCountMax = 0x7fff
 
 /**
- * Delivers records that nobody else works on. The request also acknowledges earlier ones. The answer waits until both are
+ * Delivers records that nobody else works on. The request also acknowledges earlier ones. The response waits until both are
  * durable, with one save.
  */
 export const shareFetch: Handler<ShareFetchRequest, ShareFetchResponse> = {
   async handle(call, request) {
     const { sessions } = call.shares
     const session = sessions.enter(request, call, true)
-    if (isFailure(session)) return answerWith(call, request, session, [])
+    if (isFailure(session)) return responseWith(call, request, session, [])
     const forgotten = request.forgottenTopicsData.flatMap(({ topicId, partitions }) =>
       partitions.map((partition) => ({ topicId, partition })),
     )
     const refused = isLastOf(request)
       ? undefined
       : sessions.change(session, { added: partitionsOf(request), forgotten })
-    if (refused !== undefined) return answerWith(call, request, refused, [])
+    if (refused !== undefined) return responseWith(call, request, refused, [])
     call.passOn()
     const delivery = new ShareFetch(call, request, session)
     await delivery.acknowledge()
     if (!isLastOf(request)) await delivery.deliver()
     await delivery.save()
     if (isLastOf(request)) sessions.end(session)
-    return answerWith(call, request, none, delivery.results)
+    return responseWith(call, request, none, delivery.results)
   },
-  fail: (request, failure, call) => answerWith(call, request, failure, []),
+  fail: (request, failure, call) => responseWith(call, request, failure, []),
 }
 
-/** What was done for one partition. */
+/** The outcome for one partition. */
 interface Result extends SessionPartition {
   /** Has the acknowledgements. Undefined if there were none, or if they were refused. */
   acknowledged: HostedShare | undefined
@@ -111,7 +111,7 @@ class ShareFetch {
     if (this.#results.size === 0 && waitMs > 0 && this.#recordsLeft > 0) await this.#wait(waitMs)
   }
 
-  /** Nobody learns of a delivery or an acknowledgement that is not durable. */
+  /** No member learns of a delivery or an acknowledgement that is not durable. */
   async save(): Promise<void> {
     const results = [...this.#results.values()]
     await Promise.all(
@@ -242,7 +242,7 @@ class ShareFetch {
         if (isOver) break
         isOffered = false
         await this.#take()
-        // Nobody offers anything there any more. The member asks again.
+        // That share makes no more offers. The member asks again.
         if (hosted.some((share) => !share.isCurrent)) break
       }
     } finally {
@@ -278,7 +278,7 @@ function storedBatches(
   })
 }
 
-/** Those with a delivered record. Both lists are in order. */
+/** The batches with a delivered record. Both lists are in order. */
 function batchesWith(batches: readonly Uint8Array[], delivered: readonly DeliveredRecords[]): Uint8Array[] {
   let next = 0
   return batches.filter((batch) => {
@@ -288,14 +288,14 @@ function batchesWith(batches: readonly Uint8Array[], delivered: readonly Deliver
   })
 }
 
-function answerWith(
+function responseWith(
   call: Call,
   { groupId = '' }: ShareFetchRequest,
   { errorCode, text }: Failure,
   results: Iterable<Result>,
 ): ShareFetchResponse {
   const responses = byTopic(
-    Array.from(results, (result) => ({ topicId: result.topicId, answer: partitionAnswer(call, result) })),
+    Array.from(results, (result) => ({ topicId: result.topicId, response: partitionResponse(call, result) })),
   )
   const leaders = responses.flatMap(({ partitions }) => partitions.map((each) => each.currentLeader))
   return {
@@ -308,7 +308,7 @@ function answerWith(
   }
 }
 
-function partitionAnswer(call: Call, result: Result): ShareFetchResponsePartition {
+function partitionResponse(call: Call, result: Result): ShareFetchResponsePartition {
   const { partition, failure, acknowledgeFailure, batches, delivered } = result
   return {
     partitionIndex: partition,

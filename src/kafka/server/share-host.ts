@@ -85,7 +85,7 @@ export class ShareHost {
     const known = this.find(place)
     if (known !== undefined) {
       known.refresh(nowMs)
-      // They are forgotten if the metrics were read before the first save of the group.
+      // They are lost if the metrics were read before the first save of the group.
       known.share.counts = this.measures.countsOf(place)
       return known
     }
@@ -127,7 +127,7 @@ export class ShareHost {
     share.changed()
   }
 
-  /** What no member waits for. */
+  /** A save for which no member waits. */
   #save(share: HostedShare): void {
     share.save().catch((error: unknown) => {
       if (!isQuorateError(error)) throw error

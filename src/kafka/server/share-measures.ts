@@ -5,7 +5,7 @@ import { newShareCounts, type ShareCounts, SharePartition } from '../share-group
 import { type HostedShare, placeOf, type SharePlace } from './hosted-share.ts'
 import { shareSettings } from './share-settings.ts'
 
-/** What a share group has still to do in a partition. */
+/** The work that a share group has left in a partition. */
 export interface ShareLag {
   readonly group: string
   readonly topic: string
@@ -14,11 +14,11 @@ export interface ShareLag {
   readonly committed: number
   /** Records that are not done. */
   readonly records: number
-  /** Those of them that consumers work on. */
+  /** The records among them that consumers hold. */
   readonly held: number
 }
 
-/** What a share group has done with a topic. */
+/** The counters of a share group for a topic. */
 export interface ShareWork {
   readonly group: string
   readonly topic: string

@@ -1,4 +1,6 @@
-/** Where share groups are in partitions, for administrators. The leaders of the partitions notice a change by its version. */
+/**
+ * The positions of share groups in partitions, for administrators. The leaders of the partitions notice a change by its version.
+ */
 import { QuorateError } from '../../base/util/index.ts'
 import { type Broker, partitionName, type Topic } from '../broker/index.ts'
 import {
@@ -24,7 +26,7 @@ import { distinct, firstTimes, mapInTurns, parallelItemsMax } from './turns.ts'
 const timeoutMs = 30_000
 /** Members that are still busy can change the state at the same time. */
 const attemptsMax = 10
-/** Of a topic that does not exist. */
+/** The id of a topic that does not exist. */
 const noTopicId = '0'.repeat(32)
 const repeated = refusal('invalidRequest', 'the request has this partition more than once')
 
@@ -56,7 +58,7 @@ function describeGroup(
   const { broker, groups } = call
   const refusalFor = (name: string): Failure | undefined => forbidden(call, 'describe', 'topic', name)
   if (!groups.use(({ shares }) => shares.has(groupId)))
-    return { groupId, topics: [], ...answerOf(noGroup(groupId)) }
+    return { groupId, topics: [], ...fieldsOf(noGroup(groupId)) }
   const isFirst = firstTimes()
   const topics =
     wanted === undefined
@@ -76,7 +78,7 @@ function describeGroup(
       : wanted.map(({ topicName, partitions }) => {
           const refused = refusalFor(topicName)
           if (refused !== undefined) {
-            const unseen = { startOffset: -1, leaderEpoch: 0, lag: -1, ...answerOf(refused) }
+            const unseen = { startOffset: -1, leaderEpoch: 0, lag: -1, ...fieldsOf(refused) }
             return {
               topicName,
               topicId: noTopicId,
@@ -93,7 +95,7 @@ function describeGroup(
           }
         })
   const found = topics.filter(({ partitions }) => wanted !== undefined || partitions.length > 0)
-  return { groupId, topics: found, ...answerOf(none) }
+  return { groupId, topics: found, ...fieldsOf(none) }
 }
 
 /** A group that has not begun has the offset -1. */
@@ -105,9 +107,9 @@ function describePartition(
 ): DescribeShareGroupOffsetsResponsePartition {
   const unknown = { partitionIndex, startOffset: -1, leaderEpoch: 0, lag: -1 }
   if (topic?.partitions[partitionIndex] === undefined)
-    return { ...unknown, ...answerOf(refusal('unknownTopicOrPartition', 'there is no such partition')) }
+    return { ...unknown, ...fieldsOf(refusal('unknownTopicOrPartition', 'there is no such partition')) }
   const saved = broker.shares.find(topic, partitionIndex, group)
-  if (saved === undefined) return { ...unknown, ...answerOf(none) }
+  if (saved === undefined) return { ...unknown, ...fieldsOf(none) }
   const share = SharePartition.restore(saved.state, shareSettings(broker, group).limits, 0)
   const { startOffset, endOffset } = broker.shares.partition(topic, partitionIndex)
   share.deletedBefore(startOffset)
@@ -116,7 +118,7 @@ function describePartition(
     startOffset: share.startOffset,
     leaderEpoch: broker.leaderOf(topic, partitionIndex).epoch,
     lag: share.lag(endOffset),
-    ...answerOf(none),
+    ...fieldsOf(none),
   }
 }
 
@@ -127,7 +129,7 @@ export const alterShareGroupOffsets: Handler<AlterShareGroupOffsetsRequest, Alte
     async handle(call, request) {
       const { groupId } = request
       const refused = (await creationFailure(call, groupId)) ?? refusalOf(call, groupId)
-      if (refused !== undefined) return { throttleTimeMs: 0, ...answerOf(refused), responses: [] }
+      if (refused !== undefined) return { throttleTimeMs: 0, ...fieldsOf(refused), responses: [] }
       const { limits } = shareSettings(call.broker, groupId)
       const isFirst = firstTimes()
       const responses = await mapInTurns(call.time, request.topics, async ({ topicName, partitions }) => {
@@ -142,20 +144,20 @@ export const alterShareGroupOffsets: Handler<AlterShareGroupOffsetsRequest, Alte
               denied ??
               (isValid ? undefined : refusal('invalidRequest', `${startOffset} is no offset`)) ??
               (isFirst(topicName, partitionIndex) ? undefined : repeated)
-            if (problem !== undefined) return { partitionIndex, ...answerOf(problem) }
+            if (problem !== undefined) return { partitionIndex, ...fieldsOf(problem) }
             const state = new SharePartition(startOffset, limits).encode()
             return {
               partitionIndex,
-              ...answerOf(await replace(call.broker, groupId, topic, partitionIndex, state)),
+              ...fieldsOf(await replace(call.broker, groupId, topic, partitionIndex, state)),
             }
           },
           parallelItemsMax,
         )
         return { topicName, topicId: topic?.id ?? noTopicId, partitions: results }
       })
-      return { throttleTimeMs: 0, ...answerOf(none), responses }
+      return { throttleTimeMs: 0, ...fieldsOf(none), responses }
     },
-    fail: (_, failure) => ({ throttleTimeMs: 0, ...answerOf(failure), responses: [] }),
+    fail: (_, failure) => ({ throttleTimeMs: 0, ...fieldsOf(failure), responses: [] }),
   }
 
 export const deleteShareGroupOffsets: Handler<
@@ -165,7 +167,7 @@ export const deleteShareGroupOffsets: Handler<
   async handle(call, request) {
     const { groupId } = request
     const refused = refusalOf(call, groupId)
-    if (refused !== undefined) return { throttleTimeMs: 0, ...answerOf(refused), responses: [] }
+    if (refused !== undefined) return { throttleTimeMs: 0, ...fieldsOf(refused), responses: [] }
     const names = await distinct(
       call.time,
       request.topics.map(({ topicName }) => topicName),
@@ -175,22 +177,22 @@ export const deleteShareGroupOffsets: Handler<
       names,
       async (topicName) => {
         const denied = forbidden(call, 'read', 'topic', topicName)
-        if (denied !== undefined) return { topicName, topicId: noTopicId, ...answerOf(denied) }
+        if (denied !== undefined) return { topicName, topicId: noTopicId, ...fieldsOf(denied) }
         const topic = call.broker.topic(topicName)
         const result = topic === undefined ? noTopic(topicName) : await forgetTopic(call, groupId, topic)
-        return { topicName, topicId: topic?.id ?? noTopicId, ...answerOf(result) }
+        return { topicName, topicId: topic?.id ?? noTopicId, ...fieldsOf(result) }
       },
       parallelItemsMax,
     )
-    return { throttleTimeMs: 0, ...answerOf(none), responses }
+    return { throttleTimeMs: 0, ...fieldsOf(none), responses }
   },
-  fail: (_, failure) => ({ throttleTimeMs: 0, ...answerOf(failure), responses: [] }),
+  fail: (_, failure) => ({ throttleTimeMs: 0, ...fieldsOf(failure), responses: [] }),
 }
 
 /** The places of share groups in all topics, for one request that deletes groups. */
 export class SharePlaces {
   readonly #call: Call
-  /** Those that any share group reads. A request can name very many groups, and most topics have none. */
+  /** The topics that any share group reads. A request can name very many groups, and most topics have none. */
   #topics: Promise<readonly Topic[]> | undefined
 
   constructor(call: Call) {
@@ -282,6 +284,6 @@ function noTopic(name: string): Failure {
   return refusal('unknownTopicOrPartition', `there is no topic "${name}"`)
 }
 
-function answerOf({ errorCode, text }: Failure): { errorCode: number; errorMessage: string | undefined } {
+function fieldsOf({ errorCode, text }: Failure): { errorCode: number; errorMessage: string | undefined } {
   return { errorCode, errorMessage: text }
 }

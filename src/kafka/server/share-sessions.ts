@@ -23,7 +23,7 @@ interface SessionRequest {
 export interface ShareSession {
   readonly group: string
   readonly member: string
-  /** The partitions that the member fetches. Those that gave records last are at the end. */
+  /** The partitions that the member fetches. The ones that gave records last are at the end. */
   readonly partitions: Map<string, SessionPartition>
   /** The epoch of the next request. */
   epoch: number
@@ -43,12 +43,12 @@ const sessionsMax = 2_000
 /** Each request of a session looks at all of its partitions. */
 const partitionsMax = 50_000
 const partitionBytes = 200
-/** Of the partitions of all sessions. */
+/** The memory limit for the partitions of all sessions. */
 const bytesMax = 256 * 1024 * 1024
 
 /**
- * What members of share groups fetch from this node. A member sends only the changes of its partitions, and numbers its requests.
- * When the session ends, also because the connection does, others get the records that the member works on.
+ * The partitions that members of share groups fetch from this node. A member sends only the changes of its partitions, and
+ * numbers its requests. When the session ends, also because the connection does, others get the records that the member works on.
  */
 export class ShareSessions {
   readonly #sessions = new Map<string, ShareSession>()
@@ -145,7 +145,7 @@ export function nameOf({ topicId, partition }: SessionPartition): string {
   return `${topicId}-${partition}`
 }
 
-/** Both are any texts, so a separator alone would not tell them apart. */
+/** Both are arbitrary strings, so a separator alone would not tell them apart. */
 function keyOf({ group, member }: Pick<ShareSession, 'group' | 'member'>): string {
   return `${member.length} ${member} ${group}`
 }

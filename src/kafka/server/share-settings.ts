@@ -5,11 +5,11 @@ import { groupSettingOf } from './group-configuration.ts'
 /** The configuration of a share group. */
 export interface ShareSettings {
   readonly limits: ShareLimits
-  /** Where a group begins in a partition. */
+  /** The start of a new group in a partition. */
   readonly beginsAtEnd: boolean
   /** Its members get no records of open and aborted transactions. */
   readonly isCommittedOnly: boolean
-  /** Topic for the records that are given up. Empty: they are not copied. */
+  /** The dead-letter topic. Empty: they are not copied. */
   readonly deadLetterTopic: string
   /** Dead letters have the content of the record, and not only its place. */
   readonly copiesRecords: boolean

@@ -18,7 +18,7 @@ const seed = Number(process.env.SEED ?? Date.now() % 1_000_000)
 const requestsPerVersion = 6
 const address = { host: 'localhost', port: 9092 }
 
-test('a strange request is answered or ends its connection, and never finds a bug', async (t) => {
+test('a strange request gets a response or ends its connection, and never finds a bug', async (t) => {
   t.diagnostic(`seed ${seed}`)
   const random = new SeededRandom(seed)
   const time = new ManualTime()
@@ -33,17 +33,17 @@ test('a strange request is answered or ends its connection, and never finds a bu
   const entropy = { fill: (target: Uint8Array) => target.fill(random.between(0, 256)) }
   const server = createKafkaServer({ broker, network, time, entropy, logger })
   await server.listen(address)
-  const ends = { answer: 0, close: 0 }
+  const ends = { response: 0, close: 0 }
   for (const { key, name, versionMin, versionMax } of servedApis.values()) {
     for (let version = versionMin; version <= versionMax; version++) {
       if (broker.topic('orders') === undefined)
         await broker.createTopic({ name: 'orders', partitions: 2, configuration: {} })
       for (let i = 0; i < requestsPerVersion; i++) {
         const connection = await network.connect(address)
-        let end: 'answer' | 'close' | undefined
+        let end: 'response' | 'close' | undefined
         connection.setHandlers({
           onData: () => {
-            end = 'answer'
+            end = 'response'
           },
           onDrain: () => undefined,
           onClose: () => {
@@ -51,7 +51,7 @@ test('a strange request is answered or ends its connection, and never finds a bu
           },
         })
         const message = strangeMessage(`${name}Request`, version, random)
-        // Nothing answers this, so it would wait without end.
+        // This gets no response, so it would wait without end.
         if ('acks' in message && message.acks === 0) continue
         const writer = new codec.KafkaWriter()
         writer.begin()
@@ -74,7 +74,7 @@ test('a strange request is answered or ends its connection, and never finds a bu
     }
   }
   assert.deepEqual(bugs, [])
-  assert.ok(ends.answer > 500 && ends.close < ends.answer / 10, `${JSON.stringify(ends)}`)
+  assert.ok(ends.response > 500 && ends.close < ends.response / 10, `${JSON.stringify(ends)}`)
   await server.stop()
   assert.equal(broker.listeners, 0, 'no long poll is left')
 })

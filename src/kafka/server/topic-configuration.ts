@@ -116,5 +116,5 @@ export function isCompacted({ configuration }: Topic): boolean {
   return settingOf(configuration, 'cleanup.policy').includes('compact')
 }
 
-/** Where a value comes from: `DescribeConfigs` of Kafka. */
+/** The source of a value: `DescribeConfigs` of Kafka. */
 export const settingSources = { topic: 1, broker: 4, default: 5, group: 8 } as const

@@ -52,7 +52,7 @@ export const createTopics: Handler<CreateTopicsRequest, CreateTopicsResponse> = 
   }),
 }
 
-/** Whoever may create topics in the cluster may create each one. */
+/** A client that may create topics in the cluster may create each one. */
 export function creationRefusal(call: Call, name: string): Failure | undefined {
   return forbidden(call, 'create', 'cluster') && forbidden(call, 'create', 'topic', name)
 }
@@ -82,7 +82,7 @@ async function createTopic(
     const replicas = broker.replicasOf(topic, 0).length
     return createdTopic(call, wanted, { partitions, replicas, id: topic.id }, topic.configuration)
   } catch (error) {
-    // The client repeats it after a timeout, and then finds the topic.
+    // The client retries it after a timeout, and then finds the topic.
     return failedTopic(name, failureOf(error, true))
   }
 }
@@ -213,7 +213,7 @@ async function deleteTopic(
     await broker.deleteTopic(name, timeoutMs)
     return deletionResult({ name, topicId: topic.id }, none)
   } catch (error) {
-    // A repeated deletion can only delete a topic that was created again in between.
+    // A retried deletion can only delete a topic that was created again in between.
     return deletionResult({ name, topicId: topic.id }, failureOf(error, true))
   }
 }

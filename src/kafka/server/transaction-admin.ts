@@ -51,16 +51,16 @@ export const listTransactions: Handler<ListTransactionsRequest, ListTransactions
     })
     const rows = all.filter((_, i) => isWanted[i])
     const matching = await withPattern(call, rows, transactionalIdPattern ?? '')
-    if (matching === undefined) return listAnswer(errorCodes.invalidRegularExpression)
+    if (matching === undefined) return listResponse(errorCodes.invalidRegularExpression)
     const transactionStates = matching.map((row) => ({
       transactionalId: row.transactionalId,
       producerId: row.producer.id,
       transactionState: stateOf(row),
     }))
     const unknownStateFilters = stateFilters.filter((state) => !allStates.includes(state))
-    return { ...listAnswer(errorCodes.none), unknownStateFilters, transactionStates }
+    return { ...listResponse(errorCodes.none), unknownStateFilters, transactionStates }
   },
-  fail: (_, { errorCode }) => listAnswer(errorCode),
+  fail: (_, { errorCode }) => listResponse(errorCode),
 }
 
 /** The rows whose whole id matches the regular expression. Undefined: it is not supported. */
@@ -80,7 +80,7 @@ async function withPattern(
   }
 }
 
-function listAnswer(errorCode: number): ListTransactionsResponse {
+function listResponse(errorCode: number): ListTransactionsResponse {
   return { throttleTimeMs: 0, errorCode, unknownStateFilters: [], transactionStates: [] }
 }
 
@@ -121,7 +121,7 @@ function undescribed(transactionalId: string, errorCode: number): DescribeTransa
   }
 }
 
-/** Those that the client may know. */
+/** The topics that the client may know. */
 function topicsOf(call: Call, { transaction }: TransactionRow): DescribeTransactionsResponseTopic[] {
   const byTopic = new Map<string, number[]>()
   for (const name of transaction?.partitions.keys() ?? []) {
@@ -165,11 +165,16 @@ export const describeProducers: Handler<DescribeProducersRequest, DescribeProduc
 
 function producersOf(call: Call, name: string, partitionIndex: number): DescribeProducersResponsePartition {
   const topic = call.broker.topic(name)
-  const answer = { partitionIndex, errorCode: errorCodes.none, errorMessage: undefined, activeProducers: [] }
+  const response = {
+    partitionIndex,
+    errorCode: errorCodes.none,
+    errorMessage: undefined,
+    activeProducers: [],
+  }
   const problem = topic === undefined ? unknownTopic(name) : partitionProblem(call, topic, partitionIndex, -1)
   if (topic === undefined || problem !== undefined)
     return {
-      ...answer,
+      ...response,
       errorCode: problem?.errorCode ?? errorCodes.unknownTopicOrPartition,
       errorMessage: problem?.text,
     }
@@ -182,9 +187,9 @@ function producersOf(call: Call, name: string, partitionIndex: number): Describe
       coordinatorEpoch: -1,
       currentTxnStartOffset: producer.transactionStart ?? -1,
     }))
-    return { ...answer, activeProducers }
+    return { ...response, activeProducers }
   } catch (error) {
     const { errorCode, text } = failureOf(error, true)
-    return { ...answer, errorCode, errorMessage: text }
+    return { ...response, errorCode, errorMessage: text }
   }
 }

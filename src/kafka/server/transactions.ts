@@ -20,7 +20,7 @@ import { commitProblem } from './group-offsets.ts'
 import { forbidden } from './permissions.ts'
 import { mapInTurns } from './turns.ts'
 
-/** Clients wait for 30 s by default, and repeat the request then. */
+/** Clients wait for 30 s by default, and retry the request then. */
 const changeTimeoutMs = 20_000
 const idTimeoutMs = 10_000
 /** Characters, as for topics. It limits the time that ListTransactions needs to compare an id with a pattern. */
@@ -56,37 +56,37 @@ export const initProducerId: Handler<InitProducerIdRequest, InitProducerIdRespon
     const { transactionalId, transactionTimeoutMs: timeoutMs } = request
     if (transactionalId === undefined) return await idempotentProducer(call)
     if (transactionalId === '' || transactionalId.length > transactionalIdLengthMax)
-      return initAnswer(errorCodes.invalidRequest)
+      return initResponse(errorCodes.invalidRequest)
     if (timeoutMs <= 0 || timeoutMs > call.settings.transactionTimeoutMsMax)
-      return initAnswer(errorCodes.invalidTransactionTimeout)
+      return initResponse(errorCodes.invalidTransactionTimeout)
     const producer = producerOf(request)
     const known = request.producerId === -1 ? undefined : producer
-    if (known !== undefined && !isProducer(known)) return initAnswer(errorCodes.invalidRequest)
+    if (known !== undefined && !isProducer(known)) return initResponse(errorCodes.invalidRequest)
     const command = { kind: 'initProducer', transactionalId, timeoutMs, known } as const
     const result = await call.broker.transactions.change(command, changeTimeoutMs)
     return {
-      ...initAnswer(errorFor(call, result.errorCode, fencedVersionMin.initProducerId)),
+      ...initResponse(errorFor(call, result.errorCode, fencedVersionMin.initProducerId)),
       producerId: result.producer?.id ?? -1,
       producerEpoch: result.producer?.epoch ?? -1,
     }
   },
-  fail: (_, { errorCode }) => initAnswer(errorCode),
+  fail: (_, { errorCode }) => initResponse(errorCode),
 }
 
 /** Every node gives ids to producers without transactions, so they must not look for the coordinator after an error. */
 async function idempotentProducer({ broker }: Call): Promise<InitProducerIdResponse> {
   try {
     return {
-      ...initAnswer(errorCodes.none),
+      ...initResponse(errorCodes.none),
       producerId: await broker.producerId(idTimeoutMs),
       producerEpoch: 0,
     }
   } catch (error) {
-    return initAnswer(failureOf(error, true).errorCode)
+    return initResponse(failureOf(error, true).errorCode)
   }
 }
 
-function initAnswer(errorCode: number): InitProducerIdResponse {
+function initResponse(errorCode: number): InitProducerIdResponse {
   return { throttleTimeMs: 0, errorCode, producerId: -1, producerEpoch: -1 }
 }
 
@@ -112,10 +112,10 @@ export const addPartitionsToTxn: Handler<AddPartitionsToTxnRequest, AddPartition
         }
       }
     })
-    if (!isProducer(producer)) return partitionsAnswer(request, () => errorCodes.invalidProducerIdMapping)
+    if (!isProducer(producer)) return partitionsResponse(request, () => errorCodes.invalidProducerIdMapping)
     // All partitions join or none.
     if (!isComplete || refused.size > 0)
-      return partitionsAnswer(request, (name, partition) => {
+      return partitionsResponse(request, (name, partition) => {
         const isKnown = call.broker.topic(name)?.partitions[partition] !== undefined
         const problem = refused.get(name)
         return problem ?? (isKnown ? errorCodes.operationNotAttempted : errorCodes.unknownTopicOrPartition)
@@ -129,12 +129,12 @@ export const addPartitionsToTxn: Handler<AddPartitionsToTxnRequest, AddPartition
     } as const
     const result = await call.broker.transactions.change(command, changeTimeoutMs)
     const errorCode = errorFor(call, result.errorCode, fencedVersionMin.addPartitionsToTxn)
-    return partitionsAnswer(request, () => errorCode)
+    return partitionsResponse(request, () => errorCode)
   },
-  fail: (request, { errorCode }) => partitionsAnswer(request, () => errorCode),
+  fail: (request, { errorCode }) => partitionsResponse(request, () => errorCode),
 }
 
-function partitionsAnswer(
+function partitionsResponse(
   { topics }: AddPartitionsToTxnRequest,
   errorOf: (topic: string, partition: number) => number,
 ): AddPartitionsToTxnResponse {
@@ -148,7 +148,9 @@ function partitionsAnswer(
   return { throttleTimeMs: 0, resultsByTopic }
 }
 
-/** The offsets come with TxnOffsetCommit. They are in the same event group as the transaction, so this only begins it. */
+/**
+ * The offsets come with TxnOffsetCommit. They are in the same partition Raft group as the transaction, so this only begins it.
+ */
 export const addOffsetsToTxn: Handler<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse> = {
   async handle(call, request) {
     const { transactionalId } = request
@@ -175,7 +177,7 @@ export const txnOffsetCommit: Handler<TxnOffsetCommitRequest, TxnOffsetCommitRes
     const { broker, groups, version } = call
     const { transactionalId, groupId, memberId, groupInstanceId, generationId } = request
     const producer = producerOf(request)
-    if (!isProducer(producer)) return offsetsAnswer(request, () => errorCodes.invalidProducerIdMapping)
+    if (!isProducer(producer)) return offsetsResponse(request, () => errorCodes.invalidProducerIdMapping)
     // Older clients do not say which member they are.
     const isMember = generationId >= 0 || memberId !== '' || groupInstanceId !== undefined
     const member = { groupId, memberId, groupInstanceId, generationId }
@@ -183,11 +185,11 @@ export const txnOffsetCommit: Handler<TxnOffsetCommitRequest, TxnOffsetCommitRes
       ? groups.use((coordinators, nowMs) => coordinators.checkCommit(offsetCommitVersion, member, nowMs))
       : errorCodes.none
     if (refused === errorCodes.staleMemberEpoch || refused === errorCodes.groupIdNotFound)
-      return offsetsAnswer(request, () => errorCodes.illegalGeneration)
-    if (refused !== errorCodes.none) return offsetsAnswer(request, () => refused)
-    // Of a partition that the request repeats, the last offset counts.
+      return offsetsResponse(request, () => errorCodes.illegalGeneration)
+    if (refused !== errorCodes.none) return offsetsResponse(request, () => refused)
+    // The last offset counts if the request repeats a partition.
     const offsets = new Map<string, CommittedOffset>()
-    const answer = offsetsAnswer(request, (name, partition) => {
+    const response = offsetsResponse(request, (name, partition) => {
       const topic = broker.topic(name)
       if (partition.committedOffset < 0) return errorCodes.offsetOutOfRange
       const errorCode = commitProblem(topic, partition)
@@ -201,7 +203,7 @@ export const txnOffsetCommit: Handler<TxnOffsetCommitRequest, TxnOffsetCommitRes
       })
       return errorCode
     })
-    if (offsets.size === 0) return answer
+    if (offsets.size === 0) return response
     const canBegin = version >= newEpochVersion.txnOffsetCommit
     const command = {
       kind: 'addOffsets',
@@ -212,14 +214,14 @@ export const txnOffsetCommit: Handler<TxnOffsetCommitRequest, TxnOffsetCommitRes
       offsets: [...offsets.values()],
     } as const
     const { errorCode } = await broker.transactions.change(command, changeTimeoutMs)
-    if (errorCode === errorCodes.none) return answer
+    if (errorCode === errorCodes.none) return response
     const code = errorCode === errorCodes.producerFenced ? errorCodes.invalidProducerEpoch : errorCode
-    return offsetsAnswer(request, () => code)
+    return offsetsResponse(request, () => code)
   },
-  fail: (request, { errorCode }) => offsetsAnswer(request, () => errorCode),
+  fail: (request, { errorCode }) => offsetsResponse(request, () => errorCode),
 }
 
-function offsetsAnswer(
+function offsetsResponse(
   request: TxnOffsetCommitRequest,
   errorOf: (topic: string, partition: TxnOffsetCommitRequestPartition) => number,
 ): TxnOffsetCommitResponse {
@@ -239,19 +241,19 @@ export const endTxn: Handler<EndTxnRequest, EndTxnResponse> = {
   async handle(call, request) {
     const { transactionalId, committed: isCommitted } = request
     const producer = producerOf(request)
-    if (!isProducer(producer)) return endAnswer(errorCodes.invalidProducerIdMapping)
+    if (!isProducer(producer)) return endResponse(errorCodes.invalidProducerIdMapping)
     const hasNewEpoch = call.version >= newEpochVersion.endTxn
     const command = { kind: 'endTransaction', transactionalId, producer, isCommitted, hasNewEpoch } as const
     const result = await call.broker.transactions.change(command, changeTimeoutMs)
     return {
-      ...endAnswer(errorFor(call, result.errorCode, fencedVersionMin.endTxn)),
+      ...endResponse(errorFor(call, result.errorCode, fencedVersionMin.endTxn)),
       producerId: result.producer?.id ?? -1,
       producerEpoch: result.producer?.epoch ?? -1,
     }
   },
-  fail: (_, { errorCode }) => endAnswer(errorCode),
+  fail: (_, { errorCode }) => endResponse(errorCode),
 }
 
-function endAnswer(errorCode: number): EndTxnResponse {
+function endResponse(errorCode: number): EndTxnResponse {
   return { throttleTimeMs: 0, errorCode, producerId: -1, producerEpoch: -1 }
 }

@@ -84,11 +84,11 @@ test('a large request waits for the turns of bulk work, and a huge subscription 
     1,
   )
   const connection = await network.connect(address)
-  const answer = await new Promise<Uint8Array>((onData) => {
+  const response = await new Promise<Uint8Array>((onData) => {
     connection.setHandlers({ onData, onDrain: () => undefined, onClose: () => undefined })
     connection.write(concatBytes(writer.finish().parts))
   })
-  const reader = new codec.KafkaReader(answer, 4)
+  const reader = new codec.KafkaReader(response, 4)
   codec.readResponseHeader(reader, header)
   assert.equal(codec.readShareGroupHeartbeatResponse(reader, 1).errorCode, codec.errorCodes.invalidRequest)
   assert.equal(bulkTurns.mock.callCount(), 1 + Math.floor(10_001 / codec.elementsPerSlice))

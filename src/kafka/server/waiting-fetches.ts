@@ -6,7 +6,7 @@ interface GroupClient {
   readonly clientHost: string
 }
 
-/** A client that is awaited gets the answers to its fetches after this time. */
+/** A client that is awaited gets the responses to its fetches after this time. */
 const intervalMs = 200
 
 /**
@@ -15,7 +15,7 @@ const intervalMs = 200
  */
 export class WaitingFetches {
   readonly #time: Time
-  /** What ends a fetch, with its client. */
+  /** The function that ends each fetch, with its client. */
   readonly #fetches = new Map<() => void, string>()
   #isWatching = false
 
@@ -23,7 +23,7 @@ export class WaitingFetches {
     this.#time = time
   }
 
-  /** Returns the function that forgets the fetch. */
+  /** Returns the function that unregisters the fetch. */
   add(client: GroupClient, end: () => void): () => void {
     this.#fetches.set(end, keyOf(client))
     return () => this.#fetches.delete(end)

@@ -1,13 +1,13 @@
 /** The states of a record in a share group, and the limits of the group. */
 
 export type Delivery =
-  /** Somebody can get it from `fromMs` on. It was delivered `count` times; a record that never was has no state yet. */
+  /** A member can get it from `fromMs` on. It was delivered `count` times; a record that never was has no state yet. */
   | { readonly kind: 'available'; readonly count: number; readonly fromMs: number }
   /** `member` works on it, in its `count`-th delivery. */
   | { readonly kind: 'held'; readonly count: number; readonly member: string; readonly untilMs: number }
-  /** Nobody gets it any more. It has still to be copied to the topic for dead letters. */
+  /** No member gets it any more. It has still to be copied to the topic for dead letters. */
   | { readonly kind: 'dead'; readonly count: number; readonly cause: DeathCause }
-  /** Acknowledged, or given up, or there is no record with this offset. */
+  /** Acknowledged, or abandoned, or there is no record with this offset. */
   | { readonly kind: 'done' }
 
 /** `rejected`: a consumer refused it for good. `undeliverable`: it was delivered as often as allowed, and never acknowledged. */
@@ -18,24 +18,24 @@ export const done: Delivery = { kind: 'done' }
 export interface ShareLimits {
   /** How long a consumer may work on a record before others can get it. */
   readonly lockMs: number
-  /** A record is given up after so many deliveries. */
+  /** A record is abandoned after so many deliveries. */
   readonly deliveriesMax: number
   /** Records of one partition that were delivered and are not done. While there are so many, no new ones are delivered. */
   readonly openMax: number
   /** Time until a record that was not acknowledged is delivered again. */
   readonly retryDelayMs: number
-  /** Records that are given up are copied to a topic. */
+  /** Abandoned records are copied to a topic. */
   readonly hasDeadLetters: boolean
 }
 
 /**
- * What has happened to the records of a group. A record counts again with each delivery. `acknowledged` has what consumers said,
+ * The counters for the records of a group. A record counts again with each delivery. `acknowledged` has what consumers said,
  * by the names that Kafka gives to the types.
  */
 export interface ShareCounts {
   delivered: number
   readonly acknowledged: Record<'gap' | 'accept' | 'release' | 'reject' | 'renew', number>
-  /** Their consumer did not answer in time. */
+  /** Their consumer did not acknowledge them in time. */
   expired: number
   /** Copied to the topic for dead letters. */
   deadLetters: number

@@ -1,23 +1,23 @@
 /**
- * share-groups: the rules by which the members of a share group get the records of a partition. In a consumer group, a partition
- * belongs to one member. In a share group, all members take records from it, and acknowledge each record. So the group is a work
- * queue. The module is pure: the time is an argument.
+ * kafka/share-groups: the rules by which the members of a share group get the records of a partition. In a consumer group, a
+ * partition belongs to one member. In a share group, all members take records from it, and acknowledge each record. So the group
+ * is a work queue. The module is pure: the time is an argument.
  *
  * Terms
- * - to hold a record: to work on it. Nobody else gets it until the lock of the holder ends.
+ * - to hold a record: to work on it. No other member gets it until the lock of the holder expires.
  * - delivery: a member gets a record. The first one has the count 1.
- * - done: acknowledged or given up. Such a record is never delivered again.
- * - dead: given up, and still to be copied to a topic for dead letters.
+ * - done: acknowledged or abandoned. Such a record is never delivered again.
+ * - dead: abandoned, and still to be copied to a dead-letter topic.
  *
  * Invariants
  * 1. A record has one holder at most, and only its holder can acknowledge it.
  * 2. A record that is done stays so. The saved state has it, so it also stays so after a change of the leader.
  * 3. A record is delivered `deliveriesMax` times, and after a change of the leader in its last delivery once more. Then it is
- *    given up.
+ *    abandoned.
  * 4. Memory depends on the number of records that are not done (`openMax`), and not on how far they are apart.
  *
- * The saved state has no holders, and counts what they hold as delivered. So who leads the partition next delivers it again with
- * a higher count. A count of 1 therefore proves that nobody has seen the record before.
+ * The saved state has no holders, and counts what they hold as delivered. So the next leader of the partition delivers it again
+ * with a higher count. A count of 1 therefore proves that no member has seen the record before.
  *
  * The members of a group, and what they subscribe to, are in `consumer-groups`, with the members of all other groups.
  *

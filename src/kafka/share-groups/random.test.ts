@@ -1,5 +1,5 @@
 // Consumers take records at random, die, hang, reject and return them, while leaders change. A checker knows what the clients
-// were told, and compares each answer with it.
+// were told, and compares each response with it.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { SeededRandom } from '../../base/util/index.ts'
@@ -12,13 +12,13 @@ const accept = 1
 const release = 2
 const reject = 3
 
-/** What the clients know about one record. */
+/** The clients' view of one record. */
 interface Seen {
   /** The highest count of its deliveries. */
   count: number
-  /** Who may work on it, according to the present leader. */
+  /** The member that may work on it, according to the present leader. */
   holder: { readonly member: string; untilMs: number } | undefined
-  /** `maybe`: the answer to an acknowledgement was lost. */
+  /** `maybe`: the response to an acknowledgement was lost. */
   outcome: 'open' | 'accepted' | 'rejected' | 'maybe'
 }
 
@@ -79,7 +79,7 @@ class Run {
 
   #step(): void {
     const member = members[this.#below(members.length)] ?? ''
-    // The leader dies before the change is durable, so nobody gets an answer.
+    // The leader dies before the change is durable, so nobody gets a response.
     const isLost = this.#below(20) === 0
     switch (this.#below(7)) {
       case 0: {
@@ -118,7 +118,7 @@ class Run {
     for (const seen of this.#seen.values()) seen.holder = undefined
   }
 
-  /** Returns whether the clients get an answer. */
+  /** Returns whether the clients get a response. */
   #save(isLost: boolean): boolean {
     if (isLost) this.#changeLeader()
     else this.#saved = this.#partition.encode()
@@ -161,7 +161,7 @@ class Run {
     seen.holder = { member, untilMs: this.#nowMs + this.#limits.lockMs }
   }
 
-  /** The member answers for one record after the other, also for those that it may have lost. */
+  /** The member acknowledges one record after the other, also for those that it may have lost. */
   #acknowledge(member: string, typeOf: () => number, isLost: boolean): void {
     for (const [offset, seen] of [...this.#seen]) {
       const { holder } = seen

@@ -11,7 +11,7 @@ import {
 import { OffsetRanges } from './offset-ranges.ts'
 import { decodeSharePartition, encodeSharePartition } from './state-codec.ts'
 
-/** What matters here of a record batch: the offsets from `first` up to `end`, which is not included. */
+/** A record batch: the offsets from `first` up to `end`, which is not included. */
 export interface StoredBatch {
   readonly first: number
   readonly end: number
@@ -64,7 +64,7 @@ export class SharePartition {
     this.#deliveries = new OffsetRanges(startOffset, isSameDelivery)
   }
 
-  /** Who worked on a record is unknown after a restart. So it is delivered again, after the usual delay. */
+  /** The holders of records are unknown after a restart. So it is delivered again, after the usual delay. */
   static restore(state: Uint8Array, limits: ShareLimits, nowMs: number): SharePartition {
     const { startOffset, deliveries } = decodeSharePartition(state)
     const partition = new SharePartition(startOffset, limits)
@@ -78,7 +78,7 @@ export class SharePartition {
     return partition
   }
 
-  /** What has to be known after a restart. The same bytes mean that nothing has changed. */
+  /** The state that must survive a restart. The same bytes mean that nothing has changed. */
   encode(): Uint8Array {
     return encodeSharePartition({ startOffset: this.#startOffset, deliveries: this.#deliveries })
   }

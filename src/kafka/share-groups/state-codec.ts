@@ -32,7 +32,7 @@ export function encodeSharePartition({
   }
   for (const { first, end, state } of deliveries) {
     const { code, count } = codeOf(state)
-    // Who holds a record is not saved, so neighbours can be the same here.
+    // The holder of a record is not saved, so neighbours can be the same here.
     if (open.code !== code || open.count !== count) {
       close()
       open = { length: 0, code, count }

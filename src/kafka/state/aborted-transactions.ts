@@ -2,13 +2,13 @@ import type { AbortedTransaction } from './contract.ts'
 
 /** Numbers for each transaction. One flat list needs a third of the memory of objects. */
 const width = 3
-/** Of all partitions together, about. */
+/** The approximate limit for all partitions together. */
 const abortedMax = 10_000_000
 const perPartition = { min: 10_000, max: 1_000_000 } as const
 
 /**
- * How many aborted transactions a partition may have. Above it, no new transaction begins there until records are deleted: a
- * forgotten one would show its records to consumers. It depends only on the state, so all replicas refuse the same batches.
+ * How many aborted transactions a partition may have. Above it, no new transaction begins there until records are deleted: an
+ * evicted one would show its records to consumers. It depends only on the state, so all replicas refuse the same batches.
  */
 export function abortedPerPartition(partitions: number): number {
   return Math.min(Math.max(Math.floor(abortedMax / partitions), perPartition.min), perPartition.max)
@@ -27,7 +27,7 @@ export class AbortedTransactions {
     this.#numbers.push(producerId, firstOffset, lastOffset)
   }
 
-  /** Those whose marker is not before `offset`. */
+  /** The transactions whose marker is not before `offset`. */
   *from(offset: number): Generator<AbortedTransaction, void, void> {
     const numbers = this.#numbers
     for (let at = this.#indexOf(offset) * width; at < numbers.length; at += width)

@@ -51,7 +51,7 @@ export class ConsumerGroups {
     return this.#offsets.get(group)?.values() ?? []
   }
 
-  /** What the groups have committed for this partition. */
+  /** The offsets that the groups have committed for this partition. */
   *offsetsIn(partition: PartitionName): Iterable<OffsetRow> {
     for (const offsets of this.#offsets.values()) {
       const row = offsets.get(partition)

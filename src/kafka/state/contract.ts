@@ -1,4 +1,4 @@
-/** Commands, results and state of an event group, as its users see them. */
+/** Commands, results and state of a partition Raft group, as its users see them. */
 
 /** Topic id as 32 hex digits, "-", partition number. Also the name of the partition's directory. */
 export type PartitionName = string
@@ -27,12 +27,12 @@ export type EventCommand =
   | ({ readonly kind: 'saveShare' } & SaveShare)
   | { readonly kind: 'reserveProducerIds'; readonly count: number }
   | TransactionCommand
-  /** Ends transactions in partitions. The first event group has decided their outcome before. */
+  /** Ends transactions in partitions. The first partition Raft group has decided their outcome before. */
   | { readonly kind: 'mark'; readonly marks: readonly Mark[] }
 
 /**
  * Appends the records of a transaction on keys, which group 0 has committed. Names of deliveries sort in the order of its log.
- * The command does nothing unless `previous` is the last delivery. So each is appended once and in order, also if it is repeated.
+ * The command does nothing unless `previous` is the last delivery. So each is appended once and in order, also if it is retried.
  */
 export interface DeliverCommand {
   readonly kind: 'deliver'
@@ -59,13 +59,13 @@ export interface Append {
   readonly anySequence?: boolean | undefined
 }
 
-/** Ends one transaction in one partition, as the first event group decided. Repeating it changes nothing. */
+/** Ends one transaction in one partition, as the first partition Raft group decided. A retry changes nothing. */
 export interface Mark {
   readonly partition: PartitionName
   readonly transaction: number
   readonly isCommitted: boolean
   readonly producer: ProducerEpoch
-  /** Term of the first event group. */
+  /** Term of the first partition Raft group. */
   readonly coordinatorEpoch: number
 }
 
@@ -75,11 +75,11 @@ export interface ProducerEpoch {
   readonly epoch: number
 }
 
-/** Changes a transactional producer. Only the first event group has them. All of them can be repeated. */
+/** Changes a transactional producer. Only the first partition Raft group has them. All of them can be retried. */
 export type TransactionCommand = {
   readonly transactionalId: string
   /**
-   * The command has no effect in a later term than this one. Undefined: it may have any. A client that gets no answer asks the
+   * The command has no effect in a later term than this one. Undefined: it may have any. A client that gets no response asks the
    * next coordinator, and continues. Its old request could then end or change its next transaction.
    */
   readonly term?: number | undefined
@@ -88,7 +88,7 @@ export type TransactionCommand = {
       /** Gives the producer its next epoch. An open transaction is aborted first. */
       readonly kind: 'initProducer'
       readonly timeoutMs: number
-      /** What the client already has. Undefined: it is new, and replaces every earlier one. */
+      /** The id and the epoch that the client already has. Undefined: it is new, and replaces every earlier one. */
       readonly known: ProducerEpoch | undefined
     }
   | {
@@ -123,7 +123,7 @@ export type TransactionCommand = {
 
 export interface TransactionPartition {
   readonly partition: PartitionName
-  /** Number of its event group. */
+  /** Number of its partition Raft group. */
   readonly group: number
 }
 
@@ -194,7 +194,7 @@ export type EventResult =
   | { readonly kind: 'done' }
 
 export interface AppendResult {
-  /** An error code of the Kafka protocol. 0: the batch is stored, now or by an earlier request that this one repeats. */
+  /** An error code of the Kafka protocol. 0: the batch is stored, now or by an earlier request that this one retries. */
   readonly errorCode: number
   /** Offset of the first record. -1 after an error. */
   readonly baseOffset: number
@@ -229,7 +229,7 @@ export interface PartitionState {
   /** Records before it belong to no open transaction. Consumers of committed records read up to here. */
   readonly stableOffset: number
   readonly segments: readonly Segment[]
-  /** Where each leader epoch (Raft term) begins that has records. */
+  /** The first offset of each leader epoch (Raft term) that has records. */
   readonly epochs: readonly EpochStart[]
   /** The group clock. Undefined: nothing expires by time. */
   readonly clockMs?: number
@@ -255,7 +255,7 @@ export interface EpochStart {
   readonly startOffset: number
 }
 
-/** What the partition files have to do, in this order: restored, removed, appends. Doing it twice is the same as once. */
+/** The changes to the partition files, in this order: restored, removed, appends. Doing it twice is the same as once. */
 export interface FileChanges {
   /**
    * After a start or a restore: the files contain exactly these segments with these lengths. Longer ones are cut, all others
@@ -275,7 +275,7 @@ export interface SegmentAppend {
   readonly partition: PartitionName
   /** Base offset of the segment. Its file is new if `position` is 0. */
   readonly segment: number
-  /** Where the first batch begins in the file. */
+  /** The position of the first batch in the file. */
   readonly position: number
   readonly batches: readonly Uint8Array[]
 }

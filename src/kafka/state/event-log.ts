@@ -63,12 +63,12 @@ const droppedKeptMs = 24 * 60 * 60 * 1_000
 /** Idle producers are removed from memory once in this time. */
 const sweepMs = 60 * 60 * 1_000
 const partitionsPerSweep = 1_000
-/** Of a partition that never had any. */
+/** The producers of a partition that never had any. */
 const noProducers = new Producers()
 
 /**
- * The state machine of an event group. It has the members of `StateMachine` in `replication`, except that its batches are changes
- * of partition files.
+ * The state machine of a partition Raft group. It has the members of `StateMachine` in `replication`, except that its batches are
+ * changes of partition files.
  */
 export class EventLog {
   readonly commandVersion: number = commandVersion
@@ -105,7 +105,7 @@ export class EventLog {
     this.#recent = new RecentBatches(options.recentBytesMax)
   }
 
-  /** Each build that has event groups understands all their commands. */
+  /** Each build that has partition Raft groups understands all their commands. */
   clusterVersionFor(): number {
     return 1
   }
@@ -245,7 +245,7 @@ export class EventLog {
     const { command, headBytes } = decodeEventCommand(entry.command)
     this.#commands++
     const { clockMs, lastTimeMs } = advanceClock(this.#head, entry.timeMs)
-    // All replicas do this with the same command, so they forget the same producers.
+    // All replicas do this with the same command, so they expire the same producers.
     if (Math.floor(clockMs / sweepMs) !== Math.floor(this.#head.clockMs / sweepMs))
       this.#transactions.expire(clockMs)
     this.#head.clockMs = clockMs
@@ -453,7 +453,7 @@ export class EventLog {
 
   // ---- partition files ------------------------------------------------------------------------------------
 
-  /** What is applied and not yet durable in the partition files. */
+  /** The work that is applied and not yet durable in the partition files. */
   get pending(): { operations: number; bytes: number } {
     return this.#changes.size
   }

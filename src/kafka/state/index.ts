@@ -1,7 +1,7 @@
 /**
- * events: the state machine of an event group, which holds partitions of topics. A command appends record batches as clients sent
- * them. The state machine decides their offsets, recognises repeated batches, and says what the partition files have to contain.
- * It also keeps the offsets that consumer groups commit, and how far share groups are.
+ * kafka/state: the state machine of a partition Raft group, which holds partitions of topics. A command appends record batches as
+ * clients sent them. The state machine decides their offsets, recognises duplicate batches, and says what the partition files
+ * have to contain. It also keeps the offsets that consumer groups commit, and how far share groups are.
  *
  * Terms
  * - batch: records that a client sent together, in Kafka's format. It is stored, replicated and read as a whole.
@@ -9,9 +9,9 @@
  * - segment: a file of a partition.
  * - partition files: a second copy of the batches, from which clients read. The log already made each batch durable.
  * - recent batches: the last batches of all partitions, in memory.
- * - producer: a client that numbers its records, so that a repeated batch is stored once.
+ * - producer: a client that numbers its records, so that a retried batch is stored once.
  * - transaction: batches in several partitions, of which consumers of committed records see all or none. It has a number. The
- *   first event group decides its outcome; then each partition gets a marker, a batch that clients do not show.
+ *   first partition Raft group decides its outcome; then each partition gets a marker, a batch that clients do not show.
  * - transactional producer: a producer with transactions. Its epoch grows, so that requests of the past are recognised.
  * - delivery: records of a transaction on keys. Group 0 has committed them, and they wait there for this group.
  * - group clock: for how long the group has been in use. It tells what is old, because wall clocks can jump.
@@ -20,7 +20,7 @@
  * 1. A partition has only committed batches. So its end is the high-water mark, and no batch is ever taken back.
  * 2. Offsets, segments and refusals depend only on the commands. All replicas have the same files.
  * 3. An accepted batch is in memory until it is durable in the partition files.
- * 4. A refused or repeated batch changes nothing. Neither does a repeated marker.
+ * 4. A refused or duplicate batch changes nothing. Neither does a duplicate marker.
  * 5. A delivery is appended once, and in the order of the log of group 0.
  * 6. After the marker of a transaction, its partition accepts no more batches of it.
  *

@@ -1,14 +1,14 @@
 import { errorCodes } from '../codec/index.ts'
 
 /**
- * Recognises repeated and missing batches of idempotent producers, within one partition. A producer numbers its records. It sends
- * a batch again if it got no answer, with up to five batches under way.
+ * Recognises duplicate and missing batches of idempotent producers, within one partition. A producer numbers its records. It
+ * sends a batch again if it got no response, with up to five batches under way.
  *
  * 1. A batch is accepted only if it continues the last accepted one, so no record is stored twice, missing or out of order.
  * 2. The state changes only together with the partition: `check` changes nothing, and `accepted` follows the append.
  * 3. A producer begins with 0. If its second batch arrives first, that one is refused, so the first one can still be stored. The
  *    caller allows another number when the topic was deleted and created again.
- * 4. A producer is forgotten after a day without a batch, or earlier if the partition has too many. Its next batch is then
+ * 4. A producer expires after a day without a batch, or earlier if the partition has too many. Its next batch is then
  *    accepted with any number, and so is the first one of every producer with a smaller id.
  */
 const batchesKept = 5
@@ -50,7 +50,7 @@ const outOfOrder: SequenceCheck = { kind: 'refused', errorCode: errorCodes.outOf
 const unknown: SequenceCheck = { kind: 'refused', errorCode: errorCodes.unknownProducerId }
 const oldEpoch: SequenceCheck = { kind: 'refused', errorCode: errorCodes.invalidProducerEpoch }
 
-/** How many producers a partition remembers. It depends only on the state, so all replicas forget the same ones. */
+/** How many producers a partition remembers. It depends only on the state, so all replicas expire the same ones. */
 export function producersPerPartition(partitions: number): number {
   return Math.min(Math.max(Math.floor(producersMax / partitions), perPartition.min), perPartition.max)
 }
@@ -58,7 +58,7 @@ export function producersPerPartition(partitions: number): number {
 export class Producers {
   /** The one with the latest batch is last. */
   readonly #byId = new Map<number, Producer>()
-  /** The largest id of those whose memory was freed, or -1. Whoever has a larger one and is not known never had a batch here. */
+  /** The largest id of those whose memory was freed, or -1. An unknown producer with a larger id never had a batch here. */
   #forgotten = -1
 
   get forgotten(): number {
@@ -106,7 +106,7 @@ export class Producers {
     }
   }
 
-  /** Frees the memory of expired producers. It changes no answer of `check`, so replicas may call it at different times. */
+  /** Frees the memory of expired producers. It changes no response of `check`, so replicas may call it at different times. */
   expire(clockMs: number): void {
     for (const [id, producer] of this.#byId) {
       if (!isExpired(producer, clockMs)) return
@@ -114,7 +114,7 @@ export class Producers {
     }
   }
 
-  /** The largest id of those that are forgotten, also if their memory is not free yet. */
+  /** The largest id of the expired producers, also if their memory is not free yet. */
   #forgottenAt(clockMs: number): number {
     let forgotten = this.#forgotten
     for (const [id, producer] of this.#byId) {

@@ -223,7 +223,7 @@ class Model {
     return { errorCode, baseOffset, startOffset }
   }
 
-  /** Returns an error code, or the batch that this one repeats. */
+  /** Returns an error code, or the batch that this one duplicates. */
   #check(partition: string, sent: Omit<ModelBatch, 'baseOffset'>): number | ModelBatch {
     const all = this.batches(partition).filter(({ producerId }) => producerId === sent.producerId)
     const last = all.at(-1)
@@ -358,7 +358,7 @@ function randomCommand(random: SeededRandom, model: Model): EventCommand {
   return { kind: 'reserveProducerIds', count: random.between(1, 100) }
 }
 
-/** Continues a producer, repeats one of its batches, or sends something that does not fit. */
+/** Continues a producer, retries one of its batches, or sends something that does not fit. */
 function randomAppend(random: SeededRandom, model: Model): Append {
   const partition = random.pick(partitions)
   const bytes = random.between(61, 400)

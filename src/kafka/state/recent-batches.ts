@@ -28,7 +28,7 @@ interface Slab {
 /** The batches of one partition that are in memory: those at its end, without gaps. `RecentBatches` adds and drops them. */
 export class PartitionTail {
   #batches: RecentBatch[] = []
-  /** Place of the oldest batch. Those before are dropped. */
+  /** Place of the oldest batch. Earlier ones are dropped. */
   #first = 0
 
   add(batch: RecentBatch): void {
@@ -94,8 +94,8 @@ export class PartitionTail {
  * the partition files contain it, even if that exceeds the bound, because readers find it nowhere else.
  *
  * Batches are in slabs that are used again. If each had memory of its own, the garbage collector would run for every few
- * megabytes that producers send, and take a quarter of the processor time. So only the changes of the files may refer to these
- * batches, and only until they are durable.
+ * megabytes that producers send, and take a quarter of the CPU time. So only the changes of the files may refer to these batches,
+ * and only until they are durable.
  */
 export class RecentBatches {
   readonly #bytesMax: number
@@ -103,7 +103,7 @@ export class RecentBatches {
   readonly #queue = new RingQueue<RecentBatch>(Number.MAX_SAFE_INTEGER)
   #bytes = 0
   #added = 0
-  /** So many of the added batches are in the files. */
+  /** The number of added batches that are in the files. */
   #durable = 0
   readonly #slabBytes: number
   /** By the buffer of their memory. */
@@ -177,7 +177,7 @@ export class RecentBatches {
   #release(bytes: Uint8Array): void {
     const slab = this.#slabs.get(bytes.buffer)
     if (slab === undefined) return
-    // Whoever still refers to the batch finds no batch there, instead of the records of another one.
+    // A reader that still refers to the batch finds no batch there, instead of the records of another one.
     bytes.fill(0xff, 0, erasedBytes)
     slab.batches--
     assert(slab.batches >= 0, 'a batch is released once')

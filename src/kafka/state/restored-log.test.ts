@@ -16,7 +16,7 @@ function apply(log: EventLog, command: Parameters<typeof encodeEventCommand>[0])
   return log.apply({ index: log.appliedIndex + 1, term: 3, timeMs: 1, command: encodeEventCommand(command) })
 }
 
-/** Appends a batch with two records. Returns the answer for it. */
+/** Appends a batch with two records. Returns the response for it. */
 function append(
   log: EventLog,
   producer: { id: number; sequence: number },
@@ -77,7 +77,7 @@ test('a restored partition has the same offsets, epochs and producers', () => {
   assert.deepEqual([after.startOffset, after.endOffset, after.stableOffset], [3, 6, 6])
   assert.deepEqual(after.epochs, [{ epoch: 3, startOffset: 3 }])
   assert.equal(restored.committedOffset('g', partition)?.offset, 3)
-  // The client repeats its last batch, because it got no answer from the old cluster.
+  // The client retries its last batch, because it got no response from the old cluster.
   assert.equal(append(restored, { id: 1, sequence: 4 }).baseOffset, 4)
   assert.deepEqual(restored.partition(partition)?.endOffset, 6)
   assert.equal(append(restored, { id: 1, sequence: 6 }).baseOffset, 6)

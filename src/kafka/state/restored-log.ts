@@ -22,7 +22,7 @@ import { newHead, SnapshotEncoder } from './snapshot.ts'
 
 /** The transactions whose outcome was open at one moment. All others were complete: each partition had their marker. */
 export interface UndecidedTransactions {
-  /** Those with a larger number had not begun. */
+  /** Transactions with a larger number had not begun. */
   readonly after: number
   readonly open: ReadonlySet<number>
 }
@@ -52,8 +52,8 @@ export interface RestoredHead {
 const batchOffsetsMax = 2 ** 31 - 1
 
 /**
- * Builds the state of an event group from its records and from what else a backup has. All members that do this with the same
- * input get the same state. No transaction is open in it: those that were undecided are aborted in every partition.
+ * Builds the state of a partition Raft group from its records and from what else a backup has. All members that do this with the
+ * same input get the same state. No transaction is open in it: those that were undecided are aborted in every partition.
  */
 export class RestoredLog {
   readonly #partitions: RestoredPartition[] = []
@@ -92,7 +92,7 @@ export class RestoredLog {
   }
 }
 
-/** One partition while its batches are added. What the methods return belongs into its files. */
+/** One partition while its batches are added. The batches that the methods return belong in its files. */
 export class RestoredPartition {
   readonly #saved: SavedPartition
   readonly #undecided: UndecidedTransactions

@@ -1,4 +1,5 @@
-// Random transactions over three event groups. Requests are lost, late and repeated, and coordinators forget what they did.
+// Random transactions over three partition Raft groups. Requests are lost, late and duplicated, and coordinators lose their
+// volatile state.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { SeededRandom, utf8Encode } from '../../base/util/index.ts'
@@ -42,7 +43,7 @@ interface Sent {
   readonly command: EventCommand
 }
 
-/** Three event groups, and the leader of the first one. */
+/** Three partition Raft groups, and the leader of the first one. */
 class Cluster {
   /** How each transaction was decided, by number. */
   readonly outcomes = new Map<number, 'committed' | 'aborted'>()
@@ -165,7 +166,7 @@ function newLog(): EventLog {
   return new EventLog({ recentBytesMax: 1_000_000, appended: () => undefined })
 }
 
-/** A transactional producer. If a batch has no answer, it aborts. */
+/** A transactional producer. If a batch has no response, it aborts. */
 class Client {
   readonly #transactionalId: string
   readonly #cluster: Cluster
@@ -251,7 +252,7 @@ class Client {
       hasNewEpoch: this.#hasNewEpoch,
     } as const
     let result = this.#cluster.change(command)
-    // The answer was lost.
+    // The response was lost.
     if (this.#random.chance(0.2)) result = this.#cluster.change(command)
     // After an abort, a client of the older protocol does not know which sequence numbers were stored.
     this.#continueAs(this.#mustAbort && !this.#hasNewEpoch ? undefined : result.producer)

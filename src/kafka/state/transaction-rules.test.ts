@@ -26,6 +26,6 @@ test('after the largest epoch, a producer gets another id, and its markers still
   const { next } = changeTransaction(before, command, moment)
   assert.deepEqual(next?.producer, { id: 2_000, epoch: 0 })
   assert.deepEqual(next.transaction?.producer, { id: 1_000, epoch: 32_767 })
-  // The answer was lost. The client repeats its request with the old id.
+  // The response was lost. The client retries its request with the old id.
   assert.deepEqual(changeTransaction(next, command, moment), { errorCode: 0, next: undefined })
 })

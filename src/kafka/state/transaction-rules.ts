@@ -10,13 +10,16 @@ import type { CommittedOffset, PartitionName, ProducerEpoch, TransactionCommand 
  * 1. The step to `committing` or `aborting` decides the outcome. Nothing changes it later.
  * 2. The next transaction begins only when the last one has its markers in all partitions.
  * 3. Only the present epoch of a producer can change its transaction.
- * 4. A client that got no answer can repeat its request, and gets the same answer. So `previous` is what it had before.
- * 5. A request that a coordinator got has no effect under the next one. The client has repeated it there, and has perhaps begun
+ * 4. A client that got no response can retry its request, and gets the same response. So `previous` is what it had before.
+ * 5. A request that a coordinator got has no effect under the next one. The client has retried it there, and has perhaps begun
  *    another transaction.
  */
 export interface TransactionalProducer {
   readonly producer: ProducerEpoch
-  /** What the client had before its last request that gave it a new epoch. Undefined: nothing, or that was another client. */
+  /**
+   * The id and the epoch that the client had before its last request that gave it a new epoch. Undefined: nothing, or that was
+   * another client.
+   */
   readonly previous: ProducerEpoch | undefined
   readonly timeoutMs: number
   /** The open transaction, or the last one. Undefined: there was none in this epoch. */
@@ -31,7 +34,7 @@ export interface Transaction {
   readonly startMs: number
   /** For the markers. Its epoch is that of the batches or the next one. */
   readonly producer: ProducerEpoch
-  /** With the number of the event group of each. Empty after the end. */
+  /** With the number of the partition Raft group of each. Empty after the end. */
   readonly partitions: ReadonlyMap<PartitionName, number>
   /** By consumer group. Empty after the end. */
   readonly offsets: ReadonlyMap<string, ReadonlyMap<PartitionName, CommittedOffset>>
@@ -46,14 +49,14 @@ export interface Change {
   readonly next: TransactionalProducer | undefined
 }
 
-/** What the state machine adds to a command. */
+/** The context that the state machine adds to a command. */
 export interface Moment {
   /** Number for a transaction that begins now. */
   readonly number: number
   readonly timeMs: number
   /** An id that no producer has. It is used up if the new state has it. */
   readonly freeProducerId: number
-  /** Of the log entry that has the command. */
+  /** The term of the log entry with the command. */
   readonly term: number
 }
 
@@ -76,8 +79,8 @@ export function changeTransaction(
     return transaction.phase === 'open' ? changed(expire(before, transaction, moment)) : unchanged
   }
   if (before === undefined || before.producer.id !== command.producer.id) {
-    const isRepeated = command.kind === 'endTransaction' && isSame(before?.previous, command.producer)
-    if (before === undefined || !isRepeated) return refused(errorCodes.invalidProducerIdMapping)
+    const isRetry = command.kind === 'endTransaction' && isSame(before?.previous, command.producer)
+    if (before === undefined || !isRetry) return refused(errorCodes.invalidProducerIdMapping)
   }
   if (command.kind === 'endTransaction') return end(before, command, moment)
   if (before.producer.epoch !== command.producer.epoch) return refused(errorCodes.producerFenced)
@@ -118,15 +121,15 @@ function initProducer(
     const producer = { id: moment.freeProducerId, epoch: 0 }
     return changed({ producer, previous: undefined, timeoutMs, transaction: undefined })
   }
-  const isRepeated = isSame(known, before.previous)
-  if (known !== undefined && !isRepeated && !isSame(known, before.producer))
+  const isRetry = isSame(known, before.previous)
+  if (known !== undefined && !isRetry && !isSame(known, before.producer))
     return refused(errorCodes.producerFenced)
   if (isEnding(before.transaction)) return refused(errorCodes.concurrentTransactions)
-  const isLate = isRepeated && known !== undefined
+  const isLate = isRetry && known !== undefined
   if (before.transaction?.phase === 'open') {
     // The client has used its new epoch since it sent this.
     if (isLate) return refused(errorCodes.producerFenced)
-    // The client repeats its request, and gets its epoch when the markers are written.
+    // The client retries its request, and gets its epoch when the markers are written.
     const next = { ...expire(before, before.transaction, moment), previous: known }
     return { errorCode: errorCodes.concurrentTransactions, next }
   }

@@ -8,15 +8,15 @@ import {
   type TransactionalProducer,
 } from './transaction-rules.ts'
 
-/** Unused producers are forgotten after this time: Kafka's default. */
+/** Unused producers expire after this time: Kafka's default. */
 const expiryMs = 7 * 24 * 60 * 60 * 1_000
 
-/** Above this number, those that were not used for the longest time are forgotten earlier. */
+/** Above this number, the least recently used ones expire earlier. */
 const defaultCountMax = 50_000
-/** They are forgotten together, because the search for them takes a few milliseconds. */
+/** They expire together, because the search for them takes a few milliseconds. */
 const surplusShare = 1 / 10
 
-/** A transactional producer in the state of the first event group. */
+/** A transactional producer in the state of the first partition Raft group. */
 export interface TransactionRow extends TransactionalProducer {
   readonly kind: 'transaction'
   readonly transactionalId: string
@@ -29,7 +29,7 @@ export interface TransactionRow extends TransactionalProducer {
 /** All transactional producers. Rows never change: a write replaces the row. */
 export class Transactions {
   readonly #rows = new Map<string, TransactionRow>()
-  /** Those with a transaction that is open or ending. */
+  /** The producers with a transaction that is open or ending. */
   readonly #unfinished = new Map<string, TransactionRow>()
   readonly #beforeRemoval: (row: TransactionRow) => void
   readonly #countMax: number
@@ -115,7 +115,7 @@ export class Transactions {
     return true
   }
 
-  /** Those that were last used at this time or earlier, and have no transaction that is unfinished. */
+  /** Expires the producers that were last used at this time or earlier, and have no transaction that is unfinished. */
   #forget(usedMs: number): void {
     for (const row of this.#rows.values()) {
       if (row.usedMs > usedMs || isUnfinished(row)) continue

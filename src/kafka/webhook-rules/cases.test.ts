@@ -3,7 +3,7 @@ import { runTestdata } from '../../../test/support/testdata.ts'
 import { utf8Encode } from '../../base/util/index.ts'
 import { addressProblem, urlProblem } from './endpoint-guard.ts'
 import { parseIpNetwork } from './ip-address.ts'
-import { type Answer, nextStep } from './retry-rules.ts'
+import { nextStep, type Outcome } from './retry-rules.ts'
 import { keysFromSecrets, secretsProblem, signedHeaders } from './signature.ts'
 
 runTestdata('src/kafka/webhook-rules/testdata', () => ({ name, args }) => {
@@ -20,13 +20,13 @@ runTestdata('src/kafka/webhook-rules/testdata', () => ({ name, args }) => {
       return parseIpNetwork(args[0] ?? '') === undefined ? 'refused' : 'accepted'
     case 'attempt': {
       const retryAfter = fields.get('retry-after')?.replaceAll('_', ' ')
-      const answer: Answer = fields.has('status')
+      const response: Outcome = fields.has('status')
         ? { status: number('status', 0), retryAfter }
         : { problem: 'no answer' }
       const settings = { attemptsMax: number('of', 12), backoffMs: 1_000, backoffMsMax: 3_600_000 }
       const nowMs = Date.UTC(2026, 1, 28, 23, 59, 50)
       return JSON.stringify(
-        nextStep(answer, number('number', 1), settings, { random: number('random', 0), nowMs }),
+        nextStep(response, number('number', 1), settings, { random: number('random', 0), nowMs }),
       )
     }
     case 'secret':

@@ -5,7 +5,7 @@ import type { KafkaRecord, NewRecord, RecordHeader } from '../codec/index.ts'
 export interface WebhookEvent {
   /** The same for each attempt, on each node, and from the dead letters. So a receiver recognises what it has already. */
   readonly id: string
-  /** Where the record is in the topic of the webhook, also if it comes from the dead letters. */
+  /** The position of the record in the topic of the webhook, also if it comes from the dead letters. */
   readonly source: RecordPlace
   readonly record: KafkaRecord
 }
@@ -74,7 +74,7 @@ export function eventHeaders(event: WebhookEvent, contentType: string): Readonly
   }
 }
 
-/** Like `encodeURIComponent`, also for bytes that are no text. */
+/** Like `encodeURIComponent`, also for bytes that are not UTF-8. */
 function percentEncoded(bytes: Uint8Array): string {
   let text = ''
   for (const byte of bytes) {

@@ -1,11 +1,11 @@
 /**
- * What a committed offset of a webhook says about the next event, in the metadata of the offset. So the next node knows how often
+ * The attempts for the next event of a webhook, stored in the metadata of its committed offset. So the next node knows how often
  * the event has failed, and users see why a webhook waits.
  */
 export interface Progress {
   /** Failed attempts to deliver the next event. */
   readonly attempts: number
-  /** Of the last attempt. Empty: none. */
+  /** The problem of the last attempt. Empty: none. */
   readonly problem: string
 }
 

@@ -1,7 +1,7 @@
 /** How an attempt to deliver an event ended. */
-export type Answer =
+export type Outcome =
   | { readonly status: number; readonly retryAfter?: string | undefined }
-  /** There was no answer. */
+  /** There was no response. */
   | { readonly problem: string }
 
 export interface RetrySettings {
@@ -19,22 +19,22 @@ export type NextStep =
   | { readonly kind: 'stop'; readonly problem: string }
 
 /**
- * What follows attempt number `attempts`, counted from 1. `random` is at least 0 and below 1: it spreads the attempts of many
+ * The step after attempt number `attempts`, counted from 1. `random` is at least 0 and below 1: it spreads the attempts of many
  * webhooks over the second half of the delay. `nowMs` is the time since 1970.
  */
 export function nextStep(
-  answer: Answer,
+  response: Outcome,
   attempts: number,
   { attemptsMax, backoffMs, backoffMsMax }: RetrySettings,
   { random, nowMs }: { readonly random: number; readonly nowMs: number },
 ): NextStep {
-  const status = 'status' in answer ? answer.status : undefined
+  const status = 'status' in response ? response.status : undefined
   if (status !== undefined && status >= 200 && status < 300) return { kind: 'done' }
-  const problem = 'problem' in answer ? answer.problem : `the answer was ${answer.status}`
+  const problem = 'problem' in response ? response.problem : `the answer was ${response.status}`
   if (status === 410) return { kind: 'stop', problem }
   if (attempts >= attemptsMax) return { kind: 'giveUp', problem }
   const backoff = Math.min(backoffMs * 2 ** (attempts - 1), backoffMsMax)
-  const wanted = 'status' in answer ? retryAfterMs(answer.retryAfter ?? '', nowMs) : 0
+  const wanted = 'status' in response ? retryAfterMs(response.retryAfter ?? '', nowMs) : 0
   const delayMs = Math.max(Math.round(backoff * (0.5 + random / 2)), Math.min(wanted, backoffMsMax))
   return { kind: 'retry', delayMs, problem }
 }

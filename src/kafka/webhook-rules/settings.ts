@@ -2,7 +2,7 @@ import { urlProblem } from './endpoint-guard.ts'
 import type { RetrySettings } from './retry-rules.ts'
 import { keysFromSecrets } from './signature.ts'
 
-/** Only a running webhook delivers. It is gone after its endpoint has answered with 410. */
+/** Only a running webhook delivers. It is gone after its endpoint has responded with 410. */
 export const webhookStates = ['running', 'paused', 'gone'] as const
 export type WebhookState = (typeof webhookStates)[number]
 

@@ -17,11 +17,11 @@ export interface EndpointAnswer {
   readonly retryAfter: string | undefined
 }
 
-/** Requests to endpoints. Failures are any errors; their texts are shown to users. */
+/** Requests to endpoints. Failures are any errors; their messages are shown to users. */
 export interface EndpointClient {
   /** The addresses of a host name. */
   resolve(host: string): Promise<readonly string[]>
-  /** Follows no redirect, and reads no more than the head of an answer and a bounded part of its body. */
+  /** Follows no redirect, and reads no more than the head of a response and a bounded part of its body. */
   post(request: EndpointRequest): Promise<EndpointAnswer>
 }
 
@@ -30,7 +30,7 @@ export interface WebhookTopic {
   readonly partitionCount: number
 }
 
-/** What the node knows of the cluster. Webhooks need nothing else from it; they are Kafka clients otherwise. */
+/** The node's view of the cluster. Webhooks need nothing else from it; they are Kafka clients otherwise. */
 export interface WebhookDirectory {
   /** The configurations of all consumer groups that have one. */
   configuredGroups(): ReadonlyMap<string, Readonly<Record<string, string>>>
@@ -48,7 +48,7 @@ export interface WebhookEnvironment {
   readonly entropy: Entropy
   readonly logger: Logger
   readonly network: Network
-  /** Where the servers of the cluster can be asked, this one first. */
+  /** The addresses of the servers of the cluster, this one first. */
   readonly brokers: readonly Address[]
   /** Called for each connection to them. Undefined: nobody has to authenticate. */
   login?(): ClientLogin | undefined
@@ -59,10 +59,10 @@ export interface WebhookEnvironment {
   readonly decompress: ReadOptions['decompress']
 }
 
-/** Of one webhook on this node since its start. */
+/** The counters of one webhook on this node since its start. */
 export interface WebhookCounts {
   delivered: number
-  /** Attempts, also those that were repeated with success. */
+  /** Attempts, also those that were retried with success. */
   failed: number
   deadLetters: number
 }

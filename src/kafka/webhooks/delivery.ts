@@ -10,11 +10,11 @@ import {
   type ReceivedRecord,
 } from '../client/index.ts'
 import {
-  type Answer,
   deadLetterFromEvent,
   deadLetterTopic,
   eventFromDeadLetter,
   eventFromRecord,
+  type Outcome,
   readProgress,
   type Webhook,
   type WebhookEvent,
@@ -35,7 +35,7 @@ const endGraceMs = 2_000
 const forbiddenMs = 100
 const stopMsMax = 5_000
 
-/** What the members of a consumer group deliver. */
+/** The records that the members of a consumer group deliver. */
 export interface DeliveryPlan {
   readonly group: string
   readonly webhook: Webhook
@@ -43,7 +43,7 @@ export interface DeliveryPlan {
   readonly topicId: string
   /** With another one, the group must be divided anew. */
   readonly partitionCount: number
-  /** Where the delivery ends, by partition. Undefined: never. */
+  /** The end offsets of the delivery, by partition. Undefined: never. */
   readonly ends: readonly number[] | undefined
 }
 
@@ -119,7 +119,7 @@ export class Delivery {
     const { time, logger, decompress } = this.#environment
     const { group, topic } = this.#plan
     const [end, late] = [new AbortController(), new AbortController()]
-    const send = (event: WebhookEvent): Promise<Answer> => this.#send(event, end.signal, late.signal)
+    const send = (event: WebhookEvent): Promise<Outcome> => this.#send(event, end.signal, late.signal)
     const lanes = await this.#openLanes(generation, send, () => session.changed())
     const session = new Session(
       { time, logger, client: this.#client, group, topic, committer: generation, decompress },
@@ -139,7 +139,7 @@ export class Delivery {
   /** Each lane begins at the last commit. A partition without one is new, so it begins at its start. */
   async #openLanes(
     { partitions }: Generation,
-    send: (event: WebhookEvent) => Promise<Answer>,
+    send: (event: WebhookEvent) => Promise<Outcome>,
     changed: () => void,
   ): Promise<readonly Lane[]> {
     const { time, entropy, logger, directory } = this.#environment
@@ -190,7 +190,7 @@ export class Delivery {
   }
 
   /** No request begins after `end`, and none goes on after `late`. */
-  async #send(event: WebhookEvent, end: AbortSignal, late: AbortSignal): Promise<Answer> {
+  async #send(event: WebhookEvent, end: AbortSignal, late: AbortSignal): Promise<Outcome> {
     const { time, directory } = this.#environment
     const { webhook, topic } = this.#plan
     const stopped = { problem: 'the delivery was stopped' }
@@ -201,11 +201,11 @@ export class Delivery {
         await sleep(time, forbiddenMs)
         if (end.aborted) return stopped
       }
-      const answer = await sendEvent(this.#environment, webhook, event, late)
-      const isDelivered = 'status' in answer && answer.status >= 200 && answer.status < 300
+      const response = await sendEvent(this.#environment, webhook, event, late)
+      const isDelivered = 'status' in response && response.status >= 200 && response.status < 300
       if (isDelivered) this.#counts.delivered++
       else this.#counts.failed++
-      return answer
+      return response
     } finally {
       this.#slots.release(webhook.name)
     }

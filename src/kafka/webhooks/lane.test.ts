@@ -29,7 +29,7 @@ test('a lane that rests forgets its queue, and skips what it has settled when it
   const time = createNodeTime()
   const timers: (() => void)[] = []
   const sent: number[] = []
-  const answers = new Map<number, (status: number) => void>()
+  const responses = new Map<number, (status: number) => void>()
   const parts = {
     webhook,
     time: {
@@ -47,14 +47,14 @@ test('a lane that rests forgets its queue, and skips what it has settled when it
     send: ({ source }: { readonly source: { readonly offset: number } }) =>
       new Promise<{ status: number }>((resolve) => {
         sent.push(source.offset)
-        answers.set(source.offset, (status) => resolve({ status }))
+        responses.set(source.offset, (status) => resolve({ status }))
       }),
     giveUp: () => Promise.resolve(),
     disable: () => Promise.resolve(),
     changed: () => undefined,
   }
-  const answer = async (offset: number, status: number): Promise<void> => {
-    answers.get(offset)?.(status)
+  const respond = async (offset: number, status: number): Promise<void> => {
+    responses.get(offset)?.(status)
     await time.yieldTurn()
   }
   const progress = { attempts: 0, problem: '' }
@@ -63,23 +63,23 @@ test('a lane that rests forgets its queue, and skips what it has settled when it
   lane.add(records('aabc', 0))
   // The second record waits for the first one with the same key.
   assert.deepEqual(sent, [0, 2])
-  await answer(2, 200)
+  await respond(2, 200)
   assert.deepEqual([sent, lane.position], [[0, 2, 3], 0])
 
-  await answer(0, 500)
+  await respond(0, 500)
   assert.equal(lane.needsReader, false)
-  await answer(3, 500)
+  await respond(3, 500)
   assert.deepEqual([lane.isReading, lane.wantsRecords, lane.next], [false, false, 1])
   assert.deepEqual(lane.progress, { attempts: 1, problem: 'the answer was 500' })
 
   for (const callback of timers.splice(0)) callback()
   await time.yieldTurn()
-  await answer(0, 200)
+  await respond(0, 200)
   assert.deepEqual([lane.needsReader, lane.position, lane.progress], [true, 1, progress])
   lane.isReading = true
   lane.add(records('abcd', 1))
-  await answer(1, 200)
-  await answer(3, 200)
-  await answer(4, 200)
+  await respond(1, 200)
+  await respond(3, 200)
+  await respond(4, 200)
   assert.deepEqual([sent, lane.position], [[0, 2, 3, 0, 3, 1, 4], 5])
 })

@@ -5,9 +5,9 @@ import { type EventParts, PendingEvent } from './pending-event.ts'
 
 /** Above it, the lane wants no more records until half of them have begun. */
 const queuedBytesMax = 256 * 1024
-/** What a record needs besides its value. */
+/** The memory of a record besides its value. */
 const recordOverheadBytes = 200
-/** So many events can be settled before an earlier one that fails. After a crash, these are repeated. */
+/** This many events can be settled before an earlier one that fails. After a crash, these are sent again. */
 const aheadMax = 1_000
 
 interface Queued {
@@ -40,9 +40,9 @@ export class Lane {
   readonly #pending = new Map<number, Begun>()
   /** Offsets of settled events after `position`. */
   readonly #ahead = new Set<number>()
-  /** Where reading continues: after everything in the queue. */
+  /** The next offset to read: after everything in the queue. */
   #next: number
-  /** Of the first event, from the node that had it before. */
+  /** The progress of the first event, from the node that had it before. */
   #inherited: Progress | undefined
   /**
    * `add` and `skipTo` are called for everything from `next` on, without a gap. The lane ends that when it has no room; the
@@ -77,7 +77,7 @@ export class Lane {
     return this.#next
   }
 
-  /** Of the event at `position`. */
+  /** The progress of the event at `position`. */
   get progress(): Progress {
     const first = this.#pending.get(this.position)
     if (first !== undefined) return first.event.progress
@@ -125,7 +125,7 @@ export class Lane {
     this.#parts.changed()
   }
 
-  /** What follows the queue cannot be delivered. Users see why, and can move the group. */
+  /** The records after the queue cannot be delivered. Users see why, and can move the group. */
   block(problem: string): void {
     this.#blocked = problem
     this.isReading = false
@@ -162,7 +162,7 @@ export class Lane {
     }
   }
 
-  /** A resting lane forgets its queue and reads it again later: webhooks whose endpoints are down should need little memory. */
+  /** A resting lane drops its queue and reads it again later: webhooks whose endpoints are down should need little memory. */
   #eventChanged(): void {
     if (this.#isResting) {
       this.#next = this.#queue[0]?.record.offset ?? this.#next

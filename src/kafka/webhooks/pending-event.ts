@@ -1,8 +1,8 @@
 import type { Time } from '../../base/io/index.ts'
 import type { ReceivedRecord } from '../client/index.ts'
 import {
-  type Answer,
   nextStep,
+  type Outcome,
   type Progress,
   type Webhook,
   type WebhookEvent,
@@ -19,7 +19,7 @@ export interface EventParts {
   /** At least 0 and below 1. */
   random(): number
   eventOf(record: ReceivedRecord): WebhookEvent
-  send(event: WebhookEvent): Promise<Answer>
+  send(event: WebhookEvent): Promise<Outcome>
   /** Resolves when the event is in the dead letters. */
   giveUp(event: WebhookEvent, attempts: number, problem: string): Promise<void>
   /** Resolves when no node delivers for this webhook any more. */
@@ -56,11 +56,11 @@ export class PendingEvent {
     const { webhook, time, random, send, eventOf, giveUp, disable } = this.#parts
     while (!this.#isStopped) {
       const event = eventOf(this.#record)
-      const answer = await send(event)
-      // Nobody knows what became of an attempt that was interrupted.
-      if (this.#isStopped && 'problem' in answer) return false
+      const response = await send(event)
+      // The outcome of an interrupted attempt is unknown.
+      if (this.#isStopped && 'problem' in response) return false
       const attempts = this.progress.attempts + 1
-      const step = nextStep(answer, attempts, webhook.retry, { random: random(), nowMs: time.wallMs() })
+      const step = nextStep(response, attempts, webhook.retry, { random: random(), nowMs: time.wallMs() })
       if (step.kind === 'done') return true
       this.progress = { attempts, problem: step.problem }
       if (step.kind === 'retry') {
@@ -83,7 +83,7 @@ export class PendingEvent {
   async #wait(delayMs: number): Promise<void> {
     if (this.#isStopped) return
     this.isResting = delayMs > waitMsMax
-    // The record is a view of a whole answer, which would stay in memory.
+    // The record is a view of a whole response, which would stay in memory.
     if (this.isResting) this.#record = copyOf(this.#record)
     this.#parts.changed()
     await new Promise<void>((resolve) => {

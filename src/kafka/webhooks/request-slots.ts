@@ -1,6 +1,6 @@
 /**
  * Bounds the requests in flight. Each webhook can always have one: it never waits for other webhooks, even if their endpoints do
- * not answer. All further requests share a number of slots.
+ * not respond. All further requests share a number of slots.
  */
 export class RequestSlots {
   readonly #perWebhookMax: number

@@ -1,8 +1,8 @@
 import { emptyBytes } from '../../base/util/index.ts'
 import {
-  type Answer,
   addressProblem,
   eventHeaders,
+  type Outcome,
   parseIpAddress,
   signedHeaders,
   type Webhook,
@@ -18,7 +18,7 @@ export async function sendEvent(
   webhook: Webhook,
   event: WebhookEvent,
   stop: AbortSignal,
-): Promise<Answer> {
+): Promise<Outcome> {
   const { time, endpoints, hmac } = environment
   const body = event.record.value ?? emptyBytes
   const seconds = Math.floor(time.wallMs() / 1_000)
@@ -26,7 +26,7 @@ export async function sendEvent(
     ...eventHeaders(event, webhook.contentType),
     ...signedHeaders(event.id, seconds, body, webhook.keys, hmac),
   }
-  const ended = Promise.withResolvers<Answer>()
+  const ended = Promise.withResolvers<Outcome>()
   const controller = new AbortController()
   const end = (problem: string): void => {
     ended.resolve({ problem })

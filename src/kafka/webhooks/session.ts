@@ -4,14 +4,14 @@ import { commitOffsets, type KafkaClient, type ReadOptions, RecordReader } from 
 import { progressText } from '../webhook-rules/index.ts'
 import type { Lane } from './lane.ts'
 
-/** Events that were settled since the last commit are repeated after a crash. */
+/** Events that were settled since the last commit are sent again after a crash. */
 const commitDelayMs = 200
 /** A slow endpoint needs few records at a time, and there can be many webhooks. */
 const partitionBytesMax = 64 * 1024
 /**
  * How long servers wait for new records. It is long when there is nothing else to do, because there can be hundreds of webhooks.
  * But a webhook can take this long to notice that a partition has another leader. While a lane does without records, the wait is
- * short: when it wants some again, the next request waits for the answer to this one.
+ * short: when it wants some again, the next request waits for the response to this one.
  */
 const waitMs = { idle: 2_500, busy: 500 } as const
 
@@ -21,7 +21,7 @@ export interface SessionParts {
   readonly client: KafkaClient
   readonly group: string
   readonly topic: string
-  /** The member and its generation. Nobody else can commit for these partitions meanwhile. */
+  /** The member and its generation. No other member can commit for these partitions meanwhile. */
   readonly committer: { readonly generation: number; readonly memberId: string }
   readonly decompress: ReadOptions['decompress']
 }
@@ -125,7 +125,7 @@ export class Session {
       if (positions.length > 0) await commitOffsets(client, group, positions, committer)
       for (const position of positions) this.#committed.set(position.partition, JSON.stringify(position))
     } catch (error) {
-      // The group was divided anew. Whoever has these partitions begins at the last commit.
+      // The group was divided anew. The next owner of these partitions begins at the last commit.
       if (isQuorateError(error, 'invalid-argument')) this.end()
       else logger.log('warn', 'webhook-not-committed', { group, cause: String(error) })
     }

@@ -24,12 +24,12 @@ interface Received {
   readonly body: string
 }
 
-/** Answers each request with the result of `answer`, which gets the number of earlier requests with the same id. */
+/** Responds to each request with the result of `response`, which gets the number of earlier requests with the same id. */
 class Endpoints implements EndpointClient {
   readonly received: Received[] = []
   readonly addresses = new Map<string, readonly string[]>()
   readonly #waiting = new Set<() => void>()
-  answer: (request: Received, earlier: number) => number | Promise<number> = () => 200
+  response: (request: Received, earlier: number) => number | Promise<number> = () => 200
 
   async resolve(host: string): Promise<readonly string[]> {
     return this.addresses.get(host) ?? ['8.8.8.8']
@@ -45,7 +45,7 @@ class Endpoints implements EndpointClient {
     const earlier = this.received.filter((each) => each.id === id && each.host === request.host).length
     this.received.push(request)
     for (const wake of this.#waiting) wake()
-    return { status: await this.answer(request, earlier), retryAfter: undefined }
+    return { status: await this.response(request, earlier), retryAfter: undefined }
   }
 
   /** Resolves when the requests so far fulfil the condition. The time limit of the test run ends it otherwise. */
@@ -82,7 +82,7 @@ async function startCluster(t: TestContext, speed = 1) {
   const client = new KafkaClient({ network, time, clientId: 'test', brokers: [address], timeoutMs: 10_000 })
   const endpoints = new Endpoints()
   const nodes: Webhooks[] = []
-  /** What the owners may not do, as "read orders". */
+  /** The operations that the owners may not do, as "read orders". */
   const forbidden = new Set<string>()
   const refusals = new EventEmitter()
   t.after(async () => {
@@ -156,13 +156,13 @@ async function committed(client: KafkaClient, problem: string): Promise<void> {
 
 // Most of their time is waiting.
 suite('webhooks', { concurrency: true }, () => {
-  test('failed events are repeated with the same id, in order, by one node at a time', async (t) => {
+  test('failed events are retried with the same id, in order, by one node at a time', async (t) => {
     const cluster = await startCluster(t)
     const { endpoints } = cluster
     await cluster.createTopic(1)
     await cluster.createWebhook('a', 'https://a.example/')
     const first = cluster.startNode()
-    endpoints.answer = ({ body }, earlier) => (body === 'a1' && earlier < 5 ? 500 : 200)
+    endpoints.response = ({ body }, earlier) => (body === 'a1' && earlier < 5 ? 500 : 200)
     await cluster.produce('a0', 'a1', 'a2')
     await endpoints.until((received) => received.length >= 3)
     // Another node continues.
@@ -181,7 +181,7 @@ suite('webhooks', { concurrency: true }, () => {
     await cluster.createTopic(3)
     const names = Array.from({ length: 20 }, (_, i) => `webhook-${i}`)
     for (const name of names) await cluster.createWebhook(name, `https://${name}.example/`)
-    endpoints.answer = ({ host }) => (host === 'webhook-7.example' ? new Promise(() => undefined) : 200)
+    endpoints.response = ({ host }) => (host === 'webhook-7.example' ? new Promise(() => undefined) : 200)
     cluster.startNode()
     const values = Array.from({ length: 10 }, (_, i) => `${i}`)
     await cluster.produce(...values)
@@ -210,7 +210,7 @@ suite('webhooks', { concurrency: true }, () => {
     await cluster.createTopic(1)
     await cluster.createWebhook('a', 'https://a.example/', { 'webhook.attempts': '1' })
     await cluster.produce('a0', 'a1')
-    endpoints.answer = () => {
+    endpoints.response = () => {
       if (endpoints.received.length === 1) forbidden.add('read orders')
       return 200
     }
@@ -227,7 +227,7 @@ suite('webhooks', { concurrency: true }, () => {
     await cluster.createTopic(1)
     await cluster.createWebhook('a', 'https://a.example/', { 'webhook.attempts': '1' })
     await cluster.produce('a0', 'a1')
-    cluster.endpoints.answer = () => 500
+    cluster.endpoints.response = () => 500
     cluster.forbidden.add('write a.dead-letters')
     cluster.startNode()
     await committed(cluster.client, 'no write permission')
@@ -240,7 +240,7 @@ suite('webhooks', { concurrency: true }, () => {
     const { endpoints, broker } = cluster
     await cluster.createTopic(1)
     await cluster.createWebhook('a', 'https://a.example/')
-    endpoints.answer = () => 410
+    endpoints.response = () => 410
     const configured = new Promise<void>((resolve) => broker.onConfigured(resolve))
     cluster.startNode()
     await cluster.produce('a0', 'a1')
@@ -254,13 +254,13 @@ suite('webhooks', { concurrency: true }, () => {
     const { endpoints, broker } = cluster
     await cluster.createTopic(1)
     await cluster.createWebhook('a', 'https://a.example/', { 'webhook.attempts': '3' })
-    endpoints.answer = ({ body }) => (body === 'a1' ? 400 : 200)
+    endpoints.response = ({ body }) => (body === 'a1' ? 400 : 200)
     cluster.startNode()
     await cluster.produce('a0', 'a1', 'a2')
     await endpoints.until((received) => received.some(({ body }) => body === 'a2'))
     assert.deepEqual(endpoints.bodies(), ['a0', 'a1', 'a1', 'a1', 'a2'])
 
-    endpoints.answer = () => 200
+    endpoints.response = () => 200
     await broker.configureGroup('a', (configuration) => ({ ...configuration, 'webhook.replay.ends': '1' }))
     await endpoints.until((received) => received.length >= 6)
     const [again] = endpoints.received.slice(5)
@@ -286,10 +286,10 @@ suite('webhooks', { concurrency: true }, () => {
     const cluster = await startCluster(t)
     const { endpoints } = cluster
     await cluster.createTopic(2)
-    // Several answers and queues long.
+    // Several responses and queues long.
     const values = Array.from({ length: 200 }, (_, i) => `${i % 10} ${i} ${'x'.repeat(3_000)}`)
     for (let i = 0; i < values.length; i += 20) await cluster.produce(...values.slice(i, i + 20))
-    endpoints.answer = ({ body }, earlier) =>
+    endpoints.response = ({ body }, earlier) =>
       Number(body.split(' ')[1]) % 29 === 0 && earlier < 2 ? 503 : 200
     await cluster.createWebhook('a', 'https://a.example/', { 'webhook.retry.backoff.ms': '3600000' })
     cluster.startNode()
@@ -339,7 +339,7 @@ suite('webhooks', { concurrency: true }, () => {
     const arrived = new Set<number>()
     const overtaking: number[] = []
     let [inFlight, inFlightMax] = [0, 0]
-    endpoints.answer = async ({ body }, earlier) => {
+    endpoints.response = async ({ body }, earlier) => {
       const number = Number(body.split(' ')[1])
       inFlightMax = Math.max(inFlightMax, ++inFlight)
       for (let i = 0; i < number % 7; i++) await createNodeTime().yieldTurn()

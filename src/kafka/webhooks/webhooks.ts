@@ -12,7 +12,7 @@ const updateMs = 1_000
 
 interface Running {
   readonly delivery: Delivery
-  /** The plan as text. */
+  /** The plan as a string. */
   readonly plan: string
   isStopping: boolean
 }

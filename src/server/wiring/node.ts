@@ -88,7 +88,9 @@ export class WiredNode implements GroupZero {
     )
     this.access = accessOf(catalog, platform)
     // Every member has all partitions, even one that serves no Kafka clients.
-    this.broker = parts.add(new TopicBroker({ ...shared, ...platform.overrides?.broker?.(node) }))
+    this.broker = parts.add(
+      new TopicBroker({ ...shared, liveness: this.cluster.liveness, ...platform.overrides?.broker?.(node) }),
+    )
     this.quota = quotaOf(groupZero, config.quotaBytes)
     this.health = parts.add(new MemberHealth({ ...shared, quota: this.quota }))
     this.transact = recordTransactions({ ...shared, outbox: this.broker.outbox, quota: this.quota })

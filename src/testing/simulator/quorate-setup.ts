@@ -9,7 +9,7 @@ import {
   defaultWatchLimits,
 } from '../../etcd/mvcc/index.ts'
 import { defaultEtcdOptions } from '../../etcd/server/index.ts'
-import { noCompression } from '../../kafka/segments/index.ts'
+import { noCompression } from '../../kafka/compression/index.ts'
 import { defaultGroupLimits, type GroupLimits } from '../../replication/groups/index.ts'
 import { createStore, type StoreBackend } from '../../replication/tables/index.ts'
 import type { NodeConfig, NodePlatform } from '../../server/wiring/index.ts'

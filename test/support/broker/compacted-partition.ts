@@ -45,8 +45,8 @@ interface Snapshot {
 }
 
 /**
- * An event group with one partition. Its process can end at any time: the commands and the newest snapshot survive, and the rest
- * follows from them and the files.
+ * A partition Raft group with one partition. Its process can end at any time: the commands and the newest snapshot survive, and
+ * the rest follows from them and the files.
  */
 export class CompactedPartition {
   timeMs = 0

@@ -19,8 +19,8 @@ interface Snapshot {
 }
 
 /**
- * An event group whose process ends again and again. Its commands and its newest snapshot survive, and state and files must
- * follow from them. Commits to the files, snapshots and reads happen as in a node.
+ * A partition Raft group whose process ends again and again. Its commands and its newest snapshot survive, and state and files
+ * must follow from them. Commits to the files, snapshots and reads happen as in a node.
  */
 export class EventLogLife {
   readonly random: SeededRandom

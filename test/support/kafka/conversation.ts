@@ -131,14 +131,14 @@ class Conversation {
     const next = login.begin()
     await this.#ask(name, 'SaslHandshake', { mechanism })
     for (let message = await next(new Uint8Array(0)); message !== undefined; ) {
-      const answer = await this.#ask(name, 'SaslAuthenticate', { authBytes: message })
-      if (answer?.errorCode !== 0) {
+      const response = await this.#ask(name, 'SaslAuthenticate', { authBytes: message })
+      if (response?.errorCode !== 0) {
         this.#output.push(
-          `${name} SaslAuthenticate ${textFromMessage('SaslAuthenticateResponse', answer ?? {})}`,
+          `${name} SaslAuthenticate ${textFromMessage('SaslAuthenticateResponse', response ?? {})}`,
         )
         return
       }
-      message = await next(answer.authBytes)
+      message = await next(response.authBytes)
     }
   }
 
@@ -247,7 +247,7 @@ class Conversation {
       const correlationId = new DataView(received.buffer, received.byteOffset).getInt32(4)
       const at = sent.findIndex((header) => header.correlationId === correlationId)
       const header = sent[at] ?? assert.fail(`${name} did not send request ${correlationId}`)
-      // Only requests without an answer may be missing before it.
+      // Only requests without a response may be missing before it.
       sent.splice(0, at + 1)
       codec.readResponseHeader(reader, header)
       const apiName = codec.apis.get(header.apiKey)?.name ?? ''

@@ -43,7 +43,7 @@ export class DirectCalls {
       fetchMemory: new FetchMemory(differences.budget ?? unlimitedBudget),
       groups: { fetches: { add: () => () => undefined } },
       passOn: () => undefined,
-      freeAfterAnswer: () => undefined,
+      freeAfterResponse: () => undefined,
       onWanted: () => () => undefined,
       pause: (ms: number) => this.pausesMs.push(ms),
     }

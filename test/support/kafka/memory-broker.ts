@@ -366,7 +366,7 @@ export class MemoryBroker implements Broker {
     return result.kind === 'producerIds' ? result.first : -1
   }
 
-  /** One event group has everything. */
+  /** One partition Raft group has everything. */
   #transactionGroup(): TransactionGroup {
     return {
       log: this.#log,

@@ -1,11 +1,11 @@
 import type { Logger, Time, Timer } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import { PartitionThreads } from '../segments/index.ts'
-import { EventGroup, type EventGroupOptions } from './event-group.ts'
-import type { EventGroupEntry } from './topic-table.ts'
+import { EventGroup, type PartitionGroupOptions } from './partition-group.ts'
+import type { PartitionGroupEntry } from './topic-table.ts'
 
-export interface EventGroupsOptions
-  extends Omit<EventGroupOptions, 'directory' | 'threads' | 'preferredLeader' | 'failed'> {
+export interface PartitionGroupsOptions
+  extends Omit<PartitionGroupOptions, 'directory' | 'threads' | 'preferredLeader' | 'failed'> {
   /** For all groups together. */
   readonly recentBytesMax: number
   readonly time: Time
@@ -19,19 +19,19 @@ export interface EventGroupsOptions
 /** Pause before another attempt to start a group, for example because the disk was full. */
 const retryMs = 5_000
 
-/** The event groups of this node. Every member of the cluster runs all groups that the catalog names. */
-export class EventGroups {
-  readonly #options: EventGroupsOptions
+/** The partition Raft groups of this node. Every member of the cluster runs all groups that the catalog names. */
+export class PartitionGroups {
+  readonly #options: PartitionGroupsOptions
   readonly #running = new Map<number, EventGroup>()
   readonly #threads = new PartitionThreads()
   /** Groups that were started before, also those that have failed since. */
   readonly #known = new Set<number>()
-  #wanted: readonly EventGroupEntry[] = []
+  #wanted: readonly PartitionGroupEntry[] = []
   #starting: Promise<void> | undefined
   #retry: Timer | undefined
   #isStopped = false
 
-  constructor(options: EventGroupsOptions) {
+  constructor(options: PartitionGroupsOptions) {
     this.#options = options
   }
 
@@ -44,7 +44,7 @@ export class EventGroups {
   }
 
   /** Starts the groups that are new, and moves the leadership of the others where it should be. */
-  update(wanted: readonly EventGroupEntry[]): void {
+  update(wanted: readonly PartitionGroupEntry[]): void {
     this.#wanted = wanted
     if (this.#isStopped || this.#starting !== undefined) return
     if (wanted.every(({ number }) => this.#known.has(number))) return
@@ -81,7 +81,7 @@ export class EventGroups {
     }
   }
 
-  async #startGroup(entry: EventGroupEntry): Promise<void> {
+  async #startGroup(entry: PartitionGroupEntry): Promise<void> {
     const { number } = entry
     const group = await EventGroup.start(entry, {
       ...this.#options,

@@ -1,6 +1,6 @@
 import { concatBytes } from '../../base/util/index.ts'
 
-/** Small parts of an answer are joined up to this size, so that they leave in one packet. */
+/** Small parts of a response are joined up to this size, so that they leave in one packet. */
 const joinedBytesMax = 64 * 1024
 
 export function sizeOf(parts: readonly Uint8Array[]): number {

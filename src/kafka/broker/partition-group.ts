@@ -8,13 +8,13 @@ import {
 } from '../../replication/groups/index.ts'
 import { type BatchHeader, readBatchHeader } from '../codec/index.ts'
 import {
-  answerPart,
-  copyOf,
   FetchedSegments,
-  type FindCopies,
+  type FindReplicas,
   fetchPartitions,
   PartitionFiles,
   type PartitionThreads,
+  replicaOf,
+  servePart,
 } from '../segments/index.ts'
 import {
   type EventCommand,
@@ -27,9 +27,9 @@ import {
 } from '../state/index.ts'
 import type { SearchedPartition } from './batch-inspector.ts'
 import { SentEntries } from './sent-entries.ts'
-import type { EventGroupEntry } from './topic-table.ts'
+import type { PartitionGroupEntry } from './topic-table.ts'
 
-export interface EventGroupOptions {
+export interface PartitionGroupOptions {
   readonly node: Pick<QuorateNode<unknown>, 'startGroup' | 'group'>
   readonly disk: Disk
   readonly time: Time
@@ -68,21 +68,21 @@ const emptyPartition: PartitionState = {
 const ownBufferBytesMin = 2 * 1024
 /** The leader writes its files about once a second. */
 const pauseMs = 200
-const askTimeoutMs = 10_000
-/** A consumer may wait for the answer, and another member may have it, too. */
+const rpcTimeoutMs = 10_000
+/** A consumer may wait for the response, and another member may have it, too. */
 const copyTimeoutMs = 2_000
 
-/** One event group on this node: the log, the state and the files of its partitions. */
+/** One partition Raft group on this node: the log, the state and the files of its partitions. */
 export class EventGroup {
   readonly number: number
-  readonly #options: EventGroupOptions
+  readonly #options: PartitionGroupOptions
   readonly #group: Group<EventResult>
   readonly #log: EventLog
   readonly #files: PartitionFiles
   readonly #sentEntries = new SentEntries((index) => this.#group.holdsEntry(index))
 
   private constructor(
-    options: EventGroupOptions,
+    options: PartitionGroupOptions,
     number: number,
     group: Group<EventResult>,
     log: EventLog,
@@ -98,15 +98,19 @@ export class EventGroup {
       segments: (partition: PartitionName) => this.partition(partition).segments,
       files,
     }
-    group.setQuestionHandler((question) => answerPart(question, source))
+    group.setQuestionHandler((request) => servePart(request, source))
   }
 
   /** Errors: those of `startGroup`. */
-  static async start({ number, voters }: EventGroupEntry, options: EventGroupOptions): Promise<EventGroup> {
+  static async start(
+    { number, voters }: PartitionGroupEntry,
+    options: PartitionGroupOptions,
+  ): Promise<EventGroup> {
     const { node, disk, logger, directory, threads, recentBytesMax, appended, preferredLeader, failed } =
       options
-    const copies: FindCopies = (...segment) => (started === undefined ? [] : started.#copies(...segment))
-    const files = new PartitionFiles({ disk, logger, directory, threads, copies })
+    const replicas: FindReplicas = (...segment) =>
+      started === undefined ? [] : started.#replicas(...segment)
+    const files = new PartitionFiles({ disk, logger, directory, threads, replicas })
     const fetched = new FetchedSegments()
     let log: EventLog | undefined
     let started: EventGroup | undefined
@@ -165,7 +169,7 @@ export class EventGroup {
   /** Error `not-leader`. */
   requireReady(): void {
     if (!this.isReady)
-      throw new QuorateError('not-leader', `this node does not lead event group ${this.number}`)
+      throw new QuorateError('not-leader', `this node does not lead partition Raft group ${this.number}`)
   }
 
   get hasLeader(): boolean {
@@ -264,11 +268,11 @@ export class EventGroup {
 
   // ---- partition files for other members --------------------------------------------------------------------------
 
-  /** Waits while too many questions are on their way. Errors: the others of `Group.askLeader`. */
-  async #askLeader(question: Uint8Array): Promise<Uint8Array> {
+  /** Waits while too many RPCs are pending. Errors: the others of `Group.askLeader`. */
+  async #askLeader(request: Uint8Array): Promise<Uint8Array> {
     for (;;) {
       try {
-        return await this.#group.askLeader(question, { timeoutMs: askTimeoutMs })
+        return await this.#group.askLeader(request, { timeoutMs: rpcTimeoutMs })
       } catch (error) {
         if (!isQuorateError(error, 'overloaded')) throw error
         await sleep(this.#options.time, pauseMs)
@@ -276,12 +280,12 @@ export class EventGroup {
     }
   }
 
-  #copies(...[partition, baseOffset]: Parameters<FindCopies>): ReturnType<FindCopies> {
+  #replicas(...[partition, baseOffset]: Parameters<FindReplicas>): ReturnType<FindReplicas> {
     const { group } = this.#options.node
     const others = group.members().filter(({ id }) => id !== group.nodeId)
     return others.map(({ id }) =>
-      copyOf(
-        (question) => this.#group.askReplica(id, question, { timeoutMs: copyTimeoutMs }),
+      replicaOf(
+        (request) => this.#group.askReplica(id, request, { timeoutMs: copyTimeoutMs }),
         partition,
         baseOffset,
       ),
@@ -312,8 +316,8 @@ export class EventGroup {
           const own = this.partition(partition).segments.find((segment) => segment.baseOffset === baseOffset)
           return own === undefined ? { bytes: 0, cleanEnd: 0 } : this.#files.present(partition, own)
         },
-        askLeader: (question) => this.#askLeader(question),
-        copies: (partition, baseOffset) => this.#copies(partition, baseOffset),
+        askLeader: (request) => this.#askLeader(request),
+        replicas: (partition, baseOffset) => this.#replicas(partition, baseOffset),
         fetched,
         isWanted,
         pause: () => sleep(time, pauseMs),

@@ -12,12 +12,12 @@ const connectionShare = 1 / 8
  * Each kind of request has a space of its own, and waits only for its kind. Otherwise the heartbeats of consumers would wait
  * behind the batches of producers, and producers behind clients that only announce requests.
  */
-export class MemoryBudget {
+export class RequestMemory {
   readonly #small: Space
   readonly #usual: Space
   readonly #large: Space
-  readonly #smallOfStrangers: Space
-  readonly #ofStrangers: Space
+  readonly #smallUnauthenticated: Space
+  readonly #unauthenticated: Space
 
   /**
    * `bytesMax` is for the requests that are not small; the other spaces add about a fifth. It can change at any time. `onWait` is
@@ -28,20 +28,20 @@ export class MemoryBudget {
     this.#small = spaceOf(1 / 8)
     this.#usual = spaceOf(1 / 2)
     this.#large = spaceOf(1 / 2)
-    this.#smallOfStrangers = spaceOf(1 / 32)
-    this.#ofStrangers = spaceOf(1 / 32)
+    this.#smallUnauthenticated = spaceOf(1 / 32)
+    this.#unauthenticated = spaceOf(1 / 32)
   }
 
   /** A request waits for memory. */
   get isWanted(): boolean {
-    const spaces = [this.#small, this.#usual, this.#large, this.#smallOfStrangers, this.#ofStrangers]
+    const spaces = [this.#small, this.#usual, this.#large, this.#smallUnauthenticated, this.#unauthenticated]
     return spaces.some(({ isWanted }) => isWanted)
   }
 
-  /** `isStranger`: the client has yet to log in. */
-  spaceFor(bytes: number, isStranger: boolean): Space {
-    if (bytes <= smallBytesMax) return isStranger ? this.#smallOfStrangers : this.#small
-    if (isStranger) return this.#ofStrangers
+  /** `isUnauthenticated`: the client has yet to log in. */
+  spaceFor(bytes: number, isUnauthenticated: boolean): Space {
+    if (bytes <= smallBytesMax) return isUnauthenticated ? this.#smallUnauthenticated : this.#small
+    if (isUnauthenticated) return this.#unauthenticated
     return bytes <= usualBytesMax ? this.#usual : this.#large
   }
 }
