@@ -63,7 +63,7 @@ export class HeldLease implements Lease {
     this.#lost.abort(reason)
   }
 
-  /** Counts from the last request: its answer can be old, for example if the program was paused before it could read it. */
+  /** Counts from the last request: its response can be old, for example if the program was paused before it could read it. */
   #renewAfter(sentMs: number): void {
     const dueMs = sentMs + 1000 * this.ttlSeconds * renewalShare
     this.#renewIn(Math.max(0, dueMs - this.#options.time.monotonicMs()))

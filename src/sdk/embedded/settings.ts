@@ -85,7 +85,7 @@ function directoryPath(given: unknown, name: string): string {
   throw invalid(`${name} must be a path, not ${describe(given)}; omit it for a node in memory`)
 }
 
-/** Converts the option `listen` to a URL for the flag. Returns an empty text for `false`, and undefined for the default. */
+/** Converts the option `listen` to a URL for the flag. Returns an empty string for `false`, and undefined for the default. */
 function listenUrl(given: unknown, name: string): string | undefined {
   if (given === false) return ''
   if (given === '') return undefined
@@ -100,7 +100,7 @@ function listenUrl(given: unknown, name: string): string | undefined {
   throw invalid(`${name} must be "host:port", a port, a URL with a port, or false, not ${found}`)
 }
 
-/** Converts the values of flags to text. `parseFlags` checks their names and values. */
+/** Converts the values of flags to strings. `parseFlags` checks their names and values. */
 function flagTexts(given: unknown, name: string): FlagTexts {
   if (given === undefined) return {}
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {

@@ -19,7 +19,7 @@ export interface VersionsOptions {
   readonly time: Time
 }
 
-/** What the errors of Redis clients mean for a program. After all others, a write may have happened. */
+/** The meaning of Redis errors for a program. After all others, a write may have happened. */
 const errorCodes: readonly (readonly [pattern: RegExp, code: ErrorCode])[] = [
   [/^(BADCONTEXT|WRONGTYPE|ERR invalid expire time) /, 'invalid-argument'],
   [/^(CONFLICT|CONTENTION) /, 'conflict'],

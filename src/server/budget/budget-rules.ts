@@ -1,6 +1,6 @@
 /**
  * When a node is short of memory or disk space, and for whom. Each protocol meets the limit of the resource that it consumes
- * before the others do, so it fails for its own users: Redis data fills the memory, and topics fill the disk. What is left
+ * before the others do, so it fails for its own users: Redis data fills the memory, and topics fill the disk. The remainder
  * then belongs to etcd clients, heartbeats and deletes, which never ask.
  */
 import type { Shortage, Writer } from '../../base/io/index.ts'
@@ -40,7 +40,7 @@ export function memoryShortages(share: number): Shortages {
 }
 
 export interface DiskSpace {
-  /** What the node may still write. */
+  /** The space that the node may still write to. */
   readonly freeBytes: number
   /** The part of that which producers may not use. */
   readonly reserveBytes: number
@@ -69,15 +69,15 @@ export function diskReserveBytes(sizes: {
   return Math.max(1, Math.floor(Math.min(forLog + snapshotBytes, capacityBytes / 2)))
 }
 
-/** Another member that answers, with the shortages that it has announced. */
+/** Another live member, with the shortages that it has announced. */
 export interface Peer {
   readonly isVoter: boolean
   readonly shortages: Shortages
 }
 
 /**
- * What this member refuses for the sake of others, who store all that it accepts. A member without memory would crash, so one is
- * enough. A member with a full disk only falls behind, so that counts when the majority needs it.
+ * The writes that this member refuses for its peers, which store all that it accepts. A member without memory would crash, so one
+ * is enough. A member with a full disk only falls behind, so that counts when the majority needs it.
  */
 export function peerShortages(peers: readonly Peer[], voterCount: number): Shortages {
   const forDisk = (writer: Writer): Shortage | undefined => {

@@ -51,7 +51,7 @@ class Member {
     })
   }
 
-  /** What Redis writes and producers meet a second after the change. */
+  /** The shortages of Redis writes and producers a second after the change. */
   async after(change: Partial<Member>): Promise<string> {
     Object.assign(this, change)
     await this.time.advance(1_000)

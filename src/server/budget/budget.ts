@@ -40,7 +40,7 @@ export interface BudgetStatus {
   readonly shortages: Shortages
 }
 
-/** A question about the budget measures the memory again after this time. */
+/** A memory measurement is reused for this long. */
 const memoryReuseMs = 5
 /** Nothing fills a disk faster than this, so the next check comes before the next level. */
 const diskBytesPerMsMax = 2 * 1024 * 1024

@@ -5,7 +5,7 @@ import { isWildcard } from '../wiring/index.ts'
 
 type Interfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[] | undefined>>
 
-/** Where a member serves clients. */
+/** An address at which a member serves clients. */
 export type ClientAddress = Address
 
 /**
@@ -45,7 +45,7 @@ export function withChosenPorts(urls: readonly string[], listening: readonly Add
   )
 }
 
-/** The same text for an address with and without TLS. */
+/** The same string for an address with and without TLS. */
 export function placeOf({ isSecure: _, ...place }: Address): string {
   return urlOf(place)
 }

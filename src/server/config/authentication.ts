@@ -12,7 +12,7 @@ import { readDurationMs, readWhole } from './go-values.ts'
 
 /** How users prove who they are: the flags --auth-token, --auth-token-ttl and --bcrypt-cost. */
 export interface AuthenticationConfig {
-  /** Of the function that hashes passwords. */
+  /** Iterations of the function that hashes passwords. */
   readonly iterations: number
   readonly tokenTtlMs: number
   readonly tokens: 'own' | 'none' | WebTokenConfig

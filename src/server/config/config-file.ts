@@ -39,7 +39,7 @@ const sections: ReadonlyMap<string, ReadonlyMap<string, string>> = mapOf({
   'socket-options': mapOf({ 'reuse-port': 'socket-reuse-port', 'reuse-address': 'socket-reuse-address' }),
 })
 
-/** Times are whole numbers of nanoseconds in the file, and texts such as 5s in flags. Both are accepted here. */
+/** Times are whole numbers of nanoseconds in the file, and strings such as 5s in flags. Both are accepted here. */
 const times: readonly string[] = [
   ...['backend-batch-interval', 'compaction-sleep-interval', 'corrupt-check-time', 'compact-hash-check-time'],
   ...['grpc-keepalive-min-time', 'grpc-keepalive-interval', 'grpc-keepalive-timeout', 'downgrade-check-time'],
@@ -94,7 +94,7 @@ export async function settingsIn(text: string, path: string): Promise<readonly S
   // Few servers have such a file.
   const { isMap, LineCounter, parseDocument } = await import('yaml')
   const lineCounter = new LineCounter()
-  // In this schema, all values are texts as they were written.
+  // In this schema, all values are strings as they were written.
   const document = parseDocument(text, { schema: 'failsafe', lineCounter })
   const [problem] = document.errors
   if (problem !== undefined) {

@@ -230,7 +230,7 @@ function notesOnPeerUrls(peerUrls: readonly string[]): string[] {
 }
 
 /**
- * Where this member listens for the others. An address with an http and an https URL is one listener for both. Its own URLs must
+ * The addresses of the peer listeners. An address with an http and an https URL is one listener for both. Its own URLs must
  * not name one of these addresses with the other scheme.
  */
 function peerListeners(values: FlagValues, ownUrls: readonly string[]): Address[] {
@@ -287,11 +287,11 @@ function initialCluster(values: FlagValues): readonly InitialMember[] {
   return [...byName].map(([member, memberUrls]) => ({ name: member, peerUrls: memberUrls }))
 }
 
-/** What a data member cannot do is refused, so that nobody waits for it. */
+/** Refuses the flags for services that a data member lacks, so that no client waits for them. */
 function joinedMembers(values: FlagValues, peerUrls: readonly string[]): readonly Address[] {
   const addresses = urls(values, 'join').map(parseAddress)
   if (addresses.length === 0) return []
-  // Its URLs do not decide about its id, so nobody needs a wrong one. The members could not even answer it.
+  // Its id is not derived from its URLs, so a wildcard has no use, and the members could not respond to it.
   const wrong = peerUrls.find((url) => isWildcard(parseAddress(url)))
   if (wrong !== undefined) {
     const text = `the other members cannot connect to ${wrong}; set --initial-advertise-peer-urls`

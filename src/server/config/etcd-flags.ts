@@ -12,7 +12,7 @@ export interface EtcdFlag {
   accepts(value: string): boolean
   /** Any other value is accepted with a note, because nothing depends on it. Absent: it is an error. */
   readonly isOptional?: true
-  /** What Quorate does instead, for the error about a value that is not accepted. */
+  /** Quorate's behaviour, for the error about a value that is not accepted. */
   readonly reason: string
 }
 
@@ -21,7 +21,7 @@ type Accepts = EtcdFlag['accepts']
 const infinite = Number.POSITIVE_INFINITY
 const anything: Accepts = () => true
 
-/** Accepts one of these texts. */
+/** Accepts one of these strings. */
 function only(...values: readonly string[]): Accepts {
   return (value) => values.includes(value)
 }

@@ -85,7 +85,7 @@ export interface FlagSpec {
   readonly name: FlagName
   /** Placeholder for the value in the help text; undefined for a switch. */
   readonly value: string | undefined
-  /** The default as text. */
+  /** The default as a string. */
   readonly fallback: string
   readonly help: string
   readonly section: 'Member' | 'Cluster' | 'Security' | 'Running' | 'Speed and limits'

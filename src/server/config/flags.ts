@@ -6,7 +6,7 @@ import { readArguments, readVariables, type Setting } from './settings.ts'
 
 export type { FlagName }
 
-/** The value of every flag as text. Switches are "true" or "false". */
+/** The value of every flag as a string. Switches are "true" or "false". */
 export type FlagValues = Readonly<Record<FlagName, string>> & {
   /** The flags that were set, with their original spelling: --name or QUORATE_NAME. All others have their defaults. */
   readonly given: ReadonlyMap<FlagName, string>
@@ -72,7 +72,7 @@ export function isSwitch(name: string): boolean {
   return spec === undefined ? findEtcdFlag(name)?.isSwitch === true : spec.value === undefined
 }
 
-/** The value as text, "true" or "false" for a switch; undefined when it is missing or not a boolean. */
+/** The value as a string, "true" or "false" for a switch; undefined when it is missing or not a boolean. */
 function textOf(spec: FlagSpec, { value }: Setting): string | undefined {
   return spec.value === undefined ? readBoolean(value ?? '')?.toString() : value
 }

@@ -21,12 +21,12 @@ export interface TlsConfig {
   readonly isForMembers: boolean
   /** Undefined: the server creates its certificate. */
   readonly files: PairFiles | undefined
-  /** What the server shows when it connects to others. Undefined: the same certificate. */
+  /** The certificate for outgoing connections. Undefined: the same certificate. */
   readonly clientFiles: PairFiles | undefined
-  /** What a created certificate is valid for, and for how long. */
+  /** The hosts and the validity period of a self-signed certificate. */
   readonly hosts: readonly string[]
   readonly validityYears: number
-  /** Who connects needs a certificate from one of the authorities in this file. Undefined: none is needed. */
+  /** A client or peer needs a certificate from one of the authorities in this file. Undefined: none is needed. */
   readonly authorities: TlsFile | undefined
   /** A file with serial numbers of certificates that are refused. */
   readonly revocationList: TlsFile | undefined
@@ -138,7 +138,7 @@ function needsTls(
   return false
 }
 
-/** What a certificate is valid for that the server creates itself. */
+/** The hosts of a self-signed certificate. */
 function createdPairOf(
   values: FlagValues,
   files: PairFiles | undefined,

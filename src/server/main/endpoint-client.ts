@@ -10,9 +10,9 @@ import { isIP, isIPv6, type LookupFunction } from 'node:net'
 import type { EndpointAnswer, EndpointClient, EndpointRequest } from '../../kafka/webhooks/index.ts'
 import { quorateVersion } from '../wiring/index.ts'
 
-/** An answer is discarded. The connection of one that is longer or slower cannot be used again. */
-const answerBytesMax = 64 * 1024
-const answerMsMax = 5_000
+/** A response is discarded. The connection of one that is longer or slower cannot be used again. */
+const responseBytesMax = 64 * 1024
+const responseMsMax = 5_000
 /** A connection without requests is closed after this time. */
 const idleMs = 15_000
 const resolverOptions = { timeout: 2_000, tries: 2 }
@@ -28,7 +28,7 @@ export class NodeEndpointClient implements EndpointClient {
    * name that hangs would delay other webhooks. It is asked only for names that are not in DNS as they are.
    */
   async resolve(host: string): Promise<readonly string[]> {
-    // RFC 6761: never a question for a name server.
+    // RFC 6761: never resolved through DNS.
     if (/(?:^|\.)localhost\.?$/i.test(host)) return ['127.0.0.1', '::1']
     const answers = await Promise.allSettled([this.#resolver.resolve4(host), this.#resolver.resolve6(host)])
     const found = answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []))
@@ -107,10 +107,10 @@ function lookupIn(addresses: EndpointRequest['addresses']): LookupFunction {
 
 function discard(response: IncomingMessage): void {
   let bytes = 0
-  const timer = setTimeout(() => response.destroy(), answerMsMax)
+  const timer = setTimeout(() => response.destroy(), responseMsMax)
   response.on('data', (chunk: Uint8Array) => {
     bytes += chunk.length
-    if (bytes > answerBytesMax) response.destroy()
+    if (bytes > responseBytesMax) response.destroy()
   })
   response.on('error', () => undefined)
   response.on('close', () => clearTimeout(timer))

@@ -1,5 +1,5 @@
 /**
- * Decompresses zstd with node:zlib or, where Node lacks it, with a library (decision 126). node:zlib stops after the first frame
+ * Decompresses zstd with node:zlib or, where Node lacks it, with a library. node:zlib stops after the first frame
  * and accepts one that is cut short, so the frames are found here.
  *
  * Frame: u32 magic | u8 descriptor | [u8 window] | [dictionary id] | [content size] | blocks | [u32 checksum]

@@ -29,8 +29,8 @@ test('members report about themselves, and one that is silent or old is named as
       members: () => [1n, 2n, 3n, 4n].map((id) => ({ ...member, id })),
     },
     rpc: {
-      call: async (id, question) => {
-        asked.push(`${id} ${Buffer.from(question).toString('hex')}`)
+      call: async (id, request) => {
+        asked.push(`${id} ${Buffer.from(request).toString('hex')}`)
         if (id === 3n) throw new QuorateError('timeout', 'late')
         if (id === 4n) throw new QuorateError('frame-malformed', 'an unknown question')
         return reports.answer()
@@ -52,7 +52,7 @@ test('members report about themselves, and one that is silent or old is named as
     ],
   )
   assert.deepEqual(asked, ['2 0104', '3 0104', '4 0104'])
-  // Further pages share the answer for a moment.
+  // Further consoles share the report for a moment.
   await reports.read()
   assert.equal(asked.length, 3)
   nowMs = 1_000

@@ -15,18 +15,18 @@ export interface MemberReportsOptions {
 }
 
 const version = 1
-const reportQuestion = Uint8Array.of(version, rpcKinds.report)
-/** A member without an answer by then is shown as unreachable. */
-const answerMsMax = 900
-/** All open pages share an answer of this age. */
+const reportRequest = Uint8Array.of(version, rpcKinds.report)
+/** A member without a response by then is shown as unreachable. */
+const responseMsMax = 900
+/** All open consoles share a report of this age. */
 const shareMs = 500
 
 /**
- * What all members say about themselves, for the page. Members are asked only when somebody looks. Example of the question in
+ * The status of all members, for the web console. The RPCs are sent only while a console is open. Example of a request in
  * docs/internals/formats/report-question.md.
  *
- *   question  u8 version = 1 | u8 kind = 4
- *   answer    a MemberReport as JSON
+ *   request   u8 version = 1 | u8 kind = 4
+ *   response  a MemberReport as JSON
  */
 export class MemberReports {
   readonly #options: MemberReportsOptions
@@ -36,7 +36,7 @@ export class MemberReports {
     this.#options = options
   }
 
-  /** Answers the question of another member. */
+  /** Handles the RPC of another member. */
   async answer(): Promise<Uint8Array> {
     return new TextEncoder().encode(JSON.stringify(await this.#own()))
   }
@@ -77,7 +77,7 @@ export class MemberReports {
   }
 
   async #ask(id: NodeId): Promise<MemberReport> {
-    const answer = await this.#options.rpc.call(id, reportQuestion, { timeoutMs: answerMsMax })
+    const answer = await this.#options.rpc.call(id, reportRequest, { timeoutMs: responseMsMax })
     return JSON.parse(new TextDecoder().decode(answer))
   }
 

@@ -4,10 +4,12 @@ import type { Condition, ProbedMember } from '../wiring/index.ts'
 type Check = (member: ProbedMember, condition: Condition) => string | undefined | Promise<string | undefined>
 export type ProbeType = 'livez' | 'readyz'
 
-/** The checks behind /livez and /readyz. Names and texts equal those of etcd 3.6 (server/etcdserver/api/etcdhttp/health.go). */
+/**
+ * The checks behind /livez and /readyz. Names and messages equal those of etcd 3.6 (server/etcdserver/api/etcdhttp/health.go).
+ */
 const checks: Readonly<Record<ProbeType, Readonly<Record<string, Check>>>> = {
   livez: {
-    // Always succeeds: an answer proves that the process is alive. Supervisors restart a process that fails /livez. While the
+    // Always succeeds: a response proves that the process is alive. Supervisors restart a process that fails /livez. While the
     // state is being replaced, reads fail, but a restart would only begin the replacement again.
     serializable_read: () => undefined,
   },
@@ -51,8 +53,8 @@ export function hasCheck(type: ProbeType, name: string): boolean {
 }
 
 /**
- * Returns the names of the checks that a query selects, or an error text. Excluding an unknown check is allowed, as in etcd: an
- * older member may not have a newer check.
+ * Returns the names of the checks that a query selects, or an error message. Excluding an unknown check is allowed, as in etcd:
+ * an older member may not have a newer check.
  */
 export function chosenChecks(type: ProbeType, query: URLSearchParams): readonly string[] | string {
   const all = Object.keys(checks[type])
@@ -85,7 +87,7 @@ export async function runChecks(
 const alarmNames = { noSpace: 'NOSPACE', corrupt: 'CORRUPT' } as const satisfies Record<Alarm['kind'], string>
 
 /**
- * Returns why a member is unhealthy, or an empty text if it is healthy. Checks alarms first, then the leader, then a read. With
+ * Returns why a member is unhealthy, or an empty string if it is healthy. Checks alarms first, then the leader, then a read. With
  * `serializable=true` only alarms count, because the check of /livez always succeeds.
  */
 export async function unhealthyReason(member: ProbedMember, query: URLSearchParams): Promise<string> {

@@ -1,7 +1,7 @@
 import type { RedisServer } from '../../redis/server/index.ts'
 import type { Family } from './metric-text.ts'
 
-/** What this member knows about its Redis clients. */
+/** The counters of this member's Redis server. */
 export type ServedClients = Pick<RedisServer, 'counts' | 'keyCount'>
 
 /** The names are those of `redis_exporter`, so that its dashboards work. */

@@ -113,7 +113,7 @@ async function sendHealth(source: StatusSource, url: URL, response: ServerRespon
   const isHealthy = reason === ''
   source.probes.health[isHealthy ? 'success' : 'failure']++
   const text = JSON.stringify({ health: String(isHealthy), reason })
-  // Byte for byte like etcd, which ends only the unhealthy answer with a line feed.
+  // Byte for byte like etcd, which ends only the unhealthy response with a line feed.
   if (isHealthy) send(response, 200, 'application/json', text)
   else send(response, 503, 'application/json', `${text}\n`)
 }

@@ -16,7 +16,7 @@ export interface PartitionOffsets {
   readonly end: number
 }
 
-/** What a group has still to do in a partition: a consumer group with records to read, or a share group. */
+/** The backlog of a group in a partition: a consumer group with records to read, or a share group. */
 export interface ConsumerLag {
   readonly group: string
   readonly topic: string
@@ -46,7 +46,7 @@ export interface TopicCounts {
   readonly partitions: number
   readonly consumerGroups: number
   readonly kafkaConnections: number
-  /** Batches that producers repeated and that were not stored again. */
+  /** Batches that producers retried and that were not stored again. */
   readonly duplicateBatches: number
   /** Files of this node in which damage was found since its start. */
   readonly damagedSegments: number

@@ -35,7 +35,7 @@ export async function createTlsServer(config: TlsConfig, logger: Logger): Promis
 class TlsSource {
   readonly #config: TlsConfig
   readonly #logger: Logger
-  /** Of the files that were last read. */
+  /** Describes the files that were last read. */
   #versions = ''
   #lastError = ''
   /** The certificate that the server created itself. */
@@ -143,7 +143,7 @@ class TlsSource {
     return this.#created
   }
 
-  /** What is checked beside the signature of an authority. */
+  /** The checks beyond the signature of an authority. */
   async #check(): Promise<TlsSettings['refusalOf']> {
     const { revocationList, allowedHosts, allowedNames } = this.#config
     const revoked = revocationList && parseList(revocationList, await read(revocationList))

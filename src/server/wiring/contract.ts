@@ -42,7 +42,7 @@ export interface NodeConfig extends Required<GroupZeroConfig> {
   readonly requestBytesMax: number
   readonly transactionOperationsMax: number
   readonly progressNotifyMs: number
-  /** `iterations`: of the function that hashes passwords. */
+  /** The cost of a password hash. */
   readonly authentication: { readonly iterations: number }
   readonly kafkaAddresses: readonly KafkaAddress[]
   /** The start fails if one of these addresses is in use. */

@@ -36,7 +36,7 @@ export class ClusterClock {
     return this.#nowMs
   }
 
-  /** Nobody uses the clock any more. */
+  /** The clock is no longer used. */
   stop(): void {
     clearInterval(this.#looks)
   }

@@ -19,7 +19,7 @@ async function start(t: TestContext, options?: TestClusterOptions): Promise<Test
   return cluster
 }
 
-/** A put whose outcome is unknown is repeated. */
+/** A put whose outcome is unknown is retried. */
 async function put(client: Client, key: string, value: string): Promise<void> {
   for (;;) {
     try {

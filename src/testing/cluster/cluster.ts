@@ -200,7 +200,7 @@ class RunningCluster implements TestCluster {
     await this.#resetClients()
     this.#calls.assertOpen()
     for (const member of this.#members) void member.crash()
-    // Whoever has used the clients since then has connected to the old state.
+    // Clients that were used since then are connected to the old state.
     await Promise.all([this.#resetClients(), this.start(saved)])
   }
 
@@ -244,7 +244,9 @@ function requireRealTimers(): void {
   }
 }
 
-/** An old leader that is cut off still believes that it leads, so a majority has to confirm it. A paused node does not answer. */
+/**
+ * An old leader that is cut off still believes that it leads, so a majority has to confirm it. A paused node does not respond.
+ */
 async function leads({ server, isPaused }: Member): Promise<boolean> {
   if (server === undefined || isPaused) return false
   const confirmed = server.node.group.confirmLeadership({ timeoutMs: confirmMs }).then(

@@ -43,7 +43,7 @@ export interface TestNode {
   readonly versions: Versions
   /** False from a crash to the end of the next start. A paused node runs. */
   readonly isRunning: boolean
-  /** What the node knows about itself and its cluster. Error `stopped` while it does not run. */
+  /** The status of the node and its cluster. Error `stopped` while it does not run. */
   status(): ServerStatus
 }
 

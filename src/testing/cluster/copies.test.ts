@@ -1,4 +1,4 @@
-// What the numbers of copies for reads and writes of Redis clients promise, and what they do not.
+// The guarantees of read and write quorums for Redis clients, and their limits.
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -7,7 +7,7 @@ import type { TestNode } from './contract.ts'
 
 const farMs = Date.UTC(3000, 0)
 
-/** The answers, or what came before the connection closed. */
+/** The replies, or what came before the connection closed. */
 async function ask({ redisUrl }: TestNode, ...lines: readonly string[]): Promise<string> {
   const client = await connectLines(Number(new URL(redisUrl).port))
   const answers = await Promise.race([client.run(...lines), client.closed()])

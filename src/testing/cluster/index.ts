@@ -3,7 +3,7 @@
  * disks, clocks, ports and the network between them are made here, and each fault is a fault of these.
  *
  * Invariants:
- * 1. A node that has crashed is dead for everybody else from that turn of the event loop on. What is left of it runs to its end
+ * 1. A node that has crashed is dead for everybody else from that turn of the event loop on. Its remaining code runs to its end
  *    on a disk that nobody reads any more.
  * 2. A saved state is what a power cut of all nodes at one moment would leave. So it has every acknowledged write, and it is
  *    restored by the same code that recovers after a real power cut.

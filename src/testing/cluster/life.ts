@@ -14,7 +14,7 @@ export class Life {
     return this.#isPaused
   }
 
-  /** The node is dead for everybody else. What is left of it may run to its end. */
+  /** The node is dead for everybody else. Its remaining code may run to its end. */
   get isOver(): boolean {
     return this.#isOver
   }

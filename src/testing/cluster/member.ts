@@ -51,7 +51,7 @@ export class Member implements TestNode {
   readonly #kafkaPort = new ClientPort()
   readonly #redisPort = new ClientPort()
   #run: Run | undefined
-  /** What the last crash has left. Undefined in a real directory. */
+  /** The disk after the last crash. Undefined in a real directory. */
   #left: StorageImage | undefined
   #failure: unknown
   readonly #client = new ClientView(() => [this.endpoint])
@@ -107,7 +107,7 @@ export class Member implements TestNode {
     return this.server.status()
   }
 
-  /** A paused node neither gets a request nor answers one. After a crash, its answer would tell of a write that is lost. */
+  /** A paused node neither gets a request nor responds. After a crash, a response would acknowledge a lost write. */
   async #runRedis(words: readonly string[], signal: AbortSignal): ReturnType<Server['runRedis']> {
     const { life, server } = this.#run ?? {}
     if (life === undefined || server === undefined)
@@ -151,7 +151,7 @@ export class Member implements TestNode {
     return run.server
   }
 
-  /** What a power cut at this moment would leave. */
+  /** The data that would survive a power cut now. */
   image(): StorageImage | undefined {
     return this.#run === undefined ? this.#left : this.#run.storage.image()
   }

@@ -21,7 +21,7 @@ export class PeerNetwork {
   readonly #listeners = new Map<string, { readonly station: Station; readonly accept: Accept }>()
   /** Directions in which nothing arrives. */
   readonly #cuts = new Set<string>()
-  /** What waits for the end of a cut, by direction. */
+  /** Deliveries that wait for the end of a cut, by direction. */
   readonly #held = new Map<string, (() => void)[]>()
 
   constructor(names: readonly string[]) {
@@ -130,7 +130,7 @@ class PeerConnection implements Connection {
   readonly #removeListener: () => void
   #other: PeerConnection | undefined
   #handlers: ConnectionHandlers | undefined
-  /** What has arrived and was not read yet. `undefined` stands for the end. */
+  /** Received bytes that were not read yet. `undefined` stands for the end. */
   readonly #arrived: (Uint8Array | undefined)[] = []
   #isReading = true
   #isBlocked = false

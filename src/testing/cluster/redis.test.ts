@@ -11,7 +11,7 @@ async function start(t: TestContext, options?: TestClusterOptions): Promise<Test
   return cluster
 }
 
-/** The answers of a node to lines, with a connection of their own. */
+/** The replies of a node to lines, on a connection of their own. */
 async function ask({ redisUrl }: TestNode, ...lines: readonly string[]): Promise<string> {
   const client = await connectLines(Number(new URL(redisUrl).port))
   const answers = await client.run(...lines)
@@ -19,7 +19,7 @@ async function ask({ redisUrl }: TestNode, ...lines: readonly string[]): Promise
   return answers
 }
 
-/** Asks again until the answer is right. */
+/** Retries until the reply is right. */
 async function becomes(node: TestNode, line: string, answer: string): Promise<void> {
   while ((await ask(node, line)) !== answer);
 }

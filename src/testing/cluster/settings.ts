@@ -8,7 +8,7 @@ import { ClusterState } from './state.ts'
 const nodesMax = 9
 /** Election timeouts are 100 to 200 ms. That is safe, because nodes in one process stand still together (clock.ts). */
 const timing = { 'heartbeat-interval': '10', 'election-timeout': '100' } as const
-/** What the cluster decides itself. */
+/** Settings that the cluster chooses itself. */
 const ownFlags =
   /^(name|data-dir|force-new-cluster|peer-dial|initial-.*|listen-.*|advertise-.*|.*-tls|.*(cert|key|ca)-file)$/
 

@@ -18,7 +18,7 @@ export interface StorageImage {
 
 export type StorageParts = Pick<ServerEnvironment, 'disk' | 'lock' | 'openBackend'>
 
-/** Where one node keeps its data. */
+/** The disk and the store of one node. */
 export interface Storage {
   readonly parts: StorageParts
   /** Undefined if the data is in a real directory. */

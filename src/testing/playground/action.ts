@@ -1,5 +1,5 @@
 /**
- * What can be done to the cluster. Scenes, links and buttons all use the same words:
+ * The actions on the cluster. Scenes, links and buttons all use the same words:
  *
  *     cut n1 n2          nothing gets from one to the other, in both directions
  *     block n1 n2        nothing gets from n1 to n2; the way back stays open

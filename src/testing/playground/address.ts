@@ -1,7 +1,7 @@
 import type { TimedAction } from './scene-run.ts'
 
 /**
- * What the fragment of an address shows again: a scene, a seed, and what the viewer did.
+ * The fragment of a URL replays a run: a scene, a seed, and the viewer's actions.
  *
  *     #generation-clock;seed=3;400.cut.n1.n2;900.write.n3.x.5
  */

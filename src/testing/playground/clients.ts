@@ -35,7 +35,7 @@ export interface Call {
 export interface ClientsSetup {
   readonly callMs: number
   nowMs(): number
-  /** A client has got its answer, an error, or nothing at all. */
+  /** A client has got its response, an error, or nothing at all. */
   ended(text: string): void
 }
 
@@ -130,7 +130,7 @@ export class Clients {
     return `the lease of ${key} has ${seconds} s again.`
   }
 
-  /** A request with a number. If the same number comes again, it is answered, and not done twice. */
+  /** A request with a number. A retry with the same number gets the first response. */
   async #writeOnce(running: RunningNode, key: string, value: string, request: number): Promise<string> {
     if (running.core.lease(sessionId, running.nowMs()) === undefined) {
       await this.#propose(running, { kind: 'leaseGrant', id: sessionId, ttlSeconds: usualLeaseSeconds })

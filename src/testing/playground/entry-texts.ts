@@ -3,7 +3,7 @@ import { decodeCommand, type WriteCommand } from '../../etcd/mvcc/index.ts'
 import { entryHeadBytes } from '../../replication/groups/index.ts'
 import { type Entry, entryKind } from '../../replication/raft/index.ts'
 
-/** What the entries of a log say, in few words. Index and term identify an entry in the whole cluster. */
+/** Short descriptions of log entries. Index and term identify an entry in the whole cluster. */
 export class EntryTexts {
   readonly #texts = new Map<string, string>()
 

@@ -9,8 +9,8 @@
  *
  * Invariants
  * 1. Scene, seed and actions define everything that happens. How often and how fast it is looked at changes nothing.
- * 2. Nothing here decides anything for a node. What is shown comes from the nodes and from the bytes that they send.
- * 3. What a scene promises happens in a test.
+ * 2. Nothing here decides anything for a node. The picture comes from the nodes and from the bytes that they send.
+ * 3. A test checks the claim of each scene.
  *
  * Files in reading order: scene and scenes (the data), scene-run (plays them), action, playground (the cluster), node, links with
  * messages and message-watcher (what is on its way), clients, entry-texts, sentences; address (a link that shows the same again).

@@ -60,7 +60,7 @@ export class Links {
   open(from: string, to: string, nowMs: number): void {
     if (!this.#blocked.delete(`${from} ${to}`)) return
     this.#network.unblock(from, to)
-    // What waited is sent again, if the nodes have not given up the connection.
+    // Held messages are sent again, unless the nodes have closed the connection.
     for (const message of this.#on(from, to)) {
       message.begin = progressOf(message, nowMs)
       message.sentMs = nowMs

@@ -4,7 +4,7 @@ import { decodePeerMessage, FrameReader, type PeerMessage } from '../../replicat
 
 /** A connection on which one node sends to another. */
 export interface SendingConnection {
-  /** False after either side has closed it. What had not arrived is lost then. */
+  /** False after either side has closed it. Messages in flight are lost then. */
   isOpen: boolean
 }
 

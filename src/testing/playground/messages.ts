@@ -3,7 +3,7 @@ import { entryKind } from '../../replication/raft/index.ts'
 import { textOfCommand } from './entry-texts.ts'
 import type { SendingConnection } from './message-watcher.ts'
 
-/** What a message is for. Messages that only keep connections open are not shown. */
+/** The purpose of a message. Messages that only keep connections open are not shown. */
 export type MessageKind =
   | 'heartbeat'
   | 'heartbeat-answer'
@@ -20,7 +20,7 @@ export type MessageKind =
 
 export interface ShownMessage {
   readonly kind: MessageKind
-  /** What it carries, in a few characters. */
+  /** Its payload, in a few characters. */
   readonly text: string
   /** 0: it has none. */
   readonly term: number

@@ -51,7 +51,7 @@ export class PlaygroundNode {
   /** Counts the lives, so that the end of an old one is not taken for that of the present one. */
   #life = 0
   #running: RunningNode | undefined
-  /** What was last known of a program that has ended. */
+  /** The last state of a program that has ended. */
   #last: RunningNode | undefined
 
   constructor(setup: NodeSetup) {

@@ -64,7 +64,7 @@ export class Playground {
   readonly #ids = new Map<NodeId, string>()
   readonly #texts = new EntryTexts()
   readonly #roles = new Map<string, Role>()
-  /** Who voted for a candidate in its present term. */
+  /** The nodes that voted for a candidate in its present term. */
   readonly #votes = new Map<string, { readonly term: number; readonly from: Set<string> }>()
   readonly #heardMs = new Map<string, number>()
   /** The last term in which a message of a node came too late. */
@@ -84,7 +84,7 @@ export class Playground {
       callMs,
       nowMs: () => scheduler.now,
       ended: (text) => {
-        // The commit came before the answer.
+        // The commit came before the response.
         this.#look()
         this.#tell('write', text)
       },
@@ -354,7 +354,7 @@ export class Playground {
 
 const longestSilenceMs = 1_200
 
-/** What only a leader sends. */
+/** Messages that only a leader sends. */
 const leaderKinds: ReadonlySet<MessageKind> = new Set(['heartbeat', 'entries', 'commit', 'snapshot'])
 
 const unknownNode = {

@@ -19,9 +19,9 @@ export class SceneRun {
   readonly scene: Scene
   readonly playground: Playground
   readonly cast: Cast
-  /** What the viewer did so far, and what is still to come when the scene is shown again. */
+  /** The viewer's actions so far, and in a replay those still to come. */
   readonly actions: TimedAction[]
-  /** Texts that are no actions on this cluster. They were left out. */
+  /** Strings that are not actions on this cluster. They were left out. */
   readonly refused: readonly string[]
   readonly #beginMs: number
   #saying = ''
@@ -62,7 +62,7 @@ export class SceneRun {
     return isLast && this.nowMs >= this.#lastStepMs + this.scene.restMs
   }
 
-  /** What to look at now. */
+  /** The current hint for the viewer. */
   get saying(): string {
     return this.#saying
   }
@@ -77,7 +77,7 @@ export class SceneRun {
     }
   }
 
-  /** The viewer does something now. What a link had planned for later is dropped. Returns false for a text that is no action. */
+  /** The viewer does something now. The rest of a replay is dropped. Returns false for a string that is not an action. */
   async act(action: string): Promise<boolean> {
     if (parseAction(action, this.playground.names) === undefined) return false
     this.actions.length = this.#actionsDone

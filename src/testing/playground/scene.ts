@@ -3,12 +3,12 @@ export interface Scene {
   /** Also the name of its page in docs/patterns, and the fragment of its address. */
   readonly name: string
   readonly title: string
-  /** What the reader should see. */
+  /** The claim of the scene. */
   readonly watchFor: string
   readonly nodes: 3 | 5
   /** Entries after which a node writes a snapshot. Default: never. */
   readonly snapshotEntries?: number
-  /** How long clients wait for an answer. */
+  /** How long clients wait for a response. */
   readonly callMs?: number
   readonly steps: readonly Step[]
   /** Time from the last step until everything has happened that the scene shows. */
@@ -23,15 +23,15 @@ export interface Scene {
 export interface Step {
   /** Time since the step before. */
   readonly afterMs: number
-  /** What the step also waits for. `new-leader`: somebody else leads than at the step before. */
+  /** A further condition of the step. `new-leader`: another node leads than at the step before. */
   readonly waitsFor?: 'leader' | 'new-leader'
-  /** What to look at from now on. */
+  /** The hint for the viewer from now on. */
   readonly say?: string
   /** As in action.ts. */
   readonly actions?: readonly string[]
 }
 
-/** Who has which role when the scene begins. */
+/** The roles of the nodes when the scene begins. */
 export type Cast = ReadonlyMap<string, string>
 
 export function castOf(names: readonly string[], leader: string): Cast {

@@ -26,7 +26,7 @@ interface Watched {
   readonly values: readonly string[]
 }
 
-/** What must have been seen at the end of each scene. */
+/** The checks at the end of each scene. */
 const promises: Readonly<Record<string, (watched: Watched) => void>> = {
   'write-ahead-log': ({ run, text }) => {
     assert.match(text, /(n\d loses its power\.\n){3}(.*\n)*n\d answers its client: x = 1$/)

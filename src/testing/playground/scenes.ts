@@ -1,6 +1,6 @@
 import type { Scene } from './scene.ts'
 
-/** What is shown without a name in the address. */
+/** The default scene. */
 export const usualScene = 'leader-and-followers'
 
 /**

@@ -25,7 +25,7 @@ const put = (key: string, value: string, lease = 0n): ServerRequest =>
 
 /**
  * Kills `rounds` leaders, and returns the longest time without a leader. Each dead node restarts, and the next leader dies only
- * when it has caught up: a node whose last write was torn may not vote before that (decision 0026), and the bound does not hold
+ * when it has caught up: a node whose last write was torn may not vote before that, and the bound does not hold
  * for two missing votes.
  */
 async function killLeaders(story: Story, rounds: number, pauseMs: () => number): Promise<number> {
@@ -130,7 +130,7 @@ test('WAL-4: under repeated kills a counter reaches the acknowledged number, plu
     for (let request = 1; !isOver; request++) {
       const stamp: RequestStamp = { session, request, answeredBelow: request }
       const wire = { ...increment('numbered', await read('numbered')), stamp }
-      // Send the request to two servers at once, and repeat it until both have answered.
+      // Send the request to two servers at once, and retry it until both have answered.
       const answers = await Promise.all([untilAnswered(story, wire), untilAnswered(story, wire)])
       assert.deepEqual(answers[0], answers[1])
       if (isDone(answers[0])) count.numbered++
@@ -180,7 +180,7 @@ for (const nodes of [1, 3]) {
       for (let i = 0; i < 6; i++) {
         const value = `<${number}:${i}>`
         const { server } = present(random.pick(story.cluster.nodes).life, 'it runs')
-        // Call the server without a network, so that the answer is checked when it leaves the server.
+        // Call the server without a network, so that the response is checked when it leaves the server.
         await present(server, 'it serves').execute(put(`key ${number}`, value))
         answers++
         const durable = story.cluster.nodes.filter((node) => holds(node, value))

@@ -3,7 +3,7 @@ import test from 'node:test'
 import { utf8Encode } from '../../base/util/index.ts'
 import { CatalogWriters } from './catalog-writers.ts'
 
-/** Reports what servers have seen: the version and the text of the entry. */
+/** Reports the version and the value that servers have seen of the entry. */
 function violationsOf(...seen: readonly (readonly [number, string])[]): readonly string[] {
   const writers = new CatalogWriters(() => 0)
   for (const [version, text] of seen) writers.saw(1n, { name: 'list', version, value: utf8Encode(text) })

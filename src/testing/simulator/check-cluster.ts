@@ -119,7 +119,7 @@ export class ClusterChecker {
     }
   }
 
-  /** Describes a member list. Nodes mostly return the same object again, so the texts are cached. */
+  /** Describes a member list. Nodes mostly return the same object again, so the strings are cached. */
   #textOf(members: readonly ListedMember[]): string {
     let text = this.#memberTexts.get(members)
     if (text === undefined) {

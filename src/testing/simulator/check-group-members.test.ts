@@ -24,7 +24,7 @@ const commits = [commit('a', 1, 5, 12), commit('a', 1, 7, 19), commit('b', 2, 7,
 
 test('a correct history of a consumer group has no violation', () => {
   assert.deepEqual(checkGroupMembers(generations, commits), [])
-  // An answer that comes late, and commits whose outcome is unknown, prove nothing.
+  // A response that comes late, and commits whose outcome is unknown, prove nothing.
   const late: OffsetCall = { ...commit('a', 1, 6, 40), outcome: { kind: 'unknown' } }
   assert.deepEqual(checkGroupMembers(generations, [...commits, late]), [])
 })

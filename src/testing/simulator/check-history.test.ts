@@ -131,7 +131,7 @@ test('the checkers reject each watch with a changed, missing or repeated event',
   for (const watch of history.watches) {
     for (const [i, message] of watch.messages.entries()) {
       if (message.kind !== 'events') continue
-      for (const events of changedAnswers(watch, i, message)) {
+      for (const events of changedResponses(watch, i, message)) {
         const messages = watch.messages.with(i, { ...message, events })
         assert.notDeepEqual(
           checkWatches(history.log, [{ ...watch, messages }]),
@@ -146,7 +146,7 @@ test('the checkers reject each watch with a changed, missing or repeated event',
   assert.ok(count > 200)
 })
 
-function changedAnswers(
+function changedResponses(
   watch: RecordedWatch,
   place: number,
   message: WatchMessage & { readonly kind: 'events' },

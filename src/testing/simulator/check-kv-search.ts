@@ -1,10 +1,10 @@
 /**
  * Checks linearizability of the key-value store by search, for small and adversarial histories. It uses only calls and their
- * answers. Because it needs no log of revisions and assumes no order, it also tests `checkKv`, and histories without watchers.
+ * responses. Because it needs no log of revisions and assumes no order, it also tests `checkKv`, and histories without watchers.
  * Transactions over several keys are searched as one call.
  *
- * With `revisions: 'checked'`, the answers must have the right revisions, which leaves few orders to try. With `'ignored'`, only
- * values, versions, counts and leases matter, and the history is split into parts that share no key.
+ * With `revisions: 'checked'`, the responses must have the right revisions, which leaves few orders to try. With `'ignored'`,
+ * only values, versions, counts and leases matter, and the history is split into parts that share no key.
  */
 import { assert } from '../../base/util/index.ts'
 import { saysItChanged } from './check-kv.ts'
@@ -149,7 +149,7 @@ function spansOf(request: ModelRequest): KeySpan[] {
   return [...request.compare, ...[...request.success, ...request.failure].flatMap(spansOf)]
 }
 
-/** Whether an answer can depend on an older state. */
+/** Whether a response can depend on an older state. */
 function looksBack(request: ModelRequest): boolean {
   return operationsOf(request).some((step) => step.kind === 'range' && (step.variant?.revision ?? 0) !== 0)
 }

@@ -62,7 +62,7 @@ function call(request: ModelRequest, calledAt: number, outcome: CallOutcome): Re
 function put(value: string, calledAt: number, outcome: CallOutcome): RecordedCall {
   return call({ kind: 'put', key: 'k', value, lease: 0n }, calledAt, outcome)
 }
-function putAnswer(revision: number, returnedAt: number): CallOutcome {
+function putResponse(revision: number, returnedAt: number): CallOutcome {
   return { kind: 'answered', returnedAt, revision, result: { kind: 'put' } }
 }
 function putRecord(revision: number, value: string, version = revision - 1): RevisionRecord {
@@ -77,7 +77,7 @@ function read(calledAt: number, returnedAt: number, revision: number, value: str
 }
 
 test('an acknowledged write that is missing in the log is reported as lost', () => {
-  const calls = [put('x', 1, putAnswer(2, 2)), put('y', 3, putAnswer(3, 4))]
+  const calls = [put('x', 1, putResponse(2, 2)), put('y', 3, putResponse(3, 4))]
   const log = [putRecord(2, 'x')]
   assert.deepEqual(check({ calls, log, leases: [] }), ['an acknowledged call is never lost'])
   assert.deepEqual(check({ calls, log: [putRecord(2, 'x'), putRecord(3, 'z')], leases: [] }), [
@@ -86,7 +86,7 @@ test('an acknowledged write that is missing in the log is reported as lost', () 
 })
 
 test('a stale read is rejected, unless it was called before the write returned', () => {
-  const calls = [put('x', 1, putAnswer(2, 2)), put('y', 3, putAnswer(3, 4))]
+  const calls = [put('x', 1, putResponse(2, 2)), put('y', 3, putResponse(3, 4))]
   const log = [putRecord(2, 'x'), putRecord(3, 'y')]
   const stale = read(5, 6, 2, 'x')
   assert.deepEqual(check({ calls: [...calls, stale], log, leases: [] }), ['reads are not stale'])
@@ -100,18 +100,18 @@ test('a stale read is rejected, unless it was called before the write returned',
 })
 
 test('writes follow real time', () => {
-  const calls = [put('x', 5, putAnswer(2, 6)), put('y', 1, putAnswer(3, 2))]
+  const calls = [put('x', 5, putResponse(2, 6)), put('y', 1, putResponse(3, 2))]
   const log = [putRecord(2, 'x'), putRecord(3, 'y')]
   assert.deepEqual(check({ calls, log, leases: [] }), ['writes follow real time'])
   // No client sees a revision before the call that creates it.
-  const early = { calls: [put('x', 5, putAnswer(2, 6))], log: log.slice(0, 1), leases: [] }
+  const early = { calls: [put('x', 5, putResponse(2, 6))], log: log.slice(0, 1), leases: [] }
   assert.deepEqual(check(early), [])
   assert.deepEqual(check(early, [{ revision: 2, seenAt: 4 }]), ['writes follow real time'])
 })
 
 test('a write with unknown outcome may happen once, late or never, and a failed one never', () => {
   const unknown: CallOutcome = { kind: 'unknown' }
-  const known = put('x', 1, putAnswer(2, 2))
+  const known = put('x', 1, putResponse(2, 2))
   const log = [putRecord(2, 'x'), putRecord(3, 'u')]
   assert.deepEqual(check({ calls: [known, put('u', 0, unknown)], log, leases: [] }), [])
   assert.deepEqual(check({ calls: [known, put('u', 0, unknown)], log: log.slice(0, 1), leases: [] }), [])
@@ -127,9 +127,9 @@ test('a write with unknown outcome may happen once, late or never, and a failed 
 test('deletes with unknown outcome are matched to records, even if several fit', () => {
   const unknown: CallOutcome = { kind: 'unknown' }
   const calls = [
-    put('x', 1, putAnswer(2, 2)),
+    put('x', 1, putResponse(2, 2)),
     call({ kind: 'delete', key: 'k', end: '' }, 3, unknown),
-    put('y', 9, putAnswer(4, 10)),
+    put('y', 9, putResponse(4, 10)),
     call({ kind: 'delete', key: 'a', end: '\0' }, 11, unknown),
   ]
   const gone = { kind: 'delete', key: 'k' } as const
@@ -152,11 +152,11 @@ test('a call with unknown outcome is assigned to another record if no other call
   const one = call({ kind: 'delete', key: 'k', end: '' }, 3, unknown)
   const other: ModelRequest = { kind: 'put', key: 'l', value: 'z', lease: 0n }
   const calls = [
-    put('x', 1, putAnswer(2, 2)),
+    put('x', 1, putResponse(2, 2)),
     all,
     one,
-    put('y', 9, putAnswer(4, 10)),
-    call(other, 11, putAnswer(5, 12)),
+    put('y', 9, putResponse(4, 10)),
+    call(other, 11, putResponse(5, 12)),
   ]
   const pair = { key: 'k', value: 'y', createRevision: 4, modRevision: 4, version: 1, lease: 0n }
   const otherPair = { ...pair, key: 'l', value: 'z', createRevision: 5, modRevision: 5 }
@@ -172,14 +172,14 @@ test('a call with unknown outcome is assigned to another record if no other call
 })
 
 test('a log with a gap or wrong counters is rejected', () => {
-  const calls = [put('x', 1, putAnswer(2, 2))]
+  const calls = [put('x', 1, putResponse(2, 2))]
   assert.deepEqual(check({ calls, log: [putRecord(3, 'x')], leases: [] }), ['log of revisions'])
   assert.deepEqual(check({ calls, log: [putRecord(2, 'x', 2)], leases: [] }), ['log of revisions'])
 })
 
 test('serializable reads of one session never go back', () => {
   const log = [putRecord(2, 'x'), putRecord(3, 'y')]
-  const calls = [put('x', 1, putAnswer(2, 2)), put('y', 3, putAnswer(3, 4))]
+  const calls = [put('x', 1, putResponse(2, 2)), put('y', 3, putResponse(3, 4))]
   const reads = [read(5, 6, 3, 'y'), read(7, 8, 2, 'x')].map((one) => ({
     ...one,
     isSerializable: true,
@@ -196,7 +196,7 @@ test('the end of a lease explains the deletion of exactly its keys', () => {
     return { revision, events: [{ kind: 'put', pair }] }
   }
   const putOf = (key: string, lease: bigint, at: number, revision: number): RecordedCall =>
-    call({ kind: 'put', key, value: key, lease }, at, putAnswer(revision, at + 1))
+    call({ kind: 'put', key, value: key, lease }, at, putResponse(revision, at + 1))
   const calls = [putOf('a', 7n, 1, 2), putOf('b', 7n, 3, 3), putOf('c', 0n, 5, 4)]
   const log = [attached('a', 2, 7n), attached('b', 3, 7n), attached('c', 4, 0n)]
   const end = (...keys: string[]): RevisionRecord[] => [
@@ -223,7 +223,7 @@ test('the end of a lease explains only one record', () => {
   }
   const end = (revision: number): RevisionRecord => ({ revision, events: [{ kind: 'delete', key: 'a' }] })
   const request = { kind: 'put', key: 'a', value: 'x', lease: 7n } as const
-  const calls = [call(request, 1, putAnswer(2, 2)), call(request, 5, putAnswer(4, 6))]
+  const calls = [call(request, 1, putResponse(2, 2)), call(request, 5, putResponse(4, 6))]
   const log = [attached(2), end(3), attached(4)]
   assert.deepEqual(check({ calls, log, leases: [7n] }), [])
   assert.deepEqual(check({ calls, log: [...log, end(5)], leases: [7n] }), ['every revision has a cause'])
@@ -231,7 +231,7 @@ test('the end of a lease explains only one record', () => {
 
 test('a read with a minimum revision never returns an older one', () => {
   const log = [putRecord(2, 'x'), putRecord(3, 'y')]
-  const calls = [put('x', 1, putAnswer(2, 2)), put('y', 3, putAnswer(3, 4))]
+  const calls = [put('x', 1, putResponse(2, 2)), put('y', 3, putResponse(3, 4))]
   const old = { ...read(5, 6, 2, 'x'), isSerializable: true, server: 's2' }
   assert.deepEqual(check({ calls: [...calls, { ...old, leastRevision: 2 }], log, leases: [] }), [])
   assert.deepEqual(check({ calls: [...calls, { ...old, leastRevision: 3 }], log, leases: [] }), [
@@ -241,7 +241,7 @@ test('a read with a minimum revision never returns an older one', () => {
 
 test('a revision that is not in the log is rejected, wherever a client saw it', () => {
   const log = [putRecord(2, 'x')]
-  const calls = [put('x', 1, putAnswer(2, 2))]
+  const calls = [put('x', 1, putResponse(2, 2))]
   const ahead = { ...read(3, 4, 3, 'x'), isSerializable: true }
   assert.deepEqual(check({ calls: [...calls, ahead], log, leases: [] }), [
     'a read returns a revision that existed',

@@ -1,12 +1,12 @@
 /**
- * Checks strict serializability of the key-value store in linear time. The revision of each answer already gives the order
+ * Checks strict serializability of the key-value store in linear time. The revision of each response already gives the order
  * that must explain the history, so no search is necessary. (Sources: etcd's robustness tests; Herlihy and Wing 1990 for the
  * rule of real time.)
  *
  * The input is all calls of all clients, and the complete log of revisions. A correct history follows these rules:
  * 1. The log has no gap, and each record follows from the state before it (versions, create revisions).
  * 2. Each record has exactly one cause: an answered write, a write with unknown outcome, or the end of a lease.
- * 3. Each answer equals the answer of the model at its revision. Therefore no acknowledged write is lost or happens twice.
+ * 3. Each response equals the response of the model at its revision. Therefore no acknowledged write is lost or happens twice.
  * 4. Real time holds: a call sees at least the highest revision that any client had seen before the call began, and a write
  *    gets a higher one. Serializable reads are exempt, but they never go back within one life of a server.
  * 5. The log contains no write that certainly failed.
@@ -124,7 +124,7 @@ function replay(
     placed.push({ call, revision, returnedAt, isWrite })
   }
   const answerAt = (call: RecordedCall): void => {
-    if (call.atRevision === 0) checkAnswer(model, call, report)
+    if (call.atRevision === 0) checkResponse(model, call, report)
     else add(oldReads, call.atRevision, call)
     place(call, false)
   }
@@ -138,7 +138,7 @@ function replay(
     const claims = calls.filter(isWrite)
     for (const call of claims) {
       checkEvents(model, call, record, report)
-      checkAnswer(model, call, report)
+      checkResponse(model, call, report)
       place(call, true)
     }
     if (claims.length > 1) {
@@ -175,7 +175,7 @@ function replay(
   return { unexplained, placed }
 }
 
-/** Whether the answer shows that the call created its revision. Otherwise the call only saw the revision. */
+/** Whether the response shows that the call created its revision. Otherwise the call only saw the revision. */
 export function saysItChanged(result: ModelResult): boolean {
   if (result.kind === 'transaction') return result.results.some(saysItChanged)
   return result.kind === 'put' || (result.kind === 'delete' && result.deleted > 0)
@@ -196,7 +196,7 @@ function checkEvents(model: KvModel, call: RecordedCall, record: RevisionRecord,
   )
 }
 
-function checkAnswer(model: KvModel, call: RecordedCall, report: Report): void {
+function checkResponse(model: KvModel, call: RecordedCall, report: Report): void {
   if (call.outcome.kind !== 'answered') return
   const wanted = describeResult(model.evaluate(call.request).result)
   const got = describeResult(call.outcome.result)
@@ -211,7 +211,7 @@ function checkAnswer(model: KvModel, call: RecordedCall, report: Report): void {
 function checkOldReads(history: KvHistory, reads: ReadonlyMap<number, RecordedCall[]>, report: Report): void {
   const model = new KvModel()
   const answer = (): void => {
-    for (const call of reads.get(model.revision) ?? []) checkAnswer(model, call, report)
+    for (const call of reads.get(model.revision) ?? []) checkResponse(model, call, report)
   }
   answer()
   for (const record of history.log) {
@@ -356,9 +356,9 @@ function checkRealTime(history: KvHistory, placed: readonly PlacedCall[], report
   }
 }
 
-/** Rule 4 for serializable reads: answers from one life of a server to one client never go back. */
+/** Rule 4 for serializable reads: responses from one life of a server to one client never go back. */
 function checkMonotone(calls: readonly RecordedCall[], report: Report): void {
-  // `floor`: the highest revision in answers that had returned. `open`: answers that had not returned yet.
+  // `floor`: the highest revision in responses that had returned. `open`: responses that had not returned yet.
   const sessions = new Map<string, { floor: number; open: { revision: number; returnedAt: number }[] }>()
   for (const call of [...calls].sort((left, right) => left.calledAt - right.calledAt)) {
     if (call.outcome.kind !== 'answered') continue

@@ -1,10 +1,10 @@
 import type { Sighting, Violation } from './history.ts'
 import { KvModel, type RevisionRecord } from './kv-model.ts'
 
-/** What a client knows about one of its leases. Times are in milliseconds, from one clock that all clients share. */
+/** A client's record of one of its leases. Times are in milliseconds, from one clock that all clients share. */
 export interface LeaseRecord {
   readonly id: bigint
-  /** The granted time to live; before the answer, the requested one. */
+  /** The granted time to live; before the response, the requested one. */
   ttlMs: number
   /** Start times of the answered calls that granted or renewed the lease. */
   readonly extendedAt: number[]
@@ -14,7 +14,7 @@ export interface LeaseRecord {
   revokedAt: number | undefined
   /** Times at which any call learned that the lease does not exist. */
   readonly goneAt: number[]
-  /** The times in all answers about this lease. */
+  /** The times in all responses about this lease. */
   readonly told: { readonly remainingMs: number; readonly grantedMs: number }[]
 }
 
@@ -41,7 +41,7 @@ export interface LeasePeace {
  *   answered after its end.
  * - Not late: in the quiet period, the keys of an abandoned lease are deleted after its TTL and the permitted delay, counted
  *   from the last call that may have extended it.
- * - No answer reports more time than was granted.
+ * - No response reports more time than was granted.
  *
  * `clockRateMax` is the highest rate of a server's clock compared with true time. In the history, a key with a lease must only be
  * deleted by the end of that lease. Takes linear time, except for sorting the sightings.

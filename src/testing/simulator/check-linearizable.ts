@@ -19,7 +19,7 @@ export interface SequentialModel<State, Input, Output> {
   readonly initial: State
   /** Returns the next state, or undefined if this output is impossible. An undefined `output` accepts any. */
   step(state: State, input: Input, output: Output | undefined): State | undefined
-  /** Returns equal texts exactly for equal states. */
+  /** Returns equal strings exactly for equal states. */
   key(state: State): string
   /** Whether a call with this output never changes the state. The search then executes it as early as possible. */
   isRead(input: Input, output: Output): boolean
@@ -36,7 +36,7 @@ export interface SearchResult {
   readonly longest: readonly number[]
 }
 
-/** Returns whether some order of the calls explains every answer. The search has no limit. */
+/** Returns whether some order of the calls explains every response. The search has no limit. */
 export function isLinearizable<State, Input, Output>(
   model: SequentialModel<State, Input, Output>,
   calls: readonly TimedCall<Input, Output>[],
@@ -45,7 +45,7 @@ export function isLinearizable<State, Input, Output>(
 }
 
 /**
- * Searches for an order of the calls that explains every answer, with at most `stepsMax` steps of the model. Times are closed
+ * Searches for an order of the calls that explains every response, with at most `stepsMax` steps of the model. Times are closed
  * intervals: calls that touch also overlap.
  */
 export function searchLinearization<State, Input, Output>(
@@ -61,11 +61,11 @@ const beyondWeight = 2
 
 /** A state of the search: the calls executed so far, and the state of the model after them. */
 interface Position<State> {
-  /** Executed calls with an answer, as indexes into the order of their returns. */
+  /** Executed calls with a response, as indexes into the order of their returns. */
   readonly executed: PlaceSet
   /** The first index in that order that is not executed. Every later call must begin before this one returned. */
   first: number
-  /** Executed calls without an answer, as indexes into the order of their starts. */
+  /** Executed calls without a response, as indexes into the order of their starts. */
   readonly executedOpen: PlaceSet
   readonly state: State
   readonly key: string
@@ -83,10 +83,10 @@ class Search<State, Input, Output> {
   readonly #model: SequentialModel<State, Input, Output>
   readonly #calls: readonly TimedCall<Input, Output>[]
   readonly #stepsMax: number
-  /** Calls with an answer, by return time. `#calledFrom`: the earliest start among each of them and its successors. */
+  /** Calls with a response, by return time. `#calledFrom`: the earliest start among each of them and its successors. */
   readonly #answered: readonly number[]
   readonly #calledFrom: readonly number[]
-  /** Calls without an answer, by start time. */
+  /** Calls without a response, by start time. */
   readonly #open: readonly number[]
   readonly #tried = new TriedPositions()
   /** Positions to continue from, by rank. */
@@ -168,7 +168,7 @@ class Search<State, Input, Output> {
     for (const [i, place] of this.#open.entries()) {
       if (this.#calledAt(place) > deadline) break
       const next = position.executedOpen.has(i) ? undefined : this.#step(position, place)
-      // A call without an answer and without an effect need not have happened.
+      // A call without a response and without an effect need not have happened.
       if (next === undefined || next.key === position.key) continue
       this.#enqueue({
         ...next,
@@ -240,7 +240,7 @@ class Search<State, Input, Output> {
   }
 }
 
-/** Positions that were tried: executed calls with an answer, state, and the calls without an answer that led there. */
+/** Positions that were tried: executed calls with a response, state, and the calls without a response that led there. */
 class TriedPositions {
   readonly #needed = new Map<string, PlaceSet[]>()
 
@@ -295,7 +295,7 @@ export function partitionCalls<Call>(
   return keyless.length === 0 ? [...parts.values()] : [keyless, ...parts.values()]
 }
 
-/** A set of positions in a list. Equal sets have equal texts. */
+/** A set of positions in a list. Equal sets have equal strings. */
 class PlaceSet {
   readonly #words: Uint16Array
 

@@ -10,14 +10,14 @@ export const counterPromises = {
 const unknownMax = 16
 
 /** Checks counters that all members may increment without asking. */
-export function checkSharedCounters({
+export function checkRedisCounters({
   amounts,
   final,
 }: Pick<SharedHistory, 'amounts' | 'final'>): Violation[] {
   const counters = new Set([...amounts.map(({ counter }) => counter), ...(final?.counters.keys() ?? [])])
   return [...counters].flatMap((counter) => {
     const calls = amounts.filter((call) => call.counter === counter)
-    const violations = calls.flatMap((call) => checkAnswer(call, calls))
+    const violations = calls.flatMap((call) => checkResponse(call, calls))
     if (final === undefined) return violations
     const sum = final.counters.get(counter) ?? 0
     const isSure = ({ copy, returnedAt }: AmountCall): boolean =>
@@ -30,7 +30,7 @@ export function checkSharedCounters({
   })
 }
 
-function checkAnswer(call: AmountCall, calls: readonly AmountCall[]): Violation[] {
+function checkResponse(call: AmountCall, calls: readonly AmountCall[]): Violation[] {
   const { counter, copy, calledAt, amount, sum } = call
   if (sum === undefined) return []
   const earlier = calls.filter(

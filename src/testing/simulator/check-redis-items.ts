@@ -13,7 +13,7 @@ export const itemPromises = {
 const clockErrorMsMax = 6_000
 
 /** Checks the items of sets, and keys that end. */
-export function checkSharedItems({
+export function checkRedisItems({
   items,
   sessions,
   final,

@@ -46,7 +46,7 @@ function owningOf({ request, calledAt, returnedAt, output }: AgreedCall) {
   return [{ input: request, calledAt, answer }]
 }
 
-/** Requests without an answer may have taken the numbers that nobody got. */
+/** Requests without a reply may have taken the numbers that nobody got. */
 function checkNumbers(counter: string, calls: readonly AgreedCall[]): Violation[] {
   const report = (facts: string): Violation[] => [
     { promise: agreedPromises.numbers, facts: `${counter}: ${facts}` },

@@ -7,10 +7,10 @@ export const textPromises = {
   kept: 'Redis data: an answered write is only lost to a later write or a removal',
 } as const
 
-/** What a copy certainly had at a moment. */
+/** The writes that a replica certainly had at a moment. */
 interface Known {
   readonly calls: Set<TextCall>
-  /** What those calls have replaced or removed, directly or not. */
+  /** The writes that those calls have replaced or removed, directly or not. */
   readonly replaced: Set<TextCall>
 }
 
@@ -25,7 +25,7 @@ interface Moment {
  * shows its clients what they have written there, and causes come before their effects. Of writes without knowledge of each
  * other, any may win.
  */
-export function checkSharedTexts({ texts, final }: Pick<SharedHistory, 'texts' | 'final'>): Violation[] {
+export function checkRedisStrings({ texts, final }: Pick<SharedHistory, 'texts' | 'final'>): Violation[] {
   const registers = new Set([...texts.map(({ register }) => register), ...(final?.texts.keys() ?? [])])
   return [...registers].flatMap((register) =>
     checkPlace(

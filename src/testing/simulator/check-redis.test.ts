@@ -18,7 +18,7 @@ function promisesOf(history: Partial<SharedHistory>): string[] {
   return checkShared({ ...nothing, ...history }).map(({ promise }) => promise)
 }
 
-/** Such as `a 1-2 write x`: at copy a, called at 1, answered at 2. `a 1-` has no answer. */
+/** Such as `a 1-2 write x`: at copy a, called at 1, answered at 2. `a 1-` has no reply. */
 function textCalls(...lines: readonly string[]): TextCall[] {
   return lines.map((line) => {
     const [copy = '', times = '', kind, text] = line.split(' ')

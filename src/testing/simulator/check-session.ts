@@ -1,9 +1,9 @@
 /**
- * Checks sessions: each numbered request takes effect at most once, and every answer to it equals the first one, at any server
+ * Checks sessions: each numbered request takes effect at most once, and every response to it equals the first one, at any server
  * and after any number of retries. The check finds effects by the values of puts, which are unique in a history.
  *
  * Puts that keep the existing value are the exception. If one was answered, its revision shows that it wrote the value again. If
- * its outcome is unknown, the key is ignored. Takes linear time in answers and log.
+ * its outcome is unknown, the key is ignored. Takes linear time in responses and log.
  */
 import { saysItChanged } from './check-kv.ts'
 import type { CallOutcome, RecordedCall, Violation } from './history.ts'
@@ -39,13 +39,13 @@ interface Writes {
 export function checkSessions({ calls, log, numbered }: SessionHistory): Violation[] {
   const writes = {
     revisions: revisionsOfPuts(log),
-    claimed: revisionsOfAnswers(calls),
+    claimed: revisionsOfResponses(calls),
     maybeKept: maybeKept(calls),
   }
-  return numbered.flatMap((asked) => [...checkAnswers(asked), ...checkEffects(asked, writes)])
+  return numbered.flatMap((asked) => [...checkResponses(asked), ...checkEffects(asked, writes)])
 }
 
-function checkAnswers(asked: NumberedRequest): Violation[] {
+function checkResponses(asked: NumberedRequest): Violation[] {
   const answers = new Set<string>()
   for (const outcome of asked.outcomes) {
     if (outcome.kind === 'answered') answers.add(`${describeResult(outcome.result)} at ${outcome.revision}`)
@@ -86,7 +86,7 @@ function revisionsOfPuts(log: readonly RevisionRecord[]): Map<string, Set<number
   return revisions
 }
 
-function revisionsOfAnswers(calls: readonly RecordedCall[]): Set<number> {
+function revisionsOfResponses(calls: readonly RecordedCall[]): Set<number> {
   return new Set(
     calls.flatMap(({ outcome }) =>
       outcome.kind === 'answered' && saysItChanged(outcome.result) ? [outcome.revision] : [],

@@ -1,6 +1,6 @@
 /**
  * Checks what consumers of committed records got of each transaction. They get a record only when its transaction has ended, so
- * each of their answers shows an outcome that stays.
+ * each of their responses shows an outcome that stays.
  */
 import type { SentTransaction, TopicHistory } from './check-topics.ts'
 import type { Violation } from './history.ts'
@@ -21,7 +21,7 @@ export function checkTopicTransactions({ transactions = [], sent, polls }: Topic
   const violations: Violation[] = []
   /** These go first, because they say the most. */
   const torn: Violation[] = []
-  /** For each transaction, what the first answer with one of its records showed. */
+  /** For each transaction, what the first response with one of its records showed. */
   const shown = new Map<SentTransaction, { readonly isRead: boolean; readonly place: string }>()
   for (const { consumer, partition, returnedAt, records, committed } of polls) {
     if (committed === undefined) continue

@@ -19,10 +19,10 @@ export const topicPromises = {
   deleted: 'a deleted record does not return',
 } as const
 
-/** One batch, with all its repetitions. */
+/** One batch, with all its retries. */
 export interface SentBatch {
   readonly producer: string
-  /** The producer numbers its batches and repeats each one until it is answered. Others send a batch once. */
+  /** The producer numbers its batches and retries each one until it is answered. Others send a batch once. */
   readonly isNumbered: boolean
   readonly partition: number
   readonly values: readonly string[]
@@ -36,7 +36,7 @@ export interface SentTransaction {
   readonly name: string
   /** When its producer asked for the commit for the first time. Undefined: never. */
   commitAt: number | undefined
-  /** `unknown`: the producer got no answer. */
+  /** `unknown`: the producer got no response. */
   outcome: 'committed' | 'aborted' | 'unknown'
 }
 
@@ -58,7 +58,7 @@ export interface StoredRecord extends SeenRecord {
   readonly partition: number
 }
 
-/** An answer to a consumer that asked for the records from `offset` on. */
+/** A response to a consumer that asked for the records from `offset` on. */
 export interface Poll {
   readonly consumer: string
   readonly partition: number
@@ -113,7 +113,7 @@ export interface MemberGeneration {
 
 /** A transaction on keys and records. Its values are unique in a run. */
 export interface LinkedRecord {
-  /** What it puts into its key when its compares hold. */
+  /** The value that it puts into its key when its compares hold. */
   readonly keyValue: string
   readonly records: readonly { readonly partition: number; readonly value: string }[]
 }
@@ -121,7 +121,7 @@ export interface LinkedRecord {
 export interface TopicHistory {
   /** In the order in which each producer created them. */
   readonly sent: readonly SentBatch[]
-  /** Without repetitions: the first server that had a record, and every one that had another value there. */
+  /** Without duplicates: the first server that had a record, and every one that had another value there. */
   readonly stored: readonly StoredRecord[]
   readonly polls: readonly Poll[]
   readonly offsets: readonly OffsetCall[]

@@ -8,9 +8,9 @@ import type { ModelPair, RevisionRecord, SimpleRequest, SimpleResult } from './k
 
 /**
  * Parses one transaction for each line. "c1 [0,5] @3: w x=a; r y=b@2; r z=-; d x" writes x, reads the version of y that was
- * written at revision 2, finds no z, and deletes x; the revision of the answer is 3. "k x" keeps the value of x in a new version.
- * "@?" is an unknown outcome, "@!" a failure. "else" puts a step into the branch that was not taken. "at n1:" instead of "@3:" is
- * a serializable read at that server.
+ * written at revision 2, finds no z, and deletes x; the revision of the response is 3. "k x" keeps the value of x in a new
+ * version. "@?" is an unknown outcome, "@!" a failure. "else" puts a step into the branch that was not taken. "at n1:" instead of
+ * "@3:" is a serializable read at that server.
  */
 function parse(...lines: string[]): RecordedCall[] {
   return lines.map((line, i) => {

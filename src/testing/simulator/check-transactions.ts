@@ -1,7 +1,7 @@
 /**
  * Finds anomalies of transactions as Elle does (Kingsbury and Alvaro 2020; names from Adya 1999). Every call is a transaction
  * that reads and writes versions of keys. Dependencies between transactions are edges of a graph. A cycle is an anomaly, and the
- * kinds of its edges give it a name. The check does not use revisions of answers as the serial order. It only orders the
+ * kinds of its edges give it a name. The check does not use revisions of responses as the serial order. It only orders the
  * versions of each key, by the revision at which each was written.
  *
  * Edges from S to T:
@@ -25,7 +25,7 @@
  *
  * Values of puts must be unique in the history. Doubtful cases are never reported: if a missing key was deleted before, the read
  * may belong to several versions and gives no edge. Only for puts that keep the existing value, the writer is found by the
- * revision of its answer. Cost: linear in the calls and in the pairs and missing keys that they read, except for sorting. In a
+ * revision of its response. Cost: linear in the calls and in the pairs and missing keys that they read, except for sorting. In a
  * component with cycles, the search visits the edges of the component for each of its edges.
  */
 import { present } from '../../base/util/index.ts'
@@ -136,7 +136,7 @@ class TransactionChecker {
     this.#violations.push({ promise: `transactions: ${name}`, facts })
   }
 
-  /** Finds the revision of each write: from reads if possible, then from the log, then from the answer of the writer. */
+  /** Finds the revision of each write: from reads if possible, then from the log, then from the response of the writer. */
   #findVersions(): void {
     for (const { call, node, steps } of this.#transactions) {
       const { outcome } = call

@@ -15,7 +15,7 @@ import {
   type UnaryCall,
 } from './server-interface.ts'
 
-/** How long a client waits for an answer. */
+/** How long a client waits for a response. */
 const callTimeoutMs = 5_000
 /** The deadline that the client sends. It is shorter, so that the client receives the server's own timeout error. */
 const serverTimeoutMs = 4_000

@@ -39,7 +39,7 @@ export class SimulatedClient {
   /** The client's session for numbered requests, once it is open. */
   #session: bigint | undefined
   #lastRequest = 0
-  /** The highest revision in an answer to this client. */
+  /** The highest revision in a response to this client. */
   #seenRevision = 0
   #isStopped = false
 
@@ -145,8 +145,9 @@ export class SimulatedClient {
   }
 
   /**
-   * Makes a numbered write. It repeats the write at any server until the outcome is known, sometimes at two servers at once,
-   * and sometimes again after the answer. The write must happen once, and all answers must be equal. The history has one call.
+   * Makes a numbered write. It retries the write at any server until the outcome is known, sometimes at two servers at once,
+   * and sometimes again after the response. The write must happen once, and all responses must be equal. The history has one
+   * call.
    */
   async #writeOnce(first: ServerLife): Promise<boolean> {
     if (!(await this.#openSession(first)) || this.#session === undefined) return false
@@ -177,7 +178,7 @@ export class SimulatedClient {
     const answer = outcomes.find(({ kind }) => kind === 'answered')
     if (answer !== undefined) call.outcome = answer
     else if (isKnown) call.outcome = { kind: 'failed' }
-    if (answer !== undefined && this.#random.chance(0.2)) await this.#repeatCall(send)
+    if (answer !== undefined && this.#random.chance(0.2)) await this.#retryCall(send)
     return isKnown
   }
 
@@ -202,7 +203,7 @@ export class SimulatedClient {
     }
   }
 
-  async #repeatCall(send: (life: ServerLife) => Promise<CallResult>): Promise<void> {
+  async #retryCall(send: (life: ServerLife) => Promise<CallResult>): Promise<void> {
     const life = this.#paths.pickServer()
     const result = life && (await send(life))
     if (result?.kind === 'answered') this.#cluster.mark('session-asked-again')

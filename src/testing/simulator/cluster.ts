@@ -231,7 +231,7 @@ export class SimulatedCluster {
   /**
    * Whether the files of this node may be damaged. Everything acknowledged must then still be on a majority of intact disks.
    * All others must run, because an absent one may have the only other copy of the entries in a damaged tail
-   * (docs/internals/decisions/0026). What Redis clients have just written is only in the files of one member.
+   * (docs/internals/design/storage.md). The newest Redis writes are only in the files of one member.
    */
   mayDamage(node: ClusterNode): boolean {
     const members = this.nodes.filter(({ membership }) => membership !== undefined)
@@ -343,7 +343,7 @@ export class SimulatedCluster {
   }
 
   /**
-   * Restarts a node with an old copy of its disk as soon as that is harmless (docs/internals/decisions/0040): all others must
+   * Restarts a node with an old copy of its disk as soon as that is harmless (docs/internals/design/storage.md): all others must
    * durably have every entry that this node may have helped to commit, and be in its term or a later one under a leader. After
    * some time, the node restarts with its current disk instead. Does nothing if the node was restarted meanwhile.
    */
@@ -522,7 +522,7 @@ export class SimulatedCluster {
     else this.#journal?.server(this.scheduler.now, text)
   }
 
-  /** The `Maybe` of one machine. It always answers no once the cluster is healed. */
+  /** The `Maybe` of one machine. It always says no once the cluster is healed. */
   #maybe(random: SeededRandom): Maybe {
     const places = new Set(this.options.maybe)
     // Opening the data of Redis clients reads once, before anybody else can.
@@ -590,7 +590,7 @@ export class SimulatedCluster {
   }
 
   #observe({ node, number, server }: ServerLife): void {
-    // A paused server cannot answer, and the status of another group 0 says nothing about this one.
+    // A paused server cannot respond, and the status of another group 0 says nothing about this one.
     if (server === undefined || node.machine.isPaused || !isInCore(node)) return
     this.checker.observe(node.name, number, server.status())
     if (this.checker.violations.length > 0) this.#journal?.broken(this.scheduler.now)

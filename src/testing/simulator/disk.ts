@@ -29,7 +29,7 @@
  *
  * A stray write looks durable and the cache shows it, but the medium does not have it; a power cut reveals that. It goes astray
  * only once a later write to the same file is durable. Before that, a power cut finds the write in its place, because a node
- * cannot detect the loss of its very last write (docs/internals/decisions/0040).
+ * cannot detect the loss of its very last write (docs/internals/design/storage.md).
  *
  * Assertions reject programs for which a real disk would return garbage: bytes that change during their write, simultaneous
  * writes to the same bytes, use after close.

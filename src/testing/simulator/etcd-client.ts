@@ -123,7 +123,7 @@ export class EtcdClient {
   }
 
   openWatches(listener: WatchListener): ServerWatchStream {
-    // Watches without an answer, in order. Answers have the same order, and a rejection does not contain the watch id.
+    // Watches without a response, in order. Responses have the same order, and a rejection does not contain the watch id.
     const unanswered: number[] = []
     const stream = this.#open('/etcdserverpb.Watch/Watch', {
       onMessage: (bytes) => {

@@ -11,14 +11,14 @@ export interface RecordedCall {
   readonly isSerializable: boolean
   /** Revision that a range reads; 0: the newest. */
   readonly atRevision: number
-  /** The answer must not be older than this revision. */
+  /** The response must not be older than this revision. */
   readonly leastRevision?: number
   readonly calledAt: number
   outcome: CallOutcome
 }
 
 /**
- * - `answered`: `revision` is that of the answer's header.
+ * - `answered`: `revision` is that of the response's header.
  * - `failed`: the call certainly had no effect.
  * - `unknown`: the call had its effect, or will have it at any later time, or never will.
  */

@@ -8,7 +8,7 @@
  * - process: one life of a program on a machine.
  * - nemesis: injects faults. The operator changes the members of the cluster.
  * - record: everything that one revision changed. The log of a history is the list of all records.
- * - call: a request and its answer. The outcome of a call may be unknown.
+ * - call: a request and its response. The outcome of a call may be unknown.
  * - sighting: a moment at which a client saw that a revision exists.
  * - mark: a rare state that a run has reached.
  * - place: a point in the product that asks `Maybe` (module io) whether to do something rare but legal.
@@ -45,7 +45,7 @@
  * (OSDI 2014; what a crash leaves), "Can Applications Recover from fsync Failures?" (ATC 2020).
  *
  * Not simulated: a lost write at the very end of a file, and an old copy of a disk while other members still rely on newer
- * data. No single member can detect either (docs/internals/decisions/0040). Bytes of a connection are never reordered: TCP
+ * data. No single member can detect either (docs/internals/design/storage.md). Bytes of a connection are never reordered: TCP
  * prevents it. The platform of a server is missing too: TLS, cryptography, compression, webhook endpoints, and the budgets for
  * memory and disk. Kafka clients do not log in.
  */

@@ -32,7 +32,7 @@ export class KafkaConnection {
   readonly #connection: Connection
   readonly #clientId: string
   readonly #writer = new KafkaWriter()
-  /** Requests without an answer, oldest first. Answers have the same order. */
+  /** Requests without a response, oldest first. Responses have the same order. */
   #waiting: Waiting[] = []
   #received: Uint8Array = new Uint8Array(0)
   #correlationId = 0
@@ -61,7 +61,9 @@ export class KafkaConnection {
     return this.#isClosed
   }
 
-  /** Error `connection-lost`: it is unknown whether the server did it. A late answer ends the connection, as in real clients. */
+  /**
+   * Error `connection-lost`: it is unknown whether the server did it. A late response ends the connection, as in real clients.
+   */
   call<Request, Response>(
     { apiKey, apiVersion, write, read }: KafkaCall<Request, Response>,
     request: Request,

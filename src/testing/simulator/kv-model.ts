@@ -373,7 +373,7 @@ function targetOf(pair: ModelPair, target: CompareTarget): number | string | big
   }
 }
 
-/** Describes a pair for comparisons and reports. Equal pairs have equal texts. */
+/** Describes a pair for comparisons and reports. Equal pairs have equal strings. */
 export function describePair(pair: ModelPair): string {
   const lease = pair.lease === 0n ? '' : ` lease=${pair.lease}`
   return `${pair.key}=${pair.value} c${pair.createRevision} m${pair.modRevision} v${pair.version}${lease}`

@@ -94,7 +94,7 @@ export class LeaseUser {
     return result.kind === 'answered'
   }
 
-  /** Renews on a stream, and does not wait for the answer. */
+  /** Renews on a stream, and does not wait for the response. */
   #renewOnStream(life: ServerLife, held: HeldLease): boolean {
     if (this.#stream === undefined || this.#stream.isOver || this.#stream.life !== life) {
       this.#stream?.close()
@@ -170,7 +170,7 @@ export class LeaseUser {
   }
 }
 
-/** A stream of renewals. The answers have the order of the requests. */
+/** A stream of renewals. The responses have the order of the requests. */
 class KeepAlive {
   readonly life: ServerLife
   readonly #cluster: SimulatedCluster
@@ -211,7 +211,7 @@ class KeepAlive {
   #take(id: bigint, ttlSeconds: number): void {
     const asked = this.#waiting.shift()
     if (asked === undefined || this.isOver) return
-    // An answer for another lease means that the order is broken.
+    // A response for another lease means that the order is broken.
     if (asked.id === id) asked.onAnswer(ttlSeconds)
     else this.close()
   }

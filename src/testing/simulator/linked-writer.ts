@@ -44,8 +44,8 @@ export class LinkedWriter {
       const first = random.between(0, partitions)
       // In two event groups, if there are two.
       const chosen = partitions > 1 && random.chance(0.5) ? [first, (first + 1) % partitions] : [first]
-      const hasAnswer = await this.#write(chosen, random.chance(0.3))
-      await scheduler.wait(hasAnswer ? 4 * thinkMs * random.unit() : retryAfterMs)
+      const hasResponse = await this.#write(chosen, random.chance(0.3))
+      await scheduler.wait(hasResponse ? 4 * thinkMs * random.unit() : retryAfterMs)
     }
   }
 
@@ -63,7 +63,7 @@ export class LinkedWriter {
     return true
   }
 
-  /** Returns true if there was an answer. */
+  /** Returns true if there was a response. */
   async #write(partitions: readonly number[], isConditional: boolean): Promise<boolean> {
     const { name, scheduler, random, paths, calls, sent, linked } = this.#setup
     const life = paths.pickServer()

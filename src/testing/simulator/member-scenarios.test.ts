@@ -20,7 +20,7 @@ class MemberStory extends Story {
     })
   }
 
-  /** Sends the request to the nodes until one answers. */
+  /** Sends the request to the nodes until one responds. */
   async ask(nodes: readonly ClusterNode[], request: MembersRequest): Promise<readonly ListedMember[]> {
     for (let i = 0; i < 200; i++) {
       const { life } = present(nodes[i % nodes.length], 'there is a node')

@@ -129,7 +129,7 @@ function compareMessage(compare: ModelCompare): Compare {
   }
 }
 
-// ---- key-value answers -------------------------------------------------------------------------------------------
+// ---- key-value responses -------------------------------------------------------------------------------------------
 
 export function rangeResult({ kvs, count, more }: RangeResponse): ModelResult {
   const pairs = kvs.map(pairOf)

@@ -200,7 +200,7 @@ function networkFaults(
     cluster.nodes.filter((other) => other !== node).map((other) => other.name)
   return {
     partition: (node) => {
-      // Split off one node, cut one link, or split the nodes into two groups.
+      // Isolate one node, cut one link, or partition the nodes into two groups.
       const names = othersThan(node)
       const shape = random.pick(['alone', 'alone', 'link', 'groups'] as const)
       const near = shape === 'groups' ? names.filter(() => random.chance(0.5)) : []

@@ -23,7 +23,7 @@ export interface NetworkAccess {
   readonly scheduler: Scheduler
   readonly random: SeededRandom
   readonly faults: () => NetworkFaults
-  /** Whether the host has power. A host without power does not answer. */
+  /** Whether the host has power. A host without power does not respond. */
   readonly hasPower: (host: string) => boolean
   /** Called when an end is closed and has nothing more to send. */
   readonly onDone: (endpoint: Endpoint) => void

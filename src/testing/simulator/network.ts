@@ -29,7 +29,7 @@ interface Host {
   readonly name: string
   /** The running program. Undefined if none runs. */
   process: SimulatedProcess | undefined
-  /** A host without power does not answer at all. A host without a program refuses connections. */
+  /** A host without power does not respond at all. A host without a program refuses connections. */
   hasPower: boolean
   /** Its protocol has no checksums, so no bits may flip on its connections. */
   needsIntactBytes: boolean

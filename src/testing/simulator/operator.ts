@@ -32,7 +32,7 @@ const damageKinds = ['rot', 'lostWrite', 'misdirectedWrite'] as const
 
 /**
  * Changes the members while load and faults continue. It makes one change at a time, through any server, based on the current
- * member list. The next list shows whether a change without an answer has happened.
+ * member list. The next list shows whether a change without a response has happened.
  *
  * Sometimes a member loses its disk. It returns with its old identity, the others must reject it, and the operator replaces
  * it. Or the files of a member are damaged; the operator replaces that member too, whether it noticed the damage or not.
@@ -48,7 +48,7 @@ export class Operator {
   readonly #cluster: SimulatedCluster
   readonly #paths: ClientPaths
   readonly #random: SeededRandom
-  /** Removals without an answer. They may still happen. */
+  /** Removals without a response. They may still happen. */
   readonly #maybeRemoved = new Set<bigint>()
   /** Answered changes. Every later list must show them. */
   readonly #added = new Set<bigint>()
@@ -117,7 +117,7 @@ export class Operator {
 
   // ---- the member list ------------------------------------------------------------------------------------------
 
-  /** Reads the member list and checks it against the answered changes. Undefined if the server does not answer. */
+  /** Reads the member list and checks it against the answered changes. Undefined if the server does not respond. */
   async #list(): Promise<readonly ListedMember[] | undefined> {
     const result = await this.#call({ kind: 'memberList' })
     const members = result?.kind === 'answered' ? result.answer.members : undefined
@@ -152,7 +152,7 @@ export class Operator {
 
   /**
    * Restarts members whose address changed. It uses the newest list of any server, without a call: until the members have
-   * moved, there may be no majority to answer one.
+   * moved, there may be no majority to serve one.
    */
   #moveMembers(): void {
     const statuses = this.#cluster.serving.flatMap(({ server }) =>
@@ -281,7 +281,7 @@ export class Operator {
 
   /** Wipes a disk, if the others do not need it. The member restarts only if all others know its identity. */
   #wipe(members: readonly ListedMember[], victim: ListedMember): void {
-    // A removal that was given up leaves the other groups one vote short for some time, which only they know.
+    // An abandoned removal leaves the other groups one vote short for some time, which only they know.
     if (this.#cluster.hasOtherGroups) return
     const node = this.#nodeOf(victim)
     const { membership } = node

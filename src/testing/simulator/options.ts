@@ -84,7 +84,7 @@ export interface SimulationOptions {
   readonly partitions?: number
   /** Clients of Redis. 0: the servers do not serve any. Default: 0. */
   readonly redisClients?: number
-  /** How many servers keep each key of Redis clients. Default: all. */
+  /** The replication factor of Redis data. Default: all. */
   readonly redisCopies?: number | 'all'
   /**
    * Nodes that join the cluster to hold only Redis data. Needs `redisClients`; excludes `members`, `healsMajority`. Default: 0.
@@ -97,7 +97,7 @@ export interface SimulationOptions {
 }
 
 const topicChance = 0.1
-/** Of the runs without topics and further groups. */
+/** Share of the runs without topics and further groups. */
 const redisChance = 0.15
 /** Gives the draw for Redis clients numbers of its own, so that all others stay as they are. */
 const redisStream = 0x5ed15
@@ -140,7 +140,7 @@ function drawLoad(seed: number, redisClients: number | undefined): SimulationOpt
   const clients = redisClients ?? drawRedisClients(seed, run)
   if (clients === 0) return { ...run, redisClients: 0, redisCopies: 'all' }
   const redisCopies = new SeededRandom(seed ^ copiesStream).pick(['all', 'all', 2, 3] as const)
-  // All keepers of a key could be among the servers that stay down.
+  // All replicas of a key could be among the servers that stay down.
   const healsMajority = run.healsMajority && redisCopies === 'all'
   return { ...withRedis(run, clients), redisCopies, healsMajority }
 }
@@ -213,7 +213,7 @@ function withRedis(options: SimulationOptions, redisClients: number): Simulation
   const load = { clients: Math.min(options.clients, 2), thinkMs: Math.max(options.thinkMs, 30) }
   // A snapshot of this data looks at thousands of slots, so one for every few entries would take most of the time.
   const snapshotEntries = Math.max(options.tuning.snapshotEntries, 100)
-  // Questions to a member that is away wait for seconds, and in a queue of two they would hold up those to all others.
+  // RPCs to a member that is away wait for seconds, and in a queue of two they would hold up those to all others.
   const queueMax = Math.max(options.tuning.queueMax, 64)
   const tuning = { ...options.tuning, snapshotEntries, queueMax }
   return {
@@ -236,7 +236,7 @@ export function withTopic(options: SimulationOptions, partitions: number): Simul
 /**
  * Draws a run that stresses consensus. Election timeouts are short compared with network and disk delays, so terms change
  * fast, and faults strike at critical moments (ambush.ts). No fault damages files here: after a torn tail was cut, a node is
- * protected for ten election timeouts only (docs/internals/decisions/0026), and these are short.
+ * protected for ten election timeouts only (docs/internals/design/storage.md), and these are short.
  */
 function stormOf(options: SimulationOptions, random: SeededRandom): SimulationOptions {
   const heartbeatMs = random.pick([10, 20])

@@ -13,7 +13,7 @@ export interface RedisMember {
   readonly copy: string
 }
 
-/** What the clients of a run write down. */
+/** The records of all Redis clients of a run. */
 export interface SharedRecords {
   readonly texts: TextCall[]
   readonly amounts: AmountCall[]
@@ -108,7 +108,7 @@ export class SharedClient {
     }
   }
 
-  /** A request that the member answers alone. */
+  /** A request that the member executes alone. */
   async #act(): Promise<void> {
     const { random } = this.#setup
     const action = random.between(0, 10)

@@ -50,7 +50,7 @@ export class RedisConnection {
           act(value)
         }
       this.#waiting.push({ resolve: settle(resolve), reject: settle(reject) })
-      // A request has the form of a list of texts.
+      // A request has the form of an array of bulk strings.
       this.#connection.write(bytesFromLatin1(writeReply(args, 2)))
     })
   }

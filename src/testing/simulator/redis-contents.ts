@@ -1,4 +1,4 @@
-// Reads what the clients of `shared-client.ts` have left on a member, for the checks at the end of a run.
+// Reads the data that the clients of `redis-client.ts` have left on a member, for the checks at the end of a run.
 import type { Reply } from '../../redis/codec/index.ts'
 import type { RedisConnection } from './redis-connection.ts'
 import type { FinalData } from './redis-history.ts'
@@ -7,7 +7,7 @@ export const convergence = 'Redis data: all members of a healed cluster have the
 
 const replyMsMax = 6_000
 
-/** What one member has: the contents of each key as text. */
+/** The data of one member: the contents of each key as strings. */
 export type Contents = ReadonlyMap<string, readonly string[]>
 
 /** Undefined if the member replies with an error. Error `connection-lost`. */

@@ -1,19 +1,19 @@
-/** What Redis clients did at the members of a cluster, and saw there. Times are those of one clock. */
+/** The requests and replies of Redis clients at the members of a cluster. Times are those of one clock. */
 export interface SharedHistory {
   readonly texts: readonly TextCall[]
   readonly amounts: readonly AmountCall[]
   readonly items: readonly ItemCall[]
   readonly sessions: readonly SessionCall[]
   readonly agreed: readonly AgreedCall[]
-  /** What all members have in the end. Undefined if the cluster did not get so far. */
+  /** The data on which all members have converged. Undefined if the cluster did not get so far. */
   readonly final: FinalData | undefined
 }
 
 export interface FinalData {
   readonly readAt: number
-  /** The copies that still exist. What only another one had is lost with it. */
+  /** The replicas that still exist. Writes that only another one had are lost with it. */
   readonly copies: ReadonlySet<string>
-  /** The text at each place that has one. */
+  /** The value of each register that has one. */
   readonly texts: ReadonlyMap<string, string>
   readonly counters: ReadonlyMap<string, number>
   readonly items: ReadonlySet<string>
@@ -28,11 +28,11 @@ export interface SharedCall {
   readonly returnedAt: number | undefined
 }
 
-/** A place is a key with a text, or a field of a hash. Each write has a text of its own. Reads without an answer are left out. */
+/** A register is a string key or a field of a hash. Each write has a unique value. Reads without a reply are left out. */
 export interface TextCall extends SharedCall {
   readonly register: string
   readonly kind: 'write' | 'remove' | 'read'
-  /** The text that was written or read. Undefined: none. */
+  /** The value that was written or read. Undefined: none. */
   readonly text: string | undefined
 }
 
@@ -40,7 +40,7 @@ export interface TextCall extends SharedCall {
 export interface AmountCall extends SharedCall {
   readonly counter: string
   readonly amount: number
-  /** The counter after it, as the member has answered. */
+  /** The counter after it, as in the reply. */
   readonly sum: number | undefined
 }
 

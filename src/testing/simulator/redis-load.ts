@@ -28,7 +28,7 @@ export class RedisLoad {
   readonly #records: SharedRecords = { texts: [], amounts: [], items: [], sessions: [], agreed: [] }
   /** The names of the data directories. */
   readonly #copies = new Map<object, string>()
-  /** When servers keep parts of the data: for each request the copies on which it may have run. */
+  /** With sharded data: for each request the replicas on which it may have run. */
   readonly #traces = new Map<string, Set<string>>()
   #running: Promise<unknown> = Promise.resolve()
   #final: FinalData | undefined
@@ -106,7 +106,7 @@ export class RedisLoad {
     return { host: name, copy }
   }
 
-  /** When servers keep parts of the data, a request can run anywhere. So it counts as a copy of its own. */
+  /** With sharded data, a request can run anywhere. So it counts as a replica of its own. */
   #traceCopy(member: RedisMember): () => string {
     if (this.#servers.replicationFactor === 'all') return () => member.copy
     const [name, copies] = [`request ${this.#traces.size + 1} at ${member.copy}`, new Set<string>()]
@@ -117,7 +117,7 @@ export class RedisLoad {
     }
   }
 
-  /** Everything that this member has. Undefined if it does not answer. */
+  /** Everything that this member has. Undefined if it does not reply. */
   async #read({ name }: ClusterNode): Promise<Contents | undefined> {
     const address = { host: name, port: redisPort }
     let connection: RedisConnection | undefined

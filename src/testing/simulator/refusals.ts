@@ -57,7 +57,7 @@ const known: Readonly<Record<string, readonly [keyof typeof grpcStatus, string]>
   'etcdserver: revision of auth store is old': ['invalidArgument', 'access-changed'],
   'mutex: session is expired': ['unknown', 'lock-lost'],
 }
-/** Answer to a repeated numbered request whose first answer is no longer stored. */
+/** Response to a retried numbered request whose first response is no longer stored. */
 const doneBefore = /^quorate: done before, at revision \d+ or earlier; its answer was too large to keep$/
 const doneBeforeCode = 'done-before'
 /** Errors that etcd does not have. */

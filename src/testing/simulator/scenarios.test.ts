@@ -312,7 +312,7 @@ test('a follower behind the log gets a snapshot with equal digest and the stored
     () => new Set(story.cluster.serving.map(({ server }) => server?.status().digest)).size === 1,
   )
   assert.equal(await story.get(away, true, 'gone'), 'none', 'the old state was replaced completely')
-  // The follower becomes leader and answers from the state in the snapshot.
+  // The follower becomes leader and reads from the state in the snapshot.
   for (const other of story.others(away)) other.machine.pause()
   await story.scheduler.run(4 * electionMs)
   for (const other of story.others(away)) other.machine.resume()

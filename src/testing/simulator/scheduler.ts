@@ -206,5 +206,5 @@ function afterJobs(ask: () => void): void {
   settled.then(ask, ask)
 }
 
-/** What the load of topics needs. Tests with real processes run the same clients in real time. */
+/** The timers that the clients need. Tests with real processes run the same clients in real time. */
 export type ClientTime = Pick<Scheduler, 'now' | 'after' | 'cancel' | 'wait' | 'note'>

@@ -19,7 +19,7 @@ export interface ServerTuning {
   /** Number of changes for each commit of the state store. A received snapshot needs several commits. */
   readonly flushOperations: number
   readonly flushIntervalMs: number
-  /** Upper limit for each queue: commands, reads, peer messages, and questions to peers. */
+  /** Upper limit for each queue: commands, reads, peer messages, and RPCs to peers. */
   readonly queueMax: number
   readonly uncommittedBytesMax: number
   /** How often the leader stores the remaining time of each lease. */
@@ -79,25 +79,25 @@ export type ServerRequest =
   | {
       readonly kind: 'keyValue'
       readonly request: ModelRequest
-      /** Allows this server to answer a range from its own state. */
+      /** Allows this server to serve a range from its own state. */
       readonly isSerializable: boolean
       /** Revision that a range reads; 0: the newest. */
       readonly atRevision: number
       /** Makes a serializable range wait until the server has this revision; 0: do not wait. */
       readonly leastRevision?: number
-      /** A repeated write with the same number happens once and gets the first answer again. */
+      /** A retried write with the same number happens once and gets the first response again. */
       readonly stamp?: RequestStamp
-      /** What a transaction appends to the topic if its compares hold. */
+      /** Records that a transaction appends to the topic if its compares hold. */
       readonly records?: readonly { readonly partition: number; readonly value: string }[]
     }
-  /** `isPhysical`: answer only when the server has freed the space. */
+  /** `isPhysical`: respond only when the server has freed the space. */
   | { readonly kind: 'compact'; readonly revision: number; readonly isPhysical?: boolean }
   | { readonly kind: 'leaseGrant'; readonly id: bigint; readonly ttlSeconds: number }
   | { readonly kind: 'leaseRevoke'; readonly id: bigint }
   | { readonly kind: 'leaseRenew'; readonly id: bigint }
   | { readonly kind: 'leaseTimeToLive'; readonly id: bigint }
   | { readonly kind: 'leaseList' }
-  /** Is answered when the lease owns the lock. */
+  /** Completes when the lease owns the lock. */
   | { readonly kind: 'lock'; readonly name: string; readonly lease: bigint }
   /** Hash of this server's own state up to a revision; 0: the newest. */
   | { readonly kind: 'hash'; readonly revision: number }
@@ -168,7 +168,7 @@ export interface CallTerms {
   onCancel(callback: () => void): void
 }
 
-/** Why a server did not answer. `none`: the call has no effect, now or later. `unknown`: it may have one. */
+/** Why a server did not respond. `none`: the call has no effect, now or later. `unknown`: it may have one. */
 export class ServerRefusal extends Error {
   override readonly name = 'ServerRefusal'
   readonly code: string
@@ -247,7 +247,7 @@ export interface SimulatedServer {
   readonly raft: RaftView | undefined
   /** Resolves with the reason when the server stops by itself, for example after a disk failure or a broken invariant. */
   readonly stopped: Promise<unknown>
-  /** Stops in order. The caller makes no new calls; the server answers or rejects the running ones. */
+  /** Stops in order. The caller makes no new calls; the server completes or rejects the running ones. */
   stop(): Promise<void>
 }
 

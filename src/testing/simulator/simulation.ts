@@ -538,7 +538,7 @@ function countEvents(messages: readonly WatchMessage[]): number {
   return messages.reduce((sum, message) => sum + (message.kind === 'events' ? message.events.length : 0), 0)
 }
 
-/** All moments at which clients saw a revision: in answers and on watches. */
+/** All moments at which clients saw a revision: in responses and on watches. */
 function allSightings(calls: readonly RecordedCall[], sightings: readonly Sighting[]): Sighting[] {
   const answered = calls.flatMap(({ outcome }) =>
     outcome.kind === 'answered' ? [{ revision: outcome.revision, seenAt: outcome.returnedAt }] : [],
@@ -558,7 +558,7 @@ export function describeRun(result: SimulationResult): string {
     `nodes ${result.options.nodes}`,
     ...(result.options.groups === undefined ? [] : [`groups ${result.options.groups + 1}`]),
     ...(topics === undefined ? [] : [describeTopic(topics)]),
-    ...(shared === undefined ? [] : [describeShared(shared)]),
+    ...(shared === undefined ? [] : [describeRedis(shared)]),
     ...(result.options.dataMembers ? [`data members ${result.options.dataMembers}`] : []),
     ...(result.options.users ? ['users'] : []),
     `calls ${answered}/${failed}/${unknown}`,
@@ -578,8 +578,8 @@ function describeTopic({ sent, polls, final = [] }: TopicHistory): string {
   return `partitions ${final.length}  batches ${sent.length}  records ${records}  polls ${polls.length}`
 }
 
-/** How many requests of Redis clients have an answer. */
-function describeShared({ texts, amounts, items, sessions, agreed }: SharedHistory): string {
+/** How many requests of Redis clients have a reply. */
+function describeRedis({ texts, amounts, items, sessions, agreed }: SharedHistory): string {
   const count = (calls: readonly SharedCall[]): string =>
     `${calls.filter(({ returnedAt }) => returnedAt !== undefined).length}/${calls.length}`
   return `redis ${count([...texts, ...amounts, ...items, ...sessions])}  agreed ${count(agreed)}`

@@ -13,7 +13,7 @@ import type { ClientTime } from './scheduler.ts'
 
 export const topicName = 'events'
 export const kafkaPort = 9092
-/** How long a client waits for an answer. */
+/** How long a client waits for a response. */
 export const answerTimeoutMs = 3_000
 /** The time limit that a client sends. It is shorter, so that the server's own error arrives in time. */
 export const serverTimeoutMs = 2_000
@@ -31,7 +31,7 @@ const findCoordinator = {
   read: readFindCoordinatorResponse,
 }
 
-/** What a coordinator is for, as in a FindCoordinator request. */
+/** The kind of a coordinator, as in a FindCoordinator request. */
 interface Coordinated {
   readonly key: string
   readonly keyType: number
@@ -41,7 +41,7 @@ export const coordinatorOf = {
   transactions: (key: string): Coordinated => ({ key, keyType: 1 }),
 }
 
-/** What all clients of a run share. */
+/** The state that all clients of a run share. */
 export interface ClientWorld {
   readonly scheduler: ClientTime
   readonly network: Network

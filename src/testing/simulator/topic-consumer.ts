@@ -105,7 +105,7 @@ export class TopicConsumer {
     return records !== undefined
   }
 
-  /** Reads on in one partition. Undefined: no server answered, or the answer was an error. */
+  /** Reads on in one partition. Undefined: no server answered, or the response was an error. */
   async poll(
     partition: number,
     maxWaitMs: number,
@@ -185,7 +185,7 @@ export class TopicConsumer {
     return offset !== undefined
   }
 
-  /** The committed offset of a group; -1 if there is none. Undefined: no answer. */
+  /** The committed offset of a group; -1 if there is none. Undefined: no response. */
   async lookUp(group: string, partition: number): Promise<number | undefined> {
     const call = this.#record('lookup', { group }, partition, -1)
     const isServed = await this.#callCoordinator(call, async (client) => {
@@ -215,7 +215,7 @@ export class TopicConsumer {
     return call
   }
 
-  /** Most errors leave the outcome of a commit unknown, because clients repeat it after them. */
+  /** Most errors leave the outcome of a commit unknown, because clients retry it after them. */
   async #callCoordinator(call: OffsetCall, act: (client: TopicClient) => Promise<number>): Promise<boolean> {
     const { client, scheduler } = this.#setup
     try {

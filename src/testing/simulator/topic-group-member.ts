@@ -157,7 +157,7 @@ export class TopicGroupMember {
     this.#id = ''
   }
 
-  /** Undefined: there was no answer. */
+  /** Undefined: there was no response. */
   async #call<Request, Response extends { readonly errorCode: number }>(
     call: KafkaCall<Request, Response>,
     request: Request,

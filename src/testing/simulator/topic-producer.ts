@@ -64,13 +64,13 @@ export interface ProducerSetup {
 }
 
 /**
- * Writes batches of unique values. An idempotent producer numbers them and repeats each one until it is answered, with up to five
+ * Writes batches of unique values. An idempotent producer numbers them and retries each one until it is answered, with up to five
  * under way, exactly as Kafka's clients do. A plain one sends each batch once.
  */
 export class TopicProducer {
   readonly #setup: ProducerSetup
   /**
-   * For each partition, the oldest batch without an answer and all later ones. The server remembers the last five batches, so
+   * For each partition, the oldest batch without a response and all later ones. The server remembers the last five batches, so
    * there are no more.
    */
   readonly #waiting: readonly Outgoing[][]
@@ -150,7 +150,9 @@ export class TopicProducer {
     return present(this.#waiting[partition], 'the topic has this partition')
   }
 
-  /** Sends what may be sent now. A repeated batch goes when all earlier ones were answered, so that the order stays. */
+  /**
+   * Sends the batches that may be sent now. A retried batch goes when all earlier ones were answered, so that the order stays.
+   */
   #pump(partition: number): void {
     for (const [i, batch] of this.#waitingIn(partition).entries()) {
       if (batch.state !== 'waiting') continue

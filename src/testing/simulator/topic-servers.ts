@@ -24,7 +24,7 @@ export const damageEvents: readonly string[] = ['segment-damaged', 'state-damage
 /** Serves one topic to Kafka clients on every server of a run, and notes each record that a server stores. */
 export class TopicServers {
   readonly partitions: number
-  /** Without repetitions, as `TopicHistory` has them. */
+  /** Without duplicates, as `TopicHistory` has them. */
   readonly stored: StoredRecord[] = []
   /** Whether the servers of this run serve topics at all. */
   areUsed = false
@@ -124,7 +124,7 @@ export class TopicServers {
     }
   }
 
-  /** What the first server had at an offset. */
+  /** The value that the first server had at an offset. */
   valueAt(partition: number, offset: number): string | undefined {
     return this.#known.get(`${partition} ${offset}`)
   }

@@ -54,7 +54,7 @@ const pauseFactor = 8
 /** A server may count the time faster than the producer, or begin earlier. */
 const expiryShare = 0.8
 
-/** After these codes, clients repeat a request, perhaps to another server. */
+/** After these codes, clients retry a request, perhaps to another server. */
 const repeatedCodes: ReadonlySet<number> = new Set([
   ...passingCodes,
   errorCodes.notEnoughReplicas,
@@ -69,7 +69,7 @@ interface Producer {
   readonly producerEpoch: number
 }
 
-/** What a producer may do in one epoch. */
+/** The actions of a producer in one epoch. */
 interface Session {
   readonly producer: Producer
   /** Sequence number of the next record in each partition. */
@@ -95,7 +95,7 @@ export interface TransactionalProducerSetup {
 
 /**
  * Writes to several partitions in each transaction, and sometimes commits an offset with it. Then it commits or aborts it. It
- * repeats every request until it has an answer. Sometimes the program ends at any point, and starts again without memory of the
+ * retries every request until it has a response. Sometimes the program ends at any point, and starts again without memory of the
  * last transaction.
  */
 export class TransactionalProducer {
@@ -291,7 +291,7 @@ export class TransactionalProducer {
       return client.callCoordinator(coordinator, { ...endTransaction, apiVersion }, request)
     })
     if (random.chance(0.05)) {
-      // The program ends before it has the answer.
+      // The program ends before it has the response.
       await scheduler.wait(retryAfterMs * random.unit())
       this.#forget()
       return errorCodes.none
@@ -303,7 +303,7 @@ export class TransactionalProducer {
     return answer.errorCode
   }
 
-  /** Repeats a request until it has an answer that stays. */
+  /** Retries a request until it has a final response. */
   async #repeat<Answer extends { readonly errorCode: number }>(
     request: () => Promise<Answer>,
   ): Promise<Answer> {

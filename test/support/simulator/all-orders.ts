@@ -15,8 +15,8 @@ import {
 } from '../../../src/testing/simulator/kv-model.ts'
 
 /**
- * The part of a history that an order must explain. `log`: all answers, the log, the sightings and the serializable reads.
- * `calls`: the answers of linearizable calls. `values`: the same without revisions.
+ * The part of a history that an order must explain. `log`: all responses, the log, the sightings and the serializable reads.
+ * `calls`: the responses of linearizable calls. `values`: the same without revisions.
  */
 export type Explained = 'log' | 'calls' | 'values'
 

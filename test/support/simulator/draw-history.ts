@@ -70,7 +70,7 @@ export function drawHistory(random: SeededRandom, options: DrawOptions): DrawnHi
     const returnedAt = point + options.drawSpread()
     history.calls.push({
       id,
-      // A real client waits for its answer, but these calls overlap. Only reads of one session share a client.
+      // A real client waits for its response, but these calls overlap. Only reads of one session share a client.
       client: isSerializable ? 'reader' : `c${id}`,
       server,
       request,
@@ -191,7 +191,7 @@ function mutateCall(random: SeededRandom, call: RecordedCall, log: readonly Revi
         outcome: { ...outcome, returnedAt: outcome.returnedAt + shift },
       }
     case 5: {
-      // Replace the answer by the one for another position in the order, as a faulty server would.
+      // Replace the response by the one for another position in the order, as a faulty server would.
       const model = new KvModel()
       for (const record of log) if (record.revision <= revision) model.apply(record)
       const { result } = model.evaluate(call.request)

@@ -1,4 +1,4 @@
-// Requests of directed tests to a simulated cluster, and helpers for their answers.
+// Requests of directed tests to a simulated cluster, and helpers for their responses.
 import assert from 'node:assert/strict'
 import type { CallResult } from '../../../src/testing/simulator/client-paths.ts'
 import type { ModelPair, ModelRequest } from '../../../src/testing/simulator/kv-model.ts'
@@ -31,7 +31,7 @@ export function pairsOf(result: CallResult): readonly ModelPair[] {
 export const revisionOf = (result: CallResult): number =>
   result.kind === 'answered' ? result.answer.revision : 0
 
-/** Repeats a request at any running node until it is answered. Use it only for requests that may be repeated. */
+/** Retries a request at any running node until one responds. Use it only for idempotent requests. */
 export async function untilAnswered(story: Story, request: ServerRequest): Promise<CallResult> {
   for (let attempt = 0; attempt < 400; attempt++) {
     const life = story.paths.pickServer()

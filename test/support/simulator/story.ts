@@ -129,7 +129,7 @@ export class Story {
     return found?.kind === 'range' ? (found.pairs[0]?.value ?? 'none') : 'no range'
   }
 
-  /** Puts through the nodes in turn until one answers. */
+  /** Puts through the nodes in turn until one responds. */
   async putUntilAnswered(nodes: readonly ClusterNode[], value: string): Promise<void> {
     await this.#untilAnswered(nodes, { kind: 'put', key: 'k', value, lease: 0n })
   }
