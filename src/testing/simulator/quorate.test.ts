@@ -79,6 +79,24 @@ for (let seed = firstSeed; seed < firstSeed + 3; seed++) {
   })
 }
 
+test('gossip, data members and users: every promise is kept, and the run repeats', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = {
+    nodes: 3,
+    members: false,
+    healsMajority: false,
+    dataMembers: 2,
+    users: true,
+    checksGossip: true,
+  }
+  const { marks } = await passes(t, firstSeed, { ...drawOptions(firstSeed, 2), ...cluster, chaosMs: 2_000 })
+  const wanted = ['gossip converged', 'data member joined', 'guest allowed', 'refused: permission-denied']
+  assert.deepEqual(
+    wanted.filter((mark) => !marks.has(mark)),
+    [],
+  )
+})
+
 let changesOfMembers = 0
 for (let seed = firstSeed; seed < firstSeed + (isThorough ? 6 : 1); seed++) {
   test(`members change, seed ${seed}: every promise is kept, and the run repeats`, async (t) => {
