@@ -1,3 +1,4 @@
+import { afterSteps } from '../../base/util/index.ts'
 import type { Applied, ConsistentCore, OperationResult } from '../../etcd/mvcc/index.ts'
 
 /** Counts the operations that this member has applied, also those within transactions. */
@@ -8,13 +9,13 @@ export class OperationCounts {
   transactions = 0
 
   /** Counts each command that `core` applies from now on. */
-  constructor(core: Pick<ConsistentCore, 'apply'>) {
-    const apply = core.apply.bind(core)
-    core.apply = (entry) => {
-      const applied = apply(entry)
+  constructor(core: Pick<ConsistentCore, 'applyInSteps'>) {
+    const applyInSteps = core.applyInSteps.bind(core)
+    const counted = (applied: Applied): Applied => {
       this.#count(applied.result)
       return applied
     }
+    core.applyInSteps = (entry) => afterSteps(applyInSteps(entry), counted)
   }
 
   #count(result: Applied['result'] | OperationResult): void {
