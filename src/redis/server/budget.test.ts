@@ -101,3 +101,17 @@ test('while the disk stays full, each client gets a reply, and none shows what i
   isFull = false
   while ((await reader.run('GET a')) !== '$1 2');
 })
+
+test('a pipeline of SETs asks the budget once for each task, and reads never do', async (t) => {
+  let askedCount = 0
+  const shortage = (): undefined => void askedCount++
+  const open = await serveRedis(t, {
+    budget: { ...unlimitedBudget, shortage },
+    time: { ...time, monotonicMs: () => 0 },
+  })
+  const client = await open()
+  await client.run('SET a 1', 'GET a', 'SET b 2', 'STRLEN a', 'SET c 3')
+  assert.equal(askedCount, 1)
+  await client.run('SET a 2')
+  assert.equal(askedCount, 2)
+})

@@ -21,6 +21,8 @@ export class Session {
   readonly client: Client
   readonly #store: Store
   #transaction: Transaction | undefined
+  /** The last task in which the budget had room for a quick write. */
+  #taskWithRoom = -1
 
   constructor(client: Client, store: Store) {
     this.client = client
@@ -59,7 +61,7 @@ export class Session {
       client.isEnding = client.login.hasExpired
       return this.#refuse(refusal)
     }
-    const shortage = command.access === 'write' ? client.shortageFor(request.args) : undefined
+    const shortage = command.access === 'write' ? this.#shortageFor(request) : undefined
     if (shortage !== undefined) {
       // Each transaction first deletes expired keys, and nothing else may free memory now.
       client.server.database.atOnce(() => undefined)
@@ -74,6 +76,15 @@ export class Session {
     if (command.kind !== 'session') return this.#store.execute({ requests: [request], isTransaction: false })
     const { problem } = request
     return problem === undefined ? client.server.turns.run(() => this.#runSessionCommand(request)) : [problem]
+  }
+
+  /** The budget reads the clock, so the quick writes of a pipeline ask it once for each task. */
+  #shortageFor({ command, args }: Request): Reply | undefined {
+    const { taskCount } = this.client.server.turns
+    if (command.isQuick && taskCount === this.#taskWithRoom) return undefined
+    const shortage = this.client.shortageFor(args)
+    if (command.isQuick && shortage === undefined) this.#taskWithRoom = taskCount
+    return shortage
   }
 
   #refuse(refusal: Reply): Replies {

@@ -20,6 +20,8 @@ type Task = () => void
  * ended: it is as atomic for Redis clients as a command of Redis is.
  */
 export class Turns {
+  /** The number of tasks that have begun. */
+  taskCount = 0
   readonly #time: Time
   readonly #hold: () => () => void
   /** Tasks of requests that have begun come first, because these requests hold memory. */
@@ -83,6 +85,7 @@ export class Turns {
     const beganMs = this.#time.monotonicMs()
     this.#endMs = beganMs + sliceMs - this.#spentMs
     this.#isInTask = true
+    this.taskCount++
     try {
       return task()
     } finally {

@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { network, noPeers, openStore, startMember, time } from '../../../test/support/local-store.ts'
+import { sha1 } from '../../../test/support/scripts.ts'
+import { createMemoryDisk } from '../../base/platform/index.ts'
+import { RedisServer } from './server.ts'
+
+test('the key count is current if it is quick, and otherwise continues in later turns', async (t) => {
+  const node = await startMember(createMemoryDisk())
+  t.after(() => node.stop())
+  const store = await openStore(node)
+  let [nowMs, readMs] = [0, 0]
+  const monotonicMs = (): number => (nowMs += readMs)
+  const server = new RedisServer({ network, sha1, time: { ...time, monotonicMs } })
+  server.open({ database: store, storage: store, peers: noPeers })
+  store.execute(['MSET', ...Array.from({ length: 4_000 }, (_, at) => `key${at}`)])
+  assert.equal(server.keyCount(), 2_000)
+  store.execute(['DEL', 'key0'])
+  readMs = 1
+  assert.equal(server.keyCount(), 2_000)
+  readMs = 0
+  await time.yieldTurn()
+  await time.yieldTurn()
+  assert.equal(server.keyCount(), 1_999)
+})
