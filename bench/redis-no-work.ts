@@ -11,7 +11,7 @@ const changeBytes = 50
 const gatheredCountMax = 128
 const fileBytes = 64 * 1024 * 1024
 
-/** Answers each request with OK. With a path, only after a durable write to that file, which many requests share. */
+/** Replies to each request with OK. With a path, only after a durable write to that file, which many requests share. */
 export function serveWithoutWork(host: string, port: number, path?: string): void {
   const log = path === undefined ? undefined : new Log(path)
   const server = createServer({ noDelay: true }, (socket) => {

@@ -229,7 +229,7 @@ function printTable(sides: readonly Side[], rows: readonly Row[]): void {
   for (const cells of [head, head.map(() => '---'), ...lines]) console.log(`| ${cells.join(' | ')} |`)
 }
 
-/** The resident memory in MiB, right after the last answer. */
+/** The resident memory in MiB, right after the last reply. */
 async function measureSessions({ port, node }: Running, count: number): Promise<number> {
   const socket = connect(port, host)
   let answered = 0

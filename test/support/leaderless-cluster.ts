@@ -29,7 +29,7 @@ import {
 } from '../../src/testing/simulator/index.ts'
 import { sha1 } from './scripts.ts'
 
-/** What a member has on its disk: the last snapshot and the entries after it. */
+/** The disk of a node: the last snapshot and the entries after it. */
 interface StoredLog {
   snapshot: readonly Uint8Array[]
   /** Index of the last entry before the first one here. */
@@ -42,7 +42,7 @@ interface RunningMember extends RedisData {
   readonly members: Members
 }
 
-/** What the members have agreed on. */
+/** The membership and the placement. */
 interface Agreed extends MemberIds {
   readonly placement: Placement
 }
@@ -291,16 +291,16 @@ export class LeaderlessCluster {
     this.#cuts.clear()
   }
 
-  /** Whether all members run, the keepers of each slot have equal digests, and the others have nothing there. */
+  /** Whether all members run, the replicas of each slot have equal digests, and the others have nothing there. */
   get isEqual(): boolean {
     const { running } = this
     if (running.length < this.members.length) return false
     const { replicas } = this
     for (let slot = 0; slot < slotCount; slot++) {
-      const isKeeper = (member: SimulatedMember): boolean => replicas.stores(member.id, slot)
-      const digest = running.find(isKeeper)?.running.store.data.digestOf(slot)
+      const isReplica = (member: SimulatedMember): boolean => replicas.stores(member.id, slot)
+      const digest = running.find(isReplica)?.running.store.data.digestOf(slot)
       for (const member of running) {
-        if (member.running.store.data.digestOf(slot) !== (isKeeper(member) ? digest : 0)) return false
+        if (member.running.store.data.digestOf(slot) !== (isReplica(member) ? digest : 0)) return false
       }
     }
     return true
@@ -384,7 +384,7 @@ export class LeaderlessCluster {
             log.entries.push(stored)
             apply(stored, log.before + log.entries.length)
             if (log.entries.length > entriesMax && !isWriting) writeSnapshot()
-            // A crash between the disk and the answer.
+            // A crash between the sync and the reply.
             process.after(random.between(0, 2), () => resolve({}))
           })
         })

@@ -1,4 +1,4 @@
-// Members that decide requests together, on a simulated network with faults.
+// Nodes that run Paxos, on a simulated network with faults.
 
 import {
   ByteReader,
@@ -42,14 +42,14 @@ export function clusterOf(ids: readonly NodeId[], epoch = 0): Cluster {
 }
 
 export interface Faults {
-  /** Of each message. */
+  /** The probability that a message is lost. */
   lossRate: number
-  /** Of each question: a copy arrives again, up to five seconds later. */
+  /** The probability that a request arrives again, up to five seconds later. */
   repeatRate: number
 }
 
 /** One machine with its disk, and the program that runs there. */
-export class AgreeingMember {
+export class PaxosMember {
   readonly id: NodeId
   readonly clock: MachineClock
   isCutOff = false
@@ -60,9 +60,9 @@ export class AgreeingMember {
   /** The log of requests. A crash keeps at least the durable ones. */
   #log: Uint8Array[] = []
   #durableCount = 0
-  readonly #cluster: AgreeingCluster
+  readonly #cluster: PaxosCluster
 
-  constructor(cluster: AgreeingCluster, id: NodeId) {
+  constructor(cluster: PaxosCluster, id: NodeId) {
     this.#cluster = cluster
     this.id = id
     this.known = clusterOf(cluster.ids)
@@ -108,7 +108,7 @@ export class AgreeingMember {
         for (const update of updates) data.merge(update)
         return reply
       },
-      // Nobody repairs the data of a member that was away.
+      // No anti-entropy repairs a node that was down.
       send: () => undefined,
       adopt: () => undefined,
       complete: () => undefined,
@@ -169,23 +169,23 @@ function delay(random: SeededRandom): number {
   return random.chance(0.02) ? random.between(5, 300) : 0.2 + random.unit()
 }
 
-export class AgreeingCluster {
+export class PaxosCluster {
   readonly scheduler: Scheduler
   readonly random: SeededRandom
   readonly faults: Faults = { lossRate: 0, repeatRate: 0 }
-  /** What members have logged. */
+  /** The log events of all nodes. */
   readonly failures: string[] = []
   readonly ids: readonly NodeId[]
-  readonly members: readonly AgreeingMember[]
+  readonly members: readonly PaxosMember[]
 
   constructor(scheduler: Scheduler, random: SeededRandom, count: number) {
     this.scheduler = scheduler
     this.random = random
     this.ids = Array.from({ length: count }, (_, i) => BigInt(i + 1))
-    this.members = this.ids.map((id) => new AgreeingMember(this, id))
+    this.members = this.ids.map((id) => new PaxosMember(this, id))
   }
 
-  member(id: NodeId): AgreeingMember {
+  member(id: NodeId): PaxosMember {
     return present(this.members[Number(id) - 1], 'a member')
   }
 

@@ -1,4 +1,4 @@
-// A `LeaderlessCluster` with clients, for tests in which members keep parts of the data.
+// A `LeaderlessCluster` with clients, for tests with sharded data.
 import { present, SeededRandom } from '../../src/base/util/index.ts'
 import { type Reply, writeReply } from '../../src/redis/codec/index.ts'
 import { slotOf } from '../../src/redis/crdt/index.ts'
@@ -9,18 +9,18 @@ import { LeaderlessCluster, type SimulatedMember } from './leaderless-cluster.ts
 export interface ShardedCluster {
   readonly scheduler: Scheduler
   readonly cluster: LeaderlessCluster
-  /** The members that keep a key, in the order in which they are asked, and the others. */
+  /** The replicas of a key, in the order in which they are asked, and the others. */
   placeOf(key: string): {
     readonly replicas: readonly SimulatedMember[]
     readonly others: readonly SimulatedMember[]
   }
-  /** A new client. It takes requests as lines or words, and shows each reply in one line. */
+  /** A new client. It takes requests as lines or arguments, and shows each reply in one line. */
   clientAt(
     member: SimulatedMember | undefined,
   ): Promise<(request: string | readonly string[]) => Promise<string>>
 }
 
-/** Resolves when each key has its keepers: three, unless `copies` says otherwise. */
+/** Resolves when each key has its replicas: three, unless `copies` says otherwise. */
 export async function startSharded(
   count: number,
   copies: Partial<RedisCopies> = {},

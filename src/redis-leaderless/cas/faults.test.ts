@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { AgreeingCluster } from '../../../test/support/paxos-members.ts'
+import { PaxosCluster } from '../../../test/support/paxos-members.ts'
 import { isThorough } from '../../../test/support/slow.ts'
 import { SeededRandom } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
@@ -59,7 +59,7 @@ interface History {
 
 /** Clients that take and release a lock and count, each one request after the other, until `endMs`. */
 async function runClient(
-  cluster: AgreeingCluster,
+  cluster: PaxosCluster,
   histories: Record<string, History>,
   { name, endMs }: { name: string; endMs: number },
 ): Promise<void> {
@@ -97,7 +97,7 @@ function lastTaken(calls: readonly TimedCall<Input, Reply>[], client: string): s
 }
 
 /** Cuts members off, takes their power, loses and repeats messages. */
-async function injectFaults(cluster: AgreeingCluster, endMs: number): Promise<void> {
+async function injectFaults(cluster: PaxosCluster, endMs: number): Promise<void> {
   const { scheduler, random, members, faults } = cluster
   while (scheduler.now < endMs) {
     await scheduler.wait(random.between(50, 800))
@@ -122,7 +122,7 @@ test('requests on agreed keys happen one after the other, whatever fails', async
   for (let seed = 1; seed <= (isThorough ? 60 : 1); seed++) {
     const random = new SeededRandom(seed)
     const scheduler = new Scheduler()
-    const cluster = new AgreeingCluster(scheduler, random, random.pick([3, 3, 5]))
+    const cluster = new PaxosCluster(scheduler, random, random.pick([3, 3, 5]))
     const newHistory = (): History => ({ calls: [], refusedCount: 0, unknownCount: 0 })
     const histories = { [lock]: newHistory(), [counter]: newHistory() }
     const clients = ['ada', 'bob', 'eve'].map((name) => runClient(cluster, histories, { name, endMs: 6_000 }))

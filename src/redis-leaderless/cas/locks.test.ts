@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { AgreeingCluster, clockErrorMsMax } from '../../../test/support/paxos-members.ts'
+import { clockErrorMsMax, PaxosCluster } from '../../../test/support/paxos-members.ts'
 import { isThorough } from '../../../test/support/slow.ts'
 import { SeededRandom } from '../../base/util/index.ts'
 import { execute } from '../../redis/commands/index.ts'
@@ -51,7 +51,7 @@ test('a lock that ends by itself has one owner at a time, also while clocks are 
   for (let seed = 1; seed <= (isThorough ? 60 : 1); seed++) {
     const random = new SeededRandom(seed)
     const scheduler = new Scheduler()
-    const cluster = new AgreeingCluster(scheduler, random, 3)
+    const cluster = new PaxosCluster(scheduler, random, 3)
     const endMs = 8_000
     /** The clients that believe they hold the lock, and until when. */
     let owner = { name: '', untilMs: 0 }
@@ -100,7 +100,7 @@ test('two members that want the same key in the same moment both get an answer s
   for (let seed = 1; seed <= runs; seed++) {
     const random = new SeededRandom(seed)
     const scheduler = new Scheduler()
-    const { members } = new AgreeingCluster(scheduler, random, 5)
+    const { members } = new PaxosCluster(scheduler, random, 5)
     const replies = await scheduler.complete(
       Promise.all(members.slice(0, 2).map(({ paxos }, number) => take(paxos, `client ${number}`))),
     )
@@ -118,7 +118,7 @@ test('two members that want the same key in the same moment both get an answer s
 
 test('without a majority nothing changes, and the client hears so in time', async () => {
   const scheduler = new Scheduler()
-  const cluster = new AgreeingCluster(scheduler, new SeededRandom(1), 3)
+  const cluster = new PaxosCluster(scheduler, new SeededRandom(1), 3)
   const [one, other, third] = cluster.members
   assert(one !== undefined && other !== undefined && third !== undefined)
   other.isCutOff = third.isCutOff = true

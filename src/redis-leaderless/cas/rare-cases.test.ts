@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { AgreeingCluster, clusterOf, newDisk } from '../../../test/support/paxos-members.ts'
+import { clusterOf, newDisk, PaxosCluster } from '../../../test/support/paxos-members.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
@@ -24,9 +24,9 @@ function run(paxos: PaxosNode, args: readonly string[], keys?: string[]): Promis
   return paxos.run(requestOf(args, keys))
 }
 
-function open(count: number, seed = 1): { scheduler: Scheduler; cluster: AgreeingCluster } {
+function open(count: number, seed = 1): { scheduler: Scheduler; cluster: PaxosCluster } {
   const scheduler = new Scheduler()
-  return { scheduler, cluster: new AgreeingCluster(scheduler, new SeededRandom(seed), count) }
+  return { scheduler, cluster: new PaxosCluster(scheduler, new SeededRandom(seed), count) }
 }
 
 test('a removed member that does not know of its removal gives nobody a lock', async () => {
