@@ -40,7 +40,7 @@ export async function createPlatform(
     compression: recordCompression,
     redis: {
       ...{ network: redisNetwork, secureNetwork: secured, time, entropy, logger, memory, freeBytes, cpuMs },
-      ...{ sha1: (bytes: string) => createHash('sha1').update(bytes, 'latin1').digest('hex') },
+      sha1: (bytes) => createHash('sha1').update(bytes, 'latin1').digest('hex'),
       ...(budget && { budget }),
     },
     webhooks: {

@@ -19,6 +19,13 @@ import { quorateVersion } from './version.ts'
 import { type ServedWebhooks, serveWebhooks } from './webhooks.ts'
 
 const readyTimeoutMs = 10_000
+const notReadyCodes = [
+  'no-leader',
+  'timeout',
+  'leader-changed',
+  'revision-wait-timeout',
+  'overloaded',
+] as const
 const verifiersTimeoutMs = 5_000
 
 /** The listeners and clients of a node, besides those of the etcd API. */
@@ -67,7 +74,7 @@ export class WiredNode implements GroupZero {
     const { node, core, backend } = groupZero
     const { group } = node
     const catalog = catalogOf(group, core, platform.time)
-    const shared = { ...config, ...platform, node, group, core, catalog }
+    const common = { ...config, ...platform, node, group, core, catalog }
     this.config = config
     this.platform = platform
     this.node = node
@@ -78,7 +85,7 @@ export class WiredNode implements GroupZero {
     this.#parts = parts
     this.cluster = parts.add(
       openCluster({
-        ...shared,
+        ...common,
         applied: core,
         version: quorateVersion,
         splitRule: config.redisSplitRule,
@@ -89,13 +96,13 @@ export class WiredNode implements GroupZero {
     this.access = accessOf(catalog, platform)
     // Every member has all partitions, even one that serves no Kafka clients.
     this.broker = parts.add(
-      new TopicBroker({ ...shared, liveness: this.cluster.liveness, ...platform.overrides?.broker?.(node) }),
+      new TopicBroker({ ...common, liveness: this.cluster.liveness, ...platform.overrides?.broker?.(node) }),
     )
     this.quota = quotaOf(groupZero, config.quotaBytes)
-    this.health = parts.add(new MemberHealth({ ...shared, quota: this.quota }))
-    this.transact = recordTransactions({ ...shared, outbox: this.broker.outbox, quota: this.quota })
+    this.health = parts.add(new MemberHealth({ ...common, quota: this.quota }))
+    this.transact = recordTransactions({ ...common, outbox: this.broker.outbox, quota: this.quota })
     parts.add(compactAutomatically(config.compaction, groupZero, platform))
-    parts.add(new TokenKeyCreation(shared))
+    parts.add(new TokenKeyCreation(common))
   }
 
   /**
@@ -110,25 +117,13 @@ export class WiredNode implements GroupZero {
       await this.node.group.readBarrier({ timeoutMs: readyTimeoutMs })
       await this.node.published({ timeoutMs: deadlineMs - time.monotonicMs() })
     } catch (error) {
-      if (
-        !isQuorateError(
-          error,
-          'no-leader',
-          'timeout',
-          'leader-changed',
-          'revision-wait-timeout',
-          'overloaded',
-        )
-      )
-        throw error
+      if (!isQuorateError(error, ...notReadyCodes)) throw error
       logger.log('warn', 'serving-without-leader', { cause: error.message })
     }
     await this.cluster.ready()
   }
 
-  /**
-   * Listens for Kafka and Redis clients, delivers webhooks, and starts to gossip. Errors: `address-in-use`, `address-invalid`.
-   */
+  /** Listens for Kafka and Redis clients, and starts webhooks and gossip. Errors: `address-in-use`, `address-invalid`. */
   async serve(): Promise<ServedProtocols> {
     const { config, platform, node, catalog, cluster, access, broker, health } = this
     const parts = this.#parts
