@@ -17,7 +17,7 @@ export function checkRedisCounters({
   const counters = new Set([...amounts.map(({ counter }) => counter), ...(final?.counters.keys() ?? [])])
   return [...counters].flatMap((counter) => {
     const calls = amounts.filter((call) => call.counter === counter)
-    const violations = calls.flatMap((call) => checkResponse(call, calls))
+    const violations = calls.flatMap((call) => checkReply(call, calls))
     if (final === undefined) return violations
     const sum = final.counters.get(counter) ?? 0
     const isSure = ({ copy, returnedAt }: AmountCall): boolean =>
@@ -30,7 +30,7 @@ export function checkRedisCounters({
   })
 }
 
-function checkResponse(call: AmountCall, calls: readonly AmountCall[]): Violation[] {
+function checkReply(call: AmountCall, calls: readonly AmountCall[]): Violation[] {
   const { counter, copy, calledAt, amount, sum } = call
   if (sum === undefined) return []
   const earlier = calls.filter(

@@ -10,7 +10,7 @@ import {
   runsOtherCluster,
   type ServerLife,
 } from './cluster-node.ts'
-import type { DiskCopy, StrayKind } from './disk.ts'
+import type { StrayKind } from './disk.ts'
 import type { Violation } from './history.ts'
 import type { Journal } from './journal.ts'
 import { SimulatedMachine } from './machine.ts'
@@ -340,53 +340,6 @@ export class SimulatedCluster {
       await this.scheduler.wait(1_000 * this.#random.unit())
     }
     this.#isUpgrading = false
-  }
-
-  /**
-   * Restarts a node with an old copy of its disk as soon as that is harmless (docs/internals/design/storage.md): all others must
-   * durably have every entry that this node may have helped to commit, and be in its term or a later one under a leader. After
-   * some time, the node restarts with its current disk instead. Does nothing if the node was restarted meanwhile.
-   */
-  startFromCopy(node: ClusterNode, copy: DiskCopy): void {
-    this.kill(node)
-    const membership = present(node.membership, 'it is a member')
-    const mayStart = this.#untilHarmless(node)
-    const attempt = (left: number): void => {
-      if (node.life !== undefined || node.membership !== membership) return
-      const isHarmless = mayStart()
-      if (isHarmless) {
-        node.machine.disk.restore(copy)
-        // The copy does not contain the state store. The node rebuilds it from snapshot and log.
-        membership.data = {}
-        this.mark('old-copy-started')
-      }
-      if (isHarmless || left === 0) this.restart(node)
-      else this.scheduler.after(100, () => attempt(left - 1))
-    }
-    this.scheduler.after(100, () => attempt(50))
-  }
-
-  /** Returns a function that tells whether an old copy is harmless now. Call it repeatedly while `node` is down. */
-  #untilHarmless(node: ClusterNode): () => boolean {
-    let seen: { readonly leader: string; readonly term: number; readonly index: number } | undefined
-    return () => {
-      const others = this.nodes.filter((other) => other !== node && other.membership !== undefined)
-      const areUp = others.every(({ life, machine }) => life?.server !== undefined && !machine.isPaused)
-      const leader = others.find(({ life }) => life?.server?.status().isLeader === true)
-      const status = leader?.life?.server?.status()
-      if (!areUp || leader === undefined || status?.lastIndex === undefined || others.length < 2) return false
-      if (seen?.leader !== leader.name || seen.term !== status.term) {
-        // Messages that the node sent before it ended may still be in the network. Entries count only after they arrived.
-        const isSilent = this.network.isSilent(node.name)
-        seen = isSilent ? { leader: leader.name, term: status.term, index: status.lastIndex } : undefined
-        return false
-      }
-      const { term, index } = seen
-      return others.every(({ life }) => {
-        const other = life?.server?.status()
-        return other?.term === term && other.appliedIndex >= index
-      })
-    }
   }
 
   /** Ends all faults of machines, network and clocks, and starts the stopped servers. May leave out a minority. */

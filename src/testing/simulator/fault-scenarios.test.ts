@@ -5,6 +5,7 @@ import { Story } from '../../../test/support/simulator/story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
 import { Ambush } from './ambush.ts'
+import { startFromCopy } from './old-copy.ts'
 
 test('a lost write is noticed at the next start, and the other nodes have its data', async () => {
   let noticed = 0
@@ -47,7 +48,7 @@ test('a node starts from an old copy of its disk only when that is harmless, and
     'there is a third',
   )
   story.cluster.kill(other)
-  story.cluster.startFromCopy(follower, copy)
+  startFromCopy(story.cluster, follower, copy)
   await story.scheduler.run(2_000)
   assert.equal(story.mark('old-copy-started'), 0)
   story.cluster.restart(other)

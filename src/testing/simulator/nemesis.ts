@@ -10,6 +10,7 @@ import {
   solidStateLatency,
 } from './disk.ts'
 import type { Journal } from './journal.ts'
+import { startFromCopy } from './old-copy.ts'
 import type { FaultKind, SimulationOptions } from './options.ts'
 
 /** Upper limit for the rate of a fast clock. A slow clock deviates by as much. */
@@ -321,7 +322,7 @@ function damageFaults(cluster: SimulatedCluster, random: SeededRandom): Record<D
       cluster.kill(node)
       const copy = node.machine.disk.copy()
       cluster.restart(node)
-      return () => cluster.startFromCopy(node, copy)
+      return () => startFromCopy(cluster, node, copy)
     },
   }
 }

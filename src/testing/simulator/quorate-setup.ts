@@ -83,7 +83,7 @@ export function platformOf(setup: ServerSetup, failed: NodePlatform['failed']): 
     failed,
     kafkaNetwork: world.network,
     compression: noCompression,
-    redis: { ...world, ...{ logger, sha1 } },
+    redis: { ...world, logger, sha1 },
     openBackend: (directory) => openStore(setup, directory),
     createAuthenticator: ({ users }) => plainAuthenticator(users),
     overrides: {
