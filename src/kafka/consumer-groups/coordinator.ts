@@ -14,6 +14,7 @@ import type {
 } from './contract.ts'
 import { epochGroupVersion } from './epoch-state-codec.ts'
 import { ConsumerGroup, type GroupEnvironment } from './group.ts'
+import { GroupTable, longestEmpty } from './group-table.ts'
 import { joinError, type RespondToJoin, type RespondToSync, syncError } from './member.ts'
 import type { SaveQueue } from './save-queue.ts'
 import { shareGroupVersion } from './share-group.ts'
@@ -36,10 +37,7 @@ export interface GroupCoordinatorOptions extends CoordinatorOptions {
   log(event: RebalanceEvent): void
 }
 
-/** Limits the work for sessions: deadlines can be late by this time. */
 const tickDistanceMs = 10
-/** A tick that is later than this means that the process was not running. */
-const pauseMsMin = 1000
 
 /**
  * The coordinator of consumer groups in the classic protocol.
@@ -50,10 +48,9 @@ const pauseMsMin = 1000
 export class GroupCoordinator {
   readonly #options: GroupCoordinatorOptions
   readonly #environment: GroupEnvironment
-  readonly #groups = new Map<string, ConsumerGroup>()
+  readonly #groups = new GroupTable<ConsumerGroup>(tickDistanceMs)
   /** Groups that wait for members to join again. */
   readonly #preparing = new Set<ConsumerGroup>()
-  #dueMs = Infinity
 
   /** Errors: those of `decodeGroup`. */
   constructor(options: GroupCoordinatorOptions) {
@@ -67,21 +64,21 @@ export class GroupCoordinator {
       save: (groupId, encode, done) =>
         saves.add(groupId, encode, (errorCode, savedMs) => {
           done(errorCode, savedMs)
-          const group = this.#groups.get(groupId)
+          const group = this.#groups.byId.get(groupId)
           if (group !== undefined) this.#settle(group)
         }),
     }
     for (const [id, state] of saved) {
       if (state[0] === epochGroupVersion || state[0] === shareGroupVersion) continue
       const group = ConsumerGroup.restore(id, decodeGroup(state), this.#environment, nowMs)
-      this.#groups.set(id, group)
+      this.#groups.byId.set(id, group)
       this.#settle(group)
     }
   }
 
   /** When `tick` has to be called next. Infinity: not until another call. */
   get dueMs(): number {
-    return this.#dueMs
+    return this.#groups.dueMs
   }
 
   /** Memory for names, metadata and assignments of all groups. */
@@ -90,7 +87,7 @@ export class GroupCoordinator {
   }
 
   has(groupId: string): boolean {
-    return this.#groups.has(groupId)
+    return this.#groups.byId.has(groupId)
   }
 
   /** Whether a rebalance has begun of which members still have to learn. */
@@ -111,7 +108,8 @@ export class GroupCoordinator {
     } else if (sessionTimeoutMs < sessionTimeoutMsMin || sessionTimeoutMs > sessionTimeoutMsMax) {
       respond(joinError(errorCodes.invalidSessionTimeout, memberId))
     } else {
-      const group = this.#groups.get(groupId) ?? (memberId === '' ? this.#create(groupId, nowMs) : undefined)
+      const group =
+        this.#groups.byId.get(groupId) ?? (memberId === '' ? this.#create(groupId, nowMs) : undefined)
       if (group === undefined) {
         respond(
           joinError(memberId === '' ? errorCodes.policyViolation : errorCodes.unknownMemberId, memberId),
@@ -124,7 +122,7 @@ export class GroupCoordinator {
   }
 
   sync(request: SyncRequest, nowMs: number, respond: RespondToSync): void {
-    const group = this.#groups.get(request.groupId)
+    const group = this.#groups.byId.get(request.groupId)
     if (group === undefined) {
       respond(syncError(errorOfMissing(request.groupId)))
       return
@@ -135,7 +133,7 @@ export class GroupCoordinator {
 
   /** Returns an error code, 0 for success. */
   heartbeat(request: MemberRequest, nowMs: number): number {
-    const group = this.#groups.get(request.groupId)
+    const group = this.#groups.byId.get(request.groupId)
     return group === undefined ? errorOfMissing(request.groupId) : group.heartbeat(request, nowMs)
   }
 
@@ -144,13 +142,13 @@ export class GroupCoordinator {
    * generation -1 and no member id. They may do so while the group has no members.
    */
   checkCommit(request: MemberRequest, nowMs: number): number {
-    const group = this.#groups.get(request.groupId)
+    const group = this.#groups.byId.get(request.groupId)
     if (group !== undefined) return group.checkCommit(request, nowMs)
     return request.generationId < 0 ? errorCodes.none : errorCodes.illegalGeneration
   }
 
   leave(request: LeaveRequest, nowMs: number): LeaveResult {
-    const group = this.#groups.get(request.groupId)
+    const group = this.#groups.byId.get(request.groupId)
     if (group !== undefined) {
       const result = group.leave(request, nowMs)
       this.#settle(group)
@@ -168,7 +166,7 @@ export class GroupCoordinator {
    * session timeout to come back, and until then it holds up no one: it counts as joined, but does not become the leader.
    */
   cancel(groupId: string, respond: RespondToJoin | RespondToSync, nowMs: number): void {
-    const group = this.#groups.get(groupId)
+    const group = this.#groups.byId.get(groupId)
     if (group === undefined) return
     group.cancel(respond, nowMs)
     this.#settle(group)
@@ -176,31 +174,26 @@ export class GroupCoordinator {
 
   /** Ends sessions and rebalances whose time is over. */
   tick(nowMs: number): void {
-    const lateMs = nowMs - this.#dueMs
-    this.#dueMs = Infinity
-    for (const group of this.#groups.values()) {
-      // The heartbeats that came meanwhile are not read yet.
-      if (lateMs > pauseMsMin) group.postpone(lateMs)
-      if (group.wakeMs <= nowMs) group.tick(nowMs)
+    this.#groups.tick(nowMs, (group) => {
+      group.tick(nowMs)
       this.#settle(group)
-    }
-    this.#dueMs = Math.max(this.#dueMs, nowMs + tickDistanceMs)
+    })
   }
 
   list(): readonly ListedGroup[] {
-    return Array.from(this.#groups.values(), ({ id, protocolType, state }) => {
+    return Array.from(this.#groups.byId.values(), ({ id, protocolType, state }) => {
       return { groupId: id, protocolType, groupState: state }
     })
   }
 
   /** Undefined: there is no such group. */
   describe(groupId: string): DescribedGroup | undefined {
-    return this.#groups.get(groupId)?.describe()
+    return this.#groups.byId.get(groupId)?.describe()
   }
 
   /** Deletes a group without members. Returns an error code, 0 for success. It is durable when `saves` confirms it. */
   delete(groupId: string): number {
-    const group = this.#groups.get(groupId)
+    const group = this.#groups.byId.get(groupId)
     if (group === undefined) return errorCodes.groupIdNotFound
     if (group.state !== 'Empty') return errorCodes.nonEmptyGroup
     this.#forget(group)
@@ -209,40 +202,33 @@ export class GroupCoordinator {
 
   /** Responds to all waiting requests with the error code, because another node is the coordinator now, for example. */
   close(errorCode: number): void {
-    for (const group of this.#groups.values()) group.close(errorCode)
-    this.#groups.clear()
+    this.#groups.close((group) => group.close(errorCode))
     this.#preparing.clear()
-    this.#dueMs = Infinity
   }
 
   /** Undefined if there are too many groups. */
   #create(groupId: string, nowMs: number): ConsumerGroup | undefined {
-    if (this.#groups.size >= this.#options.limits.groupsMax) {
-      let oldest: ConsumerGroup | undefined
-      for (const group of this.#groups.values()) {
-        if (group.state === 'Empty' && group.emptySinceMs < (oldest?.emptySinceMs ?? Infinity)) oldest = group
-      }
+    if (this.#groups.byId.size >= this.#options.limits.groupsMax) {
+      const oldest = longestEmpty(this.#groups.byId.values())
       if (oldest === undefined) return undefined
       this.#forget(oldest)
     }
     const group = new ConsumerGroup(groupId, this.#environment, nowMs)
-    this.#groups.set(groupId, group)
+    this.#groups.byId.set(groupId, group)
     return group
   }
 
   #forget(group: ConsumerGroup): void {
-    this.#groups.delete(group.id)
+    this.#groups.byId.delete(group.id)
     const { isUnused } = group
     group.close(errorCodes.unknownMemberId)
     if (!isUnused) this.#options.saves.add(group.id, undefined, () => undefined)
   }
 
-  /** After each change of a group. A group that no member could join, or whose first member never came, is removed. */
   #settle(group: ConsumerGroup): void {
     if (group.state === 'PreparingRebalance') this.#preparing.add(group)
     else this.#preparing.delete(group)
-    if (group.isUnused) this.#groups.delete(group.id)
-    else this.#dueMs = Math.min(this.#dueMs, group.wakeMs)
+    this.#groups.settle(group)
   }
 }
 

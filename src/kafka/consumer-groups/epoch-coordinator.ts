@@ -13,6 +13,7 @@ import type {
 } from './epoch-contract.ts'
 import { EpochGroup, type EpochGroupEnvironment, type RespondToHeartbeat, refuse } from './epoch-group.ts'
 import { decodeEpochGroup, epochGroupVersion } from './epoch-state-codec.ts'
+import { GroupTable, longestEmpty, PendingHeartbeats } from './group-table.ts'
 import { compilePattern } from './topic-pattern.ts'
 
 /** The options of coordinators that assign partitions themselves. */
@@ -36,10 +37,7 @@ interface OffsetReader {
   readonly memberEpoch: number
 }
 
-/** Limits the work for sessions: they can end late by this time. */
 const tickDistanceMs = 100
-/** A tick that is later than this means that the process was not running. */
-const pauseMsMin = 1000
 
 /**
  * The coordinator of the newer group protocol. `GroupCoordinators` knows which groups belong to it. Rules for `respond`,
@@ -48,11 +46,9 @@ const pauseMsMin = 1000
 export class EpochGroupCoordinator {
   readonly #options: EpochGroupCoordinatorOptions
   readonly #environment: EpochGroupEnvironment
-  readonly #groups = new Map<string, EpochGroup>()
-  /** Responses that wait for a save. */
-  readonly #waiting = new Set<RespondToHeartbeat>()
+  readonly #groups = new GroupTable<EpochGroup>(tickDistanceMs)
+  readonly #heartbeats = new PendingHeartbeats()
   #topics: TopicTable
-  #dueMs = Infinity
 
   constructor(options: EpochGroupCoordinatorOptions) {
     this.#options = options
@@ -67,13 +63,13 @@ export class EpochGroupCoordinator {
     for (const [id, state] of options.saved) {
       if (state[0] !== epochGroupVersion) continue
       const group = EpochGroup.restore(id, decodeEpochGroup(state), this.#environment, options.nowMs)
-      this.#groups.set(id, group)
-      this.#settle(group)
+      this.#groups.byId.set(id, group)
+      this.#groups.settle(group)
     }
   }
 
   get dueMs(): number {
-    return this.#dueMs
+    return this.#groups.dueMs
   }
 
   /** Memory for names, subscriptions and partitions of all groups. */
@@ -82,7 +78,7 @@ export class EpochGroupCoordinator {
   }
 
   has(groupId: string): boolean {
-    return this.#groups.has(groupId)
+    return this.#groups.byId.has(groupId)
   }
 
   /** Topics were created, changed or deleted. Each group notices it with its next heartbeat. `topics` is not changed later. */
@@ -97,7 +93,8 @@ export class EpochGroupCoordinator {
       return
     }
     const { groupId, memberEpoch } = request
-    const group = this.#groups.get(groupId) ?? (memberEpoch === 0 ? this.#create(groupId, nowMs) : undefined)
+    const group =
+      this.#groups.byId.get(groupId) ?? (memberEpoch === 0 ? this.#create(groupId, nowMs) : undefined)
     if (group === undefined) {
       const isFull = memberEpoch === 0
       respond(
@@ -108,17 +105,13 @@ export class EpochGroupCoordinator {
       return
     }
     const memberId = request.memberId === '' ? this.#options.nextMemberId() : request.memberId
-    const once: RespondToHeartbeat = (result) => {
-      if (this.#waiting.delete(once)) respond(result)
-    }
-    this.#waiting.add(once)
-    group.heartbeat({ ...request, memberId }, this.#topics, nowMs, once)
-    this.#settle(group)
+    group.heartbeat({ ...request, memberId }, this.#topics, nowMs, this.#heartbeats.add(respond))
+    this.#groups.settle(group)
   }
 
   /** LeaveGroup, with which an administrator removes members. They themselves leave with a heartbeat. */
   leave({ groupId, members }: LeaveRequest, nowMs: number): LeaveResult {
-    const group = this.#groups.get(groupId)
+    const group = this.#groups.byId.get(groupId)
     const errors = group?.remove(members, this.#topics, nowMs)
     return {
       errorCode: errorCodes.none,
@@ -130,38 +123,30 @@ export class EpochGroupCoordinator {
 
   /** Whether the member may commit offsets now: an error code, 0 for yes. `generationId` is the epoch of the member. */
   checkCommit(request: MemberRequest): number {
-    return this.#groups.get(request.groupId)?.checkCommit(request) ?? errorCodes.groupIdNotFound
+    return this.#groups.byId.get(request.groupId)?.checkCommit(request) ?? errorCodes.groupIdNotFound
   }
 
   /** Removes members whose time is over. */
   tick(nowMs: number): void {
-    const lateMs = nowMs - this.#dueMs
-    this.#dueMs = Infinity
-    for (const group of this.#groups.values()) {
-      // The heartbeats that came meanwhile are not read yet.
-      if (lateMs > pauseMsMin) group.postpone(lateMs)
-      if (group.wakeMs <= nowMs) group.tick(this.#topics, nowMs)
-      this.#settle(group)
-    }
-    this.#dueMs = Math.max(this.#dueMs, nowMs + tickDistanceMs)
+    this.#groups.tick(nowMs, (group) => group.tick(this.#topics, nowMs))
   }
 
   list(): readonly (Omit<ListedGroup, 'groupState'> & {
     readonly groupState: DescribedEpochGroup['groupState']
   })[] {
-    return Array.from(this.#groups.values(), ({ id, state }) => {
+    return Array.from(this.#groups.byId.values(), ({ id, state }) => {
       return { groupId: id, protocolType: 'consumer', groupState: state }
     })
   }
 
   /** The topics that members of the group want. */
   subscribedTopics(groupId: string): ReadonlySet<string> {
-    return this.#groups.get(groupId)?.subscribedTopics(this.#topics) ?? new Set()
+    return this.#groups.byId.get(groupId)?.subscribedTopics(this.#topics) ?? new Set()
   }
 
   /** Undefined: there is no such group. */
   describe(groupId: string): DescribedEpochGroup | undefined {
-    return this.#groups.get(groupId)?.describe()
+    return this.#groups.byId.get(groupId)?.describe()
   }
 
   /**
@@ -169,7 +154,7 @@ export class EpochGroupCoordinator {
    * time.
    */
   checkFetch({ groupId, memberId, memberEpoch }: OffsetReader): number {
-    const group = this.#groups.get(groupId)
+    const group = this.#groups.byId.get(groupId)
     const isAnonymous = memberId === undefined && memberEpoch < 0
     if (group === undefined || isAnonymous) return errorCodes.none
     return group.checkEpoch(memberId ?? '', memberEpoch)
@@ -177,7 +162,7 @@ export class EpochGroupCoordinator {
 
   /** Deletes a group without members. Returns an error code, 0 for success. It is durable when `saves` confirms it. */
   delete(groupId: string): number {
-    const group = this.#groups.get(groupId)
+    const group = this.#groups.byId.get(groupId)
     if (group === undefined) return errorCodes.groupIdNotFound
     if (group.state !== 'Empty') return errorCodes.nonEmptyGroup
     this.#forget(group)
@@ -186,37 +171,26 @@ export class EpochGroupCoordinator {
 
   /** Responds to all waiting requests with the error code, because another node is the coordinator now, for example. */
   close(errorCode: number): void {
-    for (const respond of [...this.#waiting])
-      respond(refuse(errorCode, 'this node is no longer the coordinator'))
-    for (const group of this.#groups.values()) group.close()
-    this.#groups.clear()
-    this.#dueMs = Infinity
+    this.#heartbeats.refuseAll(errorCode)
+    this.#groups.close((group) => group.close())
   }
 
   /** Undefined if there are too many groups. */
   #create(groupId: string, nowMs: number): EpochGroup | undefined {
-    if (this.#groups.size >= this.#options.limits.groupsMax) {
-      let oldest: EpochGroup | undefined
-      for (const group of this.#groups.values()) {
-        if (group.state === 'Empty' && group.emptySinceMs < (oldest?.emptySinceMs ?? Infinity)) oldest = group
-      }
+    if (this.#groups.byId.size >= this.#options.limits.groupsMax) {
+      const oldest = longestEmpty(this.#groups.byId.values())
       if (oldest === undefined) return undefined
       this.#forget(oldest)
     }
     const group = new EpochGroup(groupId, this.#environment, nowMs)
-    this.#groups.set(groupId, group)
+    this.#groups.byId.set(groupId, group)
     return group
   }
 
   #forget(group: EpochGroup): void {
-    this.#groups.delete(group.id)
+    this.#groups.byId.delete(group.id)
     group.close()
     this.#options.saves.add(group.id, undefined, () => undefined)
-  }
-
-  #settle(group: EpochGroup): void {
-    if (group.isUnused) this.#groups.delete(group.id)
-    else this.#dueMs = Math.min(this.#dueMs, group.wakeMs)
   }
 }
 

@@ -31,7 +31,7 @@ export const awayEpoch = -2
 export interface Goal {
   readonly epoch: number
   readonly target: Partitions
-  /** Whether nobody else has the partition. */
+  /** Whether no other member has the partition. */
   isFree(name: PartitionName): boolean
 }
 

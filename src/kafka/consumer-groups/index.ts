@@ -37,10 +37,10 @@
  * them gets a record is decided in `share-groups`. `GroupCoordinators` has all coordinators. A group cannot change its protocol
  * while it has members.
  *
- * Files, in reading order: `coordinators` finds the protocol of a group, and `save-queue` saves all groups. `contract` has
- * requests, responses and limits. `coordinator` finds the group, and `group` has the rules. `members`, `member`, `rebalance` and
- * `subscription` are its parts. For the newer protocol, these are `epoch-contract`, `epoch-coordinator`, `epoch-group`,
- * `epoch-member`, `epoch-subscriptions`, `epoch-assignor` and `topic-pattern`;
+ * Files, in reading order: `coordinators` finds the protocol of a group, `save-queue` saves all groups, and `group-table` has
+ * their bookkeeping. `contract` has requests, responses and limits. `coordinator` finds the group, and `group` has the rules.
+ * `members`, `member`, `rebalance` and `subscription` are its parts. For the newer protocol, these are `epoch-contract`,
+ * `epoch-coordinator`, `epoch-group`, `epoch-member`, `epoch-subscriptions`, `epoch-assignor` and `topic-pattern`;
  * for share groups, `share-coordinator` and `share-group`. `state-codec`
  * and `epoch-state-codec` are the saved forms (docs/internals/formats/consumer-group.md).
  *

@@ -8,23 +8,19 @@ import type {
 } from './epoch-contract.ts'
 import type { AssigningOptions } from './epoch-coordinator.ts'
 import { type EpochGroupEnvironment, type RespondToHeartbeat, refuse } from './epoch-group.ts'
+import { GroupTable, PendingHeartbeats } from './group-table.ts'
 import type { Saved } from './save-queue.ts'
 import { ShareGroup, shareGroupVersion } from './share-group.ts'
 
-/** Limits the work for sessions: they can end late by this time. */
 const tickDistanceMs = 100
-/** A tick that is later than this means that the process was not running. */
-const pauseMsMin = 1000
 
 /** Rules for `respond`, `nowMs` and `dueMs` as in `GroupCoordinator`. */
 export class ShareGroupCoordinator {
   readonly #options: AssigningOptions
   readonly #environment: EpochGroupEnvironment
-  readonly #groups = new Map<string, ShareGroup>()
-  /** Responses that wait for a save. */
-  readonly #waiting = new Set<RespondToHeartbeat>()
+  readonly #groups = new GroupTable<ShareGroup>(tickDistanceMs)
+  readonly #heartbeats = new PendingHeartbeats()
   #topics: TopicTable
-  #dueMs = Infinity
 
   constructor(options: AssigningOptions) {
     const { limits, saves, topics, saved, nowMs } = options
@@ -35,13 +31,13 @@ export class ShareGroupCoordinator {
     for (const [id, state] of saved) {
       if (state[0] !== shareGroupVersion) continue
       const group = ShareGroup.restore(id, state, this.#environment, nowMs)
-      this.#groups.set(id, group)
-      this.#settle(group)
+      this.#groups.byId.set(id, group)
+      this.#groups.settle(group)
     }
   }
 
   get dueMs(): number {
-    return this.#dueMs
+    return this.#groups.dueMs
   }
 
   /** Memory for names and subscriptions of all groups. */
@@ -50,7 +46,7 @@ export class ShareGroupCoordinator {
   }
 
   has(groupId: string): boolean {
-    return this.#groups.has(groupId)
+    return this.#groups.byId.has(groupId)
   }
 
   /** Topics were created, changed or deleted. Members notice it with their next heartbeat. `topics` is not changed later. */
@@ -65,7 +61,7 @@ export class ShareGroupCoordinator {
       respond(refuse(errorCodes.invalidRequest, problem))
       return
     }
-    const group = this.#groups.get(groupId) ?? (memberEpoch === 0 ? this.#create(groupId) : undefined)
+    const group = this.#groups.byId.get(groupId) ?? (memberEpoch === 0 ? this.#create(groupId) : undefined)
     if (group === undefined) {
       const isFull = memberEpoch === 0
       const code = isFull ? errorCodes.policyViolation : errorCodes.groupIdNotFound
@@ -74,24 +70,13 @@ export class ShareGroupCoordinator {
       )
       return
     }
-    const once: RespondToHeartbeat = (result) => {
-      if (this.#waiting.delete(once)) respond(result)
-    }
-    this.#waiting.add(once)
-    group.heartbeat(request, this.#topics, nowMs, once)
-    this.#settle(group)
+    group.heartbeat(request, this.#topics, nowMs, this.#heartbeats.add(respond))
+    this.#groups.settle(group)
   }
 
   /** Removes silent members. */
   tick(nowMs: number): void {
-    const lateMs = nowMs - this.#dueMs
-    this.#dueMs = Infinity
-    for (const group of this.#groups.values()) {
-      if (lateMs > pauseMsMin) group.postpone(lateMs)
-      if (group.wakeMs <= nowMs) group.tick(nowMs)
-      this.#settle(group)
-    }
-    this.#dueMs = Math.max(this.#dueMs, nowMs + tickDistanceMs)
+    this.#groups.tick(nowMs, (group) => group.tick(nowMs))
   }
 
   list(): readonly {
@@ -99,19 +84,19 @@ export class ShareGroupCoordinator {
     readonly protocolType: 'share'
     readonly groupState: DescribedShareGroup['groupState']
   }[] {
-    return Array.from(this.#groups.values(), ({ id, isEmpty }) => {
+    return Array.from(this.#groups.byId.values(), ({ id, isEmpty }) => {
       return { groupId: id, protocolType: 'share', groupState: isEmpty ? 'Empty' : 'Stable' }
     })
   }
 
   /** Undefined: there is no such group. */
   describe(groupId: string): DescribedShareGroup | undefined {
-    return this.#groups.get(groupId)?.describe(this.#topics)
+    return this.#groups.byId.get(groupId)?.describe(this.#topics)
   }
 
   /** Makes sure that the group exists. `done` gets an error code when that is durable. */
   create(groupId: string, nowMs: number, done: Saved): void {
-    if (this.#groups.has(groupId)) this.#options.saves.confirm(groupId, nowMs, done)
+    if (this.#groups.byId.has(groupId)) this.#options.saves.confirm(groupId, nowMs, done)
     else {
       const group = this.#create(groupId)
       if (group === undefined) done(errorCodes.policyViolation, nowMs)
@@ -121,10 +106,10 @@ export class ShareGroupCoordinator {
 
   /** Deletes a group without members. Returns an error code, 0 for success. It is durable when `saves` confirms it. */
   delete(groupId: string): number {
-    const group = this.#groups.get(groupId)
+    const group = this.#groups.byId.get(groupId)
     if (group === undefined) return errorCodes.groupIdNotFound
     if (!group.isEmpty) return errorCodes.nonEmptyGroup
-    this.#groups.delete(groupId)
+    this.#groups.byId.delete(groupId)
     group.close()
     this.#options.saves.add(groupId, undefined, () => undefined)
     return errorCodes.none
@@ -132,24 +117,16 @@ export class ShareGroupCoordinator {
 
   /** Responds to all waiting requests with the error code, because another node is the coordinator now, for example. */
   close(errorCode: number): void {
-    for (const respond of [...this.#waiting])
-      respond(refuse(errorCode, 'this node is no longer the coordinator'))
-    for (const group of this.#groups.values()) group.close()
-    this.#groups.clear()
-    this.#dueMs = Infinity
+    this.#heartbeats.refuseAll(errorCode)
+    this.#groups.close((group) => group.close())
   }
 
   /** Undefined if there are too many groups. An empty one keeps its place in the topics, so none is deleted for a new one. */
   #create(groupId: string): ShareGroup | undefined {
-    if (this.#groups.size >= this.#options.limits.groupsMax) return undefined
+    if (this.#groups.byId.size >= this.#options.limits.groupsMax) return undefined
     const group = new ShareGroup(groupId, this.#environment)
-    this.#groups.set(groupId, group)
+    this.#groups.byId.set(groupId, group)
     return group
-  }
-
-  #settle(group: ShareGroup): void {
-    if (group.isUnused) this.#groups.delete(group.id)
-    else this.#dueMs = Math.min(this.#dueMs, group.wakeMs)
   }
 }
 

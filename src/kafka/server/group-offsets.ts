@@ -76,8 +76,8 @@ function storedOffset(
   return offset < 0 ? undefined : { partition, offset, leaderEpoch, metadata }
 }
 
-function commitResponse(
-  request: OffsetCommitRequest,
+export function commitResponse(
+  request: Pick<OffsetCommitRequest, 'topics'>,
   errorOf: (topic: string, partition: OffsetCommitRequestPartition) => number,
 ): OffsetCommitResponse {
   const topics = request.topics.map(({ name, partitions }) => ({

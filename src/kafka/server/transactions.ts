@@ -10,13 +10,12 @@ import {
   type InitProducerIdRequest,
   type InitProducerIdResponse,
   type TxnOffsetCommitRequest,
-  type TxnOffsetCommitRequestPartition,
   type TxnOffsetCommitResponse,
 } from '../codec/index.ts'
 import type { CommittedOffset, ProducerEpoch, TransactionPartition } from '../state/index.ts'
 import type { Call, Handler } from './call.ts'
 import { failureOf } from './error-map.ts'
-import { commitProblem } from './group-offsets.ts'
+import { commitProblem, commitResponse } from './group-offsets.ts'
 import { forbidden } from './permissions.ts'
 import { mapInTurns } from './turns.ts'
 
@@ -177,7 +176,7 @@ export const txnOffsetCommit: Handler<TxnOffsetCommitRequest, TxnOffsetCommitRes
     const { broker, groups, version } = call
     const { transactionalId, groupId, memberId, groupInstanceId, generationId } = request
     const producer = producerOf(request)
-    if (!isProducer(producer)) return offsetsResponse(request, () => errorCodes.invalidProducerIdMapping)
+    if (!isProducer(producer)) return commitResponse(request, () => errorCodes.invalidProducerIdMapping)
     // Older clients do not say which member they are.
     const isMember = generationId >= 0 || memberId !== '' || groupInstanceId !== undefined
     const member = { groupId, memberId, groupInstanceId, generationId }
@@ -185,11 +184,11 @@ export const txnOffsetCommit: Handler<TxnOffsetCommitRequest, TxnOffsetCommitRes
       ? groups.use((coordinators, nowMs) => coordinators.checkCommit(offsetCommitVersion, member, nowMs))
       : errorCodes.none
     if (refused === errorCodes.staleMemberEpoch || refused === errorCodes.groupIdNotFound)
-      return offsetsResponse(request, () => errorCodes.illegalGeneration)
-    if (refused !== errorCodes.none) return offsetsResponse(request, () => refused)
+      return commitResponse(request, () => errorCodes.illegalGeneration)
+    if (refused !== errorCodes.none) return commitResponse(request, () => refused)
     // The last offset counts if the request repeats a partition.
     const offsets = new Map<string, CommittedOffset>()
-    const response = offsetsResponse(request, (name, partition) => {
+    const response = commitResponse(request, (name, partition) => {
       const topic = broker.topic(name)
       if (partition.committedOffset < 0) return errorCodes.offsetOutOfRange
       const errorCode = commitProblem(topic, partition)
@@ -216,23 +215,9 @@ export const txnOffsetCommit: Handler<TxnOffsetCommitRequest, TxnOffsetCommitRes
     const { errorCode } = await broker.transactions.change(command, changeTimeoutMs)
     if (errorCode === errorCodes.none) return response
     const code = errorCode === errorCodes.producerFenced ? errorCodes.invalidProducerEpoch : errorCode
-    return offsetsResponse(request, () => code)
+    return commitResponse(request, () => code)
   },
-  fail: (request, { errorCode }) => offsetsResponse(request, () => errorCode),
-}
-
-function offsetsResponse(
-  request: TxnOffsetCommitRequest,
-  errorOf: (topic: string, partition: TxnOffsetCommitRequestPartition) => number,
-): TxnOffsetCommitResponse {
-  const topics = request.topics.map(({ name, partitions }) => ({
-    name,
-    partitions: partitions.map((partition) => ({
-      partitionIndex: partition.partitionIndex,
-      errorCode: errorOf(name, partition),
-    })),
-  }))
-  return { throttleTimeMs: 0, topics }
+  fail: (request, { errorCode }) => commitResponse(request, () => errorCode),
 }
 
 // ---- EndTxn -------------------------------------------------------------------------------------------------

@@ -1,0 +1,79 @@
+/** The bookkeeping that the coordinators of all group protocols share. */
+import { type RespondToHeartbeat, refuse } from './epoch-group.ts'
+
+/** A tick that is later than this means that the process was not running. */
+const pauseMsMin = 1000
+
+interface Group {
+  readonly id: string
+  readonly wakeMs: number
+  /** No member could join it, or its first member never came. */
+  readonly isUnused: boolean
+  postpone(ms: number): void
+}
+
+/** The groups of one coordinator, and the time of their next tick. */
+export class GroupTable<Each extends Group> {
+  readonly byId: Map<string, Each> = new Map()
+  /** Infinity: no group waits for a time. */
+  dueMs: number = Infinity
+  readonly #tickDistanceMs: number
+
+  /** Deadlines can be late by `tickDistanceMs`, which limits the work for sessions. */
+  constructor(tickDistanceMs: number) {
+    this.#tickDistanceMs = tickDistanceMs
+  }
+
+  /** Call it after each change of a group. */
+  settle(group: Each): void {
+    if (group.isUnused) this.byId.delete(group.id)
+    else this.dueMs = Math.min(this.dueMs, group.wakeMs)
+  }
+
+  /** Calls `tick` for the groups whose time has come. */
+  tick(nowMs: number, tick: (group: Each) => void): void {
+    const lateMs = nowMs - this.dueMs
+    this.dueMs = Infinity
+    for (const group of this.byId.values()) {
+      // The heartbeats that came meanwhile are not read yet.
+      if (lateMs > pauseMsMin) group.postpone(lateMs)
+      if (group.wakeMs <= nowMs) tick(group)
+      this.settle(group)
+    }
+    this.dueMs = Math.max(this.dueMs, nowMs + this.#tickDistanceMs)
+  }
+
+  close(close: (group: Each) => void): void {
+    for (const group of this.byId.values()) close(group)
+    this.byId.clear()
+    this.dueMs = Infinity
+  }
+}
+
+/** The group to evict when there are too many. */
+export function longestEmpty<Each extends { readonly state: string; readonly emptySinceMs: number }>(
+  groups: Iterable<Each>,
+): Each | undefined {
+  let oldest: Each | undefined
+  for (const group of groups)
+    if (group.state === 'Empty' && group.emptySinceMs < (oldest?.emptySinceMs ?? Infinity)) oldest = group
+  return oldest
+}
+
+/** Heartbeats whose responses wait for a save. Each gets exactly one. */
+export class PendingHeartbeats {
+  readonly #pending = new Set<RespondToHeartbeat>()
+
+  add(respond: RespondToHeartbeat): RespondToHeartbeat {
+    const once: RespondToHeartbeat = (result) => {
+      if (this.#pending.delete(once)) respond(result)
+    }
+    this.#pending.add(once)
+    return once
+  }
+
+  refuseAll(errorCode: number): void {
+    for (const respond of [...this.#pending])
+      respond(refuse(errorCode, 'this node is no longer the coordinator'))
+  }
+}
