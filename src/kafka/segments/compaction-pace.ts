@@ -3,7 +3,7 @@ import { QuorateError } from '../../base/util/index.ts'
 
 /** Other callbacks of the event loop run after this time. */
 const sliceMs = 2
-/** After each slice, compaction rests for so many times its length. So it takes at most a quarter of a CPU. */
+/** After each slice, compaction rests for this many times its length. So it takes at most a quarter of a CPU. */
 const restFactor = 3
 /** A slice seems long if the process was descheduled. */
 const restMsMax = 50

@@ -8,7 +8,7 @@ import { SegmentIndex } from './segment-index.ts'
 const blocksMax = 500_000
 /** The memory of an index besides its blocks, as a number of blocks. */
 const overheadBlocks = 20
-/** The index of a growing segment is saved after so many new blocks. After a crash only the bytes since then are scanned. */
+/** The index of a growing segment is saved after this many new blocks. After a crash only the bytes since then are scanned. */
 const saveEveryBlocks = 512
 
 interface CachedIndex {

@@ -34,7 +34,7 @@ export interface BatchesEnd {
 /** The start of the next batch. */
 export interface SegmentPlace {
   readonly position: number
-  /** Undefined: nobody knows which offset follows. */
+  /** Undefined: the next offset is unknown. */
   readonly nextOffset: number | undefined
 }
 

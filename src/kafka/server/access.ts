@@ -21,8 +21,8 @@ export interface KafkaAccess {
   /** The rules now, ready to be used. */
   rules(): AclRules
   /**
-   * Changes users or rules. `plan` is called again if somebody else has changed them meanwhile. Errors: those of `Catalog.update`
-   * and of `plan`.
+   * Changes users or rules. `plan` is called again if another writer has changed them meanwhile. Errors: those of
+   * `Catalog.update` and of `plan`.
    */
   change(plan: (catalog: CatalogReads) => readonly CatalogChange[]): Promise<void>
 }

@@ -17,7 +17,7 @@ export interface Services {
   readonly broker: Broker
   readonly time: Time
   readonly entropy: Entropy
-  /** Undefined: there are no users, and everybody may do everything. */
+  /** Undefined: there are no users, and every client may do everything. */
   readonly access: KafkaAccess | undefined
   readonly limits: KafkaLimits
   readonly budget: NodeBudget

@@ -126,7 +126,7 @@ export class DeadLetters {
     return { records, end: Math.min(position, end) }
   }
 
-  /** Nothing if the producer sent something that nobody can read. That may be why the record is dead. */
+  /** Nothing if the producer sent something that no consumer can read. That may be why the record is dead. */
   async #contentOf(batch: Uint8Array): Promise<readonly KafkaRecord[]> {
     const { codec } = readBatchHeader(batch)
     const { decompress } = this.#options

@@ -88,7 +88,7 @@ async function openAll(call: Call, request: FetchRequest): Promise<Position[][]>
   return topics.map(({ partitions }) => partitions)
 }
 
-/** Only brokers have replica ids. Members do not copy records with Fetch, so whoever has the permission reads as a consumer. */
+/** Only brokers have replica ids. Members do not copy records with Fetch, so a client with the permission reads as a consumer. */
 function replicaRefusal(call: Call): Failure | undefined {
   const refused = forbidden(call, 'cluster-action', 'cluster')
   return refused && { ...refused, errorCode: errorCodes.topicAuthorizationFailed }

@@ -114,7 +114,7 @@ export class GroupHost {
     })
   }
 
-  /** Forgets groups that nobody has used for a long time. */
+  /** Expires groups that have been idle for a long time. */
   async #expireOffsets(coordinators: GroupCoordinators): Promise<void> {
     const { broker, logger } = this.#options
     const used = new Set<string>()

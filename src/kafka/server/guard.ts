@@ -9,7 +9,7 @@ export interface GuardedHandler<Request, Response> extends Handler<Request, Resp
   readonly isGuarded: true
 }
 
-/** Everybody may do this, or the handler itself asks for the permissions of the client. */
+/** Every client may do this, or the handler itself asks for the permissions of the client. */
 export function open<Request, Response>(
   handler: Handler<Request, Response>,
 ): GuardedHandler<Request, Response> {

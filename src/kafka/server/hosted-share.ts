@@ -139,7 +139,7 @@ export class HostedShare {
   }
 
   /**
-   * There may be a record for somebody. Only one member looks, because a thousand idle ones would do the same in vain. A member
+   * There may be a record for a member. Only one member looks, because a thousand idle ones would do the same in vain. A member
    * that gets records, or has no time to look, offers the rest to the next one.
    */
   offer(): void {
@@ -150,7 +150,7 @@ export class HostedShare {
     wake()
   }
 
-  /** There may be records for somebody, or dead ones. */
+  /** There may be records for a member, or dead ones. */
   changed(): void {
     this.hasChanged = true
     this.offer()

@@ -20,7 +20,7 @@ import type { PartitionState } from '../state/index.ts'
 import { type Call, type Handler, timeoutOf } from './call.ts'
 import { type Failure, failureOf, refusal } from './error-map.ts'
 import { topicNameLengthMax } from './topic-name.ts'
-import { mapPartitions } from './turns.ts'
+import { mapPartitionsInParallel } from './turns.ts'
 
 /** How long the other voters may take to confirm that this node still leads. Clients retry the request after that. */
 const confirmTimeoutMs = 10_000
@@ -80,11 +80,8 @@ const searchesMax = 16
 export const listOffsets: Handler<ListOffsetsRequest, ListOffsetsResponse> = {
   async handle(call, request) {
     const shared = { isolationLevel: request.isolationLevel, searches: new Map<string, number>() }
-    const results = await mapPartitions(
-      call.time,
-      request.topics,
-      (each) => each.partitions,
-      ({ name }, partition) => listOffset(call, name, partition, shared),
+    const results = await mapPartitionsInParallel(call.time, request.topics, ({ name }, partition) =>
+      listOffset(call, name, partition, shared),
     )
     return {
       throttleTimeMs: 0,
@@ -180,11 +177,8 @@ function offsetError(partitionIndex: number, errorCode: number): ListOffsetsResp
 /** A consumer asks where an epoch ended, to find out whether the log was cut behind its position. It never is, see `broker`. */
 export const offsetForLeaderEpoch: Handler<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse> = {
   async handle(call, request) {
-    const results = await mapPartitions(
-      call.time,
-      request.topics,
-      (each) => each.partitions,
-      ({ topic }, partition) => epochEnd(call, topic, partition),
+    const results = await mapPartitionsInParallel(call.time, request.topics, ({ topic }, partition) =>
+      epochEnd(call, topic, partition),
     )
     return {
       throttleTimeMs: 0,
@@ -243,11 +237,8 @@ function epochEnd(
 
 export const deleteRecords: Handler<DeleteRecordsRequest, DeleteRecordsResponse> = {
   async handle(call, request) {
-    const results = await mapPartitions(
-      call.time,
-      request.topics,
-      (each) => each.partitions,
-      ({ name }, partition) => deleteBefore(call, name, partition, timeoutOf(request.timeoutMs)),
+    const results = await mapPartitionsInParallel(call.time, request.topics, ({ name }, partition) =>
+      deleteBefore(call, name, partition, timeoutOf(request.timeoutMs)),
     )
     return {
       throttleTimeMs: 0,

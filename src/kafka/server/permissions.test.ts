@@ -12,7 +12,7 @@ interface Row {
   /** Versions that name things differently have rows of their own. */
   readonly version?: number
   readonly request: string
-  /** `OPERATION RESOURCE NAME`. Empty: everybody may do it. */
+  /** `OPERATION RESOURCE NAME`. Empty: every client may do it. */
   readonly needs: readonly string[]
   /** A string that only a client with the permission sees. Without it, the response has an error. */
   readonly shows?: string

@@ -49,7 +49,7 @@ const limitedShareFetch = withConsumerQuota(shareFetch, (call, request) =>
 )
 
 /**
- * The permission that each request needs. The rules are Kafka's. While there is no access control, everybody may do
+ * The permission that each request needs. The rules are Kafka's. While there is no access control, every client may do
  * everything.
  */
 const guarded = {
@@ -82,7 +82,7 @@ const guarded = {
   // ---- transactions
   initProducerId: guardWhole(transactions.initProducerId, (call, { transactionalId }) => {
     if (transactionalId !== undefined) return forbidden(call, 'write', 'transactional-id', transactionalId)
-    // Java's producers are idempotent unless they are told otherwise, so whoever may write to a topic may be that, too.
+    // Java's producers are idempotent unless they are told otherwise, so a client that may write to a topic may be that, too.
     return call.permissions.allowsAny('write', 'topic')
       ? undefined
       : forbidden(call, 'idempotent-write', 'cluster')

@@ -87,7 +87,7 @@ export async function acknowledge(
     return refusal('invalidRecordState', 'the member does not hold all of these records')
   if (errorCode !== errorCodes.none)
     return refusal('invalidRequest', 'the acknowledged records are not in order')
-  // Returned records are for somebody else.
+  // Returned records are for another member.
   share.changed()
   return share
 }

@@ -32,7 +32,7 @@ const readBytesMax = 1024 * 1024
 const deliveryCountMax = 0x7fff
 
 /**
- * Delivers records that nobody else works on. The request also acknowledges earlier ones. The response waits until both are
+ * Delivers records that no other member holds. The request also acknowledges earlier ones. The response waits until both are
  * durable, with one save.
  */
 export const shareFetch: Handler<ShareFetchRequest, ShareFetchResponse> = {
@@ -40,12 +40,7 @@ export const shareFetch: Handler<ShareFetchRequest, ShareFetchResponse> = {
     const { sessions } = call.shares
     const session = sessions.enter(request, call, true)
     if (isFailure(session)) return responseWith(call, request, session, [])
-    const forgotten = request.forgottenTopicsData.flatMap(({ topicId, partitions }) =>
-      partitions.map((partition) => ({ topicId, partition })),
-    )
-    const refused = isLastOf(request)
-      ? undefined
-      : sessions.change(session, { added: partitionsOf(request), forgotten })
+    const refused = isLastOf(request) ? undefined : await sessions.change(session, request, call.time)
     if (refused !== undefined) return responseWith(call, request, refused, [])
     call.passOn()
     const delivery = new ShareFetch(call, request, session)

@@ -22,22 +22,26 @@ test('a new group begins where a configuration says that this node did not know 
   host.stop()
 })
 
-test('the partitions of sessions count against the budget of the node', () => {
+test('the partitions of sessions count against the budget of the node', async () => {
   const sessions = new ShareSessions({ ...unlimitedBudget, bufferBytesMax: () => 1_000 }, () => undefined)
   const exchange = { remote: 'client', onHurry: () => () => undefined } as Partial<Exchange> as Exchange
-  const fetch = (memberId: string, length: number): number | undefined => {
+  const fetch = async (memberId: string, length: number): Promise<number | undefined> => {
     const session = sessions.enter(
       { groupId: 'work', memberId, shareSessionEpoch: 0, topics: [] },
       exchange,
       true,
     )
     assert.ok(!isFailure(session))
-    const added = Array.from({ length }, (_, partition) => ({ topicId: 'a', partition }))
-    return sessions.change(session, { added, forgotten: [] })?.errorCode
+    const partitions = Array.from({ length }, (_, partitionIndex) => ({
+      partitionIndex,
+      acknowledgementBatches: [],
+    }))
+    const request = { topics: [{ topicId: 'a', partitions }], forgottenTopicsData: [] }
+    return (await sessions.change(session, request, new ManualTime()))?.errorCode
   }
-  assert.equal(fetch('ann', 4), undefined)
-  assert.equal(fetch('bob', 2), errorCodes.shareSessionLimitReached)
-  assert.equal(fetch('bob', 1), undefined)
+  assert.equal(await fetch('ann', 4), undefined)
+  assert.equal(await fetch('bob', 2), errorCodes.shareSessionLimitReached)
+  assert.equal(await fetch('bob', 1), undefined)
 })
 
 test('a partition has a limited number of share groups', async () => {

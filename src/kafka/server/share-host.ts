@@ -10,7 +10,7 @@ import { shareSettings } from './share-settings.ts'
 
 const tickMs = 100
 const confirmTimeoutMs = 10_000
-/** Other work of the event loop runs after so many partitions of groups. */
+/** Other work of the event loop runs after this many partitions of groups. */
 const sliceSize = 50
 /** Without a member for this long, a partition leaves the memory. */
 const idleMsMax = 60_000

@@ -32,7 +32,7 @@ export interface MeasuredShares {
 
 /** More than that are counted only if somebody creates groups and deletes them again, and nobody reads the metrics. */
 const countedMax = 10_000
-/** Other work of the event loop runs after so many partitions of groups. Each can have thousands of records in hand. */
+/** Other work of the event loop runs after this many partitions of groups. Each can have thousands of records in hand. */
 const sliceSize = 50
 
 /** Measures the share groups in the partitions that this node leads. */

@@ -1,7 +1,8 @@
-import type { NodeBudget } from '../../base/io/index.ts'
-import { errorCodes } from '../codec/index.ts'
+import type { NodeBudget, Time } from '../../base/io/index.ts'
+import { errorCodes, type ShareFetchRequest } from '../codec/index.ts'
 import type { Exchange } from './client-connection.ts'
 import { type Failure, refusal } from './error-map.ts'
+import { mapPartitions } from './turns.ts'
 
 /** A partition in a session. */
 export interface SessionPartition {
@@ -82,21 +83,32 @@ export class ShareSessions {
   }
 
   /** Changes what the member fetches. A session that grows beyond a limit ends. */
-  change(
+  async change(
     session: ShareSession,
-    {
-      added,
-      forgotten,
-    }: { readonly added: readonly SessionPartition[]; readonly forgotten: readonly SessionPartition[] },
-  ): Failure | undefined {
+    request: Pick<ShareFetchRequest, 'topics' | 'forgottenTopicsData'>,
+    time: Time,
+  ): Promise<Failure | undefined> {
     const { partitions } = session
     const before = partitions.size
-    for (const { topicId, partition } of added) {
-      if (partitions.size - forgotten.length > partitionsMax) break
-      partitions.set(nameOf({ topicId, partition }), { topicId, partition })
+    const set = (partition: SessionPartition, isFetched: boolean): undefined => {
+      if (session.isOver) return
+      this.#partitionCount -= partitions.size
+      if (isFetched) partitions.set(nameOf(partition), partition)
+      else partitions.delete(nameOf(partition))
+      this.#partitionCount += partitions.size
     }
-    for (const partition of forgotten) partitions.delete(nameOf(partition))
-    this.#partitionCount += partitions.size - before
+    await mapPartitions(
+      time,
+      request.topics,
+      (each) => each.partitions,
+      ({ topicId }, { partitionIndex }) => set({ topicId, partition: partitionIndex }, true),
+    )
+    await mapPartitions(
+      time,
+      request.forgottenTopicsData,
+      (each) => each.partitions,
+      ({ topicId }, partition) => set({ topicId, partition }, false),
+    )
     const isTooLarge =
       partitions.size > partitionsMax ||
       this.#partitionCount * partitionBytes > this.#budget.bufferBytesMax(bytesMax)

@@ -69,23 +69,48 @@ export async function mapInTurns<Item, Result>(
   return results as Result[]
 }
 
-/** The same for the partitions of all topics. Returns the results of each topic, without those that are undefined. */
+/** Converts the partitions of all topics in turns. Returns the results of each topic, without those that are undefined. */
 export async function mapPartitions<Topic, Partition, Result>(
   time: Time,
   topics: readonly Topic[],
   partitionsOf: (topic: Topic) => readonly Partition[],
-  action: (topic: Topic, partition: Partition) => Result | undefined | Promise<Result>,
+  convert: (topic: Topic, partition: Partition) => Result | undefined,
 ): Promise<{ readonly topic: Topic; readonly partitions: Result[] }[]> {
-  function* pairs(): Generator<[Topic, Partition]> {
-    for (const topic of topics) for (const partition of partitionsOf(topic)) yield [topic, partition]
+  const turn = new Turn(time)
+  const results: { topic: Topic; partitions: Result[] }[] = []
+  for (const topic of topics) {
+    if (turn.isOver()) await turn.next()
+    const partitions: Result[] = []
+    for (const partition of partitionsOf(topic)) {
+      if (turn.isOver()) await turn.next()
+      const result = convert(topic, partition)
+      if (result !== undefined) partitions.push(result)
+    }
+    results.push({ topic, partitions })
   }
-  const results = await mapInTurns(time, pairs(), (pair) => action(pair[0], pair[1]), 4 * itemsPerTurn)
-  let end = 0
-  return await mapInTurns(time, topics, (topic) => {
-    const first = end
-    end += partitionsOf(topic).length
-    return { topic, partitions: results.slice(first, end).filter((result) => result !== undefined) }
-  })
+  return results
+}
+
+/** The same for actions that wait. The partitions of all topics wait together. */
+export async function mapPartitionsInParallel<
+  Topic extends { readonly partitions: readonly unknown[] },
+  Result,
+>(
+  time: Time,
+  topics: readonly Topic[],
+  action: (topic: Topic, partition: Topic['partitions'][number]) => Result | Promise<Result>,
+): Promise<{ readonly topic: Topic; readonly partitions: Result[] }[]> {
+  function* starts(): Generator<() => Result | Promise<Result>> {
+    for (const topic of topics) for (const partition of topic.partitions) yield () => action(topic, partition)
+  }
+  const results = await mapInTurns(time, starts(), (start) => start(), 4 * itemsPerTurn)
+  let next = 0
+  return await mapPartitions(
+    time,
+    topics,
+    (topic) => topic.partitions,
+    () => results[next++],
+  )
 }
 
 /** Returns a test that is true only the first time that it sees this partition of this topic. */

@@ -18,7 +18,7 @@ export const done: Delivery = { kind: 'done' }
 export interface ShareLimits {
   /** How long a consumer may work on a record before others can get it. */
   readonly lockMs: number
-  /** A record is abandoned after so many deliveries. */
+  /** A record is abandoned after this many deliveries. */
   readonly deliveriesMax: number
   /** Records of one partition that were delivered and are not done. While there are so many, no new ones are delivered. */
   readonly openMax: number

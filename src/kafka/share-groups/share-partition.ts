@@ -107,7 +107,7 @@ export class SharePartition {
     return Math.max(0, end - this.#startOffset - this.doneCount)
   }
 
-  /** First record that somebody can get now; it may be one that does not exist yet. Undefined: too many are not done. */
+  /** First record that a member can get now; it may be one that does not exist yet. Undefined: too many are not done. */
   nextOffset(nowMs: number): number | undefined {
     for (const { first, state } of this.#deliveries)
       if (state.kind === 'available' && state.fromMs <= nowMs) return first

@@ -189,7 +189,7 @@ export type EventResult =
   /** The ids from `first` on, as many as requested. */
   | { readonly kind: 'producerIds'; readonly first: number }
   | TransactionResult
-  /** The version of the saved state. Undefined: it was refused, because somebody else has changed the state. */
+  /** The version of the saved state. Undefined: it was refused, because another writer has changed the state. */
   | { readonly kind: 'shareSaved'; readonly version: number | undefined }
   | { readonly kind: 'done' }
 

@@ -38,7 +38,7 @@ const itemKind = {
   share: 8,
 } as const
 
-// Of a partition that never had any.
+// The values for a partition that never had any.
 const noProducers = new Producers()
 const noTransactions = new PartitionTransactions()
 

@@ -50,7 +50,7 @@ export interface WebhookEnvironment {
   readonly network: Network
   /** The addresses of the servers of the cluster, this one first. */
   readonly brokers: readonly Address[]
-  /** Called for each connection to them. Undefined: nobody has to authenticate. */
+  /** Called for each connection to them. Undefined: no login is needed. */
   login?(): ClientLogin | undefined
   readonly directory: WebhookDirectory
   readonly endpoints: EndpointClient
