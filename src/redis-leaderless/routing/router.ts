@@ -83,8 +83,7 @@ export class Router implements Store {
   /** Undefined: the request runs on this node. */
   #route(request: Request): Reply | Promise<Reply> | undefined {
     const { forwarder, random } = this.#options
-    const { login } = this.#executor.client
-    if (isAboutSubscribers(request)) return queryAllSubscribers(forwarder, request, login.user)
+    if (isAboutSubscribers(request)) return queryAllSubscribers(forwarder, request, this.#user())
     if (!forwarder.isSharded) return undefined
     if (request.command.kind === 'wait' && this.#writers.size > 0) return this.#waitForReplicas(request)
     const plan = planRequest(request)
@@ -94,7 +93,7 @@ export class Router implements Store {
       case 'refused':
         return plan.reply
       case 'allKeys':
-        return runOnAllKeys(forwarder, request, login.user, random)
+        return runOnAllKeys(forwarder, request, this.#user(), random)
       case 'parts':
         return this.#runParts(plan, mayWrite(request))
     }
@@ -118,6 +117,10 @@ export class Router implements Store {
     return this.#send(plan.slot, requests, { watched })
   }
 
+  #user(): string | undefined {
+    return this.#executor.client.login.user
+  }
+
   /** With `transaction`, the requests run as one, and the reply is an array. */
   async #send(
     slot: number,
@@ -125,12 +128,12 @@ export class Router implements Store {
     transaction?: { readonly watched: readonly WatchedKey[] },
   ): Promise<Reply> {
     const { forwarder } = this.#options
-    const { server, login } = this.#executor.client
+    const { server } = this.#executor.client
     const { reply, member } = await forwarder.toReplica(slot, {
       kind: 'run',
       requests: requests.map((request) => withScriptSource(server.scripts, request)),
       isTransaction: transaction !== undefined,
-      user: login.user,
+      user: this.#user(),
       watched: transaction?.watched ?? [],
     })
     if (member !== forwarder.self && requests.some(mayWrite)) this.#writers.add(member)
@@ -190,7 +193,7 @@ export class Router implements Store {
   /** WAIT. Each node that has written knows how many others have its writes, and the minimum counts. */
   async #waitForReplicas(request: Request): Promise<Reply> {
     const { forwarder } = this.#options
-    const forwarded = forwardedRequest(request, this.#executor.client.login.user)
+    const forwarded = forwardedRequest(request, this.#user())
     const waitMs = Math.min(Math.max(parseIndex(request.args[2] ?? '') ?? 0, 0) || waitMsMax, waitMsMax)
     for (const member of this.#writers) if (!forwarder.isMember(member)) this.#writers.delete(member)
     const replies = await Promise.all(

@@ -162,7 +162,9 @@ export class PackedKeys {
 
   /** The key must exist. */
   use(key: string, second: number): void {
-    this.#write(this.#find(key), at.used, second)
+    const address = this.#find(key)
+    // Every read passes here, and V8 does not inline the store in `#write`.
+    this.#cells.pageOf(address).numbers.setInt32(this.#cells.offsetOf(address) + at.used, second, true)
   }
 
   lastUse(key: string): number {
