@@ -9,13 +9,15 @@ test('the key count is current if it is quick, and otherwise continues in later 
   const node = await startMember(createMemoryDisk())
   t.after(() => node.stop())
   const store = await openStore(node)
-  let [nowMs, readMs] = [0, 0]
+  // Each reading of the clock takes `readMs`.
+  let [nowMs, readMs] = [0, 0.01]
   const monotonicMs = (): number => (nowMs += readMs)
   const server = new RedisServer({ network, sha1, time: { ...time, monotonicMs } })
   server.open({ database: store, storage: store, peers: noPeers })
   store.execute(['MSET', ...Array.from({ length: 4_000 }, (_, at) => `key${at}`)])
   assert.equal(server.keyCount(), 2_000)
   store.execute(['DEL', 'key0'])
+  nowMs += 1_000
   readMs = 1
   assert.equal(server.keyCount(), 2_000)
   readMs = 0
