@@ -3,7 +3,7 @@ import test from 'node:test'
 import { bytesFromHex, hexFromBytes } from '../../base/util/index.ts'
 import { decodeRpc, encodeRpc } from './rpc-codec.ts'
 
-test('a Paxos request has the format of docs/internals/formats/agreement.md', () => {
+test('a Paxos request has the format of docs/internals/formats/redis.md', () => {
   const ballot = { counter: 1, proposer: 7 }
   const rpc = {
     request: { kind: 'prepare', slot: 300, ballot },

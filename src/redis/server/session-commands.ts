@@ -69,7 +69,7 @@ function authenticate(client: Client, args: readonly string[]): Replies {
 
 function describeAccess({ login }: Client, [action = '']: readonly string[]): readonly Reply[] {
   if (action.toUpperCase() === 'WHOAMI') return [login.shownUser]
-  return [{ error: 'ERR Users and permissions are those of the cluster: see docs/operate/access.md' }]
+  return [{ error: 'ERR Users and permissions are those of the cluster: see docs/operate/security.md' }]
 }
 
 function hello(client: Client, [version, ...options]: readonly string[]): Replies {
