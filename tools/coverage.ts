@@ -26,7 +26,6 @@ try {
       '--experimental-test-coverage',
       ...modules.map((module) => `--test-coverage-include=src/replication/${module}/*.ts`),
       '--test-coverage-exclude=**/*.test.ts',
-      '--test-coverage-exclude=src/replication/tables/conformance*.ts',
       '--test-reporter=lcov',
       `--test-reporter-destination=${report}`,
       ...modules.flatMap((module) => globSync(`src/replication/${module}/*.test.ts`)),

@@ -1,6 +1,6 @@
-// Runs the conformance tests of the state store, see src/replication/tables/conformance-support.ts.
+// Runs the conformance tests of the state store, see test/support/tables/conformance-support.ts.
 import test from 'node:test'
-import type { ConformanceCase, ConformanceMedium } from '../../src/replication/tables/index.ts'
+import type { ConformanceCase, ConformanceMedium } from './tables/conformance-support.ts'
 
 export type MediumUnderTest = Omit<ConformanceMedium, 'follow'> & { dispose(): Promise<void> }
 

@@ -9,14 +9,10 @@ import test, { type TestContext } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { open } from 'lmdb'
 import { type MediumUnderTest, runConformance } from '../../../test/support/store-conformance.ts'
+import { conformanceCases } from '../../../test/support/tables/conformance.ts'
+import { overlayCase } from '../../../test/support/tables/conformance-overlay.ts'
 import { isQuorateError, SeededRandom } from '../../base/util/index.ts'
-import {
-  type Batch,
-  conformanceCases,
-  overlayCase,
-  type StoreBackend,
-  type TableName,
-} from '../tables/index.ts'
+import type { Batch, StoreBackend, TableName } from '../tables/index.ts'
 import { prepareDataFile } from './file.ts'
 import { openLmdbStore } from './store.ts'
 

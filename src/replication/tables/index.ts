@@ -18,7 +18,7 @@
  *    except for borrowed ones (`peek`, `scan`), which are valid until the next read.
  * 5. All layers are always in unsigned byte order. No range and no batch has to be sorted, so none causes a pause.
  *
- * Files in reading order: `contract`, `overlay`, `memory-backend`. The `conformance` files test any backend.
+ * Files in reading order: `contract`, `overlay`, `memory-backend`. test/support/tables checks any backend.
  *
  * Not included: transactions and snapshots that last longer than a turn (there is one writer, and long reads are split into
  * slices), and a limit for pending writes (the caller that applies entries decides when to wait).
@@ -26,9 +26,6 @@
  * Sources: LMDB (one writer, readers that see one moment, commits that are whole or absent); O'Neil et al., "The Log-Structured
  * Merge-Tree", 1996, section 2, for the memory component in front of a larger one.
  */
-export { conformanceCases } from './conformance.ts'
-export { overlayCase } from './conformance-overlay.ts'
-export type { ConformanceCase, ConformanceMedium } from './conformance-support.ts'
 export {
   type Batch,
   type KeyRange,

@@ -3,8 +3,10 @@ import test from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { isThorough } from '../../../test/support/slow.ts'
 import { runConformance } from '../../../test/support/store-conformance.ts'
+import { conformanceCases } from '../../../test/support/tables/conformance.ts'
+import { overlayCase } from '../../../test/support/tables/conformance-overlay.ts'
 import { isQuorateError, QuorateError, SeededRandom } from '../../base/util/index.ts'
-import { conformanceCases, createMemoryBackend, type MemoryBackend, overlayCase } from './index.ts'
+import { createMemoryBackend, type MemoryBackend } from './index.ts'
 
 /** Ends a commit in the next turn of the event loop. */
 async function nextTurn(finish: () => void): Promise<void> {

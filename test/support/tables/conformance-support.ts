@@ -1,5 +1,11 @@
-import { assert, compareBytes, hexFromBytes } from '../../base/util/index.ts'
-import type { Batch, KeyRange, Pair, StoreBackend, TableName } from './contract.ts'
+import { assert, compareBytes, hexFromBytes } from '../../../src/base/util/index.ts'
+import type {
+  Batch,
+  KeyRange,
+  Pair,
+  StoreBackend,
+  TableName,
+} from '../../../src/replication/tables/contract.ts'
 
 /**
  * A test that every backend must pass. It is a generator that yields the promises it waits for, because this module is pure and

@@ -1,4 +1,12 @@
-import { assert, bytesFromHex, compareBytes, hexFromBytes, SeededRandom } from '../../base/util/index.ts'
+import {
+  assert,
+  bytesFromHex,
+  compareBytes,
+  hexFromBytes,
+  SeededRandom,
+} from '../../../src/base/util/index.ts'
+import type { KeyRange, Store, StoreReader, TableName } from '../../../src/replication/tables/contract.ts'
+import { createStore } from '../../../src/replication/tables/overlay.ts'
 import {
   assertSame,
   type ConformanceCase,
@@ -8,8 +16,6 @@ import {
   type Steps,
   wait,
 } from './conformance-support.ts'
-import type { KeyRange, Store, StoreReader, TableName } from './contract.ts'
-import { createStore } from './overlay.ts'
 
 /** Compares the overlay and its backend with a simple model under random operations. */
 export function overlayCase(seed: number, steps: number): ConformanceCase {

@@ -9,7 +9,9 @@ import {
   hexFromBytes,
   SeededRandom,
   utf8Encode,
-} from '../../base/util/index.ts'
+} from '../../../src/base/util/index.ts'
+import type { Batch, KeyRange, Pair, StoreReader } from '../../../src/replication/tables/contract.ts'
+import { keySizeMax, tableNames } from '../../../src/replication/tables/contract.ts'
 import {
   assertSame,
   type ConformanceCase,
@@ -21,8 +23,6 @@ import {
   type Steps,
   wait,
 } from './conformance-support.ts'
-import type { Batch, KeyRange, Pair, StoreReader } from './contract.ts'
-import { keySizeMax, tableNames } from './contract.ts'
 
 /** The tests of a backend. `overlayCase` adds one of the overlay in front of it. */
 export const conformanceCases: readonly ConformanceCase[] = [
