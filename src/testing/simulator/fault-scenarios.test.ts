@@ -112,7 +112,7 @@ test('an ambush strikes leaders, holds at most a minority, and releases all node
   if (isLeftOut(t)) return
   let elections = 0
   let truncations = 0
-  for (let seed = 1; seed <= 6; seed++) {
+  for (let seed = 1; seed <= 8; seed++) {
     const story = new Story(260 + seed, { tuning: { appendBytesMax: 1, inflightMax: 1 } })
     const { cluster, scheduler } = story
     await story.putUntilAnswered(cluster.nodes, 'before')

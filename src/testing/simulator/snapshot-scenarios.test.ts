@@ -20,7 +20,7 @@ for (let seed = firstSeed; seed < firstSeed + (isThorough ? 3 : 0); seed++) {
     const others = story.cluster.nodes.filter((node) => node !== victim)
     victim.machine.disk.setLatency((operation) => (operation === 'write' ? 250 : 1))
     const stopLoad = keepLoad(story, random, others, leader)
-    for (let round = 0; round < 12; round++) {
+    for (let round = 0; round < 16; round++) {
       network.partition(
         [victim.name],
         others.map(({ name }) => name),

@@ -65,6 +65,8 @@ export class Story {
       members: change.members ?? false,
       groups: change.groups ?? 0,
       partitions: 0,
+      redisClients: 0,
+      users: false,
       networkDelayMs: 0.5,
       healsMajority: change.healsMajority ?? false,
       maybe: change.maybe ?? [],
