@@ -101,3 +101,16 @@ test('a scan gives up when changes pile up, and clients go on', () => {
   assert.equal(scanned.store.followers.size, 0)
   assert.throws(() => scan.next(), { code: 'overloaded' })
 })
+
+test('large values that nodes wrote at the same time are in different pieces', () => {
+  const scanned = new Scanned()
+  const size = 3 * 1024 * 1024
+  scanned.run('SET', 'key', 'a'.repeat(size))
+  const other = new Member(3)
+  other.run('SET', 'key', 'b'.repeat(size))
+  for (const update of other.kept) scanned.source.data.merge(update)
+  const [measured, scan] = [scanned.open(), scanned.open()]
+  for (let isLast = false; !isLast; isLast = scanned.take(scan))
+    assert.ok(measured.next().updates.length < 1.1 * size)
+  assert.equal(scanned.restored.run('VGET', 'key'), scanned.source.run('VGET', 'key'))
+})

@@ -1,5 +1,5 @@
 import { ByteWriter, emptyBytes, QuorateError } from '../../base/util/index.ts'
-import { slotOf, type Update, writeUpdate } from '../../redis/crdt/index.ts'
+import { slotOf, type Update, withoutLargeSiblings, writeUpdate } from '../../redis/crdt/index.ts'
 import type { LocalStore } from '../store/index.ts'
 
 export type ScannedStore = Pick<LocalStore, 'data' | 'followers' | 'isHeld'>
@@ -94,6 +94,10 @@ export class Scan {
 
   /** Returns the size of the update. */
   #add(update: Update): number {
+    return withoutLargeSiblings(update).reduce((bytes, part) => bytes + this.#write(part), 0)
+  }
+
+  #write(update: Update): number {
     const before = this.#open.size
     writeUpdate(this.#open, update)
     const { size } = this.#open

@@ -1,11 +1,11 @@
 import { ByteReader, ByteWriter, QuorateError } from '../../base/util/index.ts'
-import { type HybridClock, LoneValue, type Timestamp } from '../../redis/clocks/index.ts'
+import type { HybridClock, Timestamp } from '../../redis/clocks/index.ts'
 import {
   type CrdtMap,
-  type Register,
   readUpdate,
   slotCount,
   type Update,
+  withoutLargeSiblings,
   writeUpdate,
 } from '../../redis/crdt/index.ts'
 import type {
@@ -21,8 +21,8 @@ import type { Writer } from './writer.ts'
 
 const formatVersion = 1
 const chunkBytes = 64 * 1024
-/** The values of one update in a snapshot, if it has several. A chunk has at most 16 MiB. */
-const valuesBytesMax = 1024 * 1024
+/** A larger update gets a chunk of its own. A chunk has at most 16 MiB. */
+const sharedUpdateBytesMax = 1024 * 1024
 const paxosRequest = 0
 const stateMark = 0
 const placementMark = 254
@@ -150,7 +150,7 @@ export class CrdtMachine implements StateMachine<void> {
           if (next.done !== true) {
             const before = chunk.size
             writeUpdate(chunk, next.value)
-            if (before === 0 || chunk.size - before < valuesBytesMax) continue
+            if (before === 0 || chunk.size - before < sharedUpdateBytesMax) continue
             // A large update gets its own chunk: together with others it could exceed the 16 MiB of one.
             large = chunk.view().subarray(before)
             return chunk.view().subarray(0, before)
@@ -288,28 +288,6 @@ function requireVersion(version: number): void {
 
 function* allUpdates(data: CrdtMap): Generator<Update, void, void> {
   for (let slot = 0; slot < slotCount; slot++) {
-    for (const update of data.updatesOf(slot)) {
-      if (hasLargeSiblings(update)) yield* splitByActor(update)
-      else yield update
-    }
+    for (const update of data.updatesOf(slot)) yield* withoutLargeSiblings(update)
   }
-}
-
-function hasLargeSiblings({ register }: Update): boolean {
-  if (register instanceof LoneValue || register.values.length < 2) return false
-  let bytes = 0
-  for (const { value } of register.values) if (typeof value === 'string') bytes += value.length
-  return bytes > valuesBytesMax
-}
-
-/** Updates that merge into this one. Each has the writes of one actor, so none replaces a value of another. */
-function splitByActor(update: Update): readonly Update[] {
-  const { seen, values, sums = [] }: Register<unknown> = update.register
-  return seen.map((one) => {
-    const isOwn = ({ actor }: { readonly actor: number }): boolean => actor === one.actor
-    return {
-      ...update,
-      register: { seen: [one], values: values.filter(isOwn), sums: sums.filter(isOwn) },
-    } as Update
-  })
 }

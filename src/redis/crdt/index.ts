@@ -26,9 +26,9 @@
  * 1. Replicas that have merged the same updates, in any order and any number of times, give the same replies and digests.
  * 2. The digest of a slot covers all its registers, including tombstones.
  *
- * Files in reading order: `register`, `string`, `score`, `crdt-key`, `crdt-map`, `slot`, `digests`, `update-codec`. Indexes:
- * `order`, `score-order`, `hash-order`, `hash`. Collections: `hash-registers`, `list-*`, `stream-*`. Packing: `cells`,
- * `cell-index`, `packed-keys`.
+ * Files in reading order: `register`, `string`, `score`, `crdt-key`, `crdt-map`, `slot`, `digests`, `update-codec`,
+ * `large-siblings`. Indexes: `order`, `score-order`, `hash-order`, `hash`. Collections: `hash-registers`, `list-*`, `stream-*`.
+ * Packing: `cells`, `cell-index`, `packed-keys`.
  *
  * Source of the rules: the documentation of Redis's Active-Active databases.
  */
@@ -37,6 +37,7 @@ export { type CrdtKey, isLinearizable, type PartName, type PartRegisters, type T
 export { CrdtMap, idOf, type RegisterName, type Update } from './crdt-map.ts'
 export { digestOfRegister, isChanged } from './digests.ts'
 export { type HashOrder, orderByHash } from './hash-order.ts'
+export { withoutLargeSiblings } from './large-siblings.ts'
 export { positionFor, spread } from './list-positions.ts'
 export { type Element, type Elements, orderElements } from './list-registers.ts'
 export {
