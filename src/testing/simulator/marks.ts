@@ -102,10 +102,6 @@ const clusterMarks: readonly Mark[] = [
   { name: 'access control on', meaning: 'access control was switched on under load' },
   { name: 'guest allowed', meaning: 'a user logged in and used a permission that was just granted' },
   { name: 'refused: permission-denied', meaning: 'a user without permission was refused' },
-  {
-    name: 'refused: access-changed',
-    meaning: 'permissions changed between the check of a write and its apply',
-  },
 ]
 
 const clientMarks: readonly Mark[] = [
