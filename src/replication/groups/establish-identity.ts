@@ -26,7 +26,8 @@ export async function establishIdentity<Result>(options: NodeOptions<Result>): P
   const isDataMember = joinAddresses.length > 0
   await disk.makeDirectory(dataDirectory)
   if (await hasMark(disk, dataDirectory, 'restoring')) {
-    const advice = 'run "quorate backup restore" or "quorate snapshot restore" again'
+    const advice =
+      'run "quorate backup restore" or "quorate snapshot restore" again; for --cluster, delete all node directories first'
     const text = `a backup was not completely restored into ${dataDirectory}: ${advice}`
     throw new QuorateError('data-damaged', text)
   }
