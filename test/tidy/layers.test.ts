@@ -66,7 +66,7 @@ test('no modules import each other in a cycle', () => {
   assert.deepEqual(cyclesOf(graph), [])
 })
 
-test('no files import each other in a cycle', { todo: true }, () => {
+test('no files import each other in a cycle', () => {
   assert.deepEqual(
     cyclesOf(
       new Map([
