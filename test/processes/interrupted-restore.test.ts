@@ -1,0 +1,40 @@
+// A restore of the three nodes of `quorate cluster` that ends after the first one.
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import test from 'node:test'
+import { runBackup } from '../../src/cli/backup/backup.ts'
+import { nodeArguments } from '../../src/cli/node/cluster.ts'
+import { freePorts } from '../support/ports.ts'
+import { isLeftOut } from '../support/slow.ts'
+import { planCluster, startProgram } from './harness.ts'
+
+const commandMs = 60_000
+
+test('after an interrupted restore of a local cluster, no node starts empty', async (t) => {
+  if (isLeftOut(t)) return
+  const old = await planCluster(t, 1)
+  await old.start()
+  const backup = join(old.directory, 'backup')
+  const save = startProgram(['backup', 'save', backup, '--endpoints', old.node(0).endpoint])
+  assert.equal((await save.ended(commandMs)).code, 0, save.stderr)
+
+  const urls = (await freePorts(6)).map((port) => `http://127.0.0.1:${port}`)
+  const flags = ['--data-dir', join(old.directory, 'data'), '--listen-peer-urls', urls.slice(0, 3).join()]
+  const write = process.stdout.write.bind(process.stdout)
+  // The command prints a line after each node.
+  const output = t.mock.method(process.stdout, 'write', (text: string, done?: () => void) => {
+    if (String(text).startsWith('restored revision')) throw new Error('interrupted')
+    return write(text, done)
+  })
+  await assert.rejects(runBackup(['restore', backup, '--cluster', ...flags]), /interrupted/)
+  output.mock.restore()
+
+  const unused = ['--listen-kafka-urls', ',,', '--listen-redis-urls', ',,']
+  const [, ...others] = nodeArguments([...flags, '--listen-client-urls', urls.slice(3).join(), ...unused])
+  for (const args of others) {
+    const node = startProgram([...args])
+    t.after(() => node.kill())
+    assert.equal((await node.ended(commandMs)).code, 3)
+    assert.match(node.stdout + node.stderr, /a backup was not completely restored/)
+  }
+})
