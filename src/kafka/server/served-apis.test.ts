@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { createConversation } from '../../../test/support/kafka/conversation.ts'
+import { MemoryBroker } from '../../../test/support/kafka/memory-broker.ts'
+
+test('each request that names a topic finds one that another node has just created', async (t) => {
+  const confirmCatalog = t.mock.method(
+    MemoryBroker.prototype,
+    'confirmCatalog',
+    async function (this: MemoryBroker) {
+      await this.createTopic({ name: 'orders', partitions: 1, configuration: {} })
+    },
+  )
+  for (const line of [
+    'Produce v9 {acks: -1, topicData: [{name: orders, partitionData: [{}]}]}',
+    'Fetch v12 {minBytes: 0, topics: [{topic: orders, partitions: [{}]}]}',
+    'ListOffsets {topics: [{name: orders, partitions: [{}]}]}',
+    'Metadata v9 {topics: [{name: orders}]}',
+    'DescribeTopicPartitions {topics: [{name: orders}]}',
+    'CreatePartitions {topics: [{name: orders, count: 2}]}',
+    'DeleteRecords {topics: [{name: orders, partitions: [{}]}]}',
+    'OffsetCommit v8 {groupId: a, generationIdOrMemberEpoch: -1, topics: [{name: orders, partitions: [{}]}]}',
+  ]) {
+    confirmCatalog.mock.resetCalls()
+    const output = await createConversation()({ name: 'client', args: line.split(' '), line: 1 })
+    assert.equal(confirmCatalog.mock.callCount(), 1, line)
+    assert.match(output, /orders/, line)
+    assert.doesNotMatch(output, /unknownTopic/, line)
+  }
+})
