@@ -237,6 +237,15 @@ test('every page of docs that the code names exists', { todo: true }, () => {
   )
 })
 
+test('every file of the repository that the internals name exists', () => {
+  const errors = filesBelow('docs/internals', '.md').flatMap((path) =>
+    [...readFileSync(path, 'utf8').matchAll(/`((?:src|test|tools)\/[\w/.-]+)`/g)]
+      .filter(([, file = '']) => !existsSync(file))
+      .map(([, file]) => `${path}: ${file}`),
+  )
+  assert.deepEqual(errors, [])
+})
+
 test(`the manual has at most ${manualWordsMax} words`, () => {
   const pages = ['README.md', ...filesBelow('docs', '.md')]
   const words = pages.reduce((sum, path) => sum + wordCount(readFileSync(path, 'utf8')), 0)
