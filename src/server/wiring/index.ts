@@ -15,10 +15,8 @@
 export type { Condition } from './condition.ts'
 export type {
   CompactionPolicy,
-  GroupZeroConfig,
   KafkaAddress,
   NodeConfig,
-  NodeOverrides,
   NodePlatform,
 } from './contract.ts'
 export { etcdServicesOf, type SnapshotDownloads } from './etcd.ts'

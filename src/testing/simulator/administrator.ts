@@ -16,7 +16,7 @@ import type { SimulatedCluster } from './cluster.ts'
 import type { Violation } from './history.ts'
 import { deleteMessage, rangeMessage } from './messages.ts'
 
-export const accessPromises = {
+const accessPromises = {
   refused: 'a client without permission is refused',
   allowed: 'a client with permission is not refused',
   changes: 'a healed cluster changes users and permissions',

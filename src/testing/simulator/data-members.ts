@@ -7,7 +7,7 @@ import { type ClusterNode, peerPort } from './cluster-node.ts'
 import type { Violation } from './history.ts'
 import { urlOf } from './messages.ts'
 
-export const dataMemberPromises = {
+const dataMemberPromises = {
   joins: 'a data member joins a healed cluster',
   ends: 'a removed data member ends',
 } as const
