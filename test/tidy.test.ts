@@ -223,7 +223,7 @@ test('every page of docs/internals/formats is linked', () => {
   )
 })
 
-test('every page of docs that the code names exists', { todo: true }, () => {
+test('every page of docs that the code names exists', () => {
   const named = [...allTypeScript, 'docs/quorate.proto'].flatMap((path) =>
     [...readFileSync(path, 'utf8').matchAll(/(?<![\w/.-])docs\/[\w/.-]*\w(?![\w/.-]*\$)/g)].map(([page]) => ({
       path,

@@ -1,6 +1,6 @@
 import { type ErrorCode, isQuorateError } from '../base/util/index.ts'
 
-/** The exit codes of the process. They never change; docs/reference/exit-codes.md documents them. */
+/** The exit codes of the process. They never change; docs/reference/flags.md documents them. */
 export const exitCode = {
   ok: 0,
   /** An unexpected error or a failed disk. A restart may help. */

@@ -13,7 +13,7 @@ const idsFrom = 1_000_000
 const name = 'holder'
 const renewEveryMs = 500
 /** After this time without a response, the next node is tried. */
-const answerTimeoutMs = 700
+const responseTimeoutMs = 700
 const setUpDeadlineMs = 10_000
 
 export class LeaseHolders {
@@ -113,7 +113,7 @@ export class LeaseHolders {
     calledAt: number,
   ): Promise<boolean> {
     for (let i = 0; i < mine.length; i++) {
-      const answer = await stream.next(answerTimeoutMs)
+      const answer = await stream.next(responseTimeoutMs)
       if (answer === undefined) return false
       const lease = mine.find(({ id }) => id === answer.ID)
       if (lease !== undefined) this.#recorder.renewed(lease, calledAt, numberOf(answer.TTL))

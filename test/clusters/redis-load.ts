@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isQuorateError, present, type SeededRandom } from '../../src/base/util/index.ts'
 import type { Violation } from '../../src/testing/simulator/index.ts'
-import { SharedClient, type SharedRecords } from '../../src/testing/simulator/redis-client.ts'
+import { RedisClient, type RedisRecords } from '../../src/testing/simulator/redis-client.ts'
 import { RedisConnection } from '../../src/testing/simulator/redis-connection.ts'
 import {
   type Contents,
@@ -33,8 +33,8 @@ const countAnswered = (calls: readonly SharedCall[]): number =>
 export class RedisLoad {
   readonly violations: Violation[] = []
   readonly #members: readonly RedisMember[]
-  readonly #records: SharedRecords = { texts: [], amounts: [], items: [], sessions: [], agreed: [] }
-  readonly #clients: readonly SharedClient[]
+  readonly #records: RedisRecords = { texts: [], amounts: [], items: [], sessions: [], agreed: [] }
+  readonly #clients: readonly RedisClient[]
   readonly #running: Promise<unknown>
 
   /** Starts the clients. No member may lose its disk. */
@@ -47,7 +47,7 @@ export class RedisLoad {
     this.#clients = Array.from(
       { length: clientCount },
       (_, i) =>
-        new SharedClient({
+        new RedisClient({
           name: `r${i + 1}`,
           scheduler: realTime,
           network,

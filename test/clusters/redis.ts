@@ -1,8 +1,8 @@
-// Redis data under random faults, with the promises of docs/operate/redis-data.md. The simulator's checkers report lost
+// Redis data under random faults, with the promises of docs/use/redis.md. The simulator's checkers report lost
 // writes, increments that count twice or not at all, deleted data that returns, wrong expiry, two owners of a lock, and members
 // that differ.
 import { isDeepStrictEqual } from 'node:util'
-import { checkShared } from '../../src/testing/simulator/check-redis.ts'
+import { checkRedis } from '../../src/testing/simulator/check-redis.ts'
 import { eventually } from '../processes/harness.ts'
 import { errorOf, withRedis } from '../support/redis-client.ts'
 import type { Node } from './cluster.ts'
@@ -38,7 +38,7 @@ export async function runRedis({ session, samples, figure }: ScenarioContext): P
     load.stop()
   }
   const history = await load.finish(performance.now() + healDeadlineMs)
-  for (const { promise, facts } of [...load.violations, ...checkShared(history)])
+  for (const { promise, facts } of [...load.violations, ...checkRedis(history)])
     session.report(promise, facts)
   figure('replies', load.answeredCount)
   figure('decided by a majority', history.agreed.filter(({ returnedAt }) => returnedAt !== undefined).length)

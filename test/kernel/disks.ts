@@ -188,7 +188,7 @@ async function syncFails(lab: Lab): Promise<string[]> {
     if (!(error instanceof NodeEnded) && !(error instanceof Refused)) throw error
   }
   const { code, signal } = await node.ended()
-  // If the sync was one of lmdb, the library ends the process (decision 3). That is fine: no further write is acknowledged.
+  // If the sync was one of lmdb, the library ends the process. That is fine: no further write is acknowledged.
   if (code !== failedExit && signal === null) problems.push(`the node ended with code ${code}`)
   node.close()
   rmSync(ballast)

@@ -48,7 +48,7 @@ const kinds: readonly { action: Action; error: 'EIO' | 'ENOSPC' | undefined }[] 
  */
 const acknowledgingCalls = /^(pwrite64|pwritev|writev|fdatasync) wal\/(\S+\.wal|hard-state)$/
 const writes = /^p?write/
-/** Calls of lmdb itself. After an error there lmdb may crash the process (decision 3). No acknowledged write is lost by that. */
+/** Calls of lmdb itself. After an error there lmdb may crash the process. No acknowledged write is lost by that. */
 const lmdbCalls = /^(openat|pwrite64|writev|ftruncate|fdatasync) store\//
 const servesAgainMs = 30_000
 const failedExit = 1

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import test from 'node:test'
 import { SeededRandom } from '../../src/base/util/index.ts'
-import { checkShared } from '../../src/testing/simulator/check-redis.ts'
+import { checkRedis } from '../../src/testing/simulator/check-redis.ts'
 import { topicName } from '../../src/testing/simulator/topic-client.ts'
 import { createTopic } from '../clients/kafka/kafkajs.ts'
 import { judgeTopics } from '../clusters/judge.ts'
@@ -119,7 +119,7 @@ for (const release of releases.filter(({ features }) => features.includes('redis
     await writers.stop()
     const redisHistory = await redis.finish(performance.now() + deadlineMs)
     const topicHistory = await topics.finish(performance.now() + deadlineMs)
-    assert.deepEqual([...redis.violations, ...checkShared(redisHistory)], [])
+    assert.deepEqual([...redis.violations, ...checkRedis(redisHistory)], [])
     assert.deepEqual([...topics.violations, ...judgeTopics(topicHistory)], [])
     await cluster.agree()
     for (const node of cluster.nodes) await writers.check(node)

@@ -186,7 +186,7 @@ export class TestGroup implements Group<Applied> {
     return Promise.reject(new QuorateError('unimplemented', 'the group has one replica'))
   }
 
-  setQuestionHandler(handler: (question: Uint8Array) => Promise<Uint8Array>): void {
+  setRpcHandler(handler: (question: Uint8Array) => Promise<Uint8Array>): void {
     this.answerAsLeader = handler
   }
 

@@ -43,7 +43,7 @@ export class TopicMachines {
   readonly causes: Map<string, string> = new Map()
   readonly #firstNames: readonly string[]
   readonly #limits: GroupLimits
-  readonly #eventGroupsMax: number
+  readonly #partitionGroupsMax: number
   readonly #random = new SeededRandom(1)
   readonly #network: SimulatedNetwork
   readonly #machines = new Map<string, SimulatedMachine>()
@@ -54,11 +54,11 @@ export class TopicMachines {
   constructor(
     names: readonly string[],
     limits: Partial<GroupLimits> = {},
-    eventGroupsMax: number = names.length,
+    partitionGroupsMax: number = names.length,
   ) {
     this.names = names
     this.#firstNames = names
-    this.#eventGroupsMax = eventGroupsMax
+    this.#partitionGroupsMax = partitionGroupsMax
     this.#limits = { ...defaultGroupLimits, ...limits }
     const { scheduler } = this
     this.#network = new SimulatedNetwork({ scheduler, random: this.#random.fork() })
@@ -207,7 +207,7 @@ export class TopicMachines {
         rpc: { call: () => assert.fail('a broker sends no probes') },
       }),
       dataDirectory: '/data',
-      eventGroupsMax: this.#eventGroupsMax,
+      partitionGroupsMax: this.#partitionGroupsMax,
     })
     this.#running.set(name, { node, core: opened, catalog, broker })
     broker.register({ host: name, port: 9092 })

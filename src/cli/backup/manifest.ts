@@ -1,4 +1,4 @@
-/** The manifest of `quorate backup`, and the names of the files beside it. Format: docs/internals/formats/full-backup.md. */
+/** The manifest of `quorate backup`, and the names of the files beside it. Format: docs/internals/formats/backups.md. */
 import { createHash } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import type { Disk } from '../../base/io/index.ts'

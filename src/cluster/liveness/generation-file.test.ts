@@ -11,7 +11,7 @@ test('the generation grows with each start, also when the clock goes back or the
   const file = await disk.open('./generation', { create: false })
   const bytes = new Uint8Array(12)
   await file.read(0, bytes)
-  // The example of docs/internals/formats/generation.md.
+  // The example of docs/internals/formats/directory.md.
   assert.deepEqual(bytes, bytesFromHex('0068e5cf8b0100007966b118'))
   await file.close()
   assert.equal(await take(5), 1_700_000_000_001)

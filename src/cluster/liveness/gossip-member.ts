@@ -17,6 +17,7 @@ import {
 import {
   createGossip,
   decodeMessage,
+  defaultTimings,
   encodeMessage,
   type Gossip,
   type GossipEvent,
@@ -24,7 +25,6 @@ import {
   type MemberStatus,
   type OutgoingMessage,
   type SplitRule,
-  usualTimings,
 } from '../swim/index.ts'
 import { takeGeneration } from './generation-file.ts'
 import { decodeReplies, encodeReplies } from './replies.ts'
@@ -77,7 +77,7 @@ export interface GossipReport {
 
 const decoder = new TextDecoder()
 /** The longest wait of `swim` for an ack: a healthy member waits 300 ms, a slow one up to nine times as long. */
-const responseMsMax = 9 * usualTimings.pingTimeoutMs
+const responseMsMax = 9 * defaultTimings.pingTimeoutMs
 /** Limit of pending RPCs. Further messages are dropped. */
 const pendingMax = 64
 const startDelayMs = 500
@@ -213,7 +213,7 @@ export class GossipMember {
         address,
         seeds: this.#options.seeds(),
         splitRule,
-        timings: usualTimings,
+        timings: defaultTimings,
         membersMax,
         random: new SeededRandom(randomU32(entropy)),
       },

@@ -20,7 +20,7 @@ import type { NodeTable } from './node-table.ts'
  * A data member polls the core for the catalog entries that it needs: nodes, users, and the placement of its data. It stores them
  * in a catalog of its own, so that it can start while the core is down.
  *
- * Format: docs/internals/formats/cluster-copy.md.
+ * Format: docs/internals/formats/peers.md.
  */
 
 const pollMs = 1_000

@@ -86,7 +86,7 @@ export function openCluster(options: ClusterOptions): Cluster {
 
 /**
  * Gossip messages travel as RPCs, so they are as secure as the peer connections, and the address of a node is its id.
- * Format: docs/internals/formats/gossip-message.md.
+ * Format: docs/internals/formats/peers.md.
  */
 function gossipOver(rpc: NodeRpc, options: ClusterOptions, listed: () => readonly bigint[]): GossipMember {
   const { node, splitRule, version, zone } = options

@@ -84,7 +84,7 @@ class Machines {
       ...{ isDataMember: via !== undefined, copiedEntries: ['placement'] },
     })
     cluster.rpc.handle(rpcKinds.sharedData, () => utf8Encode(name))
-    node.group.setQuestionHandler(async () => utf8Encode('the leader'))
+    node.group.setRpcHandler(async () => utf8Encode('the leader'))
     await cluster.ready()
     return { ...cluster, node, catalog, failures }
   }

@@ -1,5 +1,5 @@
 import { assert, type NodeId, QuorateError } from '../../base/util/index.ts'
-import type { AskOptions, PeerRpc } from '../../replication/groups/index.ts'
+import type { PeerRpc, RpcOptions } from '../../replication/groups/index.ts'
 
 /** The numbers are in the messages between nodes, so they never change. The first three go to the leader of group 0. */
 export const rpcKinds = {
@@ -53,7 +53,7 @@ export class NodeRpc {
   }
 
   /** `to` may be this node. Errors: those of the handler, `no-leader` if the node cannot be reached, `overloaded`, `timeout`. */
-  call(to: NodeId, request: Uint8Array, options: AskOptions): Promise<Uint8Array> {
+  call(to: NodeId, request: Uint8Array, options: RpcOptions): Promise<Uint8Array> {
     return to === this.#peers.nodeId
       ? dispatch(this.#handlers, request)
       : this.#peers.call(to, request, options)

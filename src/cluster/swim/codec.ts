@@ -1,5 +1,5 @@
 /**
- * The messages between members as bytes (docs/internals/formats/gossip-message.md). Numbers are little-endian; `varint` is in
+ * The messages between members as bytes (docs/internals/formats/peers.md). Numbers are little-endian; `varint` is in
  * base 128; `text` and `bytes` begin with their length as varint.
  *
  *   message     = u8 version | u8 kind | u64 cluster | record from | u64 to | body | varint count | piggyback*

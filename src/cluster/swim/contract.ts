@@ -173,7 +173,7 @@ export interface GossipTimings {
 }
 
 /** For members in one region. Between distant ones, a ping and its ack must fit into `pingTimeoutMs`. */
-export const usualTimings: GossipTimings = {
+export const defaultTimings: GossipTimings = {
   periodMs: 1000,
   pingTimeoutMs: 300,
   compareMs: 2000,

@@ -42,6 +42,7 @@
 
 export { decodeMessage, encodeMessage, messageBytesMax } from './codec.ts'
 export {
+  defaultTimings,
   type Gossip,
   type GossipEvent,
   type GossipOptions,
@@ -52,6 +53,5 @@ export {
   type Message,
   type OutgoingMessage,
   type SplitRule,
-  usualTimings,
 } from './contract.ts'
 export { createGossip } from './gossip.ts'

@@ -3,7 +3,7 @@ import type { BoltSource } from '../bbolt/index.ts'
 import { type StateItem, StateItemReader } from '../mvcc/index.ts'
 import { unreadable } from './etcd-schema.ts'
 
-/** `"QRTSAVE1" | (u32 size | chunk)* | zeros`. The chunks are those of docs/internals/formats/state.md. */
+/** `"QRTSAVE1" | (u32 size | chunk)* | zeros`. The chunks are those of docs/internals/formats/keys.md. */
 const magic = 'QRTSAVE1'
 const chunkSizeMax = 16 * 1024 * 1024
 

@@ -15,7 +15,7 @@
  *
  * Files in reading order: `etcd-schema` (the buckets), `access-buckets` (users), `etcd-writer`, `etcd-reader`, `first-format`,
  * `restored-state`, `backup-content` (the last revision alone), `etcd-log` (what a copied database lacks).
- * Source: the packages storage/schema and storage/mvcc of etcd's server 3.6. docs/internals/formats/backup.md describes the
+ * Source: the packages storage/schema and storage/mvcc of etcd's server 3.6. docs/internals/formats/backups.md describes the
  * files.
  */
 export { BackupContent, type BackupRole, type BackupUser, backupUsers } from './backup-content.ts'

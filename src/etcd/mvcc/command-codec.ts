@@ -23,7 +23,7 @@ import type {
 } from './contract.ts'
 
 /**
- * Encodes commands for the log. docs/internals/formats/command.md describes each byte.
+ * Encodes commands for the log. docs/internals/formats/keys.md describes each byte.
  *   command   = u8 version | u8 kind | u8 flags (1: session, 2: access) | [session] | [access] | body of the kind
  *   session   = u64 id | varint request | varint answered below
  *   access    = varint version of the catalog entry `access`

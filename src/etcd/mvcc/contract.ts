@@ -142,7 +142,7 @@ export interface SessionStamp {
   readonly request: number
   readonly answeredBelow: number
 }
-/** The content of a log entry for this state machine. docs/internals/formats/command.md describes the bytes. */
+/** The content of a log entry for this state machine. docs/internals/formats/keys.md describes the bytes. */
 export interface Command {
   readonly session: SessionStamp | undefined
   /**

@@ -38,7 +38,7 @@
  * 13. A command with an access version has no effect if permissions have changed since they were checked.
  * 14. A long command may be paused between two steps. Until its end, reads and watchers see the revision before it.
  *
- * Files in reading order (docs/internals/formats/state.md describes the tables):
+ * Files in reading order (docs/internals/formats/keys.md describes the tables):
  * - `contract` is the interface, and `core` connects the parts.
  * - Commands: `command-codec`, `operations`, `applier`, and `describe-command` for people.
  * - Keys: `key-space` has the versions of all keys. It uses `key-index` with `key-index-builder` (live keys), `versions`

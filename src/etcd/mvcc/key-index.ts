@@ -24,7 +24,7 @@ const leafBytesMin = 1024
  * The live keys in order. The *live row* of each key says where its newest version is.
  *
  * The index exists only in memory, as in etcd, and is rebuilt from `revisions` at each start. In the store, each put
- * would change a page at a random place (docs/internals/decisions/0067). The entries lie in a few arrays outside of the
+ * would change a page at a random place (docs/internals/design/keys.md). The entries lie in a few arrays outside of the
  * JavaScript heap, so the garbage collector does not visit them.
  *
  * The structure is one sorted list of leaves with up to 256 keys each. A leaf stores its entries in order of arrival

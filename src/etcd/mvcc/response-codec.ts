@@ -9,7 +9,7 @@ import {
 import type { Applied, DeleteRangeResult, KeyValue, OperationResult, RangeResult } from './contract.ts'
 
 /**
- * Encodes the responses that the state keeps for retries. docs/internals/formats/state.md describes each byte.
+ * Encodes the responses that the state keeps for retries. docs/internals/formats/keys.md describes each byte.
  *   response = varint revision | result;  result = u8 kind | body
  */
 const kindCode = {

@@ -1,6 +1,6 @@
 /**
  * Formats of the encoded keys, of the live rows in the key index, and of the rows in `links`, `history` and `revisions`.
- * docs/internals/formats/state.md describes each byte. Each put reads and writes several rows, so this code avoids temporary
+ * docs/internals/formats/keys.md describes each byte. Each put reads and writes several rows, so this code avoids temporary
  * objects.
  */
 import {

@@ -16,7 +16,7 @@ import { responseRowKeySize, responseRowsPrefix, sessionRowKeySize, sessionRowsP
 import { prefixRange, type StateTable, type Tables } from './tables.ts'
 
 /**
- * Writes and reads snapshots, as a sequence of bytes that is cut into chunks anywhere. docs/internals/formats/state.md describes
+ * Writes and reads snapshots, as a sequence of bytes that is cut into chunks anywhere. docs/internals/formats/keys.md describes
  * each byte.
  *   snapshot = item*;  item = u8 kind | sized key | sized value
  *

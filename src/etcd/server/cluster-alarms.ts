@@ -35,7 +35,7 @@ interface Report {
 /**
  * The alarms of all members. An alarm is a state that a member detects in itself, and it ends with its cause. So each member
  * reports its alarms to the leader, which responds with those of all members. They are not in the log, because a member with a
- * full disk could not write there. Examples of the format are in docs/internals/formats/alarm-question.md.
+ * full disk could not write there. Examples of the format are in docs/internals/formats/peers.md.
  *
  *   request   u8 version = 1 | u8 kind = 3 | u64 member | u8 alarms (1 no space, 2 corrupt)
  *   response  varint count | count x (u64 member | u8 alarms), only members with alarms

@@ -21,7 +21,7 @@
  *   records.ts, backup.ts and log.ts are Quorate's own.
  * - lock.ts, election.ts: services that call the others for their client. contenders.ts has the recipe, inner-calls.ts the calls.
  * - read-scheduler.ts: keeps large reads from blocking the event loop. transaction-reads.ts: the limit for reads.
- * - lease-question.ts, cluster-alarms.ts: RPCs from members to their leader.
+ * - lease-rpc.ts, cluster-alarms.ts: RPCs from members to their leader.
  *
  * Quorate's additions to etcd's methods travel as gRPC metadata (methods.ts): sessions, which make retries safe, and reads at a
  * minimum revision.
@@ -40,7 +40,7 @@ import { innerMethods } from './inner-calls.ts'
 import { kvService } from './kv.ts'
 import { LeaderMonitor } from './leader-monitor.ts'
 import { leaseService } from './lease.ts'
-import { answerLeaseQuestion } from './lease-question.ts'
+import { handleLeaseRpc } from './lease-rpc.ts'
 import { lockService } from './lock.ts'
 import { logService } from './log.ts'
 import { maintenanceService } from './maintenance.ts'
@@ -54,7 +54,7 @@ import { watchService } from './watch.ts'
 export { catalogOf } from './catalog.ts'
 export { ClusterAlarms } from './cluster-alarms.ts'
 export { codeOfText, toGrpcError } from './error-map.ts'
-export { askAboutLeases } from './lease-question.ts'
+export { askAboutLeases } from './lease-rpc.ts'
 export { describeEntry } from './log.ts'
 export { costOf } from './methods.ts'
 export {
@@ -96,12 +96,11 @@ export function createEtcdServices(node: EtcdNode): GrpcServices {
 }
 
 function handleRpcs(node: EtcdNode): void {
-  const leases: KindHandler = (request) =>
-    answerLeaseQuestion(node, request, { timeoutMs: questionTimeoutMs })
+  const leases: KindHandler = (request) => handleLeaseRpc(node, request, { timeoutMs: questionTimeoutMs })
   const handlers = new Map([
     [rpcKinds.renewLeases, leases],
     [rpcKinds.remainingLeases, leases],
     [rpcKinds.alarms, node.maintenance.answerAlarms],
   ])
-  node.group.setQuestionHandler((request) => dispatch(handlers, request))
+  node.group.setRpcHandler((request) => dispatch(handlers, request))
 }

@@ -14,7 +14,7 @@ import {
 import { leaseTtlSecondsMax } from '../mvcc/index.ts'
 import { checkUser, leaseKeysOf, StreamUser } from './access.ts'
 import type { LeaderMonitor } from './leader-monitor.ts'
-import { askAboutLeases, leasesPerQuestionMax } from './lease-question.ts'
+import { askAboutLeases, leasesPerRpcMax } from './lease-rpc.ts'
 import {
   headerAt,
   leaseId,
@@ -30,7 +30,7 @@ import type { EtcdNode } from './node.ts'
 /** Attempts to find a free random id. */
 const idAttemptsMax = 8
 /** Keep-alives of one stream that wait for the current renewal. At half of this limit the stream stops reading. */
-const keepAlivesWaitingMax = leasesPerQuestionMax
+const keepAlivesWaitingMax = leasesPerRpcMax
 /** Leases whose keys are checked in one turn of the event loop. */
 const leasesPerTurn = 100
 

@@ -315,7 +315,7 @@ test('a cancelled snapshot stream closes the snapshot', async () => {
   assert.deepEqual(api.group.calls, ['readBarrier', 'snapshot closed'])
 })
 
-test('lease questions have the format of docs/internals/formats/lease-question.md', async () => {
+test('lease questions have the format of docs/internals/formats/peers.md', async () => {
   const api = open()
   await api.call(grantPath, encodeText('LeaseGrantRequest', '{id: 7, ttl: 60}'))
   const answer = async (question: string): Promise<string> =>

@@ -7,7 +7,7 @@ import {
   utf8Encode,
 } from '../../base/util/index.ts'
 
-/** The state of all topics at one moment, as lines of JSON. docs/internals/formats/topic-backup.md explains the fields. */
+/** The state of all topics at one moment, as lines of JSON. docs/internals/formats/backups.md explains the fields. */
 export type BackupRow =
   | HeadRow
   | CatalogRow

@@ -2,7 +2,7 @@ import type { Time } from '../../base/io/index.ts'
 import { startOfShare } from '../share-groups/index.ts'
 import { type EventLog, type PartitionState, startOfLast, unreadBytes } from '../state/index.ts'
 import { type BacklogStore, partitionName, type Topic } from './contract.ts'
-import type { EventGroup } from './partition-group.ts'
+import type { PartitionGroup } from './partition-group.ts'
 import type { Traffic } from './traffic.ts'
 
 export interface BacklogsOptions {
@@ -14,7 +14,9 @@ export interface BacklogsOptions {
   leaderOf(topic: Topic, partition: number): LeadingGroup
 }
 
-type LeadingGroup = Pick<EventGroup, 'partition' | 'propose'> & { readonly log: Pick<EventLog, 'sharesIn'> }
+type LeadingGroup = Pick<PartitionGroup, 'partition' | 'propose'> & {
+  readonly log: Pick<EventLog, 'sharesIn'>
+}
 
 /**
  * A group that commits nothing for this time, although there is something to read, has no members or is stuck. It no longer

@@ -32,7 +32,7 @@ import { CoordinatorStore } from './coordinator-store.ts'
 import { firstGroupNumber, GroupPlanner } from './group-planner.ts'
 import { runHousekeeping } from './housekeeping.ts'
 import { Outbox } from './outbox.ts'
-import type { EventGroup } from './partition-group.ts'
+import type { PartitionGroup } from './partition-group.ts'
 import { PartitionGroups } from './partition-groups.ts'
 import { ProducerIds } from './producer-ids.ts'
 import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-check.ts'
@@ -57,7 +57,7 @@ export interface BrokerOptions {
   /** Memory for the last batches of all partition Raft groups. Default: 48 MiB. */
   readonly recentBytesMax?: number
   /** Partition Raft groups that new topics use, at most. Default: 32. */
-  readonly eventGroupsMax?: number
+  readonly partitionGroupsMax?: number
 }
 
 const defaultPartitionGroups = 32
@@ -88,7 +88,7 @@ export class TopicBroker implements Broker {
   readonly #listeners = new AppendListeners()
   readonly #waiters: Waiters
   readonly #inspector: BatchInspector
-  readonly #eventGroups: PartitionGroups
+  readonly #partitionGroups: PartitionGroups
   readonly #planner: GroupPlanner
   readonly #producerIds: ProducerIds
   readonly #endWatch: () => void
@@ -113,7 +113,7 @@ export class TopicBroker implements Broker {
     this.#clientQuotas = new ConfigurationTable('client-quota/', catalog, options.logger)
     this.#waiters = new Waiters(time)
     this.#inspector = new BatchInspector(options.compression ?? noCompression, time)
-    this.#eventGroups = new PartitionGroups({
+    this.#partitionGroups = new PartitionGroups({
       ...options,
       recentBytesMax,
       directory: `${dataDirectory}/topics`,
@@ -123,16 +123,16 @@ export class TopicBroker implements Broker {
     this.#planner = new GroupPlanner({
       ...options,
       table: this.#table,
-      groupsMax: options.eventGroupsMax ?? defaultPartitionGroups,
+      groupsMax: options.partitionGroupsMax ?? defaultPartitionGroups,
     })
     this.#compactor = new Compactor({
       compression: noCompression,
       ...options,
-      groups: () => this.#eventGroups.all,
+      groups: () => this.#partitionGroups.all,
       topicById: (id) => this.topicById(id),
       isStopped: () => this.#isStopped || this.backups.areOpen,
     })
-    const firstGroup = (): EventGroup | undefined => this.#eventGroups.get(firstGroupNumber)
+    const firstGroup = (): PartitionGroup | undefined => this.#partitionGroups.get(firstGroupNumber)
     this.groups = new CoordinatorStore(firstGroup)
     this.backlogs = new Backlogs({
       time,
@@ -142,16 +142,16 @@ export class TopicBroker implements Broker {
     })
     this.transactions = new TransactionCoordinator({
       ...options,
-      group: (number) => this.#eventGroups.get(number),
+      group: (number) => this.#partitionGroups.get(number),
     })
-    this.shares = new PartitionShares(this.#eventGroups)
+    this.shares = new PartitionShares(this.#partitionGroups)
     this.#producerIds = new ProducerIds((timeoutMs) => this.awaitGroup(firstGroupNumber, timeoutMs))
     this.outbox = new Outbox({
       ...options,
       traffic: this.traffic,
       topic: (name) => this.topic(name),
       segmentsOf,
-      partitionGroup: (number) => this.#eventGroups.get(number),
+      partitionGroup: (number) => this.#partitionGroups.get(number),
       awaitGroup: (number, timeoutMs) => this.awaitGroup(number, timeoutMs),
     })
     this.backups = new TopicBackups(options, this, () => this.#compacting)
@@ -171,7 +171,7 @@ export class TopicBroker implements Broker {
     this.#ticker?.cancel()
     this.#registration?.cancel()
     this.#waiters.rejectAll(new QuorateError('stopped', 'this node is shutting down'))
-    await Promise.all([this.#eventGroups.stop(), this.#housekeeping, this.#compacting])
+    await Promise.all([this.#partitionGroups.stop(), this.#housekeeping, this.#compacting])
   }
 
   // ---- brokers ----------------------------------------------------------------------------------------------------
@@ -349,15 +349,15 @@ export class TopicBroker implements Broker {
     this.#table.changed()
     this.#groupConfigurations.changed()
     this.#clientQuotas.changed()
-    this.#eventGroups.update(this.#table.groups)
+    this.#partitionGroups.update(this.#table.groups)
     this.#waiters.poll()
   }
 
   // ---- partition Raft groups -----------------------------------------------------------------------------------------------
 
   /** The groups that run on this node. */
-  get eventGroups(): Iterable<EventGroup> {
-    return this.#eventGroups.all
+  get partitionGroups(): Iterable<PartitionGroup> {
+    return this.#partitionGroups.all
   }
 
   /** The first group starts the clock of this class, so that a node without topics does no work for them. */
@@ -386,7 +386,9 @@ export class TopicBroker implements Broker {
   /** Readers that wait for records of a group must look for its new leader when this node no longer leads it. */
   #wakeReaders(): void {
     const self = this.#options.node.group.nodeId
-    const led = [...this.#eventGroups.all].filter(({ leader }) => leader === self).map(({ number }) => number)
+    const led = [...this.#partitionGroups.all]
+      .filter(({ leader }) => leader === self)
+      .map(({ number }) => number)
     const isLost = this.#led.some((number) => !led.includes(number))
     this.#led = led
     if (isLost) this.#listeners.wakeAll()
@@ -396,7 +398,7 @@ export class TopicBroker implements Broker {
     this.#isHousekeepingDue = false
     this.#housekeeping = runHousekeeping({
       ...this.#options,
-      groups: () => this.#eventGroups.all,
+      groups: () => this.#partitionGroups.all,
       topicById: (id) => this.topicById(id),
       knowsAllTopics: () => this.#table.isWhole,
       confirmTopics: (timeoutMs) => this.confirmCatalog(timeoutMs),
@@ -414,9 +416,9 @@ export class TopicBroker implements Broker {
   }
 
   /** Resolves when this node runs the group and knows its leader. If it leads the group itself, it is ready to serve. */
-  awaitGroup(number: number, timeoutMs: number): Promise<EventGroup> {
-    const find = (): EventGroup | undefined => {
-      const group = this.#eventGroups.get(number)
+  awaitGroup(number: number, timeoutMs: number): Promise<PartitionGroup> {
+    const find = (): PartitionGroup | undefined => {
+      const group = this.#partitionGroups.get(number)
       const isLed = group?.leader === this.#options.node.group.nodeId ? group.isReady : group?.hasLeader
       return isLed === true ? group : undefined
     }
@@ -431,8 +433,8 @@ export class TopicBroker implements Broker {
     })
   }
 
-  #groupOf({ name, partitions }: Topic, partition: number): EventGroup {
-    const group = this.#eventGroups.get(partitions[partition] ?? 0)
+  #groupOf({ name, partitions }: Topic, partition: number): PartitionGroup {
+    const group = this.#partitionGroups.get(partitions[partition] ?? 0)
     if (group === undefined) {
       throw new QuorateError('not-leader', `this node does not have partition ${partition} of ${name}`)
     }
@@ -440,7 +442,7 @@ export class TopicBroker implements Broker {
     return group
   }
 
-  #leaderOf(group: EventGroup | undefined): PartitionLeader {
+  #leaderOf(group: PartitionGroup | undefined): PartitionLeader {
     if (group === undefined) return { broker: undefined, epoch: -1 }
     return { broker: this.#brokerOf(group.leader), epoch: group.term }
   }
@@ -448,7 +450,7 @@ export class TopicBroker implements Broker {
   // ---- partitions -------------------------------------------------------------------------------------------------
 
   leaderOf({ partitions }: Topic, partition: number): PartitionLeader {
-    return this.#leaderOf(this.#eventGroups.get(partitions[partition] ?? 0))
+    return this.#leaderOf(this.#partitionGroups.get(partitions[partition] ?? 0))
   }
 
   replicasOf(_topic: Topic, _partition: number): readonly number[] {

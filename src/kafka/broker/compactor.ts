@@ -9,7 +9,7 @@ import {
 } from '../segments/index.ts'
 import type { PartitionName } from '../state/index.ts'
 import type { Topic } from './contract.ts'
-import type { EventGroup } from './partition-group.ts'
+import type { PartitionGroup } from './partition-group.ts'
 import { compactionSettingsOf, hasPolicy } from './topic-cleanup.ts'
 
 export interface CompactorOptions {
@@ -19,7 +19,7 @@ export interface CompactorOptions {
   readonly logger: Logger
   readonly compression: RecordCompression
   readonly dataDirectory: string
-  groups(): Iterable<EventGroup>
+  groups(): Iterable<PartitionGroup>
   topicById(id: string): Topic | undefined
   isStopped(): boolean
 }
@@ -33,7 +33,7 @@ const freeShareMin = 2
 const retryMs = 5 * 60 * 1_000
 
 interface Candidate {
-  readonly group: EventGroup
+  readonly group: PartitionGroup
   readonly partition: PartitionName
   readonly topic: Topic
   readonly dirtyRatio: number

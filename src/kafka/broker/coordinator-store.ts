@@ -1,10 +1,10 @@
 import { QuorateError } from '../../base/util/index.ts'
 import type { CommittedOffset, PartitionName, StoredOffset } from '../state/index.ts'
 import type { GroupStore } from './contract.ts'
-import type { EventGroup } from './partition-group.ts'
+import type { PartitionGroup } from './partition-group.ts'
 
 /** The part of a partition Raft group that is used here. */
-type Coordinating = Pick<EventGroup, 'log' | 'term' | 'isReady' | 'requireReady' | 'confirm' | 'propose'>
+type Coordinating = Pick<PartitionGroup, 'log' | 'term' | 'isReady' | 'requireReady' | 'confirm' | 'propose'>
 
 type Listener = (saved: ReadonlyMap<string, Uint8Array> | undefined) => void
 

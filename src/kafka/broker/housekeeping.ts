@@ -2,13 +2,13 @@ import type { Logger, Time } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import { type EventCommand, expiredBefore, type PartitionName, type Trim } from '../state/index.ts'
 import type { Topic } from './contract.ts'
-import type { EventGroup } from './partition-group.ts'
+import type { PartitionGroup } from './partition-group.ts'
 import { retentionOf } from './topic-cleanup.ts'
 
 export interface HousekeepingOptions {
   readonly time: Time
   readonly logger: Logger
-  groups(): Iterable<EventGroup>
+  groups(): Iterable<PartitionGroup>
   topicById(id: string): Topic | undefined
   /** False if there may be topics that `topicById` does not find. */
   knowsAllTopics(): boolean
@@ -38,7 +38,7 @@ export async function runHousekeeping(options: HousekeepingOptions): Promise<voi
   }
 }
 
-async function expire(group: EventGroup, options: HousekeepingOptions): Promise<void> {
+async function expire(group: PartitionGroup, options: HousekeepingOptions): Promise<void> {
   const nowMs = options.time.wallMs()
   const trims: Trim[] = []
   for (const partition of group.log.partitions()) {
@@ -57,7 +57,7 @@ async function expire(group: EventGroup, options: HousekeepingOptions): Promise<
 }
 
 /** Deletes partitions without a topic, and what consumer groups have committed for them. */
-async function dropOrphans(group: EventGroup, options: HousekeepingOptions): Promise<void> {
+async function dropOrphans(group: PartitionGroup, options: HousekeepingOptions): Promise<void> {
   const isOrphan = (partition: PartitionName): boolean =>
     options.topicById(topicIdOf(partition)) === undefined
   const candidates = (await partitionsOf(group, options.time)).filter(isOrphan)
@@ -73,7 +73,7 @@ async function dropOrphans(group: EventGroup, options: HousekeepingOptions): Pro
 }
 
 /** The partitions of the group, and all others for which it has committed offsets. */
-async function partitionsOf({ log }: EventGroup, time: Time): Promise<PartitionName[]> {
+async function partitionsOf({ log }: PartitionGroup, time: Time): Promise<PartitionName[]> {
   const partitions = new Set(log.partitions())
   let offsets = 0
   for (const consumers of [...log.groupsWithOffsets()]) {

@@ -55,7 +55,7 @@ export {
   type TransactionStore,
 } from './contract.ts'
 export type { Outbox, StoredRecord } from './outbox.ts'
-export type { EventGroup } from './partition-group.ts'
+export type { PartitionGroup } from './partition-group.ts'
 export type { RecordRules, RefusedRecords } from './record-check.ts'
 export { hasPolicy } from './topic-cleanup.ts'
 export type { TopicRecord } from './topic-records.ts'

@@ -73,7 +73,7 @@ const rpcTimeoutMs = 10_000
 const copyTimeoutMs = 2_000
 
 /** One partition Raft group on this node: the log, the state and the files of its partitions. */
-export class EventGroup {
+export class PartitionGroup {
   readonly number: number
   readonly #options: PartitionGroupOptions
   readonly #group: Group<EventResult>
@@ -98,14 +98,14 @@ export class EventGroup {
       segments: (partition: PartitionName) => this.partition(partition).segments,
       files,
     }
-    group.setQuestionHandler((request) => servePart(request, source))
+    group.setRpcHandler((request) => servePart(request, source))
   }
 
   /** Errors: those of `startGroup`. */
   static async start(
     { number, voters }: PartitionGroupEntry,
     options: PartitionGroupOptions,
-  ): Promise<EventGroup> {
+  ): Promise<PartitionGroup> {
     const { node, disk, logger, directory, threads, recentBytesMax, appended, preferredLeader, failed } =
       options
     const replicas: FindReplicas = (...segment) =>
@@ -113,7 +113,7 @@ export class EventGroup {
     const files = new PartitionFiles({ disk, logger, directory, threads, replicas })
     const fetched = new FetchedSegments()
     let log: EventLog | undefined
-    let started: EventGroup | undefined
+    let started: PartitionGroup | undefined
     const group = await node.startGroup<EventResult, FileChanges>({
       group: number,
       voters,
@@ -136,7 +136,13 @@ export class EventGroup {
       preferredLeader,
       failed,
     })
-    started = new EventGroup(options, number, group, present(log, 'an open group has a state machine'), files)
+    started = new PartitionGroup(
+      options,
+      number,
+      group,
+      present(log, 'an open group has a state machine'),
+      files,
+    )
     return started
   }
 

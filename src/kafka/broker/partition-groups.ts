@@ -1,7 +1,7 @@
 import type { Logger, Time, Timer } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import { PartitionThreads } from '../segments/index.ts'
-import { EventGroup, type PartitionGroupOptions } from './partition-group.ts'
+import { PartitionGroup, type PartitionGroupOptions } from './partition-group.ts'
 import type { PartitionGroupEntry } from './topic-table.ts'
 
 export interface PartitionGroupsOptions
@@ -22,7 +22,7 @@ const retryMs = 5_000
 /** The partition Raft groups of this node. Every member of the cluster runs all groups that the catalog names. */
 export class PartitionGroups {
   readonly #options: PartitionGroupsOptions
-  readonly #running = new Map<number, EventGroup>()
+  readonly #running = new Map<number, PartitionGroup>()
   readonly #threads = new PartitionThreads()
   /** Groups that were started before, also those that have failed since. */
   readonly #known = new Set<number>()
@@ -35,11 +35,11 @@ export class PartitionGroups {
     this.#options = options
   }
 
-  get(number: number): EventGroup | undefined {
+  get(number: number): PartitionGroup | undefined {
     return this.#running.get(number)
   }
 
-  get all(): Iterable<EventGroup> {
+  get all(): Iterable<PartitionGroup> {
     return this.#running.values()
   }
 
@@ -83,7 +83,7 @@ export class PartitionGroups {
 
   async #startGroup(entry: PartitionGroupEntry): Promise<void> {
     const { number } = entry
-    const group = await EventGroup.start(entry, {
+    const group = await PartitionGroup.start(entry, {
       ...this.#options,
       recentBytesMax: this.#options.recentBytesMax / this.#wanted.length,
       directory: `${this.#options.directory}/${number}`,

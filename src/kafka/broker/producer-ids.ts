@@ -1,16 +1,16 @@
-import type { EventGroup } from './partition-group.ts'
+import type { PartitionGroup } from './partition-group.ts'
 
 /** Number of ids that this node reserves at once. Unused ones are lost when it stops. */
 const reservedCount = 1_000
 
 /** Gives each producer an id that is unique in the cluster. */
 export class ProducerIds {
-  readonly #firstGroup: (timeoutMs: number) => Promise<EventGroup>
+  readonly #firstGroup: (timeoutMs: number) => Promise<PartitionGroup>
   #next = 0
   #end = 0
   #reserving: Promise<void> | undefined
 
-  constructor(firstGroup: (timeoutMs: number) => Promise<EventGroup>) {
+  constructor(firstGroup: (timeoutMs: number) => Promise<PartitionGroup>) {
     this.#firstGroup = firstGroup
   }
 

@@ -1,7 +1,7 @@
 import { QuorateError } from '../../base/util/index.ts'
 import type { PartitionState, PlacedShare, SavedShare } from '../state/index.ts'
 import { partitionName, type ShareStore, type Topic } from './contract.ts'
-import type { EventGroup } from './partition-group.ts'
+import type { PartitionGroup } from './partition-group.ts'
 import type { PartitionGroups } from './partition-groups.ts'
 
 /** Each share group's place in a partition, kept in the partition Raft group of the partition. */
@@ -62,7 +62,7 @@ export class PartitionShares implements ShareStore {
     return version
   }
 
-  #require(topic: Topic, partition: number): EventGroup {
+  #require(topic: Topic, partition: number): PartitionGroup {
     const group = this.#groups.get(topic.partitions[partition] ?? 0)
     if (group === undefined)
       throw new QuorateError('not-leader', `this node does not have partition ${partition} of ${topic.name}`)

@@ -123,7 +123,7 @@ test('a member that lacks records for a moment does not pass them off as deleted
   await assert.rejects(read(kept, 2), isMissing)
 
   await machines.run(() => broker.deleteTopic('deleted', timeoutMs))
-  const groups = [...broker.eventGroups]
+  const groups = [...broker.partitionGroups]
   const isDropped = (): boolean =>
     groups.every(({ log }) => log.partition(partitionName(deleted, 0)) === undefined)
   await machines.until(isDropped, 'the records are deleted')

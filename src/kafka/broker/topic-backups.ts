@@ -7,7 +7,7 @@ import { lastOffsetOf } from '../codec/index.ts'
 import type { CommittedOffset, PartitionName } from '../state/index.ts'
 import { isEnding } from '../state/index.ts'
 import { partitionName, type Topic } from './contract.ts'
-import type { EventGroup } from './partition-group.ts'
+import type { PartitionGroup } from './partition-group.ts'
 import { hasPolicy } from './topic-cleanup.ts'
 
 interface Environment {
@@ -19,9 +19,9 @@ interface Environment {
 /** The part of the broker that backups use. */
 interface Topics {
   readonly clusterId: string
-  readonly eventGroups: Iterable<EventGroup>
+  readonly partitionGroups: Iterable<PartitionGroup>
   topics(): readonly Topic[]
-  awaitGroup(number: number, timeoutMs: number): Promise<EventGroup>
+  awaitGroup(number: number, timeoutMs: number): Promise<PartitionGroup>
   producerId(timeoutMs: number): Promise<number>
 }
 
@@ -86,14 +86,14 @@ export class TopicBackups {
 
   /**
    * Whole batches from the one with `offset` on, without those that begin at `end` or later. Undefined if the topic was deleted.
-   * `start` is its start now; if it is after `offset`, the batches begin there. Errors: those of `EventGroup.read`;
+   * `start` is its start now; if it is after `offset`, the batches begin there. Errors: those of `PartitionGroup.read`;
    * `leader-changed` if this member has got other files, or does not have all records up to `end`.
    */
   async read(
     name: PartitionName,
     { offset, end, bytesMax }: { readonly offset: number; readonly end: number; readonly bytesMax: number },
   ): Promise<{ start: number; next: number; batches: readonly Uint8Array[] } | undefined> {
-    for (const group of this.#broker.eventGroups) {
+    for (const group of this.#broker.partitionGroups) {
       const state = group.log.partition(name)
       if (state === undefined) continue
       const { startOffset: start, endOffset } = state
@@ -145,7 +145,7 @@ export class TopicBackups {
   }
 
   /** Reads everything at once, so that offsets and topics fit together. */
-  #rowsNow(groups: readonly EventGroup[], moment: Moment, producerId: number): readonly BackupRow[] {
+  #rowsNow(groups: readonly PartitionGroup[], moment: Moment, producerId: number): readonly BackupRow[] {
     const { catalog, node } = this.#environment
     const directories = directoriesOf(node.raft.configuration.context)
     const { undecided } = moment
@@ -181,7 +181,7 @@ export class TopicBackups {
       }
       names.add(`topic/${topic.name}`)
       for (const [partition, number] of topic.partitions.entries()) {
-        const group = byNumber.get(number) as EventGroup
+        const group = byNumber.get(number) as PartitionGroup
         const name = partitionName(topic, partition)
         rows.push(partitionRow(group, name, topic))
         files.set(name, new Set(compactedFiles(group, name)))
@@ -210,13 +210,13 @@ function incomplete(name: PartitionName): QuorateError {
 }
 
 /** Each compaction of a segment gives its file another number. */
-function compactedFiles({ files, log }: EventGroup, name: PartitionName): readonly number[] {
+function compactedFiles({ files, log }: PartitionGroup, name: PartitionName): readonly number[] {
   if (files.compactedEnd(name) === 0) return []
   const segments = log.partition(name)?.segments ?? []
   return segments.flatMap((segment) => files.closedSegment(name, segment)?.file || [])
 }
 
-function partitionRow(group: EventGroup, name: PartitionName, topic: Topic): PartitionRow {
+function partitionRow(group: PartitionGroup, name: PartitionName, topic: Topic): PartitionRow {
   const { startOffset: start, endOffset: end, epochs } = group.partition(name)
   const compactedEnd = group.files.compactedEnd(name)
   return {
@@ -234,7 +234,7 @@ function partitionRow(group: EventGroup, name: PartitionName, topic: Topic): Par
   }
 }
 
-function momentOf(coordinator: EventGroup | undefined): Moment {
+function momentOf(coordinator: PartitionGroup | undefined): Moment {
   const offsets = new Map<string, CommittedOffset & { readonly group: string }>()
   const add = (group: string, offset: CommittedOffset): void =>
     void offsets.set(`${offset.partition} ${group}`, { ...offset, group })
@@ -269,7 +269,7 @@ function momentOf(coordinator: EventGroup | undefined): Moment {
   }
 }
 
-function areEnded({ log }: EventGroup, { ending }: Moment): boolean {
+function areEnded({ log }: PartitionGroup, { ending }: Moment): boolean {
   for (const [transactionalId, number] of ending) {
     const transaction = log.transaction(transactionalId)?.transaction
     if (transaction?.number === number && isEnding(transaction)) return false

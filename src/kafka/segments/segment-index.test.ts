@@ -3,7 +3,7 @@ import test from 'node:test'
 import { bytesFromHex, hexFromBytes } from '../../base/util/index.ts'
 import { SegmentIndex } from './segment-index.ts'
 
-/** The example in docs/internals/formats/partition-files.md. */
+/** The example in docs/internals/formats/topics.md. */
 const example = `
   51554f52 53494458 01000000 41ca22d1
   00000000 8023f140 00000000 00000040

@@ -22,7 +22,7 @@
  * The members of a group, and what they subscribe to, are in `consumer-groups`, with the members of all other groups.
  *
  * Files in reading order: `delivery` (states of a record, limits), `share-partition` (the rules), `offset-ranges` (a state for
- * each of many records), `state-codec` (docs/internals/formats/share-partition.md).
+ * each of many records), `state-codec` (docs/internals/formats/consumer-group.md).
  *
  * Sources: KIP-932 (share groups), KIP-1191 (dead letters), and the message definitions of Kafka 4.2.
  */

@@ -1,4 +1,4 @@
-/** The saved state of a share partition: docs/internals/formats/share-partition.md. */
+/** The saved state of a share partition: docs/internals/formats/consumer-group.md. */
 import { ByteReader, ByteWriter, QuorateError } from '../../base/util/index.ts'
 import { type Delivery, done } from './delivery.ts'
 import type { OffsetRange } from './offset-ranges.ts'

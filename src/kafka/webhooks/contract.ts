@@ -12,7 +12,7 @@ export interface EndpointRequest {
   addresses(): Promise<readonly string[]>
 }
 
-export interface EndpointAnswer {
+export interface EndpointResponse {
   readonly status: number
   readonly retryAfter: string | undefined
 }
@@ -22,7 +22,7 @@ export interface EndpointClient {
   /** The addresses of a host name. */
   resolve(host: string): Promise<readonly string[]>
   /** Follows no redirect, and reads no more than the head of a response and a bounded part of its body. */
-  post(request: EndpointRequest): Promise<EndpointAnswer>
+  post(request: EndpointRequest): Promise<EndpointResponse>
 }
 
 export interface WebhookTopic {

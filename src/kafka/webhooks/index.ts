@@ -25,9 +25,9 @@
  * `wait`.
  */
 export type {
-  EndpointAnswer,
   EndpointClient,
   EndpointRequest,
+  EndpointResponse,
   WebhookCounts,
   WebhookDirectory,
 } from './contract.ts'

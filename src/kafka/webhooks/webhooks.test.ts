@@ -11,7 +11,7 @@ import { latin1FromBytes, QuorateError, utf8Encode } from '../../base/util/index
 import { committedOffsets, createTopic, KafkaClient, Producer } from '../client/index.ts'
 import { compressionCodec, writeBatch } from '../codec/index.ts'
 import { createKafkaServer, groupSettingOf } from '../server/index.ts'
-import { type EndpointAnswer, type EndpointClient, type EndpointRequest, Webhooks } from './index.ts'
+import { type EndpointClient, type EndpointRequest, type EndpointResponse, Webhooks } from './index.ts'
 
 const address: Address = { host: 'localhost', port: 9092 }
 const key = 'A'.repeat(32)
@@ -35,7 +35,7 @@ class Endpoints implements EndpointClient {
     return this.addresses.get(host) ?? ['8.8.8.8']
   }
 
-  async post({ url, headers, body, addresses }: EndpointRequest): Promise<EndpointAnswer> {
+  async post({ url, headers, body, addresses }: EndpointRequest): Promise<EndpointResponse> {
     await addresses()
     const id = headers['webhook-id'] ?? ''
     const request = { host: new URL(url).host, id, body: latin1FromBytes(body) }

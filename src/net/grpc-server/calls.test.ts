@@ -4,7 +4,7 @@ import { type ClientHttp2Session, constants } from 'node:http2'
 import test from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { callUnary, openCall, responseOf } from '../../../test/support/grpc-client.ts'
-import { startServer } from '../../../test/support/raw-grpc-client.ts'
+import { startServer } from '../../../test/support/grpc-server.ts'
 import { concatBytes, utf8Encode } from '../../base/util/index.ts'
 import {
   frameMessage,

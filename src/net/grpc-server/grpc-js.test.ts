@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { type CallOptions, Client, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js'
-import { startServer } from '../../../test/support/raw-grpc-client.ts'
+import { startServer } from '../../../test/support/grpc-server.ts'
 import {
   createHealthServices,
   GrpcError,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { callUnary, openCall } from '../../../test/support/grpc-client.ts'
-import { startServer } from '../../../test/support/raw-grpc-client.ts'
+import { startServer } from '../../../test/support/grpc-server.ts'
 import { frameMessage, type GrpcServices } from '../grpc/index.ts'
 
 const responseBytes = 1_000_000

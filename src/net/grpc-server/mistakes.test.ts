@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import http2, { type ClientHttp2Stream } from 'node:http2'
 import test from 'node:test'
 import { openCall, responseOf } from '../../../test/support/grpc-client.ts'
-import { startServer } from '../../../test/support/raw-grpc-client.ts'
+import { startServer } from '../../../test/support/grpc-server.ts'
 import {
   frameMessage,
   type GrpcMethod,

@@ -1,5 +1,5 @@
 // Clients see the same behaviour with Node's HTTP/2 library: runs the same tests with it, in this process.
-import { useHttp2Library } from '../../../test/support/raw-grpc-client.ts'
+import { useHttp2Library } from '../../../test/support/grpc-server.ts'
 
 useHttp2Library('node')
 await import('./calls.test.ts')

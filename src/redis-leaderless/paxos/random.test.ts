@@ -265,7 +265,7 @@ test('two proposers that were both interrupted leave one value, which the next o
   )
 })
 
-test('while a register moves, a change needs a majority of the old members and one of the new', () => {
+test('during a rebalance, a change needs a majority of the old replicas and one of the new', () => {
   const proposer = new Proposer<string, string>({ counter: 1, proposer: 1 }, [
     [1n, 2n, 3n],
     [3n, 4n, 5n],

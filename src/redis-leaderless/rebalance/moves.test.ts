@@ -10,7 +10,7 @@ const keysOf = (count: number): readonly string[] =>
   Array.from({ length: count }, (_, index) => `key:${index}`)
 const sumOf = (numbers: readonly number[]): number => numbers.reduce((sum, number) => sum + number, 0)
 
-test('a member that joins gets its part, a little from each of the others, and goes on after a crash', async (t) => {
+test('a node that joins gets a small share from each of the others, and resumes after a crash', async (t) => {
   if (isLeftOut(t)) return
   const { scheduler, cluster, clientAt } = await startSharded(9)
   const [keys, text] = [keysOf(5_000), 'x'.repeat(500)]
@@ -69,7 +69,7 @@ test('the replicas of a key are in different zones, and all nodes get everything
   assert.deepEqual(cluster.members.map(keyCountAt), Array(6).fill(keys.length))
 })
 
-test('a member that starts with an old catalog still knows what it has given away', async () => {
+test('a node that starts with an old catalog still knows which slots it has handed off', async () => {
   const { scheduler, cluster } = await startSharded(4)
   const member = present(cluster.members[3], 'the last member')
   cluster.crash(member)
@@ -78,7 +78,7 @@ test('a member that starts with an old catalog still knows what it has given awa
   assert.deepEqual(member.running?.store.placement, cluster.newest.placement)
 })
 
-test('new keepers know a decision that only the old ones had accepted', async () => {
+test('new replicas know a proposal that only the old ones had accepted', async () => {
   const { scheduler, cluster, clientAt, placeOf } = await startSharded(3, { kept: 2 })
   const locks = keysOf(20)
   const client = await clientAt(cluster.members[0])
@@ -143,7 +143,7 @@ for (const kept of ['all', 2] as const) {
   })
 }
 
-test('a member is not removed while the others cannot take its data, unless it is down', async () => {
+test('a node is not removed while the others cannot take its data, unless it is down', async () => {
   const { scheduler, cluster, clientAt } = await startSharded(4, { kept: 'all' })
   const [, , , leaving] = cluster.members
   const client = await clientAt(leaving)
@@ -157,7 +157,7 @@ test('a member is not removed while the others cannot take its data, unless it i
   await scheduler.complete(cluster.drain(leaving))
 })
 
-test('the others remember a removal while a member still has an old copy in a slot that it does not keep', async (t) => {
+test('the others keep a tombstone while a node still has an older hint for its slot', async (t) => {
   if (isLeftOut(t)) return
   const { scheduler, cluster, clientAt, placeOf } = await startSharded(4)
   const { replicas, others } = placeOf('a')

@@ -157,7 +157,7 @@ test('data moves between nodes that are partitioned, crash, join and leave, and 
   }
 })
 
-test('fifty members share the data, and all of them take writes on both sides of a split', async (t) => {
+test('fifty nodes share the data, and all of them take writes on both sides of a network partition', async (t) => {
   if (isLeftOut(t)) return
   const spread = await startSharded(50)
   const { scheduler, cluster } = spread

@@ -36,7 +36,7 @@ test('a rebalance begins when all nodes ask for the same replication factor', ()
   })
 })
 
-test('a move ends when every member is settled, and not before', () => {
+test('a rebalance ends when every node is settled, and not before', () => {
   const moving: Placement = { version: 1, now: 'all', next: placed.now }
   const some = reportsOf([1n, 2n, 3n])
   assert.equal(nextPlacement(moving, four, some), moving)

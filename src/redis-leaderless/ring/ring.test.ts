@@ -11,7 +11,7 @@ const membersOf = (count: number, zoneCount = 1): RingMember[] =>
     zone: zoneCount === 1 ? '' : `${index % zoneCount}`,
   }))
 
-test('ten members have about equally many slots', () => {
+test('ten nodes have about equally many slots', () => {
   const loads = new Map<string, number>()
   for (const [first] of placeSlots(membersOf(10), slotCount, 1)) {
     assert(first !== undefined)
@@ -21,7 +21,7 @@ test('ten members have about equally many slots', () => {
   assert(Math.max(...loads.values()) < (1.25 * slotCount) / 10, [...loads.values()].join(' '))
 })
 
-test('a member that joins takes over its part, a little from each of the others, and nothing else moves', () => {
+test('a node that joins takes a small share from each of the others, and nothing else moves', () => {
   const before = placeSlots(membersOf(10), slotCount, 3)
   const after = placeSlots(membersOf(11), slotCount, 3)
   const givers = new Set<string>()
@@ -38,7 +38,7 @@ test('a member that joins takes over its part, a little from each of the others,
   assert.equal(givers.size, 10)
 })
 
-test('copies are with different members, and in different zones if there are enough', () => {
+test('replicas are distinct nodes, and in distinct zones if there are enough', () => {
   for (const copies of placeSlots(membersOf(9, 3), slotCount, 3)) {
     assert.equal(new Set(copies.map(({ zone }) => zone)).size, 3)
   }
@@ -50,7 +50,7 @@ test('copies are with different members, and in different zones if there are eno
   assert.deepEqual(placeSlots([], 1, 3), [[]])
 })
 
-test('the members are listed in any order, also two that have the same point', () => {
+test('the order of the nodes does not matter, even for two that have the same point', () => {
   const members = [1021, 1270, 0].map((index) => ({ id: `member ${index}`, zone: '' }))
   assert(new Set(pointsOf(members).map(({ position }) => position)).size < 3 * 256)
   const reversed = placeSlots(members.toReversed(), slotCount, 2)
@@ -59,7 +59,7 @@ test('the members are listed in any order, also two that have the same point', (
   }
 })
 
-test('a slot has the members that a walk around the whole ring finds, also at a point and behind the last one', () => {
+test('a slot has the replicas that a walk around the whole ring finds, also at a point and behind the last one', () => {
   // The last node has points at the very positions of some slots.
   const members = [...membersOf(3), { id: 'member 2447', zone: '' }]
   const points = pointsOf(members)
@@ -80,7 +80,7 @@ test('a slot has the members that a walk around the whole ring finds, also at a 
   assert(met.atPoint > 0 && met.behindLast > 0, JSON.stringify(met))
 })
 
-test('of a million keys, none of ten members has a quarter more than the mean', (t) => {
+test('of a million keys, none of ten nodes has a quarter more than the mean', (t) => {
   if (isLeftOut(t)) return
   const placed = placeSlots(membersOf(10), slotCount, 1)
   const loads = new Map<RingMember | undefined, number>()

@@ -10,7 +10,7 @@ const textOf = (register: Cart): string => register.values.map(({ value }) => va
 const write = (register: Cart, context: Cart, actor: number, timestamp: number, value: string): Cart =>
   writeValue(register, context.seen, { actor, timestamp, value })
 
-test('writes on both sides of a cut are both there after it, and the next write replaces them', () => {
+test('writes on both sides of a network partition become siblings, and the next write replaces them', () => {
   const before = write(nothing, nothing, ada, 1, 'milk')
   const left = write(before, before, ada, 2, 'milk, bread')
   const right = write(before, before, bob, 3, 'milk, eggs')
@@ -22,7 +22,7 @@ test('writes on both sides of a cut are both there after it, and the next write 
   assert.equal(textOf(mergeValues(right, solved)), 'milk, bread, eggs')
 })
 
-test('a removal takes only what it has seen', () => {
+test('a delete removes only what it has seen', () => {
   const seen = write(nothing, nothing, ada, 1, 'milk')
   const unseen = write(seen, seen, bob, 2, 'eggs')
   const removed = removeSeen(seen, seen.seen)
@@ -30,7 +30,7 @@ test('a removal takes only what it has seen', () => {
   assert.equal(textOf(mergeValues(removed, unseen)), 'eggs')
 })
 
-test('an old copy does not bring a removed value back', () => {
+test('a stale replica does not resurrect a deleted value', () => {
   const copy = write(nothing, nothing, ada, 1, 'milk')
   const removed = removeSeen(copy, copy.seen)
   assert.equal(textOf(mergeValues(copy, removed)), '')
@@ -43,7 +43,7 @@ test('a writer that has read elsewhere replaces what it has read there', () => {
   assert.equal(textOf(mergeValues(here, there)), 'bread')
 })
 
-test('a thousand clients that take turns at all members leave no siblings', () => {
+test('a thousand clients that take turns at all nodes leave no siblings', () => {
   let registers: Cart[] = [nothing, nothing, nothing]
   for (let timestamp = 1; timestamp <= 1_000; timestamp++) {
     const at = timestamp % 3
@@ -61,7 +61,7 @@ interface Ledger {
   readonly replaced: ReadonlySet<string>
 }
 
-test('random writes, removals and merges: each member has what plain sets of all writes say', () => {
+test('random writes, deletes and merges: each node has what plain sets of all writes say', () => {
   const random = new SeededRandom(7)
   const join = (one: Ledger, other: Ledger): Ledger => ({
     known: new Set([...one.known, ...other.known]),
@@ -106,7 +106,7 @@ test('random writes, removals and merges: each member has what plain sets of all
   }
 })
 
-test('values with the same stamp have the same order on all members', () => {
+test('values with the same timestamp have the same order on all nodes', () => {
   const [left, right] = [write(nothing, nothing, ada, 1, 'milk'), write(nothing, nothing, bob, 1, 'eggs')]
   assert.equal(textOf(mergeValues(left, right)), 'milk | eggs')
   assert.equal(textOf(mergeValues(right, left)), 'milk | eggs')

@@ -5,7 +5,7 @@ import { HybridClock, type Timestamp, timestampAt, wallTimeOf } from './hybrid-c
 
 const start = Date.UTC(2026, 11, 24)
 
-test('a stamp tells the time, and thousands fit into a millisecond', () => {
+test('a timestamp tells the time, and thousands fit into a millisecond', () => {
   const clock = new HybridClock(500)
   const timestamps = Array.from({ length: 5_000 }, () => clock.next(start))
   assert.equal(wallTimeOf(timestamps[0] as Timestamp), start)
@@ -14,7 +14,7 @@ test('a stamp tells the time, and thousands fit into a millisecond', () => {
   assert(Number.isSafeInteger(timestampAt(Date.UTC(2109, 0))))
 })
 
-test('while all wall clocks stand still, a write is later than everything that its member has heard of', () => {
+test('while all wall clocks stand still, a write is later than everything that its node has received', () => {
   const random = new SeededRandom(2)
   const members = Array.from({ length: 3 }, () => {
     const clock = new HybridClock(500)
@@ -30,7 +30,7 @@ test('while all wall clocks stand still, a write is later than everything that i
   }
 })
 
-test('a wall clock that is set back by an hour does not stop the stamps from growing', () => {
+test('a wall clock that is set back by an hour does not stop the timestamps from growing', () => {
   const clock = new HybridClock(500)
   const before = clock.next(start)
   const after = clock.next(start - 3_600_000)
@@ -39,7 +39,7 @@ test('a wall clock that is set back by an hour does not stop the stamps from gro
   assert.equal(wallTimeOf(clock.next(start + 10)), start + 10)
 })
 
-test('a stamp of another actor moves the clock, unless it is too far ahead', () => {
+test('a timestamp of another actor moves the clock, unless it is too far ahead', () => {
   const clock = new HybridClock(500)
   assert(clock.accept(timestampAt(start + 400), start))
   assert(clock.next(start) > timestampAt(start + 400))
@@ -62,7 +62,7 @@ test('a clock that was ahead itself still accepts what it has already reached', 
   assert(clock.accept(ahead - 1, start))
 })
 
-test('stamps only grow over restarts, jumps of the wall clock and messages', () => {
+test('timestamps only grow over restarts, jumps of the wall clock and messages', () => {
   const random = new SeededRandom(1)
   for (let run = 0; run < 50; run++) {
     let clock = new HybridClock(500)

@@ -3,7 +3,7 @@ import test from 'node:test'
 import { SeededRandom } from '../../base/util/index.ts'
 import { boundsOf, hasExpired } from './index.ts'
 
-test('a lock has no second owner, although the clocks of its members differ and one of them is moved', () => {
+test('a lock has no second owner, although the clocks of the nodes differ and one of them is moved', () => {
   const errorMsMax = 500
   const durationMs = 10_000
   let [earliest, latest] = [Number.POSITIVE_INFINITY, 0]

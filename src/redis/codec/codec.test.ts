@@ -62,7 +62,7 @@ test('arguments of all lengths keep their bytes', () => {
   assert.deepEqual(read(sent(...args)), { requests: [args] })
 })
 
-test('a typed command has words, quotes and escapes', () => {
+test('an inline command has arguments, quotes and escapes', () => {
   const lines: readonly (readonly [string, readonly string[]])[] = [
     ['set a 1', ['set', 'a', '1']],
     ['  set\ta  "x y" ', ['set', 'a', 'x y']],

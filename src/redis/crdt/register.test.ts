@@ -42,7 +42,7 @@ function expected({ texts, additions, replaced }: Ledger): string | undefined {
   return `${added.reduce((sum, [, amount]) => sum + amount, BigInt(text ?? '0'))}`
 }
 
-test('an addition counts until a write or a removal has seen it, in any order of writes and merges', () => {
+test('an increment counts until a write or a delete has seen it, in any order of writes and merges', () => {
   for (let seed = 1; seed <= 300; seed++) {
     const random = new SeededRandom(seed)
     const members: Member[] = [1, 2, 3].map((actor) => ({

@@ -193,7 +193,7 @@ test('scores: the last one wins, and increments add up', () => {
   assert.equal(left.score('game', 'bob'), 1.2, 'as if nothing had been added before')
 })
 
-test('the longer life wins, and later a shorter one can be set', () => {
+test('the later expiry wins, and afterwards an earlier one can be set', () => {
   const [left, right] = pair()
   left.set('session', 'x')
   heal(left, right)
@@ -217,7 +217,7 @@ test('a key with two types shows the one that was changed last', () => {
   assert.equal(right.data.key('thing')?.type, undefined)
 })
 
-test('of two types that were written in the same moment, all members show the same one', () => {
+test('of two types that were written in the same moment, all replicas show the same one', () => {
   const [left, right] = pair()
   left.addMember('thing', 'member')
   clock--
@@ -274,7 +274,7 @@ test('an update that no node can have written is refused', () => {
   }
 })
 
-test('a removed key is forgotten when all members know the removal', () => {
+test('a tombstone is collected when all replicas have it', () => {
   const replica = new Replica(1)
   const { data } = replica
   replica.set('k', 'v')

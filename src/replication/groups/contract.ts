@@ -6,7 +6,7 @@ export interface CallOptions {
   readonly timeoutMs: number
 }
 
-export interface AskOptions extends CallOptions {
+export interface RpcOptions extends CallOptions {
   /** No retries, so a lost request ends with `timeout`. */
   readonly isSentOnce?: boolean
 }
@@ -18,7 +18,7 @@ export type RpcHandler = (request: Uint8Array) => Promise<Uint8Array>
 export interface PeerRpc {
   readonly nodeId: NodeId
   /** Errors: those of the handler, `no-leader` if the node cannot be reached, `overloaded`, `stopped`, `timeout`. */
-  call(to: NodeId, request: Uint8Array, options: AskOptions): Promise<Uint8Array>
+  call(to: NodeId, request: Uint8Array, options: RpcOptions): Promise<Uint8Array>
   setHandler(handler: RpcHandler): void
 }
 
@@ -118,9 +118,9 @@ export interface Group<Result> {
   /** An RPC to the leader that needs no log entry, such as a lease renewal. Errors: `leader-changed`, those of `PeerRpc.call`. */
   askLeader(request: Uint8Array, options: CallOptions): Promise<Uint8Array>
   /** An RPC to another replica of this group, leader or not. Errors: those of `PeerRpc.call`. */
-  askReplica(replica: NodeId, request: Uint8Array, options: AskOptions): Promise<Uint8Array>
+  askReplica(replica: NodeId, request: Uint8Array, options: RpcOptions): Promise<Uint8Array>
   /** `handler` serves `askLeader` while this node leads, and `askReplica`. In group 0, `PeerRpc` serves the latter. */
-  setQuestionHandler(handler: RpcHandler): void
+  setRpcHandler(handler: RpcHandler): void
 
   members(): readonly Member[]
   /** The changes resolve with the new members when the change is committed. Errors: the membership codes, those of `propose`. */

@@ -8,7 +8,7 @@ import type { Disk } from '../../base/io/index.ts'
  * - `new-cluster-forced`: `--force-new-cluster` took effect. The flag is ignored until a start without it removes the mark.
  * - `restoring`: a backup is being restored into this directory. No member starts from it.
  *
- * Format: docs/internals/formats/directory-marks.md.
+ * Format: docs/internals/formats/directory.md.
  */
 export type DirectoryMark =
   | 'state-lost'

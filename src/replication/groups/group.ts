@@ -16,7 +16,6 @@ import {
   type StorageOperation,
 } from '../raft/index.ts'
 import type {
-  AskOptions,
   CallOptions,
   Group,
   GroupMarks,
@@ -26,6 +25,7 @@ import type {
   Proposed,
   ProposeOptions,
   RpcHandler,
+  RpcOptions,
 } from './contract.ts'
 import { DiskWatch } from './disk-watch.ts'
 import { followParticipants } from './follow-participants.ts'
@@ -238,7 +238,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       readers: { size: this.#readers.size, bound: limits.readersMax },
       appliedWaiters: { size: this.#appliedWaiters.waiters.size, bound: limits.readersMax },
       inbox: { size: this.#inbox.size, bound: limits.inboxMax },
-      questions: { size: this.#rpc.pendingCount, bound: limits.questionsMax },
+      questions: { size: this.#rpc.pendingCount, bound: limits.pendingRpcsMax },
     }
   }
 
@@ -290,16 +290,16 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     return this.#callLeader('api', request, options)
   }
 
-  askReplica(replica: NodeId, request: Uint8Array, options: AskOptions): Promise<Uint8Array> {
+  askReplica(replica: NodeId, request: Uint8Array, options: RpcOptions): Promise<Uint8Array> {
     return this.#rpc.call(replica, 'replica', request, options)
   }
 
-  setQuestionHandler(handler: RpcHandler): void {
+  setRpcHandler(handler: RpcHandler): void {
     this.#handleAsLeader('api', handler)
     if (this.#context.sharedRpc === undefined) this.#rpc.handle('replica', handler)
   }
 
-  #callLeader(audience: Audience, request: Uint8Array, options: AskOptions): Promise<Uint8Array> {
+  #callLeader(audience: Audience, request: Uint8Array, options: RpcOptions): Promise<Uint8Array> {
     const { role, leader } = this.#raft
     return role === 'leader'
       ? this.#rpc.callLocal(audience, request)

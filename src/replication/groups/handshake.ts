@@ -6,7 +6,7 @@ import { readString, readStrings, writeString, writeStrings } from './wire-field
  * the protocol version. So a foreign node, a removed member, or a member that lost its disk is refused before it can vote,
  * and it learns the reason.
  *
- * Format: docs/internals/formats/peer-frame.md.
+ * Format: docs/internals/formats/peers.md.
  */
 
 export const peerProtocolVersion = 2

@@ -14,7 +14,7 @@ import {
  *
  * Shape: 8 bytes "QRTIDENT" | u8 version | u8 flags (1: ready, 2: joined, 4: data member) | u64 cluster | u64 node |
  *        u64 directory | sized member list | u32 checksum over all before
- * Format: docs/internals/formats/identity.md.
+ * Format: docs/internals/formats/directory.md.
  */
 export interface Identity {
   readonly clusterId: ClusterId

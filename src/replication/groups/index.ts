@@ -45,7 +45,6 @@
  *   `force-new-cluster`, and `restore-directory` for a start from a backup. `stopped-log` only reads a directory.
  */
 export type {
-  AskOptions,
   CallOptions,
   Group,
   GroupStatus,
@@ -56,6 +55,7 @@ export type {
   OutsideMembers,
   PeerRpc,
   Proposed,
+  RpcOptions,
 } from './contract.ts'
 export { groupProblems } from './group-status.ts'
 export { type LoggedEntry, loggedEntry } from './logged-entry.ts'

@@ -15,7 +15,7 @@ import { readString, readStrings, writeString, writeStrings } from './wire-field
  * The member list: names, addresses and roles for the ids in a raft configuration. It is the `context` of each configuration,
  * so the log and every snapshot contain it, and all nodes agree on it. `membership.ts` has the rules for its changes.
  *
- * Format: docs/internals/formats/members.md.
+ * Format: docs/internals/formats/directory.md.
  */
 
 /** A member as all nodes know it. */

@@ -72,7 +72,7 @@ export interface ForwardedCommand {
 const audiences = ['node', 'api', 'replica'] as const
 export type Audience = (typeof audiences)[number]
 
-/** Writes the fields that follow the type byte. Format: docs/internals/formats/peer-frame.md. */
+/** Writes the fields that follow the type byte. Format: docs/internals/formats/peers.md. */
 export function writeNodeMessage(writer: ByteWriter, message: NodeMessage): void {
   switch (message.kind) {
     case 'forward':

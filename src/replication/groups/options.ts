@@ -15,7 +15,7 @@ export interface GroupLimits {
   /** Messages of peers that wait for the next turn. Full: messages are dropped, and raft retransmits them. */
   readonly inboxMax: number
   /** Pending RPCs. Full: `overloaded`. */
-  readonly questionsMax: number
+  readonly pendingRpcsMax: number
   readonly commandBytesMax: number
   /** Entries in one message to a peer. */
   readonly appendBytesMax: number
@@ -54,7 +54,7 @@ export const defaultGroupLimits: GroupLimits = {
   waitingMax: 65_536,
   readersMax: 65_536,
   inboxMax: 16_384,
-  questionsMax: 16_384,
+  pendingRpcsMax: 16_384,
   commandBytesMax: 8 * 1024 * 1024,
   appendBytesMax: 1024 * 1024,
   inflightMax: 64,

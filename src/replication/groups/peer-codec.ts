@@ -60,7 +60,7 @@ export function classOf(message: PeerMessage): FrameClass {
 const scratch = new Uint8Array(1088 * 1024)
 
 /**
- * Encodes a message, in the format of docs/internals/formats/peer-frame.md. `from` and `to` are not encoded: the connection
+ * Encodes a message, in the format of docs/internals/formats/peers.md. `from` and `to` are not encoded: the connection
  * implies them. The result is valid until the next call, so the caller must copy it into frames at once.
  */
 export function encodePeerMessage(message: PeerMessage): Uint8Array {

@@ -15,7 +15,7 @@ import {
  *
  * Shape: u8 magic 0x51 | u8 version 1 | u8 class | u8 flags (1: more follows) | u32 group | u32 length |
  *        u32 payload checksum | u32 header checksum over the 16 bytes before | payload
- * Format: docs/internals/formats/peer-frame.md.
+ * Format: docs/internals/formats/peers.md.
  */
 
 /** Control frames are sent before waiting bulk frames. */

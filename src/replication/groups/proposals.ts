@@ -384,7 +384,7 @@ function unknownText(cause: string): string {
  * The payload of a log entry: a command with its time and origin.
  *
  * Shape: u8 version (1) | u53 leader time in ms | u32 u32 incarnation | u53 sequence | command. The format is frozen:
- * docs/internals/formats/command.md.
+ * docs/internals/formats/keys.md.
  *
  * The origin is the incarnation of a process and a sequence number in it. When the entry is applied, the node that accepted the
  * command uses it to find the waiting caller, whichever node led when the entry was committed.

@@ -11,7 +11,7 @@ import { readCount, readEntryId, writeEntryId } from './wire-fields.ts'
 
 /**
  * Writes the fields of a raft message that follow its type byte. `from` and `to` are left out: the connection implies them.
- * Format: docs/internals/formats/peer-frame.md.
+ * Format: docs/internals/formats/peers.md.
  */
 export function writeRaftMessage(writer: ByteWriter, message: Message): void {
   switch (message.kind) {

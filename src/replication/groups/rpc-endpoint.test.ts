@@ -15,7 +15,7 @@ function open() {
   const failures: unknown[] = []
   const rpc = new RpcEndpoint({
     time,
-    limits: { tickMs: 100, electionTicks: 10, questionsMax: 2 },
+    limits: { tickMs: 100, electionTicks: 10, pendingRpcsMax: 2 },
     seed: 0,
     send: (to, message) => to !== 9n && sent.push({ ...message, tick: Math.round(scheduler.now / 100) }) > 0,
     failed: (error) => failures.push(error),

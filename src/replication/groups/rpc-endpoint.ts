@@ -1,6 +1,6 @@
 import type { Time, Timer } from '../../base/io/index.ts'
 import { emptyBytes, isQuorateError, type NodeId, noNode, QuorateError } from '../../base/util/index.ts'
-import type { AskOptions, RpcHandler } from './contract.ts'
+import type { RpcHandler, RpcOptions } from './contract.ts'
 import type { Audience, NodeMessage } from './node-message-codec.ts'
 import type { GroupLimits } from './options.ts'
 import { refusalText, stoppedError } from './refusals.ts'
@@ -11,7 +11,7 @@ type Response = Extract<NodeMessage, { kind: 'rpcResponse' }>
 
 export interface RpcEndpointOptions {
   readonly time: Time
-  readonly limits: Pick<GroupLimits, 'tickMs' | 'electionTicks' | 'questionsMax'>
+  readonly limits: Pick<GroupLimits, 'tickMs' | 'electionTicks' | 'pendingRpcsMax'>
   /** A u32 that differs in each run of the process, so that a late response to an earlier run matches no call. */
   readonly seed: number
   /** Returns false if the message was dropped. */
@@ -47,7 +47,7 @@ export class RpcEndpoint {
 
   constructor(options: RpcEndpointOptions) {
     this.#options = options
-    this.#waiting = new WaitingList(options.limits.questionsMax)
+    this.#waiting = new WaitingList(options.limits.pendingRpcsMax)
     this.#lastId = options.seed >>> 2
   }
 
@@ -60,7 +60,7 @@ export class RpcEndpoint {
   }
 
   /** Errors: those of the handler, `no-leader` if `to` cannot be reached, `overloaded`, `stopped`, `timeout`. */
-  call(to: NodeId, audience: Audience, bytes: Uint8Array, options: AskOptions): Promise<Uint8Array> {
+  call(to: NodeId, audience: Audience, bytes: Uint8Array, options: RpcOptions): Promise<Uint8Array> {
     const { time, limits, send } = this.#options
     if (this.#isStopped) return Promise.reject(stoppedError())
     if (to === noNode) return Promise.reject(new QuorateError('no-leader', refusalText('no-leader')))

@@ -4,7 +4,7 @@ import { scan, writeChunks } from './snapshot-file.ts'
 
 /**
  * The file `live-keys` of a data directory. An orderly stop writes the live keys there, and the next start reads them instead of
- * the whole store. docs/internals/formats/live-keys.md has every byte.
+ * the whole store. docs/internals/formats/keys.md has every byte.
  *
  *   file:   header chunk* trailer           chunk and trailer as in a snapshot file
  *   header: magic[8] version:u16 0:u16 size:u32 state[size] checksum:u32

@@ -15,7 +15,7 @@ import { bytesFromHex, emptyBytes, hexFromBytes, utf8Encode } from '../../base/u
 import type { SimulatedDisk } from '../../testing/simulator/disk.ts'
 import { type EntryId, encodeConfiguration, entryKind } from '../raft/index.ts'
 
-// Files of format version 1, as described in docs/internals/formats/log-segment.md and hard-state.md. Every later build must open
+// Files of format version 1, as described in docs/internals/formats/log.md. Every later build must open
 // them.
 const folder = join(import.meta.dirname, 'testdata', 'format-1')
 const names = ['0000000000000001.wal', '0000000000000002.wal', 'hard-state'] as const

@@ -11,7 +11,7 @@ import {
 import type { SnapshotMetadata } from '../raft/index.ts'
 
 /**
- * The format of a snapshot file; docs/internals/formats/snapshot.md has every byte.
+ * The format of a snapshot file; docs/internals/formats/log.md has every byte.
  *
  *   file:    header chunk* trailer
  *   header:  magic[8] version:u16 0:u16 size:u32 cluster:u64 group:u32 chain:u32 index:u53 term:u53

@@ -314,7 +314,7 @@ test('a truncated file, or one with extra bytes, is not listed', async () => {
   assert.deepEqual(await contentOf(store, store.list()[0] as SnapshotFile), expectedContent(7))
 })
 
-// Positions in the snapshot of `markAt` and `chunksOf`; see docs/internals/formats/snapshot.md.
+// Positions in the snapshot of `markAt` and `chunksOf`; see docs/internals/formats/log.md.
 const at = { headerSize: 12, contextSize: 64, firstVoter: 68, headerChecksum: 105, firstChunk: 109 }
 
 /** Returns the bytes with a changed number, and with a correct checksum for the header or trailer. */
@@ -714,7 +714,7 @@ test('a failed save frees its space and keeps the older snapshot', async () => {
   assert.equal((await disk.list(directory)).length, 2)
 })
 
-test('a snapshot file equals the example in docs/internals/formats/snapshot.md', async () => {
+test('a snapshot file equals the example in docs/internals/formats/log.md', async () => {
   const disk = createDisk()
   const store = await openSnapshotStore({
     disk,

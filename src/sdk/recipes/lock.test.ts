@@ -118,7 +118,7 @@ test('the time of a lease counts from before a renewal was sent', () =>
     const startMs = scheduler.now
     const held = await lock('jobs', { ttlSeconds: 12 })
     // The renewal after four seconds gets its response after seven.
-    program.answerMs = 2_900
+    program.responseMs = 2_900
     await scheduler.wait(7_200)
     program.isCut = true
     await aborted(held.signal)
@@ -128,7 +128,7 @@ test('the time of a lease counts from before a renewal was sent', () =>
 
 test('a program that was paused while it got the lock does not believe that it has it', () =>
   run(async ({ lock }, program, server) => {
-    program.answerMs = 100
+    program.responseMs = 100
     const waiting = assert.rejects(lock('jobs', { ttlSeconds: 2 }), { code: 'lease-not-found' })
     while (server.core.revision === 1) await server.scheduler.wait(1)
     program.machine.pause()

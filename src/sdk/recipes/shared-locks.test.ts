@@ -65,7 +65,7 @@ test('a barrier opens when all have come, and not before', () =>
 test('a barrier does not open because the history was compacted', () =>
   run(async ({ barrier }, program, server) => {
     const writer = server.open('writer')
-    program.answerMs = 1_000
+    program.responseMs = 1_000
     const early = assert.rejects(barrier('start', 2, { waitMs: 10_000 }), { code: 'timeout' })
     for (let i = 0; i < 100; i++) await writer.compact((await writer.put('other', '')).revision)
     await early

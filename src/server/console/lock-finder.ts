@@ -29,7 +29,7 @@ const readsAtOnce = 8
 const contendersMax = 20
 const valueBytesMax = 200
 /** As many leases as one RPC to the leader may have. */
-const leasesPerQuestionMax = 1_024
+const leasesPerRpcMax = 1_024
 
 interface Names {
   /** Sorted. */
@@ -108,7 +108,7 @@ export class LockFinder {
     const leases = new Set(locks.flatMap(({ contenders }) => contenders.map(({ lease }) => lease)))
     leases.delete('0')
     // The owners come first in each lock, but there may be too many who wait.
-    const asked = [...leases].slice(0, leasesPerQuestionMax)
+    const asked = [...leases].slice(0, leasesPerRpcMax)
     if (asked.length === 0) return locks
     const left = await this.#leases
       .secondsLeft(asked.map((lease) => BigInt.asUintN(64, BigInt(lease))))

@@ -7,7 +7,7 @@ import {
 } from 'node:http'
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
 import { isIP, isIPv6, type LookupFunction } from 'node:net'
-import type { EndpointAnswer, EndpointClient, EndpointRequest } from '../../kafka/webhooks/index.ts'
+import type { EndpointClient, EndpointRequest, EndpointResponse } from '../../kafka/webhooks/index.ts'
 import { quorateVersion } from '../wiring/index.ts'
 
 /** A response is discarded. The connection of one that is longer or slower cannot be used again. */
@@ -42,7 +42,7 @@ export class NodeEndpointClient implements EndpointClient {
     return addresses.map(({ address }) => address)
   }
 
-  async post(request: EndpointRequest): Promise<EndpointAnswer> {
+  async post(request: EndpointRequest): Promise<EndpointResponse> {
     // Node calls `lookup` only for names.
     if (isIP(new URL(request.url).hostname.replace(/^\[|\]$/g, '')) !== 0) await request.addresses()
     try {
@@ -59,7 +59,7 @@ export class NodeEndpointClient implements EndpointClient {
     this.#https.destroy()
   }
 
-  #postOnce({ url, headers, body, signal, addresses }: EndpointRequest): Promise<EndpointAnswer> {
+  #postOnce({ url, headers, body, signal, addresses }: EndpointRequest): Promise<EndpointResponse> {
     const isSecure = new URL(url).protocol === 'https:'
     const options: RequestOptions = {
       method: 'POST',

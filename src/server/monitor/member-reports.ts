@@ -23,7 +23,7 @@ const shareMs = 500
 
 /**
  * The status of all members, for the web console. The RPCs are sent only while a console is open. Example of a request in
- * docs/internals/formats/report-question.md.
+ * docs/internals/formats/peers.md.
  *
  *   request   u8 version = 1 | u8 kind = 4
  *   response  a MemberReport as JSON

@@ -31,7 +31,7 @@ export interface Measured {
 
 /**
  * The text of /metrics. A metric with the same meaning as in etcd has etcd's name, so that etcd's dashboards and alerts work.
- * Others begin with `quorate_`. docs/operate/health.md lists all metrics.
+ * Others begin with `quorate_`. docs/reference/metrics.md lists all metrics.
  */
 export function metricsText(measured: Measured): string {
   return metricText([

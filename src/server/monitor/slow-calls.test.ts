@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { ManualTime } from '../../../test/support/etcd-api.ts'
-import { recordingLogger } from '../../../test/support/raw-grpc-client.ts'
+import { recordingLogger } from '../../../test/support/grpc-server.ts'
 import type { GrpcMethod, GrpcUnaryCall } from '../../net/grpc/index.ts'
 import { withSlowCallsLogged } from './slow-calls.ts'
 

@@ -1,6 +1,6 @@
 import type { Time } from '../../base/io/index.ts'
 import {
-  type EventGroup,
+  type PartitionGroup,
   partitionName,
   type Topic,
   type TopicBroker,
@@ -77,7 +77,7 @@ export class TopicMeasures {
     let consumerGroups = 0
     let duplicateBatches = 0
     let damagedSegments = 0
-    for (const { log, files } of this.#broker.eventGroups) {
+    for (const { log, files } of this.#broker.partitionGroups) {
       damagedSegments += files.damagedSegments
       for (const _ of log.groupsWithOffsets()) consumerGroups++
       duplicateBatches += log.duplicateBatches
@@ -101,13 +101,15 @@ export class TopicMeasures {
 
   async #readOffsets(topics: readonly Topic[]): Promise<readonly PartitionOffsets[]> {
     const offsets: PartitionOffsets[] = []
-    const eventGroups = this.#eventGroups()
+    const partitionGroups = this.#partitionGroups()
     let left = sliceSize
     for (const topic of topics) {
       for (const [partition, number] of topic.partitions.entries()) {
-        const eventGroup = eventGroups.get(number)
-        if (eventGroup?.isReady === true) {
-          const { startOffset: start, endOffset: end } = eventGroup.partition(partitionName(topic, partition))
+        const partitionGroup = partitionGroups.get(number)
+        if (partitionGroup?.isReady === true) {
+          const { startOffset: start, endOffset: end } = partitionGroup.partition(
+            partitionName(topic, partition),
+          )
           offsets.push({ topic: topic.name, partition, start, end })
         }
         left = await this.#endSlice(left)
@@ -118,8 +120,8 @@ export class TopicMeasures {
 
   /** The ends of partitions that other members lead may be slightly behind. */
   async #readLags(topics: readonly Topic[]): Promise<readonly ConsumerLag[]> {
-    const eventGroups = this.#eventGroups()
-    const coordinator = eventGroups.get(firstGroupNumber)
+    const partitionGroups = this.#partitionGroups()
+    const coordinator = partitionGroups.get(firstGroupNumber)
     if (coordinator?.isReady !== true) return []
     const byId = new Map(topics.map((topic) => [topic.id, topic]))
     const lags: ConsumerLag[] = []
@@ -129,9 +131,9 @@ export class TopicMeasures {
         const [id = '', number] = name.split('-')
         const topic = byId.get(id)
         const partition = Number(number)
-        const eventGroup = eventGroups.get(topic?.partitions[partition] ?? 0)
-        if (topic !== undefined && eventGroup !== undefined) {
-          const records = Math.max(0, eventGroup.partition(name).endOffset - committed)
+        const partitionGroup = partitionGroups.get(topic?.partitions[partition] ?? 0)
+        if (topic !== undefined && partitionGroup !== undefined) {
+          const records = Math.max(0, partitionGroup.partition(name).endOffset - committed)
           lags.push({ group, topic: topic.name, partition, committed, records })
         }
         left = await this.#endSlice(left)
@@ -146,7 +148,7 @@ export class TopicMeasures {
     return sliceSize
   }
 
-  #eventGroups(): ReadonlyMap<number, EventGroup> {
-    return new Map([...this.#broker.eventGroups].map((group) => [group.number, group]))
+  #partitionGroups(): ReadonlyMap<number, PartitionGroup> {
+    return new Map([...this.#broker.partitionGroups].map((group) => [group.number, group]))
   }
 }

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
-import { recordingLogger } from '../../../test/support/raw-grpc-client.ts'
+import { recordingLogger } from '../../../test/support/grpc-server.ts'
 import type { Address, Connection, Network } from '../../base/io/index.ts'
 import {
   type CertificateOptions,

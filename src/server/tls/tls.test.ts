@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { connect } from 'node:tls'
-import { recordingLogger } from '../../../test/support/raw-grpc-client.ts'
+import { recordingLogger } from '../../../test/support/grpc-server.ts'
 import {
   type CertificateOptions,
   createCertificate,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { checkShared } from './check-redis.ts'
+import { checkRedis } from './check-redis.ts'
 import { counterPromises } from './check-redis-counters.ts'
 import { itemPromises } from './check-redis-items.ts'
 import { agreedPromises } from './check-redis-locks.ts'
@@ -15,7 +15,7 @@ const final: FinalData = {
 const nothing: SharedHistory = { texts: [], amounts: [], items: [], sessions: [], agreed: [], final }
 
 function promisesOf(history: Partial<SharedHistory>): string[] {
-  return checkShared({ ...nothing, ...history }).map(({ promise }) => promise)
+  return checkRedis({ ...nothing, ...history }).map(({ promise }) => promise)
 }
 
 /** Such as `a 1-2 write x`: at copy a, called at 1, answered at 2. `a 1-` has no reply. */

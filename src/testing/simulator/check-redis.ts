@@ -6,7 +6,7 @@ import type { Violation } from './history.ts'
 import type { SharedHistory } from './redis-history.ts'
 
 /** Checks what the Redis clients of a run saw. */
-export function checkShared(history: SharedHistory): Violation[] {
+export function checkRedis(history: SharedHistory): Violation[] {
   return [
     ...checkRedisStrings(history),
     ...checkRedisCounters(history),

@@ -107,7 +107,7 @@ function groupLimitsOf(tuning: ServerTuning): Partial<GroupLimits> {
     readersMax: queueMax,
     // A smaller inbox might never hold one message of each peer.
     inboxMax: Math.max(16, queueMax),
-    questionsMax: queueMax,
+    pendingRpcsMax: queueMax,
     uncommittedBytesMax: tuning.uncommittedBytesMax,
   }
 }

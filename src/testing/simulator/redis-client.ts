@@ -14,7 +14,7 @@ export interface RedisMember {
 }
 
 /** The records of all Redis clients of a run. */
-export interface SharedRecords {
+export interface RedisRecords {
   readonly texts: TextCall[]
   readonly amounts: AmountCall[]
   readonly items: ItemCall[]
@@ -30,7 +30,7 @@ export interface RedisClientSetup {
   readonly members: () => readonly RedisMember[]
   /** The name of the data on which a request has run. Call it before the request, and its result after the reply. */
   readonly traceCopy: (member: RedisMember) => () => string
-  readonly records: SharedRecords
+  readonly records: RedisRecords
   readonly thinkMs: number
   /** The first request of each connection. It fails until the user exists. */
   readonly login?: readonly string[] | undefined
@@ -59,7 +59,7 @@ interface Performed extends SharedCall {
 }
 
 /** A client that writes to any member, whatever state the cluster is in, and notes what it did and saw. */
-export class SharedClient {
+export class RedisClient {
   readonly #setup: RedisClientSetup
   #connected: { readonly connection: RedisConnection; readonly member: RedisMember } | undefined
   #count = 0

@@ -4,7 +4,7 @@ import type { SimulatedCluster } from './cluster.ts'
 import type { ClusterNode } from './cluster-node.ts'
 import type { Violation } from './history.ts'
 import { SimulatedProcess } from './process.ts'
-import { errorOf, type RedisMember, SharedClient, type SharedRecords } from './redis-client.ts'
+import { errorOf, RedisClient, type RedisMember, type RedisRecords } from './redis-client.ts'
 import { RedisConnection } from './redis-connection.ts'
 import { type Contents, convergence, dataOf, differenceOf, readContents } from './redis-contents.ts'
 import type { FinalData, SharedHistory } from './redis-history.ts'
@@ -24,8 +24,8 @@ export class RedisLoad {
   readonly #cluster: SimulatedCluster
   readonly #servers: RedisServers
   readonly #network: ReturnType<SimulatedCluster['network']['attach']>
-  readonly #clients: readonly SharedClient[]
-  readonly #records: SharedRecords = { texts: [], amounts: [], items: [], sessions: [], agreed: [] }
+  readonly #clients: readonly RedisClient[]
+  readonly #records: RedisRecords = { texts: [], amounts: [], items: [], sessions: [], agreed: [] }
   /** The names of the data directories. */
   readonly #copies = new Map<object, string>()
   /** With sharded data: for each request the replicas on which it may have run. */
@@ -41,7 +41,7 @@ export class RedisLoad {
     this.#clients = Array.from(
       { length: clientCount },
       (_, i) =>
-        new SharedClient({
+        new RedisClient({
           name: `r${i + 1}`,
           scheduler,
           network: this.#network,

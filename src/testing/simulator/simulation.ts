@@ -11,7 +11,7 @@ import { checkHashes } from './check-hash.ts'
 import { checkKv, type KvHistory } from './check-kv.ts'
 import { checkLeases, type LeasePeace, type LeaseRecord } from './check-lease.ts'
 import { checkLinkedRecords } from './check-linked-records.ts'
-import { checkShared } from './check-redis.ts'
+import { checkRedis } from './check-redis.ts'
 import { checkSessions, type NumberedRequest } from './check-session.ts'
 import { checkTopicTransactions } from './check-topic-transactions.ts'
 import { checkTopics, type TopicHistory } from './check-topics.ts'
@@ -87,7 +87,7 @@ export function checkHistory(history: RunHistory): Violation[] {
           ...checkTopicTransactions(topics),
           ...checkLinkedRecords(log, topics),
         ]),
-    ...(shared === undefined ? [] : checkShared(shared)),
+    ...(shared === undefined ? [] : checkRedis(shared)),
   ]
 }
 

@@ -14,7 +14,7 @@ import type { ClientTime } from './scheduler.ts'
 export const topicName = 'events'
 export const kafkaPort = 9092
 /** How long a client waits for a response. */
-export const answerTimeoutMs = 3_000
+export const responseTimeoutMs = 3_000
 /** The time limit that a client sends. It is shorter, so that the server's own error arrives in time. */
 export const serverTimeoutMs = 2_000
 
@@ -142,7 +142,7 @@ export class TopicClient {
   ): Promise<Response> {
     try {
       const connection = await this.#connect(host)
-      return await connection.call(call, request, answerTimeoutMs)
+      return await connection.call(call, request, responseTimeoutMs)
     } catch (error) {
       if (isQuorateError(error)) this.forget()
       throw error

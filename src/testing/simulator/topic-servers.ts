@@ -44,7 +44,7 @@ export class TopicServers {
       // With little memory, consumers read the files. With a little more, the memory of batches is reused again and again.
       recentBytesMax: seed % 2 === 0 ? 8_000 : 30_000,
       // Each group costs as much as group 0.
-      eventGroupsMax: Math.min(2, this.partitions),
+      partitionGroupsMax: Math.min(2, this.partitions),
     }
   }
 
@@ -108,7 +108,7 @@ export class TopicServers {
   /** Reads everything from the files of a server, which repairs what is damaged there. Returns false if it cannot do that now. */
   async readFiles(server: string): Promise<boolean> {
     try {
-      for (const { log, files } of this.#brokers.get(server)?.eventGroups ?? []) {
+      for (const { log, files } of this.#brokers.get(server)?.partitionGroups ?? []) {
         for (const name of log.partitions()) {
           const segments = log.partition(name)?.segments ?? []
           for (let offset = segments[0]?.baseOffset ?? 0; offset < files.endOffset(name); ) {

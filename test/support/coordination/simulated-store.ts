@@ -129,7 +129,7 @@ export class SimulatedProgram implements KeyStore {
   /** The share of calls whose request or answer is lost. */
   lossRate = 0
   /** Time that each answer takes in addition. */
-  answerMs = 0
+  responseMs = 0
   watchCount = 0
   readonly closing: AbortController = new AbortController()
   readonly #server: SimulatedStore
@@ -303,7 +303,7 @@ export class SimulatedProgram implements KeyStore {
       )
       const isLost = (): boolean => this.isCut || random.chance(this.lossRate / 2)
       const answer = (settle: () => void): void => {
-        if (!isLost()) process.after(this.answerMs + delayMsMax * random.unit(), settle)
+        if (!isLost()) process.after(this.responseMs + delayMsMax * random.unit(), settle)
       }
       scheduler.after(delayMsMax * random.unit(), () => {
         if (isLost()) return

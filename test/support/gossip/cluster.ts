@@ -1,6 +1,7 @@
 import { assert, type NodeId, present, SeededRandom } from '../../../src/base/util/index.ts'
 import { decodeMessage, encodeMessage } from '../../../src/cluster/swim/codec.ts'
 import {
+  defaultTimings,
   type Gossip,
   type GossipEvent,
   type GossipOptions,
@@ -8,13 +9,12 @@ import {
   type GossipTimings,
   type Message,
   type SplitRule,
-  usualTimings,
 } from '../../../src/cluster/swim/contract.ts'
 import { type Core, createCore } from '../../../src/cluster/swim/core.ts'
 import { gossipFromCore } from '../../../src/cluster/swim/gossip.ts'
 
-export const periodMs: number = usualTimings.periodMs
-export const testTimings: GossipTimings = { ...usualTimings, forgetMs: 600_000 }
+export const periodMs: number = defaultTimings.periodMs
+export const testTimings: GossipTimings = { ...defaultTimings, forgetMs: 600_000 }
 
 /** A member with the process that runs it now, if any. */
 export interface TestMember {

@@ -7,17 +7,17 @@ import type { EtcdNode } from './node.ts'
 
 /**
  * Only the leader knows the remaining time of leases. Any member can ask it, and it responds without a log entry. Examples of
- * the format are in docs/internals/formats/lease-question.md.
+ * the format are in docs/internals/formats/peers.md.
  *
  *   request   u8 version = 1 | u8 kind (1 renew, 2 remaining) | varint count | count x u64 lease id
  *   response  count x varint: 0 for an unknown lease, else 1 + whole seconds left
  */
 
-export const leasesPerQuestionMax = 1024
+export const leasesPerRpcMax = 1024
 
 const version = 1
-export type LeaseQuestion = 'renew' | 'remaining'
-const kinds: Readonly<Record<LeaseQuestion, number>> = {
+export type LeaseRpc = 'renew' | 'remaining'
+const kinds: Readonly<Record<LeaseRpc, number>> = {
   renew: rpcKinds.renewLeases,
   remaining: rpcKinds.remainingLeases,
 }
@@ -33,7 +33,7 @@ const retryDelayMs = 50
  */
 export async function askAboutLeases(
   node: LeaseNode,
-  request: LeaseQuestion,
+  request: LeaseRpc,
   leases: readonly LeaseId[],
   options: CallOptions,
 ): Promise<(number | undefined)[]> {
@@ -44,7 +44,7 @@ export async function askAboutLeases(
     const left = { timeoutMs: Math.max(endMs - time.monotonicMs(), 1) }
     try {
       const response = group.isSettledLeader
-        ? await answerLeaseQuestion(node, encoded, left)
+        ? await handleLeaseRpc(node, encoded, left)
         : await group.askLeader(encoded, left)
       return decodeResponse(response, leases.length)
     } catch (error) {
@@ -67,7 +67,7 @@ export async function askAboutLeases(
  * Runs on the leader. The quorum round begins after the request has arrived. So a leader that has been replaced renews
  * nothing. The round also waits until all committed entries are applied, so a lease that is missing here does not exist.
  */
-export async function answerLeaseQuestion(
+export async function handleLeaseRpc(
   node: LeaseNode,
   bytes: Uint8Array,
   options: CallOptions,
@@ -107,7 +107,7 @@ async function resetCheckpoints(
     throw new QuorateError('leader-changed', 'the renewal was not committed by this leader')
 }
 
-function lookUp(node: LeaseNode, kind: LeaseQuestion, leases: readonly LeaseId[]): (number | undefined)[] {
+function lookUp(node: LeaseNode, kind: LeaseRpc, leases: readonly LeaseId[]): (number | undefined)[] {
   if (!node.group.isSettledLeader)
     throw new QuorateError('leader-changed', 'another member is the leader now')
   const nowMs = node.time.monotonicMs()
@@ -123,7 +123,7 @@ function remaining(node: LeaseNode, id: LeaseId, nowMs: number): number | undefi
   return lease?.remainingSeconds
 }
 
-function encodeRequest(request: LeaseQuestion, leases: readonly LeaseId[]): Uint8Array {
+function encodeRequest(request: LeaseRpc, leases: readonly LeaseId[]): Uint8Array {
   const writer = new ByteWriter(4 + 8 * leases.length)
   writer.u8(version)
   writer.u8(kinds[request])
@@ -132,14 +132,14 @@ function encodeRequest(request: LeaseQuestion, leases: readonly LeaseId[]): Uint
   return writer.copy()
 }
 
-function decodeRequest(bytes: Uint8Array): { kind: LeaseQuestion; leases: LeaseId[] } {
+function decodeRequest(bytes: Uint8Array): { kind: LeaseRpc; leases: LeaseId[] } {
   const reader = new ByteReader(bytes)
   const given = reader.u8()
   if (given !== version) throw new QuorateError('format-unsupported', `lease question of version ${given}`)
   const number = reader.u8()
   const kind = number === kinds.renew ? 'renew' : number === kinds.remaining ? 'remaining' : undefined
   const count = reader.varint()
-  if (kind === undefined || count > leasesPerQuestionMax || reader.remaining !== 8 * count) {
+  if (kind === undefined || count > leasesPerRpcMax || reader.remaining !== 8 * count) {
     throw new QuorateError('frame-malformed', 'a lease question has an unknown kind or a wrong length')
   }
   const leases: LeaseId[] = []

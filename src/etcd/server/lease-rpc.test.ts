@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isQuorateError } from '../../base/util/index.ts'
-import { askAboutLeases } from './lease-question.ts'
+import { askAboutLeases } from './lease-rpc.ts'
 import type { EtcdNode } from './node.ts'
 
 /** A leader of term 1 with one checkpointed lease. The entry that resets the checkpoint is committed in `entryTerm`. */
