@@ -6,5 +6,5 @@
  *
  * Files: `contract`, `catalog`. Format: docs/internals/formats/catalog.md.
  */
-export { Catalog, type CatalogLog, type CatalogPlan, type CommitOptions } from './catalog.ts'
+export { Catalog } from './catalog.ts'
 export type { CatalogAddition, CatalogChange, CatalogEntry, CatalogReads } from './contract.ts'

@@ -13,8 +13,6 @@
  */
 export {
   GossipMember,
-  type GossipMemberOptions,
-  type GossipReport,
   type KnownMember,
 } from './gossip-member.ts'
 export { Liveness } from './liveness.ts'

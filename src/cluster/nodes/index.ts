@@ -17,4 +17,4 @@
  */
 export { type Cluster, type ClusterOptions, openCluster } from './cluster.ts'
 export { membersViewOf } from './members-view.ts'
-export type { ClusterNode, NodeTable } from './node-table.ts'
+export type { NodeTable } from './node-table.ts'

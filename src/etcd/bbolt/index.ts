@@ -18,5 +18,5 @@
  * Source: go.etcd.io/bbolt 1.4 (page.go, meta.go, tx_check.go).
  * Not included: changes of an existing file, buckets in buckets, and the list of free pages, which only a change needs.
  */
-export { type BoltPair, BoltReader, type BoltSource } from './reader.ts'
+export { BoltReader, type BoltSource } from './reader.ts'
 export { BoltWriter } from './writer.ts'

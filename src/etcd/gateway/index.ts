@@ -20,6 +20,6 @@
  * Not implemented: websockets, which etcd accepts for streams.
  */
 export type { BrowserRules } from './browser-rules.ts'
-export { Gateway, type GatewayOptions } from './gateway.ts'
+export { Gateway } from './gateway.ts'
 export { createClientHandler } from './http-handler.ts'
 export { createReflectionServices } from './reflection.ts'

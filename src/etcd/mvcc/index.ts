@@ -57,7 +57,7 @@
  */
 
 export { leaseTtlSecondsMax } from './applier.ts'
-export { accessEntryName, additionName, currentAccessVersion } from './catalog.ts'
+export { additionName, currentAccessVersion } from './catalog.ts'
 export { commandVersion, decodeCommand, encodeCommand, transactionDepthMax } from './command-codec.ts'
 export type {
   Applied,
@@ -84,7 +84,6 @@ export type {
   SortTarget,
   TransactionOperation,
   TransactionResult,
-  TransactionSink,
   WatchCreate,
   WatchEvent,
   WatchOutput,

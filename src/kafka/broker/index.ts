@@ -46,7 +46,6 @@ export {
   type Configuration,
   type FoundRecord,
   type GroupStore,
-  type JoinTransaction,
   type PartitionLeader,
   partitionName,
   type ShareStore,
@@ -54,7 +53,7 @@ export {
   type TopicConfiguration,
   type TransactionStore,
 } from './contract.ts'
-export type { Outbox, StoredRecord } from './outbox.ts'
+export type { Outbox } from './outbox.ts'
 export type { PartitionGroup } from './partition-group.ts'
 export type { RecordRules, RefusedRecords } from './record-check.ts'
 export { hasPolicy } from './topic-cleanup.ts'

@@ -50,23 +50,15 @@
 export {
   type DescribedGroup,
   defaultGroupLimits,
-  type GroupLimits,
-  type GroupState,
   type JoinRequest,
   type JoinResult,
-  type LeaveRequest,
-  type LeaveResult,
-  type ListedGroup,
   type MemberRequest,
   type RebalanceEvent,
-  type SyncRequest,
   type SyncResult,
 } from './contract.ts'
-export { GroupCoordinators, type GroupCoordinatorsOptions } from './coordinators.ts'
+export { GroupCoordinators } from './coordinators.ts'
 export {
   defaultEpochGroupLimits,
-  type EpochGroupLimits,
-  type EpochHeartbeatRequest,
   type EpochHeartbeatResult,
   type TopicPartitions,
   type TopicTable,

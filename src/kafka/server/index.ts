@@ -46,6 +46,6 @@ export type { BrokerSettings } from './broker-settings.ts'
 export type { KafkaCounts } from './counts.ts'
 export { ownerProblem } from './delegation.ts'
 export { groupSettingOf } from './group-configuration.ts'
-export type { KafkaLimits } from './limits.ts'
+
 export { createKafkaServer, type KafkaServer, type KafkaServerOptions } from './server.ts'
-export type { MeasuredShares, ShareWork } from './share-measures.ts'
+export type { ShareWork } from './share-measures.ts'

@@ -40,7 +40,6 @@ export type {
   AppendResult,
   CommittedOffset,
   DeliverCommand,
-  EpochStart,
   EventCommand,
   EventResult,
   FileChanges,
@@ -58,10 +57,9 @@ export type {
   TransactionPartition,
   TransactionResult,
   Trim,
-  TrimResult,
 } from './contract.ts'
-export { EventLog, type EventLogOptions } from './event-log.ts'
-export { RestoredLog, type RestoredPartition, type UndecidedTransactions } from './restored-log.ts'
+export { EventLog } from './event-log.ts'
+export { RestoredLog, type UndecidedTransactions } from './restored-log.ts'
 export { expiredBefore, type Retention } from './retention.ts'
-export { isEnding, type Transaction } from './transaction-rules.ts'
+export { isEnding } from './transaction-rules.ts'
 export type { TransactionRow } from './transactions.ts'

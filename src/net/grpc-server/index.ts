@@ -20,4 +20,4 @@
  * docs/reference/limits.md describes the limits for users. Sources: RFC 9113, the documentation of node:http2.
  */
 export { defaultLimits, type GrpcLimits } from './limits.ts'
-export { createGrpcServer, type GrpcGauges, type GrpcServer, type GrpcServerOptions } from './server.ts'
+export { createGrpcServer, type GrpcServer, type GrpcServerOptions } from './server.ts'

@@ -34,7 +34,7 @@ export { type CallContext, CallCounts, type CallStream, callMsBounds } from './c
 export { Calls } from './calls.ts'
 export { type Decompress, frameMessage, MessageDecoder, wholeResponse } from './framing.ts'
 export { createHealthServices, HealthState } from './health.ts'
-export { type CallEnding, type LocalCall, type LocalCallOptions, startLocalCall } from './local-call.ts'
+export { type LocalCall, type LocalCallOptions, startLocalCall } from './local-call.ts'
 export {
   type CallMetadata,
   type GrpcCall,

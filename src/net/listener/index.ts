@@ -12,4 +12,4 @@
  *
  * The listener never touches a socket, so it serves both `Connection` of base/io and the Node sockets of grpc-server.
  */
-export { ClientListener, type ListenerPolicy, type Port, type PortOptions } from './client-listener.ts'
+export { ClientListener, type ListenerPolicy } from './client-listener.ts'

@@ -30,6 +30,6 @@
  * `anti-entropy`.
  */
 
-export { AntiEntropy, type AntiEntropyOptions } from './anti-entropy.ts'
+export { AntiEntropy } from './anti-entropy.ts'
 export { actorOf, type LocalReplica, type Members } from './contract.ts'
 export { countOf, type Quorum } from './quorum.ts'

@@ -24,6 +24,6 @@
  * `bootstrap`, `copy-codec`, `disk-check`.
  */
 
-export { CasRequests, type CasRequestsOptions } from './cas-requests.ts'
-export type { CasRequest, Cluster, LocalReplica, Members, WriterIdentity } from './contract.ts'
-export { PaxosNode, type PaxosNodeOptions } from './paxos-node.ts'
+export { CasRequests } from './cas-requests.ts'
+export type { CasRequest, Cluster, LocalReplica, WriterIdentity } from './contract.ts'
+export { PaxosNode } from './paxos-node.ts'

@@ -19,8 +19,8 @@
  *
  * Sources: Lamport, Paxos Made Simple (2001); Rystsov, CASPaxos (2018).
  */
-export { type Acceptor, handle, newAcceptor, type Proposal, type Reply, type Request } from './acceptor.ts'
-export { type Ballot, compareBallots, noBallot } from './ballot.ts'
+export { type Acceptor, handle, newAcceptor, type Reply, type Request } from './acceptor.ts'
+export { type Ballot, noBallot } from './ballot.ts'
 export {
   readReply,
   readRequest,

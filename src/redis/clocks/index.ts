@@ -20,7 +20,6 @@
  */
 export {
   type Actor,
-  addValue,
   type DottedValue,
   type DottedValues,
   dottedValuesOf,
@@ -32,7 +31,6 @@ export {
   removeSeen,
   replaceValues,
   type Seen,
-  writeValue,
 } from './dotted-values.ts'
 export { HybridClock, type Timestamp, timestampAt, wallTimeOf } from './hybrid-clock.ts'
 export { boundsOf, hasExpired, type TimeBounds } from './time-bounds.ts'

@@ -15,4 +15,4 @@
 
 export { isShortReply, sizeOfReply, writeInSteps } from './long-reply.ts'
 export { formatDouble, type Reply, writeReply } from './reply.ts'
-export { type RequestLimits, RequestReader } from './request-reader.ts'
+export { RequestReader } from './request-reader.ts'

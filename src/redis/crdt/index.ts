@@ -51,12 +51,11 @@ export {
   type Write,
   write,
 } from './register.ts'
-export { addToScore, type ScoreRegister, scoreOf } from './score.ts'
+export { addToScore, scoreOf } from './score.ts'
 export { orderByScore, type Scored, type ScoreOrder } from './score-order.ts'
 export { slotCount, slotOf } from './slot.ts'
 export {
   consumerField,
-  type Deliveries,
   type Delivery,
   deliveryField,
   encodeDelivery,

@@ -27,12 +27,12 @@
  * Source: the reference manual of Lua 5.1.
  */
 
-export { type Arguments, type Library, makeLibrary } from './arguments.ts'
+export { type Arguments, makeLibrary } from './arguments.ts'
 export { compile, makeBaseLibrary } from './base-library.ts'
 export { joinStrings, replaceEach } from './bounded-strings.ts'
 export { toInteger } from './format.ts'
 export { Machine } from './machine.ts'
-export { makeMathLibrary, type RandomNumbers } from './math-library.ts'
+export { makeMathLibrary } from './math-library.ts'
 export { costs, LimitError, type Meter } from './meter.ts'
 export { formatGeneral, formatNumber, parseNumber } from './numbers.ts'
 export { makeStringLibrary } from './string-library.ts'
@@ -40,7 +40,6 @@ export { makeTableLibrary } from './table-library.ts'
 export {
   LuaError,
   type LuaFunction,
-  none,
   type Result,
   Table,
   typeName,

@@ -23,7 +23,7 @@
  * `channels`, `script-commands`, `blocking-commands` with `blocking-pops`, `blocking` and `waiting-clients`.
  */
 export { waitMsMax } from './blocking-commands.ts'
-export type { RedisCounts } from './counts.ts'
+
 export type { DryRun, Executor, StoreFactory } from './executor.ts'
 export type { RedisAccess } from './login.ts'
 export { commonSlot, Request } from './request.ts'

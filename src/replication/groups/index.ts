@@ -51,8 +51,6 @@ export type {
   JoinRequest,
   Member,
   MemberIds,
-  OutsideMember,
-  OutsideMembers,
   PeerRpc,
   Proposed,
   RpcOptions,
@@ -62,16 +60,15 @@ export { type LoggedEntry, loggedEntry } from './logged-entry.ts'
 export { decodeMemberList } from './members.ts'
 export { openNode } from './node.ts'
 export { type GroupDefinition, localGroupFirst, type QuorateNode } from './node-contract.ts'
-export type { InitialMember, NodeOptions } from './node-options.ts'
+export type { InitialMember } from './node-options.ts'
 export { commandBytesLimit, defaultGroupLimits, type GroupLimits } from './options.ts'
 export { decodePeerMessage, type PeerMessage } from './peer-codec.ts'
 export { FrameReader } from './peer-frame.ts'
 export { normalizeUrl, parseAddress, urlOf } from './peer-url.ts'
 export { entryHeadBytes } from './proposals.ts'
-export { beginRestore, type RestoreOptions, restoreDirectory } from './restore-directory.ts'
+export { beginRestore, restoreDirectory } from './restore-directory.ts'
 export type {
   CommittedCommand,
-  LeaderTasks,
   SnapshotSink,
   SnapshotSource,
   StateMachine,

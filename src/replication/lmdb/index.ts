@@ -3,4 +3,4 @@
  *
  * Files in reading order: `store`, `bytes`, `space`; the checks of a file before LMDB opens it: `file`, `layout`, `pages`.
  */
-export { type LmdbStoreOptions, openLmdbStore } from './store.ts'
+export { openLmdbStore } from './store.ts'

@@ -59,8 +59,6 @@
 
 export { decodeConfiguration, encodeConfiguration } from './configuration.ts'
 export {
-  type AppendRequest,
-  type AppendResponse,
   type Configuration,
   type ConfigurationChange,
   type Corruption,
@@ -69,29 +67,18 @@ export {
   type EntryKind,
   entryKind,
   type HardState,
-  type Heartbeat,
-  type HeartbeatResponse,
   type InstallOperation,
   type InstallSnapshot,
   type LogRead,
   type Message,
   type PeerProgress,
-  type ProposeResult,
   type RaftNode,
-  type RaftOptions,
   type RaftRestore,
   type RaftView,
-  type ReadIndexRequest,
-  type ReadIndexResponse,
-  type ReadState,
   type Ready,
   type Role,
-  type RoleChange,
   type SnapshotMetadata,
   type StorageOperation,
-  type TimeoutNow,
-  type VoteRequest,
-  type VoteResponse,
   type WriteOperation,
 } from './contract.ts'
 export { checkSentMessage, InvariantChecker } from './invariants.ts'

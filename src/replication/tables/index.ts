@@ -34,10 +34,9 @@ export {
   type Store,
   type StoreBackend,
   type StoreReader,
-  type TableChanges,
   type TableName,
   tableNames,
   type VisitPair,
 } from './contract.ts'
-export { createMemoryBackend, type MemoryBackend, type MemoryBackendOptions } from './memory-backend.ts'
+export { createMemoryBackend, type MemoryBackend } from './memory-backend.ts'
 export { createStore } from './overlay.ts'

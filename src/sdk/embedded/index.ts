@@ -59,16 +59,11 @@ export type {
 } from './contract.ts'
 export { createEmbeddedEnvironment, createQuietTime } from './environment.ts'
 export {
-  abortSignal,
-  booleanValue,
-  bytes,
   callFields,
   describe,
   invalid,
   leaseId,
   optional,
-  optionalBytes,
-  optionalLease,
   readFields,
   wholeNumber,
 } from './fields.ts'
@@ -76,12 +71,8 @@ export { Holdings } from './holdings.ts'
 export { HeldLease } from './leases.ts'
 export { openQuorate } from './node.ts'
 export {
-  intervalOf,
   isReadOnly,
-  keyFields,
   nextKey,
-  orderOf,
-  sortFields,
   transactionOperation,
 } from './operations.ts'
 export type { WaitOptions } from './requests.ts'

@@ -19,5 +19,5 @@
  */
 export { type LeaseSource, LockFinder } from './lock-finder.ts'
 export type { ClusterReport, MemberReport, ReportedMember } from './page-data.ts'
-export type { PageRules } from './page-rules.ts'
-export { createPageHandler, type PageOptions, type TopicSource } from './page-server.ts'
+
+export { createPageHandler, type TopicSource } from './page-server.ts'

@@ -50,23 +50,20 @@
  * memory and disk. Kafka clients do not log in.
  */
 
-export { ClusterChecker } from './check-cluster.ts'
-export { checkKv, checkLog, type KvHistory } from './check-kv.ts'
-export { checkKvBySearch, type KvSearchOptions } from './check-kv-search.ts'
+export { checkKv, type KvHistory } from './check-kv.ts'
+export { checkKvBySearch } from './check-kv-search.ts'
 export { checkLeases, type LeasePeace, type LeaseRecord, recordLease } from './check-lease.ts'
 export {
   isLinearizable,
-  type LinearizabilityVerdict,
   partitionCalls,
   type RegisterInput,
   type RegisterOutput,
   registerModel,
-  type SearchResult,
   type SequentialModel,
   searchLinearization,
   type TimedCall,
 } from './check-linearizable.ts'
-export { checkSessions, type NumberedRequest, type SessionHistory } from './check-session.ts'
+export type { NumberedRequest } from './check-session.ts'
 export type {
   BatchOutcome,
   Committer,
@@ -81,7 +78,7 @@ export type {
   StoredRecord,
   TopicHistory,
 } from './check-topics.ts'
-export { checkTransactions, type TransactionHistory } from './check-transactions.ts'
+export { checkTransactions } from './check-transactions.ts'
 export {
   checkWatches,
   type RecordedWatch,
@@ -99,16 +96,13 @@ export {
   type SimulatedDisk,
   type SimulatedDiskOptions,
   type StrayKind,
-  solidStateLatency,
 } from './disk.ts'
 export type { Survival } from './disk-nodes.ts'
-export { createSimulatedEntropy } from './entropy.ts'
+
 export type { CallOutcome, RecordedCall, Sighting, Violation } from './history.ts'
 export { type Happening, Journal, type Told } from './journal.ts'
 export {
   type CompareTarget,
-  describeEvent,
-  emptyRevision,
   isInSpan,
   isReadOnly,
   type KeySpan,
@@ -127,10 +121,10 @@ export {
   type SimpleResult,
 } from './kv-model.ts'
 export { type MachineWorld, SimulatedMachine } from './machine.ts'
-export { type Mark, marks, marksNotReached } from './marks.ts'
+export { type Mark, marksNotReached } from './marks.ts'
 export { SimulatedNetwork } from './network.ts'
 export type { NetworkFaults } from './network-connection.ts'
-export { drawOptions, type FaultKind, faultKinds, type SimulationOptions } from './options.ts'
+export { drawOptions, type FaultKind, type SimulationOptions } from './options.ts'
 export { SimulatedProcess } from './process.ts'
 export { startQuorate } from './quorate-server.ts'
 export { RedisConnection } from './redis-connection.ts'
@@ -148,31 +142,29 @@ export { RedisServers, redisPort } from './redis-servers.ts'
 export { reduceRun } from './reduce.ts'
 export { RequestDrawer } from './request-drawer.ts'
 export { type ScheduledEvent, Scheduler } from './scheduler.ts'
-export {
-  type CallTerms,
-  type HashAnswer,
-  type KeepAliveListener,
-  type LeaseAnswer,
-  type ListedMember,
-  type MembersRequest,
-  type NodeStatus,
-  type RequestStamp,
-  type ServerAnswer,
-  type ServerKeepAliveStream,
-  type ServerMember,
-  ServerRefusal,
-  type ServerRequest,
-  type ServerSetup,
-  type ServerTuning,
-  type ServerWatchMessage,
-  type ServerWatchRequest,
-  type ServerWatchStream,
-  type SimulatedServer,
-  type StartServer,
-  type WatchListener,
+export type {
+  CallTerms,
+  HashAnswer,
+  KeepAliveListener,
+  LeaseAnswer,
+  ListedMember,
+  MembersRequest,
+  NodeStatus,
+  RequestStamp,
+  ServerAnswer,
+  ServerKeepAliveStream,
+  ServerMember,
+  ServerRequest,
+  ServerSetup,
+  ServerTuning,
+  ServerWatchMessage,
+  ServerWatchRequest,
+  ServerWatchStream,
+  SimulatedServer,
+  StartServer,
+  WatchListener,
 } from './server-interface.ts'
 export {
-  checkHistory,
   describeRun,
   type RunHistory,
   repeats,
