@@ -125,9 +125,9 @@ function refusalOf(
 /** The error for an unknown command or a wrong arity. `arity` is for a command of another module. */
 export function requestProblem(args: readonly string[], arity?: number): readonly [Reply] | undefined {
   const [name = '', ...rest] = args
-  const crdtKey = arity ?? findCommand(name)?.arity
-  if (crdtKey === undefined) return [unknownCommand(name, rest)]
-  return isWrongCount(args, crdtKey) ? [wrongCount(name)] : undefined
+  const expected = arity ?? findCommand(name)?.arity
+  if (expected === undefined) return [unknownCommand(name, rest)]
+  return isWrongCount(args, expected) ? [wrongCount(name)] : undefined
 }
 
 function isWrongCount(args: readonly string[], arity: number): boolean {
