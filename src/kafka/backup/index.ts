@@ -10,7 +10,7 @@
  * 4. A transaction is in the restored topics completely, with the offsets that it has committed, or it is aborted in all of them.
  *
  * Files in reading order: `rows` (the list), `batch-files` (records), `backup-directory` (both together), `save`, `restore`.
- * The state of a partition Raft group is built by `RestoredLog` of `kafka/state`. Format: docs/internals/formats/backups.md.
+ * The state of a partition group is built by `RestoredLog` of `kafka/state`. Format: docs/internals/formats/backups.md.
  */
 export {
   checkTopicBackup,

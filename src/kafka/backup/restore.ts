@@ -6,7 +6,7 @@ import type { Advance, TopicBackup } from './backup-directory.ts'
 import { readBatches } from './batch-files.ts'
 import type { HeadRow, PartitionGroupRow, PartitionRow } from './rows.ts'
 
-/** A partition Raft group of the new cluster: its state after the last entry of a log that is not there. */
+/** A partition group of the new cluster: its state after the last entry of a log that is not there. */
 export interface RestoredGroup {
   readonly group: number
   readonly index: number
@@ -36,7 +36,7 @@ export function restoredCatalog(
 }
 
 /**
- * Writes the partition files below `directory`, one partition Raft group after the other, and returns the state of each. All
+ * Writes the partition files below `directory`, one partition group after the other, and returns the state of each. All
  * members get the same. Errors: `data-damaged`, those of the disk.
  */
 export async function* restoreTopics(

@@ -8,7 +8,7 @@ import type { Traffic } from './traffic.ts'
 export interface BacklogsOptions {
   readonly time: Pick<Time, 'monotonicMs'>
   readonly traffic: Traffic
-  /** The partition Raft group with the committed offsets. */
+  /** The partition group with the committed offsets. */
   coordinator(): Pick<EventLog, 'consumerGroups' | 'clockMs'> | undefined
   /** Error: `not-leader`. */
   leaderOf(topic: Topic, partition: number): LeadingGroup

@@ -54,9 +54,9 @@ export interface BrokerOptions {
   readonly dataDirectory: string
   /** Default: none. Then only uncompressed batches pass `checkRecords`. */
   readonly compression?: RecordCompression
-  /** Memory for the last batches of all partition Raft groups. Default: 48 MiB. */
+  /** Memory for the last batches of all partition groups. Default: 48 MiB. */
   readonly recentBytesMax?: number
-  /** Partition Raft groups that new topics use, at most. Default: 32. */
+  /** Partition groups that new topics use, at most. Default: 32. */
   readonly partitionGroupsMax?: number
 }
 
@@ -65,11 +65,11 @@ const tickMs = 100
 const housekeepingTicks = 100
 const registerTimeoutMs = 5_000
 const registerRetryMs = 1_000
-/** With twelve partition Raft groups, batches of 256 KiB still fit into the memory that is used again. */
+/** With twelve partition groups, batches of 256 KiB still fit into the memory that is used again. */
 const defaultRecentBytes = 48 * 1024 * 1024
 
 /**
- * The topics on this node. Topics, partition Raft groups and brokers are in the catalog of group 0. The records are in partition
+ * The topics on this node. Topics, partition groups and brokers are in the catalog of group 0. The records are in partition
  * Raft groups, which every member runs.
  */
 export class TopicBroker implements Broker {
@@ -96,7 +96,7 @@ export class TopicBroker implements Broker {
   /** Runs between two attempts to register. */
   #registration: Timer | undefined
   #ticks = 0
-  /** Partition Raft groups that this node led at the last tick. */
+  /** Partition groups that this node led at the last tick. */
   #led: readonly number[] = []
   #housekeeping: Promise<void> | undefined
   #isHousekeepingDue = false
@@ -104,7 +104,7 @@ export class TopicBroker implements Broker {
   #compacting: Promise<void> | undefined
   #isStopped = false
 
-  /** Starts the partition Raft groups that the catalog names, now and later. */
+  /** Starts the partition groups that the catalog names, now and later. */
   constructor(options: BrokerOptions) {
     this.#options = options
     const { catalog, time, dataDirectory, recentBytesMax = defaultRecentBytes } = options
@@ -164,7 +164,7 @@ export class TopicBroker implements Broker {
     this.#catalogChanged()
   }
 
-  /** The partition Raft groups stop with the node. */
+  /** The partition groups stop with the node. */
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#endWatch()
@@ -353,7 +353,7 @@ export class TopicBroker implements Broker {
     this.#waiters.poll()
   }
 
-  // ---- partition Raft groups -----------------------------------------------------------------------------------------------
+  // ---- partition groups -----------------------------------------------------------------------------------------------
 
   /** The groups that run on this node. */
   get partitionGroups(): Iterable<PartitionGroup> {
@@ -422,7 +422,7 @@ export class TopicBroker implements Broker {
       const isLed = group?.leader === this.#options.node.group.nodeId ? group.isReady : group?.hasLeader
       return isLed === true ? group : undefined
     }
-    return this.#waiters.wait(find, timeoutMs, `the first leader of partition Raft group ${number}`)
+    return this.#waiters.wait(find, timeoutMs, `the first leader of partition group ${number}`)
   }
 
   /** Clients use a new topic at once. If its leaders take longer, they ask again. */

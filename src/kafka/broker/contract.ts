@@ -26,7 +26,7 @@ export interface Topic {
   readonly name: string
   /** 32 hex digits. A topic that is created again has another id. */
   readonly id: string
-  /** The partition Raft group of each partition. */
+  /** The partition group of each partition. */
   readonly partitions: readonly number[]
   /** Only what differs from the defaults. Names are those of Kafka, such as `retention.ms`. */
   readonly configuration: TopicConfiguration
@@ -41,7 +41,7 @@ export type Configuration = Readonly<Record<string, string>>
 export interface PartitionLeader {
   /** Undefined while there is none, or while it has not published its address. */
   readonly broker: BrokerAddress | undefined
-  /** Kafka's leader epoch: the Raft term of the partition Raft group. */
+  /** Kafka's leader epoch: the Raft term of the partition group. */
   readonly epoch: number
 }
 
@@ -132,7 +132,7 @@ export interface Broker {
   replicasOf(topic: Topic, partition: number): readonly number[]
 
   /**
-   * Resolves when the batches are durable on a majority and applied. All of them belong to the same partition Raft group. Results
+   * Resolves when the batches are durable on a majority and applied. All of them belong to the same partition group. Results
    * have the order of `appends`. Batches of successive calls keep their order within a partition.
    */
   append(appends: readonly Append[], timeoutMs: number): Promise<readonly AppendResult[]>
@@ -171,7 +171,7 @@ export interface Broker {
    */
   onAppended(partitions: readonly PartitionName[], listener: () => void): () => void
 
-  /** The coordinator of all consumer groups. Creates the first partition Raft group if there is none. */
+  /** The coordinator of all consumer groups. Creates the first partition group if there is none. */
   coordinator(timeoutMs: number): Promise<PartitionLeader>
   readonly groups: GroupStore
   readonly transactions: TransactionStore

@@ -3,14 +3,14 @@ import type { CommittedOffset, PartitionName, StoredOffset } from '../state/inde
 import type { GroupStore } from './contract.ts'
 import type { PartitionGroup } from './partition-group.ts'
 
-/** The part of a partition Raft group that is used here. */
+/** The part of a partition group that is used here. */
 type Coordinating = Pick<PartitionGroup, 'log' | 'term' | 'isReady' | 'requireReady' | 'confirm' | 'propose'>
 
 type Listener = (saved: ReadonlyMap<string, Uint8Array> | undefined) => void
 
 /**
- * Consumer groups in the state of the first partition Raft group. Its leader is the coordinator of all consumer groups, so that a
- * group keeps its coordinator when partition Raft groups are added.
+ * Consumer groups in the state of the first partition group. Its leader is the coordinator of all consumer groups, so that a
+ * group keeps its coordinator when partition groups are added.
  */
 export class CoordinatorStore implements GroupStore {
   readonly #firstGroup: () => Coordinating | undefined
@@ -84,7 +84,7 @@ export class CoordinatorStore implements GroupStore {
 
   #coordinated(): Coordinating {
     const group = this.#firstGroup()
-    if (group === undefined) throw new QuorateError('not-leader', 'there is no partition Raft group yet')
+    if (group === undefined) throw new QuorateError('not-leader', 'there is no partition group yet')
     group.requireReady()
     return group
   }

@@ -55,7 +55,7 @@ test('a member whose snapshots of a Raft group are damaged gets the state and th
   }
 })
 
-test('a single node whose snapshots of a partition Raft group are damaged says that only a backup helps', async () => {
+test('a single node whose snapshots of a partition group are damaged says that only a backup helps', async () => {
   const { machines } = await createMachines(['n1'])
   machines.kill('n1')
   machines.damage('n1', snapshots, 0.5)

@@ -23,7 +23,7 @@ export const firstGroupNumber = 1
 const groupsPerVoter = 4
 const updateTimeoutMs = 5_000
 
-/** Plans the partition Raft groups in the catalog: how many there are, who should lead them, and which partitions they get. */
+/** Plans the partition groups in the catalog: how many there are, who should lead them, and which partitions they get. */
 export class GroupPlanner {
   readonly #options: GroupPlannerOptions
   #spreading: Promise<void> | undefined
@@ -33,7 +33,7 @@ export class GroupPlanner {
   }
 
   /**
-   * The partition Raft groups of the next `count` partitions of a topic that has partitions in `present`, and the changes that
+   * The partition groups of the next `count` partitions of a topic that has partitions in `present`, and the changes that
    * create the missing groups.
    *
    * A partition returns to the group in `former`, which it had in a deleted topic of the same name. Its leader epoch is the term

@@ -3,14 +3,14 @@
  * Kafka's error codes.
  *
  * Terms
- * - partition Raft group (`PartitionGroup`): a Raft group that holds many partitions. Formats, metrics and log events call it an
- *   event group. Every member of the cluster runs all partition Raft groups.
- * - topic table: the topics, partition Raft groups and brokers in the catalog of group 0.
- * - coordinator: the leader of the first partition Raft group. It also has the consumer groups and the transactions.
+ * - partition group (`PartitionGroup`): a Raft group that holds many partitions. Formats, metrics and log events call it an
+ *   partition group. Every member of the cluster runs all partition groups.
+ * - topic table: the topics, partition groups and brokers in the catalog of group 0.
+ * - coordinator: the leader of the first partition group. It also has the consumer groups and the transactions.
  *
  * Invariants
  * 1. An append is acknowledged when it is durable in the logs of a majority and applied here.
- * 2. A partition is served only by the leader of its partition Raft group, and only when that has applied everything that earlier
+ * 2. A partition is served only by the leader of its partition group, and only when that has applied everything that earlier
  *    leaders acknowledged.
  * 3. A transaction has the same outcome in all partitions, whatever fails while it ends.
  * 4. Members may have compacted a partition differently far. Each has the newest record of every key.
@@ -21,18 +21,18 @@
  * - `contract`: the interface. `broker` implements it.
  * - `topic-table`: the entries of the catalog
  * - `configuration-table`: the configurations of consumer groups and the quotas of clients, also in the catalog
- * - `placement`: the rules that spread partitions over partition Raft groups, and these over the members. `group-planner` applies
+ * - `placement`: the rules that spread partitions over partition groups, and these over the members. `group-planner` applies
  *   them.
  * - `partition-groups` starts the groups. `partition-group` is one of them: its log, its state and its files.
  * - `batch-inspector` reads inside batches, for searches by time and for `record-check`. `append-commands` packs batches.
  * - `coordinator-store`, `producer-ids`: the state that the first group keeps for all
  * - `share-store`: how far share groups are in partitions
- * - `transaction-coordinator`: ends transactions across partition Raft groups
+ * - `transaction-coordinator`: ends transactions across partition groups
  * - `backlogs`: the records that consumer groups have not read
  * - `outbox`: appends the records of transactions on keys; `topic-records` makes batches of them
  * - `housekeeping`: deletes expired records and the partitions of deleted topics
  * - `waiters`, `append-listeners`: calls that wait. `traffic`: counters for the metrics
- * - `compactor`: compacts the partitions of all partition Raft groups. `topic-cleanup`: the retention settings of a topic
+ * - `compactor`: compacts the partitions of all partition groups. `topic-cleanup`: the retention settings of a topic
  *
  * The record batches on disk are in `kafka/segments`.
  */

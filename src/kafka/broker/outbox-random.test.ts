@@ -1,4 +1,4 @@
-// Transactions with keys and records, with every step in any order. Each node believes that it leads all partition Raft groups,
+// Transactions with keys and records, with every step in any order. Each node believes that it leads all partition groups,
 // knows only the beginning of each log, and may get no response. Nodes restart between any two steps.
 
 import assert from 'node:assert/strict'
@@ -58,7 +58,7 @@ class Node {
   readonly #logs: Logs
   readonly #events = groups.map(() => new EventLog({ recentBytesMax: 1_000_000, appended: () => undefined }))
   #waiters: { readonly isReached: () => boolean; readonly resolve: () => void }[] = []
-  /** The view of the node, for all partition Raft groups. */
+  /** The view of the node, for all partition groups. */
   isLeader = true
   outbox: Outbox
   readonly #group: Parameters<typeof catalogOf>[0] = {

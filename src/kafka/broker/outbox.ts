@@ -12,7 +12,7 @@ import { type PlannedRecord, type PlanOptions, planRecords, type TopicRecord } f
 import type { Traffic } from './traffic.ts'
 import type { TransactionGroup } from './transaction-coordinator.ts'
 
-/** The part of a partition Raft group that the outbox uses. */
+/** The part of a partition group that the outbox uses. */
 export type OutboxGroup = Pick<TransactionGroup, 'log' | 'isReady' | 'propose' | 'waitApplied'>
 
 export interface OutboxOptions extends Pick<PlanOptions, 'topic' | 'segmentsOf'> {
@@ -22,7 +22,7 @@ export interface OutboxOptions extends Pick<PlanOptions, 'topic' | 'segmentsOf'>
   readonly traffic: Pick<Traffic, 'appended'>
   /** Undefined: this node does not run it yet. */
   partitionGroup(number: number): OutboxGroup | undefined
-  /** Resolves when this node runs the partition Raft group and knows its leader. Error: `timeout`. */
+  /** Resolves when this node runs the partition group and knows its leader. Error: `timeout`. */
   awaitGroup(number: number, timeoutMs: number): Promise<OutboxGroup>
 }
 
@@ -44,7 +44,7 @@ export interface StoredRecord {
 const prefix = 'outbox/'
 /** An entry of the catalog can have this size. */
 const entryBytesMax = 1024 * 1024
-/** The limit for records that wait for their partition Raft groups: about half of the catalog. More than that is refused. */
+/** The limit for records that wait for their partition groups: about half of the catalog. More than that is refused. */
 const waitingBytesMax = 32 * 1024 * 1024
 const deliverTimeoutMs = 5_000
 /** Deliveries that are proposed together. */
@@ -58,25 +58,25 @@ const patienceMs = 1_000
  * Transactions that change keys and append records to topics: both or neither.
  *
  * 1. One command of group 0 checks the compares, changes the keys and adds the records to the catalog. This decides everything.
- * 2. The leader of each partition Raft group appends the records that wait for it, in the order of that log.
+ * 2. The leader of each partition group appends the records that wait for it, in the order of that log.
  * 3. It removes them from the catalog.
  *
- * The leader of a partition Raft group continues with the records that wait for it. If the leader is too far behind in the log of
- * group 0, the other nodes do its work. The partition Raft group knows the name of the last delivery, so a step that is done
+ * The leader of a partition group continues with the records that wait for it. If the leader is too far behind in the log of
+ * group 0, the other nodes do its work. The partition group knows the name of the last delivery, so a step that is done
  * twice changes nothing. And no delivery is left out: a node that is behind lacks the last entries, and has all before them that
  * were not delivered.
  */
 export class Outbox {
   readonly #options: OutboxOptions
-  /** The entries of the catalog for each partition Raft group, in log order, by log position. */
+  /** The entries of the catalog for each partition group, in log order, by log position. */
   readonly #waiting = new Map<number, Map<string, CatalogEntry>>()
   #waitingBytes = 0
   /** The bytes of transactions that this node has proposed and that are not yet applied. */
   #proposedBytes = 0
-  /** Partition Raft groups to which this node is delivering. */
+  /** Partition groups to which this node is delivering. */
   readonly #delivering = new Set<number>()
   #isRemoving = false
-  /** The first entry for each partition Raft group, and since when it is the first. */
+  /** The first entry for each partition group, and since when it is the first. */
   readonly #oldest = new Map<number, { readonly place: string; readonly sinceMs: number }>()
   #turn = 0
 
@@ -218,7 +218,7 @@ export class Outbox {
     })
   }
 
-  /** The partition Raft group if this node does the work for it. */
+  /** The partition group if this node does the work for it. */
   #servedGroup(number: number): OutboxGroup | undefined {
     const group = this.#options.partitionGroup(number)
     const { sinceMs = Infinity } = this.#oldest.get(number) ?? {}

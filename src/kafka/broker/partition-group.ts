@@ -72,7 +72,7 @@ const rpcTimeoutMs = 10_000
 /** A consumer may wait for the response, and another member may have it, too. */
 const copyTimeoutMs = 2_000
 
-/** One partition Raft group on this node: the log, the state and the files of its partitions. */
+/** One partition group on this node: the log, the state and the files of its partitions. */
 export class PartitionGroup {
   readonly number: number
   readonly #options: PartitionGroupOptions
@@ -175,7 +175,7 @@ export class PartitionGroup {
   /** Error `not-leader`. */
   requireReady(): void {
     if (!this.isReady)
-      throw new QuorateError('not-leader', `this node does not lead partition Raft group ${this.number}`)
+      throw new QuorateError('not-leader', `this node does not lead partition group ${this.number}`)
   }
 
   get hasLeader(): boolean {

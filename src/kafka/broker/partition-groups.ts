@@ -19,7 +19,7 @@ export interface PartitionGroupsOptions
 /** Pause before another attempt to start a group, for example because the disk was full. */
 const retryMs = 5_000
 
-/** The partition Raft groups of this node. Every member of the cluster runs all groups that the catalog names. */
+/** The partition groups of this node. Every member of the cluster runs all groups that the catalog names. */
 export class PartitionGroups {
   readonly #options: PartitionGroupsOptions
   readonly #running = new Map<number, PartitionGroup>()

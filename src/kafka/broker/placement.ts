@@ -1,7 +1,7 @@
 /**
- * Placement: which member should lead each partition Raft group, and which partition Raft group gets a new partition.
+ * Placement: which member should lead each partition group, and which partition group gets a new partition.
  *
- * A partition never changes its partition Raft group, because its records are in the log of that group. Only the leadership of
+ * A partition never changes its partition group, because its records are in the log of that group. Only the leadership of
  * whole groups moves. So there are more groups than members, and a new member takes over some groups from all others.
  *
  * The rules see only what the catalog has, and their responses are stored there. So a leader that is down for a while gets its
@@ -9,7 +9,7 @@
  */
 import type { NodeId } from '../../base/util/index.ts'
 
-/** A partition Raft group, as the rules see it. */
+/** A partition group, as the rules see it. */
 export interface PlacedGroup {
   readonly number: number
   /** The member that should lead the group. Undefined: none was chosen yet. */
@@ -81,7 +81,7 @@ function bestMove(from: readonly Load[], to: Load): { readonly load: Load; reado
 }
 
 /**
- * The partition Raft groups of the next `count` partitions of a topic that has partitions in `present` already. They are spread
+ * The partition groups of the next `count` partitions of a topic that has partitions in `present` already. They are spread
  * over the leaders first, so that all members work for a topic, and then over the groups with the fewest partitions.
  */
 export function placePartitions(

@@ -4,11 +4,11 @@ import { partitionName, type ShareStore, type Topic } from './contract.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import type { PartitionGroups } from './partition-groups.ts'
 
-/** Each share group's place in a partition, kept in the partition Raft group of the partition. */
+/** Each share group's place in a partition, kept in the partition's group. */
 export class PartitionShares implements ShareStore {
   readonly #groups: Pick<PartitionGroups, 'get' | 'all'>
   readonly #listeners: ((shares: Iterable<PlacedShare>) => void)[] = []
-  /** Terms of the partition Raft groups that this node leads. */
+  /** Terms of the partition groups that this node leads. */
   readonly #terms = new Map<number, number>()
 
   constructor(groups: Pick<PartitionGroups, 'get' | 'all'>) {
@@ -32,7 +32,7 @@ export class PartitionShares implements ShareStore {
     for (const group of this.#groups.all) if (this.#terms.has(group.number)) listener(group.log.shares())
   }
 
-  /** Notices that this node has begun to lead a partition Raft group. */
+  /** Notices that this node has begun to lead a partition group. */
   poll(): void {
     for (const { number, isReady, term, log } of this.#groups.all) {
       if (!isReady) this.#terms.delete(number)

@@ -31,7 +31,7 @@ const groupPrefix = 'event-group/'
 const outboxPrefix = 'outbox/'
 const confirmTimeoutMs = 5_000
 
-/** The state of the first partition Raft group at one moment. */
+/** The state of the first partition group at one moment. */
 interface Moment {
   readonly undecided: { readonly after: number; readonly open: readonly number[] }
   /** Transactions that are decided, and whose markers are on their way. */
@@ -111,7 +111,7 @@ export class TopicBackups {
       const kept = count === -1 ? batches : batches.slice(0, count)
       return { start, next: next[kept.length - 1] ?? end, batches: kept }
     }
-    // A partition Raft group has no partitions while a snapshot replaces its state, and after it has failed.
+    // A partition group has no partitions while a snapshot replaces its state, and after it has failed.
     await this.#environment.node.group.readBarrier({ timeoutMs: confirmTimeoutMs })
     const id = name.slice(0, name.indexOf('-'))
     if (this.#broker.topics().some((topic) => topic.id === id)) throw incomplete(name)
@@ -149,7 +149,7 @@ export class TopicBackups {
     const { catalog, node } = this.#environment
     const directories = directoriesOf(node.raft.configuration.context)
     const { undecided } = moment
-    // A snapshot is replacing the state of a partition Raft group, which is empty until then.
+    // A snapshot is replacing the state of a partition group, which is empty until then.
     if (groups.some(({ log }) => log.appliedIndex === 0))
       throw new QuorateError('leader-changed', 'this member is receiving topics from another one')
     const rows: BackupRow[] = [

@@ -15,9 +15,9 @@ export interface TopicRecord extends NewRecord {
 export interface PlannedRecord {
   readonly topic: string
   readonly partition: number
-  /** Partition Raft group of the partition. */
+  /** Partition group of the partition. */
   readonly group: number
-  /** Place of its batch among those of the partition Raft group. */
+  /** Place of its batch among those of the partition group. */
   readonly batchAt: number
   /** Place of the record in the batch. */
   readonly recordAt: number
@@ -30,7 +30,7 @@ export interface PlannedAppend extends Append {
 export interface RecordPlan {
   /** In the order of the given records. */
   readonly records: readonly PlannedRecord[]
-  /** The batches for each partition Raft group, one for each partition. */
+  /** The batches for each partition group, one for each partition. */
   readonly appends: ReadonlyMap<number, readonly PlannedAppend[]>
 }
 

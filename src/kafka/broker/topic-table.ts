@@ -4,7 +4,7 @@ import type { CatalogChange, CatalogEntry, CatalogReads } from '../../cluster/ca
 import type { BrokerAddress, Topic } from './contract.ts'
 
 /**
- * The topics, the partition Raft groups and the brokers of the cluster, as the catalog of group 0 has them. Values are JSON, so
+ * The topics, the partition groups and the brokers of the cluster, as the catalog of group 0 has them. Values are JSON, so
  * that a later release can add fields. docs/internals/formats/catalog.md has the names and fields.
  */
 const topicPrefix = 'topic/'
@@ -95,7 +95,7 @@ export class TopicTable {
     return this.#byId.get(id)
   }
 
-  /** Whether the catalog has this partition Raft group, also in an entry that cannot be read. */
+  /** Whether the catalog has this partition group, also in an entry that cannot be read. */
   hasGroup(number: number): boolean {
     return this.#catalog.get(groupPrefix + number) !== undefined
   }
@@ -105,7 +105,7 @@ export class TopicTable {
     return this.#versionOf(topicPrefix + topicName)
   }
 
-  /** The same for the entry of a partition Raft group. */
+  /** The same for the entry of a partition group. */
   versionOfGroup(number: number): number {
     return this.#versionOf(groupPrefix + number)
   }
@@ -115,7 +115,7 @@ export class TopicTable {
     return this.#versionOf(brokersName)
   }
 
-  /** The partition Raft groups in which deleted topics of this name last had their partitions. */
+  /** The partition groups in which deleted topics of this name last had their partitions. */
   formerPartitions(topicName: string): readonly number[] {
     const entry = this.#catalog.get(formerPrefix + topicName)
     try {

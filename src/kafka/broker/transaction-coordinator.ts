@@ -14,7 +14,7 @@ import {
 } from '../state/index.ts'
 import type { JoinTransaction, TransactionStore } from './contract.ts'
 
-/** The part of a partition Raft group that the coordinator uses. */
+/** The part of a partition group that the coordinator uses. */
 export interface TransactionGroup {
   readonly log: EventLog
   readonly term: number
@@ -44,13 +44,13 @@ const marksMax = 1_000
 const endWaitMs = 1_000
 
 /**
- * Ends transactions with a two-phase commit across partition Raft groups.
+ * Ends transactions with a two-phase commit across partition groups.
  *
- * 1. The first partition Raft group stores the outcome. From then on, it is decided.
- * 2. Each partition of the transaction gets a marker with the outcome, through a command in its partition Raft group.
- * 3. The first partition Raft group stores that this is done, and the offsets of the transaction become visible.
+ * 1. The first partition group stores the outcome. From then on, it is decided.
+ * 2. Each partition of the transaction gets a marker with the outcome, through a command in its partition group.
+ * 3. The first partition group stores that this is done, and the offsets of the transaction become visible.
  *
- * The leader of the first partition Raft group does 2 and 3 for all transactions that are decided. So after a failure between any
+ * The leader of the first partition group does 2 and 3 for all transactions that are decided. So after a failure between any
  * two steps, the next leader continues. Steps that are done twice change nothing.
  */
 export class TransactionCoordinator implements TransactionStore {
@@ -136,7 +136,7 @@ export class TransactionCoordinator implements TransactionStore {
 
   #firstGroup(): TransactionGroup {
     const group = this.#options.group(firstGroupNumber)
-    if (group === undefined) throw new QuorateError('not-leader', 'there is no partition Raft group yet')
+    if (group === undefined) throw new QuorateError('not-leader', 'there is no partition group yet')
     return group
   }
 
@@ -208,7 +208,7 @@ export class TransactionCoordinator implements TransactionStore {
   async #mark(groupNumber: number, marks: readonly Mark[]): Promise<void> {
     const group = this.#options.group(groupNumber)
     if (group === undefined)
-      throw new QuorateError('not-leader', `this node does not run partition Raft group ${groupNumber}`)
+      throw new QuorateError('not-leader', `this node does not run partition group ${groupNumber}`)
     for (let i = 0; i < marks.length; i += marksMax)
       await group.propose({ kind: 'mark', marks: marks.slice(i, i + marksMax) }, 'done', markTimeoutMs)
   }

@@ -1,4 +1,4 @@
-// Transactions across partition Raft groups on simulated machines. Nodes are killed between all steps.
+// Transactions across partition groups on simulated machines. Nodes are killed between all steps.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isThorough } from '../../../test/support/slow.ts'

@@ -23,7 +23,7 @@ export interface Compaction {
   readonly contentChecksum: number
   /** Size of the batches. */
   readonly bytes: number
-  /** Offsets of the segment, as in the state of the partition Raft group. */
+  /** Offsets of the segment, as in the state of the partition group. */
   readonly baseOffset: number
   readonly endOffset: number
   /** No record of the segment has the key of a newer one before this offset. */

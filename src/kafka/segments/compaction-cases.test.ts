@@ -7,7 +7,7 @@
 //   compact [SETTING=VALUE]...         compacts if that is due
 //   read [OFFSET]                      the batches from there on, with the first and the last offset of each
 //   damage POSITION                    flips the bits of a byte in the first segment
-//   snapshot                           saves the state of the partition Raft group
+//   snapshot                           saves the state of the partition group
 //   restart                            the process ends, and the next one applies the log since the snapshot again
 import assert from 'node:assert/strict'
 import {

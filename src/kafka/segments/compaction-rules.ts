@@ -9,7 +9,7 @@
  * 5. Records without a key go, as in Kafka. They can only be older than the configuration of the topic.
  *
  * Kafka also keeps the last batch of each producer, because it finds its sequence numbers there. Here they are in the state of
- * the partition Raft group.
+ * the partition group.
  */
 import { concatBytes } from '../../base/util/index.ts'
 import { type BatchHeader, RecordCursor, readMarker } from '../codec/index.ts'

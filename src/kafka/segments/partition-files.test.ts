@@ -318,7 +318,7 @@ test('the number of open files is limited, and close waits for what runs', async
   await assert.rejects(files.commit(changes([])), failsWith('stopped'))
 })
 
-test('the files of all partition Raft groups share their threads', async () => {
+test('the files of all partition groups share their threads', async () => {
   const threads = new PartitionThreads()
   const options = { disk: createDisk().mount(), logger: silentLogger, threads }
   const groups = ['/data/1', '/data/2'].map((path) => new PartitionFiles({ ...options, directory: path }))

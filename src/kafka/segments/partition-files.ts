@@ -1,5 +1,5 @@
 /**
- * The record batches of a partition Raft group on disk: a second copy of what the log made durable, in the form that consumers
+ * The record batches of a partition group on disk: a second copy of what the log made durable, in the form that consumers
  * get.
  *
  *   DIRECTORY/<partition name>/<base offset, 20 digits>.log               a segment: whole batches, one after the other
@@ -57,7 +57,7 @@ export interface PartitionFilesOptions {
   readonly disk: Disk
   readonly logger: Logger
   readonly directory: string
-  /** Shared with the files of other partition Raft groups. Default: threads of their own. */
+  /** Shared with the files of other partition groups. Default: threads of their own. */
   readonly threads?: PartitionThreads
   /** Default: there are none. */
   readonly replicas?: FindReplicas

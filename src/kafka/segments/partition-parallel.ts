@@ -55,7 +55,7 @@ export class PartitionGate {
 }
 
 /**
- * The limits for concurrent work on the partition files of all partition Raft groups of a node. Node has four threads for all
+ * The limits for concurrent work on the partition files of all partition groups of a node. Node has four threads for all
  * disks, and the log needs them, too.
  */
 export class PartitionThreads {

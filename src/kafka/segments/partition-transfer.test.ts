@@ -20,7 +20,7 @@ import {
 
 const directory = '/events'
 
-/** A member of a partition Raft group with its own files. */
+/** A member of a partition group with its own files. */
 class Member {
   readonly machine = createSimulatedDisk({ random: new SeededRandom(1) })
   readonly disk = this.machine.mount()

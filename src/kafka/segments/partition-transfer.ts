@@ -32,7 +32,7 @@ import {
 } from './segment-repair.ts'
 
 /**
- * Copies partition files from the leader of a partition Raft group to a member that received a snapshot. All members append the
+ * Copies partition files from the leader of a partition group to a member that received a snapshot. All members append the
  * same bytes to the same segments, so the member requests only what it lacks at the end of each.
  *
  *   request  = u8 version | u53 last entry of the snapshot | sized partition name | u53 base offset of the segment |

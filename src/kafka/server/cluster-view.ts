@@ -7,7 +7,7 @@ type Replicas = Pick<MetadataResponsePartition, 'replicaNodes' | 'isrNodes' | 'o
 export class ClusterView {
   readonly #broker: Broker
   readonly #offline: ReadonlySet<number>
-  /** By partition Raft group. */
+  /** By partition group. */
   readonly #replicas = new Map<number | undefined, Replicas>()
 
   constructor(broker: Broker) {

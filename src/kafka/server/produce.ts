@@ -202,7 +202,7 @@ async function join(
 }
 
 /**
- * Divides the batches into parts that are appended or refused as a whole: those of one partition Raft group, with a limited size.
+ * Divides the batches into parts that are appended or refused as a whole: those of one partition group, with a limited size.
  * If a part could fail after half of it was done, its client would retry too much.
  */
 function partsOf(batches: readonly CheckedBatch[]): CheckedBatch[][] {

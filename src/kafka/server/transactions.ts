@@ -148,7 +148,7 @@ function partitionsResponse(
 }
 
 /**
- * The offsets come with TxnOffsetCommit. They are in the same partition Raft group as the transaction, so this only begins it.
+ * The offsets come with TxnOffsetCommit. They are in the same partition group as the transaction, so this only begins it.
  */
 export const addOffsetsToTxn: Handler<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse> = {
   async handle(call, request) {

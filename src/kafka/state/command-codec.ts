@@ -18,7 +18,7 @@ import type {
 } from './contract.ts'
 
 /**
- * Encodes commands of partition Raft groups for the log. docs/internals/formats/topics.md describes each byte.
+ * Encodes commands of partition groups for the log. docs/internals/formats/topics.md describes each byte.
  *   command = u8 version (1) | u8 kind | body of the kind
  *   append  = varint count | head of each append | batch of each append
  *   deliver = text previous | text name | append

@@ -1,4 +1,4 @@
-/** Commands, results and state of a partition Raft group, as its users see them. */
+/** Commands, results and state of a partition group, as its users see them. */
 
 /** Topic id as 32 hex digits, "-", partition number. Also the name of the partition's directory. */
 export type PartitionName = string
@@ -27,7 +27,7 @@ export type EventCommand =
   | ({ readonly kind: 'saveShare' } & SaveShare)
   | { readonly kind: 'reserveProducerIds'; readonly count: number }
   | TransactionCommand
-  /** Ends transactions in partitions. The first partition Raft group has decided their outcome before. */
+  /** Ends transactions in partitions. The first partition group has decided their outcome before. */
   | { readonly kind: 'mark'; readonly marks: readonly Mark[] }
 
 /**
@@ -59,13 +59,13 @@ export interface Append {
   readonly anySequence?: boolean | undefined
 }
 
-/** Ends one transaction in one partition, as the first partition Raft group decided. A retry changes nothing. */
+/** Ends one transaction in one partition, as the first partition group decided. A retry changes nothing. */
 export interface Mark {
   readonly partition: PartitionName
   readonly transaction: number
   readonly isCommitted: boolean
   readonly producer: ProducerEpoch
-  /** Term of the first partition Raft group. */
+  /** Term of the first partition group. */
   readonly coordinatorEpoch: number
 }
 
@@ -75,7 +75,7 @@ export interface ProducerEpoch {
   readonly epoch: number
 }
 
-/** Changes a transactional producer. Only the first partition Raft group has them. All of them can be retried. */
+/** Changes a transactional producer. Only the first partition group has them. All of them can be retried. */
 export type TransactionCommand = {
   readonly transactionalId: string
   /**
@@ -123,7 +123,7 @@ export type TransactionCommand = {
 
 export interface TransactionPartition {
   readonly partition: PartitionName
-  /** Number of its partition Raft group. */
+  /** Number of its partition group. */
   readonly group: number
 }
 

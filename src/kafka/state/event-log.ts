@@ -67,7 +67,7 @@ const partitionsPerSweep = 1_000
 const noProducers = new Producers()
 
 /**
- * The state machine of a partition Raft group. It has the members of `StateMachine` in `replication`, except that its batches are
+ * The state machine of a partition group. It has the members of `StateMachine` in `replication`, except that its batches are
  * changes of partition files.
  */
 export class EventLog {
@@ -105,7 +105,7 @@ export class EventLog {
     this.#recent = new RecentBatches(options.recentBytesMax)
   }
 
-  /** Each build that has partition Raft groups understands all their commands. */
+  /** Each build that has partition groups understands all their commands. */
   clusterVersionFor(): number {
     return 1
   }

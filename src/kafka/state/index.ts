@@ -1,5 +1,5 @@
 /**
- * kafka/state: the state machine of a partition Raft group, which holds partitions of topics. A command appends record batches as
+ * kafka/state: the state machine of a partition group, which holds partitions of topics. A command appends record batches as
  * clients sent them. The state machine decides their offsets, recognises duplicate batches, and says what the partition files
  * have to contain. It also keeps the offsets that consumer groups commit, and how far share groups are.
  *
@@ -11,7 +11,7 @@
  * - recent batches: the last batches of all partitions, in memory.
  * - producer: a client that numbers its records, so that a retried batch is stored once.
  * - transaction: batches in several partitions, of which consumers of committed records see all or none. It has a number. The
- *   first partition Raft group decides its outcome; then each partition gets a marker, a batch that clients do not show.
+ *   first partition group decides its outcome; then each partition gets a marker, a batch that clients do not show.
  * - transactional producer: a producer with transactions. Its epoch grows, so that requests of the past are recognised.
  * - delivery: records of a transaction on keys. Group 0 has committed them, and they wait there for this group.
  * - group clock: for how long the group has been in use. It tells what is old, because wall clocks can jump.

@@ -52,7 +52,7 @@ export interface RestoredHead {
 const batchOffsetsMax = 2 ** 31 - 1
 
 /**
- * Builds the state of a partition Raft group from its records and from what else a backup has. All members that do this with the
+ * Builds the state of a partition group from its records and from what else a backup has. All members that do this with the
  * same input get the same state. No transaction is open in it: those that were undecided are aborted in every partition.
  */
 export class RestoredLog {

@@ -17,7 +17,7 @@ import { type Transaction, transactionPhases } from './transaction-rules.ts'
 import type { TransactionRow } from './transactions.ts'
 
 /**
- * Writes and reads snapshots of partition Raft groups. docs/internals/formats/topics.md describes each byte.
+ * Writes and reads snapshots of partition groups. docs/internals/formats/topics.md describes each byte.
  *   snapshot = item*;  item = u32 size of the rest | u8 kind | body of the kind
  *
  * The head comes first and the end last. The items between them have no order. The whole is cut into chunks anywhere.

@@ -1,4 +1,4 @@
-// Random transactions over three partition Raft groups. Requests are lost, late and duplicated, and coordinators lose their
+// Random transactions over three partition groups. Requests are lost, late and duplicated, and coordinators lose their
 // volatile state.
 import assert from 'node:assert/strict'
 import test from 'node:test'
@@ -43,7 +43,7 @@ interface Sent {
   readonly command: EventCommand
 }
 
-/** Three partition Raft groups, and the leader of the first one. */
+/** Three partition groups, and the leader of the first one. */
 class Cluster {
   /** How each transaction was decided, by number. */
   readonly outcomes = new Map<number, 'committed' | 'aborted'>()

@@ -34,7 +34,7 @@ export interface Transaction {
   readonly startMs: number
   /** For the markers. Its epoch is that of the batches or the next one. */
   readonly producer: ProducerEpoch
-  /** With the number of the partition Raft group of each. Empty after the end. */
+  /** With the number of the partition group of each. Empty after the end. */
   readonly partitions: ReadonlyMap<PartitionName, number>
   /** By consumer group. Empty after the end. */
   readonly offsets: ReadonlyMap<string, ReadonlyMap<PartitionName, CommittedOffset>>

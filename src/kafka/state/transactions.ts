@@ -16,7 +16,7 @@ const defaultCountMax = 50_000
 /** They expire together, because the search for them takes a few milliseconds. */
 const surplusShare = 1 / 10
 
-/** A transactional producer in the state of the first partition Raft group. */
+/** A transactional producer in the state of the first partition group. */
 export interface TransactionRow extends TransactionalProducer {
   readonly kind: 'transaction'
   readonly transactionalId: string

@@ -52,7 +52,7 @@ export interface TopicCounts {
   readonly damagedSegments: number
 }
 
-/** The consumer groups are in this event group. */
+/** The consumer groups are in this partition group. */
 const firstGroupNumber = 1
 /** Partitions or offsets after which other work of the event loop runs. */
 const sliceSize = 500

@@ -41,7 +41,7 @@ const stateMarks: readonly Mark[] = [
   { name: 'snapshot-left-over', meaning: 'an unfinished snapshot was found' },
   { name: 'state-rebuild', meaning: 'a start built the state from snapshot and log' },
   { name: 'state-from-snapshot', meaning: 'a start loaded a snapshot' },
-  { name: 'state-damaged', meaning: 'an event group had no whole snapshot and asked its leader for one' },
+  { name: 'state-damaged', meaning: 'a partition group had no whole snapshot and asked its leader for one' },
   { name: 'state-incomplete', meaning: 'a start found a state that was only partly restored' },
   { name: 'store-not-marked', meaning: 'an orderly stop could not mark the state store as complete' },
   { name: 'log-released', meaning: 'the log before a snapshot was released' },

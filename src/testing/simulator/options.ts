@@ -226,7 +226,7 @@ function withRedis(options: SimulationOptions, redisClients: number): Simulation
   }
 }
 
-/** A run with event groups. They cost much, so the run is short, with little other load. */
+/** A run with partition groups. They cost much, so the run is short, with little other load. */
 export function withTopic(options: SimulationOptions, partitions: number): SimulationOptions {
   const { groups: _, ...run } = options
   const load = { clients: Math.min(run.clients, 2), thinkMs: Math.max(run.thinkMs, 30) }
