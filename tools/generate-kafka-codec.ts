@@ -127,14 +127,10 @@ function importsOf(file: string, body: string, table: Table): string[] {
 }
 
 function exportsOf(structs: readonly Struct[]): string[] {
-  return [...new Set(structs.map((struct) => struct.file))].map((file) => {
+  return [...new Set(structs.filter(isMessage).map((struct) => struct.file))].map((file) => {
     const names = structs
-      .filter((struct) => struct.file === file)
-      .flatMap((struct) =>
-        isMessage(struct)
-          ? [`type ${struct.name}`, `read${struct.name}`, `write${struct.name}`]
-          : [`type ${struct.name}`],
-      )
+      .filter((struct) => struct.file === file && isMessage(struct))
+      .flatMap(({ name }) => [`type ${name}`, `read${name}`, `write${name}`])
     return `export { ${names.join(', ')} } from './${file}.ts'`
   })
 }

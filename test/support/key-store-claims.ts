@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { isQuorateError } from '../../src/base/util/index.ts'
-import type { KeyStore } from '../../src/sdk/embedded/index.ts'
+import type { KeyStore } from '../../src/sdk/api/index.ts'
 
 export interface StoreClaim {
   readonly claim: string

@@ -28,7 +28,6 @@
  */
 
 export {
-  type AuthStatusResponse,
   type AuthUserAddRequest,
   type AuthUserChangePasswordRequest,
   decodeAuthenticateRequest,
@@ -76,7 +75,6 @@ export {
   type Member,
   type MemberAddRequest,
   type MemberAddResponse,
-  type MemberIdRequest,
   type MemberListRequest,
   type MembersResponse,
   type MemberUpdateRequest,
@@ -195,8 +193,6 @@ export {
   type AlarmRequest,
   type AlarmResponse,
   type DowngradeInfo,
-  type DowngradeRequest,
-  type DowngradeResponse,
   decodeAlarmRequest,
   decodeAlarmResponse,
   decodeDowngradeRequest,
@@ -219,7 +215,6 @@ export {
   encodeStatusResponse,
   type HashKVRequest,
   type HashKVResponse,
-  type HashResponse,
   type MoveLeaderRequest,
   type SnapshotResponse,
   type StatusResponse,

@@ -32,8 +32,34 @@
  */
 
 export { aclNumbers, nameOfNumber } from './acl-numbers.ts'
+export type { CreateAclsRequestCreation, DescribeAclsResponseResource } from './acls.ts'
 export { type Api, apiKeys, apis } from './apis.ts'
+export type {
+  AcknowledgementBatch,
+  CurrentLeader,
+  DescribedAssignment,
+  NodeEndpoint,
+  QuotaEntity,
+} from './common.ts'
+export type {
+  DescribeConfigsRequestResource,
+  DescribeConfigsResponseConfig,
+  DescribeConfigsResponseResource,
+  IncrementalAlterConfigsRequestConfig,
+} from './configs.ts'
 export { errorCodes } from './error-codes.ts'
+export type {
+  FetchRequestPartition,
+  FetchRequestTopic,
+  FetchResponseAbortedTransaction,
+  FetchResponsePartition,
+} from './fetch.ts'
+export type { FindCoordinatorResponseCoordinator, JoinGroupResponseMember } from './group.ts'
+export type {
+  DescribeGroupsResponseGroup,
+  DescribeGroupsResponseMember,
+  ListGroupsResponseGroup,
+} from './group-admin.ts'
 export {
   type RequestHeader,
   readRequestHeader,
@@ -41,7 +67,35 @@ export {
   writeRequestHeader,
   writeResponseHeader,
 } from './header.ts'
+export type { MetadataRequestTopic, MetadataResponsePartition, MetadataResponseTopic } from './metadata.ts'
+export type {
+  OffsetCommitRequestPartition,
+  OffsetFetchRequestTopic,
+  OffsetFetchResponsePartition,
+  OffsetFetchResponseTopic,
+} from './offsets.ts'
 export { partitionOfKey } from './partitioner.ts'
+export type {
+  CreatePartitionsRequestTopic,
+  DeleteRecordsRequestPartition,
+  DeleteRecordsResponsePartition,
+  DescribeLogDirsResponseTopic,
+} from './partitions.ts'
+export type {
+  ListOffsetsRequestPartition,
+  ListOffsetsResponsePartition,
+  OffsetForLeaderEpochRequestPartition,
+  OffsetForLeaderEpochResponsePartition,
+  ProduceRequestPartition,
+  ProduceResponsePartition,
+  ProduceResponseRecordError,
+} from './produce.ts'
+export type {
+  AlterClientQuotasRequestEntry,
+  AlterClientQuotasRequestOperation,
+  AlterClientQuotasResponseEntry,
+  DescribeClientQuotasRequestComponent,
+} from './quotas.ts'
 export { elementsPerSlice, KafkaReader } from './reader.ts'
 export {
   type BatchHeader,
@@ -74,6 +128,23 @@ export {
   writeMarker,
 } from './record-batch.ts'
 export { RecordCursor } from './record-cursor.ts'
+export type { AlterUserScramCredentialsRequestUpsertion } from './scram.ts'
+export type { ShareFetchRequestTopic, ShareFetchResponsePartition } from './share-fetch.ts'
+export type {
+  DescribeShareGroupOffsetsRequestGroup,
+  DescribeShareGroupOffsetsResponseGroup,
+  DescribeShareGroupOffsetsResponsePartition,
+} from './share-offsets.ts'
+export type {
+  CreateTopicsRequestTopic,
+  CreateTopicsResponseTopic,
+  DeleteTopicsResponseTopic,
+} from './topics.ts'
+export type {
+  DescribeProducersResponsePartition,
+  DescribeTransactionsResponseTopic,
+  DescribeTransactionsResponseTransaction,
+} from './transaction-admin.ts'
 export { zeroUuid } from './uuid.ts'
 export { type Frame, KafkaWriter } from './writer.ts'
 
@@ -81,18 +152,11 @@ export { type Frame, KafkaWriter } from './writer.ts'
 
 export {
   type CreateAclsRequest,
-  type CreateAclsRequestCreation,
   type CreateAclsResponse,
-  type CreateAclsResponseResult,
   type DeleteAclsRequest,
-  type DeleteAclsRequestFilter,
   type DeleteAclsResponse,
-  type DeleteAclsResponseAcl,
-  type DeleteAclsResponseFilter,
   type DescribeAclsRequest,
   type DescribeAclsResponse,
-  type DescribeAclsResponseAcl,
-  type DescribeAclsResponseResource,
   readCreateAclsRequest,
   readCreateAclsResponse,
   readDeleteAclsRequest,
@@ -109,12 +173,8 @@ export {
 export {
   type DescribeClusterRequest,
   type DescribeClusterResponse,
-  type DescribeClusterResponseBroker,
   type DescribeTopicPartitionsRequest,
-  type DescribeTopicPartitionsRequestTopic,
   type DescribeTopicPartitionsResponse,
-  type DescribeTopicPartitionsResponsePartition,
-  type DescribeTopicPartitionsResponseTopic,
   readDescribeClusterRequest,
   readDescribeClusterResponse,
   readDescribeTopicPartitionsRequest,
@@ -124,37 +184,15 @@ export {
   writeDescribeTopicPartitionsRequest,
   writeDescribeTopicPartitionsResponse,
 } from './cluster.ts'
-export type {
-  AcknowledgementBatch,
-  ConsumerGroupAssignment,
-  CurrentLeader,
-  DescribedAssignment,
-  NamedTopicPartitions,
-  NodeEndpoint,
-  QuotaEntity,
-  TopicIdPartitions,
-  TopicPartitionCursor,
-} from './common.ts'
 export {
   type AlterConfigsRequest,
-  type AlterConfigsRequestConfig,
-  type AlterConfigsRequestResource,
   type AlterConfigsResponse,
-  type AlterConfigsResponseResource,
   type DescribeConfigsRequest,
-  type DescribeConfigsRequestResource,
   type DescribeConfigsResponse,
-  type DescribeConfigsResponseConfig,
-  type DescribeConfigsResponseResource,
-  type DescribeConfigsResponseSynonym,
   type IncrementalAlterConfigsRequest,
-  type IncrementalAlterConfigsRequestConfig,
-  type IncrementalAlterConfigsRequestResource,
   type IncrementalAlterConfigsResponse,
-  type IncrementalAlterConfigsResponseResource,
   type ListConfigResourcesRequest,
   type ListConfigResourcesResponse,
-  type ListedConfigResource,
   readAlterConfigsRequest,
   readAlterConfigsResponse,
   readDescribeConfigsRequest,
@@ -175,8 +213,6 @@ export {
 export {
   type ConsumerGroupDescribeRequest,
   type ConsumerGroupDescribeResponse,
-  type ConsumerGroupDescribeResponseGroup,
-  type ConsumerGroupDescribeResponseMember,
   type ConsumerGroupHeartbeatRequest,
   type ConsumerGroupHeartbeatResponse,
   readConsumerGroupDescribeRequest,
@@ -190,16 +226,7 @@ export {
 } from './consumer-group.ts'
 export {
   type FetchRequest,
-  type FetchRequestForgottenTopic,
-  type FetchRequestPartition,
-  type FetchRequestReplicaState,
-  type FetchRequestTopic,
   type FetchResponse,
-  type FetchResponseAbortedTransaction,
-  type FetchResponseDivergingEpoch,
-  type FetchResponsePartition,
-  type FetchResponseSnapshotId,
-  type FetchResponseTopic,
   readFetchRequest,
   readFetchResponse,
   writeFetchRequest,
@@ -208,17 +235,12 @@ export {
 export {
   type FindCoordinatorRequest,
   type FindCoordinatorResponse,
-  type FindCoordinatorResponseCoordinator,
   type HeartbeatRequest,
   type HeartbeatResponse,
   type JoinGroupRequest,
-  type JoinGroupRequestProtocol,
   type JoinGroupResponse,
-  type JoinGroupResponseMember,
   type LeaveGroupRequest,
-  type LeaveGroupRequestMember,
   type LeaveGroupResponse,
-  type LeaveGroupResponseMember,
   readFindCoordinatorRequest,
   readFindCoordinatorResponse,
   readHeartbeatRequest,
@@ -230,7 +252,6 @@ export {
   readSyncGroupRequest,
   readSyncGroupResponse,
   type SyncGroupRequest,
-  type SyncGroupRequestAssignment,
   type SyncGroupResponse,
   writeFindCoordinatorRequest,
   writeFindCoordinatorResponse,
@@ -246,20 +267,12 @@ export {
 export {
   type DeleteGroupsRequest,
   type DeleteGroupsResponse,
-  type DeleteGroupsResponseGroup,
   type DescribeGroupsRequest,
   type DescribeGroupsResponse,
-  type DescribeGroupsResponseGroup,
-  type DescribeGroupsResponseMember,
   type ListGroupsRequest,
   type ListGroupsResponse,
-  type ListGroupsResponseGroup,
   type OffsetDeleteRequest,
-  type OffsetDeleteRequestPartition,
-  type OffsetDeleteRequestTopic,
   type OffsetDeleteResponse,
-  type OffsetDeleteResponsePartition,
-  type OffsetDeleteResponseTopic,
   readDeleteGroupsRequest,
   readDeleteGroupsResponse,
   readDescribeGroupsRequest,
@@ -280,15 +293,8 @@ export {
 export {
   type ApiVersionsRequest,
   type ApiVersionsResponse,
-  type ApiVersionsResponseApiKey,
-  type ApiVersionsResponseFinalizedFeature,
-  type ApiVersionsResponseSupportedFeature,
   type MetadataRequest,
-  type MetadataRequestTopic,
   type MetadataResponse,
-  type MetadataResponseBroker,
-  type MetadataResponsePartition,
-  type MetadataResponseTopic,
   readApiVersionsRequest,
   readApiVersionsResponse,
   readMetadataRequest,
@@ -300,18 +306,9 @@ export {
 } from './metadata.ts'
 export {
   type OffsetCommitRequest,
-  type OffsetCommitRequestPartition,
-  type OffsetCommitRequestTopic,
   type OffsetCommitResponse,
-  type OffsetCommitResponsePartition,
-  type OffsetCommitResponseTopic,
   type OffsetFetchRequest,
-  type OffsetFetchRequestGroup,
-  type OffsetFetchRequestTopic,
   type OffsetFetchResponse,
-  type OffsetFetchResponseGroup,
-  type OffsetFetchResponsePartition,
-  type OffsetFetchResponseTopic,
   readOffsetCommitRequest,
   readOffsetCommitResponse,
   readOffsetFetchRequest,
@@ -323,22 +320,11 @@ export {
 } from './offsets.ts'
 export {
   type CreatePartitionsRequest,
-  type CreatePartitionsRequestAssignment,
-  type CreatePartitionsRequestTopic,
   type CreatePartitionsResponse,
-  type CreatePartitionsResponseTopic,
   type DeleteRecordsRequest,
-  type DeleteRecordsRequestPartition,
-  type DeleteRecordsRequestTopic,
   type DeleteRecordsResponse,
-  type DeleteRecordsResponsePartition,
-  type DeleteRecordsResponseTopic,
   type DescribeLogDirsRequest,
-  type DescribeLogDirsRequestTopic,
   type DescribeLogDirsResponse,
-  type DescribeLogDirsResponsePartition,
-  type DescribeLogDirsResponseResult,
-  type DescribeLogDirsResponseTopic,
   readCreatePartitionsRequest,
   readCreatePartitionsResponse,
   readDeleteRecordsRequest,
@@ -354,24 +340,11 @@ export {
 } from './partitions.ts'
 export {
   type ListOffsetsRequest,
-  type ListOffsetsRequestPartition,
-  type ListOffsetsRequestTopic,
   type ListOffsetsResponse,
-  type ListOffsetsResponsePartition,
-  type ListOffsetsResponseTopic,
   type OffsetForLeaderEpochRequest,
-  type OffsetForLeaderEpochRequestPartition,
-  type OffsetForLeaderEpochRequestTopic,
   type OffsetForLeaderEpochResponse,
-  type OffsetForLeaderEpochResponsePartition,
-  type OffsetForLeaderEpochResponseTopic,
   type ProduceRequest,
-  type ProduceRequestPartition,
-  type ProduceRequestTopic,
   type ProduceResponse,
-  type ProduceResponsePartition,
-  type ProduceResponseRecordError,
-  type ProduceResponseTopic,
   readListOffsetsRequest,
   readListOffsetsResponse,
   readOffsetForLeaderEpochRequest,
@@ -387,15 +360,9 @@ export {
 } from './produce.ts'
 export {
   type AlterClientQuotasRequest,
-  type AlterClientQuotasRequestEntry,
-  type AlterClientQuotasRequestOperation,
   type AlterClientQuotasResponse,
-  type AlterClientQuotasResponseEntry,
   type DescribeClientQuotasRequest,
-  type DescribeClientQuotasRequestComponent,
   type DescribeClientQuotasResponse,
-  type DescribeClientQuotasResponseEntry,
-  type DescribeClientQuotasResponseValue,
   readAlterClientQuotasRequest,
   readAlterClientQuotasResponse,
   readDescribeClientQuotasRequest,
@@ -421,15 +388,9 @@ export {
 } from './sasl.ts'
 export {
   type AlterUserScramCredentialsRequest,
-  type AlterUserScramCredentialsRequestDeletion,
-  type AlterUserScramCredentialsRequestUpsertion,
   type AlterUserScramCredentialsResponse,
-  type AlterUserScramCredentialsResponseUser,
   type DescribeUserScramCredentialsRequest,
-  type DescribeUserScramCredentialsRequestUser,
   type DescribeUserScramCredentialsResponse,
-  type DescribeUserScramCredentialsResponseCredential,
-  type DescribeUserScramCredentialsResponseUser,
   readAlterUserScramCredentialsRequest,
   readAlterUserScramCredentialsResponse,
   readDescribeUserScramCredentialsRequest,
@@ -445,19 +406,9 @@ export {
   readShareFetchRequest,
   readShareFetchResponse,
   type ShareAcknowledgeRequest,
-  type ShareAcknowledgeRequestPartition,
-  type ShareAcknowledgeRequestTopic,
   type ShareAcknowledgeResponse,
-  type ShareAcknowledgeResponsePartition,
-  type ShareAcknowledgeResponseTopic,
   type ShareFetchRequest,
-  type ShareFetchRequestForgottenTopic,
-  type ShareFetchRequestPartition,
-  type ShareFetchRequestTopic,
   type ShareFetchResponse,
-  type ShareFetchResponseAcquiredRecord,
-  type ShareFetchResponsePartition,
-  type ShareFetchResponseTopic,
   writeShareAcknowledgeRequest,
   writeShareAcknowledgeResponse,
   writeShareFetchRequest,
@@ -470,8 +421,6 @@ export {
   readShareGroupHeartbeatResponse,
   type ShareGroupDescribeRequest,
   type ShareGroupDescribeResponse,
-  type ShareGroupDescribeResponseGroup,
-  type ShareGroupDescribeResponseMember,
   type ShareGroupHeartbeatRequest,
   type ShareGroupHeartbeatResponse,
   writeShareGroupDescribeRequest,
@@ -481,22 +430,11 @@ export {
 } from './share-group.ts'
 export {
   type AlterShareGroupOffsetsRequest,
-  type AlterShareGroupOffsetsRequestPartition,
-  type AlterShareGroupOffsetsRequestTopic,
   type AlterShareGroupOffsetsResponse,
-  type AlterShareGroupOffsetsResponsePartition,
-  type AlterShareGroupOffsetsResponseTopic,
   type DeleteShareGroupOffsetsRequest,
-  type DeleteShareGroupOffsetsRequestTopic,
   type DeleteShareGroupOffsetsResponse,
-  type DeleteShareGroupOffsetsResponseTopic,
   type DescribeShareGroupOffsetsRequest,
-  type DescribeShareGroupOffsetsRequestGroup,
-  type DescribeShareGroupOffsetsRequestTopic,
   type DescribeShareGroupOffsetsResponse,
-  type DescribeShareGroupOffsetsResponseGroup,
-  type DescribeShareGroupOffsetsResponsePartition,
-  type DescribeShareGroupOffsetsResponseTopic,
   readAlterShareGroupOffsetsRequest,
   readAlterShareGroupOffsetsResponse,
   readDeleteShareGroupOffsetsRequest,
@@ -512,16 +450,9 @@ export {
 } from './share-offsets.ts'
 export {
   type CreateTopicsRequest,
-  type CreateTopicsRequestAssignment,
-  type CreateTopicsRequestConfig,
-  type CreateTopicsRequestTopic,
   type CreateTopicsResponse,
-  type CreateTopicsResponseConfig,
-  type CreateTopicsResponseTopic,
   type DeleteTopicsRequest,
-  type DeleteTopicsRequestTopic,
   type DeleteTopicsResponse,
-  type DeleteTopicsResponseTopic,
   readCreateTopicsRequest,
   readCreateTopicsResponse,
   readDeleteTopicsRequest,
@@ -533,18 +464,11 @@ export {
 } from './topics.ts'
 export {
   type DescribeProducersRequest,
-  type DescribeProducersRequestTopic,
   type DescribeProducersResponse,
-  type DescribeProducersResponseActiveProducer,
-  type DescribeProducersResponsePartition,
-  type DescribeProducersResponseTopic,
   type DescribeTransactionsRequest,
   type DescribeTransactionsResponse,
-  type DescribeTransactionsResponseTopic,
-  type DescribeTransactionsResponseTransaction,
   type ListTransactionsRequest,
   type ListTransactionsResponse,
-  type ListTransactionsResponseTransaction,
   readDescribeProducersRequest,
   readDescribeProducersResponse,
   readDescribeTransactionsRequest,
@@ -562,10 +486,7 @@ export {
   type AddOffsetsToTxnRequest,
   type AddOffsetsToTxnResponse,
   type AddPartitionsToTxnRequest,
-  type AddPartitionsToTxnRequestTopic,
   type AddPartitionsToTxnResponse,
-  type AddPartitionsToTxnResponsePartition,
-  type AddPartitionsToTxnResponseTopic,
   type EndTxnRequest,
   type EndTxnResponse,
   type InitProducerIdRequest,
@@ -581,11 +502,7 @@ export {
   readTxnOffsetCommitRequest,
   readTxnOffsetCommitResponse,
   type TxnOffsetCommitRequest,
-  type TxnOffsetCommitRequestPartition,
-  type TxnOffsetCommitRequestTopic,
   type TxnOffsetCommitResponse,
-  type TxnOffsetCommitResponsePartition,
-  type TxnOffsetCommitResponseTopic,
   writeAddOffsetsToTxnRequest,
   writeAddOffsetsToTxnResponse,
   writeAddPartitionsToTxnRequest,

@@ -7,7 +7,8 @@ import { freePorts } from '../../../test/support/ports.ts'
 import { SilentProxy } from '../../../test/support/silent-proxy.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { isQuorateError } from '../../base/util/index.ts'
-import { type KeyStore, openQuorate, type Quorate, type QuorateOptions } from '../embedded/index.ts'
+import type { KeyStore } from '../api/index.ts'
+import { openQuorate, type Quorate, type QuorateOptions } from '../embedded/index.ts'
 import { connect } from './index.ts'
 
 interface Parts {

@@ -1,6 +1,7 @@
 import type { Time } from '../../base/io/index.ts'
 import { type LeaseId, QuorateError } from '../../base/util/index.ts'
-import { type CallOptions, HeldLease, type Lease } from '../embedded/index.ts'
+import type { CallOptions, Lease } from '../api/index.ts'
+import { HeldLease } from '../embedded/index.ts'
 
 /** A renewal may take this share of the remaining TTL. Then it is retried, at another member if this one was silent. */
 const attemptShare = 1 / 3

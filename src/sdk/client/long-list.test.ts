@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { emptyBytes, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { RangeResponse } from '../../etcd/codec/index.ts'
-import { type ListOptions, type Reading, readList } from '../embedded/index.ts'
+import type { ListOptions } from '../api/index.ts'
+import { type Reading, readList } from '../embedded/index.ts'
 import { readLongList } from './long-list.ts'
 
 const keyCount = 12_000

@@ -22,31 +22,6 @@
  * Locks, elections and everything else that is built on keys comes from `coordination`.
  */
 export type { TopicRecord } from '../../kafka/broker/index.ts'
-export type {
-  CallOptions,
-  CompareInput,
-  DeleteInput,
-  DeleteOptions,
-  Key,
-  KeyOptions,
-  KeyStore,
-  KeyValueList,
-  Lease,
-  LeaseReference,
-  LeaseStatus,
-  ListOptions,
-  OperationInput,
-  PutInput,
-  PutOptions,
-  RangeInput,
-  ReadOptions,
-  RecordInput,
-  RecordTransactionInput,
-  RecordTransactionResult,
-  StoredRecord,
-  TransactionInput,
-  WatchOptions,
-} from '../api/index.ts'
 export { Calls, cancelled, stopped } from './calls.ts'
 export type {
   KeyVersions,
