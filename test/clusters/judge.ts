@@ -3,7 +3,6 @@ import { checkTopicTransactions } from '../../src/testing/simulator/check-topic-
 import { checkTopics } from '../../src/testing/simulator/check-topics.ts'
 import {
   checkKv,
-  checkKvBySearch,
   checkLeases,
   checkTransactions,
   checkWatches,
@@ -12,6 +11,7 @@ import {
   type TopicHistory,
   type Violation,
 } from '../../src/testing/simulator/index.ts'
+import { checkKvBySearch } from '../support/simulator/check-kv-search.ts'
 import type { Recorder } from './recorder.ts'
 
 /**

@@ -51,7 +51,6 @@
  */
 
 export { checkKv, type KvHistory } from './check-kv.ts'
-export { checkKvBySearch } from './check-kv-search.ts'
 export { checkLeases, type LeasePeace, type LeaseRecord, recordLease } from './check-lease.ts'
 export {
   isLinearizable,

@@ -6,15 +6,15 @@
  * With `revisions: 'checked'`, the responses must have the right revisions, which leaves few orders to try. With `'ignored'`,
  * only values, versions, counts and leases matter, and the history is split into parts that share no key.
  */
-import { assert } from '../../base/util/index.ts'
-import { saysItChanged } from './check-kv.ts'
+import { assert } from '../../../src/base/util/index.ts'
+import { saysItChanged } from '../../../src/testing/simulator/check-kv.ts'
 import {
   partitionCalls,
   type SequentialModel,
   searchLinearization,
   type TimedCall,
-} from './check-linearizable.ts'
-import { describeCall, type RecordedCall, type Violation } from './history.ts'
+} from '../../../src/testing/simulator/check-linearizable.ts'
+import { describeCall, type RecordedCall, type Violation } from '../../../src/testing/simulator/history.ts'
 import {
   describeEvent,
   describePair,
@@ -27,7 +27,7 @@ import {
   type ModelRequest,
   type ModelResult,
   operationsOf,
-} from './kv-model.ts'
+} from '../../../src/testing/simulator/kv-model.ts'
 
 export interface KvSearchOptions {
   readonly revisions: 'checked' | 'ignored'
