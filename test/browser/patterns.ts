@@ -33,7 +33,8 @@ function testFile(tab: BrowserTab): void {
   }
 
   test('who cuts the links of the leader sees the others elect a new one, and can show it again', async () => {
-    await open('replicated-log')
+    // The moment of the cut depends on the machine, so the scene must not change any link itself.
+    await open('request-batch')
     const leader = await tab.read<string>("document.querySelector('.node.leader .name').textContent")
     await tab.read("document.querySelector('.icon.pause').click()")
     await tab.read("document.querySelector('.node.leader').focus()")
@@ -42,8 +43,8 @@ function testFile(tab: BrowserTab): void {
     await tab.until(`${cut} !== undefined`)
     await tab.read(`${cut}.click()`)
     await tab.until(`${story}.includes('${leader} is cut off')`)
-    await tab.until("document.querySelectorAll('.link.cut').length === 3")
-    assert.match(await tab.read('location.hash'), new RegExp(`^#replicated-log;\\d+\\.isolate\\.${leader}$`))
+    await tab.until("document.querySelectorAll('.link.cut').length === 2")
+    assert.match(await tab.read('location.hash'), new RegExp(`^#request-batch;\\d+\\.isolate\\.${leader}$`))
     await tab.read(fastest)
     await tab.read("document.querySelector('.icon.play').click()")
     await tab.until(`/n\\d got 2 of 3 votes and leads term 2/.test(${story})`)
