@@ -1,12 +1,12 @@
 import { formatId, type NodeId } from '../../base/util/index.ts'
-import type { MembersView } from '../../etcd/server/index.ts'
+import type { GossipView } from './server-interface.ts'
 
 export const gossipPromise = 'the gossip of a healed cluster agrees'
 
 export interface GossipWitness {
   readonly name: string
   readonly id: NodeId
-  readonly view: MembersView
+  readonly view: GossipView
 }
 
 /**

@@ -143,6 +143,7 @@ export { RequestDrawer } from './request-drawer.ts'
 export { type ScheduledEvent, Scheduler } from './scheduler.ts'
 export type {
   CallTerms,
+  GossipView,
   HashAnswer,
   KeepAliveListener,
   LeaseAnswer,
@@ -161,6 +162,7 @@ export type {
   ServerWatchStream,
   SimulatedServer,
   StartServer,
+  UnaryCall,
   WatchListener,
 } from './server-interface.ts'
 export {

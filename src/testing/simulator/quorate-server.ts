@@ -1,7 +1,6 @@
 import { sleep } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { membersViewOf } from '../../cluster/nodes/index.ts'
-import type { MembersView } from '../../etcd/server/index.ts'
 import { type Member, parseAddress } from '../../replication/groups/index.ts'
 import { etcdServicesOf, Parts, WiredNode } from '../../server/wiring/index.ts'
 import { EtcdClient } from './etcd-client.ts'
@@ -10,6 +9,7 @@ import { configOf, platformOf } from './quorate-setup.ts'
 import { RedisServers } from './redis-servers.ts'
 import type {
   CallTerms,
+  GossipView,
   KeepAliveListener,
   ListedMember,
   ServerAnswer,
@@ -101,7 +101,7 @@ class QuorateUnderSimulation implements SimulatedServer {
     return this.#client.unary(call, terms)
   }
 
-  viewMembers(): MembersView {
+  viewMembers(): GossipView {
     const { gossip, nodes } = this.#wired.cluster
     return membersViewOf(gossip, nodes)
   }

@@ -1,6 +1,5 @@
 /** The interface between the simulation and a server under test. The real node and the fakes of the tests implement it. */
 import type { Logger } from '../../base/io/index.ts'
-import type { MembersView } from '../../etcd/server/index.ts'
 import type { RaftView } from '../../replication/raft/index.ts'
 import type { WatchMessage, WatchRequest } from './check-watch.ts'
 import type { ModelRequest, ModelResult } from './kv-model.ts'
@@ -238,7 +237,7 @@ export interface SimulatedServer {
   /** Rejects like `execute`. Default: the server has neither users nor data members. */
   unary?(call: UnaryCall, terms: CallTerms): Promise<Uint8Array>
   /** Default: the server does not gossip. */
-  viewMembers?(): MembersView
+  viewMembers?(): GossipView
   openWatches(listener: WatchListener): ServerWatchStream
   openKeepAlive(listener: KeepAliveListener): ServerKeepAliveStream
   /** Must be cheap: the simulation calls it every few milliseconds. */
@@ -283,4 +282,14 @@ export interface NodeStatus {
   readonly queues?: Readonly<Record<string, { readonly size: number; readonly bound: number }>>
   /** The members at the applied index, if the node reports them. */
   readonly members: readonly ListedMember[] | undefined
+}
+
+/** The members as one server sees them by gossip. */
+export interface GossipView {
+  readonly coordinator: bigint
+  readonly members: readonly {
+    readonly id: bigint
+    readonly state: string
+    readonly entries: readonly { readonly name: string; readonly value: string }[]
+  }[]
 }
