@@ -8,7 +8,7 @@ import { eventually, type ProcessCluster, type ProcessNode, planCluster } from '
 import { Writers } from '../processes/writers.ts'
 import { bytes } from '../support/keys.ts'
 import { freePorts } from '../support/ports.ts'
-import { withRedis } from '../support/redis-client.ts'
+import { errorOf, withRedis } from '../support/redis-client.ts'
 import { Image } from './image.ts'
 import { type Lab, type SweepResult, verify } from './lab.ts'
 import { Life, NodeEnded, newNode, Refused } from './life.ts'
@@ -89,8 +89,14 @@ async function useRedisOnFullDisk(life: Life): Promise<string[]> {
     await life.writeRedis(1).catch((error: unknown) => {
       if (!(error instanceof Refused)) throw error
     })
-    await withRedis(redisPlaceOf(life.node), (redis) => redis.must('GET rounds'))
-    return []
+    return await withRedis(redisPlaceOf(life.node), async (redis) => {
+      await redis.must('GET untouched')
+      // A write that did not fit waits in memory, and no read may show it.
+      const error = errorOf(await redis.call(['GET', 'rounds']))
+      return error === undefined || error.includes('not stored yet')
+        ? []
+        : [`a Redis read on a full disk: ${error}`]
+    })
   } catch (error) {
     return [`a Redis client on a full disk: ${String(error)}`]
   }

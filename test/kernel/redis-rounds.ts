@@ -67,8 +67,13 @@ export async function writeRound(redis: RedisClient, round: number): Promise<str
   const writes = writesOf(round)
   const requests =
     round % 2 === 0 ? [['EVAL', script, '0', JSON.stringify(writes)]] : [['MULTI'], ...writes, ['EXEC']]
-  const replies = await Promise.all(requests.map((words) => redis.call(words)))
-  return replies.flat().map(errorOf).find(Boolean)
+  const calls = requests.map((words) => redis.call(words))
+  // If the disk stays full, one error replaces all pending replies, and the server closes the connection.
+  const settled = await Promise.allSettled(calls)
+  const replies = settled.flatMap((call) => (call.status === 'fulfilled' ? call.value : []))
+  const error = replies.map(errorOf).find(Boolean)
+  if (error === undefined) await Promise.all(calls)
+  return error
 }
 
 /** Returns every contradiction between the rounds and the data of a node, which must also take one more round. */
