@@ -110,12 +110,15 @@ test('a topic that fills the disk of one member fails for producers only, until 
   if (isLeftOut(t)) return
   const { first, second, admin, produce, redisAt } = await startTwoOfThree(t, ['--disk-budget=160MiB'])
   let count = 0
-  while (!(await isRefusing(first, 'kafka', 'disk'))) {
+  // A refusal may end again, because the member releases its log.
+  for (let isRefused = false; !isRefused; ) {
+    const isKnown = await isRefusing(first, 'kafka', 'disk')
+    // Until gossip has told the first member, a producer could use up the small reserve that is left for Redis.
+    if (!isKnown && (await isRefusing(second, 'kafka', 'disk'))) continue
     assert.ok(count++ < 400, '200 MB were accepted')
-    await produce('events', 500_000).catch(() => undefined)
+    isRefused = !(await produce('events', 500_000).catch(() => false)) && isKnown
   }
   assert.ok(count > 100, `${count} records`)
-  await assert.rejects(produce('events', 500_000))
   await writeKeyWithLease(second)
   assert.equal(await (await redisAt(0)).run('SET a 1'), '+OK')
   await admin.deleteTopics({ topics: ['events'] })
