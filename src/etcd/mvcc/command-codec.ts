@@ -33,6 +33,8 @@ import type {
  * proposes it only when all members know that version, because a member stops at a command that it does not know.
  */
 export const commandVersion = 3
+/** Version 4 adds no command. A cluster gets it with its group of consistent Redis databases, which older builds would ignore. */
+export const clusterVersionMax = 4
 /** Maximum depth of nested transactions. The API refuses deeper ones. */
 export const transactionDepthMax = 128
 

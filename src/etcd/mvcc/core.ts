@@ -12,7 +12,7 @@ import type { CatalogEntry } from '../../cluster/catalog/index.ts'
 import type { Batch, Store } from '../../replication/tables/index.ts'
 import { Applier } from './applier.ts'
 import { Catalog, decodeCatalogEntry, readCatalog } from './catalog.ts'
-import { commandVersion, decodeCommand, versionOfCommand } from './command-codec.ts'
+import { clusterVersionMax, decodeCommand, versionOfCommand } from './command-codec.ts'
 import { Compaction } from './compaction.ts'
 import { ContentSum, hashOf } from './content.ts'
 import {
@@ -136,7 +136,7 @@ export function createConsistentCore(options: ConsistentCoreOptions): Consistent
 }
 
 class Core implements ConsistentCore {
-  readonly commandVersion = commandVersion
+  readonly commandVersion = clusterVersionMax
   readonly catalog: Catalog
   readonly leaderTasks: LeaderTasks
   readonly #store: Store

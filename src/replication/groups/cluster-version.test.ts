@@ -24,7 +24,7 @@ class Host {
   }
 
   /** Runs a build with this command version for ten seconds. Returns the cluster version at its end. */
-  async run(commandVersion: number): Promise<number> {
+  async run(commandVersion: number, requested = 1): Promise<number> {
     const environment = this.#machine.boot()
     const running = this.#scheduler.complete(
       openNode<unknown>({
@@ -50,6 +50,7 @@ class Host {
     try {
       const node: QuorateNode<unknown> = await running
       await this.#scheduler.run(10_000)
+      await this.#scheduler.complete(node.raiseClusterVersion(requested, { timeoutMs: 5_000 }))
       const { clusterVersion } = node.group.status()
       await this.#scheduler.complete(node.stop())
       return clusterVersion
@@ -80,4 +81,12 @@ test('a newer build raises the cluster version, and then an older build refuses 
     return true
   })
   assert.equal(await host.run(3), 3)
+})
+
+test('a build of version 4 can be rolled back until a feature asks for that version', async () => {
+  const host = new Host()
+  assert.equal(await host.run(4), 3)
+  assert.equal(await host.run(3), 3)
+  assert.equal(await host.run(4, 4), 4)
+  await assert.rejects(host.run(3), (error) => isQuorateError(error, 'format-unsupported'))
 })

@@ -76,7 +76,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   readonly #readers: ReaderQueue
   readonly #appliedWaiters: AppliedWaiters
   readonly #rpc: RpcEndpoint
-  readonly #changes: MemberChanges
+  readonly changes: MemberChanges
 
   readonly #storage: StorageQueue
   readonly #diskWatch: DiskWatch
@@ -113,8 +113,8 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#readers = new ReaderQueue(limits.readersMax, maybe)
     this.#appliedWaiters = new AppliedWaiters(limits.readersMax, time)
     this.#rpc = deps.sharedRpc ?? new RpcEndpoint({ ...context, seed: context.incarnation.low })
-    this.#handleAsLeader('node', (request) => this.#changes.handleRequest(request))
-    this.#changes = new MemberChanges({
+    this.#handleAsLeader('node', (request) => this.changes.handleRequest(request))
+    this.changes = new MemberChanges({
       ...context,
       applied: this.#state.members,
       waiters: this.#appliedWaiters,
@@ -313,7 +313,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   }
 
   members(): readonly Member[] {
-    return this.#changes.members()
+    return this.changes.members()
   }
 
   addMember(
@@ -321,25 +321,25 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     isLearner: boolean,
     options: CallOptions,
   ): Promise<{ added: Member; members: readonly Member[] }> {
-    return this.#changes.add(peerUrls, isLearner, options)
+    return this.changes.add(peerUrls, isLearner, options)
   }
 
   removeMember(id: NodeId, options: CallOptions): Promise<readonly Member[]> {
-    return this.#changes.remove(id, options)
+    return this.changes.remove(id, options)
   }
 
   updateMember(id: NodeId, peerUrls: readonly string[], options: CallOptions): Promise<readonly Member[]> {
-    return this.#changes.update(id, peerUrls, options)
+    return this.changes.update(id, peerUrls, options)
   }
 
   promoteMember(id: NodeId, options: CallOptions): Promise<readonly Member[]> {
-    return this.#changes.promote(id, options)
+    return this.changes.promote(id, options)
   }
 
   /** Adds the facts about this member to the member list, unless it already has them. */
   publish(facts: Omit<PublishedFacts, 'commandVersion'>, options: CallOptions): Promise<void> {
     const { commandVersion } = this.#context.machine
-    return this.#changes.publish(this.nodeId, { ...facts, commandVersion }, options)
+    return this.changes.publish(this.nodeId, { ...facts, commandVersion }, options)
   }
 
   transferLeadership(to: NodeId, options: CallOptions): Promise<void> {
@@ -531,9 +531,9 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#state.tick()
     this.#leaderTasks.tick(nowMs, lateMs > electionMs)
     if (!this.isSettledLeader) return
-    this.#changes.promoteReadyLearner()
-    this.#changes.cancelAbandonedRemoval()
-    followParticipants(this.#context, this.#changes, this.#leadership)
+    this.changes.promoteReadyLearner()
+    this.changes.cancelAbandonedRemoval()
+    followParticipants(this.#context, this.changes, this.#leadership)
   }
 
   /** A new group has no other leader, so the preferred one need not wait for an election timeout to find that out. */

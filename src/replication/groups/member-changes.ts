@@ -33,6 +33,7 @@ import {
   type PublishedFacts,
   readyToPromote,
   withoutRemoval,
+  withVersion,
 } from './membership.ts'
 import { hasMajority, type NeededMajority, neededMajority, noMajorityError } from './needed-majority.ts'
 import type { GroupLimits } from './options.ts'
@@ -134,6 +135,15 @@ export class MemberChanges {
 
   async publish(id: NodeId, facts: PublishedFacts, options: CallOptions): Promise<void> {
     await this.#change({ kind: 'publish', id, ...facts }, options)
+  }
+
+  async raiseVersion(version: number, options: CallOptions): Promise<void> {
+    const { applied } = this.#options
+    if (applied.list.clusterVersion >= version) return
+    await this.#options.readBarrier(options)
+    // An older leader would not understand the request, so this node checks first.
+    if (withVersion(applied.list, version) !== applied.list)
+      await this.#change({ kind: 'raise', version }, options)
   }
 
   members(): readonly Member[] {

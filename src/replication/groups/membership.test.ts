@@ -236,6 +236,19 @@ test('the cluster version does not rise before every member has published its ow
   assert.equal(changeMemberList(upgraded, { ...report(id, 2), directoryId: 5n }, healthy).clusterVersion, 2)
 })
 
+test('version 4 is reached only on request, and only if no member has published a lower one', () => {
+  const raise: MembershipRequest = { kind: 'raise', version: 4 }
+  assert.deepEqual(decodeMembershipRequest(encodeMembershipRequest(raise)), raise)
+  const upgraded = [1n, 2n, 3n].reduce((all, id) => changeMemberList(all, report(id, 4), healthy), list)
+  assert.equal(upgraded.clusterVersion, 3)
+  const rolledBack = changeMemberList(upgraded, report(2n, 3), healthy)
+  refused(() => changeMemberList(rolledBack, raise, healthy), 'cluster-version-too-low')
+  const peerUrls = ['http://127.0.0.1:9']
+  const added = changeMemberList(upgraded, { kind: 'add', peerUrls, isLearner: true, salt: 's' }, healthy)
+  assert.equal(changeMemberList(added, raise, healthy).clusterVersion, 4)
+  refused(() => changeMemberList({ ...added, clusterVersion: 1 }, raise, healthy), 'cluster-version-too-low')
+})
+
 test('a member list of version 1 is read without command versions, and version 3 is written with these bytes', () => {
   const member = '0700000000000000' + '6400000000000000' + '01' + '026e31' + '0108687474703a2f2f61' + '00'
   const read = decodeMemberList(bytesFromHex(`01010001${member}010900000000000000`))

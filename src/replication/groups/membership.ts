@@ -21,6 +21,7 @@ export type MembershipRequest =
   | { readonly kind: 'update'; readonly id: NodeId; readonly peerUrls: readonly string[] }
   | { readonly kind: 'promote'; readonly id: NodeId }
   | ({ readonly kind: 'publish'; readonly id: NodeId } & PublishedFacts)
+  | { readonly kind: 'raise'; readonly version: number }
 
 /** Facts that a member publishes about itself after each start. */
 export interface PublishedFacts {
@@ -41,6 +42,9 @@ export interface MembershipView {
 
 /** Members of an older cluster version stop when the member list has a URL with https. */
 const secureUrlsVersion = 2
+
+/** A higher cluster version is reached only on request, when a feature needs it. Until then, an upgrade can be rolled back. */
+const automaticVersionMax = 3
 
 /** A learner is ready to vote when it has this share of the leader's log. */
 const readyShare = 0.9
@@ -63,8 +67,26 @@ export function changeMemberList(
  */
 function withRaisedVersion(list: MemberList): MemberList {
   const { members, leaving } = list
-  const lowest = Math.min(...[...members, ...leaving].map(({ commandVersion }) => commandVersion))
+  const lowest = Math.min(
+    automaticVersionMax,
+    ...[...members, ...leaving].map(({ commandVersion }) => commandVersion),
+  )
   return lowest > list.clusterVersion ? { ...list, clusterVersion: lowest } : list
+}
+
+/**
+ * Returns the list with at least this cluster version. A member that was added and has not started yet is no obstacle: it has no
+ * data, and an older build would refuse to start. Error: `cluster-version-too-low`.
+ */
+export function withVersion(list: MemberList, version: number): MemberList {
+  if (list.clusterVersion >= version) return list
+  const isKnown = list.clusterVersion >= automaticVersionMax
+  const behind = [...list.members, ...list.leaving].filter(
+    ({ commandVersion }) => commandVersion < version && (commandVersion > 0 || !isKnown),
+  )
+  if (behind.length === 0) return { ...list, clusterVersion: version }
+  const names = behind.map(({ id, name }) => name || formatId(id)).join(', ')
+  throw new QuorateError('cluster-version-too-low', `these members must first run this release: ${names}`)
 }
 
 function changeMember(list: MemberList, request: MembershipRequest, view: MembershipView): MemberList {
@@ -79,6 +101,8 @@ function changeMember(list: MemberList, request: MembershipRequest, view: Member
       return promoteMember(list, request.id, view)
     case 'publish':
       return publishMember(list, request)
+    case 'raise':
+      return withVersion(list, request.version)
   }
 }
 
@@ -97,6 +121,8 @@ export function includesChange(list: MemberList, request: MembershipRequest): bo
       const member = findMember(list, request.id)
       return member !== undefined && isPublished(member, request)
     }
+    case 'raise':
+      return list.clusterVersion >= request.version
   }
 }
 
@@ -266,7 +292,7 @@ function equalTexts(left: readonly string[], right: readonly string[]): boolean 
   return left.length === right.length && left.every((text, i) => text === right[i])
 }
 
-const operations = ['add', 'remove', 'update', 'promote', 'publish'] as const
+const operations = ['add', 'remove', 'update', 'promote', 'publish', 'raise'] as const
 
 export function encodeMembershipRequest(request: MembershipRequest): Uint8Array {
   const writer = new ByteWriter()
@@ -277,7 +303,8 @@ export function encodeMembershipRequest(request: MembershipRequest): Uint8Array 
     writeStrings(writer, request.peerUrls)
     return writer.copy()
   }
-  writer.u64(request.id)
+  if (request.kind === 'raise') writer.u16(request.version)
+  else writer.u64(request.id)
   if (request.kind === 'update') writeStrings(writer, request.peerUrls)
   if (request.kind === 'publish') {
     writer.u64(request.directoryId)
@@ -309,6 +336,8 @@ export function decodeMembershipRequest(bytes: Uint8Array): MembershipRequest {
       const [name = ''] = readStrings(reader)
       return { kind, id, directoryId, commandVersion, name, clientUrls: readStrings(reader) }
     }
+    case 'raise':
+      return { kind, version: reader.u16() }
     default:
       throw new QuorateError('frame-malformed', 'a membership request has an unknown kind')
   }

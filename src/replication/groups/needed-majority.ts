@@ -36,6 +36,7 @@ export function neededMajority(
       return { voters: [...voters, request.id], count: majorityOf(voters.length + 1) }
     case 'update':
     case 'publish':
+    case 'raise':
       return undefined
   }
 }

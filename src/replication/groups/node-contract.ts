@@ -52,6 +52,11 @@ export interface QuorateNode<Result> {
   advertise(clientUrls: readonly string[]): void
   /** Asks all groups for snapshots, which release their log. A log that no longer grows would keep its files for ever. */
   shortenLog(): void
+  /**
+   * Resolves when the cluster version is at least `version`. From then on, older builds refuse to start. Errors:
+   * `cluster-version-too-low`, which names the members with an older build; those of a change of members.
+   */
+  raiseClusterVersion(version: number, options: CallOptions): Promise<void>
   /** Ends the node at once, like a failure: it serves no more calls and writes nothing. */
   fail(error: unknown): void
   stop(): Promise<void>

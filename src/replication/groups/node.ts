@@ -173,6 +173,10 @@ class RunningNode<Result> implements QuorateNode<Result> {
     return this.peers.unreachableMs(member)
   }
 
+  raiseClusterVersion(version: number, options: CallOptions): Promise<void> {
+    return this.group.changes.raiseVersion(version, options)
+  }
+
   shortenLog(): void {
     this.#host.shortenLog()
   }
