@@ -5,7 +5,7 @@ import { decodeCoreMembers, encodeCoreMembers } from '../../src/cluster/nodes/co
 import { decodeDataMembers, encodeDataMembers } from '../../src/cluster/nodes/data-members.ts'
 import { HybridClock } from '../../src/redis/clocks/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
-import { execute, Keyspace } from '../../src/redis/commands/index.ts'
+import { CrdtKeyspace, execute } from '../../src/redis/commands/index.ts'
 import { CrdtMap, readUpdate, type Update, writeUpdate } from '../../src/redis/crdt/index.ts'
 import { Request } from '../../src/redis/server/index.ts'
 import * as antiEntropy from '../../src/redis-leaderless/anti-entropy/messages.ts'
@@ -95,7 +95,7 @@ function codec<Value>(
 function sampleUpdates(): Update[] {
   const updates: Update[] = []
   let timestamp = 0
-  const keyspace = new Keyspace(new CrdtMap(), {
+  const keyspace = new CrdtKeyspace(new CrdtMap(), {
     nowMs: 1_000,
     stringSizeMax: 1_000,
     isOnlyWriter: true,

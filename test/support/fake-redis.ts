@@ -4,7 +4,7 @@
  */
 import { SeededRandom, stepsOf } from '../../src/base/util/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
-import { execute, Keyspace } from '../../src/redis/commands/index.ts'
+import { CrdtKeyspace, execute } from '../../src/redis/commands/index.ts'
 import { CrdtMap } from '../../src/redis/crdt/index.ts'
 import { type Backend, RedisServer } from '../../src/redis/server/index.ts'
 import { RedisServers, redisPort, type StartServer } from '../../src/testing/simulator/index.ts'
@@ -69,7 +69,7 @@ export function startFakeRedis(defect: RedisDefect): StartServer {
     const { shared, self, world } = setup
     if (!(shared instanceof RedisServers)) return server
     shared.areUsed = true
-    const keyspace = new Keyspace(data, {
+    const keyspace = new CrdtKeyspace(data, {
       get nowMs() {
         return world.time.wallMs()
       },

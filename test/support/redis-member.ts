@@ -1,6 +1,6 @@
 import { SeededRandom } from '../../src/base/util/index.ts'
 import { type Reply, writeReply } from '../../src/redis/codec/index.ts'
-import { execute, Keyspace } from '../../src/redis/commands/index.ts'
+import { CrdtKeyspace, execute } from '../../src/redis/commands/index.ts'
 import { CrdtMap, type Update } from '../../src/redis/crdt/index.ts'
 
 /** The data of one member in memory. The test moves its clock and carries its updates to others. */
@@ -9,13 +9,13 @@ export class Member {
   isOnlyWriter: boolean = true
   readonly kept: Update[] = []
   readonly data: CrdtMap = new CrdtMap()
-  readonly keyspace: Keyspace
+  readonly keyspace: CrdtKeyspace
   #timestamp = 0
 
   constructor(actor = 1) {
     const random = new SeededRandom(actor)
     const [now, isOnlyWriter] = [() => this.nowMs, () => this.isOnlyWriter]
-    this.keyspace = new Keyspace(this.data, {
+    this.keyspace = new CrdtKeyspace(this.data, {
       get nowMs() {
         return now()
       },

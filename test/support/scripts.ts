@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import type { Reply } from '../../src/redis/codec/index.ts'
-import { execute, findCommand, Keyspace } from '../../src/redis/commands/index.ts'
+import { CrdtKeyspace, execute, findCommand } from '../../src/redis/commands/index.ts'
 import { CrdtMap } from '../../src/redis/crdt/index.ts'
 import { Machine } from '../../src/redis/lua/index.ts'
 import { installGlobals } from '../../src/redis/scripting/environment.ts'
@@ -28,7 +28,7 @@ export function startScripts(
   changes: Partial<Caller> = {},
 ): ScriptRig {
   let timestamp = 0
-  const keyspace = new Keyspace(new CrdtMap(), {
+  const keyspace = new CrdtKeyspace(new CrdtMap(), {
     nowMs: 1,
     stringSizeMax: 2 * 1024 * 1024,
     isOnlyWriter: true,

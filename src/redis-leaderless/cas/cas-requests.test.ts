@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { finish } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import { Keyspace } from '../../redis/commands/index.ts'
+import { CrdtKeyspace } from '../../redis/commands/index.ts'
 import { CrdtMap, casActor } from '../../redis/crdt/index.ts'
 import { type Batch, type Database, Request } from '../../redis/server/index.ts'
 import { CasRequests } from './index.ts'
@@ -11,14 +11,14 @@ import { CasRequests } from './index.ts'
 function open(memberCount: number | (() => number)): (line: string) => Promise<readonly Reply[]> | undefined {
   const data = new CrdtMap()
   let timestamp = 0
-  const keyspace = new Keyspace(data, {
+  const keyspace = new CrdtKeyspace(data, {
     nowMs: 1_000,
     stringSizeMax: 100,
     isOnlyWriter: true,
     random: () => 0,
     nextWrite: () => ({ actor: casActor, timestamp: ++timestamp }),
     keep: () => undefined,
-  } as ConstructorParameters<typeof Keyspace>[1])
+  } as ConstructorParameters<typeof CrdtKeyspace>[1])
   const cas = new CasRequests({
     paxos: { run: async ({ run }) => run(keyspace) },
     data,

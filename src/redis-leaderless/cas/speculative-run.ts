@@ -1,7 +1,7 @@
 import { ByteWriter, latin1FromBytes, type Steps } from '../../base/util/index.ts'
 import { HybridClock, hasExpired, type TimeBounds } from '../../redis/clocks/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import { Keyspace, type KeyspaceOwner } from '../../redis/commands/index.ts'
+import { CrdtKeyspace, type KeyspaceOwner } from '../../redis/commands/index.ts'
 import {
   type CrdtKey,
   CrdtMap,
@@ -57,7 +57,7 @@ export function* speculate(
     nextWrite: () => ({ actor: casActor, timestamp: clock.next(time.latestMs) }),
     keep: (update) => updates.set(registerName(update), update),
   }
-  const keyspace = new Keyspace(data, owner)
+  const keyspace = new CrdtKeyspace(data, owner)
   const replies: Reply[] = []
   for (const request of requests) {
     replies.push(request.run(keyspace))

@@ -3,7 +3,7 @@ import { assert, finish, isQuorateError, present, QuorateError, type Steps } fro
 import { HybridClock, mergeSeen, type Timestamp, timestampAt, wallTimeOf } from '../../redis/clocks/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import {
-  Keyspace,
+  CrdtKeyspace,
   type KeyspaceOwner,
   mayGrow,
   start,
@@ -108,7 +108,7 @@ export class LocalStore implements LocalReplica {
   readonly #writer: Writer
   readonly #time: Time
   readonly #logger: Logger
-  readonly #keyspace: Keyspace
+  readonly #keyspace: CrdtKeyspace
   readonly #sweeper: Sweeper
   /** `#begin` sets its fields, because V8 is slow with getters in object literals. */
   readonly #owner: KeyspaceOwner & { nowMs: number; isOnlyWriter: boolean }
@@ -207,7 +207,7 @@ export class LocalStore implements LocalReplica {
         this.#others?.changed(update)
       },
     }
-    this.#keyspace = new Keyspace(this.data, this.#owner)
+    this.#keyspace = new CrdtKeyspace(this.data, this.#owner)
     this.#sweeper = new Sweeper(this.#keyspace, this.data, time)
     this.#keyspace.journal.shareOf = (usualBytes) => budget?.bufferBytesMax(usualBytes) ?? usualBytes
   }

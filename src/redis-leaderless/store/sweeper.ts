@@ -1,6 +1,6 @@
 import type { Time } from '../../base/io/index.ts'
 import type { Timestamp } from '../../redis/clocks/index.ts'
-import type { Keyspace } from '../../redis/commands/index.ts'
+import type { CrdtKeyspace } from '../../redis/commands/index.ts'
 import type { CrdtMap } from '../../redis/crdt/index.ts'
 
 /** The interval between sweeps of expired keys, and a shorter one while a backlog remains. */
@@ -14,7 +14,7 @@ const collectedCountMax = 2_000
 
 /** Frees the memory of expired keys and of tombstones, a little at a time. */
 export class Sweeper {
-  readonly #keyspace: Keyspace
+  readonly #keyspace: CrdtKeyspace
   readonly #data: CrdtMap
   readonly #time: Time
   /** When the last sweep was, and how long the next one waits. */
@@ -22,7 +22,7 @@ export class Sweeper {
   #sweepMs = sweepMs
   #isCollecting = false
 
-  constructor(keyspace: Keyspace, data: CrdtMap, time: Time) {
+  constructor(keyspace: CrdtKeyspace, data: CrdtMap, time: Time) {
     this.#keyspace = keyspace
     this.#data = data
     this.#time = time

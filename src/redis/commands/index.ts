@@ -9,13 +9,14 @@
  * 2. Replies and errors have Redis's wording, because clients compare them.
  * 3. Work that grows with a request or with the data is done in steps, between which the node does other work.
  *
- * Files in reading order: `command`, `journal`, `keyspace`, `watches`, `execute`, `request-keys`, then the commands of each type.
+ * Files in reading order: `command`, `keyspace`, `journal`, `crdt-keyspace`, `watches`, `execute`, `request-keys`, then the commands of each type.
  * They share `numbers`, `long-double`, `glob`, `reply-list`, `expiry-options` and `random-members`. Stream commands begin with
  * `stream`. `version-commands` has VGET, VSET and VDEL, which Redis does not have.
  *
  * Source: the command reference of Redis.
  */
 export type { Command } from './command.ts'
+export { CrdtKeyspace, type KeyspaceOwner } from './crdt-keyspace.ts'
 export {
   commandNames,
   execute,
@@ -27,7 +28,7 @@ export {
 } from './execute.ts'
 export { Glob } from './glob.ts'
 export { TooLargeError } from './journal.ts'
-export { Keyspace, type KeyspaceOwner } from './keyspace.ts'
+export type { Keyspace } from './keyspace.ts'
 export { parseFloatArgument, parseIndex } from './numbers.ts'
 export { listOf, replyTooLarge } from './reply-list.ts'
 export { requestKeys } from './request-keys.ts'

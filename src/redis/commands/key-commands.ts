@@ -1,6 +1,6 @@
 import { countInSteps, eachInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { slotCount, stringOf } from '../crdt/index.ts'
+import { slotCount } from '../crdt/index.ts'
 import { type Command, errors, ok, typeNames } from './command.ts'
 import { readExpiry } from './expiry-options.ts'
 import { Glob } from './glob.ts'
@@ -26,12 +26,7 @@ const removeAll: Command = {
   isWrite: true,
   *run(keyspace, [mode, ...rest]) {
     if (rest.length > 0 || (mode !== undefined && !/^(a?sync)$/i.test(mode))) return errors.syntax
-    for (let slot = 0; slot < slotCount; slot++) {
-      for (const keys of keyspace.keysOf(slot)) {
-        yield* removeEach(keyspace, keys)
-        yield
-      }
-    }
+    yield* keyspace.flush()
     return ok
   },
 }
@@ -86,19 +81,7 @@ export const keyCommands: Readonly<Record<string, Command>> = {
   COPY: { arity: -3, keys: [1, 2, 1], isWrite: true, run: copy },
   KEYS: { arity: 2, run: findKeys },
   RANDOMKEY: { arity: 1, run: randomKey },
-  DBSIZE: {
-    arity: 1,
-    *run(keyspace) {
-      let count = 0
-      for (let slot = 0; slot < slotCount; slot++) {
-        for (const more of keyspace.keyCountsOf(slot)) {
-          count += more
-          yield
-        }
-      }
-      return count
-    },
-  },
+  DBSIZE: { arity: 1, run: (keyspace) => keyspace.keyCount() },
   FLUSHDB: removeAll,
   FLUSHALL: removeAll,
 }
@@ -226,9 +209,7 @@ function* copyKey(keyspace: Keyspace, from: string, to: string): Steps<void> {
   const type = keyspace.typeOf(from)
   if (type === 'string') keyspace.setString(to, keyspace.string(from) ?? '')
   else if (type === 'list') {
-    yield* eachInSteps(keyspace.elements(from), ({ position, register }) =>
-      keyspace.setElement(to, position, stringOf(register) ?? ''),
-    )
+    yield* eachInSteps(keyspace.elements(from), (value) => keyspace.pushElement(to, 'RIGHT', value))
   } else if (type !== undefined) {
     yield* eachInSteps(keyspace.fields(from, type), (field) => {
       if (type === 'set') keyspace.addMember(to, field)

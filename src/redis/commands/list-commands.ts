@@ -1,8 +1,7 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type Element, type Elements, positionFor, spread, stringOf } from '../crdt/index.ts'
 import { type Command, errors, ok } from './command.ts'
-import type { Keyspace } from './keyspace.ts'
+import type { Keyspace, ListView, Side } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { firstExisting, readPopFirst } from './pop-first.ts'
 
@@ -11,8 +10,7 @@ const change = { ...read, isWrite: true } as const
 
 /** The elements that one step of a search compares. */
 const batchSize = 500
-
-type Side = 'LEFT' | 'RIGHT'
+const removedPerStep = 16
 
 export const listCommands: Readonly<Record<string, Command>> = {
   LPUSH: { ...change, arity: -3, run: (keyspace, args) => push(keyspace, args, 'LEFT') },
@@ -46,25 +44,20 @@ export const listCommands: Readonly<Record<string, Command>> = {
     arity: 4,
     run: (keyspace, [key = '', ...args]) => {
       const range = readRange(args, keyspace.count(key, 'list'))
-      return range === undefined
-        ? errors.notInteger
-        : keyspace
-            .elements(key)
-            .slice(...range)
-            .map(valueIn)
+      return range === undefined ? errors.notInteger : keyspace.elements(key).slice(...range)
     },
   },
   LTRIM: {
     ...change,
     arity: 4,
     *run(keyspace, [key = '', ...args]) {
-      const elements = keyspace.elements(key)
-      const range = readRange(args, elements.count)
+      const count = keyspace.count(key, 'list')
+      const range = readRange(args, count)
       if (range === undefined) return errors.notInteger
-      const removed = [...elements.slice(0, range[0]), ...elements.slice(range[1], elements.count)]
       // As in Redis, also if all elements stay.
-      if (elements.count > 0) keyspace.watches.touch(key)
-      yield* removeAll(keyspace, key, removed)
+      if (count > 0) keyspace.watches.touch(key)
+      yield* drop(keyspace, key, 'RIGHT', count - range[1])
+      yield* drop(keyspace, key, 'LEFT', range[0])
       return ok
     },
   },
@@ -73,9 +66,9 @@ export const listCommands: Readonly<Record<string, Command>> = {
     arity: 3,
     run: (keyspace, [key = '', arg = '']) => {
       if (keyspace.typeOf(key) === undefined) return null
-      const element = elementAt(keyspace, key, arg)
-      if (element === 'no integer') return errors.notInteger
-      return element === undefined ? null : valueIn(element)
+      const index = readIndex(keyspace, key, arg)
+      if (index === 'no integer') return errors.notInteger
+      return index === undefined ? null : (keyspace.elements(key).slice(index, index + 1)[0] as string)
     },
   },
   LSET: {
@@ -83,10 +76,10 @@ export const listCommands: Readonly<Record<string, Command>> = {
     arity: 4,
     run: (keyspace, [key = '', arg = '', value = '']) => {
       if (keyspace.typeOf(key) === undefined) return errors.noKey
-      const element = elementAt(keyspace, key, arg)
-      if (element === 'no integer') return errors.notInteger
-      if (element === undefined) return { error: 'ERR index out of range' }
-      keyspace.setElement(key, element.position, value)
+      const index = readIndex(keyspace, key, arg)
+      if (index === 'no integer') return errors.notInteger
+      if (index === undefined) return { error: 'ERR index out of range' }
+      keyspace.replaceElement(key, index, value)
       return ok
     },
   },
@@ -97,13 +90,14 @@ export const listCommands: Readonly<Record<string, Command>> = {
     *run(keyspace, [key = '', count = '', value = '']) {
       const number = parseIndex(count)
       if (number === undefined) return errors.notInteger
-      const found: Element[] = []
+      const found: number[] = []
       yield* search(
         keyspace.elements(key),
         { value, isReverse: number < 0 },
-        (_, element) => found.push(element) === Math.abs(number),
+        (index) => found.push(index) === Math.abs(number),
       )
-      yield* removeAll(keyspace, key, found)
+      // From right to left, so that the other indexes stay valid.
+      yield* eachInSteps(number < 0 ? found : found.reverse(), (index) => keyspace.removeElement(key, index))
       return found.length
     },
   },
@@ -111,14 +105,8 @@ export const listCommands: Readonly<Record<string, Command>> = {
 }
 
 function* push(keyspace: Keyspace, [key = '', ...values]: readonly string[], side: Side): Steps<Reply> {
-  yield* eachInSteps(values, (value) => pushOne(keyspace, key, value, side))
+  yield* eachInSteps(values, (value) => keyspace.pushElement(key, side, value))
   return keyspace.count(key, 'list')
-}
-
-function pushOne(keyspace: Keyspace, key: string, value: string, side: Side): void {
-  const elements = keyspace.elements(key)
-  // There is always a number left at the ends.
-  keyspace.setElement(key, positionFor(elements, side === 'LEFT' ? 0 : elements.count) as number, value)
 }
 
 function pushIfExists(keyspace: Keyspace, args: readonly string[], side: Side): Reply | Steps<Reply> {
@@ -143,12 +131,19 @@ function* take(keyspace: Keyspace, key: string, side: Side, count: number): Step
     side === 'LEFT'
       ? elements.slice(0, count)
       : [...elements.slice(elements.count - count, elements.count)].reverse()
-  yield* removeAll(keyspace, key, taken)
-  return taken.map(valueIn)
+  yield* drop(keyspace, key, side, taken.length)
+  return taken
 }
 
-function removeAll(keyspace: Keyspace, key: string, elements: readonly Element[]): Steps<void> {
-  return eachInSteps(elements, ({ position }) => keyspace.removeElement(key, position))
+function* drop(keyspace: Keyspace, key: string, side: Side, count: number): Steps<void> {
+  for (let i = 1; i <= count; i++) {
+    keyspace.removeElement(key, endOf(keyspace, { key, side }))
+    if (i % removedPerStep === 0) yield
+  }
+}
+
+function endOf(keyspace: Keyspace, { key, side }: End): number {
+  return side === 'LEFT' ? 0 : keyspace.count(key, 'list') - 1
 }
 
 /** LMPOP: from the first of several lists that has elements. */
@@ -171,12 +166,11 @@ function move(keyspace: Keyspace, from: End, to: End): Reply {
   if (!keyspace.isOnlyWriter) return errors.noLists
   if (keyspace.typeOf(from.key) === undefined) return null
   if ([from, to].some(({ key }) => (keyspace.typeOf(key) ?? 'list') !== 'list')) return errors.wrongType
-  const elements = keyspace.elements(from.key)
-  const element = elements.at(from.side === 'LEFT' ? 0 : elements.count - 1) as Element
-  const value = valueIn(element)
+  const index = endOf(keyspace, from)
+  const value = keyspace.elements(from.key).slice(index, index + 1)[0] as string
   // Push first: a list that is empty for a moment would lose its expiry.
-  pushOne(keyspace, to.key, value, to.side)
-  keyspace.removeElement(from.key, element.position)
+  keyspace.pushElement(to.key, to.side, value)
+  keyspace.removeElement(from.key, from.key === to.key && to.side === 'LEFT' ? index + 1 : index)
   return value
 }
 
@@ -194,29 +188,8 @@ function* insert(
     return true
   })
   if (index < 0) return -1
-  let position = positionFor(elements, index)
-  if (position === undefined) {
-    yield* makeRoom(keyspace, key, index)
-    position = positionFor(elements, index) as number
-  }
-  keyspace.setElement(key, position, value)
-  return elements.count
-}
-
-function* makeRoom(keyspace: Keyspace, key: string, index: number): Steps<void> {
-  const elements = keyspace.elements(key)
-  const { first, positions } = spread(elements, index)
-  const moved = elements.slice(first, first + positions.length)
-  for (const [i, position] of positions.entries()) {
-    keyspace.setElement(key, position, valueIn(moved[i] as Element))
-    yield
-  }
-  const kept = new Set(positions)
-  yield* removeAll(
-    keyspace,
-    key,
-    moved.filter(({ position }) => !kept.has(position)),
-  )
+  yield* keyspace.insertElement(key, index, value)
+  return keyspace.count(key, 'list')
 }
 
 function* find(keyspace: Keyspace, [key = '', value = '', ...options]: readonly string[]): Steps<Reply> {
@@ -252,9 +225,9 @@ interface Search {
 
 /** Visits the elements that equal `value`, from one end to the other, until `visit` returns true. */
 function* search(
-  elements: Elements,
+  elements: ListView,
   { value, isReverse, compared = 0 }: Search,
-  visit: (index: number, element: Element) => boolean,
+  visit: (index: number) => boolean,
 ): Steps<void> {
   const end = compared === 0 ? elements.count : Math.min(elements.count, compared)
   // The first match is often near.
@@ -264,15 +237,10 @@ function* search(
     const batch = elements.slice(start, start + last - first)
     for (let i = 0; i < batch.length; i++) {
       const at = isReverse ? batch.length - 1 - i : i
-      const element = batch[at] as Element
-      if (valueIn(element) === value && visit(start + at, element)) return
+      if (batch[at] === value && visit(start + at)) return
     }
     yield
   }
-}
-
-function valueIn({ register }: Element): string {
-  return stringOf(register) ?? ''
 }
 
 /** `[first, end)` of a list with `count` elements. Below 0, clients count from the end. */
@@ -284,11 +252,12 @@ function readRange([first = '', last = '']: readonly string[], count: number): [
   return start < end ? [start, end] : [0, 0]
 }
 
-function elementAt(keyspace: Keyspace, key: string, arg: string): Element | undefined | 'no integer' {
+/** Undefined if there is no such element. */
+function readIndex(keyspace: Keyspace, key: string, arg: string): number | undefined | 'no integer' {
   const index = parseIndex(arg)
   if (index === undefined) return 'no integer'
-  const elements = keyspace.elements(key)
-  return elements.at(index < 0 ? index + elements.count : index)
+  const count = keyspace.count(key, 'list')
+  return index < -count || index >= count ? undefined : index < 0 ? index + count : index
 }
 
 function sideOf(arg: string): Side | undefined {

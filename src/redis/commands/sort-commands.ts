@@ -1,6 +1,5 @@
 import { eachInSteps, mapInSteps, type Steps, someInSteps, sortInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { stringOf } from '../crdt/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import { tooMuchWritten } from './journal.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
@@ -109,8 +108,7 @@ function* store(keyspace: Keyspace, target: string, values: readonly (string | n
   const bytes = values.reduce((sum, sortKey) => sum + (sortKey?.length ?? 0), 0)
   if (keyspace.journal.isTooMuch(bytes)) return { error: tooMuchWritten().message }
   yield* keyspace.remove(target)
-  let position = 0
-  yield* eachInSteps(values, (sortKey) => keyspace.setElement(target, position++, sortKey ?? ''))
+  yield* eachInSteps(values, (sortKey) => keyspace.pushElement(target, 'RIGHT', sortKey ?? ''))
   return values.length
 }
 
@@ -124,7 +122,7 @@ function* elementsOf(
     case undefined:
       return []
     case 'list': {
-      const elements = yield* mapInSteps(keyspace.elements(key), ({ register }) => stringOf(register) ?? '')
+      const elements = yield* mapInSteps(keyspace.elements(key), String)
       return by?.includes('*') === false && isReverse ? elements.reverse() : elements
     }
     case 'set': {

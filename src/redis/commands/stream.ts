@@ -1,6 +1,6 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { emptyRegister, type StreamEntry, stringOf } from '../crdt/index.ts'
+import type { StreamEntry } from '../crdt/index.ts'
 import type { Keyspace } from './keyspace.ts'
 import { firstId, showId } from './stream-ids.ts'
 
@@ -43,7 +43,7 @@ export function stateOf(keyspace: Keyspace, key: string): StreamState {
   const entries = keyspace.entries(key)
   const last = entries.at(entries.count - 1)
   if (last === undefined || last.id <= lastId) return { lastId, addedCount: Number(addedCount), deletedId }
-  return { lastId: last.id, addedCount: Number(firstValue(stringOf(last.register))), deletedId }
+  return { lastId: last.id, addedCount: Number(firstValue(last.value)), deletedId }
 }
 
 export function saveState(keyspace: Keyspace, key: string, state: StreamState): void {
@@ -79,11 +79,11 @@ export function entriesIn(keyspace: Keyspace, key: string, range: StreamRange): 
 }
 
 export function findEntry(keyspace: Keyspace, key: string, id: string): StreamEntry | undefined {
-  return keyspace.entries(key).find({ id, register: emptyRegister })
+  return keyspace.entries(key).find({ id, value: '' })
 }
 
-export function showEntry({ id, register }: StreamEntry): Reply {
-  return [showId(id), unpack(stringOf(register)).slice(1)]
+export function showEntry({ id, value }: StreamEntry): Reply {
+  return [showId(id), unpack(value).slice(1)]
 }
 
 /** A `showEntry` for a request that can name an entry many times. They all share one reply. */

@@ -3,9 +3,8 @@
 // A context comes from a client, so none of it is stored. It only selects among this node's siblings. A forged one can thus do no
 // more than SET or DEL: it removes no later write, moves no clock and adds no actor.
 import { bytesFromLatin1, crc32c, finish } from '../../base/util/index.ts'
-import { type DottedValue, isSeen, type Seen, wallTimeOf } from '../clocks/index.ts'
+import type { Seen } from '../clocks/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { countingSums, type StringRegister, stringOf } from '../crdt/index.ts'
 import { type Command, errors } from './command.ts'
 import { isTimeOption, readPositiveExpiry } from './expiry-options.ts'
 import type { Keyspace } from './keyspace.ts'
@@ -32,13 +31,8 @@ export const versionCommands: Readonly<Record<string, Command>> = {
 
 /** Shape: `[context, [[value, Unix milliseconds], ...]]`. The last version is the one that GET returns. */
 function getVersions(keyspace: Keyspace, [key = '']: readonly string[]): Reply {
-  const register = keyspace.stringRegister(key)
-  const versions = register.values.slice(0, -1).map(({ value, timestamp }) => [value, wallTimeOf(timestamp)])
-  const text = stringOf(register)
-  // Increments do not conflict. They count on top of the last string.
-  const timestamps = [...register.values, ...countingSums(register)].map(({ timestamp }) => timestamp)
-  if (text !== undefined) versions.push([text, wallTimeOf(Math.max(...timestamps))])
-  return [writeContext(key, register.seen), versions]
+  const { seen, values } = keyspace.versions(key)
+  return [writeContext(key, seen), values]
 }
 
 /** `VSET key context value [EX | PX | EXAT | PXAT time]` returns how many versions the key has afterwards. */
@@ -48,38 +42,27 @@ function setVersion(
 ): Reply {
   const expiresAt = readExpiryOption(options, keyspace.nowMs)
   if (expiresAt !== undefined && typeof expiresAt !== 'number') return expiresAt
-  const kept = unseenValues(keyspace.stringRegister(key), readContext(key, context))
-  if (!Array.isArray(kept)) return kept as Reply
-  const size = kept.reduce((sum, { value }) => sum + value.length, text.length)
+  const seen = readContext(key, context)
+  if (seen === undefined) return foreignContext
+  const kept = keyspace.unseenVersions(key, seen)
+  if (kept === undefined) return unseenIncrements
+  const size = kept.reduce((sum, value) => sum + value.length, text.length)
   if (kept.length >= versionCountMax || (kept.length > 0 && size > keyspace.stringSizeMax))
     return tooManyVersions
-  keyspace.replaceStrings(key, kept, text)
+  keyspace.replaceVersions(key, seen, text)
   if (expiresAt !== undefined) keyspace.setExpiry(key, expiresAt)
   return kept.length + 1
 }
 
 /** `VDEL key context` returns how many versions the key has afterwards. */
 function removeVersions(keyspace: Keyspace, [key = '', context = '']: readonly string[]): Reply {
-  const register = keyspace.stringRegister(key)
-  const kept = unseenValues(register, readContext(key, context))
-  if (!Array.isArray(kept)) return kept as Reply
+  const seen = readContext(key, context)
+  if (seen === undefined) return foreignContext
+  const kept = keyspace.unseenVersions(key, seen)
+  if (kept === undefined) return unseenIncrements
   if (kept.length === 0) finish(keyspace.remove(key))
-  else if (kept.length < register.values.length || countingSums(register).length > 0) {
-    keyspace.replaceStrings(key, kept, undefined)
-  }
+  else keyspace.replaceVersions(key, seen, undefined)
   return kept.length
-}
-
-/** The siblings that stay, or an error. A sum cannot be replaced in part, because only its last total is known. */
-function unseenValues(
-  register: StringRegister,
-  context: readonly Seen[] | undefined,
-): DottedValue<string>[] | Reply {
-  if (context === undefined) return foreignContext
-  const areSumsSeen = countingSums(register).every(({ actor, timestamp }) =>
-    isSeen(context, { actor, timestamp, value: 0 }),
-  )
-  return areSumsSeen ? register.values.filter((value) => !isSeen(context, value)) : unseenIncrements
 }
 
 /** Unix milliseconds, an error, or undefined without an option. */

@@ -8,11 +8,25 @@ import { type StringRegister, stringOf } from './string.ts'
 export interface StreamEntry {
   /** Encoded as in `m1700000000000a0`: a letter gives the digit count of each number, so ids sort as strings. */
   readonly id: string
-  readonly register: StringRegister
+  readonly value: string
 }
 
 /** The entries by their ids. */
-export type StreamEntries = Order<StreamEntry>
+export type StreamEntries = Pick<Order<StreamEntry>, 'count' | 'at' | 'slice' | 'find' | 'countBefore'>
+
+class Entry implements StreamEntry {
+  readonly id: string
+  readonly register: StringRegister
+
+  constructor(id: string, register: StringRegister = emptyRegister) {
+    this.id = id
+    this.register = register
+  }
+
+  get value(): string {
+    return stringOf(this.register) ?? ''
+  }
+}
 
 const entryField = /^([a-t][0-9]{1,20}){2}$/
 
@@ -21,13 +35,13 @@ export function isEntryField(field: string): boolean {
   return entryField.test(field)
 }
 
-export function orderEntries(): StreamEntries {
-  return new Order<StreamEntry>((one, other) => (one.id < other.id ? -1 : one.id > other.id ? 1 : 0), [])
+export function orderEntries<One extends StreamEntry>(): Order<One> {
+  return new Order<One>((one, other) => (one.id < other.id ? -1 : one.id > other.id ? 1 : 0), [])
 }
 
 /** The registers of a stream by their fields: the id of an entry, '' for the stream itself, or one of `stream-groups`. */
 export class StreamRegisters implements Iterable<[string, StringRegister]> {
-  readonly entries: StreamEntries = orderEntries()
+  readonly entries: Order<Entry> = orderEntries()
   readonly #groups = new StreamGroups()
   /** All but the entries that exist. */
   readonly #others = new StringMap<StringRegister>()
@@ -41,12 +55,12 @@ export class StreamRegisters implements Iterable<[string, StringRegister]> {
   }
 
   get(field: string): StringRegister | undefined {
-    return this.entries.find(entryAt(field))?.register ?? this.#others.get(field)
+    return this.entries.find(new Entry(field))?.register ?? this.#others.get(field)
   }
 
   set(field: string, register: StringRegister): void {
     this.delete(field)
-    if (entryField.test(field) && hasValue(register)) this.entries.add({ id: field, register })
+    if (entryField.test(field) && hasValue(register)) this.entries.add(new Entry(field, register))
     else {
       this.#others.set(field, register)
       this.#groups.set(field, stringOf(register))
@@ -54,7 +68,7 @@ export class StreamRegisters implements Iterable<[string, StringRegister]> {
   }
 
   delete(field: string): void {
-    if (!this.#others.delete(field)) this.entries.remove(entryAt(field))
+    if (!this.#others.delete(field)) this.entries.remove(new Entry(field))
   }
 
   /** A snapshot reads a part at a time while the stream changes, and must miss no entry. */
@@ -62,8 +76,4 @@ export class StreamRegisters implements Iterable<[string, StringRegister]> {
     for (const { id, register } of this.entries.slice(0, this.entries.count)) yield [id, register]
     yield* this.#others
   }
-}
-
-function entryAt(id: string): StreamEntry {
-  return { id, register: emptyRegister }
 }

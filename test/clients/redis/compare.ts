@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { SeededRandom } from '../../../src/base/util/index.ts'
 import { writeReply } from '../../../src/redis/codec/index.ts'
-import { execute, Keyspace, requestKeys } from '../../../src/redis/commands/index.ts'
+import { CrdtKeyspace, execute, requestKeys } from '../../../src/redis/commands/index.ts'
 import { CrdtMap } from '../../../src/redis/crdt/index.ts'
 import { listed, notInRedis } from '../../support/redis-page.ts'
 import { drawGroupRequest } from './draw-group-request.ts'
@@ -43,7 +43,7 @@ async function compare(draw: (random: SeededRandom) => readonly string[]): Promi
   for (let seed = Number(process.env.FIRST ?? 1); seed <= Number(process.env.SEEDS ?? 100); seed++) {
     const random = new SeededRandom(seed)
     let timestamp = 0
-    const keyspace = new Keyspace(new CrdtMap(), {
+    const keyspace = new CrdtKeyspace(new CrdtMap(), {
       nowMs: Date.now(),
       stringSizeMax: 512 * 1024 * 1024,
       isOnlyWriter: true,

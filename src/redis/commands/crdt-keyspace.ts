@@ -1,0 +1,535 @@
+import { eachInSteps, finish, type Steps } from '../../base/util/index.ts'
+import { type DottedValue, dottedValuesOf, isSeen, type Seen, wallTimeOf } from '../clocks/index.ts'
+import {
+  type Amount,
+  addToScore,
+  addToString,
+  type CrdtKey,
+  type CrdtMap,
+  countingSums,
+  type Element,
+  type Elements,
+  emptyRegister,
+  type HashOrder,
+  hasValue,
+  integerIn,
+  isEntryField,
+  orderByHash,
+  orderByScore,
+  orderElements,
+  orderEntries,
+  type PartName,
+  type PartRegisters,
+  positionFor,
+  type Register,
+  remove,
+  type ScoreOrder,
+  type StreamEntries,
+  type StreamGroup,
+  scoreOf,
+  slotCount,
+  spread,
+  stringOf,
+  type TypeName,
+  type Update,
+  type Write,
+  write,
+} from '../crdt/index.ts'
+import { Journal } from './journal.ts'
+import type { FieldsName, Keyspace, ListView, Side, Versions } from './keyspace.ts'
+import { Watches } from './watches.ts'
+
+/** The node that runs the commands. */
+export interface KeyspaceOwner {
+  /** Unix milliseconds. Commands of one transaction see the same time. */
+  readonly nowMs: number
+  /** The longest string, in bytes. */
+  readonly stringSizeMax: number
+  /** No other node writes the data. Lists and streams need this, because they do not merge. */
+  readonly isOnlyWriter?: boolean
+  /** A number in [0, 1). */
+  random(): number
+  /** The dot for a new write. */
+  nextWrite(): Write
+  /** Persists a change and sends it to the other replicas. */
+  keep(update: Update): void
+  /** No node's clock shows an earlier time. Only set for linearizable requests. */
+  readonly earliestMs?: number
+}
+
+/** A key with more elements is deleted in steps. */
+const smallCountMax = 256
+/** `expireSome` deletes this many elements of large keys for each key that it may scan. */
+const expiredElementsPerKey = 10
+
+/** The deletion of a large expired key, over several calls of `expireSome`. It is void once the key has another expiry. */
+interface Expiring {
+  readonly key: string
+  readonly expiry: CrdtKey['expiry']
+  readonly steps: Steps<void>
+}
+
+/** The keys of an always-writable database. */
+export class CrdtKeyspace implements Keyspace {
+  /** All changes go through it. */
+  readonly journal: Journal
+  readonly #data: CrdtMap
+  readonly #owner: KeyspaceOwner
+  readonly watches: Watches
+  /** Large keys that a string has replaced. It hides their elements until `removeReplaced`. */
+  #replaced: string[] = []
+  #expiring: Expiring | undefined
+  #firstMs: number | undefined
+
+  constructor(data: CrdtMap, owner: KeyspaceOwner) {
+    this.#data = data
+    this.#owner = owner
+    this.watches = new Watches(data)
+    this.journal = new Journal(data, (update) => owner.keep(update))
+  }
+
+  get nowMs(): number {
+    return this.#owner.nowMs
+  }
+
+  get stringSizeMax(): number {
+    return this.#owner.stringSizeMax
+  }
+
+  get isOnlyWriter(): boolean {
+    return this.#owner.isOnlyWriter === true
+  }
+
+  random(): number {
+    return this.#owner.random()
+  }
+
+  typeOf(key: string): TypeName | undefined {
+    this.#data.use(key, this.#second())
+    return this.peekType(key)
+  }
+
+  peekType(key: string): TypeName | undefined {
+    return this.#live(key)?.type
+  }
+
+  idleSeconds(key: string): number {
+    return Math.max(0, this.#second() - this.#data.lastUse(key))
+  }
+
+  #second(): number {
+    this.#firstMs ??= this.nowMs
+    return ((this.nowMs - this.#firstMs) / 1_000) | 0
+  }
+
+  isTaken(key: string): boolean {
+    const crdtKey = this.#data.key(key)
+    return crdtKey?.type !== undefined && crdtKey.expiresAt > (this.#owner.earliestMs ?? this.nowMs)
+  }
+
+  takenString(key: string): string {
+    return stringOf(this.#data.key(key)?.register('string', '') ?? emptyRegister) ?? ''
+  }
+
+  expiryOf(key: string): number | undefined {
+    const crdtKey = this.#live(key)
+    return crdtKey?.type === undefined ? undefined : crdtKey.expiresAt
+  }
+
+  string(key: string): string | undefined {
+    return this.#live(key)?.string
+  }
+
+  setString(key: string, value: string, expiresAt: number | 'keep' = Number.POSITIVE_INFINITY): void {
+    const crdtKey = this.#writable(key)
+    if (crdtKey?.type !== undefined && crdtKey.type !== 'string') {
+      if (crdtKey.elementCount > smallCountMax) this.#replaced.push(key)
+      else this.#removeParts(key, crdtKey, (part) => part !== 'expiry')
+    }
+    this.watches.touch(key)
+    this.#change(key, 'string', '', write(this.#register(key, 'string', ''), this.#owner.nextWrite(), value))
+    if (expiresAt !== 'keep') this.setExpiry(key, expiresAt)
+  }
+
+  get hasReplaced(): boolean {
+    return this.#replaced.length > 0
+  }
+
+  *removeReplaced(): Steps<void> {
+    for (const key of this.#replaced.splice(0)) {
+      const crdtKey = this.#data.key(key)
+      // A script that was undone can leave its key here.
+      if (crdtKey?.type === 'string')
+        yield* this.#deleteParts(key, crdtKey, (part) => part !== 'string' && part !== 'expiry')
+    }
+  }
+
+  isLargeAndExpired(key: string): boolean {
+    const crdtKey = this.#data.key(key)
+    return crdtKey !== undefined && crdtKey.elementCount > smallCountMax && crdtKey.expiresAt <= this.nowMs
+  }
+
+  stringSize(key: string): number {
+    return this.string(key)?.length ?? 0
+  }
+
+  stringRange(key: string, first: number, end: number): string {
+    return this.string(key)?.slice(first, end) ?? ''
+  }
+
+  setRange(key: string, offset: number, part: string): void {
+    const value = this.string(key) ?? ''
+    const head = value.slice(0, offset).padEnd(offset, '\0')
+    this.setString(key, head + part + value.slice(offset + part.length), 'keep')
+  }
+
+  versions(key: string): Versions {
+    const register = this.#register(key, 'string', '')
+    const values = register.values
+      .slice(0, -1)
+      .map(({ value, timestamp }) => [value, wallTimeOf(timestamp)] as const)
+    const text = stringOf(register)
+    // Increments do not conflict. They count on top of the last string.
+    const timestamps = [...register.values, ...countingSums(register)].map(({ timestamp }) => timestamp)
+    if (text !== undefined) values.push([text, wallTimeOf(Math.max(...timestamps))])
+    return { seen: register.seen, values }
+  }
+
+  /** A sum cannot be replaced in part, because only its last total is known. */
+  unseenVersions(key: string, seen: readonly Seen[]): readonly string[] | undefined {
+    const areSumsSeen = countingSums(this.#register(key, 'string', '')).every(({ actor, timestamp }) =>
+      isSeen(seen, { actor, timestamp, value: 0 }),
+    )
+    return areSumsSeen ? this.#unseen(key, seen).map(({ value }) => value) : undefined
+  }
+
+  #unseen(key: string, seen: readonly Seen[]): DottedValue<string>[] {
+    return this.#register(key, 'string', '').values.filter((value) => !isSeen(seen, value))
+  }
+
+  replaceVersions(key: string, seen: readonly Seen[], value: string | undefined): void {
+    const kept = this.#unseen(key, seen)
+    const old = this.#register(key, 'string', '')
+    if (value === undefined && kept.length === old.values.length && countingSums(old).length === 0) return
+    const crdtKey = this.#writable(key)
+    // A hidden type could reappear when the last write is gone.
+    if (crdtKey !== undefined && value === undefined) {
+      this.#removeParts(key, crdtKey, (part) => part !== 'string' && part !== 'expiry')
+    }
+    const before = this.#register(key, 'string', '')
+    const after =
+      value === undefined ? this.#tombstoneOf(before) : write(before, this.#owner.nextWrite(), value)
+    const register = dottedValuesOf(after.seen, [...kept, ...after.values])
+    const { sums } = after
+    this.watches.touch(key)
+    this.#change(
+      key,
+      'string',
+      '',
+      sums === undefined ? register : { seen: register.seen, values: register.values, sums },
+    )
+  }
+
+  field(key: string, field: string): string | undefined {
+    return stringOf(this.#register(key, 'hash', field))
+  }
+
+  add(
+    key: string,
+    part: 'string' | 'hash',
+    field: string,
+    amount: bigint,
+  ): bigint | 'no integer' | 'overflow' {
+    this.#writable(key)
+    const before = this.#register(key, part, field)
+    const number = integerIn(before)
+    if (number === undefined) return 'no integer'
+    const register = addToString(before, this.#owner.nextWrite(), amount)
+    if (register === undefined) return 'overflow'
+    this.watches.touch(key)
+    this.#change(key, part, field, register)
+    return number + amount
+  }
+
+  setField(key: string, field: string, value: string): boolean {
+    this.watches.touch(key)
+    return this.#set(key, 'hash', field, value)
+  }
+
+  addMember(key: string, member: string): boolean {
+    const isNew = this.#set(key, 'set', member, true as const)
+    if (isNew) this.watches.touch(key)
+    return isNew
+  }
+
+  score(key: string, member: string): number | undefined {
+    return scoreOf(this.#register(key, 'sortedSet', member))
+  }
+
+  setScore(key: string, member: string, score: number): boolean {
+    if (this.score(key, member) !== score) this.watches.touch(key)
+    return this.#set(key, 'sortedSet', member, score)
+  }
+
+  addToScore(key: string, member: string, amount: number): number | undefined {
+    this.#writable(key)
+    const before = this.#register(key, 'sortedSet', member)
+    const name = this.#owner.nextWrite()
+    const added = addToScore(before, name, amount)
+    if (added === undefined) return undefined
+    // A counter rounds in another order than Redis does. A single writer needs none.
+    const register = this.isOnlyWriter ? write(before, name, (scoreOf(before) ?? 0) + amount) : added
+    if (scoreOf(register) !== scoreOf(before)) this.watches.touch(key)
+    this.#change(key, 'sortedSet', member, register)
+    return scoreOf(register)
+  }
+
+  order(key: string): ScoreOrder {
+    return this.#live(key)?.order ?? orderByScore([])
+  }
+
+  elements(key: string): ListView {
+    return new Values(this.#elements(key))
+  }
+
+  pushElement(key: string, side: Side, value: string): void {
+    const elements = this.#elements(key)
+    // There is always a number left at the ends.
+    this.setElement(key, positionFor(elements, side === 'LEFT' ? 0 : elements.count) as number, value)
+  }
+
+  *insertElement(key: string, index: number, value: string): Steps<void> {
+    const elements = this.#elements(key)
+    if (positionFor(elements, index) === undefined) {
+      const { first, positions } = spread(elements, index)
+      const moved = elements.slice(first, first + positions.length)
+      for (const [i, position] of positions.entries()) {
+        this.setElement(key, position, valueIn(moved[i] as Element))
+        yield
+      }
+      const kept = new Set(positions)
+      yield* eachInSteps(
+        moved,
+        ({ position }) => kept.has(position) || this.removeField(key, 'list', `${position}`),
+      )
+    }
+    this.setElement(key, positionFor(elements, index) as number, value)
+  }
+
+  replaceElement(key: string, index: number, value: string): void {
+    this.setElement(key, (this.#elements(key).at(index) as Element).position, value)
+  }
+
+  removeElement(key: string, index: number): void {
+    this.removeField(key, 'list', `${(this.#elements(key).at(index) as Element).position}`)
+  }
+
+  /** Writes the element at a position, which is no index: see `Element`. */
+  setElement(key: string, position: number, value: string): void {
+    this.watches.touch(key)
+    this.#set(key, 'list', `${position}`, value)
+  }
+
+  #elements(key: string): Elements {
+    return this.#live(key)?.elements ?? orderElements([])
+  }
+
+  entries(key: string): StreamEntries {
+    return this.#live(key)?.entries ?? orderEntries()
+  }
+
+  groups(key: string): ReadonlyMap<string, StreamGroup> {
+    return this.#live(key)?.groups ?? new Map()
+  }
+
+  streamValue(key: string, field: string): string | undefined {
+    return stringOf(this.#register(key, 'stream', field))
+  }
+
+  setStreamValue(key: string, field: string, value: string): void {
+    if (isEntryField(field) || this.count(key, 'stream') === 0) this.watches.touch(key)
+    this.#set(key, 'stream', field, value)
+  }
+
+  has(key: string, part: FieldsName, field: string): boolean {
+    return hasValue(this.#register(key, part, field))
+  }
+
+  count(key: string, part: FieldsName): number {
+    return this.#live(key)?.count(part) ?? 0
+  }
+
+  *fields(key: string, part: FieldsName): Iterable<string> {
+    for (const [field, register] of this.#live(key)?.registers(part) ?? []) {
+      if (hasValue(register)) yield field
+    }
+  }
+
+  *byHash(key: string, part: FieldsName): Steps<HashOrder> {
+    const crdtKey = this.#live(key)
+    return crdtKey === undefined ? orderByHash([]) : yield* crdtKey.byHash(part)
+  }
+
+  removeField(key: string, part: FieldsName, field: string): boolean {
+    const crdtKey = this.#live(key)
+    const register = this.#register(key, part, field)
+    if (crdtKey === undefined || !hasValue(register)) return false
+    if (part !== 'stream' || isEntryField(field)) this.watches.touch(key)
+    this.#change(key, part, field, this.#tombstoneOf(register))
+    // An empty collection is deleted, with its expiry and its hidden types.
+    if (crdtKey.count(part) === 0) this.#removeParts(key, crdtKey, () => true)
+    return true
+  }
+
+  *remove(key: string): Steps<boolean> {
+    const isThere = this.typeOf(key) !== undefined
+    if (isThere) this.watches.touch(key)
+    const crdtKey = this.#data.key(key)
+    if (crdtKey !== undefined && (isThere || this.isLargeAndExpired(key)))
+      yield* this.#deleteParts(key, crdtKey, () => true)
+    return isThere
+  }
+
+  /**
+   * Active expiry: scans about `countMax` keys and deletes the expired ones. Returns false if there is more to do.
+   *
+   * `watermarkMs`: this node has all writes that other nodes made up to then. A key that expired later stays, because another
+   * node may have extended its TTL.
+   */
+  expireSome(watermarkMs: number, countMax: number): boolean {
+    if (this.#expiring !== undefined) {
+      const { key, expiry, steps } = this.#expiring
+      let isDone = this.#data.key(key)?.expiry !== expiry
+      const last = this.journal.changeCount + expiredElementsPerKey * countMax
+      while (!isDone && this.journal.changeCount < last) isDone = steps.next().done === true
+      if (isDone) this.#expiring = undefined
+      return false
+    }
+    const { keys, isAll } = this.#data.expiredKeys(Math.min(this.nowMs, watermarkMs), countMax)
+    const last = this.journal.changeCount + expiredElementsPerKey * 2 * countMax
+    for (const key of keys) {
+      const crdtKey = this.#data.key(key)
+      if (crdtKey === undefined) continue
+      const isLarge = crdtKey.elementCount > smallCountMax
+      if (isLarge)
+        this.#expiring ??= { key, expiry: crdtKey.expiry, steps: this.#deleteParts(key, crdtKey, () => true) }
+      if (isLarge || this.journal.changeCount >= last) this.#data.expireLater(key)
+      else this.#removeParts(key, crdtKey, () => true)
+    }
+    return isAll && this.#expiring === undefined && this.journal.changeCount < last
+  }
+
+  setExpiry(key: string, expiresAt: number): void {
+    const register = this.#register(key, 'expiry', '')
+    // The key has no expiry to clear.
+    if (expiresAt === Number.POSITIVE_INFINITY && register.values.length === 0) return
+    this.watches.touch(key)
+    this.#change(key, 'expiry', '', write(register, this.#owner.nextWrite(), expiresAt))
+  }
+
+  keysOf(slot: number): Iterable<readonly string[]> {
+    return this.#data.liveKeysOf(slot, this.nowMs)
+  }
+
+  *keyCount(): Steps<number> {
+    let count = 0
+    for (let slot = 0; slot < slotCount; slot++) {
+      for (const more of this.#data.liveCountsOf(slot, this.nowMs)) {
+        count += more
+        yield
+      }
+    }
+    return count
+  }
+
+  *flush(): Steps<void> {
+    for (let slot = 0; slot < slotCount; slot++) {
+      for (const keys of this.keysOf(slot)) {
+        for (const key of keys) {
+          yield* this.remove(key)
+          yield
+        }
+        yield
+      }
+    }
+  }
+
+  #set<P extends FieldsName>(key: string, part: P, field: string, value: string | number | true): boolean {
+    this.#writable(key)
+    const register: Register<unknown> = this.#register(key, part, field)
+    const isNew = !hasValue(register)
+    this.#change(key, part, field, write(register, this.#owner.nextWrite(), value) as PartRegisters[P])
+    return isNew
+  }
+
+  #live(key: string): CrdtKey | undefined {
+    const crdtKey = this.#data.key(key)
+    return crdtKey === undefined || crdtKey.expiresAt <= this.nowMs ? undefined : crdtKey
+  }
+
+  /**
+   * Prepares a key for a write. It first deletes the remains of an expired key, which would otherwise reappear, and the expiry of
+   * a deleted key, which another node may have set concurrently.
+   */
+  #writable(key: string): CrdtKey | undefined {
+    const crdtKey = this.#data.key(key)
+    if (crdtKey !== undefined && (crdtKey.expiresAt <= this.nowMs || crdtKey.type === undefined)) {
+      this.#removeParts(key, crdtKey, () => true)
+    }
+    return crdtKey
+  }
+
+  #register<P extends PartName>(key: string, part: P, field: string): PartRegisters[P] {
+    return this.#live(key)?.register(part, field) ?? emptyRegister
+  }
+
+  #removeParts(key: string, crdtKey: CrdtKey, isRemoved: (part: PartName) => boolean): void {
+    finish(this.#deleteParts(key, crdtKey, isRemoved))
+  }
+
+  /** The expiry goes last, so an expired key stays hidden until it is gone. */
+  *#deleteParts(key: string, crdtKey: CrdtKey, isRemoved: (part: PartName) => boolean): Steps<void> {
+    for (const part of crdtKey.parts.filter(isRemoved)) {
+      const removeAt = ([field, register]: [string, Register<unknown>]): void => {
+        if (hasValue(register))
+          this.#change(key, part, field, this.#tombstoneOf(crdtKey.register(part, field)))
+      }
+      if (part === 'string' || part === 'expiry') removeAt(['', crdtKey.register(part, '')])
+      // A part without values can still have many tombstones.
+      else if (crdtKey.count(part) > 0) yield* eachInSteps(crdtKey.registers(part), removeAt)
+    }
+  }
+
+  #tombstoneOf<P extends Register<unknown>>(register: P): P {
+    return remove<unknown, Amount>(register, this.#owner.nextWrite()) as P
+  }
+
+  #change<P extends PartName>(key: string, part: P, field: string, register: PartRegisters[P]): void {
+    this.journal.change({ key, part, field, register })
+    this.#data.use(key, this.#second())
+  }
+}
+
+class Values implements ListView {
+  readonly #elements: Elements
+
+  constructor(elements: Elements) {
+    this.#elements = elements
+  }
+
+  get count(): number {
+    return this.#elements.count
+  }
+
+  slice(first: number, end: number): readonly string[] {
+    return this.#elements.slice(first, end).map(valueIn)
+  }
+
+  *[Symbol.iterator](): Iterator<string> {
+    for (const element of this.#elements) yield valueIn(element)
+  }
+}
+
+function valueIn({ register }: Element): string {
+  return stringOf(register) ?? ''
+}
