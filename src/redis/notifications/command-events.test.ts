@@ -1,0 +1,196 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Member } from '../../../test/support/redis-member.ts'
+import { finish } from '../../base/util/index.ts'
+import { commandNames, findCommand, start } from '../commands/index.ts'
+import { runWithEvents } from './command-events.ts'
+import { EventClasses, normalEventClasses } from './event-classes.ts'
+import { eventRules } from './event-rules.ts'
+
+/** Requests in order, each with the events that Redis 7.0.15 published for it. */
+const recorded = `
+GET s => keymiss s
+SET s a => new s, set s
+SET s b EX 100 => set s, expire s
+SET s c NX =>
+SET s c NX GET =>
+SET s c XX GET KEEPTTL => set s
+SET t c XX GET => keymiss t
+SET t c NX GET => keymiss t, new t, set t
+SETNX t d =>
+SETEX u 100 a => new u, set u, expire u
+GETSET v a => keymiss v, new v, set v
+GETEX u =>
+GETEX u PERSIST => persist u
+GETEX u PERSIST =>
+GETEX u EX 100 => expire u
+GETEX u PXAT 1 => del u
+GETDEL v => del v
+GETDEL v => keymiss v
+MSET a 1 t 2 a 3 => new a, set a, set t, set a
+MSETNX a 1 b 2 =>
+MGET a b => keymiss b
+INCR n => new n, incrby n
+DECRBY n 1 => incrby n
+INCRBYFLOAT n 1.5 => incrbyfloat n
+INCR s =>
+APPEND s x => append s
+SETRANGE s 0 y => setrange s
+SETBIT bits 1 0 => new bits, setbit bits
+SETBIT bits 1 0 =>
+SETBIT bits 1 1 => setbit bits
+BITFIELD bits GET u8 0 =>
+BITFIELD bits INCRBY u8 0 0 =>
+BITFIELD bits SET u8 0 7 => setbit bits
+BITOP OR b bits none => keymiss none, new b, set b
+BITOP OR b none => keymiss none, del b
+PFADD log a => new log, pfadd log
+PFADD log a =>
+PFMERGE logs log none => keymiss logs, keymiss none, new logs, pfadd logs
+EXPIRE s 100 => expire s
+EXPIRE s 100 NX =>
+PERSIST s => persist s
+PERSIST s =>
+EXPIRE s -1 => del s
+RENAME a t => new t, rename_from a, rename_to t
+RENAME t t =>
+RENAMENX t n =>
+COPY t n =>
+COPY t n REPLACE => new n, copy_to n
+COPY none n => keymiss none
+OBJECT ENCODING none =>
+DEL t none n t => del t, del n
+HSET h a 1 => new h, hset h
+HSETNX h a 1 =>
+HINCRBY h a 1 => hincrby h
+HINCRBYFLOAT h a 1 => hincrbyfloat h
+HDEL h b =>
+HDEL h a => hdel h, del h
+LPUSHX l a =>
+RPUSH l 1 2 3 4 5 6 7 8 => new l, rpush l
+LPUSH l 0 => lpush l
+LINSERT l BEFORE none a =>
+LINSERT l BEFORE 2 9 => linsert l
+LSET l 0 5 => lset l
+LREM l 0 none =>
+LREM l 0 5 => lrem l
+LPOP l 0 =>
+LPOP l => lpop l
+RPOP l 1 => rpop l
+SORT l =>
+SORT l STORE sorted => new sorted, sortstore sorted
+SORT none STORE sorted => keymiss none, del sorted
+LMOVE l m LEFT RIGHT => new m, rpush m, lpop l
+RPOPLPUSH m m => lpush m, rpop m
+RPOPLPUSH m l => lpush l, rpop m, del m
+LMPOP 2 none l RIGHT => rpop l
+LTRIM l 0 -1 => ltrim l
+LTRIM l 1 0 => ltrim l, del l
+LTRIM l 1 0 =>
+SADD p a b c => new p, sadd p
+SADD p a =>
+SREM p none =>
+SMOVE p p a =>
+SMOVE p q a => srem p, new q, sadd q
+SUNIONSTORE r p q => new r, sunionstore r
+SMOVE q r a => srem q, del q
+SINTERSTORE r p none => keymiss none, del r
+SDIFFSTORE r p => new r, sdiffstore r
+SPOP p 0 =>
+SPOP p 5 => spop p, del p
+SREM r b c => srem r, del r
+ZADD z 1 a 2 b 3 c 4 d 5 e 6 f 7 g => new z, zadd z
+ZADD z 1 a =>
+ZADD z XX 0 a => zadd z
+ZADD z GT 0 b =>
+ZADD z INCR 1 a => zincr z
+ZINCRBY z 0 a =>
+ZINCRBY z 1 a => zincr z
+ZRANGESTORE y z 0 0 => new y, zrangestore y
+ZUNIONSTORE y 1 z => zunionstore y
+ZINTERSTORE y 2 z none => keymiss none, del y
+ZDIFFSTORE y 1 z => new y, zdiffstore y
+ZREM z a => zrem z
+ZPOPMIN z => zpopmin z
+ZPOPMAX z 1 => zpopmax z
+ZMPOP 2 none z MAX => zpopmax z
+ZREMRANGEBYRANK z 0 0 => zremrangebyrank z
+ZREMRANGEBYSCORE z 100 200 =>
+ZREMRANGEBYSCORE z 4 4 => zremrangebyscore z
+ZREMRANGEBYLEX z - + => zremrangebylex z, del z
+XADD x NOMKSTREAM 1 a b =>
+XGROUP CREATE x g 0 MKSTREAM => new x, xgroup-create x
+XADD x 1 a b => xadd x
+XADD x MAXLEN 5 2 a b => xadd x
+XADD x MAXLEN 2 3 a b => xadd x, xtrim x
+XGROUP CREATECONSUMER x g ada => xgroup-createconsumer x
+XGROUP CREATECONSUMER x g ada =>
+XREADGROUP GROUP g ada COUNT 1 STREAMS x > =>
+XREADGROUP GROUP g bob STREAMS x > => xgroup-createconsumer x
+XCLAIM x g eve 0 2 => xgroup-createconsumer x
+XAUTOCLAIM x g joe 0 0 => xgroup-createconsumer x
+XACK x g 2 =>
+XGROUP DELCONSUMER x g none =>
+XGROUP DELCONSUMER x g ada => xgroup-delconsumer x
+XGROUP SETID x g 0 => xgroup-setid x
+XGROUP DESTROY x g => xgroup-destroy x
+XGROUP DESTROY x g =>
+XSETID x 9 => xsetid x
+XDEL x 2 => xdel x
+XTRIM x MAXLEN 5 =>
+XTRIM x MAXLEN 0 => xtrim x
+FLUSHALL =>
+`
+
+test('commands have the events of Redis, in its order', () => {
+  const { keyspace } = new Member()
+  const classes = new EventClasses('EAnm')
+  const replayed = recorded
+    .trim()
+    .split('\n')
+    .map((line) => {
+      const args = (line.split(' =>')[0] as string).split(' ')
+      const events: string[] = []
+      const steps = runWithEvents(
+        {
+          name: args[0] as string,
+          args,
+          run: () => start(keyspace, args),
+          probe: (probe) => start(keyspace, probe),
+          *raise({ name, key, database }) {
+            events.push(`${name} ${key}${database === undefined ? '' : `@${database}`}`)
+            yield
+          },
+        },
+        classes,
+      )
+      finish(steps)
+      return `${args.join(' ')} => ${events.join(', ')}`.trim()
+    })
+  assert.deepEqual(replayed, recorded.trim().split('\n'))
+})
+
+test('every write has a rule for its events', () => {
+  assert.deepEqual(
+    commandNames.filter((name) => findCommand(name)?.isWrite && !eventRules.has(name)),
+    [],
+  )
+})
+
+test('the setting is shown in one form, and selects classes and channels', () => {
+  assert.deepEqual(['', 'gKE', 'KA', 'Edtexzhsl$g', 'mEnx', 'Kq'].map(normalEventClasses), [
+    '',
+    'gKE',
+    'AK',
+    'AE',
+    'xnEm',
+    undefined,
+  ])
+  const messages = (setting: string): unknown =>
+    new EventClasses(setting).messagesOf({ class: 'l', name: 'lpop', key: 'a' }, 3)
+  assert.deepEqual(messages('AKE'), [
+    { channel: '__keyspace@3__:a', text: 'lpop' },
+    { channel: '__keyevent@3__:lpop', text: 'a' },
+  ])
+  assert.deepEqual([messages('A'), messages('KEg')], [[], []])
+})

@@ -1,0 +1,386 @@
+import { StringSet } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { readStreamsRequest, requestKeys } from '../commands/index.ts'
+import type { EventClass, KeyEvent } from './event-classes.ts'
+
+/** A request, with the name of its command. */
+type Args = readonly string[]
+
+/** What is known about a write that has not failed. */
+export interface Outcome {
+  readonly args: Args
+  readonly reply: Reply
+  /** The `keys` of the rule, and the first of them. */
+  readonly keys: Args
+  readonly key: string
+  existed(key: string): boolean
+  exists(key: string): boolean
+  /** The replies to the `probes` of the rule. */
+  readonly before: readonly Reply[]
+  readonly after: readonly Reply[]
+}
+
+export interface Rule {
+  /** The keys that the command may change. Default: its first argument. */
+  readonly keys?: (args: Args) => Args
+  /** The keys that it reads as a read-only command does, so that a missing one is a `keymiss`. */
+  readonly sources?: (args: Args) => Args
+  /** Reads that run before and after the command, where its reply does not tell what has happened. */
+  readonly probes?: (args: Args) => readonly Args[]
+  readonly events: (outcome: Outcome) => Iterable<KeyEvent>
+}
+
+type Condition = (outcome: Outcome) => boolean
+
+const always: Condition = () => true
+const hasResult: Condition = ({ reply }) => sizeOf(reply) > 0
+const hasExisted: Condition = ({ key, existed }) => existed(key)
+const first = (args: Args): Args => args.slice(1, 2)
+const firstTwo = (args: Args): Args => args.slice(1, 3)
+const named = (args: Args): Args => requestKeys(args) ?? []
+
+/** The rule of each write, by its uppercase name. Several names share a line. */
+const rulesByNames: Readonly<Record<string, Rule>> = {
+  'FLUSHDB FLUSHALL SWAPDB XACK': { keys: () => [], events: () => [] },
+  'DEL UNLINK': { keys: (args) => args.slice(1), events: deletions },
+  VDEL: { events: deletions },
+  'EXPIRE PEXPIRE EXPIREAT PEXPIREAT': { events: (outcome) => (hasResult(outcome) ? expiry(outcome) : []) },
+  PERSIST: adds('g', 'persist', hasResult),
+  'RENAME RENAMENX': { keys: firstTwo, events: rename },
+  COPY: { sources: first, events: copy },
+  MOVE: { events: move },
+  RESTORE: { events: restore },
+  SORT: stores('l', 'sortstore', (args) => targetOf(args, 2, /^store$/i), first),
+
+  SET: { sources: (args) => (hasOption(args, 3, /^get$/i) ? first(args) : []), events: set },
+  VSET: { events: (outcome) => setAndExpire(outcome, outcome.args.length > 4) },
+  'SETEX PSETEX': { events: (outcome) => setAndExpire(outcome, true) },
+  SETNX: adds('$', 'set', hasResult),
+  GETSET: { ...adds('$', 'set'), sources: first },
+  GETDEL: { sources: first, events: deletions },
+  GETEX: { sources: first, probes: ([, key = '']) => [['PEXPIRETIME', key]], events: getAndExpire },
+  'MSET MSETNX': { keys: named, events: setMany },
+  APPEND: adds('$', 'append'),
+  SETRANGE: adds('$', 'setrange', ({ args }) => args[3] !== ''),
+  'INCR DECR INCRBY DECRBY': adds('$', 'incrby'),
+  INCRBYFLOAT: adds('$', 'incrbyfloat'),
+  SETBIT: setsBits(([, key = '', offset = '']) => ['GETBIT', key, offset]),
+  BITFIELD: setsBits(writtenFields),
+  BITOP: stores(
+    '$',
+    'set',
+    (args) => args.slice(2, 3),
+    (args) => args.slice(3),
+  ),
+  PFADD: adds('$', 'pfadd', hasResult),
+  PFMERGE: { ...adds('$', 'pfadd'), sources: named },
+
+  'HSET HMSET': adds('h', 'hset'),
+  HSETNX: adds('h', 'hset', hasResult),
+  HINCRBY: adds('h', 'hincrby'),
+  HINCRBYFLOAT: adds('h', 'hincrbyfloat'),
+  HDEL: removes('h', 'hdel'),
+  'HEXPIRE HPEXPIRE HEXPIREAT HPEXPIREAT': { events: expireFields },
+  HPERSIST: adds('h', 'hpersist', ({ reply }) => itemsOf(reply).includes(1)),
+
+  'LPUSH LPUSHX': adds('l', 'lpush', hasResult),
+  'RPUSH RPUSHX': adds('l', 'rpush', hasResult),
+  LINSERT: adds('l', 'linsert', hasResult),
+  LSET: adds('l', 'lset'),
+  LPOP: removes('l', 'lpop'),
+  RPOP: removes('l', 'rpop'),
+  LREM: removes('l', 'lrem'),
+  LTRIM: removes('l', 'ltrim', hasExisted),
+  LMPOP: popsFirst('l', (side) => `${side[0]}pop`),
+  'LMOVE RPOPLPUSH': { keys: firstTwo, events: moveElement },
+
+  SADD: adds('s', 'sadd', hasResult),
+  SREM: removes('s', 'srem'),
+  SPOP: removes('s', 'spop'),
+  SMOVE: { keys: firstTwo, probes: ([, , to = '']) => [['SCARD', to]], events: moveMember },
+  SINTERSTORE: stores('s', 'sinterstore'),
+  SUNIONSTORE: stores('s', 'sunionstore'),
+  SDIFFSTORE: stores('s', 'sdiffstore'),
+
+  ZADD: setsScores(2),
+  GEOADD: setsScores(3),
+  ZINCRBY: setsScores(2),
+  ZREM: removes('z', 'zrem'),
+  ZPOPMIN: removes('z', 'zpopmin'),
+  ZPOPMAX: removes('z', 'zpopmax'),
+  ZMPOP: popsFirst('z', (side) => `zpop${side}`),
+  ZREMRANGEBYRANK: removes('z', 'zremrangebyrank'),
+  ZREMRANGEBYSCORE: removes('z', 'zremrangebyscore'),
+  ZREMRANGEBYLEX: removes('z', 'zremrangebylex'),
+  ZRANGESTORE: stores('z', 'zrangestore'),
+  ZINTERSTORE: stores('z', 'zinterstore'),
+  ZUNIONSTORE: stores('z', 'zunionstore'),
+  ZDIFFSTORE: stores('z', 'zdiffstore'),
+  GEOSEARCHSTORE: stores('z', 'geosearchstore', first, (args) => args.slice(2, 3)),
+  'GEORADIUS GEORADIUSBYMEMBER': stores(
+    'z',
+    'georadiusstore',
+    (args) => targetOf(args, 5, /^store(dist)?$/i),
+    first,
+  ),
+
+  XADD: { probes: ([, key = '']) => [['XLEN', key]], events: addEntry },
+  XDEL: adds('t', 'xdel', hasResult),
+  XTRIM: adds('t', 'xtrim', hasResult),
+  XSETID: adds('t', 'xsetid'),
+  XGROUP: { keys: (args) => args.slice(2, 3), probes: consumersOfGroup, events: manageGroup },
+  XREADGROUP: { keys: named, probes: consumersOfRead, events: newConsumers },
+  'XCLAIM XAUTOCLAIM': {
+    sources: first,
+    probes: ([, key = '', group = '']) => [['XINFO', 'CONSUMERS', key, group]],
+    events: newConsumers,
+  },
+}
+
+export const eventRules: ReadonlyMap<string, Rule> = new Map(
+  Object.entries(rulesByNames).flatMap(([names, rule]) => names.split(' ').map((name) => [name, rule])),
+)
+
+/** A command that may create its key. */
+function adds(letter: EventClass, name: string, hasChanged: Condition = always): Rule {
+  return { events: (outcome) => (hasChanged(outcome) ? added(outcome, letter, name) : []) }
+}
+
+/** A command that may leave its key empty. */
+function removes(letter: EventClass, name: string, hasChanged: Condition = hasResult): Rule {
+  return { events: (outcome) => (hasChanged(outcome) ? removed(outcome, letter, name) : []) }
+}
+
+/** A command that replaces its target by a result, or deletes it if that is empty. */
+function stores(
+  letter: EventClass,
+  name: string,
+  keys = first,
+  sources = (args: Args): Args => named(args).slice(1),
+): Rule {
+  return {
+    keys,
+    sources,
+    events: (outcome) => (outcome.exists(outcome.key) ? added(outcome, letter, name) : deletions(outcome)),
+  }
+}
+
+/** LMPOP and ZMPOP. The reply names the key, and the side follows the keys. */
+function popsFirst(letter: EventClass, nameOf: (side: string) => string): Rule {
+  return {
+    keys: named,
+    events: (outcome) => {
+      const [key] = itemsOf(outcome.reply)
+      const side = (outcome.args[2 + outcome.keys.length] ?? '').toLowerCase()
+      return typeof key === 'string' ? removed(outcome, letter, nameOf(side), key) : []
+    },
+  }
+}
+
+/** The string has changed if it has grown, or if the bits that `readBits` names are others. */
+function setsBits(readBits: (args: Args) => Args): Rule {
+  return {
+    ...adds('$', 'setbit', ({ before, after }) => `${before}` !== `${after}`),
+    probes: (args) => [['STRLEN', ...first(args)], readBits(args)],
+  }
+}
+
+function writtenFields(args: Args): Args {
+  const reads = args.flatMap((arg, at) =>
+    at > 1 && /^(set|incrby)$/i.test(arg) ? ['GET', ...args.slice(at + 1, at + 3)] : [],
+  )
+  return ['BITFIELD_RO', ...first(args)].concat(reads)
+}
+
+/** After the options, each member is the last of `step` arguments. */
+function setsScores(step: number): Rule {
+  const optionsEnd = (args: Args): number =>
+    args.findIndex((arg, at) => at > 1 && !/^(nx|xx|gt|lt|ch|incr)$/i.test(arg))
+  return {
+    probes: (args) => {
+      const members = args.slice(optionsEnd(args)).filter((_, at) => at % step === step - 1)
+      return [['ZMSCORE', ...first(args)].concat(members)]
+    },
+    events: (outcome) => {
+      const { args, before, after } = outcome
+      const scores = itemsOf(before[0])
+      if (itemsOf(after[0]).every((score, at) => scoreIn(score) === scoreIn(scores[at]))) return []
+      const isIncrement =
+        /^zincrby$/i.test(args[0] ?? '') || hasOption(args.slice(0, optionsEnd(args)), 2, /^incr$/i)
+      return added(outcome, 'z', isIncrement ? 'zincr' : 'zadd')
+    },
+  }
+}
+
+function added({ existed, key: own }: Outcome, letter: EventClass, name: string, key = own): KeyEvent[] {
+  const event = { class: letter, name, key }
+  return existed(key) ? [event] : [created(key), event]
+}
+
+function removed({ exists, key: own }: Outcome, letter: EventClass, name: string, key = own): KeyEvent[] {
+  const event = { class: letter, name, key }
+  return exists(key) ? [event] : [event, generic('del', key)]
+}
+
+function created(key: string): KeyEvent {
+  return { class: 'n', name: 'new', key }
+}
+
+function generic(name: string, key: string): KeyEvent {
+  return { class: 'g', name, key }
+}
+
+function* deletions({ keys, existed, exists }: Outcome): Iterable<KeyEvent> {
+  const seen = new StringSet()
+  for (const key of keys) {
+    if (!existed(key) || exists(key) || seen.has(key)) continue
+    seen.add(key)
+    yield generic('del', key)
+  }
+}
+
+/** A time in the past deletes the key. */
+function expiry({ key, exists }: Outcome): KeyEvent[] {
+  return [generic(exists(key) ? 'expire' : 'del', key)]
+}
+
+/** The target counts as new even if it replaces a key, here and for COPY and RESTORE. */
+function rename(outcome: Outcome): KeyEvent[] {
+  const [from = '', to = ''] = outcome.keys
+  if (from === to || !hasResult(outcome)) return []
+  return [created(to), generic('rename_from', from), generic('rename_to', to)]
+}
+
+function copy(outcome: Outcome): KeyEvent[] {
+  if (!hasResult(outcome)) return []
+  const [to = '', [database]] = [outcome.args[2], targetOf(outcome.args, 3, /^db$/i)]
+  const events = [created(to), generic('copy_to', to)]
+  return database === undefined ? events : events.map((event) => ({ ...event, database: Number(database) }))
+}
+
+function move(outcome: Outcome): KeyEvent[] {
+  if (!hasResult(outcome)) return []
+  const [key, database] = [outcome.key, Number(outcome.args[2])]
+  return [{ ...created(key), database }, generic('move_from', key), { ...generic('move_to', key), database }]
+}
+
+function restore(outcome: Outcome): Iterable<KeyEvent> {
+  const { key, exists } = outcome
+  return exists(key) ? [created(key), generic('restore', key)] : deletions(outcome)
+}
+
+function set(outcome: Outcome): KeyEvent[] {
+  const { args, reply } = outcome
+  // With GET, the reply is the old value whether or not the condition held.
+  const isRefused = hasOption(args, 3, /^get$/i)
+    ? hasOption(args, 3, reply === null ? /^xx$/i : /^nx$/i)
+    : reply === null
+  return isRefused ? [] : setAndExpire(outcome, hasOption(args, 3, /^[ep]x(at)?$/i))
+}
+
+function setAndExpire(outcome: Outcome, hasExpiry: boolean): KeyEvent[] {
+  const events = added(outcome, '$', 'set')
+  return hasExpiry ? [...events, generic('expire', outcome.key)] : events
+}
+
+function* setMany({ keys, reply, existed }: Outcome): Iterable<KeyEvent> {
+  if (reply === 0) return
+  const seen = new StringSet()
+  for (const key of keys) {
+    if (!existed(key) && !seen.has(key)) yield created(key)
+    seen.add(key)
+    yield { class: '$', name: 'set', key }
+  }
+}
+
+function getAndExpire(outcome: Outcome): KeyEvent[] {
+  const { args, key, before } = outcome
+  if (args.length === 2 || !hasExisted(outcome)) return []
+  if (args.length > 3) return expiry(outcome)
+  return Number(before[0]) > 0 ? [generic('persist', key)] : []
+}
+
+/** The reply has 1 for a field with a new TTL, and 2 for one that was deleted. */
+function expireFields(outcome: Outcome): KeyEvent[] {
+  const codes = itemsOf(outcome.reply)
+  if (codes.includes(2)) return removed(outcome, 'h', 'hdel')
+  return codes.includes(1) ? added(outcome, 'h', 'hexpire') : []
+}
+
+function moveElement(outcome: Outcome): KeyEvent[] {
+  if (outcome.reply === null) return []
+  const [, , to, fromSide = 'right', toSide = 'left'] = outcome.args
+  const [pop, push] = [fromSide, toSide].map((side) => side[0]?.toLowerCase())
+  return [...added(outcome, 'l', `${push}push`, to), ...removed(outcome, 'l', `${pop}pop`)]
+}
+
+function moveMember(outcome: Outcome): KeyEvent[] {
+  const [from, to] = outcome.keys
+  if (from === to || !hasResult(outcome)) return []
+  const isAdded = outcome.before[0] !== outcome.after[0]
+  return [...removed(outcome, 's', 'srem'), ...(isAdded ? added(outcome, 's', 'sadd', to) : [])]
+}
+
+function addEntry(outcome: Outcome): KeyEvent[] {
+  const { reply, key, before, after } = outcome
+  if (reply === null) return []
+  const events = added(outcome, 't', 'xadd')
+  return Number(after[0]) > Number(before[0]) ? events : [...events, { class: 't', name: 'xtrim', key }]
+}
+
+function consumersOfGroup([, , key = '', group = '']: Args): readonly Args[] {
+  return [['XINFO', 'CONSUMERS', key, group]]
+}
+
+function consumersOfRead(args: Args): readonly Args[] {
+  const request = readStreamsRequest(args)
+  if ('error' in request) return []
+  return request.streams.map(({ key }) => ['XINFO', 'CONSUMERS', key, request.reader?.group ?? ''])
+}
+
+function manageGroup(outcome: Outcome): KeyEvent[] {
+  const { args, keys, before, after } = outcome
+  const action = (args[1] ?? '').toLowerCase()
+  // DELCONSUMER returns the number of pending entries.
+  const isDone = action === 'delconsumer' ? sizeOf(after[0]) < sizeOf(before[0]) : hasResult(outcome)
+  return isDone && keys.length > 0 ? added(outcome, 't', `xgroup-${action}`) : []
+}
+
+function newConsumers({ keys, before, after }: Outcome): KeyEvent[] {
+  return keys
+    .filter((_, at) => sizeOf(after[at]) > sizeOf(before[at]))
+    .map((key) => ({ class: 't', name: 'xgroup-createconsumer', key }))
+}
+
+function hasOption(args: Args, from: number, option: RegExp): boolean {
+  return args.some((arg, at) => at >= from && option.test(arg))
+}
+
+/** The value of an option that can be repeated: none, or the last one. */
+function targetOf(args: Args, from: number, option: RegExp): Args {
+  let found: Args = []
+  for (let at = from; at < args.length - 1; at++) {
+    const arg = args[at] as string
+    if (option.test(arg)) found = [args[++at] as string]
+    else if (/^(by|get)$/i.test(arg)) at++
+  }
+  return found
+}
+
+function itemsOf(reply: Reply | undefined): readonly Reply[] {
+  if (typeof reply !== 'object' || reply === null) return []
+  if (Array.isArray(reply)) return reply
+  return 'set' in reply ? reply.set : 'pairs' in reply ? reply.pairs : []
+}
+
+/** An integer, the length of a list, 1 for a string or a status, and 0 for null. */
+function sizeOf(reply: Reply | undefined): number {
+  if (typeof reply === 'number' || typeof reply === 'bigint') return Number(reply)
+  const isOne =
+    typeof reply === 'string' || (typeof reply === 'object' && reply !== null && 'status' in reply)
+  return isOne ? 1 : itemsOf(reply).length
+}
+
+function scoreIn(reply: Reply | undefined): number | undefined {
+  return typeof reply === 'object' && reply !== null && 'double' in reply ? reply.double : undefined
+}
