@@ -73,6 +73,8 @@ interface Expiring {
 export class CrdtKeyspace implements Keyspace {
   /** All changes go through it. */
   readonly journal: Journal
+  /** Gets each key that this node has deleted after its expiry. It must not run requests. */
+  expired: (key: string) => void = () => undefined
   readonly #data: CrdtMap
   readonly #owner: KeyspaceOwner
   readonly watches: Watches
@@ -489,6 +491,7 @@ export class CrdtKeyspace implements Keyspace {
 
   /** The expiry goes last, so an expired key stays hidden until it is gone. */
   *#deleteParts(key: string, crdtKey: CrdtKey, isRemoved: (part: PartName) => boolean): Steps<void> {
+    const isExpiring = crdtKey.type !== undefined && crdtKey.expiresAt <= this.nowMs && isRemoved('expiry')
     for (const part of crdtKey.parts.filter(isRemoved)) {
       const removeAt = ([field, register]: [string, Register<unknown>]): void => {
         if (hasValue(register))
@@ -498,6 +501,7 @@ export class CrdtKeyspace implements Keyspace {
       // A part without values can still have many tombstones.
       else if (crdtKey.count(part) > 0) yield* eachInSteps(crdtKey.registers(part), removeAt)
     }
+    if (isExpiring) this.expired(key)
   }
 
   #tombstoneOf<P extends Register<unknown>>(register: P): P {
