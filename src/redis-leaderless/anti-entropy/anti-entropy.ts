@@ -496,7 +496,7 @@ export class AntiEntropy {
     // The two nodes would compare different slots, and an old request could resurrect data that was deleted before this node
     // became a replica.
     if (replicas.isSharded && header.epoch !== epoch) return 'epoch'
-    if (request.kind !== 'changes') return 'none'
+    if (!('published' in request)) return 'none'
     if (request.receiver !== own.run) return 'run'
     if (header.watermark < this.#watermark) return 'watermark'
     return this.#acceptAll(request.updates) ? 'none' : 'clock'
@@ -533,7 +533,7 @@ export class AntiEntropy {
   }
 
   /** Delivers the Pub/Sub messages of a request once, even if the request arrives twice. */
-  #deliver({ from, run }: Header, { number, published }: Extract<Request, { kind: 'changes' }>): void {
+  #deliver({ from, run }: Header, { number, published }: Extract<Request, { number: number }>): void {
     const last = this.#lastNumbers.get(from)
     if (last?.run === run && number <= last.number) return
     this.#lastNumbers.set(from, { run, number })

@@ -193,8 +193,14 @@ export class Link {
     const published = this.#published
     this.#published = []
     this.#publishedBytes = 0
-    const theirEpoch = await this.#send(registers, published)
+    const sharded = published.filter(({ isSharded }) => isSharded)
+    const theirEpoch = await this.#send(
+      registers,
+      published.filter(({ isSharded }) => !isSharded),
+    )
     if (theirEpoch === undefined) return false
+    // An older build refuses them. It has no subscribers for them either.
+    if (sharded.length > 0) await this.#send([], sharded, 'sharded')
     if (isPendingComplete && theirEpoch === epoch && header().epoch === epoch) {
       this.#acked = mark
       this.upToDateMs = time.monotonicMs()
@@ -210,12 +216,13 @@ export class Link {
   async #send(
     registers: readonly RegisterName[],
     published: readonly Published[],
+    kind: 'changes' | 'sharded' = 'changes',
   ): Promise<number | undefined> {
     const { own, header, stores } = this.#options
     let [next, messages] = [0, published]
     for (let refusals = 0; refusals < refusalsMax; refusals++) {
       const request = new RequestWriter(header(), {
-        kind: 'changes',
+        kind,
         receiver: this.#receiver,
         number: ++this.#lastNumber,
         published: messages,

@@ -30,6 +30,16 @@ const questions: readonly (readonly [Request, string])[] = [
     },
     `01 05 01 ${headHex} 0800000000000000 01 01 0163 026869 01 016b 00 01 01 09 00 00`,
   ],
+  [
+    {
+      kind: 'sharded',
+      receiver: 8,
+      number: 2,
+      published: [{ channel: 'c', text: 'hi', isSharded: true }],
+      updates: [],
+    },
+    `01 05 05 ${headHex} 0800000000000000 02 01 0163 026869`,
+  ],
 ]
 
 test('requests and responses have the documented bytes', () => {

@@ -25,12 +25,17 @@ export interface Header extends Progress {
 export interface Published {
   readonly channel: string
   readonly text: string
+  /** It is for a shard channel, which is another one than the plain channel of that name. */
+  readonly isSharded?: boolean
 }
 
 export type Request =
-  /** `receiver` is the run that the sender addresses. `number` increases with each such request of the sender's run. */
+  /**
+   * `receiver` is the run that the sender addresses. `number` increases with each such request of the sender's run. Messages of
+   * shard channels have a kind of their own, which an older build refuses.
+   */
   | {
-      readonly kind: 'changes'
+      readonly kind: 'changes' | 'sharded'
       readonly receiver: number
       readonly number: number
       readonly published: readonly Published[]
@@ -56,12 +61,12 @@ export type Refusal = (typeof refusals)[number]
 
 const version = 1
 const rpcKind = 5
-const kinds = ['changes', 'digests', 'registers', 'keys'] as const
+const kinds = ['changes', 'digests', 'registers', 'keys', 'sharded'] as const
 
 /**
  * Shape: `u8 version | u8 5 | u8 kind | header | body`.
  * - header: `u64 from | u53 run | u53 epoch | u53 stable | u53 clock | u53 watermark`
- * - changes (1): `u53 receiver | varint number | varint count | (sized channel | sized message)* | update*`
+ * - changes (1), sharded (5): `u53 receiver | varint number | varint count | (sized channel | sized message)* | update*`
  * - digests (2): `varint first slot | varint count of ranges | varint slots in each`
  * - registers (3): `varint count | varint slot*`
  * - keys (4): `varint count | (sized key | u53 digest)*`
@@ -144,7 +149,8 @@ function readBody(reader: ByteReader, kind: Request['kind']): Request {
   const [receiver, number] = [reader.u53(), reader.varint()]
   const published: Published[] = []
   for (let left = reader.varint(); left > 0; left--) {
-    published.push({ channel: latin1FromBytes(reader.sized()), text: latin1FromBytes(reader.sized()) })
+    const message = { channel: latin1FromBytes(reader.sized()), text: latin1FromBytes(reader.sized()) }
+    published.push(kind === 'sharded' ? { ...message, isSharded: true } : message)
   }
   const updates: Update[] = []
   while (reader.remaining > 0) updates.push(readUpdate(reader))
