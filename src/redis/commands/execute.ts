@@ -3,6 +3,8 @@ import type { Reply } from '../codec/index.ts'
 import { bitCommands } from './bit-commands.ts'
 import { bitFieldCommands } from './bit-field-commands.ts'
 import { type Command, errors } from './command.ts'
+import { geoCommands } from './geo-commands.ts'
+import { keysOfSearch } from './geo-requests.ts'
 import { hashCommands } from './hash-commands.ts'
 import { hyperLogLogCommands } from './hyperloglog-commands.ts'
 import { keyCommands } from './key-commands.ts'
@@ -21,18 +23,21 @@ import { streamGroupCommands } from './stream-group-commands.ts'
 import { streamInformation } from './stream-information.ts'
 import { streamReads } from './stream-reads.ts'
 import { stringCommands } from './string-commands.ts'
+import { subsequenceCommands } from './subsequence-commands.ts'
 import { versionCommands } from './version-commands.ts'
 
 /** All commands that read or write keys, by their uppercase names. */
 const commands: ReadonlyMap<string, Command> = new Map(
   Object.entries({
     ...stringCommands,
+    ...subsequenceCommands,
     ...keyCommands,
     ...hashCommands,
     ...setCommands,
     ...sortedSetCommands,
     ...sortedSetRanges,
     ...sortedSetAlgebra,
+    ...geoCommands,
     ...listCommands,
     ...streamCommands,
     ...streamReads,
@@ -148,6 +153,8 @@ export function mayGrow(args: readonly string[]): boolean {
   const name = (args[0] ?? '').toUpperCase()
   if (name === 'XGROUP') return /^create/i.test(args[1] ?? '')
   if (name === 'SORT') return args.some((arg) => /^store$/i.test(arg))
+  const search = keysOfSearch(name, args)
+  if (search !== undefined) return search.length > 1
   return isWriteRequest(args) && !shrinking.has(name)
 }
 

@@ -11,7 +11,7 @@
  *
  * Files in reading order: `command`, `keyspace`, `journal`, `crdt-keyspace`, `watches`, `execute`, `request-keys`, then the commands of each type.
  * They share `numbers`, `long-double`, `glob`, `reply-list`, `expiry-options` and `random-members`. Stream commands begin with
- * `stream`. `version-commands` has VGET, VSET and VDEL, which Redis does not have.
+ * `stream`, and geographic ones with `geohash`. `version-commands` has VGET, VSET and VDEL, which Redis lacks.
  *
  * Source: the command reference of Redis.
  */

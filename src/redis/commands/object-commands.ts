@@ -1,10 +1,18 @@
 import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../crdt/index.ts'
 import type { Command } from './command.ts'
+import { withHelp } from './help.ts'
 import type { FieldsName, Keyspace } from './keyspace.ts'
 
+const subcommands = {
+  'ENCODING <key>': 'The encoding that Redis would use for the value.',
+  'FREQ <key>': 'The logarithmic counter of accesses, under an LFU policy.',
+  'IDLETIME <key>': 'The seconds since the last access.',
+  'REFCOUNT <key>': 'The number of references to the value: always 1.',
+}
+
 export const objectCommands: Readonly<Record<string, Command>> = {
-  OBJECT: { keys: [2, 2, 1], arity: -2, run: describe },
+  OBJECT: { keys: [2, 2, 1], arity: -2, run: withHelp('OBJECT', subcommands, describe) },
 }
 
 /** Above these sizes, Redis uses another encoding. */

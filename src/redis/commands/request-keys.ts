@@ -1,4 +1,5 @@
 import { findCommand, keysOf } from './execute.ts'
+import { keysOfSearch } from './geo-requests.ts'
 import { readSortOptions } from './sort-commands.ts'
 import { readStreamsRequest } from './stream-requests.ts'
 
@@ -28,6 +29,8 @@ export function requestKeys(args: readonly string[]): readonly string[] | undefi
     }
     return [args[1] ?? '', ...(options.target === undefined ? [] : [options.target])]
   }
+  const search = keysOfSearch(name, args)
+  if (search !== undefined) return search
   const position = countPositions.get(name)
   if (position === undefined) {
     const command = findCommand(name)

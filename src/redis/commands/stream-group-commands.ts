@@ -1,6 +1,7 @@
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors, ok, type Refusal } from './command.ts'
+import { withHelp } from './help.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { saveState, stateOf } from './stream.ts'
@@ -28,8 +29,22 @@ const noStream =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option ' +
   'to create an empty stream automatically.'
 
+const subcommands = {
+  'CREATE <key> <group> <id|$> [MKSTREAM] [ENTRIESREAD <count>]': 'Creates a group that reads after the id.',
+  'CREATECONSUMER <key> <group> <consumer>': 'Adds a consumer to the group.',
+  'DELCONSUMER <key> <group> <consumer>': 'Removes a consumer with its pending entries.',
+  'DESTROY <key> <group>': 'Removes the group.',
+  'SETID <key> <group> <id|$> [ENTRIESREAD <count>]': 'Lets the group read after the id.',
+}
+
 export const streamGroupCommands: Readonly<Record<string, Command>> = {
-  XGROUP: { keys: [2, 2, 1], type: 'stream', isWrite: true, arity: -2, run: manage },
+  XGROUP: {
+    keys: [2, 2, 1],
+    type: 'stream',
+    isWrite: true,
+    arity: -2,
+    run: withHelp('XGROUP', subcommands, manage),
+  },
 }
 
 function* manage(keyspace: Keyspace, [action = '', key, group, ...args]: readonly string[]): Steps<Reply> {

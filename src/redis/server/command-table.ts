@@ -1,4 +1,5 @@
 import { type Command, commandNames, findCommand } from '../commands/index.ts'
+import { refusedCommands } from './refused-commands.ts'
 
 /** Selects the code that executes a command. A `session` command uses only its connection and the state of this node. */
 type Kind = 'data' | 'blocking' | 'script' | 'publish' | 'pubsub' | 'wait' | 'session' | 'unknown'
@@ -59,6 +60,10 @@ const serverCommands: Readonly<Record<string, readonly [arity: number, kind: Kin
   SHUTDOWN: [-1, 'session'],
   SAVE: [-1, 'session'],
   BGSAVE: [-1, 'session'],
+  ...Object.fromEntries(
+    Object.entries(refusedCommands).map(([name, [arity]]) => [name, [arity, 'session', 'anyUser'] as const]),
+  ),
+  LOLWUT: [-1, 'session', 'anyUser', 'inScripts'],
   LASTSAVE: [1, 'session'],
   TIME: [1, 'session', 'anyUser', 'inScripts'],
   MULTI: [1, 'session', 'anyUser', 'unqueued'],

@@ -7,6 +7,14 @@ const cases: readonly (readonly [request: string, answer: string | RegExp])[] = 
   ['ECHO hello', '$5 hello'],
   ['SELECT 0', '+OK'],
   ['SELECT 1', '-ERR DB index is out of range'],
+  ['LOLWUT', /Redis ver\. 7/],
+  ['MODULE LIST', '*0'],
+  ...'ASKING,BGREWRITEAOF,DEBUG SLEEP 1,FAILOVER,MODULE LOAD x,PFDEBUG GETREG k,PFSELFTEST,PSYNC ? -1,REPLICAOF NO ONE,SLAVEOF h 1'
+    .split(',')
+    .map((request) => [request, /^-ERR [A-Z]+ is refused: /] as const),
+  ['OBJECT HELP', /^\*11 \+OBJECT <subcommand>/],
+  ['XGROUP HELP', /\+DESTROY <key> <group>/],
+  ['XINFO HELP x', "-ERR wrong number of arguments for 'xinfo|help' command"],
   ['SET a hello', '+OK'],
   ['SUBSTR a 0 1', '$2 he'],
   ['TOUCH a b', ':1'],

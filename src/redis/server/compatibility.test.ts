@@ -41,10 +41,10 @@ test('the page has each command of Redis once, and those that it calls missing a
 test('the subcommands of the page are known, and those that it calls missing are refused', async (t) => {
   const client = await (await serveRedis(t))()
   const refusal =
-    /^-ERR (unknown subcommand|Users and permissions are|This instance has cluster support disabled)/
+    /^-ERR (unknown subcommand|MODULE is refused|Users and permissions are|This instance has cluster support disabled)/
   const ask = (name: string): Promise<string> =>
     client.run(
-      `${name.replace('|', ' ')} ${name === 'CLIENT|SETINFO' ? 'lib-name x' : name === 'ACL|WHOAMI' ? '' : 'x'}`,
+      `${name.replace('|', ' ')} ${name === 'CLIENT|SETINFO' ? 'lib-name x' : /^(ACL.WHOAMI|MODULE.LIST)$/.test(name) ? '' : 'x'}`,
     )
   for (const name of listed.subcommands) assert.doesNotMatch(await ask(name), refusal, name)
   for (const name of listed.missingSubcommands) assert.match(await ask(name), refusal, name)

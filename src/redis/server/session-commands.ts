@@ -7,6 +7,7 @@ import { clientCommand, clientNameError, isClientName } from './client-command.t
 import { commandTable, lookUpCommand } from './command-table.ts'
 import { notAllowed, syntaxError, unknownSubcommand } from './errors.ts'
 import { information, memoryLimitOf, redisVersion } from './information.ts'
+import { refusalOfCommand, refusedCommands } from './refused-commands.ts'
 import type { Request } from './request.ts'
 import { inList, ok, type Replies, type Work } from './store.ts'
 
@@ -38,6 +39,7 @@ const handlers: Readonly<Record<string, Handler>> = {
   // An OK would make an operator believe that there is a backup.
   SAVE: () => [noSave],
   BGSAVE: () => [noSave],
+  LOLWUT: () => [{ verbatim: `Quorate, answering as Redis ver. ${redisVersion}\n` }],
   LASTSAVE: ({ server }) => [Math.floor(server.nowMs() / 1_000)],
   TIME: time,
   // Only a transaction gets here, and its watch ends with it.
@@ -51,6 +53,7 @@ const handlers: Readonly<Record<string, Handler>> = {
 
 /** Runs a well-formed request of kind `client`. */
 export function runSessionCommand(client: Client, { command, args }: Request): Work {
+  if (command.name in refusedCommands) return [refusalOfCommand(command.name, args.slice(1))]
   return present(handlers[command.name], 'a client command has a handler')(client, args.slice(1))
 }
 

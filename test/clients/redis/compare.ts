@@ -7,6 +7,7 @@ import { writeReply } from '../../../src/redis/codec/index.ts'
 import { CrdtKeyspace, execute, requestKeys } from '../../../src/redis/commands/index.ts'
 import { CrdtMap } from '../../../src/redis/crdt/index.ts'
 import { listed, notInRedis } from '../../support/redis-page.ts'
+import { drawGeoRequest } from './draw-geo-request.ts'
 import { drawGroupRequest } from './draw-group-request.ts'
 import { drawOtherRequest } from './draw-other-request.ts'
 import { drawRequest } from './draw-request.ts'
@@ -35,6 +36,8 @@ test('random commands have the same answers as in Redis', () => compare(drawRequ
 test('random commands on streams have the same answers as in Redis', () => compare(drawStreamRequest))
 
 test('random commands of consumer groups have the same answers as in Redis', () => compare(drawGroupRequest))
+
+test('random geographic commands have the same answers as in Redis', () => compare(drawGeoRequest))
 
 test('random commands that few programs use have the same answers as in Redis', () =>
   compare(drawOtherRequest))
@@ -80,10 +83,9 @@ function comparable([name = '']: readonly string[], reply: string): string {
       .replace(/((radix-tree-[a-z]+|idle|seen-time)\r\n):[0-9]+/g, '$1:any')
       .replace(/:[0-9]+(\r\n:[0-9]+)/g, ':any$1')
   }
-  // Redis 7.0 writes scores with all 17 digits.
-  const shown = /^z/i.test(name)
-    ? reply.replace(/-?[0-9]+\.[0-9]{15,}/g, (score) => `${Number(score)}`)
-    : reply
+  // Redis 7.0 writes 17 digits. The last ones of a stored distance, whose member has a number, depend on the library of sines.
+  const round = (_: string, digits: string): string => Number(digits).toFixed(/^m[0-9]/m.test(reply) ? 5 : 17)
+  const shown = /^(z|geo)/i.test(name) ? reply.replace(/\$[0-9]+\r\n(-?[0-9]+\.[0-9]{5,})/g, round) : reply
   if (!/^(SMEMBERS|SUNION|SINTER|SDIFF|HKEYS|HVALS|HGETALL|KEYS|[HSZ]?SCAN)$/.test(name)) return shown
   return shown.split('\r\n').sort().join('\r\n')
 }
