@@ -17,6 +17,8 @@ export interface QuorateOptions {
   readonly listenKafka?: string | number | URL | false | undefined
   /** The same for Redis clients. Default: `false`. */
   readonly listenRedis?: string | number | URL | false | undefined
+  /** The mode of Redis database 0, as `--redis-mode`. Default: the one that the cluster has recorded, else always writable. */
+  readonly redisMode?: 'consistent' | 'always-writable' | undefined
   /** Flags of the executable without dashes, such as `{ 'initial-cluster': ... }`. Default: a cluster with one member. */
   readonly flags?: Readonly<Partial<Record<FlagName, string | number | boolean | undefined>>> | undefined
   /** Receives the log lines. Without it, nothing is logged. */

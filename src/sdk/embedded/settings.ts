@@ -2,6 +2,7 @@ import { fileURLToPath } from 'node:url'
 import type { Logger, LogLevel } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { configFromFlags, parseFlags, type ServerConfig } from '../../server/main/index.ts'
+import { type RedisMode, redisModes } from '../../server/redis-mode/index.ts'
 import { describe, invalid, optional, readFields } from './fields.ts'
 
 /** The checked options of `openQuorate`. */
@@ -29,6 +30,7 @@ export function settingsOf(options: unknown, caller = 'openQuorate'): Settings {
     listen: optional(listenUrl),
     listenKafka: optional(listenUrl),
     listenRedis: optional(listenUrl),
+    redisMode: optional(redisModeOf),
     flags: flagTexts,
     logger: optional(loggerOf),
     onFailed: optional(listener),
@@ -46,6 +48,7 @@ export function settingsOf(options: unknown, caller = 'openQuorate'): Settings {
         ...embeddedDefaults,
         ...(isInMemory ? memoryDefaults : {}),
         ...flags,
+        ...(given.redisMode !== undefined && { 'redis-mode': given.redisMode }),
         'data-dir': directory ?? 'memory',
         'listen-client-urls': clientUrl || 'http://127.0.0.1:0',
         'listen-kafka-urls': (kafkaUrl ?? (clientUrl === '' ? '' : '127.0.0.1:0')).replace(
@@ -98,6 +101,13 @@ function listenUrl(given: unknown, name: string): string | undefined {
     return /^\w+:\/\//.test(text) ? text : `http://${text}`
   const found = typeof given === 'string' ? `"${given}"` : describe(given)
   throw invalid(`${name} must be "host:port", a port, a URL with a port, or false, not ${found}`)
+}
+
+function redisModeOf(given: unknown, name: string): RedisMode {
+  const mode = redisModes.find((known) => known === given)
+  if (mode !== undefined) return mode
+  const found = typeof given === 'string' ? `"${given}"` : describe(given)
+  throw invalid(`${name} must be "consistent" or "always-writable", not ${found}`)
 }
 
 /** Converts the values of flags to strings. `parseFlags` checks their names and values. */

@@ -12,6 +12,7 @@ import {
   parseAddress,
   urlOf,
 } from '../../replication/groups/index.ts'
+import { redisModes } from '../redis-mode/index.ts'
 import { type CompactionPolicy, isWildcard, type KafkaAddress, type NodeConfig } from '../wiring/index.ts'
 import { advertisedClientUrls, type ClientAddress, parseClientUrl, placeOf } from './advertised-urls.ts'
 import { type AuthenticationConfig, authenticationConfigOf } from './authentication.ts'
@@ -132,6 +133,7 @@ export function configFromFlags(values: FlagValues): ServerConfig {
     advertisedKafka: kafka.urls.map(parseAddress)[0],
     kafkaSettings: kafkaSettings(values),
     redisAddresses: redisListen,
+    redisMode: values['redis-mode'] === '' ? undefined : choice(values, 'redis-mode', redisModes),
     redisCopies: redisCopies(values),
     redisSplitRule: choice(values, 'redis-split-rule', ['keep-all', 'keep-majority', 'keep-oldest']),
     isRedisRequired: !values['listen-redis-urls'].includes('?optional'),

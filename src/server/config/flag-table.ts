@@ -27,6 +27,7 @@ export type FlagName =
   | 'kafka-delete-topics'
   | 'kafka-transaction-max-timeout'
   | 'listen-redis-urls'
+  | 'redis-mode'
   | 'redis-copies'
   | 'redis-write-copies'
   | 'redis-read-copies'
@@ -247,6 +248,13 @@ export const flagSpecs: readonly FlagSpec[] = [
     'Member',
     'URLS',
     'URLs to listen on for Redis clients. With ?optional, an address in use is no error. An empty text turns that off.',
+  ),
+  flag(
+    'redis-mode',
+    '',
+    'Member',
+    'MODE',
+    'Redis database 0: consistent, which converts its data for good, or always-writable. Default: as recorded, else the latter.',
   ),
   flag(
     'redis-copies',

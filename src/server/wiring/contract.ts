@@ -9,6 +9,7 @@ import type { EndpointClient } from '../../kafka/webhooks/index.ts'
 import type { RedisCopies, RedisEnvironment } from '../../redis-leaderless/service/index.ts'
 import type { GroupLimits, InitialMember, QuorateNode } from '../../replication/groups/index.ts'
 import type { StoreBackend } from '../../replication/tables/index.ts'
+import type { RedisMode } from '../redis-mode/index.ts'
 
 /** The settings of group 0 and the peer connections. Optional ones have the defaults of `openNode`. */
 export interface GroupZeroConfig {
@@ -56,6 +57,8 @@ export interface NodeConfig extends Required<GroupZeroConfig> {
   readonly redisAddresses: readonly Address[]
   /** The start fails if one of these addresses is in use. */
   readonly isRedisRequired: boolean
+  /** The mode of Redis database 0. Default: the one that the cluster has recorded. */
+  readonly redisMode?: RedisMode | undefined
   readonly redisCopies: RedisCopies
   readonly redisSplitRule: ClusterOptions['splitRule']
 }

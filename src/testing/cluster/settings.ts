@@ -23,11 +23,12 @@ export interface Settings {
 /** Errors: `invalid-argument`, `flag-invalid`, `flag-unknown`. */
 export function readSettings(options: unknown): Settings {
   const caller = 'startTestCluster'
-  const { nodes, from, directory, logger, flags } = readFields(caller, options, {
+  const { nodes, from, directory, logger, redisMode, flags } = readFields(caller, options, {
     nodes: optional(nodeCount),
     from: optional(savedState),
     directory: optional(directoryPath),
     logger: (given) => given,
+    redisMode: (given) => given,
     flags: (given) => given,
   })
   if (from !== undefined && directory !== undefined) {
@@ -47,6 +48,7 @@ export function readSettings(options: unknown): Settings {
     }
     const given = {
       listenRedis: 0,
+      redisMode,
       ...(directory !== undefined && { directory: join(directory, name) }),
       ...(logger !== undefined && { logger }),
       flags: typeof flags === 'object' || flags === undefined ? { ...timing, ...flags, ...own } : flags,
