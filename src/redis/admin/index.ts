@@ -1,0 +1,42 @@
+/**
+ * admin: the rules of Redis' administration: settings, eviction, statistics, and what COMMAND tells about commands.
+ *
+ * Invariants
+ * 1. A setting that would change a guarantee cannot change.
+ * 2. A `volatile` policy never evicts a key without a TTL.
+ * 3. Every log and table has a limit, and none shows a password.
+ *
+ * Files in reading order: `settings-table`, `settings`, `eviction`, `statistics`, `shown-requests`, `subcommands`,
+ * `command-classes`.
+ *
+ * Sources: `evict.c` and the replies of Redis 7.0.
+ */
+export {
+  categories,
+  categoriesOf,
+  flagsOf,
+  groupOf,
+  isAdministrative,
+  keyFlagsOf,
+} from './command-classes.ts'
+export {
+  type Among,
+  amongOf,
+  type Candidate,
+  type EvictableData,
+  Evictor,
+  ShortageLimit,
+} from './eviction.ts'
+export {
+  decodeSettings,
+  encodeSettings,
+  readChanges,
+  Settings,
+  type SettingTexts,
+  settingNames,
+  withChanges,
+} from './settings.ts'
+export { evictionPolicies, parseBytes } from './settings-table.ts'
+export { monitorLine, slowLogArguments } from './shown-requests.ts'
+export { CommandStatistics, countError, RecentEntries, Spikes } from './statistics.ts'
+export { helpOf, type Subcommand, subcommandsOf } from './subcommands.ts'

@@ -1,0 +1,70 @@
+// Requests as the slow log and MONITOR show them: without passwords, and of bounded size.
+import { bytesFromLatin1, latin1FromBytes } from '../../base/util/index.ts'
+
+interface Limits {
+  readonly argumentCountMax: number
+  readonly argumentSizeMax: number
+}
+
+/** Those of Redis. */
+const inSlowLog: Limits = { argumentCountMax: 32, argumentSizeMax: 128 }
+const inMonitor: Limits = { argumentCountMax: 128, argumentSizeMax: 2_048 }
+const redacted = '(redacted)'
+const escapes: Readonly<Record<string, string>> = {
+  '\\': '\\\\',
+  '"': '\\"',
+  '\n': '\\n',
+  '\r': '\\r',
+  '\t': '\\t',
+  '\x07': '\\a',
+  '\b': '\\b',
+}
+
+/** The strings are copies, because a slice would keep the whole input of its connection in memory. */
+export function slowLogArguments(args: readonly string[]): readonly string[] {
+  return shown(args, inSlowLog).map((arg) => latin1FromBytes(bytesFromLatin1(arg)))
+}
+
+/** `origin` is the address of the client, or `lua`. */
+export function monitorLine(
+  nowMs: number,
+  database: number,
+  origin: string,
+  args: readonly string[],
+): string {
+  const quoted = shown(args, inMonitor).map((arg) => `"${arg.replace(/[^ !#-[\]-~]/g, escaped)}"`)
+  return `${(nowMs / 1_000).toFixed(6)} [${database} ${origin}] ${quoted.join(' ')}`
+}
+
+function escaped(byte: string): string {
+  return escapes[byte] ?? `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`
+}
+
+function shown(args: readonly string[], { argumentCountMax, argumentSizeMax }: Limits): readonly string[] {
+  const count = args.length > argumentCountMax ? argumentCountMax - 1 : args.length
+  const kept = args.slice(0, count).map((arg, at) => {
+    if (isSecret(args, at)) return redacted
+    const more = arg.length - argumentSizeMax
+    return more > 0 ? `${arg.slice(0, argumentSizeMax)}... (${more} more bytes)` : arg
+  })
+  return count < args.length ? [...kept, `... (${args.length - count} more arguments)`] : kept
+}
+
+/** Also for commands that are refused here: their passwords may be valid elsewhere. */
+function isSecret(args: readonly string[], at: number): boolean {
+  const follows = (word: RegExp, distance: number): boolean =>
+    at > distance && word.test(args[at - distance] ?? '')
+  switch (args[0]?.toUpperCase()) {
+    case 'AUTH':
+      return at > 0
+    case 'HELLO':
+      return follows(/^auth$/i, 1) || follows(/^auth$/i, 2)
+    case 'MIGRATE':
+      return follows(/^auth2?$/i, 1) || follows(/^auth2$/i, 2)
+    case 'ACL':
+      return at > 1 && /^setuser$/i.test(args[1] ?? '')
+    case 'CONFIG':
+      return follows(/^(requirepass|masterauth|masteruser|tls-.*-pass)$/i, 1)
+  }
+  return false
+}

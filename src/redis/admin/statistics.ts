@@ -1,0 +1,103 @@
+/** The buckets of a histogram grow by 9 %, from one microsecond to over an hour. */
+const bucketsPerDoubling = 8
+const bucketCount = 32 * bucketsPerDoubling
+/** Scripts can invent error codes. Redis has the same limit. */
+const errorCodeCountMax = 128
+const errorCodeSizeMax = 32
+
+/** The figures of one command or subcommand, for INFO and LATENCY HISTOGRAM. */
+export class CommandStatistics {
+  calls = 0
+  /** Refused before they ran. They are no `calls`. */
+  rejected = 0
+  failed = 0
+  totalMs = 0
+  /** The calls in the histogram. */
+  trackedCount = 0
+  readonly #buckets = new Float64Array(bucketCount)
+  #lastMs = 0
+  #lastBucket = 0
+
+  /** Counts a call. One that was not timed counts as long as the last one that was. */
+  add(durationMs: number | undefined, tracksLatency: boolean): void {
+    if (durationMs !== undefined) {
+      const bucket = Math.ceil(Math.log2(Math.max(1, durationMs * 1_000)) * bucketsPerDoubling)
+      this.#lastMs = durationMs
+      this.#lastBucket = Math.min(bucket, bucketCount - 1)
+    }
+    this.calls++
+    this.totalMs += this.#lastMs
+    if (!tracksLatency) return
+    this.trackedCount++
+    this.#buckets[this.#lastBucket] = (this.#buckets[this.#lastBucket] as number) + 1
+  }
+
+  /** The microseconds that this percentage of the calls did not exceed. */
+  percentile(percent: number): number {
+    let left = Math.max(1, Math.ceil((this.trackedCount * percent) / 100))
+    const bucket = this.#buckets.findIndex((count) => {
+      left -= count
+      return left <= 0
+    })
+    return 2 ** (bucket / bucketsPerDoubling)
+  }
+
+  /** Powers of two in microseconds, each followed by the number of calls up to it. Those that add no call are left out. */
+  cumulative(): readonly number[] {
+    const pairs: number[] = []
+    let sum = 0
+    for (const [bucket, count] of this.#buckets.entries()) {
+      sum += count
+      if (bucket % bucketsPerDoubling === 0 && sum > (pairs.at(-1) ?? 0))
+        pairs.push(2 ** (bucket / bucketsPerDoubling), sum)
+    }
+    return pairs
+  }
+}
+
+/** Counts an error reply by its code, which is its first word. */
+export function countError(counts: Map<string, number>, error: string): void {
+  const [word = ''] = error.slice(0, errorCodeSizeMax + 1).split(' ', 1)
+  const code = word.length > errorCodeSizeMax ? 'ERR' : word.replace(/[^\w-]/g, '_')
+  if (counts.has(code) || counts.size < errorCodeCountMax) counts.set(code, (counts.get(code) ?? 0) + 1)
+}
+
+/** One second in which an event took long. */
+export interface Spike {
+  readonly second: number
+  durationMs: number
+}
+
+/** As in Redis. */
+const spikeCountMax = 160
+
+/** The history of one event of the latency monitor. */
+export class Spikes {
+  readonly history: Spike[] = []
+  longestMs = 0
+
+  add(nowMs: number, exactMs: number): void {
+    const [second, durationMs] = [Math.floor(nowMs / 1_000), Math.floor(exactMs)]
+    const last = this.history.at(-1)
+    this.longestMs = Math.max(this.longestMs, durationMs)
+    if (last?.second === second) last.durationMs = Math.max(last.durationMs, durationMs)
+    else if (this.history.push({ second, durationMs }) > spikeCountMax) this.history.shift()
+  }
+}
+
+/** The latest entries of a log, the newest first. */
+export class RecentEntries<Entry> {
+  readonly entries: Entry[] = []
+  /** All that were ever added. */
+  addedCount = 0
+
+  add(entry: Entry, countMax: number): void {
+    this.addedCount++
+    this.entries.unshift(entry)
+    this.entries.length = Math.min(this.entries.length, countMax)
+  }
+
+  clear(): void {
+    this.entries.length = 0
+  }
+}
