@@ -1,0 +1,163 @@
+/**
+ *     stream   = length (string base id, string node)*, count, last id, [2: first id, deleted id, added count], length group*,
+ *                [4: idempotent producers]
+ *     node     = a listpack: count, deleted count, count of names, name*, 0, entry*
+ *     entry    = flags, id minus base id, (value* | count (name value)*), count of its items
+ *     group    = name, last id, [2: read count], length (id, time, count)*, length consumer*, [5: length id* without an owner]
+ *     consumer = name, seen time, [3: active time], length id*
+ *
+ * Brackets have the first version with these items.
+ */
+import { type Steps, StringSet } from '../../base/util/index.ts'
+import { type Consumer, damaged, type Emit, type Entry, type Pending, unsupported } from './format.ts'
+import { type Input, viewOf } from './input.ts'
+import { type Items, listpackItems, nextInteger, nextOf } from './packed.ts'
+
+/** The flags of an entry. */
+const deletedFlag = 1
+export const sameNamesFlag = 2
+/** More than a request can have. */
+const nameCountMax = 1024 * 1024
+
+/** Here an id is one number of 128 bits. */
+export function* readStream(input: Input, emit: Emit, version: number): Steps<void> {
+  let [count, highest] = [0, 0n]
+  for (let left = yield* input.length(); left > 0; left--) {
+    const base = yield* input.blob()
+    expect(base.length === 16)
+    for (const entry of entriesOf(idIn(base), listpackItems(yield* input.blob()))) {
+      yield
+      if (entry === undefined) continue
+      expect(entry.id > highest)
+      highest = entry.id
+      count++
+      emit({ kind: 'entry', id: showId(entry.id), fields: entry.fields })
+    }
+    yield
+  }
+  expect((yield* input.length()) === count)
+  const lastId = yield* readId(input)
+  if (version >= 2) yield* readId(input)
+  const deletedId = version >= 2 ? yield* readId(input) : 0n
+  const addedCount = version >= 2 ? yield* input.length() : count
+  expect(lastId >= highest && addedCount >= count && Number.isSafeInteger(addedCount))
+  emit({ kind: 'state', lastId: showId(lastId), addedCount, deletedId: showId(deletedId) })
+  const names = new StringSet()
+  for (let left = yield* input.length(); left > 0; left--) {
+    const name = yield* readNewName(input, names)
+    const groupId = showId(yield* readId(input))
+    const stored = version >= 2 ? yield* input.length() : -1
+    // Redis writes -1 for unknown, without a sign.
+    const readCount = stored >= 0 && Number.isSafeInteger(stored) ? stored : undefined
+    emit({ kind: 'group', name, lastId: groupId, readCount, consumers: yield* readConsumers(input, version) })
+    yield
+  }
+  if (version >= 4) yield* skipProducers(input)
+}
+
+/** Undefined stands for a deleted entry, or for a step of other work. */
+function* entriesOf(
+  base: bigint,
+  items: Items,
+): Iterable<{ readonly id: bigint; readonly fields: Entry['fields'] } | undefined> {
+  const nextCount = (): number => {
+    const count = Number(nextInteger(items))
+    expect(count > 0 && count <= nameCountMax)
+    return count
+  }
+  const nextHalf = (half: bigint): bigint => BigInt.asUintN(64, half + nextInteger(items))
+  let liveCount = Number(nextInteger(items))
+  nextInteger(items)
+  const names: string[] = []
+  for (let left = nextCount(); left > 0; left--) if (names.push(nextOf(items)) % 64 === 0) yield undefined
+  expect(nextOf(items) === '0')
+  for (const first of items) {
+    const flags = Number(first)
+    const id = (nextHalf(base >> 64n) << 64n) | nextHalf(base)
+    const hasSameNames = (flags & sameNamesFlag) !== 0
+    const fields: string[] = []
+    for (let i = 0, count = hasSameNames ? names.length : nextCount(); i < count; i++) {
+      if (fields.push(hasSameNames ? (names[i] as string) : nextOf(items), nextOf(items)) % 128 === 0)
+        yield undefined
+    }
+    nextOf(items)
+    const isLive = (flags & deletedFlag) === 0
+    if (isLive) liveCount--
+    yield isLive ? { id, fields } : undefined
+  }
+  expect(liveCount === 0)
+}
+
+/** Each pending entry of the group must belong to exactly one consumer. */
+function* readConsumers(input: Input, version: number): Steps<readonly Consumer[]> {
+  const unowned = new Map<string, Pending>()
+  for (let left = yield* input.length(); left > 0; left--) {
+    const id = showId(idIn(yield* input.raw(16)))
+    expect(!unowned.has(id))
+    unowned.set(id, { id, atMs: clamp(yield* input.time()), count: clamp(yield* input.length()) })
+    yield
+  }
+  const consumers: Consumer[] = []
+  const names = new StringSet()
+  for (let left = yield* input.length(); left > 0; left--) {
+    const [name, seenMs] = [yield* readNewName(input, names), clamp(yield* input.time())]
+    if (version >= 3) yield* input.time()
+    const pending: Pending[] = []
+    for (let idsLeft = yield* input.length(); idsLeft > 0; idsLeft--) {
+      const found = unowned.get(showId(idIn(yield* input.raw(16))))
+      expect(found !== undefined)
+      unowned.delete(found.id)
+      pending.push(found)
+      yield
+    }
+    consumers.push({ name, seenMs, pending })
+    yield
+  }
+  if (version >= 5 && (yield* input.length()) > 0)
+    throw unsupported('its stream has entries that XNACK has released; claim or acknowledge them first')
+  expect(unowned.size === 0)
+  return consumers
+}
+
+/** The state of XADD IDMP, an option that Quorate lacks: two settings, the producers with their ids, and two counters. */
+function* skipProducers(input: Input): Steps<void> {
+  yield* readId(input)
+  for (let left = yield* input.length(); left > 0; left--) {
+    yield* input.blob()
+    for (let idsLeft = yield* input.length(); idsLeft > 0; idsLeft--) {
+      yield* input.blob()
+      yield* readId(input)
+      yield
+    }
+    yield
+  }
+  yield* readId(input)
+}
+
+function* readNewName(input: Input, names: StringSet): Steps<string> {
+  const name = yield* input.string()
+  expect(!names.has(name))
+  names.add(name)
+  return name
+}
+
+function* readId(input: Input): Steps<bigint> {
+  return ((yield* input.bigLength()) << 64n) | (yield* input.bigLength())
+}
+
+function idIn(bytes: Uint8Array): bigint {
+  const view = viewOf(bytes)
+  return (view.getBigUint64(0) << 64n) | view.getBigUint64(8)
+}
+
+function showId(id: bigint): string {
+  return `${id >> 64n}-${BigInt.asUintN(64, id)}`
+}
+
+function clamp(number: number): number {
+  return Math.min(Math.max(0, number), Number.MAX_SAFE_INTEGER)
+}
+
+function expect(isRight: boolean): asserts isRight {
+  if (!isRight) throw damaged('a stream is malformed')
+}

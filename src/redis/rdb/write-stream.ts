@@ -1,0 +1,110 @@
+/** Version 2 of the grammar in `read-stream`. */
+import type { Entry, Group, StreamValue } from './format.ts'
+import { writeBigEndian, writeByte, writeInteger, writeLength, writeString, writeTime } from './output.ts'
+import { backwardSizeBytes } from './packed.ts'
+import { sameNamesFlag } from './read-stream.ts'
+
+/** Redis' default. The count of nodes comes first, so their size in bytes cannot decide. */
+const entriesPerNode = 100
+const unknownCount = 2n ** 64n - 1n
+
+export function* writeStream(stream: StreamValue): Iterable<string> {
+  yield writeLength(Math.ceil(stream.count / entriesPerNode))
+  let firstId: string | undefined
+  let node: Entry[] = []
+  for (const entry of stream.items) {
+    firstId ??= entry.id
+    if (node.push(entry) < entriesPerNode) continue
+    yield* writeNode(node)
+    node = []
+  }
+  if (node.length > 0) yield* writeNode(node)
+  const ids = [stream.lastId, firstId ?? '0-0', stream.deletedId].map(writeId).join('')
+  yield writeLength(stream.count) + ids + writeLength(stream.addedCount) + writeLength(stream.groups.length)
+  for (const group of stream.groups) yield* writeGroup(group)
+}
+
+/** Empty pieces are steps. */
+function* writeNode(entries: readonly Entry[]): Iterable<string> {
+  const items: string[] = []
+  let size = 7
+  for (const item of itemsOf(entries)) {
+    const bytes = withBackwardSize(typeof item === 'string' ? stringItem(item) : integerItem(BigInt(item)))
+    size += bytes.length
+    if (items.push(bytes) % 16 === 0) yield ''
+  }
+  yield writeString(rawId((entries[0] as Entry).id))
+  yield writeLength(size) + writeInteger(size, 4) + writeInteger(Math.min(items.length, 0xffff), 2)
+  yield* items
+  yield '\xff'
+}
+
+function* itemsOf(entries: readonly Entry[]): Iterable<string | number | bigint> {
+  const first = entries[0] as Entry
+  const [baseMs, baseNumber] = halvesOf(first.id)
+  yield* [entries.length, 0, first.fields.length / 2]
+  yield* first.fields.filter((_, at) => at % 2 === 0)
+  yield 0
+  for (const { id, fields } of entries) {
+    const [ms, number] = halvesOf(id)
+    const hasSameNames =
+      fields.length === first.fields.length &&
+      fields.every((name, at) => at % 2 === 1 || name === first.fields[at])
+    const rest = hasSameNames ? fields.filter((_, at) => at % 2 === 1) : [fields.length / 2, ...fields]
+    yield* [hasSameNames ? sameNamesFlag : 0, ms - baseMs, number - baseNumber]
+    yield* rest
+    yield rest.length + 3
+  }
+}
+
+function stringItem(text: string): string {
+  const { length } = text
+  if (length < 64) return writeByte(0x80 | length) + text
+  if (length < 4_096) return String.fromCharCode(0xe0 | (length >> 8), length & 255) + text
+  return `\xf0${writeInteger(length, 4)}${text}`
+}
+
+function integerItem(number: bigint): string {
+  if (number >= 0n && number < 128n) return writeByte(Number(number))
+  return BigInt.asIntN(32, number) === number
+    ? `\xf3${writeInteger(number, 4)}`
+    : `\xf4${writeInteger(number, 8)}`
+}
+
+/** Groups of seven bits, the highest first. All others have the top bit. */
+function withBackwardSize(item: string): string {
+  const count = backwardSizeBytes(item.length)
+  let size = ''
+  for (let i = 0; i < count; i++)
+    size += writeByte(((item.length >> (7 * (count - 1 - i))) & 127) | (i > 0 ? 128 : 0))
+  return item + size
+}
+
+function* writeGroup({ name, lastId, readCount, consumers }: Group): Iterable<string> {
+  const pendingCount = consumers.reduce((sum, { pending }) => sum + pending.length, 0)
+  yield writeString(name) +
+    writeId(lastId) +
+    writeLength(readCount ?? unknownCount) +
+    writeLength(pendingCount)
+  // Redis sorts them when it loads them.
+  for (const { pending } of consumers)
+    for (const { id, atMs, count } of pending) yield rawId(id) + writeTime(atMs) + writeLength(count)
+  yield writeLength(consumers.length)
+  for (const consumer of consumers) {
+    yield writeString(consumer.name) + writeTime(consumer.seenMs) + writeLength(consumer.pending.length)
+    for (const { id } of consumer.pending) yield rawId(id)
+  }
+}
+
+function halvesOf(id: string): readonly [ms: bigint, number: bigint] {
+  const at = id.indexOf('-')
+  return [BigInt(id.slice(0, at)), BigInt(id.slice(at + 1))]
+}
+
+function writeId(id: string): string {
+  return halvesOf(id).map(writeLength).join('')
+}
+
+function rawId(id: string): string {
+  return halvesOf(id).map(writeBigEndian).join('')
+}

@@ -1,0 +1,43 @@
+import { codes, type Value, versions } from './format.ts'
+import { writeDouble, writeLength, writeString, writeTime } from './output.ts'
+import { writeStream } from './write-stream.ts'
+
+/** The type byte. Redis chooses a compact encoding itself when it loads a plain one. */
+export function codeOf(value: Value): number {
+  if (value.type === 'stream') return codes.stream2
+  return value.type === 'hash' && Number.isFinite(value.firstExpiry) ? codes.hashWithTtls : codes[value.type]
+}
+
+export function versionFor(hasFieldTtls: boolean): number {
+  return hasFieldTtls ? versions.redis74 : versions.redis70
+}
+
+/** The bytes after the type, in pieces of about one item. */
+export function* writeValue(value: Value): Iterable<string> {
+  switch (value.type) {
+    case 'string':
+      yield writeString(value.value)
+      return
+    case 'list':
+    case 'set':
+      yield writeLength(value.count)
+      for (const item of value.items) yield writeString(item)
+      return
+    case 'sortedSet':
+      yield writeLength(value.count)
+      for (const [member, score] of value.items) yield writeString(member) + writeDouble(score)
+      return
+    case 'hash': {
+      const { firstExpiry } = value
+      const hasTtls = Number.isFinite(firstExpiry)
+      yield (hasTtls ? writeTime(firstExpiry) : '') + writeLength(value.count)
+      for (const { field, value: text, expiresAt } of value.items) {
+        const distance = Number.isFinite(expiresAt) ? expiresAt - firstExpiry + 1 : 0
+        yield (hasTtls ? writeLength(distance) : '') + writeString(field) + writeString(text)
+      }
+      return
+    }
+    case 'stream':
+      yield* writeStream(value)
+  }
+}
