@@ -24,7 +24,7 @@ function open(memberCount: number | (() => number)): (line: string) => Promise<r
     data,
     acceptors: { isEmpty: false },
     memberCount: typeof memberCount === 'number' ? () => memberCount : memberCount,
-    takesKeys: (script) => script === 'take',
+    reachesMajority: () => true,
   })
   const dryRun = ({ requests }: Batch, database: Database) => ({
     replies: requests.map((request) => finish(database.start(request))),
@@ -50,10 +50,8 @@ test('a majority decides about strings that were written with NX, until they are
   assert.match(JSON.stringify(await run('MGET lock other')), /CROSSSLOT/)
 })
 
-test('a script is decided by a majority if it takes keys, or names one that others have taken', async () => {
+test('a script is decided by a majority if it names a key that others have taken', async () => {
   const run = open(3)
-  assert.notEqual(run('EVAL take 1 lock'), undefined)
-  assert.equal(run('EVAL take 0'), undefined)
   await run('SETNX lock ada')
   assert.notEqual(run('EVAL read 1 lock'), undefined)
   // Others may have changed a key that was not asked for.

@@ -7,11 +7,14 @@ import {
   type Database,
   type DryRun,
   type Executor,
+  isError,
   isReady,
   type Request,
 } from '../../redis/server/index.ts'
 import type { SlotAcceptors } from '../paxos/index.ts'
-import type { PaxosNode } from './paxos-node.ts'
+import { exactnessOf } from './exactness.ts'
+import { isUndecided, type PaxosNode } from './paxos-node.ts'
+import { Trial } from './trial.ts'
 
 export interface CasRequestsOptions {
   readonly paxos: Pick<PaxosNode, 'run'>
@@ -19,19 +22,38 @@ export interface CasRequestsOptions {
   readonly data: CrdtMap
   readonly acceptors: Pick<SlotAcceptors, 'isEmpty'>
   readonly memberCount: () => number
-  /** Whether a script, given by its source or hash, looks like a conditional write. */
-  readonly takesKeys: (script: string) => boolean
+  /** Whether a majority of the slot's replicas seems to be reachable. */
+  readonly reachesMajority: (slot: number) => boolean
 }
 
-const crossSlot: Reply = { error: "CROSSSLOT Keys in request don't hash to the same slot" }
+/** The result of a trial on this node. */
+export type Verdict =
+  /** The trial counts. `isExact`: it cannot have raced with another node. */
+  | { readonly kind: 'done'; readonly run: DryRun; readonly isExact: boolean }
+  /** The trial is undone. The batch needs a majority, or should have one if that is possible. */
+  | { readonly kind: 'needsMajority' | 'prefersMajority' }
+  | { readonly kind: 'refused'; readonly reply: Reply }
+
+/** Each Paxos round carries the whole of its keys, so larger ones stay on one node unless they are linearizable. */
+const registerCountMax = 2_000
+const keyBytesMax = 512 * 1024
+
+const remedy = 'or use a database from 1 to 15 or --redis-mode consistent'
+const crossSlot: Reply = {
+  error: `CROSSSLOT Keys in request don't hash to the same slot, and a majority must decide about them. Give them one hash tag, ${remedy}`,
+}
 const unnamedKey: Reply = {
-  error: 'ERR A majority decides about keys of this script or transaction, so it must name all of its keys',
+  error: `ERR A majority decides about keys of this script or transaction, so it must name all of its keys, ${remedy}`,
 }
 const cannotWait: Reply = { error: 'ERR A majority decides about these keys, so the request cannot wait' }
+/** Thrown to undo a run. */
+const undo = new Error('the run does not count')
 
-/** Finds the batches that must be linearizable, and runs them through Paxos. */
+/** Finds the batches that a majority decides, and runs them through Paxos. */
 export class CasRequests {
   readonly #options: CasRequestsOptions
+  /** For each key, the last batch of `runIfPossible` that is still being decided. */
+  readonly #pending = new Map<string, Promise<unknown>>()
 
   constructor(options: CasRequestsOptions) {
     this.#options = options
@@ -39,54 +61,168 @@ export class CasRequests {
 
   /** Whether the batch uses or creates a linearizable key. */
   isNeeded({ requests }: Batch): boolean {
-    const { acceptors, data, memberCount, takesKeys } = this.#options
+    const { acceptors, data, memberCount } = this.#options
     const isAlone = memberCount() < 2
     // The last node of a cluster keeps using Paxos, so that nodes that join later learn its changes of linearizable keys.
     if (isAlone && acceptors.isEmpty) return false
     for (const request of requests) {
-      const keys = keysOf(request)
-      for (const key of keys) if (isLinearizable(data.key(key))) return true
-      if (isAlone) continue
-      if (request.command.kind === 'script' && keys.length > 0 && takesKeys(request.args[1] ?? ''))
-        return true
-      if (request.isConditional && request.problem === undefined) return true
+      for (const key of keysOf(request)) if (isLinearizable(data.key(key))) return true
+      if (!isAlone && request.isConditional && request.problem === undefined) return true
     }
     return false
   }
 
+  /** Whether only a trial can tell if the batch depends on what other nodes write. */
+  needsTrial({ requests }: Batch): boolean {
+    return requests.some((request) => exactnessOf(request) === 'tried')
+  }
+
+  /** Runs the batch on `database`, the local one, and undoes it if a majority should decide. */
+  try(batch: Batch, executor: Pick<Executor, 'dryRun' | 'isWatching'>, database: Database): Verdict {
+    const named = new Set(batch.requests.flatMap(keysOf))
+    const trial = new Trial(database, named)
+    let verdict: Verdict = { kind: 'needsMajority' }
+    try {
+      database.atOnce(() => {
+        const run = executor.dryRun(batch, trial)
+        verdict = this.#judge(batch, trial, run, batch.isTransaction && executor.isWatching)
+        if (verdict.kind !== 'done') throw undo
+      })
+    } catch (error) {
+      if (error !== undo) throw error
+    }
+    return verdict
+  }
+
+  #judge(batch: Batch, trial: Trial, run: DryRun, isWatched: boolean): Verdict {
+    const keys = batch.requests.flatMap(keysOf)
+    const { hasClaimed, hasRead, hasWritten, hasStrayed, mergeRefusal } = trial
+    const slot = commonSlot(keys)
+    const fitsPaxos = typeof slot === 'number' && !hasStrayed
+    if (hasClaimed && slot !== 'none' && (fitsPaxos || mergeRefusal === undefined))
+      return { kind: 'needsMajority' }
+    if (mergeRefusal !== undefined) {
+      // Half of a job would stay behind.
+      const hasFailed = isReady(run.replies) && run.replies.some(isError)
+      return hasFailed || hasClaimed
+        ? { kind: 'refused', reply: mergeRefusal }
+        : { kind: 'done', run, isExact: false }
+    }
+    if (!hasWritten || (!hasRead && this.pendingFor(batch) === undefined))
+      return { kind: 'done', run, isExact: true }
+    // Paxos would not notice a change of a watched key, and a command about the connection must run once.
+    const mayRepeat =
+      !isWatched && batch.requests.every(({ command }) => /^(data|script)$/.test(command.kind))
+    const { data, reachesMajority } = this.#options
+    return fitsPaxos && mayRepeat && areSmall(data, keys) && reachesMajority(slot)
+      ? { kind: 'prefersMajority' }
+      : { kind: 'done', run, isExact: false }
+  }
+
   /** Runs the batch speculatively, once for each Paxos attempt. Only the chosen run replies and publishes its messages. */
   async run(batch: Batch, executor: Pick<Executor, 'dryRun'>): Promise<readonly Reply[]> {
+    return repliesIn(await this.#decide(batch, executor, false))
+  }
+
+  /** The same, but no key becomes linearizable. Undefined if no majority can decide; then nothing was changed. */
+  async runIfPossible(
+    batch: Batch,
+    executor: Pick<Executor, 'dryRun'>,
+  ): Promise<readonly Reply[] | undefined> {
+    const keys = batch.requests.flatMap(keysOf)
+    const decided = this.#decide(batch, executor, true)
+    for (const key of keys) this.#pending.set(key, decided)
+    try {
+      const chosen = await decided
+      return chosen === unnamedKey || isUndecided(chosen) ? undefined : repliesIn(chosen)
+    } finally {
+      for (const key of keys) if (this.#pending.get(key) === decided) this.#pending.delete(key)
+    }
+  }
+
+  /** What a local write of these keys must wait for, so that each batch stays atomic for the clients of this node. */
+  pendingFor({ requests }: Batch): Promise<unknown> | undefined {
+    if (this.#pending.size === 0) return undefined
+    const keys = requests.flatMap((request) => (request.command.access === 'read' ? [] : request.routingKeys))
+    const pending = keys.flatMap((key) => this.#pending.get(key) ?? [])
+    return pending.length === 0 ? undefined : Promise.allSettled(pending)
+  }
+
+  async #decide(batch: Batch, executor: Pick<Executor, 'dryRun'>, isOptional: boolean): Promise<Reply> {
     const { paxos, data } = this.#options
     const { requests } = batch
     const named = new Set(requests.flatMap(keysOf))
     const keys = [...named]
-    if (commonSlot(keys) === 'several') return [crossSlot]
+    if (commonSlot(keys) === 'several') return crossSlot
     const isRead = !requests.some(({ command }) => command.kind === 'script' || command.access === 'write')
+    const isConditional = requests.length === 1 && requests.every((request) => request.isConditional)
     const runs = new Map<Reply, DryRun>()
     const chosen = await paxos.run({
       keys,
       isRead,
-      waitsForExpiry: !isRead && (requests.length > 1 || !requests.every((request) => request.isConditional)),
+      isOptional,
+      mayOnlyRead: isConditional && keys.some((key) => isLinearizable(data.key(key))),
+      waitsForExpiry: !isRead && !isConditional && !isOptional,
       size:
         sizeOf(requests.flatMap(({ args }) => args)) + sizeOf(keys.flatMap((key) => stringsAt(data, key))),
       run: (keyspace) => {
-        const run = executor.dryRun(batch, scratchDatabase(keyspace, named))
+        const run = runOnScratch(batch, executor, { keyspace, named, isOptional })
+        if (run === undefined) return unnamedKey
         if (!isReady(run.replies)) return cannotWait
         runs.set(run.replies, run)
         return run.replies
       },
     })
     await runs.get(chosen)?.publish()
-    return Array.isArray(chosen) ? chosen : [chosen]
+    return chosen
   }
 }
 
-/** The keyspace of a speculative run holds only the keys that the batch names. */
-function scratchDatabase(keyspace: Keyspace, named: ReadonlySet<string>): Database {
-  return {
-    start: ({ keys, args }) => (keys?.every((key) => named.has(key)) ? execute(keyspace, args) : unnamedKey),
+/**
+ * The keyspace of a speculative run holds only the keys that the batch names. An optional run that uses others is undone, and
+ * returns undefined.
+ */
+function runOnScratch(
+  batch: Batch,
+  executor: Pick<Executor, 'dryRun'>,
+  { keyspace, named, isOptional }: { keyspace: Keyspace; named: ReadonlySet<string>; isOptional: boolean },
+): DryRun | undefined {
+  let hasStrayed = false
+  const database: Database = {
+    start: ({ keys, args }) => {
+      if (keys?.every((key) => named.has(key))) return execute(keyspace, args)
+      hasStrayed = true
+      return unnamedKey
+    },
     atOnce: (run) => keyspace.journal.transact(run),
   }
+  if (!isOptional) return executor.dryRun(batch, database)
+  try {
+    return database.atOnce(() => {
+      const run = executor.dryRun(batch, database)
+      if (hasStrayed) throw undo
+      return run
+    })
+  } catch (error) {
+    if (error !== undo) throw error
+    return undefined
+  }
+}
+
+function repliesIn(chosen: Reply): readonly Reply[] {
+  return Array.isArray(chosen) ? chosen : [chosen]
+}
+
+function areSmall(data: CrdtMap, keys: readonly string[]): boolean {
+  let [count, bytes] = [0, 0]
+  for (const key of keys) {
+    for (const { field, register } of data.updatesOfKey(key)) {
+      bytes += key.length + field.length
+      for (const { value } of register.values) bytes += typeof value === 'string' ? value.length : 0
+      if (++count > registerCountMax || bytes > keyBytesMax) return false
+    }
+  }
+  return true
 }
 
 function keysOf({ keys }: Request): readonly string[] {

@@ -11,6 +11,10 @@ export interface CasRequest {
   readonly keys: readonly string[]
   /** It changes nothing. */
   readonly isRead: boolean
+  /** It will probably change nothing, like `SET NX` of a key that is taken. So it first tries without a ballot. */
+  readonly mayOnlyRead?: boolean
+  /** It makes no key linearizable and changes no list. It gives up soon without a majority, because its node can run it alone. */
+  readonly isOptional?: boolean
   /**
    * It waits while a key has expired but the clock-skew margin has not passed. `SET NX` leaves the key alone then, so an `INCR`
    * after it would create a new one without a TTL.

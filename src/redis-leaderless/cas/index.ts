@@ -4,6 +4,7 @@
  *
  * Terms
  * - linearizable key: its string was written by such a request. Until it is deleted, all requests for it go through Paxos.
+ * - trial: a run of a script on the local data, which shows what it does. It is undone if a majority should decide.
  * - speculative run: an execution of requests on the merged state of a majority. Its updates count when Paxos has chosen them.
  *
  * Invariants
@@ -20,10 +21,11 @@
  * Limits: a node that was partitioned away when a linearizable key was created treats it as an ordinary key until it hears of it.
  * Requests that create such a key always go through Paxos, so locks are safe; a release there does nothing, and the lock expires.
  *
- * Files in reading order: `cas-requests`, `contract`, `paxos-node`, `speculative-run`, `speculation-turns`, `rpc`,
+ * Files in reading order: `exactness`, `cas-requests`, `trial`, `contract`, `paxos-node`, `speculative-run`, `speculation-turns`, `rpc`,
  * `bootstrap`, `copy-codec`, `disk-check`.
  */
 
 export { CasRequests } from './cas-requests.ts'
 export type { CasRequest, Cluster, LocalReplica, WriterIdentity } from './contract.ts'
+export { exactnessOf, InexactUses } from './exactness.ts'
 export { PaxosNode } from './paxos-node.ts'

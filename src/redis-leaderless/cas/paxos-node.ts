@@ -60,6 +60,11 @@ const silenceMs = 1_000
 const rpcAgeMsMax = 30_000
 /** An acceptor finishes a proposal that its proposer has not committed, after up to twice this time. */
 const unfinishedMsMax = 2_000
+/** An attempt waits so long for the round of another proposer, which it would only preempt. */
+const yieldMsMax = 100
+const yieldLookMs = 2
+/** Optional requests give up after so many attempts without a majority. */
+const optionalTriesMax = 2
 const pauseMsMin = 4
 const pauseMsMax = 250
 
@@ -75,6 +80,11 @@ const problems = {
 } as const
 
 type Problem = keyof typeof problems
+
+/** Whether this reply of `PaxosNode.run` says that Paxos cannot decide the request now, and has changed nothing. */
+export function isUndecided(reply: Reply): boolean {
+  return reply === problems.quorum || reply === problems.size
+}
 
 interface Waiting {
   readonly request: CasRequest
@@ -105,6 +115,8 @@ export class PaxosNode {
   /** The requests that wait for a slot. The slot is here while some are decided. */
   readonly #slots = new Map<number, Waiting[]>()
   readonly #silent = new Set<NodeId>()
+  /** For each slot, when the last round of another proposer began here, unless it has ended. */
+  readonly #foreignRounds = new Map<number, { readonly beganMs: number }>()
   #heldBytes = 0
   /** For slots with a proposal that was not committed here when they started. */
   readonly #unfinished = new Map<number, Timer>()
@@ -213,6 +225,9 @@ export class PaxosNode {
         ? ({ kind: 'promised', ...local.acceptors.of(request.slot) } as const)
         : local.handleProposer(request)
     if (request.kind === 'accept') this.#finishLater(request.slot)
+    if (request.kind === 'commit') this.#foreignRounds.delete(request.slot)
+    if (request.kind === 'prepare' && reply.kind === 'promised' && request.ballot.proposer !== this.#proposer)
+      this.#foreignRounds.set(request.slot, { beganMs: this.#nowMs })
     const found = keys.flatMap((key) => [...local.data.updatesOfKey(key)])
     const response = { reply: withCurrentRegisters(reply, local.data), found }
     await this.#durable(bytes.length + rpcBytes)
@@ -295,21 +310,49 @@ export class PaxosNode {
   async #decide(slot: number, batch: readonly Waiting[], sent: Sent[]): Promise<readonly Reply[] | Problem> {
     const requests = batch.map(({ request }) => request)
     const endMs = Math.max(...batch.map((one) => one.endMs))
-    const read = requests.every(({ isRead }) => isRead) ? await this.#read(slot, requests, endMs) : undefined
+    const mayRead = requests.every(({ isRead, mayOnlyRead }) => isRead || mayOnlyRead)
+    const read = mayRead ? await this.#read(slot, requests, endMs) : undefined
     if (read !== undefined) return read
     let problem: Problem = 'quorum'
+    let missesLeft = requests.every(({ isOptional }) => isOptional)
+      ? optionalTriesMax
+      : Number.POSITIVE_INFINITY
     for (let tries = 1; this.#nowMs < endMs; tries++) {
+      await this.#yieldToOthers(slot)
+      // Of the proposers that begin together, the one that has lost most often wins.
+      const promised = this.#options.local.acceptors.of(slot).promised.counter
+      this.#counter = Math.max(this.#counter + 1, promised + tries)
       const result = await this.#attempt(slot, requests, sent, endMs)
       if (typeof result !== 'string') return result
       problem = result
       if (problem === 'unknown' || problem === 'size') break
+      if (problem === 'quorum' && --missesLeft <= 0 && sent.length === 0) break
+      if (problem === 'contention' && this.#isForeignRoundOpen(slot)) continue
       const pauseMs = this.#options.random() * Math.min(pauseMsMin * 2 ** tries, pauseMsMax)
       await sleep(this.#options.time, Math.min(pauseMs, Math.max(0, endMs - this.#nowMs)))
     }
     return sent.length === 0 ? problem : 'unknown'
   }
 
-  /** Undefined if the nodes of the first majority do not agree at this moment. */
+  /** Waits for the end of the round that another proposer has open now, and for no later one. */
+  async #yieldToOthers(slot: number): Promise<void> {
+    const endMs = this.#nowMs + yieldMsMax
+    const { last } = this.#options.local.acceptors.of(slot)
+    const isDecided = (): boolean => {
+      const now = this.#options.local.acceptors.of(slot)
+      return now.isCommitted && now.last !== last
+    }
+    while (this.#isForeignRoundOpen(slot) && !isDecided() && this.#nowMs < endMs)
+      await sleep(this.#options.time, yieldLookMs)
+  }
+
+  /** A round that changes nothing ends without a message. */
+  #isForeignRoundOpen(slot: number): boolean {
+    const round = this.#foreignRounds.get(slot)
+    return round !== undefined && this.#nowMs < round.beganMs + yieldMsMax
+  }
+
+  /** Undefined if the nodes of the first majority do not agree at this moment, or if a request writes. */
   async #read(
     slot: number,
     requests: readonly CasRequest[],
@@ -329,7 +372,8 @@ export class PaxosNode {
       response.reply.kind === 'promised' ? [{ ...response.reply, found: response }] : [],
     )
     const prepared = survey(known)
-    return this.#isSettled(prepared) ? (await this.#speculate(requests, prepared)).replies : undefined
+    const run = this.#isSettled(prepared) ? await this.#speculate(requests, prepared) : undefined
+    return run?.updates.length === 0 || requests.every(({ isRead }) => isRead) ? run?.replies : undefined
   }
 
   async #attempt(
@@ -339,7 +383,7 @@ export class PaxosNode {
     endMs: number,
   ): Promise<readonly Reply[] | Problem> {
     const voters = this.#votersOf(slot)
-    const ballot = { counter: ++this.#counter, proposer: this.#proposer }
+    const ballot = { counter: this.#counter, proposer: this.#proposer }
     const proposer = new Proposer<Updates, RpcResponse>(ballot, voters.sets)
     const send = (request: SlotRequest, keys: readonly string[]) =>
       this.#broadcast(voters, { request, keys }, endMs, (member, response) => {
@@ -369,13 +413,14 @@ export class PaxosNode {
     const chosen = await send({ kind: 'accept', slot, proposal }, [])
     if (chosen?.kind !== 'chosen') return chosen === undefined ? 'quorum' : 'contention'
     // After a long pause, others have committed it.
-    if (this.#nowMs < endMs) await this.#commit(voters, { kind: 'commit', slot, proposal }, run.hasNewKey)
+    const isForAll = run.hasNewKey || requests.some(({ isOptional }) => isOptional)
+    if (this.#nowMs < endMs) await this.#commit(voters, { kind: 'commit', slot, proposal }, isForAll)
     return isOnlyOpen ? 'contention' : run.replies
   }
 
   /**
    * Resolves when every later request will see the updates. A node that has not heard of a new linearizable key runs without
-   * Paxos, so such a commit waits for all nodes that are not silent. Otherwise a majority is enough.
+   * Paxos, so such a commit waits for all nodes that are not silent. So does one of ordinary keys. Otherwise a majority is enough.
    */
   async #commit(
     voters: SlotVoters,

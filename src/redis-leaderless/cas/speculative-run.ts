@@ -8,6 +8,7 @@ import {
   casActor,
   hasValue,
   isLinearizable,
+  ordinaryCasActor,
   type Update,
   writeUpdate,
 } from '../../redis/crdt/index.ts'
@@ -48,18 +49,22 @@ export function* speculate(
   )
   /** The last update of a register contains the earlier ones. */
   const updates = new Map<string, Update>()
-  const owner: KeyspaceOwner & { readonly isOnlyWriter: true } = {
+  let actor = casActor
+  const owner: KeyspaceOwner & { isOnlyWriter: boolean } = {
     nowMs: time.latestMs,
     earliestMs: time.earliestMs,
     stringSizeMax,
     isOnlyWriter: true,
     random,
-    nextWrite: () => ({ actor: casActor, timestamp: clock.next(time.latestMs) }),
+    nextWrite: () => ({ actor, timestamp: clock.next(time.latestMs) }),
     keep: (update) => updates.set(registerName(update), update),
   }
   const keyspace = new CrdtKeyspace(data, owner)
   const replies: Reply[] = []
   for (const request of requests) {
+    const isOrdinary = request.isOptional && !request.keys.some((key) => isLinearizable(data.key(key)))
+    actor = isOrdinary ? ordinaryCasActor : casActor
+    owner.isOnlyWriter = !isOrdinary
     replies.push(request.run(keyspace))
     yield
   }

@@ -23,6 +23,8 @@ import { mayWrite, type Plan, planKeys, planRequest, planTransaction } from './p
 
 export interface RouterOptions {
   readonly forwarder: Forwarder
+  /** Whether a majority must decide the batch, which it can only for one slot. */
+  readonly needsMajority: (batch: Batch) => boolean
   readonly time: Time
   /** A number in [0, 1). */
   readonly random: () => number
@@ -84,7 +86,7 @@ export class Router implements Store {
   #route(request: Request): Reply | Promise<Reply> | undefined {
     const { forwarder, random } = this.#options
     if (isAboutSubscribers(request)) return queryAllSubscribers(forwarder, request, this.#user())
-    if (!forwarder.isSharded) return undefined
+    if (!forwarder.isSharded && !this.#mustSplit(request)) return undefined
     if (request.command.kind === 'wait' && this.#writers.size > 0) return this.#waitForReplicas(request)
     const plan = planRequest(request)
     switch (plan.kind) {
@@ -101,6 +103,11 @@ export class Router implements Store {
     // A replica polls too, because the slot may move while the client is blocked.
     if (blockMs !== undefined) return this.#poll(plan.slot, request, blockMs)
     return forwarder.serves(plan.slot) ? undefined : this.#send(plan.slot, [request])
+  }
+
+  #mustSplit(request: Request): boolean {
+    if (!request.command.flags.has('splittable') || request.args.length < 3) return false
+    return this.#options.needsMajority({ requests: [request], isTransaction: false })
   }
 
   /** Undefined: the transaction runs on this node. */

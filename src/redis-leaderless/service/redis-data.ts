@@ -4,7 +4,8 @@ import type { Reply } from '../../redis/codec/index.ts'
 import type { Backend, RedisServer, StoreFactory } from '../../redis/server/index.ts'
 import { AntiEntropy, type Members } from '../anti-entropy/index.ts'
 import { BackupSource } from '../backup/index.ts'
-import { CasRequests, PaxosNode } from '../cas/index.ts'
+import { CasRequests, InexactUses, PaxosNode } from '../cas/index.ts'
+import { isMajority } from '../paxos/index.ts'
 import {
   Drain,
   Placer,
@@ -64,6 +65,8 @@ export interface RedisData {
   isLoading(): boolean
   /** For operators, with the next steps. */
   problems(): readonly string[]
+  /** The same for what clients do. They say nothing about the health of the node. */
+  warnings(): readonly string[]
   /** Handles an RPC of one of `redisRpcKinds`. Its errors are QuorateErrors. */
   handle(bytes: Uint8Array): Promise<Uint8Array>
   stop(): void
@@ -105,13 +108,35 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
   const parts = { ...options, store, antiEntropy, paxos }
   const drain = new Drain(parts)
   const placer = new Placer({ ...parts, drain, stored: options.placement, wanted: copies.kept })
-  const takesKeys = (script: string): boolean => server.scripts.takesKeys(script)
-  const cas = new CasRequests({ paxos, data: store.data, acceptors: store.acceptors, memberCount, takesKeys })
-  const replication = { store, antiEntropy, cas, quorums: copies, isLeaving: () => drain.isLeaving }
+  const reachesMajority = (slot: number): boolean =>
+    isMajority(antiEntropy.replicas.of(slot).sets, {
+      has: (id) => id === members.self || options.liveness.isReachable(id) !== false,
+    })
+  const cas = new CasRequests({
+    paxos,
+    data: store.data,
+    acceptors: store.acceptors,
+    memberCount,
+    reachesMajority,
+  })
+  const inexactUses = new InexactUses(options.logger)
+  const replication = {
+    store,
+    antiEntropy,
+    cas,
+    inexactUses,
+    quorums: copies,
+    isLeaving: () => drain.isLeaving,
+  }
   // The chain of stores is Router > Coordinator > Executor. A forwarded batch is not routed again.
   const coordinate: StoreFactory = (executor) => new Coordinator(replication, executor)
   const forwarder = new Forwarder({ ...parts, run: (batch) => server.runForwarded(batch, coordinate) })
-  const routing = { forwarder, time: options.time, random: options.random }
+  const routing = {
+    forwarder,
+    needsMajority: cas.isNeeded.bind(cas),
+    time: options.time,
+    random: options.random,
+  }
   server.open(
     backendOf({ store, antiEntropy, isLoading }, options.isCutOff),
     (executor) => new Router(routing, executor, coordinate(executor)),
@@ -127,6 +152,7 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     paxos,
     isLoading,
     problems: () => [...antiEntropy.problems, ...paxos.problems, ...placer.problems],
+    warnings: () => inexactUses.warnings,
     handle: (bytes) => {
       const [, kind] = bytes
       if (kind === rpcKinds.placement) return handlePlacement(bytes)

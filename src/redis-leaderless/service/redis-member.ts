@@ -71,6 +71,7 @@ interface RedisParts {
   /** Gets the functions that report replication problems and the loading state. */
   readonly monitor: {
     dataProblems: () => readonly string[]
+    dataWarnings?: () => readonly string[]
     readonly health?: { isRedisLoading: () => boolean }
   }
 }
@@ -190,5 +191,6 @@ async function openData(
     },
   })
   monitor.dataProblems = data.problems
+  monitor.dataWarnings = data.warnings
   return data
 }

@@ -10,7 +10,7 @@ import {
   watchBroken,
 } from '../../redis/server/index.ts'
 import { type AntiEntropy, countOf, type Quorum } from '../anti-entropy/index.ts'
-import type { CasRequests } from '../cas/index.ts'
+import { type CasRequests, exactnessOf, type InexactUses } from '../cas/index.ts'
 import type { LocalStore } from './local-store.ts'
 
 export interface Quorums {
@@ -24,6 +24,7 @@ export interface CoordinatorOptions {
   readonly store: Pick<LocalStore, 'lastWrite'>
   readonly antiEntropy: Pick<AntiEntropy, 'isAlone' | 'readRepair' | 'waitForQuorum'>
   readonly cas: CasRequests
+  readonly inexactUses: Pick<InexactUses, 'note'>
   readonly quorums: Quorums
   /** This node is being drained, and may be removed at any moment. */
   readonly isLeaving: () => boolean
@@ -44,12 +45,64 @@ export class Coordinator implements Store {
   }
 
   execute(batch: Batch): Replies {
-    const { cas, quorums } = this.#options
+    const { cas, antiEntropy } = this.#options
     const executor = this.#executor
     if (batch.isTransaction && executor.isWatchBroken) return [watchBroken]
     if (cas.isNeeded(batch)) return cas.run(batch, executor)
-    if (this.#isOne(quorums.reads) && this.#isOne(this.#writeQuorum())) return executor.execute(batch)
-    return this.#withQuorums(batch)
+    if (antiEntropy.isAlone) return this.#runHere(batch)
+    if (batch.isTransaction && executor.isWatching) this.#options.inexactUses.note('WATCH')
+    if (cas.needsTrial(batch)) return this.#withQuorums(batch, this.#try(batch))
+    this.#noteUses(batch, 'inexact')
+    return this.#afterPending(batch, () => this.#runHere(batch))
+  }
+
+  #runHere(batch: Batch): Replies {
+    const isLocal = this.#isOne(this.#options.quorums.reads) && this.#isOne(this.#writeQuorum())
+    return isLocal ? this.#executor.execute(batch) : this.#withQuorums(batch, this.#executor.prepare(batch))
+  }
+
+  #afterPending(batch: Batch, run: () => Replies): Replies {
+    const pending = this.#options.cas.pendingFor(batch)
+    return pending === undefined ? run() : pending.then(() => this.#executor.client.server.turns.run(run))
+  }
+
+  /** Runs the batch here, and keeps the result unless it shows that a majority should decide. Nothing runs before the first step. */
+  *#try(batch: Batch): Steps<Replies> {
+    const { cas } = this.#options
+    const executor = this.#executor
+    if (batch.isTransaction && executor.isWatchBroken) return [watchBroken]
+    const verdict = cas.try(batch, executor, executor.client.server.database)
+    switch (verdict.kind) {
+      case 'refused':
+        return [verdict.reply]
+      case 'needsMajority':
+        return cas.run(batch, executor)
+      case 'prefersMajority':
+        return this.#runWithMajority(batch)
+      case 'done':
+        this.#noteUses(batch, 'inexact')
+        if (!verdict.isExact) this.#noteUses(batch, 'tried')
+        return verdict.run.publish().then(() => verdict.run.replies)
+    }
+  }
+
+  async #runWithMajority(batch: Batch): Promise<readonly Reply[]> {
+    const { cas, store } = this.#options
+    const before = store.lastWrite
+    const replies = await cas.runIfPossible(batch, this.#executor)
+    if (replies !== undefined) {
+      const key = batch.requests.flatMap(({ keys }) => keys ?? [])[0]
+      return store.lastWrite === before ? replies : this.#afterQuorum(key, replies)
+    }
+    this.#noteUses(batch, 'tried')
+    return this.#executor.client.server.turns.run(() => this.#runHere(batch))
+  }
+
+  #noteUses({ requests }: Batch, exactness: 'inexact' | 'tried'): void {
+    for (const request of requests) {
+      if (exactnessOf(request) === exactness && request.problem === undefined)
+        this.#options.inexactUses.note(request.command.name)
+    }
   }
 
   watch(keys: readonly string[]): Work {
@@ -65,11 +118,11 @@ export class Coordinator implements Store {
   }
 
   /** Merges the keys from a read quorum, executes, and waits for a write quorum. A write that misses its quorum stays. */
-  #withQuorums(batch: Batch): Replies {
+  #withQuorums(batch: Batch, execution: Steps<Replies>): Replies {
     const { quorums, antiEntropy } = this.#options
     const { turns } = this.#executor.client.server
     const keys = [...new StringSet(batch.requests.flatMap((request) => request.keys ?? []))]
-    const steps = this.#replicate(keys[0], this.#executor.prepare(batch))
+    const steps = this.#replicate(keys[0], execution)
     if (keys.length === 0 || this.#isOne(quorums.reads)) return turns.run(() => steps)
     return antiEntropy
       .readRepair(keys, quorums.reads, quorumMsMax)
@@ -78,12 +131,16 @@ export class Coordinator implements Store {
 
   /** All keys of a batch have the same replicas. A batch without keys can write to any slot. */
   *#replicate(key: string | undefined, execution: Steps<Replies>): Steps<Replies> {
-    const { antiEntropy, store } = this.#options
+    const { store } = this.#options
     const before = store.lastWrite
     const replies = yield* execution
+    return store.lastWrite === before ? replies : this.#afterQuorum(key, replies)
+  }
+
+  #afterQuorum(key: string | undefined, replies: Replies): Replies {
     const quorum = this.#writeQuorum()
-    if (store.lastWrite === before || this.#isOne(quorum)) return replies
-    const replicated = antiEntropy.waitForQuorum(
+    if (this.#isOne(quorum)) return replies
+    const replicated = this.#options.antiEntropy.waitForQuorum(
       key === undefined ? undefined : slotOf(key),
       quorum,
       quorumMsMax,

@@ -334,8 +334,9 @@ export class LocalStore implements LocalReplica {
     this.#keepWith((entry) => writeMemberState(entry, this.acceptors, this.#writer))
   }
 
-  /** Replicates updates to all nodes that lack them. */
+  /** Replicates updates to all nodes that lack them. WAIT covers them like local writes. */
   send(updates: Updates): void {
+    if (updates.length > 0) this.lastWrite = this.mark()
     for (const update of updates) this.#others?.changed(update)
   }
 
@@ -389,9 +390,14 @@ export class LocalStore implements LocalReplica {
    * or none. If `run` throws, its changes are undone, and only those: transactions can be nested.
    */
   atOnce<Result>(run: () => Result): Result {
+    const { lastWrite } = this
     this.#enter()
     try {
       return this.#keyspace.journal.transact(run)
+    } catch (error) {
+      // No replica will acknowledge a write that was undone.
+      this.lastWrite = lastWrite
+      throw error
     } finally {
       this.#leave()
     }

@@ -28,6 +28,9 @@ export const typeNames: Readonly<Record<TypeName, string>> = {
   stream: 'stream',
 }
 
+const whileAlone =
+  'while the cluster has one member, because they cannot merge in the always-writable database 0. Use a database from 1 to 15, or --redis-mode consistent'
+
 /** Errors that several commands share. They have Redis's wording, because clients compare them. */
 export const errors: Readonly<Record<ErrorName, Refusal>> = {
   syntax: { error: 'ERR syntax error' },
@@ -41,10 +44,10 @@ export const errors: Readonly<Record<ErrorName, Refusal>> = {
   tooMuchWork: { error: 'ERR The request repeats too much work. Ask for less at a time.' },
   keyTooLong: { error: 'ERR The name of the key is too long for so many elements' },
   noLists: {
-    error: 'ERR Lists can only be changed while the cluster has one member, because they cannot merge',
+    error: `ERR Lists can only be changed ${whileAlone}`,
   },
   noStreams: {
-    error: 'ERR Streams can only be changed while the cluster has one member, because they cannot merge',
+    error: `ERR Streams can only be changed ${whileAlone}`,
   },
 }
 
@@ -60,5 +63,10 @@ type ErrorName =
   | 'keyTooLong'
   | 'noLists'
   | 'noStreams'
+
+/** Whether the reply refuses a write to a list or stream in a cluster. */
+export function isMergeRefusal(reply: Reply): boolean {
+  return reply === errors.noLists || reply === errors.noStreams
+}
 
 export const ok: Reply = { status: 'OK' }

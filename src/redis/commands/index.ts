@@ -15,7 +15,7 @@
  *
  * Source: the command reference of Redis.
  */
-export type { Command } from './command.ts'
+export { type Command, isMergeRefusal } from './command.ts'
 export { CrdtKeyspace, type KeyspaceOwner } from './crdt-keyspace.ts'
 export {
   commandNames,

@@ -46,6 +46,7 @@ export {
   countingSums,
   emptyRegister,
   hasValue,
+  ordinaryCasActor,
   type Register,
   remove,
   type Write,

@@ -32,6 +32,8 @@ export interface Sum<N extends Amount = Amount> {
 
 /** The actor of all writes that Paxos has chosen. Those of one key are totally ordered, so they can share an actor. */
 export const casActor: Actor = 0
+/** The same for the writes that leave their key an ordinary one. */
+export const ordinaryCasActor: Actor = 2 ** 31 - 1
 
 /** Longer than a Paxos round can take, including delayed requests. */
 const paxosDelay = timestampAt(60_000)
@@ -140,7 +142,8 @@ export function lastWrite(register: Register<unknown>): Timestamp {
  */
 export function lastChange({ seen }: Register<unknown>): Timestamp {
   return seen.reduce(
-    (last, { actor, through }) => Math.max(last, actor === casActor ? through + paxosDelay : through),
+    (last, { actor, through }) =>
+      Math.max(last, actor === casActor || actor === ordinaryCasActor ? through + paxosDelay : through),
     0,
   )
 }

@@ -26,15 +26,6 @@ test('a script that fails keeps what it has changed, and its error names it', ()
   assert.ok(JSON.stringify(run('return nothing')).includes(location))
 })
 
-test('a script may take a key if it sets one after it has looked at it', () => {
-  const { scripts } = start()
-  const spring =
-    "if not redis.call('GET', KEYS[1]) then redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2]) end"
-  assert.equal(scripts.takesKeys(spring), true)
-  assert.equal(scripts.takesKeys(scripts.load("redis.call('set', KEYS[1], '0', 'NX')") as string), true)
-  assert.equal(scripts.takesKeys("redis.call('set', KEYS[1], ARGV[1])"), false)
-})
-
 test('scripts share no variables', () => {
   const { run } = start()
   for (const source of [

@@ -100,17 +100,6 @@ export class Scripts {
     return this.#cache.useSha(sha)?.source
   }
 
-  /**
-   * A heuristic: whether a script looks like a lock script, which sets a key only if it is free. `script` is a source, or the
-   * SHA-1 of a cached one.
-   */
-  takesKeys(script: string): boolean {
-    const source = this.#cache.find(script)?.source ?? script
-    return /['"]set['"]/i.test(source)
-      ? /['"](nx|exists|get)['"]/i.test(source)
-      : /['"]setnx['"]/i.test(source)
-  }
-
   flush(): void {
     this.#cache.clear()
     this.#jsonSettings.clear()

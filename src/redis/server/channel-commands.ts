@@ -6,14 +6,14 @@ import type { Call, Client } from './client.ts'
 import { syntaxError, unknownSubcommand } from './errors.ts'
 
 /**
- * Returns the number of receivers on this node, as a node of Redis Cluster does. A dry run has none: a subscriber must not hear
- * of a change before it is committed.
+ * Returns the number of receivers on this node, as a node of Redis Cluster does. A message of a script or dry run waits in
+ * the outbox: a subscriber must not hear of a change before it is committed.
  */
-export function* publish({ client, outbox, isDryRun }: Call, message: Message): Steps<number> {
+export function* publish({ client, outbox }: Call, message: Message): Steps<number> {
   const { peers, channels } = client.server
   if (outbox !== undefined) {
     outbox.push(message)
-    return isDryRun ? 0 : yield* channels.reach(message.channel)
+    return yield* channels.reach(message.channel)
   }
   peers.broadcast(message)
   return yield* channels.publish(message)

@@ -59,6 +59,7 @@ const status: ServerStatus = {
     duplicateBatches: 0,
     damagedSegments: 0,
   },
+  warnings: [],
   loopLagMs: { p50: 0, p99: 1, max: 5 },
   memory: { residentBytes: 1, heapUsedBytes: 1 },
   budget: {

@@ -67,6 +67,7 @@ export class ServerMonitor implements StatusSource {
       core: { revision: core.revision, compactRevision: core.compactRevision, ...core.counts },
       topics: this.#topics.counts(),
       ...(redis && { redis: { connections: redis.counts.connections, keys: redis.keyCount() } }),
+      warnings: wired.dataWarnings(),
       loopLagMs: this.#lag.read(),
       memory: { residentBytes: rss, heapUsedBytes: heapUsed },
       budget: this.#parts.budget.status(),

@@ -31,6 +31,8 @@ export interface ServerStatus {
   readonly topics: TopicCounts
   /** Undefined if this member serves no Redis clients. */
   readonly redis?: { readonly connections: number; readonly keys: number }
+  /** What clients do that may not give what they expect, with the remedy. It does not affect the health of the member. */
+  readonly warnings: readonly string[]
   /** Event loop lag in milliseconds over the last 30 to 60 seconds. */
   readonly loopLagMs: LoopLag
   readonly memory: { readonly residentBytes: number; readonly heapUsedBytes: number }

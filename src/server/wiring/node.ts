@@ -59,6 +59,7 @@ export class WiredNode implements GroupZero {
   served: ServedProtocols | undefined
   /** Problems of the Redis data, for operators. */
   dataProblems: () => readonly string[] = () => []
+  dataWarnings: () => readonly string[] = () => []
   /** Commands of etcd clients that were not confirmed, since the start. */
   failedProposals = 0
   readonly #parts: Parts

@@ -1,0 +1,165 @@
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import test from 'node:test'
+import { type Client, LeaderlessCluster } from '../../../test/support/leaderless-cluster.ts'
+import { present, SeededRandom } from '../../base/util/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import { isError, Request } from '../../redis/server/index.ts'
+import { Scheduler } from '../../testing/simulator/index.ts'
+import { exactnessOf, exactWrites } from './exactness.ts'
+
+const lock = `if redis.call('EXISTS', KEYS[1]) == 1 then return 0 end redis.call('SETEX', KEYS[1], 60, 'me') return 1`
+const sell = `if redis.call('GET', KEYS[1]) + 0 < 1 then return 0 end redis.call('DECR', KEYS[1]) return 1`
+const semaphore = `if redis.call('ZCARD', KEYS[1]) > 0 then return 0 end return redis.call('ZADD', KEYS[1], 1, ARGV[1])`
+const bucket = `local n = (redis.call('GET', KEYS[1]) or 0) + 1 redis.call('SETEX', KEYS[1], 60, n) return n`
+
+async function start(seed = 1) {
+  const scheduler = new Scheduler()
+  const cluster = new LeaderlessCluster(scheduler, new SeededRandom(seed), 3)
+  await cluster.startAll()
+  await scheduler.run(3_000)
+  const clients: Client[] = []
+  for (const member of cluster.members) clients.push(await cluster.connect(member))
+  const at = (node: number, ...args: string[]): Promise<Reply> =>
+    scheduler.complete(present(clients[node], 'a client').call(...args))
+  const atAll = (...args: string[]): Promise<Reply[]> =>
+    scheduler.complete(
+      Promise.all(
+        clients.map((client, node) => client.call(...args.map((arg) => arg.replace('$', `${node}`)))),
+      ),
+    )
+  const warnings = (node: number): string => `${cluster.members[node]?.running?.warnings()}`
+  const isolateFirst = (): void => cluster.cut(cluster.members.slice(0, 1), cluster.members.slice(1))
+  return { scheduler, cluster, clients, at, atAll, warnings, isolateFirst }
+}
+
+test('the page shows the table of exact writes', () => {
+  const page = readFileSync('docs/use/redis.md', 'utf8')
+  const table = /### Exact commands\n[^|]*((?:\|.*\n)+)/.exec(page)?.[1] ?? ''
+  const rows = table.split('\n').slice(2, 5)
+  const shown = rows.map((row) => row.split('|')[1]?.trim().split(' '))
+  assert.deepEqual(shown, Object.values(exactWrites))
+})
+
+test('options and the type of the data decide whether a write is exact', () => {
+  const expected = {
+    decided: ['SET a b EX 5 NX'],
+    merged: ['SET a get', 'ZADD a 1 nx', 'EXPIRE a 5'],
+    inexact: ['INCR a', 'GETDEL a', 'SET a b GET', 'ZADD a CH GT 1 b', 'EXPIRE a 5 NX', 'BZPOPMIN a 0'],
+    undefined: ['GET a', 'LPUSH a b', 'BLPOP a 0', 'XADD a * b c', 'EVAL_RO a 0', 'PUBLISH a b'],
+  }
+  for (const [exactness, lines] of Object.entries(expected))
+    for (const line of lines) assert.equal(`${exactnessOf(new Request(line.split(' ')))}`, exactness, line)
+})
+
+test('a script that reads and writes has one winner, whatever its commands are', async () => {
+  const { at, atAll, scheduler, warnings } = await start()
+  await at(0, 'SET', 'stock', '1')
+  await scheduler.run(100)
+  for (const [script, key] of [
+    [lock, 'lock'],
+    [sell, 'stock'],
+    [semaphore, 'holders'],
+  ] as const)
+    assert.deepEqual((await atAll('EVAL', script, '1', key, 'client$')).sort(), [0, 0, 1], key)
+  assert.deepEqual((await atAll('EVAL', `return redis.call('INCR', KEYS[1])`, '1', 'hits')).sort(), [1, 2, 3])
+  assert.deepEqual([0, 1, 2].map(warnings), ['', '', ''])
+})
+
+test('increments with fractions all count, and a later write of the same node follows them', async () => {
+  const { at, atAll, cluster, clients, scheduler } = await start()
+  for (let round = 0; round < 4; round++) {
+    await atAll('INCRBYFLOAT', 'sum', '1.5')
+    await atAll('HINCRBYFLOAT', 'sums', 'a', '0.25')
+  }
+  assert.deepEqual([await atAll('GET', 'sum'), await at(1, 'HGET', 'sums', 'a')], [['18', '18', '18'], '3'])
+  const other = await cluster.connect(present(cluster.members[0], 'a member'))
+  for (let delayMs = 2; delayMs < 30; delayMs += 3) {
+    await at(0, 'SET', 'sum', '100')
+    const added = present(clients[0], 'a client').call('INCRBYFLOAT', 'sum', '1')
+    await scheduler.run(delayMs)
+    await scheduler.complete(Promise.all([added, other.call('DEL', 'sum')]))
+    assert.notEqual(await at(0, 'GET', 'sum'), '101', `${delayMs} ms`)
+  }
+})
+
+test('without a majority, scripts go on with a warning, and only those that take a lock are refused', async () => {
+  const { at, scheduler, cluster, warnings, isolateFirst, atAll } = await start()
+  assert.equal(await at(0, 'EVAL', bucket, '1', 'tokens'), 1)
+  isolateFirst()
+  assert.equal(await at(0, 'GET', 'tokens'), '1')
+  assert.equal(await at(0, 'EVAL', `redis.call('SET', KEYS[1], 1) return 7`, '1', 'blind'), 7)
+  assert.equal(warnings(0), '')
+  assert.equal(await at(0, 'EVAL', bucket, '1', 'tokens'), 2)
+  assert.equal(await at(0, 'EVAL', bucket, '1', 'tokens'), 3)
+  const beganMs = scheduler.now
+  assert.equal(await at(0, 'INCRBYFLOAT', 'sum', '0.5'), '0.5')
+  assert(scheduler.now - beganMs < 100, 'only the first ones wait')
+  assert.match(warnings(0), /use EVAL, INCRBYFLOAT in .* 1 to 15, or --redis-mode consistent/)
+  assert.match(JSON.stringify(await at(0, 'EVAL', lock, '1', 'lock')), /NOQUORUM/)
+  assert.equal(await at(0, 'EXISTS', 'lock'), 0)
+  cluster.heal()
+  await scheduler.run(6_000)
+  assert.deepEqual((await atAll('EVAL', bucket, '1', 'tokens')).sort(), [4, 5, 6])
+})
+
+test('a script whose keys a majority cannot decide runs on its node, with a warning', async () => {
+  const { at, warnings } = await start()
+  const count = `return redis.call('INCR', KEYS[1]) + redis.call('INCR', KEYS[2] or 'unnamed')`
+  assert.equal(await at(0, 'EVAL', count, '2', 'a', 'b'), 2)
+  assert.equal(await at(1, 'EVAL', count, '1', 'c'), 2)
+  await at(2, 'HSET', 'large', 'text', 'x'.repeat(600_000))
+  assert.equal(await at(2, 'HINCRBYFLOAT', 'large', 'sum', '1'), '1')
+  for (const node of [0, 1, 2]) assert.match(warnings(node), /use (EVAL|HINCRBYFLOAT) in/)
+})
+
+test('the first use of each inexact command is reported', async () => {
+  const { at, warnings } = await start()
+  for (const line of ['SET a 1', 'GETDEL', 'INCR a', 'INCR a', 'WATCH a', 'MULTI', 'GETDEL a', 'EXEC'])
+    await at(0, ...line.split(' '))
+  assert.match(warnings(0), /^Redis clients use INCR, WATCH, GETDEL in the always-writable database 0/)
+  assert.equal(warnings(1), '')
+})
+
+test('a script that needs a list changes nothing, and its error names the remedy', async () => {
+  const { at } = await start()
+  for (const first of [
+    `redis.call('GET', KEYS[1]) redis.call('SET', KEYS[1], 1)`,
+    `redis.call('INCR', KEYS[1])`,
+  ]) {
+    const reply = await at(0, 'EVAL', `${first} redis.call('LPUSH', KEYS[2], 'job')`, '2', 'id', 'wait')
+    assert.match(JSON.stringify(reply), /ERR Lists .* 1 to 15, or --redis-mode consistent/)
+    assert.equal(await at(0, 'EXISTS', 'id'), 0)
+  }
+})
+
+test('commands with several keys work after SET NX', async () => {
+  const { at } = await start()
+  await at(0, 'SET', 'a', '1', 'NX')
+  await at(0, 'MSET', 'a', '2', 'b', '3')
+  assert.deepEqual(await at(0, 'MGET', 'b', 'none', 'a'), ['3', null, '2'])
+  assert.equal(await at(0, 'DEL', 'a', 'b'), 2)
+})
+
+test('clients of all nodes that keep competing for a key get no error, and none waits long', async () => {
+  const { scheduler, clients } = await start()
+  const release = `if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0`
+  let slowestMs = 0
+  const endMs = scheduler.now + 5_000
+  const compete = async (client: Client, node: number): Promise<void> => {
+    const call = async (...args: string[]): Promise<Reply> => {
+      const beganMs = scheduler.now
+      const reply = await client.call(...args)
+      assert(!isError(reply), JSON.stringify(reply))
+      slowestMs = Math.max(slowestMs, scheduler.now - beganMs)
+      return reply
+    }
+    while (scheduler.now < endMs) {
+      if ((await call('SET', 'lock', `${node}`, 'NX')) !== null)
+        assert.equal(await call('EVAL', release, '1', 'lock', `${node}`), 1)
+      await call('INCRBYFLOAT', '{lock}sum', '1')
+    }
+  }
+  await scheduler.complete(Promise.all(clients.map(compete)))
+  assert(slowestMs < 600, `${slowestMs} ms`)
+})

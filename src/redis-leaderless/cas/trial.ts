@@ -1,0 +1,63 @@
+import { isSteps, type Steps } from '../../base/util/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import { isMergeRefusal } from '../../redis/commands/index.ts'
+import { type Database, isError, type Request } from '../../redis/server/index.ts'
+
+/** A database that records what the commands of a script do on it. */
+export class Trial implements Database {
+  /** A command has written. */
+  hasWritten = false
+  /** A reply has depended on the data. */
+  hasRead = false
+  /** It has set a string after it has tested a key, as a lock does. */
+  hasClaimed = false
+  /** It has used a key that the request does not name. */
+  hasStrayed = false
+  /** The error of a write to a list or stream. */
+  mergeRefusal: Reply | undefined
+  readonly #database: Database
+  readonly #named: ReadonlySet<string>
+  #hasTested = false
+  #hasFoundFree = false
+
+  constructor(database: Database, named: ReadonlySet<string>) {
+    this.#database = database
+    this.#named = named
+  }
+
+  start(request: Request): ReturnType<Database['start']> {
+    const work = this.#database.start(request)
+    if (!isSteps(work)) return this.#record(request, work)
+    return this.#recordAfter(request, work)
+  }
+
+  atOnce<Result>(run: () => Result): Result {
+    return this.#database.atOnce(run)
+  }
+
+  *#recordAfter(request: Request, steps: Steps<Reply>): Steps<Reply> {
+    return this.#record(request, yield* steps)
+  }
+
+  #record(request: Request, reply: Reply): Reply {
+    if (isMergeRefusal(reply)) this.mergeRefusal = reply
+    if (isError(reply)) return reply
+    const { name, access } = request.command
+    const isStatus = typeof reply === 'object' && reply !== null && 'status' in reply
+    this.hasWritten ||= access === 'write'
+    this.hasRead ||= access !== 'write' || !isStatus || request.isConditional
+    this.hasStrayed ||= request.keys?.every((key) => this.#named.has(key)) !== true
+    this.hasClaimed ||= this.#isClaim(request)
+    this.#hasTested ||= name === 'GET' || name === 'EXISTS'
+    this.#hasFoundFree ||= name === 'EXISTS' && reply === 0
+    return reply
+  }
+
+  /** GET and then SETEX is how caches and token buckets work, which should go on without a majority. */
+  #isClaim({ command: { name }, args }: Request): boolean {
+    if (name === 'SET') return this.#hasTested || args.slice(3).some((option) => /^nx$/i.test(option))
+    if (name === 'SETEX' || name === 'PSETEX')
+      return this.#hasFoundFree && this.#named.size === 1 && !this.hasStrayed
+    return name === 'SETNX'
+  }
+}
