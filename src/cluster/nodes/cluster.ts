@@ -3,6 +3,7 @@ import {
   type Entropy,
   type Logger,
   randomU32,
+  randomU64,
   type Time,
   withoutRepeats,
 } from '../../base/io/index.ts'
@@ -10,7 +11,7 @@ import { formatId, QuorateError } from '../../base/util/index.ts'
 import { normalizeUrl, type QuorateNode } from '../../replication/groups/index.ts'
 import type { Catalog } from '../catalog/index.ts'
 import { GossipMember, Liveness } from '../liveness/index.ts'
-import { NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
+import { NodeRpc, PiecedRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
 import type { SplitRule } from '../swim/index.ts'
 import { CatalogFollower, type CopyOptions, serveCatalogCopies } from './catalog-copy.ts'
 import { idsOf } from './json.ts'
@@ -55,7 +56,8 @@ export interface Cluster {
 
 export function openCluster(options: ClusterOptions): Cluster {
   const { node, time, logger, entropy, name, peerUrls, isDataMember } = options
-  const rpc = new NodeRpc(node.rpc)
+  const pieced = new PiecedRpc(node.rpc, time, () => randomU64(entropy))
+  const rpc = new NodeRpc(pieced)
   const gossip = gossipOver(rpc, options, () => nodes.listed)
   const nodes: NodeTable = new NodeTable({ ...options, gossip })
   const liveness = new Liveness({ time, rpc, node, nodes, gossip })
@@ -80,6 +82,7 @@ export function openCluster(options: ClusterOptions): Cluster {
       liveness.stop()
       await gossip.stop()
       nodes.stop()
+      pieced.stop()
     },
   }
 }

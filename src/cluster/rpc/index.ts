@@ -4,7 +4,7 @@
  * They travel on the peer connections and need no group that both nodes run. A request for the leader or a replica of one group
  * goes through that group instead (`Group.askLeader`).
  *
- * Files: `node-rpc`.
+ * Files: `node-rpc`; for large messages `pieces`, `transfers` and `pieced-rpc`.
  */
 export {
   dispatch,
@@ -15,3 +15,4 @@ export {
   rpcHeaderBytes,
   rpcKinds,
 } from './node-rpc.ts'
+export { PiecedRpc } from './pieced-rpc.ts'
