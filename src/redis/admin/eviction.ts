@@ -63,6 +63,8 @@ export class Evictor {
       const chosen = yield* this.#choose(data, settings)
       if (chosen === undefined) break
       yield* data.evict(chosen.database, chosen.key)
+      // A store that cannot write must not make this loop endless.
+      if (data.describe(chosen.database, chosen.key) !== undefined) break
       count++
       yield
     }

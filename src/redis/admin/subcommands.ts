@@ -32,7 +32,7 @@ const rows: Readonly<Record<string, readonly Row[]>> = {
     [2, 'INFO', 'Describes this connection.'],
     [-3, 'KILL (<ip:port> | (ID|ADDR|LADDR|TYPE|USER|MAXAGE|SKIPME) <value> ...)', 'Closes connections.'],
     [-2, 'LIST [TYPE <type> | ID <id> ...]', 'Describes each connection in one line.'],
-    [3, 'NO-EVICT (ON|OFF)', 'Makes this connection the last to be closed when buffers are short.'],
+    [3, 'NO-EVICT (ON|OFF)', 'Sets the flag e of this connection. The limits for buffers still apply.'],
     [3, 'NO-TOUCH (ON|OFF)', 'Is accepted, and has no effect.'],
     [-3, 'PAUSE <milliseconds> [WRITE|ALL]', 'Holds back writes, or all commands.'],
     [3, 'REPLY (ON|OFF|SKIP)', 'Turns the replies to this connection on or off, or skips the next.'],

@@ -36,6 +36,7 @@ import {
   write,
 } from '../crdt/index.ts'
 import { Journal } from './journal.ts'
+import { KeyUses } from './key-uses.ts'
 import type { FieldsName, Keyspace, ListView, Side, Versions } from './keyspace.ts'
 import { Watches } from './watches.ts'
 
@@ -78,15 +79,16 @@ export class CrdtKeyspace implements Keyspace {
   readonly #data: CrdtMap
   readonly #owner: KeyspaceOwner
   readonly watches: Watches
+  readonly uses: KeyUses
   /** Large keys that a string has replaced. It hides their elements until `removeReplaced`. */
   #replaced: string[] = []
   #expiring: Expiring | undefined
-  #firstMs: number | undefined
 
   constructor(data: CrdtMap, owner: KeyspaceOwner) {
     this.#data = data
     this.#owner = owner
     this.watches = new Watches(data)
+    this.uses = new KeyUses(data, owner)
     this.journal = new Journal(data, (update) => owner.keep(update))
   }
 
@@ -107,7 +109,7 @@ export class CrdtKeyspace implements Keyspace {
   }
 
   typeOf(key: string): TypeName | undefined {
-    this.#data.use(key, this.#second())
+    this.uses.touch(key, true)
     return this.peekType(key)
   }
 
@@ -116,12 +118,14 @@ export class CrdtKeyspace implements Keyspace {
   }
 
   idleSeconds(key: string): number {
-    return Math.max(0, this.#second() - this.#data.lastUse(key))
+    return this.uses.idleSeconds(key)
   }
 
-  #second(): number {
-    this.#firstMs ??= this.nowMs
-    return ((this.nowMs - this.#firstMs) / 1_000) | 0
+  /** Deletes a key, also one that has expired. */
+  *evict(key: string): Steps<void> {
+    const crdtKey = this.#data.key(key)
+    this.watches.touch(key)
+    if (crdtKey !== undefined) yield* this.#deleteParts(key, crdtKey, () => true)
   }
 
   isTaken(key: string): boolean {
@@ -510,7 +514,7 @@ export class CrdtKeyspace implements Keyspace {
 
   #change<P extends PartName>(key: string, part: P, field: string, register: PartRegisters[P]): void {
     this.journal.change({ key, part, field, register })
-    this.#data.use(key, this.#second())
+    this.uses.touch(key, false)
   }
 }
 

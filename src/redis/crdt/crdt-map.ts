@@ -5,6 +5,7 @@ import { digestOfRegisters, SlotDigests } from './digests.ts'
 import { type Hashed, type HashOrder, hashed, orderByHash, pageOf } from './hash-order.ts'
 import { PackedKeys } from './packed-keys.ts'
 import { emptyRegister, hasValue, lastChange, type Register } from './register.ts'
+import { bytesOfCollection, bytesOfKey, bytesOfRegister } from './sizes.ts'
 import { slotCount, slotOf } from './slot.ts'
 
 /** A delta: the new state of one register. Merging it twice, or after a later one, changes nothing. */
@@ -65,6 +66,10 @@ export class CrdtMap {
   #digests: SlotDigests | undefined
   /** The last argument of `collectTombstonesBefore`. */
   watermark: Timestamp = 0
+  /** An estimate of the memory of all values. */
+  usedBytes = 0
+  /** The keys with a TTL, including expired ones that are not deleted yet. */
+  expiringCount = 0
   /** The slot at which `expiredKeys` continues. */
   #expirySlot = 0
   /** Caches the last lookup, even a miss: a command looks up the same key several times. */
@@ -90,7 +95,7 @@ export class CrdtMap {
     return this.#lastCrdtKey
   }
 
-  /** Records an access for OBJECT IDLETIME, in seconds since any start. It is neither stored nor replicated. */
+  /** Keeps 32 bits about the accesses to a key, for eviction and OBJECT. They are neither stored nor replicated. */
   use(key: string, second: number): void {
     const crdtKey = this.key(key)
     if (crdtKey === undefined) return
@@ -122,13 +127,36 @@ export class CrdtMap {
     const found = this.key(key)
     const crdtKey = found ?? new CrdtKey()
     if (found === undefined) this.#addKey(key)
+    if (part === 'expiry') this.expiringCount -= Number(Number.isFinite(crdtKey.expiresAt))
     const change = crdtKey.merge(update, isSuccessor, this.#seed)
+    this.#measure(update, crdtKey, change)
     this.#store(key, crdtKey)
     this.#digests?.change(slotOf(key), update, change)
     if (part === 'expiry') this.#noteExpiry(key, crdtKey.expiresAt)
     const [earlier, bucket] = [tombstoneBucketOf(change.before), tombstoneBucketOf(change.after)]
     if (earlier !== bucket) this.#moveTombstone({ key, part, field }, earlier, bucket)
     return change
+  }
+
+  #measure({ key, part, field }: RegisterName, crdtKey: CrdtKey, { before, after }: RegisterChange): void {
+    if (part === 'expiry') {
+      this.expiringCount += Number(Number.isFinite(crdtKey.expiresAt))
+      return
+    }
+    const name = part === 'string' ? key : field
+    const oldBytes = bytesOfRegister(part, name, before)
+    const bytes = bytesOfRegister(part, name, after)
+    this.usedBytes += bytes - oldBytes
+    if (part === 'string' || (oldBytes > 0 && bytes > 0) || oldBytes === bytes) return
+    // The first element has come, or the last one has gone.
+    if (crdtKey.count(part) === Number(bytes > 0))
+      this.usedBytes += Math.sign(bytes - oldBytes) * bytesOfCollection(key)
+  }
+
+  /** An estimate of the memory of a key's value. */
+  bytesOf(key: string): number {
+    const crdtKey = this.key(key)
+    return crdtKey === undefined ? 0 : bytesOfKey(key, crdtKey)
   }
 
   /** Undoes an uncommitted merge. `update` has the register's earlier state. */
@@ -234,8 +262,17 @@ export class CrdtMap {
   drop(slot: number): boolean {
     const keys = [...this.#keysOf(slot, () => true)]
     for (const key of keys) {
-      for (const update of this.updatesOfKey(key))
-        this.#moveTombstone(update, tombstoneBucketOf(update.register), undefined)
+      const crdtKey = this.key(key) as CrdtKey
+      for (const update of this.updatesOfKey(key)) {
+        const { part, field, register } = update
+        this.#moveTombstone(update, tombstoneBucketOf(register), undefined)
+        if (part !== 'expiry')
+          this.usedBytes -= bytesOfRegister(part, part === 'string' ? key : field, register)
+      }
+      for (const part of crdtKey.parts)
+        if (part !== 'string' && part !== 'expiry' && crdtKey.count(part) > 0)
+          this.usedBytes -= bytesOfCollection(key)
+      this.expiringCount -= Number(Number.isFinite(crdtKey.expiresAt))
       this.#packed.delete(key)
     }
     this.#slots[slot] = undefined
@@ -249,7 +286,14 @@ export class CrdtMap {
     return this.#pagesOf(slot, isLiveAt(nowMs))
   }
 
-  /** Their number, in one step. */
+  /** The same pages, with all keys that `usedBytes` counts, or with those that `expiringCount` counts. */
+  storedKeysOf(slot: number, among: 'all' | 'expiring'): Iterable<readonly string[]> {
+    if (among === 'all') return this.#pagesOf(slot, isLiveAt(Number.NEGATIVE_INFINITY))
+    const { firstExpiry, pass } = this.#slots[slot] ?? {}
+    return Number.isFinite(firstExpiry) || pass !== undefined ? this.#pagesOf(slot, Number.isFinite) : []
+  }
+
+  /** The number of the live keys, in one step. */
   liveCountOf(slot: number, nowMs: number): number {
     const { firstExpiry, keys } = this.#slots[slot] ?? {}
     if (firstExpiry === undefined) return 0

@@ -1,0 +1,48 @@
+import type { CrdtMap } from '../crdt/index.ts'
+import { decayedFrequency, type Lfu, newKeyFrequency, raisedFrequency } from './frequency.ts'
+
+/**
+ * When and how often this node has used the keys of an always-writable database. Each key has 32 bits for it: the second of its
+ * last use, or under an LFU policy the complement of that minute and its counter.
+ */
+export class KeyUses {
+  /** Undefined: uses are not counted. */
+  lfu: Lfu | undefined
+  readonly #data: CrdtMap
+  readonly #owner: { readonly nowMs: number; random(): number }
+  #firstMs: number | undefined
+
+  constructor(data: CrdtMap, owner: { readonly nowMs: number; random(): number }) {
+    this.#data = data
+    this.#owner = owner
+  }
+
+  /** `isCounted` is false for the further uses of one command. */
+  touch(key: string, isCounted: boolean): void {
+    const { lfu } = this
+    if (lfu === undefined) {
+      this.#data.use(key, this.#second())
+      return
+    }
+    const before = this.frequency(key)
+    const counter = isCounted ? raisedFrequency(before, lfu, this.#owner.random()) : before
+    this.#data.use(key, ~(((this.#second() / 60) << 8) | counter))
+  }
+
+  idleSeconds(key: string): number {
+    const use = this.#data.lastUse(key)
+    return Math.max(0, this.#second() - (use < 0 ? (~use >> 8) * 60 : use))
+  }
+
+  frequency(key: string): number {
+    const use = this.#data.lastUse(key)
+    if (use >= 0 || this.lfu === undefined) return newKeyFrequency
+    return decayedFrequency(~use & 0xff, this.lfu, Math.floor(this.idleSeconds(key) / 60))
+  }
+
+  /** Since the first request of the node. A clock that was set back stops at 0. */
+  #second(): number {
+    this.#firstMs ??= this.#owner.nowMs
+    return Math.max(0, ((this.#owner.nowMs - this.#firstMs) / 1_000) | 0)
+  }
+}
