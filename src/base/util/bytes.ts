@@ -364,6 +364,10 @@ export class ByteReader {
     return this.raw(this.varint())
   }
 
+  skip(count: number): void {
+    this.#take(count)
+  }
+
   /** Throws when bytes are left. `what` names the message in the error. */
   finish(what: string): void {
     if (this.remaining !== 0) {

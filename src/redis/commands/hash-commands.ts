@@ -105,6 +105,6 @@ function addFloat(keyspace: Keyspace, [key = '', field = '', amount = '']: reado
   if (before === undefined) return { error: 'ERR hash value is not a float' }
   const value = formatSum(before, number)
   if (value === undefined) return { error: 'ERR increment would produce NaN or Infinity' }
-  keyspace.setField(key, field, value)
+  keyspace.setField(key, field, value, 'keep')
   return value
 }

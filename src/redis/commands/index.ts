@@ -27,10 +27,20 @@ export {
   start,
 } from './execute.ts'
 export { Glob } from './glob.ts'
-export { TooLargeError } from './journal.ts'
-export type { Keyspace } from './keyspace.ts'
+export { changeBytes, isTooMuchWritten, TooLargeError, tooMuchWritten } from './journal.ts'
+export type {
+  Databases,
+  FieldExpiries,
+  FieldsName,
+  KeySample,
+  Keyspace,
+  ListView,
+  Side,
+  Versions,
+} from './keyspace.ts'
 export { parseFloatArgument, parseIndex } from './numbers.ts'
 export { listOf, replyTooLarge } from './reply-list.ts'
 export { requestKeys } from './request-keys.ts'
+export { pack, unpack } from './stream.ts'
 export { readStreamsRequest } from './stream-requests.ts'
-export type { Watch } from './watches.ts'
+export { type Watch, Watches } from './watches.ts'

@@ -14,7 +14,7 @@ const writtenBytesDefault = 512 * 1024 * 1024
 /** Every node allows this much, so most writes skip the budget. */
 const writtenBytesMin = 16 * 1024 * 1024
 /** The overhead of a change besides its strings. */
-const changeBytes = 64
+export const changeBytes = 64
 
 /** Applies the changes of a keyspace, with an undo log for open transactions. */
 export class Journal {
@@ -66,7 +66,7 @@ export class Journal {
 
   /** Whether this is more than one transaction may write. */
   isTooMuch(bytes: number): boolean {
-    return bytes > writtenBytesMin && bytes > this.shareOf(writtenBytesDefault)
+    return isTooMuchWritten(bytes, this.shareOf)
   }
 
   /** If `run` throws, its changes are undone and never reach `keep`. Transactions can be nested. */
@@ -99,6 +99,10 @@ export class Journal {
     this.#bytes = 0
     for (const update of updates) this.#keep(update)
   }
+}
+
+export function isTooMuchWritten(bytes: number, shareOf: (usualBytes: number) => number): boolean {
+  return bytes > writtenBytesMin && bytes > shareOf(writtenBytesDefault)
 }
 
 export function tooMuchWritten(): TooLargeError {

@@ -21,6 +21,34 @@ export interface Versions {
   readonly values: readonly (readonly [value: string, writtenAtMs: number])[]
 }
 
+/** What eviction needs to know of a key. */
+export interface KeySample {
+  readonly key: string
+  /** Since the last access on this node. */
+  readonly idleMs: number
+  /** Redis's logarithmic LFU counter, after its decay. */
+  readonly frequency: number
+  /** Infinity for none. */
+  readonly expiresAt: number
+  /** An estimate of its memory. */
+  readonly bytes: number
+}
+
+/** The databases that one command can change together. */
+export interface Databases {
+  /** The number of this keyspace's database. */
+  readonly own: number
+  /** Undefined if that database is not among them. */
+  at(number: number): Keyspace | undefined
+  swap(one: number, other: number): void
+}
+
+/** The expiries of hash fields, in Unix milliseconds. Infinity for none. The field must exist. */
+export interface FieldExpiries {
+  get(key: string, field: string): number
+  set(key: string, field: string, expiresAt: number): void
+}
+
 /**
  * The keys of one database as commands see them: each has one type, and expired keys are hidden. A method for one type expects
  * that the key has this type or does not exist. A view is valid until the next change.
@@ -40,6 +68,9 @@ export interface Keyspace {
   }
   /** As in Redis, a watch breaks on a write that changes something, and on every write of a string or a field. */
   readonly watches: { touch(key: string): void }
+  /** Only consistent databases have these two. */
+  readonly databases?: Databases
+  readonly fieldExpiries?: FieldExpiries
   /** A number in [0, 1). */
   random(): number
 
@@ -49,6 +80,8 @@ export interface Keyspace {
   peekType(key: string): TypeName | undefined
   /** The time since the key's last access on this node, or since the node's first request. */
   idleSeconds(key: string): number
+  /** Undefined if the key does not exist. This is no access. */
+  describe?(key: string): KeySample | undefined
   /** Whether the key exists for a competing client. Where clocks decide, it does until its expiry plus the clock-skew margin. */
   isTaken(key: string): boolean
   /** The string of a key that `isTaken`, even after its expiry. */
@@ -100,8 +133,8 @@ export interface Keyspace {
   removeField(key: string, part: FieldsName, field: string): boolean
 
   field(key: string, field: string): string | undefined
-  /** Sets a field of a hash. Returns whether it is new. */
-  setField(key: string, field: string, value: string): boolean
+  /** Sets a field of a hash. It loses its TTL, except with 'keep'. Returns whether it is new. */
+  setField(key: string, field: string, value: string, expiry?: 'keep'): boolean
   /** Adds a member to a set. Returns whether it is new. */
   addMember(key: string, member: string): boolean
 

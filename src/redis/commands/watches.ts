@@ -3,13 +3,17 @@ import type { CrdtMap } from '../crdt/index.ts'
 
 /** The keys that one client watches before a transaction. */
 export interface Watch {
-  add(key: string): void
+  /** `database` is 0 by default. */
+  add(key: string, database?: number): void
   /** A key has changed or expired since it was added, or the watch has ended. */
   readonly isBroken: boolean
   /** Its approximate memory use. */
   readonly heldBytes: number
   end(): Steps<void>
 }
+
+/** The expiry of a key in Unix milliseconds, also one in the past. Undefined if the key has none or does not exist. */
+type ExpiryOf = (key: string, database: number) => number | undefined
 
 interface Watcher {
   /** Any change moves it into the past. So only the expiry that a key had at WATCH matters. */
@@ -21,35 +25,43 @@ const keyBytes = 400
 
 /** The watchers of each key. */
 export class Watches {
-  readonly #data: CrdtMap
+  readonly #expiryOf: ExpiryOf
+  /** By `idOf`. */
   readonly #byKey = new StringMap<Set<Watcher>>()
 
-  constructor(data: CrdtMap) {
-    this.#data = data
+  constructor(data: CrdtMap | ExpiryOf) {
+    this.#expiryOf =
+      typeof data === 'function'
+        ? data
+        : (key) => (data.key(key)?.type === undefined ? undefined : data.key(key)?.expiresAt)
+  }
+
+  get isEmpty(): boolean {
+    return this.#byKey.size === 0
   }
 
   begin(nowMs: () => number): Watch {
     const watcher: Watcher = { brokenAtMs: Number.POSITIVE_INFINITY }
-    const keys = new StringSet()
+    const ids = new StringSet()
     const watch = {
       heldBytes: 0,
       get isBroken() {
         return watcher.brokenAtMs <= nowMs()
       },
-      add: (key: string) => {
-        if (keys.has(key)) return
-        keys.add(key)
+      add: (key: string, database = 0) => {
+        const id = idOf(key, database)
+        if (ids.has(id)) return
+        ids.add(id)
         watch.heldBytes += keyBytes + key.length
-        const crdtKey = this.#data.key(key)
-        if (crdtKey?.type !== undefined && crdtKey.expiresAt > nowMs())
-          watcher.brokenAtMs = Math.min(watcher.brokenAtMs, crdtKey.expiresAt)
-        this.#byKey.set(key, (this.#byKey.get(key) ?? new Set<Watcher>()).add(watcher))
+        const expiresAt = this.#expiryOf(key, database) ?? Number.POSITIVE_INFINITY
+        if (expiresAt > nowMs()) watcher.brokenAtMs = Math.min(watcher.brokenAtMs, expiresAt)
+        this.#byKey.set(id, (this.#byKey.get(id) ?? new Set<Watcher>()).add(watcher))
       },
       end: () => {
         watcher.brokenAtMs = Number.NEGATIVE_INFINITY
-        return eachInSteps(keys, (key) => {
-          const watchers = this.#byKey.get(key)
-          if (watchers?.delete(watcher) === true && watchers.size === 0) this.#byKey.delete(key)
+        return eachInSteps(ids, (id) => {
+          const watchers = this.#byKey.get(id)
+          if (watchers?.delete(watcher) === true && watchers.size === 0) this.#byKey.delete(id)
         })
       },
     }
@@ -57,10 +69,25 @@ export class Watches {
   }
 
   /** Breaks the watches of a key that has changed. */
-  touch(key: string): void {
-    const watchers = this.#byKey.size === 0 ? undefined : this.#byKey.get(key)
-    if (watchers === undefined) return
-    for (const watcher of watchers) watcher.brokenAtMs = Number.NEGATIVE_INFINITY
-    this.#byKey.delete(key)
+  touch(key: string, database = 0): void {
+    if (this.#byKey.size > 0) this.#break(idOf(key, database))
   }
+
+  touchWhere(database: number, hasChanged: (key: string) => boolean): void {
+    for (const id of this.#byKey.keys())
+      if (id.charCodeAt(0) === database && hasChanged(id.slice(1))) this.#break(id)
+  }
+
+  touchAll(): void {
+    for (const id of this.#byKey.keys()) this.#break(id)
+  }
+
+  #break(id: string): void {
+    for (const watcher of this.#byKey.get(id) ?? []) watcher.brokenAtMs = Number.NEGATIVE_INFINITY
+    this.#byKey.delete(id)
+  }
+}
+
+function idOf(key: string, database: number): string {
+  return String.fromCharCode(database) + key
 }

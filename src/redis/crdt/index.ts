@@ -36,10 +36,12 @@
 export { type CrdtKey, isLinearizable, type PartName, type PartRegisters, type TypeName } from './crdt-key.ts'
 export { CrdtMap, idOf, type RegisterName, type Update } from './crdt-map.ts'
 export { digestOfRegister, isChanged } from './digests.ts'
-export { type HashOrder, orderByHash } from './hash-order.ts'
+export { hashOfString } from './hash.ts'
+export { type HashOrder, hashed, orderByHash } from './hash-order.ts'
 export { withoutLargeSiblings } from './large-siblings.ts'
 export { positionFor, spread } from './list-positions.ts'
 export { type Element, type Elements, orderElements } from './list-registers.ts'
+export type { Order } from './order.ts'
 export {
   type Amount,
   casActor,
@@ -63,6 +65,7 @@ export {
   groupField,
   type StreamConsumer,
   type StreamGroup,
+  StreamGroups,
 } from './stream-groups.ts'
 export { isEntryField, orderEntries, type StreamEntries, type StreamEntry } from './stream-registers.ts'
 export { addToString, integerIn, parseInteger, type StringRegister, stringOf } from './string.ts'

@@ -1,4 +1,8 @@
-import type { Elements } from './list-registers.ts'
+/** The elements of a list, from left to right. */
+interface Elements {
+  readonly count: number
+  at(index: number): { readonly position: number } | undefined
+}
 
 /** The position for a new element in front of the one at `index`. Undefined if there is no number left: `spread` makes room. */
 export function positionFor(elements: Elements, index: number): number | undefined {

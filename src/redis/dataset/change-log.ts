@@ -1,0 +1,88 @@
+import { assert } from '../../base/util/index.ts'
+import { changeBytes, isTooMuchWritten, tooMuchWritten } from '../commands/index.ts'
+import { type Effect, type Scalar, sizeOfEffect } from './effects.ts'
+import type { Before, State } from './state.ts'
+
+/** An effect with its undo. */
+export interface Change extends Effect {
+  value: Scalar | undefined
+  before: Before
+}
+
+/** Performs the changes of commands, and keeps those since the last seal. */
+export class ChangeLog {
+  /** The size of their effects. */
+  bytes = 0
+  /** A reply depends on the time: it has left out something expired that is still there. */
+  hasHidden = false
+  /** Lowers a limit on a node with little memory. */
+  shareOf = (usualBytes: number): number => usualBytes
+  readonly #state: State
+  #changes: Change[] = []
+  /** The index of the innermost transaction's first change. -1 outside of one. */
+  #first = -1
+  /** What the open transactions have written. Deletes do not count: the data itself bounds them. */
+  #writtenBytes = 0
+
+  constructor(state: State) {
+    this.#state = state
+  }
+
+  /** Errors: `TooLargeError`, only in a transaction. */
+  perform(change: Change): void {
+    change.before = this.#state.perform(change)
+    let bytes = sizeOfEffect(change)
+    const last = this.#first >= 0 && this.#changes.length > this.#first ? this.#changes.at(-1) : undefined
+    // A script that counts in a loop would otherwise keep each number.
+    if (last !== undefined && overwrites(change, last)) {
+      bytes -= sizeOfEffect(last)
+      last.value = change.value
+      this.#writtenBytes -= changeBytes
+    } else this.#changes.push(change)
+    this.bytes += bytes
+    if (this.#first < 0 || change.value === undefined) return
+    this.#writtenBytes += changeBytes + bytes
+    if (this.isTooMuch(this.#writtenBytes)) throw tooMuchWritten()
+  }
+
+  isTooMuch(bytes: number): boolean {
+    return isTooMuchWritten(bytes, this.shareOf)
+  }
+
+  transact<Result>(run: () => Result): Result {
+    const [outer, bytes, writtenBytes] = [this.#first, this.bytes, this.#writtenBytes]
+    this.#first = this.#changes.length
+    try {
+      return run()
+    } catch (error) {
+      this.undo(this.#changes.splice(this.#first))
+      this.bytes = bytes
+      this.#writtenBytes = writtenBytes
+      throw error
+    } finally {
+      this.#first = outer
+      if (outer < 0) this.#writtenBytes = 0
+    }
+  }
+
+  take(): readonly Change[] {
+    assert(this.#first < 0, 'effects are sealed between transactions')
+    const changes = this.#changes
+    this.#changes = []
+    this.bytes = 0
+    this.hasHidden = false
+    return changes
+  }
+
+  /** All later changes must be undone already. */
+  undo(changes: readonly Change[]): void {
+    for (const change of changes.toReversed()) this.#state.revert(change, change.before)
+  }
+}
+
+function overwrites({ kind, database, key, field, value }: Change, last: Change): boolean {
+  const isWhole = kind !== 'range' && kind !== 'create' && value !== undefined && last.value !== undefined
+  return (
+    isWhole && kind === last.kind && database === last.database && key === last.key && field === last.field
+  )
+}

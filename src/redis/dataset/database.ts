@@ -1,0 +1,153 @@
+import { StringMap } from '../../base/util/index.ts'
+import { hashOfString, orderByScore, type Scored, type ScoreOrder, slotCount } from '../crdt/index.ts'
+import { Collection } from './collection.ts'
+import { type PagedString, Siblings } from './strings.ts'
+import { mix, sumOfScalar, sumOfText } from './sums.ts'
+
+export type Value = string | PagedString | Siblings | Collection
+
+/** What a database has for a key. */
+export interface Entry {
+  value: Value
+  /** Its item in `Database.expiring`. */
+  expiry: Scored | undefined
+  /** Its share of the database's totals. */
+  sum: number
+  bytes: number
+  /** For eviction, and not replicated: see `usage`. */
+  usedAt: number
+  frequency: number
+}
+
+/** The memory of a key and of its TTL, besides their strings. */
+const [keyBytes, expiryBytes] = [150, 70]
+/** After so many empty slots, `randomKey` takes the next one with keys. */
+const randomTriesMax = 32
+
+/** The keys of one physical database, including expired ones. */
+export class Database {
+  count = 0
+  sum = 0
+  bytes = 0
+  /** The keys that have a TTL, with their expiries as scores. */
+  readonly expiring: ScoreOrder = orderByScore([])
+  /** The hashes that have fields with a TTL, by the first expiry. */
+  readonly expiringHashes: ScoreOrder = orderByScore([])
+  readonly #hashExpiries = new StringMap<Scored>()
+  /**
+   * Many small maps, because a large one stalls the node when it grows. The slot of a key is the same on all nodes, so a cursor
+   * of SCAN survives a failover. Hash tags do not count: they would fill one slot.
+   */
+  readonly #slots: (StringMap<Entry> | undefined)[] = []
+  readonly #usedSlots: StringMap<Entry>[] = []
+  /** Caches the last lookup, even a miss: a command looks up the same key several times. */
+  #lastKey: string | undefined
+  #lastHash = 0
+  #lastEntry: Entry | undefined
+
+  entry(key: string): Entry | undefined {
+    if (key !== this.#lastKey) {
+      this.#lastKey = key
+      this.#lastHash = hashOfString(key)
+      this.#lastEntry = this.#slots[this.#lastHash % slotCount]?.get(key)
+    }
+    return this.#lastEntry
+  }
+
+  /** The keys may change during an iteration. */
+  slot(slot: number): StringMap<Entry> | undefined {
+    return this.#slots[slot]
+  }
+
+  /** The key must not exist. */
+  add(key: string, entry: Entry): void {
+    this.entry(key)
+    const number = this.#lastHash % slotCount
+    if (this.#slots[number] === undefined) {
+      this.#slots[number] = new StringMap()
+      this.#usedSlots.push(this.#slots[number])
+    }
+    this.#slots[number].set(key, entry)
+    this.#lastEntry = entry
+    this.count++
+    if (entry.expiry !== undefined) this.expiring.add(entry.expiry)
+    entry.sum = 0
+    entry.bytes = 0
+    this.recount(key, entry)
+    this.listHash(key, entry.value)
+  }
+
+  /** Returns the entry, which `add` can put back. */
+  delete(key: string): Entry | undefined {
+    const entry = this.entry(key)
+    if (entry === undefined) return undefined
+    this.#slots[this.#lastHash % slotCount]?.delete(key)
+    this.#lastEntry = undefined
+    this.count--
+    if (entry.expiry !== undefined) this.expiring.remove(entry.expiry)
+    this.sum = (this.sum - entry.sum) | 0
+    this.bytes -= entry.bytes
+    this.listHash(key, '')
+    return entry
+  }
+
+  /** Returns the old expiry. Undefined for none. */
+  setExpiry(key: string, entry: Entry, expiresAt: number | undefined): number | undefined {
+    const before = entry.expiry
+    if (before !== undefined) this.expiring.remove(before)
+    entry.expiry = expiresAt === undefined ? undefined : { member: before?.member ?? key, score: expiresAt }
+    if (entry.expiry !== undefined) this.expiring.add(entry.expiry)
+    return before?.score
+  }
+
+  /** Updates the totals after a change of the entry, whose key was looked up last. */
+  recount(key: string, entry: Entry): void {
+    const { value, expiry } = entry
+    let sum: number
+    let bytes = keyBytes + key.length
+    if (value instanceof Collection) {
+      sum = mix(value.sum, value.expiries?.sum ?? 0)
+      bytes += value.bytes + (value.expiries?.bytes ?? 0)
+    } else {
+      const text = value instanceof Siblings ? value.packed : value
+      sum = sumOfText(text)
+      bytes += text.length
+    }
+    if (expiry !== undefined) {
+      sum = mix(sum, sumOfScalar(expiry.score))
+      bytes += expiryBytes
+    }
+    sum = mix(this.#lastHash, sum)
+    this.sum = (this.sum + sum - entry.sum) | 0
+    this.bytes += bytes - entry.bytes
+    entry.sum = sum
+    entry.bytes = bytes
+  }
+
+  /** Updates `expiringHashes` for the key's present value. */
+  listHash(key: string, value: Value): void {
+    const score = value instanceof Collection ? value.expiries?.order.at(0)?.score : undefined
+    const before = this.expiringHashes.count === 0 ? undefined : this.#hashExpiries.get(key)
+    if (before?.score === score) return
+    if (before !== undefined) this.expiringHashes.remove(before)
+    if (score === undefined) this.#hashExpiries.delete(key)
+    else {
+      const listed = { member: key, score }
+      this.#hashExpiries.set(key, listed)
+      this.expiringHashes.add(listed)
+    }
+  }
+
+  /** Slots have about the same number of keys, so each key has about the same chance. */
+  randomKey(random: () => number): string | undefined {
+    if (this.count === 0) return undefined
+    const slots = this.#usedSlots
+    for (let tries = 0, at = 0; ; tries++) {
+      at = tries < randomTriesMax ? Math.floor(random() * slots.length) : (at + 1) % slots.length
+      const slot = slots[at] as StringMap<Entry>
+      if (slot.size === 0) continue
+      let skipped = Math.floor(random() * slot.size)
+      for (const [key] of slot) if (skipped-- === 0) return key
+    }
+  }
+}

@@ -1,0 +1,211 @@
+import { assert, SeededRandom } from '../../base/util/index.ts'
+import { type KeySample, type Keyspace, type Watch, Watches } from '../commands/index.ts'
+import { ChangeLog } from './change-log.ts'
+import { DatasetKeyspace, type DatasetOwner, type Shared } from './dataset-keyspace.ts'
+import { EffectDecoder, encodeEffects } from './effects.ts'
+import { checkEffect, State, systemDatabase } from './state.ts'
+import { mix } from './sums.ts'
+import { type LfuOptions, Usage } from './usage.ts'
+
+/** The changes between two seals. */
+export interface Effects {
+  /** For `Dataset.apply`, which must get all of them in this order. They can be read lazily, while later commands run. */
+  chunks(): Iterable<Uint8Array>
+  /** All later changes must be sealed and undone already. */
+  undo(): void
+}
+
+/** They include expired keys that are not deleted yet. */
+export interface DatabaseCounts {
+  readonly keys: number
+  /** The keys with a TTL. */
+  readonly expiring: number
+  readonly bytes: number
+}
+
+/** The consistent databases of one replica. */
+export class Dataset {
+  readonly #shared: Shared
+  readonly #keyspaces: (DatasetKeyspace | undefined)[] = []
+  readonly #decoder = new EffectDecoder()
+  readonly #random: () => number
+  /** Counts the changes that no replay of the log repeats. */
+  #rollbackCount = 0
+  /** The database at which `expireSome` continues. */
+  #expiryDatabase = 0
+
+  /** `seed` is for eviction. The data does not depend on it. */
+  constructor(owner: DatasetOwner, seed: number) {
+    const random = new SeededRandom(seed)
+    this.#random = () => random.unit()
+    const usage = new Usage(owner, this.#random)
+    const state = new State(usage)
+    const watches = new Watches((key, database) => state.database(database)?.entry(key)?.expiry?.score)
+    this.#shared = { owner, state, log: new ChangeLog(state), watches, usage }
+  }
+
+  keyspace(database: number): Keyspace {
+    return this.#keyspace(database)
+  }
+
+  /** If `run` throws, its changes are undone and their effects dropped. Transactions can be nested. */
+  transact<Result>(run: () => Result): Result {
+    return this.#shared.log.transact(run)
+  }
+
+  /** Lowers the limit of a transaction on a node with little memory. */
+  set shareOf(shareOf: (usualBytes: number) => number) {
+    this.#shared.log.shareOf = shareOf
+  }
+
+  watch(nowMs: () => number): Watch {
+    return this.#shared.watches.begin(nowMs)
+  }
+
+  /** Whether there are effects since the last seal, or a reply has left out an expired key or field that is still there. */
+  get isDirty(): boolean {
+    return this.#shared.log.bytes > 0 || this.#shared.log.hasHidden
+  }
+
+  /** About the size of the effects since the last seal. */
+  get pendingBytes(): number {
+    return this.#shared.log.bytes
+  }
+
+  seal(): Effects {
+    const changes = this.#shared.log.take()
+    return {
+      chunks: () => encodeEffects(changes),
+      undo: () => {
+        if (changes.length === 0) return
+        assert(this.pendingBytes === 0, 'later changes are undone first')
+        this.#shared.log.undo(changes)
+        this.#noteRollback()
+      },
+    }
+  }
+
+  /** Keeps no reference to the chunk. Errors: frame-malformed, and then no key has changed. */
+  apply(chunk: Uint8Array): void {
+    const { state, watches } = this.#shared
+    const effects = this.#decoder.decode(chunk)
+    for (const effect of effects) checkEffect(effect)
+    for (const effect of effects) {
+      const { kind, database, key } = effect
+      state.perform(effect)
+      if (kind === 'reset') this.#noteRollback()
+      else if (kind === 'flush' || kind === 'mapping') watches.touchAll()
+      else if (!watches.isEmpty) watches.touch(key, state.mapping.indexOf(String.fromCharCode(database)))
+    }
+  }
+
+  /**
+   * Chunks for `apply` that replace everything. They can be read lazily, while the data changes. The state is exact after a replay
+   * of all effects from a seal before the first chunk was read, up to one after the last. So these effects must commit. After an
+   * undo before the end, the chunks begin again.
+   */
+  *snapshot(): Iterable<Uint8Array> {
+    for (let rollbackCount = -1; rollbackCount !== this.#rollbackCount; ) {
+      rollbackCount = this.#rollbackCount
+      for (const chunk of encodeEffects(this.#shared.state.effects())) {
+        yield chunk
+        if (rollbackCount !== this.#rollbackCount) break
+      }
+    }
+  }
+
+  /** Also drops the effects since the last seal. Sealed ones can no longer be undone. */
+  clear(): void {
+    this.#shared.log.take()
+    this.#shared.state.perform({ kind: 'reset', database: 0, key: '', field: '', value: undefined })
+    this.#noteRollback()
+  }
+
+  /** Active expiry: deletes up to `countMax` expired keys and fields. Returns false if there may be more to do. */
+  expireSome(countMax: number): boolean {
+    if (!this.#shared.owner.isWritable) return true
+    let left = countMax
+    for (let i = 0; i <= systemDatabase && left > 0; i++) {
+      const database = this.#expiryDatabase
+      this.#expiryDatabase = (database + 1) % (systemDatabase + 1)
+      if (this.#shared.state.database(database) !== undefined)
+        left -= this.#keyspace(database).expireSome(left)
+    }
+    return left > 0
+  }
+
+  /** 32 bits that are equal on replicas with equal data. Of a long string, only a sample counts. */
+  get checksum(): number {
+    let sum = 0
+    for (let number = 0; number <= systemDatabase; number++)
+      sum = mix(sum, this.#shared.state.database(number)?.sum ?? 0)
+    return sum >>> 0
+  }
+
+  /** An estimate of the memory of all keys. It is equal on replicas with equal data. */
+  get usedBytes(): number {
+    let bytes = 0
+    for (let number = 0; number <= systemDatabase; number++)
+      bytes += this.#shared.state.database(number)?.bytes ?? 0
+    return bytes
+  }
+
+  counts(database: number): DatabaseCounts {
+    const found = this.#shared.state.database(database)
+    return { keys: found?.count ?? 0, expiring: found?.expiring.count ?? 0, bytes: found?.bytes ?? 0 }
+  }
+
+  /** A random key, which may have expired. This is no access. */
+  sample(database: number, among: 'all' | 'expiring'): KeySample | undefined {
+    const found = this.#shared.state.database(database)
+    const key =
+      among === 'all'
+        ? found?.randomKey(this.#random)
+        : found?.expiring.at(Math.floor(this.#random() * found.expiring.count))?.member
+    return key === undefined ? undefined : this.describe(database, key)
+  }
+
+  /** Also of a key that has expired. This is no access. */
+  describe(database: number, key: string): KeySample | undefined {
+    const entry = this.#shared.state.database(database)?.entry(key)
+    return entry && this.#shared.usage.describe(key, entry)
+  }
+
+  /** Undefined, the default: accesses are not counted. */
+  set lfu(options: LfuOptions | undefined) {
+    this.#shared.usage.lfu = options
+  }
+
+  #keyspace(own: number): DatasetKeyspace {
+    assert(own >= 0 && own <= systemDatabase, 'a database has a number from 0 to 16')
+    this.#keyspaces[own] ??= new DatasetKeyspace(this.#shared, {
+      own,
+      at: (number) => {
+        const first = own === 0 ? 0 : (this.#shared.owner.firstDatabase ?? 1)
+        return number >= first && number < systemDatabase ? this.#keyspace(number) : undefined
+      },
+      swap: (one, other) => this.#swap(one, other),
+    })
+    return this.#keyspaces[own]
+  }
+
+  #swap(one: number, other: number): void {
+    const { owner, state, log, watches } = this.#shared
+    assert(owner.isWritable, 'only the leader writes')
+    if (one === other) return
+    const exists = (key: string): boolean =>
+      this.#keyspace(one).isTaken(key) || this.#keyspace(other).isTaken(key)
+    for (const database of [one, other]) watches.touchWhere(database, exists)
+    const value = [...state.mapping]
+      .with(one, state.mapping.charAt(other))
+      .with(other, state.mapping.charAt(one))
+      .join('')
+    log.perform({ kind: 'mapping', database: 0, key: '', field: '', value, before: undefined })
+    for (const database of [one, other]) owner.changed(database, undefined)
+  }
+
+  #noteRollback(): void {
+    this.#rollbackCount++
+    this.#shared.watches.touchAll()
+  }
+}

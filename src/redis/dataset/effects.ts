@@ -1,0 +1,214 @@
+// The format of effects. docs/internals/formats/redis-effects.md has its grammar.
+import { ByteReader, ByteWriter, latin1FromRange, QuorateError } from '../../base/util/index.ts'
+import type { FieldsName } from '../commands/index.ts'
+
+/** A kind that is named after a type writes one item of a collection with that type. */
+export type EffectKind =
+  | 'reset'
+  | 'mapping'
+  | 'flush'
+  | 'delete'
+  | 'string'
+  | 'versions'
+  | 'create'
+  | 'range'
+  | 'expiry'
+  | 'fieldExpiry'
+  | FieldsName
+
+/** A field, a score or a value. The position of a list's element and the offset in a string count as fields. */
+export type Scalar = string | number
+
+/** A blind write: what it writes does not depend on what is there. */
+export interface Effect {
+  readonly kind: EffectKind
+  /** A physical database. */
+  readonly database: number
+  readonly key: string
+  readonly field: Scalar
+  /** Undefined removes an item or an expiry. */
+  readonly value: Scalar | undefined
+}
+
+interface Layout {
+  readonly kind: EffectKind
+  readonly field?: 'text' | 'number'
+  readonly value?: 'text' | 'number'
+  readonly isValueOptional?: true
+}
+
+/** The index is the code in a chunk. */
+const layouts: readonly Layout[] = [
+  { kind: 'reset' },
+  { kind: 'mapping', value: 'text' },
+  { kind: 'flush' },
+  { kind: 'delete' },
+  { kind: 'string', value: 'text' },
+  { kind: 'versions', value: 'text' },
+  { kind: 'create', value: 'text' },
+  { kind: 'range', field: 'number', value: 'text' },
+  { kind: 'expiry', value: 'number', isValueOptional: true },
+  { kind: 'fieldExpiry', field: 'text', value: 'number', isValueOptional: true },
+  { kind: 'hash', field: 'text', value: 'text', isValueOptional: true },
+  { kind: 'set', field: 'text', value: 'text', isValueOptional: true },
+  { kind: 'sortedSet', field: 'text', value: 'number', isValueOptional: true },
+  { kind: 'list', field: 'number', value: 'text', isValueOptional: true },
+  { kind: 'stream', field: 'text', value: 'text', isValueOptional: true },
+]
+const codes: ReadonlyMap<EffectKind, number> = new Map(layouts.map(({ kind }, code) => [kind, code]))
+
+const formatVersion = 1
+const [codeMask, pieceCode, sameKeyFlag, valueFlag] = [0x3f, 0x3f, 0x40, 0x80]
+/** A longer string travels in pieces in front of its effect. */
+const inlineSizeMax = 20 * 1024
+const pieceSize = 64 * 1024
+/** With one more effect or piece, a chunk still has at most 256 KiB. */
+const fullChunkSize = 191 * 1024
+
+/** Shared by all encoders: it is empty whenever one of them pauses. */
+const writer = new ByteWriter()
+const double = new DataView(new ArrayBuffer(8))
+
+/** About the size of the effect in a chunk. */
+export function sizeOfEffect({ key, field, value }: Effect): number {
+  return 4 + key.length + sizeOf(field) + sizeOf(value ?? '')
+}
+
+function sizeOf(scalar: Scalar): number {
+  return typeof scalar === 'string' ? scalar.length : 8
+}
+
+/** Reads `effects` only as far as the next chunk needs. */
+export function* encodeEffects(effects: Iterable<Effect>): Iterable<Uint8Array> {
+  let last: Effect | undefined
+  writer.reset()
+  for (const effect of effects) {
+    const { key, field, value } = effect
+    const isSameKey =
+      last?.key === key && last.database === effect.database && !isLong(field) && !isLong(value)
+    if (!isSameKey && (isLong(key) || isLong(field) || isLong(value))) yield* writePieces([key, field, value])
+    writeEffect(effect, isSameKey)
+    last = effect
+    if (writer.size < fullChunkSize) continue
+    last = undefined
+    yield takeChunk()
+  }
+  if (writer.size > 0) yield takeChunk()
+}
+
+function isLong(scalar: Scalar | undefined): scalar is string {
+  return typeof scalar === 'string' && scalar.length > inlineSizeMax
+}
+
+function* writePieces(scalars: readonly (Scalar | undefined)[]): Iterable<Uint8Array> {
+  for (const [place, text] of scalars.entries()) {
+    if (!isLong(text)) continue
+    for (let offset = 0; offset < text.length; offset += pieceSize) {
+      writeHead(pieceCode)
+      writer.u8(place)
+      writer.varint(offset)
+      writer.sizedLatin1(text.slice(offset, offset + pieceSize))
+      if (writer.size >= fullChunkSize) yield takeChunk()
+    }
+  }
+}
+
+function writeEffect({ kind, database, key, field, value }: Effect, isSameKey: boolean): void {
+  const code = codes.get(kind) as number
+  writeHead(code | (isSameKey ? sameKeyFlag : 0) | (value === undefined ? 0 : valueFlag))
+  if (!isSameKey) {
+    writer.u8(database)
+    writeScalar(key)
+  }
+  if (layouts[code]?.field !== undefined) writeScalar(field)
+  if (value !== undefined) writeScalar(value)
+}
+
+function writeHead(head: number): void {
+  if (writer.size === 0) writer.u8(formatVersion)
+  writer.u8(head)
+}
+
+function writeScalar(scalar: Scalar): void {
+  if (typeof scalar === 'number') {
+    double.setFloat64(0, scalar, true)
+    writer.u32(double.getUint32(0, true))
+    writer.u32(double.getUint32(4, true))
+  } else if (scalar.length > inlineSizeMax) writer.varint(scalar.length)
+  else writer.sizedLatin1(scalar)
+}
+
+function takeChunk(): Uint8Array {
+  const chunk = writer.copy()
+  writer.reset()
+  return chunk
+}
+
+/** Decodes chunks in their order. Between two of them, it keeps only the pieces of a long string. */
+export class EffectDecoder {
+  /** Of the next effect's key, field and value. */
+  readonly #pieces = ['', '', '']
+
+  /** Errors: frame-malformed. */
+  decode(chunk: Uint8Array): Effect[] {
+    const reader = new ByteReader(chunk)
+    if (reader.u8() !== formatVersion) throw malformed('an unknown version')
+    const effects: Effect[] = []
+    while (reader.remaining > 0) {
+      const head = reader.u8()
+      if (head === pieceCode) {
+        this.#readPiece(reader, chunk)
+        continue
+      }
+      const layout = layouts[head & codeMask]
+      if (layout === undefined) throw malformed('an unknown kind')
+      const last = head & sameKeyFlag ? effects.at(-1) : undefined
+      if (head & sameKeyFlag && last === undefined) throw malformed('no first key')
+      const hasValue = (head & valueFlag) !== 0
+      if (hasValue !== (layout.value !== undefined) && !layout.isValueOptional)
+        throw malformed('a wrong value flag')
+      const database = last?.database ?? reader.u8()
+      const key = last?.key ?? this.#readText(reader, chunk, 0)
+      let field: Scalar = ''
+      if (layout.field !== undefined)
+        field = layout.field === 'text' ? this.#readText(reader, chunk, 1) : readNumber(reader)
+      let value: Scalar | undefined
+      if (hasValue) value = layout.value === 'text' ? this.#readText(reader, chunk, 2) : readNumber(reader)
+      effects.push({ kind: layout.kind, database, key, field, value })
+    }
+    return effects
+  }
+
+  #readPiece(reader: ByteReader, chunk: Uint8Array): void {
+    const [place, offset] = [reader.u8(), reader.varint()]
+    const before = offset === 0 ? '' : this.#pieces[place]
+    if (place >= this.#pieces.length || before?.length !== offset) throw malformed('a piece out of order')
+    this.#pieces[place] = before + readLatin1(reader, chunk, reader.varint())
+  }
+
+  #readText(reader: ByteReader, chunk: Uint8Array, place: number): string {
+    const size = reader.varint()
+    if (size <= inlineSizeMax) return readLatin1(reader, chunk, size)
+    const text = this.#pieces[place]
+    if (text?.length !== size) throw malformed('a long string without its pieces')
+    this.#pieces[place] = ''
+    return text
+  }
+}
+
+function readLatin1(reader: ByteReader, chunk: Uint8Array, size: number): string {
+  reader.skip(size)
+  return latin1FromRange(chunk, reader.position - size, reader.position)
+}
+
+function readNumber(reader: ByteReader): number {
+  double.setUint32(0, reader.u32(), true)
+  double.setUint32(4, reader.u32(), true)
+  const number = double.getFloat64(0, true)
+  if (Number.isNaN(number)) throw malformed('NaN')
+  return number
+}
+
+export function malformed(what: string): QuorateError {
+  return new QuorateError('frame-malformed', `a chunk of Redis effects has ${what}`)
+}

@@ -1,0 +1,181 @@
+import type { FieldsName } from '../commands/index.ts'
+import { slotCount } from '../crdt/index.ts'
+import { Collection, isFieldsName } from './collection.ts'
+import { Database, type Entry, type Value } from './database.ts'
+import { type Effect, type EffectKind, malformed, type Scalar } from './effects.ts'
+import { PagedString, Siblings } from './strings.ts'
+import type { Usage } from './usage.ts'
+
+/** Holds the state of the server, such as scripts. Clients cannot select it. */
+export const systemDatabase = 16
+
+/** Character n is the physical database of the logical database n. */
+const firstMapping = String.fromCharCode(...Array.from({ length: systemDatabase + 1 }, (_, number) => number))
+/** The longest string that Redis has. */
+const rangeEndMax = 512 * 1024 * 1024
+const snapshotRangeSize = 16 * 1024
+
+interface OldRange {
+  readonly part: string
+  readonly length: number
+}
+
+/** What an effect has replaced. Its kind tells which of these it is. */
+export type Before = Value | Scalar | Entry | Database | OldRange | undefined
+
+/** All databases, and what each effect does to them. */
+export class State {
+  mapping: string = firstMapping
+  #databases: (Database | undefined)[] = []
+  readonly #usage: Usage
+
+  constructor(usage: Usage) {
+    this.#usage = usage
+  }
+
+  physicalOf(logical: number): number {
+    return this.mapping.charCodeAt(logical)
+  }
+
+  /** Undefined if it was never written, or flushed. */
+  database(logical: number): Database | undefined {
+    return this.#databases[this.mapping.charCodeAt(logical)]
+  }
+
+  /**
+   * An effect on a part of a value does nothing if the key is missing or has another type. That happens only in a replay over a
+   * snapshot, which then has seen a later effect that replaces the whole value.
+   */
+  perform(effect: Effect): Before {
+    const { kind, key, value } = effect
+    const database = this.#databases[effect.database]
+    switch (kind) {
+      case 'string':
+        return this.#setValue(effect, value as string)
+      case 'versions':
+        return this.#setValue(effect, new Siblings(value as string))
+      case 'create':
+        return this.#setValue(effect, new Collection(value as FieldsName))
+      case 'delete':
+        return database?.delete(key)
+      case 'flush':
+        this.#databases[effect.database] = undefined
+        return database
+      case 'mapping': {
+        const before = this.mapping
+        this.mapping = value as string
+        return before
+      }
+      case 'reset':
+        this.mapping = firstMapping
+        this.#databases = []
+        return undefined
+    }
+    const entry = database?.entry(key)
+    if (database === undefined || entry === undefined) return undefined
+    const before = changePart(database, entry, effect)
+    database.recount(key, entry)
+    return before
+  }
+
+  /** Undoes the last effect that is not undone yet. */
+  revert(effect: Effect, before: Before): void {
+    const { kind, key, field } = effect
+    const database = this.#databases[effect.database] as Database
+    if (kind === 'flush') this.#databases[effect.database] = before as Database | undefined
+    else if (kind === 'delete') database.add(key, before as Entry)
+    else if (kind === 'string' || kind === 'versions' || kind === 'create') {
+      if (before === undefined) database.delete(key)
+      else this.#setValue(effect, before as Value)
+    } else if (kind === 'range') {
+      const { part, length } = before as OldRange
+      const entry = database.entry(key) as Entry
+      const text = entry.value as PagedString
+      text.write(field as number, part)
+      text.resize(length)
+      database.recount(key, entry)
+    } else this.perform({ kind, database: effect.database, key, field, value: before as Scalar | undefined })
+  }
+
+  /** Effects that rebuild everything. The data may change meanwhile: what does not change is among them. */
+  *effects(): Iterable<Effect> {
+    yield { kind: 'reset', database: 0, key: '', field: '', value: undefined }
+    yield { kind: 'mapping', database: 0, key: '', field: '', value: this.mapping }
+    for (let database = 0; database <= systemDatabase; database++) {
+      for (let slot = 0; slot < slotCount && this.#databases[database] !== undefined; slot++) {
+        const entries = this.#databases[database]?.slot(slot)
+        if (entries !== undefined) for (const [key, entry] of entries) yield* effectsOf(database, key, entry)
+      }
+    }
+  }
+
+  /** The key keeps its TTL. */
+  #setValue({ database: number, key }: Effect, value: Value): Value | undefined {
+    this.#databases[number] ??= new Database()
+    const database = this.#databases[number]
+    const entry = database.entry(key)
+    if (entry === undefined) {
+      database.add(key, this.#usage.newEntry(value))
+      return undefined
+    }
+    const before = entry.value
+    entry.value = value
+    database.recount(key, entry)
+    database.listHash(key, value)
+    return before
+  }
+}
+
+function changePart(database: Database, entry: Entry, { kind, key, field, value }: Effect): Before {
+  const old = entry.value
+  if (kind === 'expiry') return database.setExpiry(key, entry, value as number | undefined)
+  if (old instanceof Collection) {
+    if (kind === old.type) return old.put(field, value)
+    if (kind !== 'fieldExpiry' || old.type !== 'hash') return undefined
+    const before = old.putExpiry(field, value)
+    database.listHash(key, old)
+    return before
+  }
+  if (kind !== 'range' || old instanceof Siblings) return undefined
+  const [offset, part] = [field as number, value as string]
+  const text = typeof old === 'string' ? new PagedString(old) : old
+  const before = { part: text.slice(offset, offset + part.length), length: text.length }
+  text.write(offset, part)
+  entry.value = text
+  return before
+}
+
+function* effectsOf(database: number, key: string, { value, expiry }: Entry): Iterable<Effect> {
+  const effect = (kind: EffectKind, field: Scalar, value: Scalar): Effect => ({
+    kind,
+    database,
+    key,
+    field,
+    value,
+  })
+  if (typeof value === 'string') yield effect('string', '', value)
+  else if (value instanceof Siblings) yield effect('versions', '', value.packed)
+  else if (value instanceof PagedString) {
+    yield effect('string', '', '')
+    for (let at = 0; at < value.length; at += snapshotRangeSize)
+      yield effect('range', at, value.slice(at, at + snapshotRangeSize))
+  } else {
+    yield effect('create', '', value.type)
+    for (const [field, item] of value.items.walk()) yield effect(value.type, field, item)
+    for (const [field, expiresAt] of value.expiries?.items.walk() ?? [])
+      yield effect('fieldExpiry', field, expiresAt)
+  }
+  // Also without a TTL it is right: a key that is visited twice was deleted in between, which the replay repeats.
+  if (expiry !== undefined) yield effect('expiry', '', expiry.score)
+}
+
+/** Errors: frame-malformed, if `perform` cannot take the effect. */
+export function checkEffect({ kind, database, field, value }: Effect): void {
+  if (database > systemDatabase) throw malformed('an unknown database')
+  if (kind === 'create' && !isFieldsName(value)) throw malformed('an unknown type')
+  if (kind === 'mapping' && [...(value as string)].sort().join('') !== firstMapping)
+    throw malformed('a wrong mapping')
+  if (typeof field !== 'number') return
+  const isValid = kind === 'range' ? field >>> 0 === field && field <= rangeEndMax : Math.abs(field) < 2 ** 52
+  if (!isValid) throw malformed('a position out of range')
+}

@@ -1,0 +1,33 @@
+// The terms of the checksum. They are added up, so their order does not matter, and a change subtracts the old term.
+import type { Scalar } from './effects.ts'
+
+/** Of a longer string, only so many bytes count. */
+const sampleCount = 32
+
+const double = new DataView(new ArrayBuffer(8))
+
+interface Text {
+  readonly length: number
+  charCodeAt(index: number): number
+}
+
+export function sumOfText(text: Text): number {
+  const { length } = text
+  const stride = Math.ceil(length / sampleCount)
+  let sum = length
+  for (let at = length - 1; at >= 0; at -= stride) sum = Math.imul(sum ^ text.charCodeAt(at), 0x01000193)
+  return sum
+}
+
+export function sumOfScalar(scalar: Scalar): number {
+  if (typeof scalar === 'string') return sumOfText(scalar)
+  double.setFloat64(0, scalar)
+  return mix(double.getInt32(0), double.getInt32(4))
+}
+
+/** Not linear, so that two fields that exchange their values change the total. */
+export function mix(one: number, other: number): number {
+  let sum = Math.imul(one ^ (one >>> 15), 0x85ebca6b) ^ other
+  sum = Math.imul(sum ^ (sum >>> 16), 0x21f0aaad)
+  return sum ^ (sum >>> 15)
+}
