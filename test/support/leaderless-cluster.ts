@@ -78,6 +78,7 @@ export class LeaderlessCluster {
   asked: (to: NodeId, request: Uint8Array) => void = () => undefined
   /** The flags of the members that start from now on. */
   copies: RedisCopies
+  clockErrorMs = 0
   access: RedisAccess | undefined
   zoneOf: (id: NodeId) => string = () => ''
   /** Between clients and members. It has no faults. */
@@ -146,6 +147,7 @@ export class LeaderlessCluster {
     const data = await openRedisData({
       ...{ time, logger: silentLogger, random: () => random.unit(), failed, server, members, liveness },
       ...{ copies: this.copies, zone: this.zoneOf(member.id), hasJoined: member.hasJoined },
+      clockErrorMs: this.clockErrorMs,
       node: this.#nodeOf(member, process),
       placement: this.#placementAt(member),
     })

@@ -61,6 +61,7 @@ export type Refusal = (typeof refusals)[number]
 
 const version = 1
 const rpcKind = 5
+/** The kind 6 belongs to `clock-bound`. */
 const kinds = ['changes', 'digests', 'registers', 'keys', 'sharded'] as const
 
 /**

@@ -22,6 +22,8 @@ export interface ForwarderOptions {
   readonly liveness: Pick<Liveness, 'isReachable' | 'whileReachable' | 'suspect'>
   readonly time: Time
   readonly store: Pick<LocalStore, 'data' | 'durable' | 'isDiskBehind' | 'isDiskFull'>
+  /** Resolves when a reply that is computed by now may leave this node. */
+  readonly settled: () => Promise<void>
   readonly antiEntropy: Pick<AntiEntropy, 'replicas' | 'epoch' | 'isSharded' | 'waitForHandoff'>
   readonly logger: Logger
   /** Runs a batch on the local replica. */
@@ -171,7 +173,7 @@ export class Forwarder {
         return writeResponse(problems.failure)
       })
     // The reply may show changes of any client of this node.
-    await store.durable()
+    await this.#options.settled()
     return response.length > messageBytesMax ? writeResponse(problems.reply) : response
   }
 

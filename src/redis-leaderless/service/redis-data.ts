@@ -5,6 +5,7 @@ import type { Backend, RedisServer, StoreFactory } from '../../redis/server/inde
 import { AntiEntropy, type Members } from '../anti-entropy/index.ts'
 import { BackupSource } from '../backup/index.ts'
 import { CasRequests, InexactUses, PaxosNode } from '../cas/index.ts'
+import { ClockFence, CommitWait, isClockRequest, leadMsMax } from '../clock-bound/index.ts'
 import { isMajority } from '../paxos/index.ts'
 import {
   Drain,
@@ -40,6 +41,8 @@ export interface RedisCopies extends Quorums {
 
 export interface RedisDataOptions extends Pick<LocalStoreOptions, 'node' | 'hasJoined' | 'failed'> {
   readonly copies: RedisCopies
+  /** How far the clocks of two nodes may differ, which replies then wait for. Default: 0, for no wait. */
+  readonly clockErrorMs?: number | undefined
   readonly zone: string
   readonly members: Members
   readonly liveness: ForwarderOptions['liveness']
@@ -82,9 +85,19 @@ export const redisRpcKinds: readonly RpcKind[] = [
 
 /** Errors: those of `LocalStore.open`. */
 export async function openRedisData(options: RedisDataOptions): Promise<RedisData> {
-  const { copies, members, server } = options
+  const { copies, members, server, clockErrorMs: errorMs = 0 } = options
   const memberCount = (): number => members.list().ids.length
-  const store = await LocalStore.open({ ...options, hasOthers: memberCount() > 1 })
+  const store = await LocalStore.open({
+    ...options,
+    hasOthers: memberCount() > 1,
+    leadMsMax: errorMs > 0 ? leadMsMax(errorMs) : undefined,
+  })
+  const fence = new ClockFence({ ...options, store, errorMs })
+  const clockRefusal = (): Reply | undefined => fence.refusal()
+  const storage = errorMs > 0 ? withCommitWait(store, new CommitWait({ ...options, store, errorMs })) : store
+  const settled = async (): Promise<void> => {
+    if (!storage.isDurable) await new Promise<void>((resolve) => storage.whenDurable(resolve))
+  }
   const antiEntropy = new AntiEntropy({
     ...options,
     own: store,
@@ -125,12 +138,17 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     antiEntropy,
     cas,
     inexactUses,
+    clockRefusal,
     quorums: copies,
     isLeaving: () => drain.isLeaving,
   }
   // The chain of stores is Router > Coordinator > Executor. A forwarded batch is not routed again.
   const coordinate: StoreFactory = (executor) => new Coordinator(replication, executor)
-  const forwarder = new Forwarder({ ...parts, run: (batch) => server.runForwarded(batch, coordinate) })
+  const forwarder = new Forwarder({
+    ...parts,
+    settled,
+    run: (batch) => server.runForwarded(batch, coordinate),
+  })
   const routing = {
     forwarder,
     needsMajority: cas.isNeeded.bind(cas),
@@ -138,7 +156,7 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     random: options.random,
   }
   server.open(
-    backendOf({ store, antiEntropy, isLoading }, options.isCutOff),
+    backendOf({ store, antiEntropy, isLoading }, { ...options, storage, clockRefusal }),
     (executor) => new Router(routing, executor, coordinate(executor)),
   )
   const handlePlacement = async (bytes: Uint8Array): Promise<Uint8Array> => {
@@ -151,29 +169,41 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     antiEntropy,
     paxos,
     isLoading,
-    problems: () => [...antiEntropy.problems, ...paxos.problems, ...placer.problems],
+    problems: () => [...antiEntropy.problems, ...paxos.problems, ...placer.problems, ...fence.problems],
     warnings: () => inexactUses.warnings,
     handle: (bytes) => {
       const [, kind] = bytes
+      if (isClockRequest(bytes)) return Promise.resolve(fence.handle())
       if (kind === rpcKinds.placement) return handlePlacement(bytes)
       if (kind === rpcKinds.forwardedBatch) return forwarder.handle(bytes)
       if (kind === rpcKinds.redisBackup) return backups.handle(bytes)
       return kind === rpcKinds.paxos ? paxos.handle(bytes) : antiEntropy.handle(bytes)
     },
     stop: () => {
-      for (const part of [backups, placer, antiEntropy, paxos]) part.stop()
+      for (const part of [backups, placer, antiEntropy, paxos, fence]) part.stop()
     },
   }
 }
 
 function backendOf(
   { store, antiEntropy, isLoading }: Pick<RedisData, 'store' | 'antiEntropy' | 'isLoading'>,
-  isCutOff: () => boolean = () => false,
+  {
+    storage,
+    clockRefusal,
+    isCutOff = () => false,
+  }: Pick<RedisDataOptions, 'isCutOff'> & {
+    storage: Backend['storage']
+    clockRefusal: () => Reply | undefined
+  },
 ): Backend {
   return {
-    storage: store,
+    storage,
     database: {
-      start: (request) => (isLoading() ? loading : isCutOff() ? cutOff : store.start(request)),
+      start: (request) => {
+        if (isLoading()) return loading
+        if (isCutOff()) return cutOff
+        return (request.command.access === 'write' ? clockRefusal() : undefined) ?? store.start(request)
+      },
       atOnce: (run) => store.atOnce(run),
     },
     peers: {
@@ -183,6 +213,27 @@ function backendOf(
       broadcast: (message) => antiEntropy.publish(message),
       waitForReplicas: async (count, timeoutMs) =>
         (await antiEntropy.waitForReplicas(count + 1, timeoutMs)) - 1,
+    },
+  }
+}
+
+/** The store, whose changes count as durable only when the wait is over. */
+function withCommitWait(store: LocalStore, wait: CommitWait): Backend['storage'] {
+  return {
+    hold: () => store.hold(),
+    watch: () => store.watch(),
+    followKeys: (changed) => store.followKeys(changed),
+    followStalls: (stalled) => store.followStalls(stalled),
+    prefetch: (requests) => store.prefetch(requests),
+    whenDurable: (callback) => wait.whenOver(callback),
+    get isDurable() {
+      return wait.isOver
+    },
+    get isDiskBehind() {
+      return store.isDiskBehind
+    },
+    get isStalled() {
+      return store.isStalled
     },
   }
 }

@@ -41,6 +41,8 @@ interface RedisConfig {
   /** An address in use is an error. */
   readonly isRedisRequired: boolean
   readonly redisCopies: RedisCopies
+  /** Default: 0, for no clock-bound wait. */
+  readonly clockErrorMs?: number
   readonly zone: string
   /** Scripts must end before an election begins. */
   readonly electionMs?: number
@@ -169,7 +171,7 @@ async function waitUntilLoaded(data: RedisData, time: Time): Promise<void> {
 }
 
 async function openData(
-  { redisCopies, zone, redisSplitRule = 'keep-all', joinAddresses = [] }: RedisConfig,
+  { redisCopies, clockErrorMs, zone, redisSplitRule = 'keep-all', joinAddresses = [] }: RedisConfig,
   { logger, time, entropy, budget }: RedisEnvironment,
   { node, catalog, rpc, nodes, liveness, monitor }: RedisParts,
   server: RedisServer,
@@ -177,7 +179,7 @@ async function openData(
   const random = new SeededRandom(randomU32(entropy))
   const { group, hasJoined } = node
   const data = await openRedisData({
-    ...{ node, hasJoined, liveness, server, zone, time, logger },
+    ...{ node, hasJoined, liveness, server, clockErrorMs, zone, time, logger },
     ...(budget && { budget }),
     copies: redisCopies,
     members: membersOf({ node, rpc, nodes }),

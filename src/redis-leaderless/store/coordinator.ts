@@ -25,6 +25,8 @@ export interface CoordinatorOptions {
   readonly antiEntropy: Pick<AntiEntropy, 'isAlone' | 'readRepair' | 'waitForQuorum'>
   readonly cas: CasRequests
   readonly inexactUses: Pick<InexactUses, 'note'>
+  /** The error for a write, while the clock of this node is out of bounds. */
+  readonly clockRefusal: () => Reply | undefined
   readonly quorums: Quorums
   /** This node is being drained, and may be removed at any moment. */
   readonly isLeaving: () => boolean
@@ -48,7 +50,11 @@ export class Coordinator implements Store {
     const { cas, antiEntropy } = this.#options
     const executor = this.#executor
     if (batch.isTransaction && executor.isWatchBroken) return [watchBroken]
-    if (cas.isNeeded(batch)) return cas.run(batch, executor)
+    if (cas.isNeeded(batch)) {
+      const isRead = batch.requests.every(({ command }) => command.access === 'read')
+      const refusal = isRead ? undefined : this.#options.clockRefusal()
+      return refusal === undefined ? cas.run(batch, executor) : [refusal]
+    }
     if (antiEntropy.isAlone) return this.#runHere(batch)
     if (batch.isTransaction && executor.isWatching) this.#options.inexactUses.note('WATCH')
     if (cas.needsTrial(batch)) return this.#withQuorums(batch, this.#try(batch))

@@ -14,7 +14,8 @@
  *    Merging them again changes nothing.
  * 6. The changes of a command, script or transaction are in one entry, whatever their size. It counts whole or not at all.
  *
- * Files in reading order: `coordinator`, `local-store`, `writer`, `log-entry`, `crdt-machine`, `sweeper`, `unsaved-keys`.
+ * Files in reading order: `coordinator`, `local-store`, `writer`, `log-entry`, `crdt-machine`, `sweeper`, `unsaved-keys`,
+ * `refusals`.
  */
 
 export { areReadsCurrent, Coordinator, type Quorums } from './coordinator.ts'

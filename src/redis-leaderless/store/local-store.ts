@@ -31,6 +31,7 @@ import {
   writePlacement,
 } from './crdt-machine.ts'
 import { LogEntry } from './log-entry.ts'
+import { diskFull, holdsTooMuch, notSaved, wrongClock } from './refusals.ts'
 import { Sweeper } from './sweeper.ts'
 import { UnsavedKeys } from './unsaved-keys.ts'
 import { Writer } from './writer.ts'
@@ -44,6 +45,8 @@ export interface LocalStoreOptions {
   /** The node joined a running cluster. It may replace a lost one, so its acceptors must bootstrap before they vote. */
   readonly hasJoined?: boolean
   readonly budget?: NodeBudget | undefined
+  /** A lower limit than the usual one for how far a peer's timestamp may be ahead. */
+  readonly leadMsMax?: number | undefined
   /** A number in [0, 1). */
   readonly random: () => number
   /** Reports a fatal error. The store has stopped then. */
@@ -79,16 +82,6 @@ const aheadMsMax = 60_000
 /** The start of the year 2109. Timestamps cannot represent later times. */
 const wallMsEnd = 4_386_441_600_000
 const noTime = -1
-const wrongClock: Reply = { error: 'MISCONF The clock of this member shows a year after 2108. Set it.' }
-const diskFull: Reply = {
-  error: 'MISCONF The disk is full. Changes are refused until there is space, reads work.',
-}
-const notSaved: Reply = {
-  error: 'MISCONF The disk is full, and this would show a change that is not stored yet.',
-}
-const holdsTooMuch: Reply = {
-  error: 'ERR The transaction has written all that it may, so this write is refused.',
-}
 
 /** The local replica: CRDTs in memory, and their write-ahead log. */
 export class LocalStore implements LocalReplica {
@@ -113,7 +106,7 @@ export class LocalStore implements LocalReplica {
   /** `#begin` sets its fields, because V8 is slow with getters in object literals. */
   readonly #owner: KeyspaceOwner & { nowMs: number; isOnlyWriter: boolean }
   /** No write leaves this node before it is durable, so after a crash the clock can continue from the stored timestamps. */
-  readonly #clock = new HybridClock(aheadMsMax)
+  readonly #clock: HybridClock
   #others: OtherReplicas | undefined
   #group: Group<void> | undefined
   /** Updates for the next entries. The last one is still open. */
@@ -186,7 +179,16 @@ export class LocalStore implements LocalReplica {
     }
   }
 
-  private constructor({ node, time, logger, random, budget, hasJoined = false }: LocalStoreOptions) {
+  private constructor({
+    node,
+    time,
+    logger,
+    random,
+    budget,
+    hasJoined = false,
+    leadMsMax,
+  }: LocalStoreOptions) {
+    this.#clock = new HybridClock(Math.min(leadMsMax ?? aheadMsMax, aheadMsMax))
     this.acceptors = new SlotAcceptors(!hasJoined)
     this.#time = time
     this.#logger = logger
@@ -336,6 +338,7 @@ export class LocalStore implements LocalReplica {
 
   /** Replicates updates to all nodes that lack them. WAIT covers them like local writes. */
   send(updates: Updates): void {
+    for (const { register } of updates) for (const { through } of register.seen) this.accept(through)
     if (updates.length > 0) this.lastWrite = this.mark()
     for (const update of updates) this.#others?.changed(update)
   }

@@ -135,6 +135,7 @@ export function configFromFlags(values: FlagValues): ServerConfig {
     redisAddresses: redisListen,
     redisMode: values['redis-mode'] === '' ? undefined : choice(values, 'redis-mode', redisModes),
     redisCopies: redisCopies(values),
+    clockErrorMs: clockErrorMs(values),
     redisSplitRule: choice(values, 'redis-split-rule', ['keep-all', 'keep-majority', 'keep-oldest']),
     isRedisRequired: !values['listen-redis-urls'].includes('?optional'),
     webhookNetworks: webhookNetworks(values),
@@ -404,6 +405,13 @@ function kafkaSettings(values: FlagValues): BrokerSettings {
     deletesTopics: values['kafka-delete-topics'] === 'true',
     transactionTimeoutMsMax,
   }
+}
+
+function clockErrorMs(values: FlagValues): number {
+  const ms = duration(values, 'clock-error')
+  // A forwarded write must get its response in time.
+  if (ms > 1_000) throw invalid(values, 'clock-error', `must be at most 1s, not "${values['clock-error']}"`)
+  return ms
 }
 
 function redisCopies(values: FlagValues): RedisCopies {

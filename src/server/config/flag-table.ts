@@ -32,6 +32,7 @@ export type FlagName =
   | 'redis-write-copies'
   | 'redis-read-copies'
   | 'redis-split-rule'
+  | 'clock-error'
   | 'webhook-allow-networks'
   | 'cert-file'
   | 'key-file'
@@ -283,6 +284,13 @@ export const flagSpecs: readonly FlagSpec[] = [
     'Member',
     'RULE',
     'Which sides of a split cluster serve Redis clients: keep-all, keep-majority or keep-oldest.',
+  ),
+  flag(
+    'clock-error',
+    '0s',
+    'Member',
+    'DURATION',
+    'How far two clocks may differ, up to 1s. Replies to always-writable Redis writes wait so long, so that a later write wins.',
   ),
   flag(
     'webhook-allow-networks',

@@ -60,6 +60,8 @@ export interface NodeConfig extends Required<GroupZeroConfig> {
   /** The mode of Redis database 0. Default: the one that the cluster has recorded. */
   readonly redisMode?: RedisMode | undefined
   readonly redisCopies: RedisCopies
+  /** How far two clocks may differ. Default: 0, for no clock-bound wait. */
+  readonly clockErrorMs?: number
   readonly redisSplitRule: ClusterOptions['splitRule']
 }
 
