@@ -110,6 +110,7 @@ export class TestGroup implements Group<Applied> {
   term = 2
   leader: NodeId = self.id
   isLearner = false
+  readonly isOnlyVoter = false
   /** Methods of the group that fail, with their error code. */
   readonly failures: Map<string, ErrorCode> = new Map()
   readonly calls: string[] = []

@@ -14,6 +14,9 @@ export const rpcKinds = {
   placement: 9,
   forwardedBatch: 10,
   redisBackup: 11,
+  redisCall: 13,
+  subscriptions: 14,
+  redisAdmin: 20,
 } as const
 export type RpcKind = (typeof rpcKinds)[keyof typeof rpcKinds]
 

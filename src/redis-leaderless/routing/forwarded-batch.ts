@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, latin1FromBytes, QuorateError } from '../../base/util/index.ts'
 import { rpcKinds } from '../../cluster/rpc/index.ts'
-import type { Reply } from '../../redis/codec/index.ts'
+import { packReply, type Reply, readList, unpackReply, writeList } from '../../redis/codec/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
 import { type ForwardedRequests, Request } from '../../redis/server/index.ts'
 
@@ -24,12 +24,6 @@ export type Condition = { readonly slot: number } | { readonly epoch: number } |
 
 const version = 1
 const kinds = ['run', 'digests', 'counts'] as const
-/** The replies with a named field that holds another reply. Their numbers in the format begin at 7. */
-const wrappers = ['status', 'error', 'verbatim', 'map', 'set', 'pairs', 'named', 'push'] as const
-const wrapperFirst = 7
-/** Deeper than the reply of a script can be. */
-const depthMax = 2_000
-const number = new DataView(new ArrayBuffer(8))
 
 /** A single request outside a transaction. */
 export function forwardedRequest(request: Request, user: string | undefined): ForwardedBatch {
@@ -87,91 +81,14 @@ export function readForwardedBatch(bytes: Uint8Array): {
   return { condition, forwarded: { kind, isTransaction, user, watched, requests } }
 }
 
-/**
- * Shape: nothing if the condition does not hold. Otherwise `u8 type | content`: 0 null, 1 `sized string`, 2 an integer as `sized`
- * digits, 3 a list of replies, 4 `f64`, 5 `u8 boolean`, 6 a null array; from 7 on one of `wrappers`, followed by its content.
- */
+/** Shape: nothing if the condition does not hold, otherwise a packed reply. */
 export function writeResponse(reply: Reply | undefined): Uint8Array {
   const writer = new ByteWriter(64)
-  if (reply !== undefined) writeReply(writer, reply)
+  if (reply !== undefined) packReply(writer, reply)
   return writer.view()
 }
 
 /** Errors: `frame-malformed`. */
 export function readResponse(bytes: Uint8Array): Reply | undefined {
-  return bytes.length === 0 ? undefined : readReply(new ByteReader(bytes), 0)
-}
-
-function writeReply(writer: ByteWriter, reply: Reply): void {
-  if (reply === null) writer.u8(0)
-  else if (typeof reply !== 'object') {
-    writer.u8(typeof reply === 'string' ? 1 : 2)
-    writer.sizedLatin1(`${reply}`)
-  } else if (isList(reply)) {
-    writer.u8(3)
-    writeList(writer, reply, (item) => writeReply(writer, item))
-  } else if ('double' in reply) {
-    writer.u8(4)
-    number.setFloat64(0, reply.double, true)
-    writer.raw(new Uint8Array(number.buffer))
-  } else if ('boolean' in reply) {
-    writer.u8(5)
-    writer.u8(Number(reply.boolean))
-  } else if ('noList' in reply) writer.u8(6)
-  else if ('bigNumber' in reply) writeReply(writer, reply.bigNumber)
-  else {
-    const index = wrappers.findIndex((name) => name in reply)
-    writer.u8(wrapperFirst + index)
-    writeReply(writer, Reflect.get(reply, wrappers[index] ?? ''))
-  }
-}
-
-function readReply(reader: ByteReader, depth: number): Reply {
-  if (depth > depthMax) throw new QuorateError('frame-malformed', 'a reply is nested too deeply')
-  const type = reader.u8()
-  switch (type) {
-    case 0:
-      return null
-    case 1:
-      return latin1FromBytes(reader.sized())
-    case 2:
-      return integerOf(latin1FromBytes(reader.sized()))
-    case 3:
-      return readList(reader, () => readReply(reader, depth + 1))
-    case 4:
-      new Uint8Array(number.buffer).set(reader.raw(8))
-      return { double: number.getFloat64(0, true) }
-    case 5:
-      return { boolean: reader.u8() === 1 }
-    case 6:
-      return { noList: true }
-  }
-  const name = wrappers[type - wrapperFirst]
-  const content = readReply(reader, depth + 1)
-  const isString = name === 'status' || name === 'error' || name === 'verbatim'
-  if (name === undefined || (isString ? typeof content !== 'string' : !isList(content))) {
-    throw new QuorateError('frame-malformed', 'a reply has an unknown type')
-  }
-  return { [name]: content } as Reply
-}
-
-function integerOf(digits: string): number | bigint {
-  if (!/^-?[0-9]{1,40}$/.test(digits))
-    throw new QuorateError('frame-malformed', 'a reply has a malformed integer')
-  return Number.isSafeInteger(Number(digits)) ? Number(digits) : BigInt(digits)
-}
-
-function isList(reply: Reply): reply is readonly Reply[] {
-  return Array.isArray(reply)
-}
-
-function writeList<Item>(writer: ByteWriter, items: readonly Item[], write: (item: Item) => void): void {
-  writer.varint(items.length)
-  for (const item of items) write(item)
-}
-
-function readList<Item>(reader: ByteReader, read: () => Item): Item[] {
-  const items: Item[] = []
-  for (let left = reader.varint(); left > 0; left--) items.push(read())
-  return items
+  return bytes.length === 0 ? undefined : unpackReply(new ByteReader(bytes))
 }

@@ -70,6 +70,8 @@ interface RedisParts {
   readonly rpc: NodeRpc
   /** Default: there are no users, and all requests are allowed. */
   readonly access?: RedisAccess
+  /** Gives the server its consistent databases, before the first client. */
+  attach?(server: RedisServer): Promise<void>
   /** Gets the functions that report replication problems and the loading state. */
   readonly monitor: {
     dataProblems: () => readonly string[]
@@ -115,6 +117,7 @@ export async function serveRedis(
   const openLoaded = async (): Promise<void> => waitUntilLoaded(await open(), time)
   const local = new LocalClient(openLoaded)
   try {
+    await parts.attach?.(server)
     await server.listen({ host: '', port: 0 }, local)
     for (const address of config.redisAddresses) {
       const own = address.isSecure && secureNetwork ? secureNetwork : network

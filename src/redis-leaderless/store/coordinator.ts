@@ -77,7 +77,7 @@ export class Coordinator implements Store {
     const { cas } = this.#options
     const executor = this.#executor
     if (batch.isTransaction && executor.isWatchBroken) return [watchBroken]
-    const verdict = cas.try(batch, executor, executor.client.server.database)
+    const verdict = cas.try(batch, executor, executor.client.server.databaseOf(0))
     switch (verdict.kind) {
       case 'refused':
         return [verdict.reply]

@@ -8,11 +8,12 @@
  * 2. A reader never holds more than the largest request, and allocates only for bytes that have arrived.
  * 3. Reading stops at a malformed request, because its end is unknown.
  *
- * Files in reading order: `request-reader`, `inline-request`, `reply`, `long-reply`.
+ * Files in reading order: `request-reader`, `inline-request`, `reply`, `long-reply`, `packed-reply`.
  *
  * Source: the protocol specification of Redis, versions 2 and 3.
  */
 
 export { isShortReply, sizeOfReply, writeInSteps } from './long-reply.ts'
+export { packReply, readList, unpackReply, writeList } from './packed-reply.ts'
 export { formatDouble, type Reply, writeReply } from './reply.ts'
 export { RequestReader } from './request-reader.ts'

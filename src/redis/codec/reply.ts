@@ -28,6 +28,8 @@ export type Reply =
   | { readonly bigNumber: string }
   /** The null array, which RESP2 distinguishes from the null bulk string. */
   | { readonly noList: true }
+  /** The bytes of a reply, or a part of them, as another node has encoded them for this client. */
+  | { readonly encoded: string }
 
 /** The bytes of a reply. `version` is that of the protocol: 2, or 3 after HELLO 3. */
 export function writeReply(reply: Reply, version: 2 | 3): string {
@@ -36,6 +38,7 @@ export function writeReply(reply: Reply, version: 2 | 3): string {
   if (reply === null) return version === 2 ? '$-1\r\n' : '_\r\n'
   if (isList(reply)) return writeList('*', reply, version)
   if ('status' in reply) return reply.status === 'OK' ? '+OK\r\n' : `+${oneLine(reply.status)}\r\n`
+  if ('encoded' in reply) return reply.encoded
   if ('error' in reply) return `-${oneLine(reply.error)}\r\n`
   if ('double' in reply) return writeDouble(reply.double, version)
   if ('boolean' in reply)

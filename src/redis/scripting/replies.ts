@@ -1,3 +1,4 @@
+import { assert } from '../../base/util/index.ts'
 import { formatDouble, type Reply } from '../codec/index.ts'
 import { costs, type Machine, type Meter, Table, toInteger, type Value } from '../lua/index.ts'
 import { aborted } from './script-limit.ts'
@@ -22,6 +23,7 @@ export function valueFromReply(machine: Machine, reply: Reply, version: 2 | 3): 
   if ('status' in reply) return tableWith('ok', reply.status)
   if ('error' in reply) return tableWith('err', reply.error)
   if ('noList' in reply) return missing
+  assert(!('encoded' in reply), 'a script runs where its commands do')
   if ('push' in reply) return listFrom(machine, reply.push, version)
   if ('named' in reply)
     return valueFromReply(machine, version === 2 ? listsOf(reply.named) : { map: reply.named }, version)
@@ -35,6 +37,7 @@ export function valueFromReply(machine: Machine, reply: Reply, version: 2 | 3): 
 
 type Typed = Exclude<
   Reply,
+  | { encoded: string }
   | string
   | number
   | bigint

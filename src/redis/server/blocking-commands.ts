@@ -25,7 +25,8 @@ export function waitForReplicas(call: Call, [count = '', timeoutMs = '']: readon
   if (limitMs === undefined) return [{ error: 'ERR timeout is not an integer or out of range' }]
   if (limitMs < 0) return [{ error: 'ERR timeout is negative' }]
   const waitMs = call.isInTransaction ? 0 : Math.min(limitMs || waitMsMax, waitMsMax)
-  return call.client.server.peers.waitForReplicas(Math.max(0, wanted), waitMs).then((found) => [found])
+  const found = call.client.server.peers.waitForReplicas(Math.max(0, wanted), waitMs)
+  return typeof found === 'number' ? [found] : found.then((count) => [count])
 }
 
 /** Undefined for a request that has no BLOCK option or is malformed. */

@@ -4,15 +4,19 @@ import type { Reply } from '../codec/index.ts'
 import type { BlockingOperation } from './blocking-pops.ts'
 import type { Login } from './login.ts'
 import { Request } from './request.ts'
-import { type Backend, type Database, isError, type Replies } from './store.ts'
-import type { Turns } from './turns.ts'
+import { type Database, isError, type Replies } from './store.ts'
 import { type WaitingClient, WaitingClients } from './waiting-clients.ts'
 
 /** The parts of a `Call` that blocking needs. */
 interface BlockingCall {
   readonly database: Database
   readonly isInTransaction: boolean
-  readonly client: { readonly gone: AbortSignal; readonly login: Login }
+  readonly client: {
+    readonly gone: AbortSignal
+    readonly login: Login
+    readonly databaseNumber: number
+    readonly link: { isCutOff?(): boolean; served?(reply: Reply): void }
+  }
 }
 
 /** The limit for all clients together. */
@@ -23,16 +27,15 @@ const tooMany: Reply = { error: 'ERR too many clients wait for keys' }
 /** Blocks clients on lists, sorted sets and streams, and serves them when their keys change. */
 export class Blocking {
   readonly #time: Time
-  readonly #database: Database
-  readonly #turns: Turns
-  readonly #clients = new WaitingClients()
-  #isScheduled = false
+  readonly #databaseOf: (number: number) => Database
+  /** By database. */
+  readonly #clients = new Map<number, WaitingClients>()
+  /** The databases in which a key with blocked clients has changed. */
+  readonly #changed = new Set<number>()
 
-  constructor(time: Time, { database, storage }: Backend, turns: Turns) {
+  constructor(time: Time, databaseOf: (number: number) => Database) {
     this.#time = time
-    this.#database = database
-    this.#turns = turns
-    storage.followKeys((key) => this.#changed(key))
+    this.#databaseOf = databaseOf
   }
 
   /** Takes an element if there is one, and blocks otherwise. */
@@ -53,26 +56,47 @@ export class Blocking {
     return isError(tried) ? [tried] : this.#blockIfAllowed(operation, call)
   }
 
+  /** The number of keys on which clients are blocked. A key counts once for each client. */
+  get keyCount(): number {
+    return [...this.#clients.values()].reduce((sum, { keyCount }) => sum + keyCount, 0)
+  }
+
+  /** Notes a change of a key, or of all keys of the database. */
+  changed(databaseNumber: number, key: string | undefined): void {
+    const clients = this.#clients.get(databaseNumber)
+    if (key === undefined) clients?.changedAll()
+    else clients?.changed(key)
+    if (clients?.isDue === true) this.#changed.add(databaseNumber)
+  }
+
   /** Whether `serve` has work. */
   get isDue(): boolean {
-    return this.#clients.isDue
+    return this.#changed.size > 0
   }
 
   /** Serves the clients whose keys have changed. */
-  serve(): Steps<void> {
-    return this.#clients.serve((key) => typeOf(this.#database, key))
+  *serve(): Steps<void> {
+    for (const number of this.#changed) {
+      yield* this.#clients.get(number)?.serve((key) => typeOf(this.#databaseOf(number), key)) ?? []
+      this.#changed.delete(number)
+    }
   }
 
   #blockIfAllowed(operation: BlockingOperation, { isInTransaction, client }: BlockingCall): Replies {
     if (isInTransaction || client.gone.aborted) return [operation.timeoutReply]
-    if (this.#clients.keyCount + operation.keys.length > blockedKeyCountMax) return [tooMany]
+    if (this.keyCount + operation.keys.length > blockedKeyCountMax) return [tooMany]
     return this.#block(operation, client)
   }
 
-  #block(operation: BlockingOperation, { gone, login }: BlockingCall['client']): Promise<readonly Reply[]> {
+  #block(
+    operation: BlockingOperation,
+    { gone, login, databaseNumber, link }: BlockingCall['client'],
+  ): Promise<readonly Reply[]> {
+    const clients = this.#clients.get(databaseNumber) ?? new WaitingClients()
+    this.#clients.set(databaseNumber, clients)
     const { promise, resolve } = Promise.withResolvers<readonly Reply[]>()
     const end = (reply: Reply): void => {
-      this.#clients.remove(client)
+      clients.remove(client)
       timer?.cancel()
       gone.removeEventListener('abort', leave)
       resolve([reply])
@@ -83,16 +107,21 @@ export class Blocking {
       hasLeft = true
       if (!isTaking) end(operation.timeoutReply)
     }
-    const database = this.#database
+    const database = this.#databaseOf(databaseNumber)
     const client: WaitingClient = {
       ...operation,
       *serve(key) {
+        if (link.isCutOff?.() === true) {
+          leave()
+          return true
+        }
         // The permission may have been revoked while the client was blocked.
         const refusal = login.refusalOf(new Request(operation.take(key)))
         isTaking = true
         const reply = refusal ?? (yield* take(database, operation, key))
         isTaking = false
         const isEmpty = operation.probe !== undefined && isNullArray(reply)
+        if (!isEmpty) link.served?.(reply)
         if (!isEmpty || hasLeft) end(reply)
         return !isEmpty
       },
@@ -101,18 +130,8 @@ export class Blocking {
     if (deletedReply !== undefined) client.lose = () => end(deletedReply)
     const timer = timeoutMs > 0 ? this.#time.startTimer(timeoutMs, leave) : undefined
     gone.addEventListener('abort', leave)
-    this.#clients.add(client)
+    clients.add(client)
     return promise
-  }
-
-  /** Replication changes keys too, and no executor calls `serve` then. */
-  #changed(key: string): void {
-    if (!this.#clients.changed(key) || this.#isScheduled) return
-    this.#isScheduled = true
-    void Promise.resolve().then(() => {
-      this.#isScheduled = false
-      if (this.isDue) void this.#turns.run(() => this.serve())
-    })
   }
 }
 

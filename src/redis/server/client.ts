@@ -1,7 +1,7 @@
 import type { NodeBudget } from '../../base/io/index.ts'
-import type { Steps } from '../../base/util/index.ts'
+import type { NodeId, Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { mayGrow } from '../commands/index.ts'
+import { mayGrow, type Watch } from '../commands/index.ts'
 import type { Scripts } from '../scripting/index.ts'
 import type { Blocking } from './blocking.ts'
 import { type Channels, type Message, type Subscriber, Subscriptions } from './channels.ts'
@@ -9,11 +9,24 @@ import type { CommandInfo } from './command-table.ts'
 import type { RedisCounts } from './counts.ts'
 import type { Login } from './login.ts'
 import { Request } from './request.ts'
-import type { Backend, Database } from './store.ts'
+import type { ConsistentBackend, ConsistentStore, Database, Peers } from './store.ts'
 import type { Turns } from './turns.ts'
 
-/** The state that all clients of a node share. */
-export interface ServerState extends Backend {
+/** The consistent databases of a node. */
+export interface ConsistentDatabases {
+  isConsistent(databaseNumber: number): boolean
+  storeFor(client: Client): ConsistentStore
+}
+
+/** The state that all clients of a node share. Connections have one on database 0, stand-ins one on the consistent databases. */
+export interface ServerState {
+  databaseOf(number: number): Database
+  watch(): Watch
+  readonly peers: Peers
+  /** Undefined unless commands run on the consistent databases here. */
+  readonly announce: ConsistentBackend['announce'] | undefined
+  /** Undefined: there is only the always-writable database 0. */
+  readonly consistent: ConsistentDatabases | undefined
   readonly turns: Turns
   readonly budget: NodeBudget
   readonly channels: Channels
@@ -37,6 +50,12 @@ export interface Link {
   close(): void
   /** Accounts for the memory of the client now. Returns false if the connection is closed, perhaps for this reason. */
   measure(): boolean
+  /** The node of a stand-in's client. */
+  readonly node?: NodeId
+  /** That node is out of reach, so an element that it pops would be lost. */
+  isCutOff?(): boolean
+  /** A blocked client has got an element. It is called in the task that has popped it. */
+  served?(reply: Reply): void
 }
 
 /** The context of one execution of a command. */
@@ -66,12 +85,17 @@ export class Client implements Subscriber {
   readonly connectedMs: number
   readonly subscriptions: Subscriptions
   version: 2 | 3 = 2
+  databaseNumber = 0
+  /** After READONLY, reads of a consistent database may run on this node's replica. */
+  isReadOnly = false
   name = ''
   library = { name: '', version: '' }
   lastCommand: CommandInfo | undefined
   /** The connection closes after the reply. */
   isEnding = false
-  readonly #gone = new AbortController()
+  hasLeft = false
+  /** Made on first use: most stand-ins never block. */
+  #gone: AbortController | undefined
 
   constructor(server: ServerState, link: Link, login: Login) {
     this.server = server
@@ -81,14 +105,22 @@ export class Client implements Subscriber {
     this.subscriptions = new Subscriptions(server.channels, this)
   }
 
+  /** The selected database is a consistent one. */
+  get isConsistent(): boolean {
+    return this.server.consistent?.isConsistent(this.databaseNumber) === true
+  }
+
   /** Aborts when the client will read no further reply. */
   get gone(): AbortSignal {
+    this.#gone ??= new AbortController()
+    if (this.hasLeft) this.#gone.abort()
     return this.#gone.signal
   }
 
   /** Unblocks the client before its connection has closed, so that it pops nothing that another client could get. */
   leave(): void {
-    this.#gone.abort()
+    this.hasLeft = true
+    this.#gone?.abort()
   }
 
   /** The error for a request that can add data while the node is short of memory or disk space. */

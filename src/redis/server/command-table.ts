@@ -15,6 +15,8 @@ type Flag =
   | 'unqueued'
   /** Scripts may call it, as they may every data command. */
   | 'inScripts'
+  /** A session command on replicated state. For a client of a consistent database, it runs at the leader. */
+  | 'atLeader'
   | 'readOnly'
   /** Concerns the whole keyspace. */
   | 'allKeys'
@@ -49,6 +51,8 @@ const serverCommands: Readonly<Record<string, readonly [arity: number, kind: Kin
   HELLO: [-1, 'session', 'noLogin'],
   ACL: [-2, 'session', 'anyUser'],
   SELECT: [2, 'session', 'anyUser', 'inScripts'],
+  READONLY: [1, 'session', 'anyUser'],
+  READWRITE: [1, 'session', 'anyUser'],
   QUIT: [-1, 'session', 'noLogin', 'subscribed', 'unqueued'],
   RESET: [1, 'session', 'noLogin', 'subscribed', 'unqueued'],
   CLIENT: [-2, 'session', 'anyUser'],

@@ -14,6 +14,7 @@ export interface ClientConnectionOptions {
   readonly id: number
   readonly connection: Connection
   readonly server: ServerState
+  readonly storage: Storage
   readonly storeFor: StoreFactory
   readonly access: RedisAccess | undefined
   readonly logger: Logger
@@ -70,16 +71,18 @@ export class ClientConnection {
   #hasAllRequests = false
   /** The name of `client.lastCommand`, as it was sent. */
   #lastName: string | undefined
+  /** A parsed request that waits for the pipeline before it. */
+  #parsed: Request | undefined
   /** The memory of the session. It changes only when a request runs. */
   #sessionBytes = 0
 
   constructor(options: ClientConnectionOptions) {
-    const { id, connection, server, storeFor, access, logger, grown, closed } = options
+    const { id, connection, server, storage, storeFor, access, logger, grown, closed } = options
     this.#counts = server.counts
     this.#logger = logger
     this.#grown = grown
     this.#connection = connection
-    this.#storage = server.storage
+    this.#storage = storage
     this.#turns = server.turns
     const link: Link = {
       id,
@@ -184,18 +187,12 @@ export class ClientConnection {
   #run(): void {
     this.#reader.limits = this.client.login.isMissing ? limitsBeforeLogin : limits
     let text = ''
-    for (let args = this.#next(); args !== undefined; args = this.#next()) {
-      const request = this.#parse(args)
-      if (request.command.kind === 'unknown' && isHttp(args)) {
-        this.close()
-        return
-      }
-      this.#counts.commands++
-      const replies = this.#session.run(request)
+    for (let request = this.#gather(); request !== undefined; request = this.#gather()) {
+      const replies = request === 'pipeline' ? this.#session.flush() : this.#session.run(request)
       if (!isReady(replies) || !isShortReply(replies)) {
         if (text !== '') this.#send(text)
         this.#isWaiting = true
-        this.#requestBytes = request.heldBytes
+        this.#requestBytes = request === 'pipeline' ? 0 : request.heldBytes
         this.#replyLater(replies).catch((error: unknown) => this.#fail(error))
         return
       }
@@ -208,6 +205,7 @@ export class ClientConnection {
         return
       }
     }
+    if (this.#isClosed) return
     if (this.#reader.problem !== undefined && !this.client.isEnding) {
       text += writeReply({ error: `ERR Protocol error: ${this.#reader.problem}` }, 2)
       this.client.isEnding = true
@@ -215,10 +213,37 @@ export class ClientConnection {
     if (text !== '') this.#send(text)
   }
 
+  /** The next work: a request, or the pipeline that the session has gathered for the leader of the consistent databases. */
+  #gather(): Request | 'pipeline' | undefined {
+    const session = this.#session
+    while (session.pipeline.hasRoom) {
+      const request = this.#parsed ?? this.#nextRequest()
+      this.#parsed = undefined
+      if (request === undefined) break
+      if (session.gather(request)) continue
+      if (session.pipeline.isEmpty) return request
+      this.#parsed = request
+      break
+    }
+    return session.pipeline.isEmpty || this.#isClosed ? undefined : 'pipeline'
+  }
+
+  #nextRequest(): Request | undefined {
+    const args = this.#next()
+    if (args === undefined) return undefined
+    const request = this.#parse(args)
+    if (request.command.kind === 'unknown' && isHttp(args)) {
+      this.close()
+      return undefined
+    }
+    this.#counts.commands++
+    return request
+  }
+
   #next(): readonly string[] | undefined {
     // No read-ahead before a login, because the login changes the limits.
     const coming = this.#reader.limits === limits ? this.#reader.readAhead(aheadCountMax) : []
-    if (coming.length > 1) this.#storage.prefetch(coming)
+    if (coming.length > 1 && !this.client.isConsistent) this.#storage.prefetch(coming)
     return this.#reader.next()
   }
 
@@ -231,9 +256,10 @@ export class ClientConnection {
     return request
   }
 
-  #mustWait({ command }: Request, unsentSize: number): boolean {
+  #mustWait(request: Request | 'pipeline', unsentSize: number): boolean {
     if (this.#storage.isDiskBehind || unsentSize + this.#unsentBytes > unsentBytesMax) return true
-    if (command.isQuick && this.#counts.commands % quickPerClockRead !== 0) return false
+    if (request === 'pipeline') return this.#turns.isOver
+    if (request.command.isQuick && this.#counts.commands % quickPerClockRead !== 0) return false
     // The end of the task reads the clock anyway. An HTTP request must be closed before its first line gets a reply.
     return this.#reader.heldBytes > 0 && this.#turns.isOver && !isHttp(this.#reader.peek() ?? [])
   }

@@ -38,15 +38,25 @@ export class Executor implements Store {
   #watch: Watch | undefined
 
   constructor(client: Client) {
-    const { database } = client.server
+    const { server } = client
+    // SELECT can change the database within a transaction or script.
+    const database: Database = {
+      start: (request) => server.databaseOf(client.databaseNumber).start(request),
+      atOnce: (run) => server.databaseOf(client.databaseNumber).atOnce(run),
+    }
     this.client = client
     this.#call = { client, database, isInTransaction: false, isDryRun: false, outbox: undefined }
   }
 
   execute(batch: Batch): Replies {
     const { blocking, turns } = this.client.server
-    const work = start(this.#call, batch, this.#watch)
+    const work = this.start(batch)
     return isSteps(work) || blocking.isDue ? turns.run(() => this.#thenUnblock(() => work)) : work
+  }
+
+  /** Begins the batch. The caller runs its steps, and then serves the blocked clients. */
+  start(batch: Batch): Work {
+    return start(this.#call, batch, this.#watch)
   }
 
   /** Like `execute`, for a store that must do more in the same turn. Nothing runs before the first step. */
@@ -78,8 +88,9 @@ export class Executor implements Store {
   }
 
   *watch(keys: readonly string[]): Steps<Replies> {
-    this.#watch ??= this.client.server.storage.watch()
-    yield* eachInSteps(keys, (key) => this.#watch?.add(key))
+    const { server, databaseNumber } = this.client
+    this.#watch ??= server.watch()
+    yield* eachInSteps(keys, (key) => this.#watch?.add(key, databaseNumber))
     return [ok]
   }
 

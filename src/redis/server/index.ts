@@ -5,6 +5,9 @@
  * transaction is open, and calls `Store.execute`. The stores of a replication mode forward the batch or pass it on. The last one,
  * `Executor`, runs it on the `Database` of this node. The connection sends the reply when `Storage` reports it durable.
  *
+ * For a consistent database, the session gathers requests into a `Pipeline`, which travels to the leader as a whole. There a
+ * `StandIn` runs it through an `Executor`.
+ *
  * Invariants
  * 1. The requests of a connection run in order, and their replies leave in the same order.
  * 2. A reply leaves when all earlier changes are durable. While the disk stays full, it leaves if it shows none of them.
@@ -19,24 +22,31 @@
  * 9. A permission is checked when data leaves or changes, also for a blocked client or a subscriber.
  *
  * Files in reading order: `command-table`, `request`, `store`, `server`, `connection`, `client`, `session`, `executor`, `turns`.
+ * Consistent databases: `pipeline`, `stand-in`.
  * Permissions: `login`, `needs`. Commands: `session-commands`, `client-command`, `information`, `channel-commands` with
  * `channels`, `script-commands`, `blocking-commands` with `blocking-pops`, `blocking` and `waiting-clients`.
  */
 export { waitMsMax } from './blocking-commands.ts'
 
+export type { Client, ConsistentDatabases, ServerState } from './client.ts'
 export type { DryRun, Executor, StoreFactory } from './executor.ts'
 export type { RedisAccess } from './login.ts'
 export { commonSlot, Request } from './request.ts'
 export { withScriptSource } from './script-commands.ts'
 export { type ForwardedRequests, RedisServer, type RedisServerOptions } from './server.ts'
+export { type PipelineCall, StandIn } from './stand-in.ts'
 export {
   type Backend,
   type Batch,
+  type ConsistentBackend,
+  type ConsistentStore,
   type Database,
   isError,
   isReady,
   ok,
+  type Peers,
   type Replies,
+  replyBytesMax,
   type Store,
   type Work,
   watchBroken,

@@ -15,14 +15,22 @@ import { type Reply, writeReply } from '../codec/index.ts'
 import { Scripts } from '../scripting/index.ts'
 import { Blocking } from './blocking.ts'
 import { Channels } from './channels.ts'
-import { Client, type ServerState } from './client.ts'
+import { Client, type ConsistentDatabases, type ServerState } from './client.ts'
 import { ClientConnection } from './connection.ts'
 import { createCounts, KeyCount, type RedisCounts } from './counts.ts'
 import { Executor, type StoreFactory } from './executor.ts'
 import { Login, type RedisAccess } from './login.ts'
 import { Request } from './request.ts'
 import { Session } from './session.ts'
-import { type Backend, type Batch, isReady, type Replies, watchBroken } from './store.ts'
+import {
+  type Backend,
+  type Batch,
+  type ConsistentBackend,
+  isReady,
+  type Replies,
+  type Storage,
+  watchBroken,
+} from './store.ts'
 import { Turns } from './turns.ts'
 
 export interface RedisServerOptions {
@@ -72,7 +80,10 @@ export class RedisServer {
   readonly #clients = new Set<Client>()
   readonly #listener: ClientListener<ClientConnection>
   /** Undefined until `open`. */
-  #data: { readonly server: ServerState; readonly storeFor: StoreFactory } | undefined
+  #data:
+    | { readonly server: ServerState; readonly storage: Storage; readonly storeFor: StoreFactory }
+    | undefined
+  #consistent: ConsistentDatabases | undefined
   readonly #startedMs: number
   readonly #budget: NodeBudget
   readonly #turns: Turns
@@ -94,7 +105,7 @@ export class RedisServer {
       },
       close: (client) => client.close(),
     })
-    this.#turns = new Turns(time, () => this.#data?.server.storage.hold() ?? nothing)
+    this.#turns = new Turns(time, () => this.#data?.storage.hold() ?? nothing)
     this.#keys = new KeyCount(
       () => this.#countKeys(),
       () => time.monotonicMs(),
@@ -126,21 +137,52 @@ export class RedisServer {
   }
 
   *#countKeys(): Steps<number> {
-    const count = yield* stepsOf(this.#data?.server.database.start(new Request(['DBSIZE'])) ?? 0)
+    const count = yield* stepsOf(this.#data?.server.databaseOf(0).start(new Request(['DBSIZE'])) ?? 0)
     return typeof count === 'number' ? count : 0
   }
 
+  /** Serves these databases too. Call it before `open`. */
+  attach(consistent: ConsistentDatabases): void {
+    this.#consistent = consistent
+  }
+
   /** Serves this data from now on. Until then, clients get `LOADING`. */
-  open(backend: Backend, storeFor: StoreFactory = (executor) => executor): void {
-    const { time, memory = () => noMemory } = this.#options
-    backend.storage.followStalls(() => {
+  open({ database, storage, peers }: Backend, storeFor: StoreFactory = (executor) => executor): void {
+    const server = this.stateOn({ databaseOf: () => database, watch: () => storage.watch(), peers })
+    const { blocking } = server
+    storage.followStalls(() => {
       for (const client of this.#listener.clients()) client.giveUpWaiting()
     })
-    const server: ServerState = {
-      ...backend,
+    storage.followKeys((key) => {
+      const wasDue = blocking.isDue
+      blocking.changed(0, key)
+      // Replication changes keys too, and no executor serves the blocked clients then.
+      if (blocking.isDue && !wasDue)
+        void Promise.resolve().then(() =>
+          blocking.isDue ? this.#turns.run(() => blocking.serve()) : undefined,
+        )
+    })
+    this.#data = { server, storage, storeFor }
+  }
+
+  /** The identity of a client of another node, which has checked the login. A node itself may do everything. */
+  loginOf(user: string | undefined, isInternal = false): Login {
+    return new Login(isInternal ? undefined : this.#options.access, user)
+  }
+
+  /** The state for clients that execute on `backend`. The caller reports changed keys to its `blocking`. */
+  stateOn(backend: Omit<ConsistentBackend, 'announce'> & Partial<ConsistentBackend>): ServerState {
+    const { time, memory = () => noMemory } = this.#options
+    const { databaseOf, watch, peers, announce } = backend
+    return {
+      databaseOf,
+      watch,
+      peers,
+      announce,
+      consistent: this.#consistent,
       turns: this.#turns,
       budget: this.#budget,
-      blocking: new Blocking(time, backend, this.#turns),
+      blocking: new Blocking(time, databaseOf),
       channels: this.#channels,
       scripts: this.scripts,
       clients: this.#clients,
@@ -150,7 +192,6 @@ export class RedisServer {
       keyCount: () => this.#keys.read(),
       memory,
     }
-    this.#data = { server, storeFor }
   }
 
   /** Runs a batch in a session of its own, with the permissions of its user. The reply may leave when it is durable. */
@@ -158,7 +199,7 @@ export class RedisServer {
     const { user, requests, isTransaction, isWatchBroken } = forwarded
     const link = { id: 0, remote: '', push: nothing, close: nothing, measure: () => true }
     const { server } = present(this.#data, 'the data is open')
-    const client = new Client(server, link, new Login(this.#options.access, user))
+    const client = new Client(server, link, this.loginOf(user))
     const session = new Session(client, storeFor(new Executor(client)))
     const all = isTransaction ? [new Request(['MULTI']), ...requests, new Request(['EXEC'])] : requests
     try {

@@ -14,6 +14,11 @@ import { inList, ok, type Replies, type Work } from './store.ts'
 /** `args` are the arguments after the name. */
 type Handler = (client: Client, args: readonly string[]) => Work
 
+const databaseCount = 16
+const bothModes: Reply = {
+  error:
+    'ERR A transaction or script cannot use both the always-writable database 0 and a consistent one. Start Quorate with --redis-mode consistent',
+}
 const noSave: Reply = {
   error:
     'ERR Quorate writes no RDB file: each write is durable before its reply. For a backup, run "quorate backup save DIRECTORY"',
@@ -26,7 +31,9 @@ const handlers: Readonly<Record<string, Handler>> = {
   AUTH: authenticate,
   HELLO: hello,
   ACL: describeAccess,
-  SELECT: select,
+  SELECT: (client, [index = '']) => [crossesModes(client, index) ?? select(client, index)],
+  READONLY: (client) => allowStaleReads(client, true),
+  READWRITE: (client) => allowStaleReads(client, false),
   QUIT: quit,
   CLIENT: clientCommand,
   COMMAND: command,
@@ -115,10 +122,30 @@ function greet(client: Client, version: 2 | 3, name = client.name): Reply {
   return { map: [...facts, 'mode', 'standalone', 'role', 'master', 'modules', []] }
 }
 
-function select(_: Client, [index = '']: readonly string[]): readonly Reply[] {
+export function select(client: Client, index: string): Reply {
   const number = parseIndex(index)
-  if (number === undefined) return [{ error: 'ERR value is not an integer or out of range' }]
-  return [number === 0 ? ok : { error: 'ERR DB index is out of range' }]
+  if (number === undefined) return { error: 'ERR value is not an integer or out of range' }
+  if (!hasDatabase(client, number)) return { error: 'ERR DB index is out of range' }
+  client.databaseNumber = number
+  return ok
+}
+
+/** The error for a SELECT by which a transaction or script would span both modes. */
+export function crossesModes(client: Client, index: string): Reply | undefined {
+  const number = parseIndex(index)
+  if (number === undefined || !hasDatabase(client, number)) return undefined
+  return (client.server.consistent?.isConsistent(number) ?? false) === client.isConsistent
+    ? undefined
+    : bothModes
+}
+
+function hasDatabase({ server }: Client, number: number): boolean {
+  return number === 0 || (number > 0 && number < databaseCount && server.consistent !== undefined)
+}
+
+function allowStaleReads(client: Client, isAllowed: boolean): readonly Reply[] {
+  client.isReadOnly = isAllowed
+  return [ok]
 }
 
 function quit(client: Client): readonly Reply[] {

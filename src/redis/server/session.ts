@@ -1,25 +1,34 @@
-import type { Steps } from '../../base/util/index.ts'
+import { assert, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Client } from './client.ts'
+import { Pipeline, usesConnection } from './pipeline.ts'
 import type { Request } from './request.ts'
-import { runSessionCommand } from './session-commands.ts'
-import { isReady, ok, type Replies, type Store, type Work } from './store.ts'
+import { crossesModes, runSessionCommand, select } from './session-commands.ts'
+import { type Batch, isReady, ok, type Replies, type Store, type Work, watchBroken } from './store.ts'
 
 /** The requests since MULTI. */
 interface Transaction {
   readonly requests: Request[]
   /** A request was refused, so none runs. */
   isAborted: boolean
+  /** A request reads or changes the connection, so it cannot run at the leader alone. */
+  usesConnection: boolean
   heldBytes: number
 }
 
 /** The permissions of a request with more arguments are checked in steps. */
 const checkedAtOnceMax = 256
+const noReplies: Replies = []
 
 /** Admits the requests of one client, queues its transactions, and passes everything that needs data to the store. */
 export class Session {
   readonly client: Client
+  /** The requests on their way to the leader of the consistent databases. */
+  readonly pipeline: Pipeline
   readonly #store: Store
+  #isGathering = false
+  /** The modes of the databases in which keys are watched. */
+  readonly #watches = { consistent: false, alwaysWritable: false }
   #transaction: Transaction | undefined
   /** The last task in which the budget had room for a quick write. */
   #taskWithRoom = -1
@@ -27,13 +36,15 @@ export class Session {
   constructor(client: Client, store: Store) {
     this.client = client
     this.#store = store
+    this.pipeline = new Pipeline(client)
   }
 
   /** An estimate of the memory that the client makes the session hold. */
   get heldBytes(): number {
     const { name, library, subscriptions } = this.client
     const names = name.length + library.name.length + library.version.length
-    return names + subscriptions.heldBytes + this.#store.heldBytes + (this.#transaction?.heldBytes ?? 0)
+    const requests = this.pipeline.heldBytes + (this.#transaction?.heldBytes ?? 0)
+    return names + subscriptions.heldBytes + this.#store.heldBytes + requests
   }
 
   /** Call it in a task of `Turns`, and only after the previous request has settled. It may reject with a QuorateError. */
@@ -45,12 +56,43 @@ export class Session {
     return refusal.then((found) => server.turns.run(() => this.#admit(request, found)))
   }
 
+  /** Adds the request to the pipeline if it can travel with others. Its reply is then among those of `flush`. */
+  gather(request: Request): boolean {
+    if (!this.client.isConsistent || !this.#canTravel(request)) return false
+    if (this.client.login.refusalOf(request) !== undefined) return false
+    this.#isGathering = true
+    const replies = this.#admit(request, undefined)
+    this.#isGathering = false
+    assert(isReady(replies), 'a gathered request waits only in the pipeline')
+    if (replies !== noReplies) this.pipeline.add(replies)
+    return true
+  }
+
+  /** The replies to the first requests of the pipeline. Call it like `run`. */
+  flush(): Replies {
+    return this.pipeline.flush()
+  }
+
+  #canTravel({ args, command }: Request): boolean {
+    if (args.length > checkedAtOnceMax) return false
+    const transaction = this.#transaction
+    if (transaction === undefined)
+      return (
+        command.kind === 'data' ||
+        command.kind === 'script' ||
+        command.kind === 'publish' ||
+        command.name === 'MULTI'
+      )
+    if (command.name === 'EXEC') return !transaction.usesConnection && !this.#watches.consistent
+    return !command.flags.has('unqueued')
+  }
+
   /** The connection has closed. A transaction that has begun runs to its end, with the permissions of its user. */
   end(): void {
     const { subscriptions, server } = this.client
     this.client.leave()
     if (subscriptions.count > 0) void server.turns.run(() => subscriptions.clear())
-    this.#store.unwatch()
+    this.#unwatch()
   }
 
   #admit(request: Request, refusal: Reply | undefined): Replies {
@@ -61,10 +103,12 @@ export class Session {
       client.isEnding = client.login.hasExpired
       return this.#refuse(refusal)
     }
-    const shortage = command.access === 'write' ? this.#shortageFor(request) : undefined
+    // The leader of the consistent databases checks its own memory.
+    const shortage =
+      command.access === 'write' && !client.isConsistent ? this.#shortageFor(request) : undefined
     if (shortage !== undefined) {
       // Each transaction first deletes expired keys, and nothing else may free memory now.
-      client.server.database.atOnce(() => undefined)
+      client.server.databaseOf(0).atOnce(() => undefined)
       return this.#refuse(shortage)
     }
     if (client.version === 2 && client.subscriptions.count > 0 && !command.flags.has('subscribed')) {
@@ -73,9 +117,19 @@ export class Session {
     }
     if (this.#transaction !== undefined && !command.flags.has('unqueued'))
       return this.#queue(this.#transaction, request)
-    if (command.kind !== 'session') return this.#store.execute({ requests: [request], isTransaction: false })
+    if (command.kind !== 'session' || (client.isConsistent && command.flags.has('atLeader')))
+      return this.#execute({ requests: [request], isTransaction: false })
     const { problem } = request
     return problem === undefined ? client.server.turns.run(() => this.#runSessionCommand(request)) : [problem]
+  }
+
+  #execute(batch: Batch): Replies {
+    if (!this.client.isConsistent) return this.#store.execute(batch)
+    const problem = batch.isTransaction ? undefined : batch.requests[0]?.problem
+    if (problem !== undefined) return [problem]
+    if (!this.#isGathering) return this.pipeline.runAlone(batch)
+    this.pipeline.add(batch)
+    return noReplies
   }
 
   /** The budget reads the clock, so the quick writes of a pipeline ask it once for each task. */
@@ -95,7 +149,12 @@ export class Session {
   #queue(transaction: Transaction, request: Request): Replies {
     const { problem } = request
     if (problem !== undefined) return this.#refuse(problem)
+    const { command, args } = request
+    // The requests after a failed SELECT would run in the wrong database.
+    const crossing = command.name === 'SELECT' ? crossesModes(this.client, args[1] ?? '') : undefined
+    if (crossing !== undefined) return this.#refuse(crossing)
     if (!transaction.isAborted) {
+      transaction.usesConnection ||= usesConnection(request)
       transaction.requests.push(request)
       transaction.heldBytes += request.heldBytes
     }
@@ -107,7 +166,7 @@ export class Session {
     switch (request.command.name) {
       case 'MULTI':
         if (transaction !== undefined) return [{ error: 'ERR MULTI calls can not be nested' }]
-        this.#transaction = { requests: [], isAborted: false, heldBytes: 0 }
+        this.#transaction = { requests: [], isAborted: false, usesConnection: false, heldBytes: 0 }
         return [ok]
       case 'EXEC':
         return transaction === undefined ? [{ error: 'ERR EXEC without MULTI' }] : this.#commit(transaction)
@@ -117,10 +176,12 @@ export class Session {
         return [ok]
       case 'WATCH':
         if (transaction !== undefined) return [{ error: 'ERR WATCH inside MULTI is not allowed' }]
-        return this.#store.watch(request.args.slice(1))
+        return this.#watch(request)
       case 'UNWATCH':
-        this.#store.unwatch()
+        this.#unwatch()
         return [ok]
+      case 'SELECT':
+        return [select(this.client, request.args[1] ?? '')]
       case 'RESET':
         return this.#reset()
       default:
@@ -128,9 +189,23 @@ export class Session {
     }
   }
 
+  #watch(request: Request): Work {
+    const { isConsistent } = this.client
+    this.#watches[isConsistent ? 'consistent' : 'alwaysWritable'] = true
+    if (!isConsistent) return this.#store.watch(request.args.slice(1))
+    return this.pipeline.runAlone({ requests: [request], isTransaction: false })
+  }
+
+  #unwatch(): void {
+    this.#store.unwatch()
+    if (this.#watches.consistent) this.pipeline.unwatch()
+    this.#watches.consistent = false
+    this.#watches.alwaysWritable = false
+  }
+
   #commit(transaction: Transaction): Replies {
     const { requests } = transaction
-    const replies = this.#refusalOf(transaction) ?? this.#store.execute({ requests, isTransaction: true })
+    const replies = this.#refusalOf(transaction) ?? this.#execute({ requests, isTransaction: true })
     // The keys stay watched and the memory stays accounted for until the transaction has settled.
     if (!isReady(replies)) return replies.finally(() => this.#discard())
     this.#discard()
@@ -139,6 +214,9 @@ export class Session {
 
   #refusalOf({ isAborted, requests }: Transaction): Replies | undefined {
     if (isAborted) return [{ error: 'EXECABORT Transaction discarded because of previous errors.' }]
+    // No transaction can be atomic with a watch in a database of the other mode.
+    if (this.client.isConsistent) return this.#watches.alwaysWritable ? [watchBroken] : undefined
+    if (this.#watches.consistent) return [watchBroken]
     for (const { args } of requests) {
       const shortage = this.client.shortageFor(args)
       if (shortage !== undefined)
@@ -149,7 +227,7 @@ export class Session {
 
   #discard(): void {
     this.#transaction = undefined
-    this.#store.unwatch()
+    this.#unwatch()
   }
 
   *#reset(): Steps<Replies> {
@@ -157,6 +235,8 @@ export class Session {
     this.#discard()
     yield* client.subscriptions.clear()
     client.version = 2
+    client.databaseNumber = 0
+    client.isReadOnly = false
     client.name = ''
     client.login.end()
     return [{ status: 'RESET' }]

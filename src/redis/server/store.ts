@@ -66,15 +66,36 @@ export interface Peers {
   isLoading(): boolean
   /** Sends a message to the subscribers on other nodes. */
   broadcast(message: Message): void
-  /** Resolves with the number of other nodes that have all writes so far, when it reaches `count` or after `timeoutMs`. */
-  waitForReplicas(count: number, timeoutMs: number): Promise<number>
+  /** The number of other nodes that have all writes so far, when it reaches `count` or after `timeoutMs`. */
+  waitForReplicas(count: number, timeoutMs: number): number | Promise<number>
 }
 
-/** The data of this node, shared by all clients. */
+/** The always-writable database 0 on this node, shared by all clients. */
 export interface Backend {
   readonly database: Database
   readonly storage: Storage
   readonly peers: Peers
+}
+
+/** The consistent databases, as their leader executes commands on them. A follower gives one for reads. */
+export interface ConsistentBackend {
+  /** 0 to 15, or `systemDatabase`. */
+  databaseOf(number: number): Database
+  watch(): Watch
+  readonly peers: Peers
+  /** Adds a notice to the open log entry, after the effects so far. Every replica gets it when it applies the entry. */
+  announce(kind: number, strings: readonly string[]): void
+}
+
+/** The consistent databases, as the session of one client sees them. */
+export interface ConsistentStore {
+  /**
+   * Executes a pipeline at the leader. The result has the replies of the first batches, at least one. A batch that may block, a
+   * WATCH and a transaction with a watch travel alone. Call it only after the previous pipeline has settled. Replies may
+   * come `encoded`, unless `form` says otherwise.
+   */
+  execute(batches: readonly Batch[], form?: 'structured'): Replies
+  unwatch(): void
 }
 
 /** The limit for the replies to one request, and for the messages that a subscriber has not read. */

@@ -60,6 +60,11 @@ export class WaitingClients {
     return isAwaited
   }
 
+  /** Notes a change of all keys. */
+  changedAll(): void {
+    for (const key of this.#byKey.keys()) this.#changed.add(key)
+  }
+
   /** Serves the clients of the changed keys. `typeOf` returns undefined if there is no such key. */
   *serve(typeOf: (key: string) => string | undefined): Steps<void> {
     // BLMOVE can change another key, which joins the end of the queue.

@@ -88,6 +88,8 @@ export interface Group<Result> {
   readonly leader: NodeId
   /** This node leads and has committed an entry of its own term. Only then may it serve leases. */
   readonly isSettledLeader: boolean
+  /** No other node can lead, so a settled leader need not confirm its leadership. */
+  readonly isOnlyVoter: boolean
   /** The APIs of a learner serve only requests that need no quorum. */
   readonly isLearner: boolean
 

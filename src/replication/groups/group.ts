@@ -138,9 +138,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#state.members.updatePeers()
     this.#context.host.add(this)
     // The only voter becomes leader with its first tick. It has no one to wait for, so that tick comes at once.
-    const { voters, outgoing } = this.#raft.configuration
-    const isAlone = outgoing.length === 0 && voters.length === 1 && voters[0] === this.nodeId
-    if (isAlone) this.#event(() => this.#raft.tick())
+    if (this.isOnlyVoter) this.#event(() => this.#raft.tick())
     this.#schedule()
   }
 
@@ -193,6 +191,11 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
 
   get isSettledLeader(): boolean {
     return this.#raft.isSettledLeader && this.#condition.phase !== 'lost'
+  }
+
+  get isOnlyVoter(): boolean {
+    const { voters, outgoing } = this.#raft.configuration
+    return outgoing.length === 0 && voters.length === 1 && voters[0] === this.nodeId
   }
 
   get isLearner(): boolean {

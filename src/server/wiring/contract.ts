@@ -118,6 +118,8 @@ export interface NodePlatform extends GroupZeroPlatform {
 /** Changes for simulations: small limits that a short run reaches, and state machines that a checker observes. */
 export interface NodeOverrides {
   readonly groupLimits?: Partial<GroupLimits>
+  /** The size of a log entry of the consistent Redis databases. */
+  readonly redisPartBytesMax?: number
   readonly kafkaLimits?: KafkaServerOptions['limits']
   createCore?(backend: StoreBackend): ConsistentCore
   broker?(node: QuorateNode<unknown>): Partial<BrokerOptions>

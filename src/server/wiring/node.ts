@@ -1,11 +1,14 @@
-import { isQuorateError } from '../../base/util/index.ts'
+import { randomU32 } from '../../base/io/index.ts'
+import { isQuorateError, SeededRandom } from '../../base/util/index.ts'
 import { AccessControl, verifierChanges } from '../../cluster/auth/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import { type Cluster, openCluster } from '../../cluster/nodes/index.ts'
 import { catalogOf, type NodeAccess, type TransactRecords } from '../../etcd/server/index.ts'
 import { TopicBroker } from '../../kafka/broker/index.ts'
+import type { RedisServer } from '../../redis/server/index.ts'
 import { placementName } from '../../redis-leaderless/rebalance/index.ts'
 import { serveRedis } from '../../redis-leaderless/service/index.ts'
+import { ConsistentRedis } from '../../redis-raft/service/index.ts'
 import { compactAutomatically } from './auto-compaction.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
 import { type GroupZero, openGroupZero } from './group-zero.ts'
@@ -57,6 +60,8 @@ export class WiredNode implements GroupZero {
   readonly isDataMember: boolean
   /** Undefined until `serve` resolves. */
   served: ServedProtocols | undefined
+  /** Undefined until `serve` has begun. */
+  consistentRedis: ConsistentRedis | undefined
   /** Problems of the Redis data, for operators. */
   dataProblems: () => readonly string[] = () => []
   dataWarnings: () => readonly string[] = () => []
@@ -137,6 +142,7 @@ export class WiredNode implements GroupZero {
         catalog,
         access,
         monitor: this,
+        attach: (server) => this.#attachConsistent(server),
       }),
     )
     const webhooks = kafka.own && serveWebhooks(config, platform, { ...topics, own: kafka.own })
@@ -147,6 +153,22 @@ export class WiredNode implements GroupZero {
     // The health also stops first, to notify the clients that watch it while they are connected.
     parts.add(health)
     return this.served
+  }
+
+  #attachConsistent(server: RedisServer): Promise<void> {
+    const { platform, node, catalog, cluster, isDataMember } = this
+    const random = new SeededRandom(randomU32(platform.entropy))
+    const consistent = this.#parts.add(
+      new ConsistentRedis({
+        ...{ ...platform.redis, ...cluster, node, catalog, server, isDataMember },
+        random: () => random.unit(),
+        partBytesMax: platform.overrides?.redisPartBytesMax,
+        hasDatabaseZero: () => false,
+      }),
+    )
+    this.consistentRedis = consistent
+    server.attach(consistent)
+    return consistent.start()
   }
 }
 

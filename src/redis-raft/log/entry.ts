@@ -1,0 +1,145 @@
+/**
+ * A part is `u8 version | u53 term | varint sequence | u8 flags | u53 time | u32 checksum | piece*`. The flags are 1 for the
+ * first part of a commit unit and 2 for the last. A piece is `u8 kind | sized bytes`, and kind 0 means that the record goes on in
+ * the next piece.
+ *
+ * - 1, effects: a chunk for `Dataset.apply`
+ * - 2, result of a call: `u53 run | varint sequence | replies`
+ * - 3, notice: `varint kind | list of sized strings`
+ */
+import { ByteReader, ByteWriter, concatBytes, latin1FromBytes, QuorateError } from '../../base/util/index.ts'
+import { readList, writeList } from '../../redis/codec/index.ts'
+
+/** Something that every replica learns when a commit unit is applied, such as a published message. */
+export interface Notice {
+  readonly kind: number
+  readonly strings: readonly string[]
+}
+
+/** A forwarded call has had effects. Its node learns this from the log if the leader fails before it responds. */
+export interface CallResult {
+  /** The id of the process that has forwarded the call. */
+  readonly run: number
+  readonly sequence: number
+  /** Empty if they were too large for the log. */
+  readonly replies: Uint8Array
+}
+
+export type LogRecord =
+  | { readonly effects: Uint8Array }
+  | { readonly result: CallResult }
+  | { readonly notice: Notice }
+
+export interface PartHead {
+  readonly term: number
+  /** Counts the parts of the term, from 1. */
+  readonly sequence: number
+  readonly isFirst: boolean
+  readonly isLast: boolean
+  /** The time of the databases and the checksum of the leader's data, at the end of the commit unit. */
+  readonly timeMs: number
+  readonly checksum: number
+}
+
+export interface PartsOptions extends Omit<PartHead, 'isFirst' | 'isLast'> {
+  readonly partBytesMax: number
+}
+
+const version = 1
+const kinds = { continued: 0, effects: 1, result: 2, notice: 3 } as const
+/** The head of a part, and that of one piece. */
+const overheadBytes = 48
+
+/** The parts of a commit unit. They are encoded as they are read. */
+export function* partsOf(records: Iterable<LogRecord>, options: PartsOptions): Iterable<Uint8Array> {
+  const { term, timeMs, checksum, partBytesMax } = options
+  let { sequence } = options
+  let pieces: { readonly kind: number; readonly bytes: Uint8Array }[] = []
+  let size = 0
+  const takePart = (isLast: boolean): Uint8Array => {
+    const part = new ByteWriter(size + overheadBytes + 6 * pieces.length)
+    part.u8(version)
+    part.u53(term)
+    part.varint(sequence)
+    part.u8(Number(sequence++ === options.sequence) | (Number(isLast) << 1))
+    part.u53(timeMs)
+    part.u32(checksum)
+    for (const { kind, bytes } of pieces) {
+      part.u8(kind)
+      part.sized(bytes)
+    }
+    pieces = []
+    size = 0
+    return part.view()
+  }
+  for (const record of records) {
+    let [kind, bytes] = encodeRecord(record)
+    while (size + bytes.length > partBytesMax) {
+      pieces.push({ kind: kinds.continued, bytes: bytes.subarray(0, partBytesMax - size) })
+      bytes = bytes.subarray(partBytesMax - size)
+      size = partBytesMax
+      yield takePart(false)
+    }
+    pieces.push({ kind, bytes })
+    size += bytes.length
+  }
+  yield takePart(true)
+}
+
+/** Errors: `frame-malformed`, `format-unsupported`. */
+export function headOf(part: Uint8Array): PartHead {
+  return readHead(new ByteReader(part))
+}
+
+/** The records in the parts of one commit unit. Errors: `frame-malformed`. */
+export function* recordsOf(parts: readonly Uint8Array[]): Iterable<LogRecord> {
+  let begun: Uint8Array[] = []
+  for (const part of parts) {
+    const reader = new ByteReader(part)
+    readHead(reader)
+    while (reader.remaining > 0) {
+      const [kind, bytes] = [reader.u8(), reader.sized()]
+      if (kind === kinds.continued) begun.push(bytes)
+      else if (begun.length === 0) yield decodeRecord(kind, bytes)
+      else {
+        yield decodeRecord(kind, concatBytes([...begun, bytes]))
+        begun = []
+      }
+    }
+  }
+}
+
+function readHead(reader: ByteReader): PartHead {
+  const found = reader.u8()
+  if (found !== version)
+    throw new QuorateError('format-unsupported', `a Redis log entry of version ${found} needs a newer build`)
+  const [term, sequence, flags] = [reader.u53(), reader.varint(), reader.u8()]
+  const [timeMs, checksum] = [reader.u53(), reader.u32()]
+  return { term, sequence, isFirst: (flags & 1) !== 0, isLast: (flags & 2) !== 0, timeMs, checksum }
+}
+
+function encodeRecord(record: LogRecord): [kind: number, bytes: Uint8Array] {
+  if ('effects' in record) return [kinds.effects, record.effects]
+  const writer = new ByteWriter(64)
+  if ('result' in record) {
+    writer.u53(record.result.run)
+    writer.varint(record.result.sequence)
+    writer.raw(record.result.replies)
+    return [kinds.result, writer.view()]
+  }
+  writer.varint(record.notice.kind)
+  writeList(writer, record.notice.strings, (text) => writer.sizedLatin1(text))
+  return [kinds.notice, writer.view()]
+}
+
+function decodeRecord(kind: number, bytes: Uint8Array): LogRecord {
+  if (kind === kinds.effects) return { effects: bytes }
+  const reader = new ByteReader(bytes)
+  if (kind === kinds.result)
+    return { result: { run: reader.u53(), sequence: reader.varint(), replies: reader.raw(reader.remaining) } }
+  if (kind !== kinds.notice)
+    throw new QuorateError('frame-malformed', 'a Redis log entry has an unknown record')
+  return {
+    notice: { kind: reader.varint(), strings: readList(reader, () => latin1FromBytes(reader.sized())) },
+  }
+}

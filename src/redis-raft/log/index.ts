@@ -1,0 +1,24 @@
+/**
+ * log: the replicated log of the consistent Redis databases. Pure.
+ *
+ * The leader executes commands on its `Dataset` at once, and logs their effects afterwards. Followers only apply effects, so
+ * scripts and expiry need not be deterministic.
+ *
+ * Terms
+ * - commit unit: the effects, notices and call results that take effect together. A large one spans several log entries, its
+ *   parts.
+ * - speculation: the effects in the leader's dataset that are not committed yet.
+ *
+ * Invariants
+ * 1. A part counts only if it is committed in the term in which it was computed, and follows its predecessor. So a retried or
+ *    forwarded proposal does no harm.
+ * 2. A commit unit is applied completely or not at all.
+ * 3. A speculation is rolled back before any entry of a later term is applied.
+ * 4. A snapshot is saved only if all effects that it may contain are committed.
+ * 5. The digest covers the checksum of each replica's own data.
+ *
+ * Files in reading order: `entry`, `machine`, `leader-clock`. Format: docs/internals/formats/redis-log.md.
+ */
+export { type CallResult, type LogRecord, partsOf } from './entry.ts'
+export { LeaderClock, lagBehind } from './leader-clock.ts'
+export { type LogListener, RedisMachine, type Speculation } from './machine.ts'

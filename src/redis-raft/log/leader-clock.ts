@@ -1,0 +1,40 @@
+/** How far the clocks of two nodes may differ without ending a lock early. */
+const clockErrorMsMax = 500
+/** The share by which the time runs fast until it has caught up. Redlock allows for twice as much drift. */
+const slewRate = 0.005
+/** A clock that is further behind was corrected. Waiting for it would stop all expiry. */
+const setBackMsMax = 60_000
+
+/**
+ * How far the time of the databases is behind this node's clock, from an entry that is applied now. An old entry, as in a replay,
+ * tells nothing.
+ */
+export function lagBehind(wallMs: number, entryMs: number): number {
+  const lagMs = wallMs - entryMs
+  return lagMs > 2 * clockErrorMsMax ? 0 : Math.max(0, Math.min(lagMs, clockErrorMsMax))
+}
+
+/**
+ * The time by which a leader expires keys. It goes on from the time of the last leader: it stands still while the own clock is
+ * behind that, and catches up slowly if the own clock is ahead. So a failover neither revives a key nor shortens a lock.
+ */
+export class LeaderClock {
+  #lastMs: number
+  readonly #lagMs: number
+  readonly #startMs: number
+
+  /** `loggedMs` is the time of the last commit unit, and `lagMs` comes from `lagBehind`. */
+  constructor({ loggedMs, lagMs, wallMs }: { loggedMs: number; lagMs: number; wallMs: number }) {
+    this.#lastMs = loggedMs
+    this.#lagMs = lagMs
+    this.#startMs = wallMs
+  }
+
+  /** Unix milliseconds. */
+  read(wallMs: number): number {
+    const lagMs = Math.max(0, this.#lagMs - slewRate * Math.abs(wallMs - this.#startMs))
+    const wantedMs = Math.max(0, Math.floor(wallMs - lagMs))
+    if (wantedMs > this.#lastMs || wantedMs < this.#lastMs - setBackMsMax) this.#lastMs = wantedMs
+    return this.#lastMs
+  }
+}

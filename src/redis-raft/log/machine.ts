@@ -1,0 +1,265 @@
+import {
+  ByteReader,
+  ByteWriter,
+  concatBytes,
+  copyBytes,
+  finish,
+  QuorateError,
+  type Steps,
+} from '../../base/util/index.ts'
+import type { Dataset } from '../../redis/dataset/index.ts'
+import type {
+  CommittedCommand,
+  SnapshotSink,
+  SnapshotSource,
+  StateMachine,
+} from '../../replication/groups/index.ts'
+import { type CallResult, headOf, type Notice, type PartHead, recordsOf } from './entry.ts'
+
+/** The uncommitted effects in the dataset of a node that leads, or has led. */
+export interface Speculation {
+  readonly term: number
+  /** The commit units that they belong to, including the one that is still open. */
+  readonly unitCount: number
+  /** The oldest of these is committed. */
+  committed(): void
+  /** Undoes the effects. `isLost`: they are known to be in no log. Otherwise a snapshot may have replaced their entries. */
+  rollBack(isLost: boolean): void
+}
+
+/** The calls come while an entry is applied. They must not use the dataset. */
+export interface LogListener {
+  /** All entries of earlier terms that will ever be committed are applied. */
+  termBegan(term: number): void
+  /** A snapshot replaces the state, so the notices and results of some entries may never come. */
+  skipped(): void
+  notice(notice: Notice): void
+  result(result: CallResult): void
+  /** A commit unit with this time is applied. */
+  applied(timeMs: number): void
+}
+
+const snapshotVersion = 1
+const chunkKinds = { head: 1, effects: 2, part: 3, end: 4 } as const
+
+/**
+ * The state machine of the group.
+ *
+ * A snapshot is fuzzy: it is read while the data changes. Effects are blind writes, so replaying the log over it gives the exact
+ * state as soon as the replay has passed the moment at which the snapshot ended.
+ *
+ * Each chunk begins with its kind. The head is `u8 version | u53 index | u53 term | varint sequence | u53 unitCount | u53 time |
+ * u32 digest`. Effects and the parts of an incomplete commit unit follow. The end is `u53 exactFrom`.
+ */
+export class RedisMachine implements StateMachine<void> {
+  readonly commandVersion = 1
+  readonly pending: StateMachine<void>['pending'] = { operations: 0, bytes: 0 }
+  readonly leaderTasks = undefined
+  appliedIndex = 0
+  appliedTerm = 0
+  digest = 0
+  /** The last part of `appliedTerm` that has counted. */
+  sequence = 0
+  /** The time of the last commit unit. */
+  timeMs = 0
+  /** Rises whenever the log changes the dataset. A read that has paused must not go on then. */
+  changeCount = 0
+  speculation: Speculation | undefined
+  readonly #dataset: Dataset
+  readonly #listener: LogListener
+  /** Of the commit unit that is incomplete. */
+  #parts: Uint8Array[] = []
+  #unitCount = 0
+  /** The dataset may show later commit units in part, until so many are applied. */
+  #exactFrom = 0
+  #isApplying = false
+  #isRestoring = false
+  #rollBackCount = 0
+
+  constructor(dataset: Dataset, listener: LogListener) {
+    this.#dataset = dataset
+    this.#listener = listener
+  }
+
+  /** The dataset is the result of a prefix of the committed log. */
+  get isExact(): boolean {
+    return this.isAtRest && this.#unitCount >= this.#exactFrom
+  }
+
+  /** Nobody is changing the dataset, or has left uncommitted effects in it. */
+  get isAtRest(): boolean {
+    return !this.#isApplying && !this.#isRestoring && this.speculation === undefined
+  }
+
+  clusterVersionFor(): number {
+    return 1
+  }
+
+  apply(command: CommittedCommand): void {
+    finish(this.applyInSteps(command))
+  }
+
+  applyInSteps({ index, term, command }: CommittedCommand): undefined | Steps<void> {
+    this.#enter(term)
+    const head = headOf(command)
+    if (head.term === term && head.sequence === this.sequence + 1) {
+      if (head.isFirst) this.#parts = []
+      if (head.isLast) return this.#applyUnit([...this.#parts, command], head, index)
+      this.#parts.push(copyBytes(command))
+      this.sequence++
+    }
+    this.appliedIndex = index
+    return undefined
+  }
+
+  applyNothing({ index, term }: { index: number; term: number }): void {
+    this.#enter(term)
+    this.appliedIndex = index
+  }
+
+  /** The uncommitted effects of a leader that stays were undone, so a snapshot that is being read is void. */
+  noteRollBack(): void {
+    this.#rollBackCount++
+    this.changeCount++
+  }
+
+  #enter(term: number): void {
+    if (term === this.appliedTerm) return
+    this.#rollBack(true)
+    this.appliedTerm = term
+    this.sequence = 0
+    this.#parts = []
+    this.#listener.termBegan(term)
+  }
+
+  #rollBack(isLost: boolean): void {
+    if (this.speculation === undefined) return
+    this.speculation.rollBack(isLost)
+    this.speculation = undefined
+    this.noteRollBack()
+  }
+
+  /** A speculation that has outlived `#enter` is of this term, so the dataset has these effects already. */
+  *#applyUnit(parts: readonly Uint8Array[], head: PartHead, index: number): Steps<void> {
+    const { speculation } = this
+    this.#isApplying = speculation === undefined
+    if (this.#isApplying) this.changeCount++
+    for (const record of recordsOf(parts)) {
+      if ('result' in record) this.#listener.result(record.result)
+      else if ('notice' in record) this.#listener.notice(record.notice)
+      else if (speculation === undefined) this.#dataset.apply(record.effects)
+      if (parts.length > 1 || !('result' in record)) yield
+    }
+    this.#isApplying = false
+    this.#parts = []
+    this.#unitCount++
+    this.sequence++
+    this.appliedIndex = index
+    this.timeMs = head.timeMs
+    const checksum = this.isExact ? this.#dataset.checksum : head.checksum
+    this.digest = (Math.imul(this.digest, 31) + checksum) >>> 0
+    speculation?.committed()
+    this.#listener.applied(head.timeMs)
+  }
+
+  takeBatch(): undefined {
+    return undefined
+  }
+
+  flushed(): void {}
+
+  maintain(): boolean {
+    return false
+  }
+
+  openSnapshot(): SnapshotSource {
+    const { appliedIndex, appliedTerm } = this
+    const rollBackCount = this.#rollBackCount
+    let exactFrom = Number.POSITIVE_INFINITY
+    const chunks = snapshotChunks(this.#snapshotHead(), [...this.#parts], this.#dataset, () => {
+      const uncommitted = this.speculation?.unitCount ?? Number(this.#isApplying)
+      exactFrom = Math.max(this.#exactFrom, this.#unitCount + uncommitted)
+      return exactFrom
+    })
+    const assertValid = (): void => {
+      if (rollBackCount !== this.#rollBackCount)
+        throw new QuorateError('leader-changed', 'the snapshot may contain changes that were rolled back')
+    }
+    return {
+      appliedIndex,
+      appliedTerm,
+      next: () => {
+        assertValid()
+        return chunks.next().value
+      },
+      isLogged: () => {
+        assertValid()
+        return this.#unitCount >= exactFrom
+      },
+      done: () => undefined,
+    }
+  }
+
+  #snapshotHead(): Uint8Array {
+    const head = new ByteWriter(64)
+    head.u8(chunkKinds.head)
+    head.u8(snapshotVersion)
+    head.u53(this.appliedIndex)
+    head.u53(this.appliedTerm)
+    head.varint(this.sequence)
+    head.u53(this.#unitCount)
+    head.u53(this.timeMs)
+    head.u32(this.digest)
+    return head.view()
+  }
+
+  beginRestore(): SnapshotSink {
+    this.#rollBack(false)
+    this.noteRollBack()
+    this.#isApplying = false
+    this.#isRestoring = true
+    this.#parts = []
+    this.#dataset.clear()
+    this.#listener.skipped()
+    return {
+      write: (chunk) => this.#restore(chunk),
+      finish: () => {
+        this.#isRestoring = false
+        this.#listener.termBegan(this.appliedTerm)
+      },
+    }
+  }
+
+  #restore(chunk: Uint8Array): void {
+    const reader = new ByteReader(chunk)
+    const kind = reader.u8()
+    if (kind === chunkKinds.effects) this.#dataset.apply(chunk.subarray(1))
+    else if (kind === chunkKinds.part) this.#parts.push(copyBytes(chunk.subarray(1)))
+    else if (kind === chunkKinds.end) this.#exactFrom = reader.u53()
+    else if (kind !== chunkKinds.head || reader.u8() !== snapshotVersion)
+      throw new QuorateError('format-unsupported', 'this snapshot of Redis data needs a newer build')
+    else {
+      this.appliedIndex = reader.u53()
+      this.appliedTerm = reader.u53()
+      this.sequence = reader.varint()
+      this.#unitCount = reader.u53()
+      this.timeMs = reader.u53()
+      this.digest = reader.u32()
+    }
+  }
+}
+
+function* snapshotChunks(
+  head: Uint8Array,
+  parts: readonly Uint8Array[],
+  dataset: Dataset,
+  exactFrom: () => number,
+): Generator<Uint8Array, undefined, void> {
+  yield head
+  for (const part of parts) yield concatBytes([Uint8Array.of(chunkKinds.part), part])
+  for (const effects of dataset.snapshot()) yield concatBytes([Uint8Array.of(chunkKinds.effects), effects])
+  const end = new ByteWriter(16)
+  end.u8(chunkKinds.end)
+  end.u53(exactFrom())
+  yield end.view()
+}

@@ -1,0 +1,33 @@
+import type { Steps } from '../../base/util/index.ts'
+import type { PipelineCall } from '../../redis/server/index.ts'
+
+/** A pipeline on its way to the leader. */
+export interface Call extends PipelineCall {
+  readonly clientId: number
+  readonly remote: string
+  readonly user: string | undefined
+  /** It comes from the node itself, and needs no permission. */
+  readonly isInternal: boolean
+  /** The caller reads the replies. Otherwise they may come back as bytes for the client. */
+  readonly isStructured: boolean
+}
+
+/** The end of an attempt. `retry`: it has had no effect, and never will. `unknown`: it may have. */
+export type Outcome<Result> = Result | 'retry' | 'unknown'
+
+/** How long a call waits for a leader, or for the commit of its effects. An election takes one to two seconds. */
+export const waitMsMax = 10_000
+
+export function mayBlock({ batches: [first] }: Call): boolean {
+  return first?.isTransaction === false && first.requests[0]?.command.kind === 'blocking'
+}
+
+/** Resumes the steps only while the data that they have read is still there. Otherwise the result is `retry`. */
+export function* whileValid<Result>(steps: Steps<Result>, isValid: () => boolean): Steps<Result | 'retry'> {
+  while (isValid()) {
+    const step = steps.next()
+    if (step.done === true) return step.value
+    yield
+  }
+  return 'retry'
+}

@@ -1,0 +1,160 @@
+import type { Time } from '../../base/io/index.ts'
+import type { NodeId } from '../../base/util/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import {
+  type Batch,
+  type Client,
+  type ConsistentStore,
+  isError,
+  type Replies,
+  type ServerState,
+  StandIn,
+  watchBroken,
+} from '../../redis/server/index.ts'
+import { type Call, mayBlock, type Outcome, waitMsMax } from './call.ts'
+import type { FollowerReads } from './follower-reads.ts'
+import type { Forwarder } from './forwarder.ts'
+import type { Leadership } from './leadership.ts'
+
+/** The ways to the data. */
+export interface Routes {
+  readonly self: NodeId
+  readonly time: Time
+  readonly forwarder: Forwarder
+  /** Undefined unless this node can execute writes now. */
+  leadership(): Leadership | undefined
+  followerReads(): FollowerReads | undefined
+  /** Rises when another route may have opened. */
+  readonly changeCount: number
+  /** Resolves when a retry makes sense, at once if `changeCount` has passed `since`. With an error if none does. */
+  whenChanged(since: number): Promise<Reply | undefined>
+}
+
+/** The parts of a client that its calls need. */
+export type CallingClient = Pick<
+  Client,
+  'databaseNumber' | 'version' | 'name' | 'isReadOnly' | 'login' | 'gone' | 'hasLeft'
+> & { readonly link: Pick<Client['link'], 'id' | 'remote'>; readonly isInternal?: true }
+
+type Attempt = Outcome<readonly Reply[]> | Promise<Outcome<readonly Reply[]>>
+
+const noLeader: Reply = {
+  error: 'CLUSTERDOWN No majority of the nodes is reachable from this one. Nothing was changed.',
+}
+const outcomeUnknown: Reply = {
+  error:
+    'OUTCOMEUNKNOWN The leader was lost before it confirmed this request. It may or may not have taken effect.',
+}
+
+/** Takes the pipelines of one client to the leader, and retries them as long as that is safe. */
+export class ClientStore implements ConsistentStore {
+  readonly #routes: Routes
+  readonly #client: CallingClient
+  /** The last one that has run on this node. */
+  #standIn: StandIn | undefined
+  #watchCount = 0
+  /** Many clients send their transaction without checking the reply to WATCH. */
+  #hasWatchFailed = false
+
+  constructor(routes: Routes, client: CallingClient) {
+    this.#routes = routes
+    this.#client = client
+  }
+
+  execute(batches: readonly Batch[], form?: 'structured'): Replies {
+    const { databaseNumber, version, name, login, link, isInternal = false } = this.#client
+    const { isTransaction, requests } = batches[0] as Batch
+    if (isTransaction && this.#hasWatchFailed) return [watchBroken]
+    const call: Call = {
+      batches,
+      databaseNumber,
+      version,
+      name,
+      watchCount: this.#watchCount,
+      clientId: link.id,
+      remote: link.remote,
+      user: login.user,
+      isInternal,
+      isStructured: form === 'structured',
+    }
+    const { changeCount } = this.#routes
+    const attempt = this.#attempt(call, this.#client.isReadOnly)
+    const replies = Array.isArray(attempt) ? attempt : this.#persist(call, attempt, changeCount)
+    return isTransaction || requests[0]?.command.name !== 'WATCH' ? replies : this.#countWatch(replies)
+  }
+
+  unwatch(): void {
+    if (this.#standIn?.isWatching === true) this.#standIn.unwatch()
+    else if (this.#watchCount > 0) this.#routes.forwarder.unwatch(this.#client.link.id)
+    this.#watchCount = 0
+    this.#hasWatchFailed = false
+  }
+
+  async #countWatch(replies: Replies): Promise<readonly Reply[]> {
+    const ready = await replies
+    this.#watchCount++
+    this.#hasWatchFailed ||= ready.some(isError)
+    if (this.#client.hasLeft) this.unwatch()
+    return ready
+  }
+
+  #attempt(call: Call, mayBeStale: boolean): Attempt {
+    const routes = this.#routes
+    const leadership = routes.leadership()
+    if (leadership !== undefined) return this.#executeHere(leadership, call)
+    const reads = mayBeStale ? routes.followerReads() : undefined
+    if (reads?.canRun(call) === true) {
+      const read = reads.run(call, this.#standInOn(reads.server))
+      const orAtLeader = (outcome: readonly Reply[] | 'retry'): Attempt =>
+        outcome === 'retry' ? this.#attempt(call, false) : outcome
+      return read instanceof Promise ? read.then(orAtLeader) : orAtLeader(read)
+    }
+    const target = routes.forwarder.target()
+    if (target === undefined) return 'retry'
+    return routes.forwarder.send(call, target, mayBlock(call) ? this.#client.gone : undefined)
+  }
+
+  #executeHere(leadership: Leadership, call: Call): Attempt {
+    const standIn = this.#standInOn(leadership.server)
+    if (!mayBlock(call)) return leadership.execute(call, standIn)
+    const { gone, hasLeft } = this.#client
+    const leave = (): void => standIn.client.leave()
+    if (hasLeft) leave()
+    gone.addEventListener('abort', leave)
+    return Promise.resolve(leadership.execute(call, standIn)).finally(() =>
+      gone.removeEventListener('abort', leave),
+    )
+  }
+
+  #standInOn(server: ServerState): StandIn {
+    if (this.#standIn?.client.server === server) return this.#standIn
+    this.#standIn?.unwatch()
+    const { link, login } = this.#client
+    const caller = { node: this.#routes.self, id: link.id, remote: link.remote, login, isCutOff: () => false }
+    this.#standIn = new StandIn(server, caller)
+    return this.#standIn
+  }
+
+  /** The time for which a call was blocked does not count towards its deadline. */
+  async #persist(call: Call, first: Attempt, changeCount: number): Promise<readonly Reply[]> {
+    const routes = this.#routes
+    const { time } = routes
+    const forAll = (error: Reply): readonly Reply[] => call.batches.map(() => error)
+    let endMs = time.monotonicMs() + waitMsMax
+    for (let [attempt, since] = [first, changeCount]; ; ) {
+      const outcome = await attempt
+      if (typeof outcome !== 'string') return outcome
+      if (outcome === 'unknown' && mayWrite(call)) return forAll(outcomeUnknown)
+      if (mayBlock(call) && this.#client.hasLeft) return [{ noList: true }]
+      if (mayBlock(call) && attempt instanceof Promise) endMs = time.monotonicMs() + waitMsMax
+      const refusal = time.monotonicMs() >= endMs ? noLeader : await routes.whenChanged(since)
+      if (refusal !== undefined) return forAll(refusal)
+      since = routes.changeCount
+      attempt = this.#attempt(call, this.#client.isReadOnly)
+    }
+  }
+}
+
+function mayWrite({ batches }: Call): boolean {
+  return batches.some(({ requests }) => requests.some(({ command }) => command.access !== 'read'))
+}

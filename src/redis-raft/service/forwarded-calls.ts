@@ -1,0 +1,152 @@
+import type { Time } from '../../base/io/index.ts'
+import type { NodeId } from '../../base/util/index.ts'
+import { type RedisServer, StandIn } from '../../redis/server/index.ts'
+import { type Call, mayBlock } from './call.ts'
+import type { Leadership } from './leadership.ts'
+import { type Message, writeStatus } from './messages.ts'
+
+export interface ForwardedCallsOptions {
+  readonly leadership: Leadership
+  readonly server: Pick<RedisServer, 'loginOf'>
+  readonly time: Time
+  isReachable(node: NodeId): boolean
+}
+
+/** The process of a node that forwards calls. */
+interface Origin {
+  readonly node: NodeId
+  /** No attempt up to this one may begin any more. */
+  fence: number
+  /** By sequence. */
+  readonly attempts: Map<number, Attempt>
+  /** The stand-ins with watches, by the id of their client. */
+  readonly watching: Map<number, StandIn>
+}
+
+interface Attempt {
+  readonly standIn: StandIn
+  /** Ends the RPC that waits for this attempt. */
+  respond: ((response: Uint8Array) => void) | undefined
+  /** Kept if no RPC was waiting for it. */
+  response: Uint8Array | undefined
+  /** When `respond` last changed. */
+  sinceMs: number
+}
+
+/** An RPC gets `pending` after this time, so the origin can tell a blocked call from a lost one. */
+export const pollMs = 1_000
+/** Without a poll for so long, the origin counts as gone, and its blocked client pops nothing. */
+const leaseMs = 2_000
+
+/** The leader's end of forwarding, for one term. */
+export class ForwardedCalls {
+  readonly #options: ForwardedCallsOptions
+  /** By run. */
+  readonly #origins = new Map<number, Origin>()
+
+  constructor(options: ForwardedCallsOptions) {
+    this.#options = options
+  }
+
+  handle({ type, node, run, number, call }: Message): Uint8Array | Promise<Uint8Array> {
+    const origin = this.#origins.get(run) ?? this.#addOrigin(node, run)
+    if (type === 'unwatch') {
+      origin.watching.get(number)?.unwatch()
+      origin.watching.delete(number)
+      return writeStatus('retry')
+    }
+    const attempt = origin.attempts.get(number)
+    if (attempt === undefined) {
+      if (call === undefined) return this.#fence(origin, number)
+      return number <= origin.fence
+        ? writeStatus('retry')
+        : this.#begin(origin, call, { run, sequence: number })
+    }
+    if (type === 'cancel') {
+      attempt.standIn.client.leave()
+      return writeStatus('pending')
+    }
+    if (attempt.response === undefined) return this.#wait(attempt)
+    origin.attempts.delete(number)
+    return attempt.response
+  }
+
+  tick(): void {
+    const nowMs = this.#options.time.monotonicMs()
+    for (const origin of this.#origins.values()) {
+      if (!this.#options.isReachable(origin.node)) dropWatches(origin)
+      for (const [sequence, attempt] of origin.attempts) {
+        const ageMs = nowMs - attempt.sinceMs
+        if (attempt.respond !== undefined) {
+          if (ageMs >= pollMs) this.#respond(attempt, writeStatus('pending'))
+        } else if (ageMs >= leaseMs) {
+          if (attempt.response === undefined) attempt.standIn.client.leave()
+          else origin.attempts.delete(sequence)
+        }
+      }
+    }
+  }
+
+  /** The term has ended. */
+  end(): void {
+    for (const origin of this.#origins.values()) dropWatches(origin)
+  }
+
+  #addOrigin(node: NodeId, run: number): Origin {
+    for (const earlier of this.#origins.values()) if (earlier.node === node) dropWatches(earlier)
+    const origin = { node, fence: 0, attempts: new Map(), watching: new Map() }
+    this.#origins.set(run, origin)
+    return origin
+  }
+
+  /** The attempt or its response was lost. The log tells the origin which, once the attempt can no longer arrive late. */
+  async #fence(origin: Origin, sequence: number): Promise<Uint8Array> {
+    origin.fence = Math.max(origin.fence, sequence)
+    return writeStatus((await this.#options.leadership.barrier()) ? 'fenced' : 'elsewhere')
+  }
+
+  #begin(origin: Origin, call: Call, id: { run: number; sequence: number }): Promise<Uint8Array> {
+    const { leadership } = this.#options
+    // A blocked stand-in may be sent away, so it is never the one with the watches.
+    const isOwn = mayBlock(call)
+    const standIn = (isOwn ? undefined : origin.watching.get(call.clientId)) ?? this.#standIn(origin, call)
+    const attempt: Attempt = { standIn, respond: undefined, response: undefined, sinceMs: 0 }
+    origin.attempts.set(id.sequence, attempt)
+    const response = this.#wait(attempt)
+    const ended = leadership.executeForwarded(call, standIn, id).then((outcome) => {
+      if (standIn.isWatching) origin.watching.set(call.clientId, standIn)
+      else if (!isOwn) origin.watching.delete(call.clientId)
+      attempt.response =
+        typeof outcome === 'string' ? writeStatus(outcome === 'retry' ? 'retry' : 'elsewhere') : outcome
+      if (attempt.respond === undefined) return response
+      origin.attempts.delete(id.sequence)
+      this.#respond(attempt, attempt.response)
+      return response
+    })
+    return Promise.race([response, ended])
+  }
+
+  #standIn({ node }: Origin, { clientId: id, remote, user, isInternal }: Call): StandIn {
+    const { leadership, server, isReachable } = this.#options
+    const login = server.loginOf(user, isInternal)
+    return new StandIn(leadership.server, { node, id, remote, login, isCutOff: () => !isReachable(node) })
+  }
+
+  #wait(attempt: Attempt): Promise<Uint8Array> {
+    this.#respond(attempt, writeStatus('pending'))
+    return new Promise((resolve) => {
+      attempt.respond = resolve
+    })
+  }
+
+  #respond(attempt: Attempt, response: Uint8Array): void {
+    attempt.respond?.(response)
+    attempt.respond = undefined
+    attempt.sinceMs = this.#options.time.monotonicMs()
+  }
+}
+
+function dropWatches({ watching }: Origin): void {
+  for (const standIn of watching.values()) standIn.unwatch()
+  watching.clear()
+}

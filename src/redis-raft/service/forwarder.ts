@@ -1,0 +1,173 @@
+import { sleep, type Time } from '../../base/io/index.ts'
+import { isQuorateError, type NodeId, noNode } from '../../base/util/index.ts'
+import type { NodeRpc } from '../../cluster/rpc/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import type { Group } from '../../replication/groups/index.ts'
+import type { CallResult } from '../log/index.ts'
+import { type Call, type Outcome, waitMsMax } from './call.ts'
+import { pollMs } from './forwarded-calls.ts'
+import { type Message, readResponse, readTarget, type Status, type Target, writeMessage } from './messages.ts'
+
+export interface ForwarderOptions {
+  readonly self: NodeId
+  /** A random id of this process. */
+  readonly run: number
+  readonly rpc: Pick<NodeRpc, 'call'>
+  readonly time: Time
+  /** Undefined while this node has no replica. */
+  group(): Pick<Group<void>, 'leader' | 'term' | 'readBarrier'> | undefined
+  /** The nodes that have one. */
+  replicas(): readonly NodeId[]
+  isReachable(node: NodeId): boolean
+}
+
+interface Attempt extends Target {
+  readonly sequence: number
+  /** This node applies every entry that can name it. */
+  isTraced: boolean
+  /** The log has named it, without its replies. */
+  hasRun: boolean
+  readonly resolve: (outcome: Outcome<readonly Reply[]>) => void
+}
+
+/** A response that takes longer counts as lost. */
+const responseMsMax = 3 * pollMs
+/** The slowest transfer of a large call that is waited for. */
+const bytesPerMs = 5_000
+const retryMs = 50
+
+/** Sends calls to the leader, and finds out what became of them. */
+export class Forwarder {
+  /** Attempts since the start. */
+  count = 0
+  readonly #options: ForwarderOptions
+  /** By sequence. */
+  readonly #attempts = new Map<number, Attempt>()
+  /** The leader as another node has named it, for a node without a replica. */
+  #located: Target | undefined
+
+  constructor(options: ForwarderOptions) {
+    this.#options = options
+  }
+
+  /** The leader, if it is another node and within reach. */
+  target(): Target | undefined {
+    const { self, group, isReachable } = this.#options
+    const { leader = noNode, term = 0 } = group() ?? this.#located ?? {}
+    return leader === noNode || leader === self || !isReachable(leader) ? undefined : { leader, term }
+  }
+
+  /** Asks the replicas for the leader. Errors: `cluster-version-too-low`. */
+  async locate(): Promise<void> {
+    const { rpc, replicas, isReachable } = this.#options
+    for (const replica of replicas().filter(isReachable)) {
+      try {
+        const options = { timeoutMs: responseMsMax + pollMs, isSentOnce: true }
+        const target = readTarget(await rpc.call(replica, this.#message('locate', 0, 0), options))
+        if (target.leader === noNode || target.term < (this.#located?.term ?? 0)) continue
+        this.#located = target
+        for (const attempt of this.#attempts.values()) if (attempt.term < target.term) this.#conclude(attempt)
+        return
+      } catch (error) {
+        if (!isQuorateError(error) || error.code === 'cluster-version-too-low') throw error
+      }
+    }
+  }
+
+  /** One attempt. `gone` cancels it if it is blocked. */
+  send(call: Call, target: Target, gone?: AbortSignal): Promise<Outcome<readonly Reply[]>> {
+    const { promise, resolve, reject } = Promise.withResolvers<Outcome<readonly Reply[]>>()
+    const { leader, term } = target
+    const isTraced = this.#options.group() !== undefined
+    const attempt = { leader, term, sequence: ++this.count, isTraced, hasRun: false, resolve }
+    this.#attempts.set(attempt.sequence, attempt)
+    this.#exchange(attempt, call, gone).catch(reject)
+    if (gone === undefined) return promise
+    const cancel = (): void => void this.#ask(target, this.#message('cancel', term, attempt.sequence))
+    gone.addEventListener('abort', cancel)
+    return promise.finally(() => gone.removeEventListener('abort', cancel))
+  }
+
+  /** Frees the watches of a client. If the message is lost, they go with the term. */
+  unwatch(clientId: number): void {
+    const target = this.target()
+    if (target !== undefined) void this.#ask(target, this.#message('unwatch', target.term, clientId))
+  }
+
+  /** An applied entry names a call. */
+  logged({ run, sequence, replies }: CallResult): void {
+    const attempt = run === this.#options.run ? this.#attempts.get(sequence) : undefined
+    if (attempt === undefined) return
+    attempt.hasRun = true
+    const response = replies.length === 0 ? 'pending' : readResponse(replies)
+    if (typeof response !== 'string') this.#end(attempt, response)
+  }
+
+  /** The log has named all calls of earlier terms that have had effects. */
+  termBegan(term: number): void {
+    for (const attempt of this.#attempts.values()) if (attempt.term < term) this.#conclude(attempt)
+  }
+
+  /** A snapshot replaces entries that may name any attempt. */
+  skipped(): void {
+    for (const attempt of this.#attempts.values()) attempt.isTraced = false
+  }
+
+  stop(): void {
+    for (const attempt of this.#attempts.values()) this.#end(attempt, 'unknown')
+  }
+
+  async #exchange(attempt: Attempt, call: Call, gone: AbortSignal | undefined): Promise<void> {
+    const { time, group } = this.#options
+    const { term, sequence } = attempt
+    const isOpen = (): boolean => this.#attempts.has(sequence)
+    let response = await this.#ask(attempt, this.#message('call', term, sequence, call))
+    let endMs = time.monotonicMs() + waitMsMax
+    while (isOpen()) {
+      if (typeof response !== 'string' || response === 'retry') return this.#end(attempt, response)
+      if (response === 'fenced' && (await this.#catchUp())) return this.#conclude(attempt)
+      if (response === 'pending') endMs = time.monotonicMs() + waitMsMax
+      else if (time.monotonicMs() >= endMs) return this.#end(attempt, 'unknown')
+      else
+        await (group() === undefined ? this.locate().then(() => sleep(time, retryMs)) : sleep(time, retryMs))
+      if (!isOpen()) return
+      if (gone?.aborted === true) void this.#ask(attempt, this.#message('cancel', term, sequence))
+      response = await this.#ask(attempt, this.#message('poll', term, sequence))
+    }
+  }
+
+  /** Resolves with true when this node has applied all that is committed now, or has no replica. */
+  async #catchUp(): Promise<boolean> {
+    try {
+      await this.#options.group()?.readBarrier({ timeoutMs: responseMsMax })
+      return true
+    } catch (error) {
+      if (isQuorateError(error)) return false
+      throw error
+    }
+  }
+
+  async #ask({ leader }: Target, message: Uint8Array): Promise<readonly Reply[] | Status> {
+    const timeoutMs = responseMsMax + message.length / bytesPerMs
+    try {
+      return readResponse(await this.#options.rpc.call(leader, message, { timeoutMs, isSentOnce: true }))
+    } catch (error) {
+      if (isQuorateError(error)) return 'elsewhere'
+      throw error
+    }
+  }
+
+  #message(type: Message['type'], term: number, number: number, call?: Call): Uint8Array {
+    const { self: node, run } = this.#options
+    return writeMessage({ type, node, run, term, number, ...(call && { call }) })
+  }
+
+  /** No further entry will name the attempt. */
+  #conclude(attempt: Attempt): void {
+    this.#end(attempt, attempt.isTraced && !attempt.hasRun ? 'retry' : 'unknown')
+  }
+
+  #end(attempt: Attempt, outcome: Outcome<readonly Reply[]>): void {
+    if (this.#attempts.delete(attempt.sequence)) attempt.resolve(outcome)
+  }
+}

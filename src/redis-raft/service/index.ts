@@ -1,0 +1,18 @@
+/**
+ * service: serves the consistent Redis databases on one node, whether it leads their group, follows it, or has no replica.
+ *
+ * The path of a pipeline: the `ClientStore` of its connection makes a _call_ of it. If this node leads, `Leadership` runs the
+ * call and `UnitWriter` logs the effects. Otherwise the `Forwarder` sends it to the leader, where `ForwardedCalls` receives it.
+ *
+ * Invariants
+ * 1. A reply leaves when all effects that it may show are committed. Without any, a quorum round confirms the leader.
+ * 2. An attempt is sent once, and runs only in the term that it names.
+ * 3. A call is retried only if its last attempt can have no effect. The log decides that: it names each forwarded call in the
+ *    commit unit of its effects, with its replies.
+ * 4. Blocked clients and watches live at the leader. The next leader gets the blocked calls again, and aborts the transactions.
+ * 5. A follower read shows a prefix of the committed log.
+ *
+ * Files in reading order: `call`, `consistent-redis`, `client-store`, `replica`, `leadership`, `unit-writer`, `forwarder`,
+ * `messages`, `forwarded-calls`, `follower-reads`, `group-entry`.
+ */
+export { ConsistentRedis } from './consistent-redis.ts'

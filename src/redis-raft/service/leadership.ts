@@ -1,0 +1,265 @@
+import { type Logger, sleep, type Time } from '../../base/io/index.ts'
+import { emptyBytes, finish, isQuorateError, type Steps, stepsOf } from '../../base/util/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import type { Dataset } from '../../redis/dataset/index.ts'
+import { isReady, type RedisServer, type ServerState, type StandIn } from '../../redis/server/index.ts'
+import type { Group } from '../../replication/groups/index.ts'
+import { type CallResult, LeaderClock, type RedisMachine, type Speculation } from '../log/index.ts'
+import { type Call, type Outcome, waitMsMax, whileValid } from './call.ts'
+import { encodeReplies } from './messages.ts'
+import type { Replica } from './replica.ts'
+import { type Fate, UnitWriter } from './unit-writer.ts'
+
+export interface LeadershipOptions {
+  readonly group: Group<void>
+  readonly machine: RedisMachine
+  readonly replica: Replica
+  readonly server: RedisServer
+  readonly time: Time
+  readonly logger: Logger
+  readonly partBytesMax: number
+  /** See `lagBehind`. */
+  readonly lagMs: number
+}
+
+/** Names a forwarded call in the log. */
+export type CallId = Omit<CallResult, 'replies'>
+
+/** Turns the replies of a call into its result, in the task of its effects. */
+type Conclude<Result> = (replies: readonly Reply[], hasEffects: boolean) => Result | Steps<Result>
+
+/** The rest of a pipeline waits for the next call after this time, so that other clients get their turn. */
+const callMsMax = 20
+/** With larger replies, a forwarded write whose leader fails before it responds ends in OUTCOMEUNKNOWN. */
+const loggedRepliesBytesMax = 256 * 1024
+const expiredCountMax = 200
+const replicasPollMs = 10
+const diskFull: Reply = {
+  error: 'MISCONF The disk is full. Changes are refused until there is space, reads work.',
+}
+
+/** One term of this node as the leader: it executes calls, and holds their replies back until they are safe. */
+export class Leadership implements Speculation {
+  readonly term: number
+  /** For the stand-ins of this term. */
+  readonly server: ServerState
+  isEnded = false
+  readonly #options: LeadershipOptions
+  readonly #writer: UnitWriter
+  readonly #clock: LeaderClock
+  /** Each ends a blocked call. */
+  readonly #blocked = new Set<() => void>()
+  #isSweeping = false
+
+  constructor(options: LeadershipOptions) {
+    const { group, machine, replica, time, lagMs } = options
+    this.#options = options
+    this.term = group.term
+    this.#clock = new LeaderClock({ loggedMs: machine.timeMs, lagMs, wallMs: time.wallMs() })
+    const nowMs = (): number => this.#clock.read(time.wallMs())
+    const betweenCommands = (work: () => void): unknown => this.server.turns.run(work)
+    const writer = new UnitWriter({ ...options, dataset: replica.dataset, nowMs, betweenCommands })
+    this.#writer = writer
+    this.server = options.server.stateOn({
+      databaseOf: replica.databases(({ command }) =>
+        writer.isDiskFull && command.access === 'write' ? diskFull : undefined,
+      ),
+      watch: () => replica.dataset.watch(nowMs),
+      announce: (kind, strings) => writer.add({ notice: { kind, strings } }),
+      peers: {
+        isAlone: () => group.isOnlyVoter,
+        isSharded: () => false,
+        isLoading: () => false,
+        broadcast: () => undefined,
+        waitForReplicas: (count, timeoutMs) => this.#waitForReplicas(count, timeoutMs),
+      },
+    })
+  }
+
+  /** Raft may depose this node before the next tick ends the term here. */
+  get isCurrent(): boolean {
+    const { group } = this.#options
+    return !this.isEnded && group.term === this.term && group.leader === group.nodeId
+  }
+
+  /** Runs a call of a client of this node. */
+  execute(call: Call, standIn: StandIn): Outcome<readonly Reply[]> | Promise<Outcome<readonly Reply[]>> {
+    return this.#execute(call, standIn, (replies) => replies)
+  }
+
+  /** Runs a call of another node. The result is its encoded replies. */
+  async executeForwarded(call: Call, standIn: StandIn, id: CallId): Promise<Outcome<Uint8Array>> {
+    const writer = this.#writer
+    return await this.#execute(call, standIn, function* (replies, hasEffects) {
+      const bytes = yield* encodeReplies(replies, call)
+      const logged = bytes.length <= loggedRepliesBytesMax ? bytes : emptyBytes
+      if (hasEffects) writer.add({ result: { ...id, replies: logged } })
+      return bytes
+    })
+  }
+
+  /** Changes the data for this node itself. Resolves with true when that is committed. */
+  async change(work: (dataset: Dataset) => undefined | Steps<void>): Promise<boolean> {
+    if (this.#writer.isBehind && !(await this.barrier())) return false
+    return (await this.#inTask(this.#change(work))) === true
+  }
+
+  *#change(
+    work: (dataset: Dataset) => undefined | Steps<void>,
+  ): Steps<Outcome<true> | Promise<Outcome<true>>> {
+    if (this.#writer.isDiskFull) return 'retry'
+    this.#setTime()
+    yield* stepsOf(work(this.#options.replica.dataset))
+    yield* this.server.blocking.serve()
+    return this.#whenSafe(true, true)
+  }
+
+  /** Resolves with true when all effects so far are committed, and this node has still led. */
+  async barrier(): Promise<boolean> {
+    return (await this.server.turns.run(() => this.#whenSafe(true, false))) === true
+  }
+
+  tick(): void {
+    if (!this.isCurrent) this.end()
+    this.#writer.tick(this.#options.time.monotonicMs())
+    if (!this.isEnded && !this.#isSweeping) void this.#sweep()
+  }
+
+  /** The effects stay in the dataset until the log shows their fate. */
+  end(): void {
+    this.isEnded = true
+    this.#writer.end()
+    for (const abandon of this.#blocked) abandon()
+  }
+
+  get unitCount(): number {
+    return this.#writer.unitCount
+  }
+
+  committed(): void {
+    this.#writer.committed()
+  }
+
+  rollBack(isLost: boolean): void {
+    this.end()
+    this.#writer.rollBack(isLost ? 'lost' : 'unknown')
+  }
+
+  #execute<Result>(
+    call: Call,
+    standIn: StandIn,
+    conclude: Conclude<Result>,
+  ): Outcome<Result> | Promise<Outcome<Result>> {
+    if (!this.#writer.isBehind)
+      return this.#inTask(this.#run(call, standIn, conclude)) as Outcome<Result> | Promise<Outcome<Result>>
+    return this.barrier().then((isDone) => (isDone ? this.#execute(call, standIn, conclude) : 'retry'))
+  }
+
+  /** A rollback may take the data from under a paused command. Its effects are in no log then. */
+  #inTask<Result>(steps: Steps<Result>): Result | 'retry' | Promise<Awaited<Result> | 'retry'> {
+    return this.server.turns.run(() => whileValid(steps, () => this.isCurrent))
+  }
+
+  *#run<Result>(
+    call: Call,
+    standIn: StandIn,
+    conclude: Conclude<Result>,
+  ): Steps<Outcome<Result> | Promise<Outcome<Result>>> {
+    const before = this.#writer.openBytes
+    const startMs = this.#setTime()
+    const replies = yield* standIn.run(call, () => Math.abs(this.#setTime() - startMs) < callMsMax)
+    if (!isReady(replies)) {
+      this.#writer.flush()
+      return this.#whenUnblocked(standIn, replies, conclude)
+    }
+    const hasEffects = this.#writer.openBytes > before
+    return this.#whenSafe(yield* stepsOf(conclude(replies, hasEffects)), hasEffects)
+  }
+
+  /** The result of a pop must be in the commit unit of its effect, so it cannot wait for the promise. */
+  #whenUnblocked<Result>(
+    standIn: StandIn,
+    replies: Promise<readonly Reply[]>,
+    conclude: Conclude<Result>,
+  ): Promise<Outcome<Result>> {
+    const { promise, resolve } = Promise.withResolvers<Outcome<Result>>()
+    const end = (outcome: () => Outcome<Result> | Promise<Outcome<Result>>): void => {
+      if (this.#blocked.delete(abandon)) resolve(outcome())
+    }
+    const reply = (ready: readonly Reply[], hasEffects: boolean): void =>
+      end(() => this.#whenSafe(finish(conclude(ready, hasEffects)), hasEffects))
+    const { client } = standIn
+    const abandon = (): void => {
+      client.leave()
+      end(() => 'retry')
+    }
+    this.#blocked.add(abandon)
+    standIn.onServed = (served) => reply([served], true)
+    // A client that was sent away must not take that for its timeout.
+    void replies.then((ready) =>
+      client.hasLeft || client.link.isCutOff?.() ? end(() => 'retry') : reply(ready, false),
+    )
+    return promise
+  }
+
+  /** Invariant 1. The commit of a unit that was still open proves the leadership too. */
+  #whenSafe<Result>(result: Result, hasEffects: boolean): Outcome<Result> | Promise<Outcome<Result>> {
+    const { group, time } = this.#options
+    if (!this.isCurrent) return 'retry'
+    const open = this.#writer.flush()
+    const unit = open ?? (this.#writer.isDiskFull ? undefined : this.#writer.inFlight)
+    const needsQuorum = open === undefined && !group.isOnlyVoter
+    if (unit === undefined && !needsQuorum) return result
+    return new Promise((resolve, reject) => {
+      const sinceMs = time.monotonicMs()
+      const settled = (fate: Fate): void =>
+        resolve(fate === 'committed' ? result : fate === 'unknown' && hasEffects ? 'unknown' : 'retry')
+      const wait = (): void => (unit === undefined ? resolve(result) : unit.wait(sinceMs, settled))
+      if (!needsQuorum) wait()
+      else {
+        const failed = (error: unknown): void => (isQuorateError(error) ? resolve('retry') : reject(error))
+        group.confirmLeadership({ timeoutMs: waitMsMax }).then(wait, failed)
+      }
+    })
+  }
+
+  /** Returns the wall clock. */
+  #setTime(): number {
+    const { replica, time } = this.#options
+    const wallMs = time.wallMs()
+    replica.begin(this.#clock.read(wallMs), !this.#writer.isDiskFull)
+    return wallMs
+  }
+
+  /** Active expiry. Clients get a turn between its steps. */
+  async #sweep(): Promise<void> {
+    this.#isSweeping = true
+    while ((await this.#inTask(this.#expireSome())) === false) await this.#options.time.yieldTurn()
+    this.#isSweeping = false
+  }
+
+  /** Returns false if there is more to do. */
+  *#expireSome(): Steps<boolean> {
+    if (this.#writer.isDiskFull || this.#writer.isBehind) return true
+    this.#setTime()
+    const isDone = this.#options.replica.dataset.expireSome(expiredCountMax)
+    yield* this.server.blocking.serve()
+    this.#writer.flush()
+    return isDone
+  }
+
+  /** WAIT. The acknowledged writes of its client are committed. */
+  #waitForReplicas(count: number, timeoutMs: number): number | Promise<number> {
+    const { group, time } = this.#options
+    const { commitIndex } = group.status()
+    const found = (): number =>
+      [...group.status().peers].filter(([id, { match }]) => id !== group.nodeId && match >= commitIndex)
+        .length
+    const endMs = time.monotonicMs() + timeoutMs
+    const poll = (): number | Promise<number> =>
+      found() >= count || time.monotonicMs() >= endMs || this.isEnded
+        ? found()
+        : sleep(time, replicasPollMs).then(poll)
+    return poll()
+  }
+}

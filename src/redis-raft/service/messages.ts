@@ -1,0 +1,160 @@
+/**
+ * The RPCs between a node and the leader. A request is `u8 version | u8 kind | u8 type | u64 node | u53 run | u53 term | u53
+ * number | call?`. The number is the sequence of an attempt, or the id of a client for `unwatch`.
+ *
+ * - call: `u8 flags | u8 database | varint watchCount | u53 client | sized remote | sized name | user | list of (u8 isTransaction
+ *   | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal call, 4 for structured replies.
+ * - user: a list of code units of UTF-16, each a varint; empty for none
+ *
+ * A response is `u8 status`, and for status 0 a list of packed replies. That to `locate` is `u64 leader | u53 term`.
+ */
+import {
+  ByteReader,
+  ByteWriter,
+  latin1FromBytes,
+  type NodeId,
+  QuorateError,
+  type Steps,
+} from '../../base/util/index.ts'
+import { requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
+import {
+  isShortReply,
+  packReply,
+  type Reply,
+  readList,
+  unpackReply,
+  writeInSteps,
+  writeList,
+  writeReply,
+} from '../../redis/codec/index.ts'
+import { replyTooLarge } from '../../redis/commands/index.ts'
+import { isError, Request, replyBytesMax } from '../../redis/server/index.ts'
+import type { Call } from './call.ts'
+
+const types = ['call', 'poll', 'cancel', 'unwatch', 'locate'] as const
+
+export interface Message {
+  readonly type: (typeof types)[number]
+  readonly node: NodeId
+  /** A random id of the sender's process. */
+  readonly run: number
+  readonly term: number
+  readonly number: number
+  readonly call?: Call
+}
+
+/**
+ * - `retry`: the attempt has had no effect, and never will.
+ * - `pending`: it is blocked, or waits for a commit. Poll again.
+ * - `fenced`: it will not run any more, and its effects are committed if it had any.
+ * - `elsewhere`: this node does not know.
+ */
+const statuses = ['retry', 'pending', 'fenced', 'elsewhere'] as const
+export type Status = (typeof statuses)[number]
+
+/** A leader and its term. */
+export interface Target {
+  readonly leader: NodeId
+  readonly term: number
+}
+
+const header = requestOf(rpcKinds.redisCall, new Uint8Array(0))
+
+export function writeMessage({ type, node, run, term, number, call }: Message): Uint8Array {
+  const writer = new ByteWriter(256)
+  writer.raw(header)
+  writer.u8(types.indexOf(type))
+  writer.u64(node)
+  writer.u53(run)
+  writer.u53(term)
+  writer.u53(number)
+  if (call !== undefined) writeCall(writer, call)
+  return writer.view()
+}
+
+/** Errors: `frame-malformed`, `format-unsupported`. */
+export function readMessage(bytes: Uint8Array): Message {
+  const reader = new ByteReader(bytes, rpcHeaderBytes)
+  const type = types[reader.u8()]
+  if (type === undefined) throw new QuorateError('format-unsupported', 'a later build knows this Redis call')
+  const [node, run, term, number] = [reader.u64(), reader.u53(), reader.u53(), reader.u53()]
+  return type === 'call'
+    ? { type, node, run, term, number, call: readCall(reader) }
+    : { type, node, run, term, number }
+}
+
+function writeCall(writer: ByteWriter, call: Call): void {
+  writer.u8(Number(call.version === 3) | (Number(call.isInternal) << 1) | (Number(call.isStructured) << 2))
+  writer.u8(call.databaseNumber)
+  writer.varint(call.watchCount)
+  writer.u53(call.clientId)
+  writer.sizedLatin1(call.remote)
+  writer.sizedLatin1(call.name)
+  writeList(writer, (call.user ?? '').split(''), (unit) => writer.varint(unit.charCodeAt(0)))
+  writeList(writer, call.batches, ({ isTransaction, requests }) => {
+    writer.u8(Number(isTransaction))
+    writeList(writer, requests, ({ args }) => writeList(writer, args, (arg) => writer.sizedLatin1(arg)))
+  })
+}
+
+function readCall(reader: ByteReader): Call {
+  const readString = (): string => latin1FromBytes(reader.sized())
+  const flags = reader.u8()
+  return {
+    version: (flags & 1) === 0 ? 2 : 3,
+    isInternal: (flags & 2) !== 0,
+    isStructured: (flags & 4) !== 0,
+    databaseNumber: reader.u8(),
+    watchCount: reader.varint(),
+    clientId: reader.u53(),
+    remote: readString(),
+    name: readString(),
+    user: readList(reader, () => String.fromCharCode(reader.varint())).join('') || undefined,
+    batches: readList(reader, () => ({
+      isTransaction: reader.u8() === 1,
+      requests: readList(reader, () => new Request(readList(reader, readString))),
+    })),
+  }
+}
+
+/** The response with these replies. The forwarding node passes them on as they are, unless they are errors. */
+export function* encodeReplies(
+  replies: readonly Reply[],
+  { version, isStructured }: Call,
+): Steps<Uint8Array> {
+  const writer = new ByteWriter(64)
+  writer.u8(0)
+  writer.varint(replies.length)
+  for (const reply of replies) {
+    if (isStructured || isError(reply)) packReply(writer, reply)
+    else if (isShortReply([reply])) packReply(writer, { encoded: writeReply(reply, version) })
+    else {
+      const chunks = yield* writeInSteps([reply], version, replyBytesMax)
+      packReply(writer, chunks === undefined ? replyTooLarge : { encoded: chunks.join('') })
+    }
+  }
+  return writer.view()
+}
+
+export function writeStatus(status: Status): Uint8Array {
+  return Uint8Array.of(1 + statuses.indexOf(status))
+}
+
+/** Errors: `frame-malformed`. */
+export function readResponse(bytes: Uint8Array): readonly Reply[] | Status {
+  const reader = new ByteReader(bytes)
+  const status = reader.u8()
+  return status === 0 ? readList(reader, () => unpackReply(reader)) : (statuses[status - 1] ?? 'elsewhere')
+}
+
+export function writeTarget({ leader, term }: Target): Uint8Array {
+  const writer = new ByteWriter(16)
+  writer.u64(leader)
+  writer.u53(term)
+  return writer.view()
+}
+
+export function readTarget(bytes: Uint8Array): Target {
+  const reader = new ByteReader(bytes)
+  return { leader: reader.u64(), term: reader.u53() }
+}

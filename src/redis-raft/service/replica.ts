@@ -1,0 +1,48 @@
+import type { NodeBudget } from '../../base/io/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import { start } from '../../redis/commands/index.ts'
+import { Dataset, type DatasetOwner } from '../../redis/dataset/index.ts'
+import type { Database, Request } from '../../redis/server/index.ts'
+
+interface ReplicaOptions extends Pick<DatasetOwner, 'random' | 'changed'> {
+  hasDatabaseZero(): boolean
+  readonly budget?: NodeBudget | undefined
+}
+
+/** The longest string that a command such as APPEND builds. */
+const stringSizeMax = 64 * 1024 * 1024
+
+/** The data of the consistent databases on this node. */
+export class Replica {
+  readonly dataset: Dataset
+  readonly #owner: DatasetOwner & { nowMs: number; isWritable: boolean; firstDatabase: number }
+  readonly #hasDatabaseZero: () => boolean
+
+  constructor({ random, changed, hasDatabaseZero, budget }: ReplicaOptions) {
+    this.#owner = { nowMs: 0, isWritable: false, firstDatabase: 1, stringSizeMax, random, changed }
+    this.#hasDatabaseZero = hasDatabaseZero
+    this.dataset = new Dataset(this.#owner, Math.floor(random() * 2 ** 32))
+    this.dataset.shareOf = (usualBytes) => budget?.bufferBytesMax(usualBytes) ?? usualBytes
+  }
+
+  /** Sets the time of the next commands, and whether they may delete the expired keys that they meet. */
+  begin(nowMs: number, isWritable: boolean): void {
+    this.#owner.nowMs = nowMs
+    this.#owner.isWritable = isWritable
+    this.#owner.firstDatabase = this.#hasDatabaseZero() ? 0 : 1
+  }
+
+  /** The databases by their numbers. A request runs unless `refusalOf` has an error for it. */
+  databases(refusalOf: (request: Request) => Reply | undefined): (number: number) => Database {
+    const { dataset } = this
+    const databases: Database[] = []
+    return (number) => {
+      databases[number] ??= {
+        start: (request) =>
+          refusalOf(request) ?? start(dataset.keyspace(number), request.args, request.command.data),
+        atOnce: (run) => dataset.transact(run),
+      }
+      return databases[number]
+    }
+  }
+}

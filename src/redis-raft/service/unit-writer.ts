@@ -1,0 +1,238 @@
+import { type Logger, sleep, type Time } from '../../base/io/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
+import type { Dataset, Effects } from '../../redis/dataset/index.ts'
+import type { Group } from '../../replication/groups/index.ts'
+import { type LogRecord, partsOf, type RedisMachine } from '../log/index.ts'
+import { waitMsMax } from './call.ts'
+
+export interface UnitWriterOptions {
+  readonly group: Pick<Group<void>, 'propose' | 'term'>
+  readonly machine: RedisMachine
+  readonly dataset: Dataset
+  readonly time: Time
+  readonly logger: Logger
+  readonly partBytesMax: number
+  /** The time of the databases. */
+  nowMs(): number
+  /** Runs `work` while no command is paused. */
+  betweenCommands(work: () => void): unknown
+}
+
+/** `lost`: it is in no log. `unknown`: it may be committed, now or later. */
+export type Fate = 'committed' | 'lost' | 'unknown'
+
+/** Effects, notices and results that take effect together, and the calls that wait for that. */
+export class CommitUnit {
+  readonly items: (Effects | LogRecord)[] = []
+  /** An estimate of the size of `items`. */
+  bytes = 0
+  #fate: Fate | undefined
+  #waiting: { readonly sinceMs: number; readonly settled: (fate: Fate) => void }[] = []
+
+  /** Calls back once: with the fate, or with `unknown` when `expire` has passed `sinceMs`. */
+  wait(sinceMs: number, settled: (fate: Fate) => void): void {
+    if (this.#fate === undefined) this.#waiting.push({ sinceMs, settled })
+    else settled(this.#fate)
+  }
+
+  get waitingCount(): number {
+    return this.#waiting.length
+  }
+
+  settle(fate: Fate): void {
+    this.#fate ??= fate
+    for (const { settled } of this.#waiting.splice(0)) settled(fate)
+  }
+
+  expire(beforeMs: number): void {
+    const late = this.#waiting.filter(({ sinceMs }) => sinceMs < beforeMs)
+    if (late.length > 0) this.#waiting = this.#waiting.filter(({ sinceMs }) => sinceMs >= beforeMs)
+    for (const { settled } of late) settled('unknown')
+  }
+
+  *records(): Iterable<LogRecord> {
+    for (const item of this.items) {
+      if ('undo' in item) for (const effects of item.chunks()) yield { effects }
+      else yield item
+    }
+  }
+
+  undo(): void {
+    for (const item of this.items.toReversed()) if ('undo' in item) item.undo()
+  }
+}
+
+/** Group commit: a unit waits so long for more calls, or until it has so many. */
+const gatherMsMax = 1
+const gatheredCountMax = 128
+/** New calls wait while so many bytes do. */
+const openBytesMax = 16 * 1024 * 1024
+const retryMs = 200
+/** In a cluster, a leader with a full disk hands over sooner than that. */
+const fullDiskAttemptsMax = 5
+const recordBytes = 32
+
+/** Logs the effects of one term. One commit unit is in flight, while the next one is open. */
+export class UnitWriter {
+  /** Writes are refused until an empty unit gets through. */
+  isDiskFull = false
+  readonly #options: UnitWriterOptions
+  readonly #term: number
+  #open = new CommitUnit()
+  #inFlight: CommitUnit | undefined
+  #isWriting = false
+  #isEnded = false
+
+  constructor(options: UnitWriterOptions) {
+    this.#options = options
+    this.#term = options.group.term
+  }
+
+  /** Rises with each effect and notice, until the end of the task. */
+  get openBytes(): number {
+    return this.#open.bytes + this.#options.dataset.pendingBytes
+  }
+
+  get isBehind(): boolean {
+    return this.openBytes > openBytesMax
+  }
+
+  get unitCount(): number {
+    return Number(this.#inFlight !== undefined) + Number(this.#hasChanges)
+  }
+
+  get inFlight(): CommitUnit | undefined {
+    return this.#inFlight
+  }
+
+  get #hasChanges(): boolean {
+    return this.#options.dataset.isDirty || this.#open.items.length > 0
+  }
+
+  /** The open unit if there are changes for it, and then it will be written. */
+  flush(): CommitUnit | undefined {
+    if (!this.#hasChanges) return undefined
+    if (!this.#isWriting) void this.#write()
+    return this.#open
+  }
+
+  /** A notice keeps its place among the effects. */
+  add(record: LogRecord): void {
+    if ('notice' in record) this.#cut()
+    this.#open.items.push(record)
+    this.#open.bytes += recordBytes + bytesOf(record)
+  }
+
+  /** The unit in flight is applied. */
+  committed(): void {
+    const unit = this.#inFlight
+    this.#inFlight = undefined
+    this.isDiskFull = false
+    unit?.settle('committed')
+  }
+
+  tick(nowMs: number): void {
+    this.#inFlight?.expire(nowMs - waitMsMax)
+    this.#open.expire(nowMs - waitMsMax)
+  }
+
+  /** Nothing more is proposed. The unit in flight may still be committed. */
+  end(): void {
+    this.#isEnded = true
+    this.#open.settle('lost')
+  }
+
+  rollBack(fate: Fate): void {
+    this.#cut()
+    const [open, inFlight] = [this.#open, this.#inFlight]
+    this.#open = new CommitUnit()
+    this.#inFlight = undefined
+    open.undo()
+    inFlight?.undo()
+    inFlight?.settle(fate)
+    open.settle('lost')
+  }
+
+  #cut(): void {
+    const { dataset } = this.#options
+    if (!dataset.isDirty) return
+    this.#open.bytes += dataset.pendingBytes
+    this.#open.items.push(dataset.seal())
+  }
+
+  async #write(): Promise<void> {
+    this.#isWriting = true
+    while (!this.#isEnded && (this.#hasChanges || this.isDiskFull)) {
+      await this.#gather()
+      let parts: Iterable<Uint8Array> = []
+      await this.#options.betweenCommands(() => {
+        if (!this.#isEnded) parts = this.#seal()
+      })
+      for (const part of parts) if (!(await this.#propose(part))) break
+    }
+    this.#isWriting = false
+  }
+
+  /** A durable write costs as much CPU time as dozens of requests, and clients send the next one when they have a reply. */
+  async #gather(): Promise<void> {
+    const { time } = this.#options
+    const untilMs = time.monotonicMs() + gatherMsMax
+    for (let before = -1; this.#open.waitingCount > before; ) {
+      before = this.#open.waitingCount
+      await time.yieldTurn()
+      if (this.#open.waitingCount >= gatheredCountMax || time.monotonicMs() >= untilMs) return
+    }
+  }
+
+  #seal(): Iterable<Uint8Array> {
+    const { machine, dataset, partBytesMax, nowMs } = this.#options
+    this.#cut()
+    const unit = this.#open
+    this.#open = new CommitUnit()
+    this.#inFlight = unit
+    const head = {
+      term: this.#term,
+      sequence: machine.sequence + 1,
+      timeMs: nowMs(),
+      checksum: dataset.checksum,
+    }
+    return partsOf(unit.records(), { ...head, partBytesMax })
+  }
+
+  /** Resolves with true when the part is applied. It may be in the log twice, and counts once. */
+  async #propose(part: Uint8Array): Promise<boolean> {
+    const { group, machine, time } = this.#options
+    const sequence = machine.sequence + 1
+    let mayBeLogged = false
+    for (let attempt = 1; !this.#isEnded && machine.sequence < sequence; attempt++) {
+      try {
+        await group.propose(part, { timeoutMs: waitMsMax })
+        break
+      } catch (error) {
+        if (!isQuorateError(error)) throw error
+        if (error.code === 'stopped') this.end()
+        if (this.#isEnded) break
+        mayBeLogged ||= error.code === 'outcome-unknown'
+        await sleep(time, retryMs)
+        if (error.code !== 'disk-full' || mayBeLogged || attempt < fullDiskAttemptsMax) continue
+        await this.#options.betweenCommands(() => this.#giveUp())
+        return false
+      }
+    }
+    return !this.#isEnded
+  }
+
+  /** Reads can go on when no effects wait for the disk. */
+  #giveUp(): void {
+    if (this.#isEnded) return
+    if (!this.isDiskFull) this.#options.logger.log('warn', 'redis-disk-full', {})
+    this.isDiskFull = true
+    this.rollBack('lost')
+    this.#options.machine.noteRollBack()
+  }
+}
+
+function bytesOf(record: LogRecord): number {
+  if ('notice' in record) return record.notice.strings.reduce((sum, text) => sum + text.length, 0)
+  return 'result' in record ? record.result.replies.length : record.effects.length
+}

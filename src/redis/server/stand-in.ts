@@ -1,0 +1,120 @@
+import { isSteps, type NodeId, type Steps } from '../../base/util/index.ts'
+import { type Reply, sizeOfReply } from '../codec/index.ts'
+import { Client, type ServerState } from './client.ts'
+import { Executor } from './executor.ts'
+import type { Login } from './login.ts'
+import type { Request } from './request.ts'
+import { type Batch, isReady, ok, type Replies, type Work, watchBroken } from './store.ts'
+
+/** A pipeline, with the state of the connection that its commands depend on. */
+export interface PipelineCall {
+  readonly batches: readonly Batch[]
+  readonly databaseNumber: number
+  readonly version: 2 | 3
+  /** The name of the client. */
+  readonly name: string
+  /** The WATCH requests of the client that still count. */
+  readonly watchCount: number
+}
+
+/** The client that a stand-in acts for. */
+export interface Caller {
+  readonly node: NodeId
+  readonly id: number
+  readonly remote: string
+  readonly login: Login
+  isCutOff(): boolean
+}
+
+/** The rest of a pipeline waits for the next call when the replies have this size. */
+const repliesBytesMax = 4 * 1024 * 1024
+/** A pause reads the clock, which costs a tenth of a GET. */
+const quickPerStep = 16
+const nothing = (): void => undefined
+
+/** Runs the pipelines of one client on the consistent databases, on the node that executes them. */
+export class StandIn {
+  readonly client: Client
+  /** Called in the task in which the blocked request of `run` gets an element. */
+  onServed: (reply: Reply) => void = nothing
+  readonly #executor: Executor
+  #watchCount = 0
+
+  constructor(server: ServerState, { node, id, remote, login, isCutOff }: Caller) {
+    const served = (reply: Reply): void => this.onServed(reply)
+    const link = { node, id, remote, isCutOff, served, push: nothing, close: nothing, measure: () => true }
+    this.client = new Client(server, link, login)
+    this.#executor = new Executor(this.client)
+  }
+
+  get isWatching(): boolean {
+    return this.#watchCount > 0
+  }
+
+  /**
+   * The replies to the first batches, one each. A promise if the only batch has blocked. `goesOn` is called between batches, and
+   * ends the run if it returns false.
+   */
+  *run(call: PipelineCall, goesOn: () => boolean): Steps<Replies> {
+    const { client } = this
+    const { blocking } = client.server
+    client.databaseNumber = call.databaseNumber
+    client.version = call.version
+    client.name = call.name
+    const all: Reply[] = []
+    let [bytes, quickCount] = [0, 0]
+    for (const batch of call.batches) {
+      const work = this.#start(batch, call.watchCount)
+      const replies = isSteps(work) ? yield* work : work
+      if (batch.isTransaction && this.isWatching) this.unwatch()
+      if (blocking.isDue) yield* blocking.serve()
+      if (!isReady(replies)) return replies
+      if (all.push(replies[0] as Reply) === call.batches.length) break
+      bytes += sizeOfReply(replies[0] as Reply, repliesBytesMax)
+      if (bytes >= repliesBytesMax) break
+      if (isQuick(batch) && ++quickCount < quickPerStep) continue
+      quickCount = 0
+      yield
+      if (!goesOn()) break
+    }
+    return all
+  }
+
+  unwatch(): void {
+    this.#watchCount = 0
+    this.#executor.unwatch()
+  }
+
+  /** The counts of the watches differ if another leader has taken one, and then changes may have gone unnoticed. */
+  #start(batch: Batch, watchCount: number): Work {
+    const { requests, isTransaction } = batch
+    if (isTransaction) {
+      if (watchCount === 0 && this.isWatching) this.unwatch()
+      if (watchCount !== this.#watchCount) return [watchBroken]
+    } else if (requests[0]?.command.name === 'WATCH') return this.#watch(requests[0], watchCount)
+    const shortage = this.#shortageFor(requests)
+    if (shortage === undefined) return this.#executor.start(batch)
+    return [
+      isTransaction ? { error: `EXECABORT Transaction discarded because of: ${shortage.error}` } : shortage,
+    ]
+  }
+
+  #watch({ args }: Request, watchCount: number): Work {
+    if (watchCount === 0) this.unwatch()
+    if (watchCount !== this.#watchCount) return [ok]
+    this.#watchCount++
+    return this.#executor.watch(args.slice(1))
+  }
+
+  #shortageFor(requests: readonly Request[]): { readonly error: string } | undefined {
+    for (const { command, args } of requests) {
+      const shortage = command.access === 'write' ? this.client.shortageFor(args) : undefined
+      if (shortage !== undefined) return shortage
+    }
+    return undefined
+  }
+}
+
+function isQuick({ requests, isTransaction }: Batch): boolean {
+  return !isTransaction && requests[0]?.command.isQuick === true
+}
