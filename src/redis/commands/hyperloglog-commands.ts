@@ -1,6 +1,14 @@
-import { latin1FromBytes, type Steps } from '../../base/util/index.ts'
+import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type Command, ok } from './command.ts'
+import { type Command, ok, type Refusal } from './command.ts'
+import {
+  encode,
+  encodeEarly,
+  hasRedisEncoding,
+  mergeInto,
+  registerCount,
+  runMax,
+} from './hyperloglog-encoding.ts'
 import type { Keyspace } from './keyspace.ts'
 import { distinct } from './set-commands.ts'
 
@@ -10,22 +18,11 @@ import { distinct } from './set-commands.ts'
  *
  * Source: Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches", algorithm 6.
  */
-const registerCount = 16_384
 const indexBits = 14n
-/** The bits of a hash without its index. */
-const runMax = 50
 
 const mask = 2n ** 64n - 1n
 const factor = 0xc6a4a7935bd1e995n
 const seed = 0xadc83b19n
-
-/** The sparse encoding: this mark, then `u16 index | u8 run` for each register that is not 0. */
-const sparseMark = 'HYLLf'
-/** The dense encoding: this mark, then a byte for each register. */
-const denseMark = 'HYLLa'
-const sparseCountMax = registerCount / 3
-
-const notValid: Reply = { error: 'WRONGTYPE Key is not a valid HyperLogLog string value.' }
 
 export const hyperLogLogCommands: Readonly<Record<string, Command>> = {
   PFADD: { keys: [1, 1, 1], type: 'string', isWrite: true, arity: -2, run: add },
@@ -35,7 +32,7 @@ export const hyperLogLogCommands: Readonly<Record<string, Command>> = {
     arity: -2,
     *run(keyspace, keys) {
       const registers = yield* merged(keyspace, keys)
-      return registers === undefined ? notValid : estimate(registers)
+      return 'error' in registers ? registers : estimate(registers)
     },
   },
   PFMERGE: {
@@ -45,8 +42,8 @@ export const hyperLogLogCommands: Readonly<Record<string, Command>> = {
     arity: -2,
     *run(keyspace, keys) {
       const registers = yield* merged(keyspace, keys)
-      if (registers === undefined) return notValid
-      keyspace.setString(keys[0] as string, write(registers), 'keep')
+      if ('error' in registers) return registers
+      save(keyspace, keys[0] as string, registers)
       return ok
     },
   },
@@ -54,7 +51,7 @@ export const hyperLogLogCommands: Readonly<Record<string, Command>> = {
 
 function* add(keyspace: Keyspace, [key = '', ...elements]: readonly string[]): Steps<Reply> {
   const registers = yield* merged(keyspace, [key])
-  if (registers === undefined) return notValid
+  if ('error' in registers) return registers
   let isChanged = keyspace.typeOf(key) === undefined
   for (const element of elements) {
     const { index, run } = registerOf(yield* hashOf(element))
@@ -62,41 +59,26 @@ function* add(keyspace: Keyspace, [key = '', ...elements]: readonly string[]): S
     registers[index] = run
     isChanged = true
   }
-  if (isChanged) keyspace.setString(key, write(registers), 'keep')
+  if (isChanged) save(keyspace, key, registers)
   return Number(isChanged)
 }
 
-/** The union of the sketches at the keys. Undefined if a key holds another string. */
-function* merged(keyspace: Keyspace, keys: readonly string[]): Steps<Uint8Array | undefined> {
+/** The union of the sketches at the keys. */
+function* merged(keyspace: Keyspace, keys: readonly string[]): Steps<Uint8Array | Refusal> {
   const registers = new Uint8Array(registerCount)
-  const raise = (index: number, run: number): void => {
-    // A client can have written anything there.
-    if (run <= runMax + 1 && (registers[index] ?? run) < run) registers[index] = run
-  }
   for (const key of yield* distinct(keys)) {
     yield
-    const value = keyspace.string(key) ?? sparseMark
-    const at = sparseMark.length
-    if (value.startsWith(sparseMark)) {
-      for (let i = at; i < value.length; i += 3) {
-        raise(value.charCodeAt(i) * 256 + value.charCodeAt(i + 1), value.charCodeAt(i + 2))
-      }
-    } else if (value.startsWith(denseMark)) {
-      for (let i = at; i < value.length; i++) raise(i - at, value.charCodeAt(i))
-    } else return undefined
+    const value = keyspace.string(key)
+    const refusal = value === undefined ? undefined : mergeInto(registers, value)
+    if (refusal !== undefined) return refusal
   }
   return registers
 }
 
-function write(registers: Uint8Array): string {
-  let [value, count] = [sparseMark, 0]
-  for (let index = 0; index < registerCount; index++) {
-    const run = registers[index] as number
-    if (run === 0) continue
-    if (++count > sparseCountMax) return denseMark + latin1FromBytes(registers)
-    value += String.fromCharCode(index >> 8, index & 255, run)
-  }
-  return value
+/** Another writer can be a member with an earlier release, which cannot read Redis' encoding. */
+function save(keyspace: Keyspace, key: string, registers: Uint8Array): void {
+  const isLikeRedis = keyspace.isOnlyWriter || hasRedisEncoding(keyspace.string(key) ?? '')
+  keyspace.setString(key, isLikeRedis ? encode(registers) : encodeEarly(registers), 'keep')
 }
 
 function registerOf(hash: bigint): { readonly index: number; readonly run: number } {

@@ -1,0 +1,116 @@
+/**
+ * The registers of a HyperLogLog as a string. Redis' encodings let it move between Redis and Quorate:
+ *
+ *     string = "HYLL" u8 encoding, 3 unused bytes, u64 cached count, (dense | sparse)
+ *     dense  = 6 bits for each register, the lowest bit first
+ *     sparse = (00LLLLLL: L + 1 zeros | 01LLLLLL LLLLLLLL: L + 1 zeros | 1VVVVVLL: L + 1 times V + 1)*
+ *
+ * Earlier releases of Quorate know only their own: "HYLLf" (u16 index, u8 run)*, or "HYLLa" and a byte for each register.
+ *
+ * Source: hyperloglog.c of Redis 7.4.
+ */
+import { latin1FromBytes } from '../../base/util/index.ts'
+import type { Refusal } from './command.ts'
+
+export const registerCount = 16_384
+/** The bits of a hash without its index. */
+export const runMax = 50
+
+const [denseMark, sparseMark, earlySparseMark, earlyDenseMark] = ['HYLL\0', 'HYLL\x01', 'HYLLf', 'HYLLa']
+/** The top bit says that no count is cached. */
+const headerRest = `${'\0'.repeat(10)}\x80`
+const headerSize = 16
+const denseSize = (registerCount * 6) / 8
+/** Redis' default of `hll-sparse-max-bytes`. */
+const sparseSizeMax = 3_000
+const sparseRunMax = 32
+const earlySparseCountMax = registerCount / 3
+
+const notValid: Refusal = { error: 'WRONGTYPE Key is not a valid HyperLogLog string value.' }
+const corrupted: Refusal = { error: 'INVALIDOBJ Corrupted HLL object detected' }
+
+/** Raises each of `registers` to that of the string. Returns the error for a string that is no HyperLogLog. */
+export function mergeInto(registers: Uint8Array, value: string): Refusal | undefined {
+  const raise = (index: number, run: number): void => {
+    // A client can have written anything there.
+    if (run <= runMax + 1 && (registers[index] ?? run) < run) registers[index] = run
+  }
+  const at = earlySparseMark.length
+  if (value.startsWith(earlySparseMark)) {
+    for (let i = at; i < value.length; i += 3)
+      raise(value.charCodeAt(i) * 256 + value.charCodeAt(i + 1), value.charCodeAt(i + 2))
+  } else if (value.startsWith(earlyDenseMark)) {
+    for (let i = at; i < value.length; i++) raise(i - at, value.charCodeAt(i))
+  } else if (value.startsWith(denseMark) && value.length === headerSize + denseSize) {
+    for (let index = 0; index < registerCount; index++) {
+      const first = headerSize + ((index * 6) >> 3)
+      raise(index, ((value.charCodeAt(first) | (value.charCodeAt(first + 1) << 8)) >> ((index * 6) & 7)) & 63)
+    }
+  } else if (value.startsWith(sparseMark) && value.length >= headerSize) {
+    return readSparse(value, raise) ? undefined : corrupted
+  } else return notValid
+  return undefined
+}
+
+/** Returns whether it has exactly all registers. */
+function readSparse(value: string, raise: (index: number, run: number) => void): boolean {
+  let [at, index] = [headerSize, 0]
+  while (at < value.length && index < registerCount) {
+    const code = value.charCodeAt(at++)
+    if (code < 0x40) index += code + 1
+    else if (code < 0x80) index += (((code & 0x3f) << 8) | value.charCodeAt(at++)) + 1
+    else for (let i = 0; i <= (code & 3); i++) raise(index++, ((code >> 2) & 31) + 1)
+  }
+  return at === value.length && index === registerCount
+}
+
+export function hasRedisEncoding(value: string): boolean {
+  return value.startsWith(denseMark) || value.startsWith(sparseMark)
+}
+
+/** A HyperLogLog of an earlier release in Redis' encoding. Every other string stays as it is. */
+export function inRedisEncoding(value: string): string {
+  const isEarly = value.startsWith(earlySparseMark) || value.startsWith(earlyDenseMark)
+  if (!isEarly || value.length > earlyDenseMark.length + registerCount) return value
+  const registers = new Uint8Array(registerCount)
+  mergeInto(registers, value)
+  return encodeEarly(registers) === value ? encode(registers) : value
+}
+
+export function encode(registers: Uint8Array): string {
+  return encodeSparse(registers) ?? encodeDense(registers)
+}
+
+function encodeSparse(registers: Uint8Array): string | undefined {
+  const codes: number[] = []
+  for (let index = 0, count = 1; index < registerCount; index += count) {
+    const run = registers[index] as number
+    for (count = 1; registers[index + count] === run && (run === 0 || count < 4); ) count++
+    if (run > 0) codes.push(0x80 | ((run - 1) << 2) | (count - 1))
+    else if (count <= 64) codes.push(count - 1)
+    else codes.push(0x40 | ((count - 1) >> 8), (count - 1) & 255)
+    if (run > sparseRunMax || headerSize + codes.length > sparseSizeMax) return undefined
+  }
+  return sparseMark + headerRest + String.fromCharCode(...codes)
+}
+
+function encodeDense(registers: Uint8Array): string {
+  const bytes = new Uint8Array(denseSize)
+  for (let index = 0, at = 0; index < registerCount; index += 4) {
+    let bits = 0
+    for (let i = 0; i < 4; i++) bits |= (registers[index + i] as number) << (6 * i)
+    for (let i = 0; i < 3; i++) bytes[at++] = bits >> (8 * i)
+  }
+  return denseMark + headerRest + latin1FromBytes(bytes)
+}
+
+export function encodeEarly(registers: Uint8Array): string {
+  let [value, count] = [earlySparseMark, 0]
+  for (let index = 0; index < registerCount; index++) {
+    const run = registers[index] as number
+    if (run === 0) continue
+    if (++count > earlySparseCountMax) return earlyDenseMark + latin1FromBytes(registers)
+    value += String.fromCharCode(index >> 8, index & 255, run)
+  }
+  return value
+}
