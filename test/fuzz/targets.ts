@@ -8,6 +8,7 @@ import { kvTargets } from './kv-targets.ts'
 import { luaTargets } from './lua-targets.ts'
 import { peerTargets } from './peer-targets.ts'
 import { raftTargets } from './raft-targets.ts'
+import { rdbTargets } from './rdb-targets.ts'
 import { redisPeerTargets } from './redis-peer-targets.ts'
 import { redisTargets } from './redis-targets.ts'
 import type { FuzzTarget } from './target.ts'
@@ -28,6 +29,7 @@ export async function allTargets(): Promise<readonly FuzzTarget[]> {
     ...redisTargets(),
     ...redisPeerTargets(),
     ...luaTargets(),
+    ...rdbTargets(),
     ...(await diskTargets()),
   ]
 }

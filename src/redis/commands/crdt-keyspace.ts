@@ -121,6 +121,10 @@ export class CrdtKeyspace implements Keyspace {
     return this.uses.idleSeconds(key)
   }
 
+  setUse(key: string, idleSeconds: number, frequency: number | undefined): void {
+    this.uses.set(key, idleSeconds, frequency)
+  }
+
   /** Deletes a key, also one that has expired. */
   *evict(key: string): Steps<void> {
     const crdtKey = this.#data.key(key)

@@ -3,6 +3,7 @@ import type { Reply } from '../codec/index.ts'
 import { bitCommands } from './bit-commands.ts'
 import { bitFieldCommands } from './bit-field-commands.ts'
 import { type Command, errors } from './command.ts'
+import { dumpCommands } from './dump-commands.ts'
 import { geoCommands } from './geo-commands.ts'
 import { keysOfSearch } from './geo-requests.ts'
 import { hashCommands } from './hash-commands.ts'
@@ -51,6 +52,7 @@ const commands: ReadonlyMap<string, Command> = new Map(
     ...objectCommands,
     ...hyperLogLogCommands,
     ...versionCommands,
+    ...dumpCommands,
   }),
 )
 

@@ -30,3 +30,17 @@ test('a key that is named very often is read once', (t) => {
   assert.equal(member.run('PFCOUNT', ...Array.from({ length: 1_000 }, () => 'a')), ':2')
   assert.equal(reads.mock.callCount(), 1)
 })
+
+test('the string is that of Redis, unless a member with an earlier release could read it', () => {
+  const ofRedis = `HYLL\x01${'\0'.repeat(10)}\x80\x60\xf3\x80\x50\xb1\x84\x4b\xfb\x80\x42\x5a`
+  const member = new Member()
+  member.run('PFADD', 'alone', 'a', 'b', 'c')
+  assert.equal(member.reply('GET', 'alone'), ofRedis)
+  member.isOnlyWriter = false
+  member.run('PFADD', 'shared', 'a', 'b', 'c')
+  assert.match(member.reply('GET', 'shared') as string, /^HYLLf/)
+  assert.equal(member.run('PFCOUNT', 'shared', 'alone'), ':3')
+  assert.equal(member.reply('DUMP', 'shared'), member.reply('DUMP', 'alone'))
+  member.run('APPEND', 'alone', 'x')
+  assert.equal(member.run('PFCOUNT', 'alone'), '-INVALIDOBJ Corrupted HLL object detected')
+})

@@ -29,6 +29,15 @@ export class KeyUses {
     this.#data.use(key, ~(((this.#second() / 60) << 8) | counter))
   }
 
+  /** An idle time reaches back to the node's first request at most. */
+  set(key: string, idleSeconds: number, frequency: number = this.frequency(key)): void {
+    const second = this.#second()
+    this.#data.use(
+      key,
+      this.lfu === undefined ? Math.max(0, second - idleSeconds) : ~(((second / 60) << 8) | frequency),
+    )
+  }
+
   idleSeconds(key: string): number {
     const use = this.#data.lastUse(key)
     return Math.max(0, this.#second() - (use < 0 ? (~use >> 8) * 60 : use))

@@ -80,6 +80,8 @@ export interface Keyspace {
   peekType(key: string): TypeName | undefined
   /** The time since the key's last access on this node, or since the node's first request. */
   idleSeconds(key: string): number
+  /** Sets what this node knows of the accesses to a key that exists. */
+  setUse(key: string, idleSeconds: number, frequency: number | undefined): void
   /** Undefined if the key does not exist. This is no access. */
   describe?(key: string): KeySample | undefined
   /** Whether the key exists for a competing client. Where clocks decide, it does until its expiry plus the clock-skew margin. */

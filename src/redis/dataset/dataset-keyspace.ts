@@ -129,6 +129,10 @@ export class DatasetKeyspace implements Keyspace {
     return Math.floor((this.describe(key)?.idleMs ?? 0) / 1_000)
   }
 
+  setUse(key: string, idleSeconds: number, frequency: number | undefined): void {
+    this.#usage.set(this.#live(key) as Entry, idleSeconds, frequency)
+  }
+
   isTaken(key: string): boolean {
     return this.#live(key) !== undefined
   }

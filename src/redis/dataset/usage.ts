@@ -39,6 +39,11 @@ export class Usage {
     entry.usedAt = this.#tick()
   }
 
+  set(entry: Entry, idleSeconds: number, frequency: number = entry.frequency): void {
+    entry.usedAt = (this.#tick() - Math.min((idleSeconds * 1_000) / tickMs, 2 ** 30)) | 0
+    entry.frequency = frequency
+  }
+
   describe(key: string, entry: Entry): KeySample {
     return {
       key,

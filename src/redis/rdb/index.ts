@@ -18,6 +18,6 @@
  */
 export type { Field, Group, Part, StreamValue, Value, ValueType } from './format.ts'
 export { Input } from './input.ts'
-export { dumpLibraries, dumpValue, openPayload, readLibraries, readPayload } from './payload.ts'
+export { dumpLibraries, dumpValue, openPayload, type Payload, readLibraries, readPayload } from './payload.ts'
 export { type FileItem, isRdbFile, readFile } from './read-file.ts'
 export { FileWriter, writeKey } from './write-file.ts'

@@ -69,7 +69,9 @@ export function* listpackItems(bytes: Uint8Array): Items {
   for (let first = cursor.u8(); first !== endMark; first = cursor.u8()) {
     const start = cursor.at - 1
     const item = listpackItem(cursor, first)
-    cursor.skip(backwardSizeBytes(cursor.at - start))
+    const size = cursor.at - start
+    // Later versions take one byte less for 2^14 - 1 and its like. Then the first byte is not 0.
+    cursor.skip(backwardSizeBytes(bytes[cursor.at] === 0 ? size : size - Number(size > 128)))
     count++
     yield item
   }
@@ -85,7 +87,7 @@ function listpackItem(cursor: Cursor, first: number): string {
   return first === 0xf0 ? cursor.string(cursor.u32()) : cursor.integer(listpackIntegers[first])
 }
 
-/** Seven bits fit into a byte, but Redis takes the next size one number early. */
+/** Seven bits fit into a byte, but Redis 7.0 takes the next size one number early. */
 export function backwardSizeBytes(size: number): number {
   return size < 128 ? 1 : size < 2 ** 14 - 1 ? 2 : size < 2 ** 21 - 1 ? 3 : size < 2 ** 28 - 1 ? 4 : 5
 }

@@ -8,7 +8,7 @@ import { writeLibrary } from './write-file.ts'
 import { codeOf, versionFor, writeValue } from './write-value.ts'
 
 /** A payload with a known version and the right checksum. */
-interface Payload {
+export interface Payload {
   readonly body: Uint8Array
   readonly version: number
 }

@@ -9,7 +9,7 @@ const cases: readonly (readonly [request: string, answer: string | RegExp])[] = 
   ['SELECT 1', '-ERR DB index is out of range'],
   ['LOLWUT', /Redis ver\. 7/],
   ['MODULE LIST', '*0'],
-  ...'ASKING,BGREWRITEAOF,DEBUG SLEEP 1,FAILOVER,MODULE LOAD x,PFDEBUG GETREG k,PFSELFTEST,PSYNC ? -1,REPLICAOF NO ONE,SLAVEOF h 1'
+  ...'ASKING,BGREWRITEAOF,DEBUG SLEEP 1,FAILOVER,MIGRATE h 1 k 0 1,MODULE LOAD x,PFDEBUG GETREG k,PFSELFTEST,PSYNC ? -1,REPLICAOF NO ONE,SLAVEOF h 1'
     .split(',')
     .map((request) => [request, /^-ERR [A-Z]+ is refused: /] as const),
   ['OBJECT HELP', /^\*11 \+OBJECT <subcommand>/],

@@ -1,0 +1,118 @@
+/** Converts between the keys of a keyspace and the values of `redis/rdb`. */
+import { eachInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
+import { consumerField, deliveryField, encodeDelivery, type StreamEntry } from '../crdt/index.ts'
+import type { Group, Part, StreamValue, Value } from '../rdb/index.ts'
+import { inRedisEncoding } from './hyperloglog-encoding.ts'
+import type { Keyspace } from './keyspace.ts'
+import { pack, saveState, stateOf, unpack } from './stream.ts'
+import { groupState, saveGroup } from './stream-groups.ts'
+import { readId, showId } from './stream-ids.ts'
+
+const never = Number.POSITIVE_INFINITY
+
+/** The value of a key, which later changes leave alone. It shares its strings with the keyspace. */
+export function* copyValue(keyspace: Keyspace, key: string): Steps<Value | undefined> {
+  const type = keyspace.peekType(key)
+  switch (type) {
+    case undefined:
+      return undefined
+    case 'string':
+      return { type, value: inRedisEncoding(keyspace.string(key) ?? '') }
+    case 'list':
+    case 'set': {
+      const all = type === 'list' ? keyspace.elements(key) : keyspace.fields(key, type)
+      const items = yield* mapInSteps(all, (item) => item)
+      return { type, count: items.length, items }
+    }
+    case 'sortedSet': {
+      const items = yield* mapInSteps(keyspace.order(key), ({ member, score }) => [member, score] as const)
+      return { type, count: items.length, items }
+    }
+    case 'hash': {
+      let firstExpiry = never
+      const items = yield* mapInSteps(keyspace.fields(key, type), (field) => {
+        const expiresAt = keyspace.fieldExpiries?.get(key, field) ?? never
+        firstExpiry = Math.min(firstExpiry, expiresAt)
+        return { field, value: keyspace.field(key, field) ?? '', expiresAt }
+      })
+      return items.length === 0 ? undefined : { type, count: items.length, items, firstExpiry }
+    }
+    case 'stream':
+      return yield* copyStream(keyspace, key)
+  }
+}
+
+function* copyStream(keyspace: Keyspace, key: string): Steps<StreamValue> {
+  const entries = keyspace.entries(key).slice(0, keyspace.entries(key).count)
+  const groups: Group[] = []
+  for (const [name, group] of keyspace.groups(key)) {
+    const consumers: Group['consumers'][number][] = []
+    for (const [consumer, { value, deliveries }] of group.consumers) {
+      const pending = yield* mapInSteps(deliveries, ({ id, atMs, count }) => ({
+        id: showId(id),
+        atMs,
+        count,
+      }))
+      consumers.push({ name: consumer, seenMs: Number.parseInt(value ?? '0', 10), pending })
+      yield
+    }
+    const { lastId, readCount } = groupState(group)
+    groups.push({ name, lastId: showId(lastId), readCount, consumers })
+    yield
+  }
+  const { lastId, addedCount, deletedId } = stateOf(keyspace, key)
+  const state = { lastId: showId(lastId), addedCount, deletedId: showId(deletedId) }
+  return { type: 'stream', count: entries.length, items: unpacked(entries), groups, ...state }
+}
+
+function* unpacked(entries: readonly StreamEntry[]): StreamValue['items'] {
+  for (const { id, value } of entries) yield { id: showId(id), fields: unpack(value).slice(1) }
+}
+
+/** Adds a part to the key. A field that has expired is left out. */
+export function addPart(keyspace: Keyspace, key: string, part: Exclude<Part, Group>): void {
+  switch (part.kind) {
+    case 'string':
+      keyspace.setString(key, part.value)
+      break
+    case 'element':
+      keyspace.pushElement(key, 'RIGHT', part.value)
+      break
+    case 'member':
+      keyspace.addMember(key, part.value)
+      break
+    case 'scored':
+      keyspace.setScore(key, part.member, part.score)
+      break
+    case 'field':
+      if (part.expiresAt <= keyspace.nowMs) break
+      keyspace.setField(key, part.field, part.value)
+      if (part.expiresAt !== never) keyspace.fieldExpiries?.set(key, part.field, part.expiresAt)
+      break
+    case 'entry':
+      // The state follows, and overrides the added count of each entry.
+      keyspace.setStreamValue(key, ownId(part.id), pack(['0', ...part.fields]))
+      break
+    case 'state':
+      saveState(keyspace, key, { ...part, lastId: ownId(part.lastId), deletedId: ownId(part.deletedId) })
+  }
+}
+
+export function* addGroup(keyspace: Keyspace, key: string, group: Group): Steps<void> {
+  saveGroup(keyspace, { key, group: group.name }, { lastId: ownId(group.lastId), readCount: group.readCount })
+  for (const { name: consumer, seenMs, pending } of group.consumers) {
+    keyspace.setStreamValue(key, consumerField(group.name, consumer), `${seenMs}`)
+    yield* eachInSteps(pending, ({ id, atMs, count }) =>
+      keyspace.setStreamValue(
+        key,
+        deliveryField(group.name, ownId(id)),
+        encodeDelivery({ atMs, count, consumer }),
+      ),
+    )
+    yield
+  }
+}
+
+function ownId(id: string): string {
+  return readId(id) as string
+}
