@@ -24,7 +24,7 @@ export const bitCommands: Readonly<Record<string, Command>> = {
     arity: 3,
     run: (keyspace, [key = '', arg = '']) => {
       const offset = readOffset(keyspace, arg)
-      return offset === undefined ? wrongOffset : bitAt(keyspace.string(key) ?? '', offset)
+      return offset === undefined ? wrongOffset : bitAt(byteWith(keyspace, key, offset), offset % 8)
     },
   },
   SETBIT: { ...read, isWrite: true, arity: 4, run: setBit },
@@ -55,15 +55,23 @@ function setBit(keyspace: Keyspace, [key = '', arg = '', bit = '']: readonly str
   const offset = readOffset(keyspace, arg)
   if (offset === undefined) return wrongOffset
   if (!/^[01]$/.test(bit)) return { error: 'ERR bit is not an integer or out of range' }
-  const at = Math.floor(offset / 8)
-  const before = keyspace.string(key) ?? ''
+  const byte = byteWith(keyspace, key, offset)
+  const before = bitAt(byte, offset % 8)
   // Another replica may have a different bit. On a single node this changes nothing, so it must not break a WATCH.
-  if (keyspace.isOnlyWriter && at < before.length && bitAt(before, offset) === Number(bit)) return Number(bit)
-  const value = before.padEnd(at + 1, '\0')
-  const mask = 0x80 >> (offset % 8)
-  const byte = bit === '1' ? value.charCodeAt(at) | mask : value.charCodeAt(at) & ~mask
-  keyspace.setString(key, value.slice(0, at) + String.fromCharCode(byte) + value.slice(at + 1), 'keep')
-  return bitAt(value, offset)
+  if (keyspace.isOnlyWriter && byte !== '' && before === Number(bit)) return before
+  const [code, mask] = [byte.charCodeAt(0) || 0, 0x80 >> (offset % 8)]
+  keyspace.setRange(
+    key,
+    Math.floor(offset / 8),
+    String.fromCharCode(bit === '1' ? code | mask : code & ~mask),
+  )
+  return before
+}
+
+/** The byte with a bit, or '' after the end of the string. */
+function byteWith(keyspace: Keyspace, key: string, offset: number): string {
+  const at = Math.floor(offset / 8)
+  return keyspace.stringRange(key, at, at + 1)
 }
 
 function findBit(keyspace: Keyspace, [key = '', arg = '', ...args]: readonly string[]): Reply {

@@ -1,4 +1,4 @@
-import { latin1FromBytes, mapInSteps, type Steps } from '../../base/util/index.ts'
+import { latin1FromBytes, mapInSteps, putLatin1, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../crdt/index.ts'
 import { wrongOffset } from './bit-commands.ts'
@@ -39,15 +39,12 @@ function* run(keyspace: Keyspace, [key = '', ...args]: readonly string[], mayWri
   if ('error' in actions) return actions
   const writes = actions.filter(({ name }) => name !== 'GET')
   if (writes.length > 0 && !mayWrite) return { error: 'ERR BITFIELD_RO only supports the GET subcommand' }
-  const before = keyspace.string(key) ?? ''
-  const bits = new Uint8Array(
-    writes.reduce(
-      (most, { field }) => Math.max(most, Math.ceil((field.offset + field.size) / 8)),
-      before.length,
-    ),
-  )
-  for (let i = 0; i < before.length; i++) bits[i] = before.charCodeAt(i)
-  const replies = yield* mapInSteps(actions, ({ name, field, amount, overflow }): Reply => {
+  // Only the bytes between the first and the last field, because a bitmap can be long.
+  const [first, end] = bytesOf(actions)
+  const bits = new Uint8Array(end - first)
+  putLatin1(bits, 0, keyspace.stringRange(key, first, end))
+  const replies = yield* mapInSteps(actions, ({ name, field: whole, amount, overflow }): Reply => {
+    const field = { ...whole, offset: whole.offset - 8 * first }
     const number = readField(bits, field)
     if (name === 'GET') return number
     // Redis reads a negative number as a very large unsigned one here.
@@ -57,11 +54,22 @@ function* run(keyspace: Keyspace, [key = '', ...args]: readonly string[], mayWri
     writeField(bits, field, next)
     return name === 'SET' ? number : next
   })
+  if (writes.length === 0) return replies
   // As in Redis, the string also grows if no number fits.
-  const after = writes.length > 0 ? latin1FromBytes(bits) : undefined
-  if (after !== undefined && (after !== before || !keyspace.isOnlyWriter))
-    keyspace.setString(key, after, 'keep')
+  const [from, to] = bytesOf(writes)
+  const after = latin1FromBytes(bits.subarray(from - first, to - first))
+  if (!keyspace.isOnlyWriter || after !== keyspace.stringRange(key, from, to))
+    keyspace.setRange(key, from, after)
   return replies
+}
+
+/** The range of bytes that has all their fields. */
+function bytesOf(actions: readonly Action[]): [first: number, end: number] {
+  const end = actions.reduce(
+    (most, { field }) => Math.max(most, Math.ceil((field.offset + field.size) / 8)),
+    0,
+  )
+  return [actions.reduce((least, { field }) => Math.min(least, Math.floor(field.offset / 8)), end), end]
 }
 
 function* readActions(keyspace: Keyspace, args: readonly string[]): Steps<readonly Action[] | Refusal> {

@@ -66,15 +66,15 @@ export const stringCommands: Readonly<Record<string, Command>> = {
     isWrite: true,
     run: (keyspace, args) => setMany(keyspace, args, 'msetnx'),
   },
-  STRLEN: { ...read, arity: 2, run: (keyspace, [key = '']) => (keyspace.string(key) ?? '').length },
+  STRLEN: { ...read, arity: 2, run: (keyspace, [key = '']) => keyspace.stringSize(key) },
   APPEND: {
     ...change,
     arity: 3,
     run: (keyspace, [key = '', value = '']) => {
-      const joined = (keyspace.string(key) ?? '') + value
-      if (joined.length > keyspace.stringSizeMax) return tooLong
-      keyspace.setString(key, joined, 'keep')
-      return joined.length
+      const size = keyspace.stringSize(key)
+      if (size + value.length > keyspace.stringSizeMax) return tooLong
+      keyspace.setRange(key, size, value)
+      return size + value.length
     },
   },
   GETRANGE: { ...read, arity: 4, run: getRange },
@@ -178,24 +178,23 @@ function getAndExpire(keyspace: Keyspace, [key = '', option, time, ...rest]: rea
 function getRange(keyspace: Keyspace, [key = '', first = '', last = '']: readonly string[]): Reply {
   const [from, to] = [parseIndex(first), parseIndex(last)]
   if (from === undefined || to === undefined) return errors.notInteger
-  const value = keyspace.string(key) ?? ''
-  const start = from < 0 ? Math.max(0, value.length + from) : from
-  const end = to < 0 ? value.length + to : to
+  const size = keyspace.stringSize(key)
+  const start = from < 0 ? Math.max(0, size + from) : from
+  const end = to < 0 ? size + to : to
   // Both indexes are negative and reversed: Redis returns nothing, although clamping would leave the first character.
   if (from < 0 && to < 0 && from > to) return ''
-  return value.slice(start, Math.max(0, end) + 1)
+  return keyspace.stringRange(key, start, Math.max(0, end) + 1)
 }
 
 function setRange(keyspace: Keyspace, [key = '', offset = '', part = '']: readonly string[]): Reply {
   const start = parseIndex(offset)
   if (start === undefined) return errors.notInteger
   if (start < 0) return { error: 'ERR offset is out of range' }
-  const value = keyspace.string(key) ?? ''
-  if (part === '') return value.length
+  const size = keyspace.stringSize(key)
+  if (part === '') return size
   if (start + part.length > keyspace.stringSizeMax) return tooLong
-  const changed = value.slice(0, start).padEnd(start, '\0') + part + value.slice(start + part.length)
-  keyspace.setString(key, changed, 'keep')
-  return changed.length
+  keyspace.setRange(key, start, part)
+  return Math.max(size, start + part.length)
 }
 
 function add(keyspace: Keyspace, key: string, amount: bigint): Reply {
