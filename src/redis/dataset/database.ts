@@ -1,13 +1,14 @@
 import { StringMap } from '../../base/util/index.ts'
-import { hashOfString, orderByScore, type Scored, type ScoreOrder, slotCount } from '../crdt/index.ts'
+import { hashOfString, orderByScore, type Scored, type ScoreOrder } from '../crdt/index.ts'
 import { Collection } from './collection.ts'
+import { KeyTable, type Linked } from './key-table.ts'
 import { type PagedString, Siblings } from './strings.ts'
 import { mix, sumOfScalar, sumOfText } from './sums.ts'
 
 export type Value = string | PagedString | Siblings | Collection
 
 /** What a database has for a key. */
-export interface Entry {
+export interface Entry extends Linked<Entry> {
   value: Value
   /** Its item in `Database.expiring`. */
   expiry: Scored | undefined
@@ -20,9 +21,7 @@ export interface Entry {
 }
 
 /** The memory of a key and of its TTL, besides their strings. */
-const [keyBytes, expiryBytes] = [150, 70]
-/** After so many empty slots, `randomKey` takes the next one with keys. */
-const randomTriesMax = 32
+const [keyBytes, expiryBytes] = [140, 70]
 
 /** The keys of one physical database, including expired ones. */
 export class Database {
@@ -34,12 +33,7 @@ export class Database {
   /** The hashes that have fields with a TTL, by the first expiry. */
   readonly expiringHashes: ScoreOrder = orderByScore([])
   readonly #hashExpiries = new StringMap<Scored>()
-  /**
-   * Many small maps, because a large one stalls the node when it grows. The slot of a key is the same on all nodes, so a cursor
-   * of SCAN survives a failover. Hash tags do not count: they would fill one slot.
-   */
-  readonly #slots: (StringMap<Entry> | undefined)[] = []
-  readonly #usedSlots: StringMap<Entry>[] = []
+  readonly table: KeyTable<Entry> = new KeyTable()
   /** Caches the last lookup, even a miss: a command looks up the same key several times. */
   #lastKey: string | undefined
   #lastHash = 0
@@ -49,39 +43,35 @@ export class Database {
     if (key !== this.#lastKey) {
       this.#lastKey = key
       this.#lastHash = hashOfString(key)
-      this.#lastEntry = this.#slots[this.#lastHash % slotCount]?.get(key)
+      this.#lastEntry = this.table.get(key, this.#lastHash)
     }
     return this.#lastEntry
   }
 
-  /** The keys may change during an iteration. */
-  slot(slot: number): StringMap<Entry> | undefined {
-    return this.#slots[slot]
+  hashOf(key: string): number {
+    this.entry(key)
+    return this.#lastHash
   }
 
   /** The key must not exist. */
-  add(key: string, entry: Entry): void {
-    this.entry(key)
-    const number = this.#lastHash % slotCount
-    if (this.#slots[number] === undefined) {
-      this.#slots[number] = new StringMap()
-      this.#usedSlots.push(this.#slots[number])
-    }
-    this.#slots[number].set(key, entry)
+  add(entry: Entry): void {
+    this.table.add(entry)
+    this.#lastKey = entry.key
+    this.#lastHash = entry.hash
     this.#lastEntry = entry
     this.count++
     if (entry.expiry !== undefined) this.expiring.add(entry.expiry)
     entry.sum = 0
     entry.bytes = 0
-    this.recount(key, entry)
-    this.listHash(key, entry.value)
+    this.recount(entry)
+    this.listHash(entry.key, entry.value)
   }
 
   /** Returns the entry, which `add` can put back. */
   delete(key: string): Entry | undefined {
     const entry = this.entry(key)
     if (entry === undefined) return undefined
-    this.#slots[this.#lastHash % slotCount]?.delete(key)
+    this.table.delete(entry)
     this.#lastEntry = undefined
     this.count--
     if (entry.expiry !== undefined) this.expiring.remove(entry.expiry)
@@ -92,17 +82,17 @@ export class Database {
   }
 
   /** Returns the old expiry. Undefined for none. */
-  setExpiry(key: string, entry: Entry, expiresAt: number | undefined): number | undefined {
+  setExpiry(entry: Entry, expiresAt: number | undefined): number | undefined {
     const before = entry.expiry
     if (before !== undefined) this.expiring.remove(before)
-    entry.expiry = expiresAt === undefined ? undefined : { member: before?.member ?? key, score: expiresAt }
+    entry.expiry = expiresAt === undefined ? undefined : { member: entry.key, score: expiresAt }
     if (entry.expiry !== undefined) this.expiring.add(entry.expiry)
     return before?.score
   }
 
-  /** Updates the totals after a change of the entry, whose key was looked up last. */
-  recount(key: string, entry: Entry): void {
-    const { value, expiry } = entry
+  /** Updates the totals after a change of the entry. */
+  recount(entry: Entry): void {
+    const { key, value, expiry } = entry
     let sum: number
     let bytes = keyBytes + key.length
     if (value instanceof Collection) {
@@ -117,7 +107,7 @@ export class Database {
       sum = mix(sum, sumOfScalar(expiry.score))
       bytes += expiryBytes
     }
-    sum = mix(this.#lastHash, sum)
+    sum = mix(entry.hash, sum)
     this.sum = (this.sum + sum - entry.sum) | 0
     this.bytes += bytes - entry.bytes
     entry.sum = sum
@@ -135,19 +125,6 @@ export class Database {
       const listed = { member: key, score }
       this.#hashExpiries.set(key, listed)
       this.expiringHashes.add(listed)
-    }
-  }
-
-  /** Slots have about the same number of keys, so each key has about the same chance. */
-  randomKey(random: () => number): string | undefined {
-    if (this.count === 0) return undefined
-    const slots = this.#usedSlots
-    for (let tries = 0, at = 0; ; tries++) {
-      at = tries < randomTriesMax ? Math.floor(random() * slots.length) : (at + 1) % slots.length
-      const slot = slots[at] as StringMap<Entry>
-      if (slot.size === 0) continue
-      let skipped = Math.floor(random() * slot.size)
-      for (const [key] of slot) if (skipped-- === 0) return key
     }
   }
 }

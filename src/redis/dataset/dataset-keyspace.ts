@@ -66,7 +66,7 @@ export interface Shared {
 const never = Number.POSITIVE_INFINITY
 /** A string up to this size is written whole. */
 const wholeSizeMax = 256
-const keysPerPage = 256
+const fieldsPerStep = 256
 
 /** One logical database. It turns the calls of commands into effects. */
 export class DatasetKeyspace implements Keyspace {
@@ -167,20 +167,11 @@ export class DatasetKeyspace implements Keyspace {
   *removeReplaced(): Steps<void> {}
 
   keysOf(slot: number): Iterable<readonly string[]> {
-    const entries = this.#state.database(this.#number)?.slot(slot)
-    return entries === undefined || entries.size === 0 ? [] : this.#pagesOf(entries)
-  }
-
-  *#pagesOf(entries: Iterable<[string, Entry]>): Iterable<readonly string[]> {
-    let [page, count]: [string[], number] = [[], 0]
-    for (const [key, entry] of entries) {
-      if (this.#isExpired(entry)) this.#noteHidden()
-      else page.push(key)
-      if (++count % keysPerPage !== 0) continue
-      yield page
-      page = []
-    }
-    yield page
+    const entries = this.#state.database(this.#number)?.table.slot(slot) ?? []
+    if (entries.length === 0) return []
+    const keys = entries.filter((entry) => !this.#isExpired(entry)).map(({ key }) => key)
+    if (keys.length < entries.length) this.#noteHidden()
+    return [keys]
   }
 
   // biome-ignore lint/correctness/useYield: the database counts its keys
@@ -331,7 +322,7 @@ export class DatasetKeyspace implements Keyspace {
   *byHash(key: string, part: FieldsName): Steps<HashOrder> {
     const collection = this.#collection(key, part)
     if (collection === undefined) return orderByHash([])
-    if (this.#owner.isWritable) while (this.#expireFields(key, collection, keysPerPage) > 0) yield
+    if (this.#owner.isWritable) while (this.#expireFields(key, collection, fieldsPerStep) > 0) yield
     if (this.count(key, part) === collection.items.count) return yield* collection.byHash()
     const order = orderByHash([])
     yield* eachInSteps(this.fields(key, part), (field) => order.add(hashed(field)))

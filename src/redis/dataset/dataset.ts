@@ -85,7 +85,7 @@ export class Dataset {
     }
   }
 
-  /** Keeps no reference to the chunk. Errors: frame-malformed, and then no key has changed. */
+  /** Keeps no reference to the chunk. Errors: frame-malformed or format-unsupported, and then no key has changed. */
   apply(chunk: Uint8Array): void {
     const { state, watches } = this.#shared
     const effects = this.#decoder.decode(chunk)
@@ -158,10 +158,11 @@ export class Dataset {
   /** A random key, which may have expired. This is no access. */
   sample(database: number, among: 'all' | 'expiring'): KeySample | undefined {
     const found = this.#shared.state.database(database)
+    if (found === undefined || found.count === 0) return undefined
     const key =
       among === 'all'
-        ? found?.randomKey(this.#random)
-        : found?.expiring.at(Math.floor(this.#random() * found.expiring.count))?.member
+        ? found.table.random(this.#random)?.key
+        : found.expiring.at(Math.floor(this.#random() * found.expiring.count))?.member
     return key === undefined ? undefined : this.describe(database, key)
   }
 

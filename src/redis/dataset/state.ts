@@ -74,7 +74,7 @@ export class State {
     const entry = database?.entry(key)
     if (database === undefined || entry === undefined) return undefined
     const before = changePart(database, entry, effect)
-    database.recount(key, entry)
+    database.recount(entry)
     return before
   }
 
@@ -83,7 +83,7 @@ export class State {
     const { kind, key, field } = effect
     const database = this.#databases[effect.database] as Database
     if (kind === 'flush') this.#databases[effect.database] = before as Database | undefined
-    else if (kind === 'delete') database.add(key, before as Entry)
+    else if (kind === 'delete') database.add(before as Entry)
     else if (kind === 'string' || kind === 'versions' || kind === 'create') {
       if (before === undefined) database.delete(key)
       else this.#setValue(effect, before as Value)
@@ -93,7 +93,7 @@ export class State {
       const text = entry.value as PagedString
       text.write(field as number, part)
       text.resize(length)
-      database.recount(key, entry)
+      database.recount(entry)
     } else this.perform({ kind, database: effect.database, key, field, value: before as Scalar | undefined })
   }
 
@@ -103,8 +103,8 @@ export class State {
     yield { kind: 'mapping', database: 0, key: '', field: '', value: this.mapping }
     for (let database = 0; database <= systemDatabase; database++) {
       for (let slot = 0; slot < slotCount && this.#databases[database] !== undefined; slot++) {
-        const entries = this.#databases[database]?.slot(slot)
-        if (entries !== undefined) for (const [key, entry] of entries) yield* effectsOf(database, key, entry)
+        for (const entry of this.#databases[database]?.table.slot(slot) ?? [])
+          yield* effectsOf(database, entry)
       }
     }
   }
@@ -115,12 +115,12 @@ export class State {
     const database = this.#databases[number]
     const entry = database.entry(key)
     if (entry === undefined) {
-      database.add(key, this.#usage.newEntry(value))
+      database.add(this.#usage.newEntry(key, database.hashOf(key), value))
       return undefined
     }
     const before = entry.value
     entry.value = value
-    database.recount(key, entry)
+    database.recount(entry)
     database.listHash(key, value)
     return before
   }
@@ -128,7 +128,7 @@ export class State {
 
 function changePart(database: Database, entry: Entry, { kind, key, field, value }: Effect): Before {
   const old = entry.value
-  if (kind === 'expiry') return database.setExpiry(key, entry, value as number | undefined)
+  if (kind === 'expiry') return database.setExpiry(entry, value as number | undefined)
   if (old instanceof Collection) {
     if (kind === old.type) return old.put(field, value)
     if (kind !== 'fieldExpiry' || old.type !== 'hash') return undefined
@@ -145,7 +145,7 @@ function changePart(database: Database, entry: Entry, { kind, key, field, value 
   return before
 }
 
-function* effectsOf(database: number, key: string, { value, expiry }: Entry): Iterable<Effect> {
+function* effectsOf(database: number, { key, value, expiry }: Entry): Iterable<Effect> {
   const effect = (kind: EffectKind, field: Scalar, value: Scalar): Effect => ({
     kind,
     database,
@@ -165,7 +165,6 @@ function* effectsOf(database: number, key: string, { value, expiry }: Entry): It
     for (const [field, expiresAt] of value.expiries?.items.walk() ?? [])
       yield effect('fieldExpiry', field, expiresAt)
   }
-  // Also without a TTL it is right: a key that is visited twice was deleted in between, which the replay repeats.
   if (expiry !== undefined) yield effect('expiry', '', expiry.score)
 }
 

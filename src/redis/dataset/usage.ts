@@ -25,8 +25,18 @@ export class Usage {
     this.#random = random
   }
 
-  newEntry(value: Value): Entry {
-    return { value, expiry: undefined, sum: 0, bytes: 0, usedAt: this.#tick(), frequency: newFrequency }
+  newEntry(key: string, hash: number, value: Value): Entry {
+    return {
+      key,
+      hash,
+      next: undefined,
+      value,
+      expiry: undefined,
+      sum: 0,
+      bytes: 0,
+      usedAt: this.#tick(),
+      frequency: newFrequency,
+    }
   }
 
   /** The counter is logarithmic: the higher it is, the less likely an access raises it. */
