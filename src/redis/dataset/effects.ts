@@ -149,10 +149,10 @@ export class EffectDecoder {
   /** Of the next effect's key, field and value. */
   readonly #pieces = ['', '', '']
 
-  /** Errors: frame-malformed. */
+  /** Errors: frame-malformed, format-unsupported. */
   decode(chunk: Uint8Array): Effect[] {
     const reader = new ByteReader(chunk)
-    if (reader.u8() !== formatVersion) throw malformed('an unknown version')
+    if (reader.u8() !== formatVersion) throw unsupported('version')
     const effects: Effect[] = []
     while (reader.remaining > 0) {
       const head = reader.u8()
@@ -161,7 +161,7 @@ export class EffectDecoder {
         continue
       }
       const layout = layouts[head & codeMask]
-      if (layout === undefined) throw malformed('an unknown kind')
+      if (layout === undefined) throw unsupported('kind')
       const last = head & sameKeyFlag ? effects.at(-1) : undefined
       if (head & sameKeyFlag && last === undefined) throw malformed('no first key')
       const hasValue = (head & valueFlag) !== 0
@@ -211,4 +211,8 @@ function readNumber(reader: ByteReader): number {
 
 export function malformed(what: string): QuorateError {
   return new QuorateError('frame-malformed', `a chunk of Redis effects has ${what}`)
+}
+
+function unsupported(what: string): QuorateError {
+  return new QuorateError('format-unsupported', `a chunk of Redis effects has an unknown ${what}`)
 }
