@@ -33,4 +33,11 @@ export const listed: Readonly<
 }
 
 /** Quorate has them, and Redis 7.0 does not. */
-export const notInRedis: readonly string[] = ['VDEL', 'VGET', 'VSET', 'CLIENT|NO-TOUCH', 'CLIENT|SETINFO']
+export const notInRedis: readonly string[] = [
+  ...'HEXPIRE HEXPIREAT HEXPIRETIME HPERSIST HPEXPIRE HPEXPIREAT HPEXPIRETIME HPTTL HTTL'.split(' '),
+  'VDEL',
+  'VGET',
+  'VSET',
+  'CLIENT|NO-TOUCH',
+  'CLIENT|SETINFO',
+]

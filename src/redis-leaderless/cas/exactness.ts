@@ -33,7 +33,11 @@ export function exactnessOf(request: Request): Exactness | undefined {
   if (listed !== undefined) return listed
   if (kind === 'blocking' && data === undefined) return name.startsWith('BZ') ? 'inexact' : undefined
   const isRefused =
-    data?.type === 'list' || data?.type === 'stream' || name === 'SORT' || name.startsWith('X')
+    data?.isConsistentOnly ||
+    data?.type === 'list' ||
+    data?.type === 'stream' ||
+    name === 'SORT' ||
+    name.startsWith('X')
   return access === 'write' && !isRefused ? 'inexact' : undefined
 }
 

@@ -31,7 +31,8 @@ const fast: ReadonlySet<string> = new Set(
   incrbyfloat lastsave llen lolwut lpop lpush lpushx mget move multi persist pexpire pexpireat pexpiretime pfadd ping pttl publish
   quit readonly readwrite renamenx reset role rpop rpush rpushx sadd scard select setnx sismember smismember smove spop spublish
   srem strlen swapdb time touch ttl type unlink unwatch watch xack xadd xautoclaim xclaim xdel xlen xsetid zadd zcard zcount
-  zincrby zlexcount zmscore zpopmax zpopmin zrank zrem zrevrank zscore`),
+  zincrby zlexcount zmscore zpopmax zpopmin zrank zrem zrevrank zscore hexpire hexpireat hexpiretime hpersist hpexpire
+  hpexpireat hpexpiretime hpttl httl`),
 )
 
 const administrative = [
@@ -67,7 +68,7 @@ const keyUses: readonly (readonly [names: string, first: string, others?: string
     'expire expireat geoadd hmset hset lset persist pexpire pexpireat setrange xack xadd xclaim xsetid zadd',
     'RW update',
   ],
-  ['xgroup|setid', 'RW update'],
+  ['hexpire hexpireat hpersist hpexpire hpexpireat xgroup|setid', 'RW update'],
   [
     'hdel lrem ltrim srem xautoclaim xdel xgroup xtrim zrem zremrangebylex zremrangebyrank zremrangebyscore',
     'RW delete',

@@ -12,11 +12,16 @@ export interface Command {
   /** The type that all existing keys of the request must have. Any type if it is missing. */
   readonly type?: TypeName
   readonly isWrite?: boolean
+  /** It changes nothing in the always-writable database, where it replies with the remedy. */
+  readonly isConsistentOnly?: boolean
   /** `args` has the arguments after the name. Work that grows with them or with the data is done in steps. */
   readonly run: (keyspace: Keyspace, args: readonly string[]) => Reply | Steps<Reply>
 }
 
 export type Refusal = { readonly error: string }
+
+/** As in Redis by default. */
+export const databaseCount = 16
 
 /** The names that TYPE returns. */
 export const typeNames: Readonly<Record<TypeName, string>> = {

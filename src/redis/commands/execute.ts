@@ -4,6 +4,7 @@ import { bitCommands } from './bit-commands.ts'
 import { bitFieldCommands } from './bit-field-commands.ts'
 import { type Command, errors } from './command.ts'
 import { dumpCommands } from './dump-commands.ts'
+import { fieldExpiryCommands } from './field-expiry-commands.ts'
 import { geoCommands } from './geo-commands.ts'
 import { keysOfSearch } from './geo-requests.ts'
 import { hashCommands } from './hash-commands.ts'
@@ -11,6 +12,7 @@ import { hyperLogLogCommands } from './hyperloglog-commands.ts'
 import { keyCommands } from './key-commands.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { listCommands } from './list-commands.ts'
+import { moveCommands } from './move-commands.ts'
 import { objectCommands } from './object-commands.ts'
 import { scanCommands } from './scan-commands.ts'
 import { setCommands } from './set-commands.ts'
@@ -33,7 +35,9 @@ const commands: ReadonlyMap<string, Command> = new Map(
     ...stringCommands,
     ...subsequenceCommands,
     ...keyCommands,
+    ...moveCommands,
     ...hashCommands,
+    ...fieldExpiryCommands,
     ...setCommands,
     ...sortedSetCommands,
     ...sortedSetRanges,
@@ -60,7 +64,9 @@ const commands: ReadonlyMap<string, Command> = new Map(
 const shrinking: ReadonlySet<string> = new Set(
   `DEL UNLINK FLUSHALL FLUSHDB EXPIRE PEXPIRE EXPIREAT PEXPIREAT PERSIST GETDEL GETEX RENAME RENAMENX HDEL SREM SPOP SMOVE
   LPOP RPOP LMOVE RPOPLPUSH LMPOP LREM LTRIM ZREM ZPOPMIN ZPOPMAX ZMPOP ZREMRANGEBYRANK ZREMRANGEBYSCORE ZREMRANGEBYLEX
-  XDEL XTRIM XACK XCLAIM XAUTOCLAIM XREADGROUP VDEL`.split(/\s+/),
+  XDEL XTRIM XACK XCLAIM XAUTOCLAIM XREADGROUP VDEL MOVE SWAPDB HEXPIRE HPEXPIRE HEXPIREAT HPEXPIREAT HPERSIST`.split(
+    /\s+/,
+  ),
 )
 
 export const commandNames: readonly string[] = [...commands.keys()]

@@ -38,6 +38,7 @@ export type {
   Side,
   Versions,
 } from './keyspace.ts'
+export { copyKey } from './move-commands.ts'
 export { parseFloatArgument, parseIndex } from './numbers.ts'
 export { listOf, replyTooLarge } from './reply-list.ts'
 export { requestKeys } from './request-keys.ts'

@@ -1,11 +1,10 @@
-import { countInSteps, eachInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
+import { countInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { slotCount } from '../crdt/index.ts'
-import { type Command, errors, ok, typeNames } from './command.ts'
+import { type Command, databaseCount, errors, ok, typeNames } from './command.ts'
 import { readExpiry } from './expiry-options.ts'
 import { Glob } from './glob.ts'
-import { fitsName, type Keyspace } from './keyspace.ts'
-import { parseIndex } from './numbers.ts'
+import type { Keyspace } from './keyspace.ts'
 import { ReplyList } from './reply-list.ts'
 
 const removeKeys: Command = {
@@ -19,16 +18,6 @@ const countKeys: Command = {
   arity: -2,
   keys: [1, -1, 1],
   run: (keyspace, keys) => countInSteps(keys, (key) => keyspace.isTaken(key)),
-}
-
-const removeAll: Command = {
-  arity: -1,
-  isWrite: true,
-  *run(keyspace, [mode, ...rest]) {
-    if (rest.length > 0 || (mode !== undefined && !/^(a?sync)$/i.test(mode))) return errors.syntax
-    yield* keyspace.flush()
-    return ok
-  },
 }
 
 export const keyCommands: Readonly<Record<string, Command>> = {
@@ -66,24 +55,28 @@ export const keyCommands: Readonly<Record<string, Command>> = {
       return 1
     },
   },
-  RENAME: {
-    arity: 3,
-    keys: [1, 2, 1],
-    isWrite: true,
-    run: (keyspace, args) => rename(keyspace, args, true),
-  },
-  RENAMENX: {
-    arity: 3,
-    keys: [1, 2, 1],
-    isWrite: true,
-    run: (keyspace, args) => rename(keyspace, args, false),
-  },
-  COPY: { arity: -3, keys: [1, 2, 1], isWrite: true, run: copy },
   KEYS: { arity: 2, run: findKeys },
   RANDOMKEY: { arity: 1, run: randomKey },
   DBSIZE: { arity: 1, run: (keyspace) => keyspace.keyCount() },
-  FLUSHDB: removeAll,
-  FLUSHALL: removeAll,
+  FLUSHDB: flushWith((keyspace) => [keyspace]),
+  FLUSHALL: flushWith((keyspace) => {
+    const { databases } = keyspace
+    return databases === undefined
+      ? [keyspace]
+      : Array.from({ length: databaseCount }, (_, number) => databases.at(number))
+  }),
+}
+
+function flushWith(select: (keyspace: Keyspace) => readonly (Keyspace | undefined)[]): Command {
+  return {
+    arity: -1,
+    isWrite: true,
+    *run(keyspace, [mode, ...rest]) {
+      if (rest.length > 0 || (mode !== undefined && !/^(a?sync)$/i.test(mode))) return errors.syntax
+      for (const one of select(keyspace)) if (one !== undefined) yield* one.flush()
+      return ok
+    },
+  }
 }
 
 function* removeEach(keyspace: Keyspace, keys: readonly string[]): Steps<number> {
@@ -162,62 +155,4 @@ function* randomKey(keyspace: Keyspace): Steps<Reply> {
     if (keys.length > 0) return keys[Math.floor(keyspace.random() * keys.length)] as string
   }
   return null
-}
-
-function* rename(
-  keyspace: Keyspace,
-  [from = '', to = '']: readonly string[],
-  replaces: boolean,
-): Steps<Reply> {
-  if (keyspace.typeOf(from) === undefined) return errors.noKey
-  const refusal = refusalOfCopy(keyspace, from, to)
-  if (refusal !== undefined) return refusal
-  if (!replaces && keyspace.typeOf(to) !== undefined) return 0
-  if (from !== to) {
-    yield* copyKey(keyspace, from, to)
-    yield* keyspace.remove(from)
-  }
-  return replaces ? ok : 1
-}
-
-function* copy(keyspace: Keyspace, [from = '', to = '', ...options]: readonly string[]): Steps<Reply> {
-  let replaces = false
-  for (let i = 0; i < options.length; i++) {
-    const option = (options[i] as string).toUpperCase()
-    if (option === 'REPLACE') replaces = true
-    else if (option === 'DB' && i + 1 < options.length) {
-      if (parseIndex(options[++i] as string) !== 0) return { error: 'ERR DB index is out of range' }
-    } else return errors.syntax
-  }
-  if (from === to) return { error: 'ERR source and destination objects are the same' }
-  if (keyspace.typeOf(from) === undefined || (!replaces && keyspace.typeOf(to) !== undefined)) return 0
-  const refusal = refusalOfCopy(keyspace, from, to)
-  if (refusal !== undefined) return refusal
-  yield* copyKey(keyspace, from, to)
-  return 1
-}
-
-function refusalOfCopy(keyspace: Keyspace, from: string, to: string): Reply | undefined {
-  const type = keyspace.typeOf(from) ?? 'string'
-  if (type !== 'string' && !fitsName(to, keyspace.count(from, type))) return errors.keyTooLong
-  if (keyspace.isOnlyWriter) return undefined
-  return type === 'list' ? errors.noLists : type === 'stream' ? errors.noStreams : undefined
-}
-
-function* copyKey(keyspace: Keyspace, from: string, to: string): Steps<void> {
-  yield* keyspace.remove(to)
-  const type = keyspace.typeOf(from)
-  if (type === 'string') keyspace.setString(to, keyspace.string(from) ?? '')
-  else if (type === 'list') {
-    yield* eachInSteps(keyspace.elements(from), (value) => keyspace.pushElement(to, 'RIGHT', value))
-  } else if (type !== undefined) {
-    yield* eachInSteps(keyspace.fields(from, type), (field) => {
-      if (type === 'set') keyspace.addMember(to, field)
-      else if (type === 'hash') keyspace.setField(to, field, keyspace.field(from, field) ?? '')
-      else if (type === 'stream') keyspace.setStreamValue(to, field, keyspace.streamValue(from, field) ?? '')
-      else keyspace.setScore(to, field, keyspace.score(from, field) ?? 0)
-    })
-  }
-  const expiry = keyspace.expiryOf(from)
-  if (expiry !== undefined) keyspace.setExpiry(to, expiry)
 }

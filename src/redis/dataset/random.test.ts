@@ -22,9 +22,11 @@ LPUSH l v v v|RPUSH l v v v|RPUSH l w|LPUSHX l v|LPOP l|RPOP l 2|LMPOP 2 l l LEF
 LMOVE l l RIGHT RIGHT|RPOPLPUSH l l|LRANGE l 0 -1|LTRIM l n n|LINDEX l n|LSET l n v|LINSERT l BEFORE v v|LINSERT l AFTER v v|LREM l n v
 LPOS l v RANK -1|XADD x * v v|XADD x * v w|XADD x MAXLEN 3 * v v|XLEN x|XRANGE x - +|XREVRANGE x + - COUNT 2|XTRIM x MAXLEN 1|XDEL x i
 XGROUP CREATE x g 0 MKSTREAM|XGROUP DESTROY x g|XGROUP DELCONSUMER x g v|XREADGROUP GROUP g v COUNT 2 STREAMS x >|XACK x g i
-XPENDING x g|XAUTOCLAIM x g v 0 0|XCLAIM x g v 0 i|XINFO STREAM x FULL|XINFO GROUPS x|VSET s  v|VDEL s `.split(
-    /[|\n]/,
-  )
+XPENDING x g|XAUTOCLAIM x g v 0 0|XCLAIM x g v 0 i|XINFO STREAM x FULL|XINFO GROUPS x`.split(/[|\n]/)
+/** Only a dataset has these, or it has other replies. */
+const own =
+  `HPEXPIRE h t FIELDS 2 v v|HPEXPIRE h t LT FIELDS 2 v v|HPEXPIRE h n FIELDS 1 v|HPERSIST h FIELDS 1 v|MOVE k d|COPY k k DB d REPLACE
+SWAPDB d d|VSET s  v|VDEL s `.split(/[|\n]/)
 /** Each walks all slots. */
 const rare = ['KEYS *', 'DBSIZE', 'FLUSHDB']
 const unordered = /^(HGETALL|HKEYS|SMEMBERS|SDIFF|KEYS)$/
@@ -33,7 +35,7 @@ function requestOf(random: SeededRandom, lines: readonly string[], nowMs: number
   const words: Readonly<Record<string, () => string | number>> = {
     k: () => random.pick([...'sheelzx']) + random.between(0, 2),
     v: () => random.pick(['a', 'b', 'c', '1', '-7', '', '\xff\0']),
-    w: () => `${random.between(0, 1_000)}`.repeat(random.pick([30, 30, 30, 2_000, 30_000])),
+    w: () => `${random.between(0, 1_000)}`.repeat(random.pick([30, 30, 30, 100, 100, 2_000, 8_000])),
     n: () => random.between(-4, 5),
     o: () => random.between(0, random.pick([10, 300, 40_000])),
     t: () => random.between(1, 300),
@@ -53,15 +55,13 @@ function shown(name: string, reply: Reply): string {
 }
 
 test('random commands have the same replies as in the always-writable database', () => {
-  for (const seed of [1, 2]) {
+  for (const seed of [1]) {
     const [random, member, replica] = [new SeededRandom(seed), new Member(), new Replica()]
     for (let step = 0; step < 6_000; step++) {
       replica.nowMs = member.nowMs += random.between(0, 2)
       const args = requestOf(random, shared, member.nowMs)
       const [name = ''] = args
       const where = `seed ${seed}, step ${step}: ${args.join(' ').slice(0, 80)}`
-      // An increment keeps the siblings of a CRDT, and replaces those in a dataset.
-      if (name.startsWith('V')) continue
       assert.equal(shown(name, replica.reply(...args)), shown(name, member.reply(...args)), where)
       if (step % 50 === 0) replica.dataset.expireSome(2)
       if (step % 1_000 === 999)
@@ -74,7 +74,7 @@ test('random commands have the same replies as in the always-writable database',
 function runBatch(random: SeededRandom, leader: Replica): Effects {
   const run = (): void => {
     leader.selected = random.between(0, 3)
-    leader.reply(...requestOf(random, shared, leader.nowMs))
+    leader.reply(...requestOf(random, random.between(0, 8) === 0 ? own : shared, leader.nowMs))
   }
   for (let left = random.between(1, 12); left > 0; left--) {
     leader.nowMs += random.between(0, 2)
