@@ -1,5 +1,5 @@
-// Sends the same random commands to a real Redis and to the commands of src/redis/commands, and compares the answers one by one,
-// and whether each command breaks a WATCH.
+// Sends the same random commands to a real Redis and to the commands of src/redis/commands in both modes, and compares the
+// answers one by one, and whether each command breaks a WATCH.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { SeededRandom } from '../../../src/base/util/index.ts'
@@ -7,6 +7,7 @@ import { writeReply } from '../../../src/redis/codec/index.ts'
 import { CrdtKeyspace, execute, requestKeys } from '../../../src/redis/commands/index.ts'
 import { CrdtMap } from '../../../src/redis/crdt/index.ts'
 import { listed, notInRedis } from '../../support/redis-page.ts'
+import { Replica } from '../../support/redis-replica.ts'
 import { drawGeoRequest } from './draw-geo-request.ts'
 import { drawGroupRequest } from './draw-group-request.ts'
 import { drawOtherRequest } from './draw-other-request.ts'
@@ -54,23 +55,30 @@ async function compare(draw: (random: SeededRandom) => readonly string[]): Promi
       nextWrite: () => ({ actor: 1, timestamp: ++timestamp }),
       keep: () => undefined,
     })
+    const replica = Object.assign(new Replica(), { nowMs: keyspace.nowMs })
     const requests = Array.from({ length: 400 }, () => draw(random))
     const watchedIn = (request: readonly string[]): string => requestKeys(request)?.at(-(seed % 2)) ?? 'none'
     const answers = await server.ask([
       ['FLUSHALL'],
       ...requests.flatMap((request) => [['WATCH', watchedIn(request)], request, ['MULTI'], ['EXEC']]),
     ])
-    for (const [index, request] of requests.entries()) {
-      const watch = keyspace.watches.begin(() => keyspace.nowMs)
-      watch.add(watchedIn(request))
-      const [own, real] = [writeReply(execute(keyspace, request), 2), answers[4 * index + 2] ?? '']
-      // Of two faults in one request, each side may name another one.
-      if (own.startsWith('-WRONGTYPE') && real.startsWith('-')) continue
-      const shown = `seed ${seed}, request ${index}: ${JSON.stringify(request)}`
-      assert.equal(comparable(request, own), comparable(request, real), shown)
-      // In Redis, PFCOUNT writes its cache, and BITFIELD can make a string longer unnoticed.
-      if (/^(PFCOUNT|BITFIELD)$/.test(request[0] ?? '')) continue
-      assert.equal(watch.isBroken, answers[4 * index + 4] === '*-1\r\n', `WATCH in ${shown}`)
+    const modes = [
+      ['always-writable', keyspace, () => keyspace.watches.begin(() => keyspace.nowMs)],
+      ['consistent', replica.dataset.keyspace(0), () => replica.dataset.watch(() => replica.nowMs)],
+    ] as const
+    for (const [mode, one, beginWatch] of modes) {
+      for (const [index, request] of requests.entries()) {
+        const watch = beginWatch()
+        watch.add(watchedIn(request))
+        const [own, real] = [writeReply(execute(one, request), 2), answers[4 * index + 2] ?? '']
+        // Of two faults in one request, each side may name another one.
+        if (own.startsWith('-WRONGTYPE') && real.startsWith('-')) continue
+        const shown = `${mode}, seed ${seed}, request ${index}: ${JSON.stringify(request)}`
+        assert.equal(comparable(request, own), comparable(request, real), shown)
+        // In Redis, PFCOUNT writes its cache, and BITFIELD can make a string longer unnoticed.
+        if (/^(PFCOUNT|BITFIELD)$/.test(request[0] ?? '')) continue
+        assert.equal(watch.isBroken, answers[4 * index + 4] === '*-1\r\n', `WATCH in ${shown}`)
+      }
     }
   }
 }
