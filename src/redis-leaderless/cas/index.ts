@@ -21,8 +21,8 @@
  * Limits: a node that was partitioned away when a linearizable key was created treats it as an ordinary key until it hears of it.
  * Requests that create such a key always go through Paxos, so locks are safe; a release there does nothing, and the lock expires.
  *
- * Files in reading order: `exactness`, `cas-requests`, `trial`, `contract`, `paxos-node`, `speculative-run`, `speculation-turns`, `rpc`,
- * `bootstrap`, `copy-codec`, `disk-check`.
+ * Files in reading order: `exactness`, `cas-requests`, `trial`, `contract`, `paxos-node`, `speculative-run`, `speculation-turns`,
+ * `rpc`, `bootstrap`, `copy-codec`, `disk-check`.
  */
 
 export { CasRequests } from './cas-requests.ts'

@@ -420,7 +420,8 @@ export class PaxosNode {
 
   /**
    * Resolves when every later request will see the updates. A node that has not heard of a new linearizable key runs without
-   * Paxos, so such a commit waits for all nodes that are not silent. So does one of ordinary keys. Otherwise a majority is enough.
+   * Paxos, so such a commit waits for all nodes that are not silent. So does one of ordinary keys. Otherwise a majority is
+   * enough.
    */
   async #commit(
     voters: SlotVoters,

@@ -72,7 +72,9 @@ export class Coordinator implements Store {
     return pending === undefined ? run() : pending.then(() => this.#executor.client.server.turns.run(run))
   }
 
-  /** Runs the batch here, and keeps the result unless it shows that a majority should decide. Nothing runs before the first step. */
+  /**
+   * Runs the batch here, and keeps the result unless it shows that a majority should decide. Nothing runs before the first step.
+   */
   *#try(batch: Batch): Steps<Replies> {
     const { cas } = this.#options
     const executor = this.#executor

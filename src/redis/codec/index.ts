@@ -13,6 +13,7 @@
  * Source: the protocol specification of Redis, versions 2 and 3.
  */
 
+export { splitInline } from './inline-request.ts'
 export { isShortReply, sizeOfReply, writeInSteps } from './long-reply.ts'
 export { packReply, readList, unpackReply, writeList } from './packed-reply.ts'
 export { formatDouble, type Reply, writeReply } from './reply.ts'

@@ -65,10 +65,10 @@ export class Machine {
     this.meter = new Meter(check)
   }
 
-  /** Runs a whole script. */
-  run(script: LuaFunction): Result {
+  /** Runs a whole script, or a function of one. */
+  run(script: LuaFunction, values: readonly Value[] = none): Result {
     this.usesCoroutines = isResumable(script)
-    return this.call(script, '', none)
+    return this.call(script, '', values)
   }
 
   /** Resets the machine after a script's result or error has been read. Returns the result of `Meter.reset`. */

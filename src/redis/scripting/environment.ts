@@ -37,13 +37,19 @@ export function installGlobals(machine: Machine, host: Host): void {
     _VERSION: 'Lua 5.1',
   }
   for (const [name, value] of Object.entries(names)) globals.set(name, value)
-  globals.metatable = new Table()
-  globals.metatable.set('__index', (_: Value, key: Value) => {
+  refuseUnknownNames(machine, globals)
+  for (const table of [machine.stringMetatable, ...(globals.map?.values() ?? [])])
+    if (table instanceof Table) table.isReadonly = true
+}
+
+/** Makes reading a name that the table lacks an error. */
+export function refuseUnknownNames(machine: Machine, table: Table): void {
+  table.metatable = new Table()
+  table.metatable.set('__index', (_: Value, key: Value) => {
     const name = machine.stringOf(key)
     if (name === undefined)
       throw machine.error('Second argument to luaProtectedTableError must be a string or number')
     throw machine.error(`Script attempted to access nonexistent global variable '${name}'`)
   })
-  for (const table of [globals.metatable, machine.stringMetatable, ...(globals.map?.values() ?? [])])
-    if (table instanceof Table) table.isReadonly = true
+  table.metatable.isReadonly = true
 }

@@ -1,19 +1,32 @@
 /**
- * scripting: EVAL, EVALSHA and SCRIPT, with the Lua libraries of Redis. Pure.
+ * scripting: scripts and functions, with the Lua libraries of Redis. Pure.
  *
  * Invariants
  * 1. A script cannot pause: nothing else runs on the node until it ends. So its time and memory are limited.
  * 2. A script that the server aborts has no effect. As in Redis, one that fails with an error of its own keeps its writes.
  * 3. Scripts share no variables: the globals and the libraries are read-only. Only the settings of `cjson` persist, for each
- *    user.
+ *    user, and the local variables of a function library, until another node runs it.
+ * 4. For the consistent databases, the system database has the scripts and libraries. A node compiles them on their first use.
  *
- * Left out: functions (FUNCTION and FCALL), and the debugger.
+ * Left out: the debugger.
  *
- * Files in reading order: `scripts`, `shebang`, `script-cache`, `script-limit`, `script-run`, `environment`, `redis-library` with
- * `replies`, then the other libraries: `json-library` with `json-decoder`, `message-pack-library`, `struct-library`,
- * `bit-library`.
+ * Files in reading order: `scripts`, `shebang`, `script-cache`, `script-limit`, `script-run`, `library`, `system-keys` with
+ * `stored-scripts` and `stored-libraries`, `environment`, `redis-library` with `replies`, then the other libraries:
+ * `json-library` with `json-decoder`, `message-pack-library`, `struct-library`, `bit-library`.
  *
  * Source: the pages "Scripting with Lua" and "Redis Lua API reference" of the documentation of Redis, and Redis 7.0 itself.
  */
 export type { Caller } from './script-run.ts'
 export { Scripts, type ScriptsOptions } from './scripts.ts'
+export {
+  codeOf,
+  countFunctions,
+  deleteLibrary,
+  flushLibraries,
+  functionsOf,
+  LibraryCopy,
+  libraryBytesMax,
+  libraryCodes,
+  libraryNames,
+} from './stored-libraries.ts'
+export type { SystemKeys } from './system-keys.ts'

@@ -145,7 +145,7 @@ export function errorMessage(value: Value): string | undefined {
   return typeof text === 'string' ? text : undefined
 }
 
-function errorTable(text: string): Table {
+export function errorTable(text: string): Table {
   const table = new Table()
   table.set('err', text)
   return table

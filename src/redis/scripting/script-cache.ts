@@ -23,6 +23,8 @@ export class ScriptCache {
   /** The most recently used comes last. */
   readonly #bySource = new Map<string, Script>()
   readonly #bySha = new Map<string, Script>()
+  readonly #uses = new WeakMap<Script, number>()
+  #useCount = 0
   #sourceBytes = 0
 
   constructor(limits: CacheLimits) {
@@ -32,6 +34,12 @@ export class ScriptCache {
   /** Does not count as a use. `sha` is in any letter case. */
   find(sha: string): Script | undefined {
     return this.#bySha.get(sha.toLowerCase())
+  }
+
+  /** A later use has a higher number. 0 for a script that is not here. */
+  lastUseOf(sha: string): number {
+    const script = this.find(sha)
+    return (script && this.#uses.get(script)) ?? 0
   }
 
   useSource(source: string): Script | undefined {
@@ -44,6 +52,7 @@ export class ScriptCache {
 
   #use(script: Script | undefined): Script | undefined {
     if (script === undefined) return undefined
+    this.#uses.set(script, ++this.#useCount)
     this.#bySource.delete(script.source)
     this.#bySource.set(script.source, script)
     return script
@@ -53,6 +62,7 @@ export class ScriptCache {
   add(script: Script): void {
     this.#bySource.set(script.source, script)
     this.#bySha.set(script.sha, script)
+    this.#uses.set(script, ++this.#useCount)
     this.#sourceBytes += script.source.length
     const { countMax, bytesMax } = this.#limits
     const sourceBytesMax = bytesMax() / bytesPerSourceByte

@@ -3,6 +3,7 @@ import type { Reply } from '../codec/index.ts'
 import { isWriteRequest } from '../commands/index.ts'
 import { costs, type Meter } from '../lua/index.ts'
 import type { ScriptLimit } from './script-limit.ts'
+import type { SystemKeys } from './system-keys.ts'
 
 /** The client that has sent a script, with access to the data. */
 export interface Caller {
@@ -10,6 +11,8 @@ export interface Caller {
   readonly user: string | undefined
   /** The cluster has no other node. */
   readonly isAlone: boolean
+  /** Where scripts are cached. Undefined in the always-writable database, which has the cache of its node. */
+  readonly system?: SystemKeys | undefined
   /** Runs a command with the permissions that the client has now. */
   call(args: readonly string[]): Reply | Steps<Reply>
   /** Whether those permissions allow a command. Undefined if there is no such command. */

@@ -4,12 +4,16 @@ import { TooLargeError } from '../commands/index.ts'
 import { compile, LimitError, LuaError, Machine, Table, type Value } from '../lua/index.ts'
 import { installGlobals } from './environment.ts'
 import { defaultJsonSettings, type JsonSettings } from './json-library.ts'
+import { type Library, loadLibrary } from './library.ts'
 import { errorMessage } from './redis-library.ts'
 import { replyFromValue } from './replies.ts'
 import { type Script, ScriptCache } from './script-cache.ts'
 import { aborted, type Gauges, ScriptLimit } from './script-limit.ts'
 import { type Caller, ScriptRun } from './script-run.ts'
-import { readShebang } from './shebang.ts'
+import { declaredFlags, readShebang } from './shebang.ts'
+import { codeOf, LibraryCopy, type LoadPolicy, libraryOf, storeLibraries } from './stored-libraries.ts'
+import { flushStoredScripts, isStored, storedSource, storeScript } from './stored-scripts.ts'
+import type { SystemKeys } from './system-keys.ts'
 
 export interface ScriptsOptions extends Pick<Gauges, 'monotonicMs' | 'freeBytes'> {
   /** Default: only steps count. */
@@ -28,6 +32,12 @@ export interface ScriptsOptions extends Pick<Gauges, 'monotonicMs' | 'freeBytes'
 
 type Refusal = { readonly error: string }
 
+/** A script or a function, with the values that it is called with. */
+interface Program extends Pick<Script, 'flags' | 'main'> {
+  readonly name: string
+  readonly values: readonly Value[]
+}
+
 const stringSizeMax = 32 * 1024 * 1024
 /** The memory of one script and that of the cache, on a large node. */
 const scriptBytesDefault = 2 * 1024 * 1024 * 1024
@@ -37,11 +47,16 @@ const scriptBytesMin = 128 * 1024 * 1024
 /** Stands for any request that adds data. */
 const anyWrite = ['SET', '', '']
 
-/** Runs the scripts of clients. The libraries are built for the first one. */
+/** Runs the scripts and functions of clients. The Lua machine is built for the first one. */
 export class Scripts {
+  /** The hashes of scripts that clients have loaded in the always-writable database, and that the consistent ones lack. */
+  readonly unshared: Set<string> = new Set()
+  readonly libraryCopy: LibraryCopy = new LibraryCopy()
   readonly #options: ScriptsOptions
   readonly #gauges: Gauges
   readonly #cache: ScriptCache
+  /** Those that have run here, by name. The system database has their code. */
+  readonly #libraries = new Map<string, Library>()
   /** By user, because they change what other scripts compute. */
   readonly #jsonSettings = new Map<string | undefined, JsonSettings>()
   #machine: Machine | undefined
@@ -60,23 +75,58 @@ export class Scripts {
 
   /** EVAL and EVAL_RO: `args` are the source, the number of keys, the keys, and other values. */
   evaluate(args: readonly string[], isReadOnly: boolean, caller: Caller): Reply {
-    return this.#limited(caller.isAlone, () =>
-      this.#start(() => this.#load(args[0] ?? ''), args, isReadOnly, caller),
-    )
+    return this.#evaluate(() => this.#load(args[0] ?? '', 'EVAL', caller.system), args, isReadOnly, caller)
   }
 
   /** EVALSHA and EVALSHA_RO: as `evaluate`, with the hash of the source. */
   evaluateSha(args: readonly string[], isReadOnly: boolean, caller: Caller): Reply {
-    return this.#limited(caller.isAlone, () =>
-      this.#start(() => this.#cache.useSha(args[0] ?? ''), args, isReadOnly, caller),
-    )
+    return this.#evaluate(() => this.#find(args[0] ?? '', caller.system), args, isReadOnly, caller)
+  }
+
+  /** FCALL and FCALL_RO: as `evaluate`, with the name of a function. */
+  callFunction(args: readonly string[], isReadOnly: boolean, caller: Caller): Reply {
+    return this.#limited(caller.isAlone, () => {
+      const [name = ''] = args
+      const library = this.#libraryWith(name, caller.system ?? this.libraryCopy.system)
+      if (library !== undefined && 'error' in library) return library
+      const found = library?.functions.get(name)
+      if (library === undefined || found === undefined) return { error: 'ERR Function not found' }
+      const input = readInput(args, 'ERR Bad number of keys provided')
+      if ('error' in input) return input
+      const flags = declaredFlags(found.flags)
+      if (isReadOnly && !flags.isReadOnly)
+        return { error: 'ERR Can not execute a script with write flag using *_ro command.' }
+      try {
+        return this.#start({ name, flags, main: found.callback, values: input }, args, isReadOnly, caller)
+      } catch (error) {
+        // Its writes are undone, so its variables must not keep half of a change.
+        this.#libraries.delete(library.name)
+        throw error
+      }
+    })
   }
 
   /** SCRIPT LOAD: returns the hash. */
-  load(source: string, isAlone = false): Reply {
+  load(source: string, isAlone = false, system?: SystemKeys): Reply {
     return this.#limited(isAlone, () => {
-      const script = this.#load(source)
+      const script = this.#load(source, 'LOAD', system)
       return 'error' in script ? script : script.sha
+    })
+  }
+
+  /** FUNCTION LOAD and RESTORE: stores all of the libraries or none. Returns their names. */
+  loadLibraries(codes: readonly string[], policy: LoadPolicy, isAlone: boolean, system: SystemKeys): Reply {
+    return this.#limited(isAlone, () => {
+      const libraries: Library[] = []
+      for (const code of codes) {
+        const library = loadLibrary(this.#open(), code)
+        if ('error' in library) return library
+        libraries.push(library)
+      }
+      const refusal = storeLibraries(system, libraries, policy)
+      if (refusal !== undefined) return refusal
+      this.#keepLibraries(libraries, system)
+      return libraries.map(({ name }) => name)
     })
   }
 
@@ -91,8 +141,8 @@ export class Scripts {
     }
   }
 
-  has(sha: string): boolean {
-    return this.#cache.find(sha) !== undefined
+  has(sha: string, system?: SystemKeys): boolean {
+    return system === undefined ? this.#cache.find(sha) !== undefined : isStored(system, sha.toLowerCase())
   }
 
   /** Counts as a use of the script. */
@@ -100,7 +150,9 @@ export class Scripts {
     return this.#cache.useSha(sha)?.source
   }
 
-  flush(): void {
+  flush(system?: SystemKeys): void {
+    if (system !== undefined) flushStoredScripts(system)
+    this.unshared.clear()
     this.#cache.clear()
     this.#jsonSettings.clear()
   }
@@ -120,34 +172,39 @@ export class Scripts {
       } finally {
         this.#limit?.add(machine.reset())
         this.#run = undefined
-        machine.globals.set('KEYS', false)
-        machine.globals.set('ARGV', false)
+        machine.globals.set('KEYS', undefined)
+        machine.globals.set('ARGV', undefined)
       }
     }, isAlone)
   }
 
-  #start(
+  #evaluate(
     find: () => Script | Refusal | undefined,
     args: readonly string[],
     isReadOnly: boolean,
     caller: Caller,
   ): Reply {
-    const count = args[1] ?? ''
-    const keysEnd = 2 + Number(count)
-    if (!/^-?[0-9]{1,15}$/.test(count)) return { error: 'ERR value is not an integer or out of range' }
-    if (keysEnd > args.length) return { error: "ERR Number of keys can't be greater than number of args" }
-    if (keysEnd < 2) return { error: "ERR Number of keys can't be negative" }
-    const script = find()
-    if (script === undefined) return { error: 'NOSCRIPT No matching script. Please use EVAL.' }
-    if ('error' in script) return script
-    const { flags } = script
+    return this.#limited(caller.isAlone, () => {
+      const input = readInput(args, 'ERR value is not an integer or out of range')
+      if ('error' in input) return input
+      const script = find()
+      if (script === undefined) return { error: 'NOSCRIPT No matching script. Please use EVAL.' }
+      if ('error' in script) return script
+      const { globals } = this.#open()
+      globals.set('KEYS', input[0])
+      globals.set('ARGV', input[1])
+      const { sha, flags, main } = script
+      return this.#start({ name: sha, flags, main, values: [] }, args, isReadOnly, caller)
+    })
+  }
+
+  #start(program: Program, args: readonly string[], isReadOnly: boolean, caller: Caller): Reply {
+    const { flags } = program
     if (flags.hasShebang && !flags.isReadOnly && !flags.allowsOom && !isReadOnly) {
       const shortage = caller.shortageFor(anyWrite)
       if (shortage !== undefined) return shortage
     }
-    const { globals, meter } = this.#open()
-    globals.set('KEYS', new Table(args.slice(2, keysEnd)))
-    globals.set('ARGV', new Table(args.slice(keysEnd)))
+    const { meter } = this.#open()
     for (const arg of args) meter.expect(arg.length)
     const run = new ScriptRun({
       caller,
@@ -158,23 +215,57 @@ export class Scripts {
       random: this.#options.random,
     })
     this.#run = run
-    return caller.atOnce(() => this.#runScript(script, run))
+    return caller.atOnce(() => this.#runScript(program, run))
   }
 
   /** An error of the script is its reply, so its changes stay. Whatever else is thrown undoes them. */
-  #runScript({ main, sha }: Script, run: ScriptRun): Reply {
+  #runScript({ main, name, values }: Program, run: ScriptRun): Reply {
     const machine = this.#open()
     try {
-      const value = machine.first(machine.run(main))
+      const value = machine.first(machine.run(main, values))
       return replyFromValue(machine.meter, value, run.version)
     } catch (error) {
       if (!(error instanceof LuaError)) throw error
       const text = errorMessage(error.value) ?? `ERR ${showError(machine, error.value)}`
-      return { error: `${text} script: ${sha}, on @${error.location || machine.location}.` }
+      return { error: `${text} script: ${name}, on @${error.location || machine.location}.` }
     }
   }
 
-  #load(source: string): Script | Refusal {
+  #load(source: string, by: 'EVAL' | 'LOAD', system: SystemKeys | undefined): Script | Refusal {
+    const script = this.#compile(source)
+    if (system !== undefined && !('error' in script))
+      storeScript(system, script, by, (sha) => this.#cache.lastUseOf(sha))
+    return script
+  }
+
+  /** The system database decides whether a script exists: another leader may have loaded or flushed it. */
+  #find(sha: string, system: SystemKeys | undefined): Script | Refusal | undefined {
+    const known = this.#cache.useSha(sha)
+    if (system === undefined) return known
+    if (known !== undefined) return isStored(system, known.sha) ? known : undefined
+    const source = storedSource(system, sha.toLowerCase())
+    return source === undefined ? undefined : this.#compile(source)
+  }
+
+  #libraryWith(functionName: string, system: SystemKeys): Library | Refusal | undefined {
+    const name = libraryOf(system, functionName)
+    const code = name === undefined ? undefined : codeOf(system, name)
+    if (name === undefined || code === undefined) return undefined
+    const known = this.#libraries.get(name)
+    if (known?.code === code) return known
+    const library = loadLibrary(this.#open(), code)
+    if (!('error' in library)) this.#keepLibraries([library], system)
+    return library
+  }
+
+  /** Also drops those that were deleted or replaced. */
+  #keepLibraries(libraries: readonly Library[], system: SystemKeys): void {
+    for (const [name, { code }] of this.#libraries)
+      if (codeOf(system, name) !== code) this.#libraries.delete(name)
+    for (const library of libraries) this.#libraries.set(library.name, library)
+  }
+
+  #compile(source: string): Script | Refusal {
     const known = this.#cache.useSource(source)
     if (known !== undefined) return known
     const head = readShebang(source)
@@ -205,6 +296,16 @@ export class Scripts {
     this.#machine = machine
     return machine
   }
+}
+
+/** The keys and the other values in the arguments of a script or function. */
+function readInput(args: readonly string[], badCount: string): readonly [Table, Table] | Refusal {
+  const count = args[1] ?? ''
+  const keysEnd = 2 + Number(count)
+  if (!/^-?[0-9]{1,15}$/.test(count)) return { error: badCount }
+  if (keysEnd > args.length) return { error: "ERR Number of keys can't be greater than number of args" }
+  if (keysEnd < 2) return { error: "ERR Number of keys can't be negative" }
+  return [new Table(args.slice(2, keysEnd)), new Table(args.slice(keysEnd))]
 }
 
 function showError(machine: Machine, value: Value): string {

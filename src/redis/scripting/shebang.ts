@@ -6,7 +6,18 @@ export interface ScriptFlags {
   readonly allowsOom: boolean
 }
 
-const knownFlag = /^(no-writes|allow-oom|allow-stale|no-cluster|allow-cross-slot-keys)$/
+export const flagNames: readonly string[] = [
+  'no-writes',
+  'allow-oom',
+  'allow-stale',
+  'no-cluster',
+  'allow-cross-slot-keys',
+]
+
+/** The flags of a script or function that declares these. */
+export function declaredFlags(names: readonly string[]): ScriptFlags {
+  return { hasShebang: true, isReadOnly: names.includes('no-writes'), allowsOom: names.includes('allow-oom') }
+}
 
 /** The flags of a script, and its code without them. */
 export function readShebang(
@@ -25,12 +36,12 @@ export function readShebang(
   for (const option of options) {
     if (!option.startsWith('flags=')) return { error: `ERR Unknown lua shebang option: ${option}` }
     for (const flag of option === 'flags=' ? [] : option.slice(6).split(',')) {
-      if (!knownFlag.test(flag)) return { error: `ERR Unexpected flag in script shebang: ${flag}` }
+      if (!flagNames.includes(flag)) return { error: `ERR Unexpected flag in script shebang: ${flag}` }
       flags.add(flag)
     }
   }
   return {
     code: source.slice(end),
-    flags: { hasShebang: true, isReadOnly: flags.has('no-writes'), allowsOom: flags.has('allow-oom') },
+    flags: declaredFlags([...flags]),
   }
 }
