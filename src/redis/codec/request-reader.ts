@@ -76,7 +76,9 @@ export class RequestReader {
     }
     if (this.#end + chunk.length > this.#bytes.length || !this.#isOwn) {
       // Twice the size, so that a long string is copied a few times and not with each chunk.
-      const larger = new Uint8Array(Math.max(2 * left, left + chunk.length))
+      // Its end is known, so the last copy needs no more room than that.
+      const doubled = left < this.#argSize ? Math.min(2 * left, this.#argSize + lineSizeMax) : 2 * left
+      const larger = new Uint8Array(Math.max(doubled, left + chunk.length))
       larger.set(this.#bytes.subarray(this.#position, this.#end))
       this.#bytes = larger
       this.#isOwn = true

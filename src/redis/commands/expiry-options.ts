@@ -21,7 +21,7 @@ export function readExpiry(unit: string, text: string, nowMs: number, command: s
   if (amount === undefined) return errors.notInteger
   const expiry = amount * scale + (isRelative ? BigInt(nowMs) : 0n)
   // Beyond these, Redis's 64-bit arithmetic would overflow.
-  if (expiry > 2n ** 63n - 1n || expiry < -(2n ** 63n)) {
+  if (expiry > 2n ** 63n - 1n || amount * scale < -(2n ** 63n)) {
     return { error: `ERR invalid expire time in '${command}' command` }
   }
   return Number(expiry)

@@ -169,7 +169,7 @@ function* claimNext(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
     if (/^justid$/i.test(options[i] as string)) isOnlyIds = true
     else if (/^count$/i.test(options[i] as string) && i + 1 < options.length) {
       countMax = parseIndex(options[++i] as string) ?? 0
-      if (countMax < 1) return { error: 'ERR COUNT must be > 0' }
+      if (countMax < 1 || countMax >= 2 ** 59) return { error: 'ERR COUNT must be > 0' }
     } else return errors.syntax
   }
   const name = { key, group }

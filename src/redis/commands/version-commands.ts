@@ -13,6 +13,8 @@ import type { Keyspace } from './keyspace.ts'
 const versionCountMax = 100
 /** Enough for 3,000 actors. */
 const contextSizeMax = 64 * 1024
+/** All versions of a key together. */
+const versionBytesMax = 2 * 1024 * 1024
 
 const foreignContext: Reply = {
   error: 'BADCONTEXT The context is not one that VGET has returned for this key',
@@ -42,12 +44,16 @@ function setVersion(
 ): Reply {
   const expiresAt = readExpiryOption(options, keyspace.nowMs)
   if (expiresAt !== undefined && typeof expiresAt !== 'number') return expiresAt
+  if (text.length > versionBytesMax) return { error: 'TOOLARGE A version can have at most 2 MiB' }
   const seen = readContext(key, context)
   if (seen === undefined) return foreignContext
   const kept = keyspace.unseenVersions(key, seen)
   if (kept === undefined) return unseenIncrements
   const size = kept.reduce((sum, value) => sum + value.length, text.length)
-  if (kept.length >= versionCountMax || (kept.length > 0 && size > keyspace.stringSizeMax))
+  if (
+    kept.length >= versionCountMax ||
+    (kept.length > 0 && size > Math.min(versionBytesMax, keyspace.stringSizeMax))
+  )
     return tooManyVersions
   keyspace.replaceVersions(key, seen, text)
   if (expiresAt !== undefined) keyspace.setExpiry(key, expiresAt)
