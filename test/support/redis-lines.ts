@@ -43,6 +43,7 @@ export async function serveRedis(
   const start = change((args) => storage.start(new Request(args)))
   const database: Database = { start: ({ args }) => start(args), atOnce: (run) => storage.atOnce(run) }
   const server = new RedisServer({ network, time, sha1, ...options })
+  server.admin.measure('alwaysWritable', storage.measured)
   server.open({ database, storage, peers: noPeers }, (executor) =>
     execute === undefined
       ? executor

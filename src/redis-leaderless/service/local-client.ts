@@ -21,6 +21,8 @@ export function withProgramUser({ control, authenticator }: RedisAccess): RedisA
         return control.isEnabled
       },
       user: (name) => (name === programUser ? program : control.user(name)),
+      userNames: () => control.userNames(),
+      role: (name) => control.role(name),
       isRoot: (name) => name === programUser || control.isRoot(name),
       checkInterval: (user, kind, interval) => control.checkInterval(user, kind, interval),
     },

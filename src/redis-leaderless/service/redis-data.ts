@@ -155,6 +155,7 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     time: options.time,
     random: options.random,
   }
+  server.admin.measure('alwaysWritable', store.measured)
   server.open(
     backendOf({ store, antiEntropy, isLoading }, { ...options, storage, clockRefusal }),
     (executor) => new Router(routing, executor, coordinate(executor)),

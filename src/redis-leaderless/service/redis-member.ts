@@ -53,7 +53,10 @@ interface RedisConfig {
 }
 
 export interface RedisEnvironment
-  extends Pick<RedisServerOptions, 'memory' | 'freeBytes' | 'cpuMs' | 'budget' | 'sha1'> {
+  extends Pick<
+    RedisServerOptions,
+    'memory' | 'freeBytes' | 'cpuMs' | 'budget' | 'sha1' | 'process' | 'settings' | 'adminCluster'
+  > {
   readonly network: Network
   /** For addresses with TLS. */
   readonly secureNetwork?: Network | undefined

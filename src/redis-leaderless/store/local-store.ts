@@ -31,6 +31,7 @@ import {
   writePlacement,
 } from './crdt-machine.ts'
 import { LogEntry } from './log-entry.ts'
+import { MeasuredReplica } from './measured-replica.ts'
 import { diskFull, holdsTooMuch, notSaved, wrongClock } from './refusals.ts'
 import { Sweeper } from './sweeper.ts'
 import { UnsavedKeys } from './unsaved-keys.ts'
@@ -86,6 +87,7 @@ const noTime = -1
 /** The local replica: CRDTs in memory, and their write-ahead log. */
 export class LocalStore implements LocalReplica {
   readonly data: CrdtMap
+  readonly measured: MeasuredReplica
   readonly acceptors: SlotAcceptors
   readonly stringSizeMax: number = stringSizeMax
   /** A random id of this process. */
@@ -210,6 +212,7 @@ export class LocalStore implements LocalReplica {
       },
     }
     this.#keyspace = new CrdtKeyspace(this.data, this.#owner)
+    this.measured = new MeasuredReplica(this, this.#keyspace, time)
     this.#sweeper = new Sweeper(this.#keyspace, this.data, time)
     this.#keyspace.journal.shareOf = (usualBytes) => budget?.bufferBytesMax(usualBytes) ?? usualBytes
   }
@@ -385,7 +388,7 @@ export class LocalStore implements LocalReplica {
     const others = this.#others
     this.#writer.isHinted =
       others?.isSharded === true && request.keys?.some((key) => !others.serves(key)) === true
-    return start(this.#keyspace, args, command.data)
+    return start(this.#keyspace, args, command.data, this.measured.counts)
   }
 
   /**

@@ -225,6 +225,7 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
       ...this.#options,
       changed: (database, key) => this.#leading?.leadership.server.blocking.changed(database, key),
     })
+    server.admin.measure('consistent', replica.measured)
     let machine = new RedisMachine(replica.dataset, this.#listener())
     try {
       const group = await node.startGroup<void, never>({

@@ -231,7 +231,7 @@ export class Leadership implements Speculation {
     return wallMs
   }
 
-  /** Active expiry. Clients get a turn between its steps. */
+  /** Active expiry, and the eviction after a limit was lowered. Clients get a turn between its steps. */
   async #sweep(): Promise<void> {
     this.#isSweeping = true
     while ((await this.#inTask(this.#expireSome())) === false) await this.#options.time.yieldTurn()
@@ -243,9 +243,11 @@ export class Leadership implements Speculation {
     if (this.#writer.isDiskFull || this.#writer.isBehind) return true
     this.#setTime()
     const isDone = this.#options.replica.dataset.expireSome(expiredCountMax)
+    const limit = this.server.admin.limits.consistent
+    if (limit?.isDue() === true) yield* limit.evict()
     yield* this.server.blocking.serve()
     this.#writer.flush()
-    return isDone
+    return isDone && limit?.isDue() !== true
   }
 
   /** WAIT. The acknowledged writes of its client are committed. */

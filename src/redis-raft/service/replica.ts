@@ -3,6 +3,7 @@ import type { Reply } from '../../redis/codec/index.ts'
 import { start } from '../../redis/commands/index.ts'
 import { Dataset, type DatasetOwner } from '../../redis/dataset/index.ts'
 import type { Database, Request } from '../../redis/server/index.ts'
+import { MeasuredDataset } from './measured-dataset.ts'
 
 interface ReplicaOptions extends Pick<DatasetOwner, 'random' | 'changed'> {
   hasDatabaseZero(): boolean
@@ -15,13 +16,18 @@ const stringSizeMax = 64 * 1024 * 1024
 /** The data of the consistent databases on this node. */
 export class Replica {
   readonly dataset: Dataset
+  readonly measured: MeasuredDataset
   readonly #owner: DatasetOwner & { nowMs: number; isWritable: boolean; firstDatabase: number }
   readonly #hasDatabaseZero: () => boolean
 
   constructor({ random, changed, hasDatabaseZero, budget }: ReplicaOptions) {
-    this.#owner = { nowMs: 0, isWritable: false, firstDatabase: 1, stringSizeMax, random, changed }
+    const expired: NonNullable<DatasetOwner['expired']> = (_database, _key, what) => {
+      if (what === 'key') this.measured.counts.expired++
+    }
+    this.#owner = { nowMs: 0, isWritable: false, firstDatabase: 1, stringSizeMax, random, changed, expired }
     this.#hasDatabaseZero = hasDatabaseZero
     this.dataset = new Dataset(this.#owner, Math.floor(random() * 2 ** 32))
+    this.measured = new MeasuredDataset(this.dataset, this.#owner)
     this.dataset.shareOf = (usualBytes) => budget?.bufferBytesMax(usualBytes) ?? usualBytes
   }
 
@@ -39,7 +45,8 @@ export class Replica {
     return (number) => {
       databases[number] ??= {
         start: (request) =>
-          refusalOf(request) ?? start(dataset.keyspace(number), request.args, request.command.data),
+          refusalOf(request) ??
+          start(dataset.keyspace(number), request.args, request.command.data, this.measured.counts),
         atOnce: (run) => dataset.transact(run),
       }
       return databases[number]

@@ -37,7 +37,7 @@ import {
 } from '../crdt/index.ts'
 import { Journal } from './journal.ts'
 import { KeyUses } from './key-uses.ts'
-import type { FieldsName, Keyspace, ListView, Side, Versions } from './keyspace.ts'
+import type { FieldsName, KeyCounts, KeySample, Keyspace, ListView, Side, Versions } from './keyspace.ts'
 import { Watches } from './watches.ts'
 
 /** The node that runs the commands. */
@@ -80,6 +80,7 @@ export class CrdtKeyspace implements Keyspace {
   readonly #owner: KeyspaceOwner
   readonly watches: Watches
   readonly uses: KeyUses
+  readonly counts: KeyCounts = { hits: 0, misses: 0, expired: 0 }
   /** Large keys that a string has replaced. It hides their elements until `removeReplaced`. */
   #replaced: string[] = []
   #expiring: Expiring | undefined
@@ -123,6 +124,12 @@ export class CrdtKeyspace implements Keyspace {
 
   setUse(key: string, idleSeconds: number, frequency: number | undefined): void {
     this.uses.set(key, idleSeconds, frequency)
+  }
+
+  describe(key: string): KeySample | undefined {
+    const expiresAt = this.expiryOf(key)
+    if (expiresAt === undefined) return undefined
+    return { ...this.uses.describe(key), key, expiresAt, bytes: this.#data.bytesOf(key) }
   }
 
   /** Deletes a key, also one that has expired. */
@@ -509,7 +516,9 @@ export class CrdtKeyspace implements Keyspace {
       // A part without values can still have many tombstones.
       else if (crdtKey.count(part) > 0) yield* eachInSteps(crdtKey.registers(part), removeAt)
     }
-    if (isExpiring) this.expired(key)
+    if (!isExpiring) return
+    this.counts.expired++
+    this.expired(key)
   }
 
   #tombstoneOf<P extends Register<unknown>>(register: P): P {

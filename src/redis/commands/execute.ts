@@ -10,7 +10,7 @@ import { keysOfSearch } from './geo-requests.ts'
 import { hashCommands } from './hash-commands.ts'
 import { hyperLogLogCommands } from './hyperloglog-commands.ts'
 import { keyCommands } from './key-commands.ts'
-import { fitsName, type Keyspace } from './keyspace.ts'
+import { fitsName, type KeyCounts, type Keyspace } from './keyspace.ts'
 import { listCommands } from './list-commands.ts'
 import { moveCommands } from './move-commands.ts'
 import { objectCommands } from './object-commands.ts'
@@ -69,6 +69,8 @@ const shrinking: ReadonlySet<string> = new Set(
   ),
 )
 
+const uncounted: KeyCounts = { hits: 0, misses: 0, expired: 0 }
+
 export const commandNames: readonly string[] = [...commands.keys()]
 
 /** `name` is in any letter case. */
@@ -81,22 +83,27 @@ export function execute(keyspace: Keyspace, args: readonly string[]): Reply {
   return finish(start(keyspace, args))
 }
 
-/** The reply to a request, or the steps that lead to it. No other request may run between the steps. */
+/**
+ * The reply to a request, or the steps that lead to it. No other request may run between the steps. `counts` gets
+ * the keys that it reads.
+ */
 export function start(
   keyspace: Keyspace,
   args: readonly string[],
   command: Command | undefined = findCommand(args[0] ?? ''),
+  counts: KeyCounts = uncounted,
 ): Reply | Steps<Reply> {
   const name = args[0] ?? ''
   if (command === undefined) return unknownCommand(name, args.slice(1))
   if (isWrongCount(args, command.arity)) return wrongCount(name)
   const first = command.keys?.[0] ?? args.length
   const hasOneKey = command.keys?.[1] === first
-  if (!hasOneKey && first < args.length) return runPrepared(keyspace, command, args)
+  if (!hasOneKey && first < args.length) return runPrepared(keyspace, command, args, counts)
   const key = args[first]
   if (key !== undefined) {
-    if (command.isWrite && keyspace.isLargeAndExpired(key)) return runPrepared(keyspace, command, args)
-    const refusal = refusalOf(keyspace, command, key, args)
+    if (command.isWrite && keyspace.isLargeAndExpired(key))
+      return runPrepared(keyspace, command, args, counts)
+    const refusal = refusalOf(keyspace, command, key, args, counts)
     if (refusal !== undefined) return refusal
   }
   const reply = command.run(keyspace, args.slice(1))
@@ -104,10 +111,15 @@ export function start(
 }
 
 /** For several keys, and for a write to a large key that has expired. */
-function* runPrepared(keyspace: Keyspace, command: Command, args: readonly string[]): Steps<Reply> {
+function* runPrepared(
+  keyspace: Keyspace,
+  command: Command,
+  args: readonly string[],
+  counts: KeyCounts,
+): Steps<Reply> {
   for (const key of keysOf(command, args)) {
     if (command.isWrite && keyspace.isLargeAndExpired(key)) yield* keyspace.remove(key)
-    const refusal = refusalOf(keyspace, command, key, args)
+    const refusal = refusalOf(keyspace, command, key, args, counts)
     if (refusal !== undefined) return refusal
     yield
   }
@@ -121,12 +133,19 @@ function* afterRemoval(keyspace: Keyspace, reply: Reply): Steps<Reply> {
 
 function refusalOf(
   keyspace: Keyspace,
-  { type, isWrite }: Command,
+  command: Command,
   key: string,
   args: readonly string[],
+  counts: KeyCounts,
 ): Reply | undefined {
+  const { type, isWrite } = command
+  // The server itself asks for types, to serve blocked clients.
+  if (type === undefined && (isWrite || command === keyCommands.TYPE)) return undefined
+  const found = type === undefined ? keyspace.peekType(key) : keyspace.typeOf(key)
+  if (!isWrite && found === undefined) counts.misses++
+  else if (!isWrite) counts.hits++
   if (type === undefined) return undefined
-  if ((keyspace.typeOf(key) ?? type) !== type) return errors.wrongType
+  if ((found ?? type) !== type) return errors.wrongType
   if (!isWrite || type === 'string') return undefined
   if (!keyspace.isOnlyWriter && (type === 'list' || type === 'stream')) {
     return type === 'list' ? errors.noLists : errors.noStreams

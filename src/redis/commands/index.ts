@@ -26,12 +26,14 @@ export {
   requestProblem,
   start,
 } from './execute.ts'
+export { type Lfu, newKeyFrequency, raisedFrequency } from './frequency.ts'
 export { Glob } from './glob.ts'
 export { changeBytes, isTooMuchWritten, TooLargeError, tooMuchWritten } from './journal.ts'
 export type {
   Databases,
   FieldExpiries,
   FieldsName,
+  KeyCounts,
   KeySample,
   Keyspace,
   ListView,

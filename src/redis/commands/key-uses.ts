@@ -38,6 +38,18 @@ export class KeyUses {
     )
   }
 
+  describe(key: string): {
+    readonly idleMs: number
+    readonly frequency: number
+    readonly isCounted: boolean
+  } {
+    return {
+      idleMs: this.idleSeconds(key) * 1_000,
+      frequency: this.frequency(key),
+      isCounted: this.lfu !== undefined,
+    }
+  }
+
   idleSeconds(key: string): number {
     const use = this.#data.lastUse(key)
     return Math.max(0, this.#second() - (use < 0 ? (~use >> 8) * 60 : use))

@@ -21,6 +21,13 @@ export interface Versions {
   readonly values: readonly (readonly [value: string, writtenAtMs: number])[]
 }
 
+/** The keys that reads on this node have found and missed, and those that it has deleted after their expiry. */
+export interface KeyCounts {
+  hits: number
+  misses: number
+  expired: number
+}
+
 /** What eviction needs to know of a key. */
 export interface KeySample {
   readonly key: string
@@ -28,6 +35,8 @@ export interface KeySample {
   readonly idleMs: number
   /** Redis's logarithmic LFU counter, after its decay. */
   readonly frequency: number
+  /** False unless an LFU policy is selected. Then `frequency` does not change. */
+  readonly isCounted: boolean
   /** Infinity for none. */
   readonly expiresAt: number
   /** An estimate of its memory. */
@@ -83,7 +92,7 @@ export interface Keyspace {
   /** Sets what this node knows of the accesses to a key that exists. */
   setUse(key: string, idleSeconds: number, frequency: number | undefined): void
   /** Undefined if the key does not exist. This is no access. */
-  describe?(key: string): KeySample | undefined
+  describe(key: string): KeySample | undefined
   /** Whether the key exists for a competing client. Where clocks decide, it does until its expiry plus the clock-skew margin. */
   isTaken(key: string): boolean
   /** The string of a key that `isTaken`, even after its expiry. */

@@ -1,6 +1,6 @@
 import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../crdt/index.ts'
-import type { Command } from './command.ts'
+import { type Command, errors } from './command.ts'
 import { withHelp } from './help.ts'
 import type { FieldsName, Keyspace } from './keyspace.ts'
 
@@ -13,6 +13,8 @@ const subcommands = {
 
 export const objectCommands: Readonly<Record<string, Command>> = {
   OBJECT: { keys: [2, 2, 1], arity: -2, run: withHelp('OBJECT', subcommands, describe) },
+  // The server has the other subcommands.
+  MEMORY: { keys: [2, 2, 1], arity: -2, run: measure },
 }
 
 /** Above these sizes, Redis uses another encoding. */
@@ -31,7 +33,17 @@ function describe(keyspace: Keyspace, [what = '', key, ...rest]: readonly string
   if (name === 'encoding') return encodingOf(keyspace, key)
   if (name === 'idletime') return keyspace.idleSeconds(key)
   if (name === 'refcount') return 1
+  const sample = keyspace.describe(key)
+  if (sample?.isCounted === true) return sample.frequency
   return { error: 'ERR An LFU maxmemory policy is not selected, access frequency not tracked.' }
+}
+
+/** MEMORY USAGE. The estimate needs no number of samples. */
+function measure(keyspace: Keyspace, [what = '', key, ...options]: readonly string[]): Reply {
+  if (!/^usage$/i.test(what)) return { error: 'ERR This Redis command is not allowed from script' }
+  if (key === undefined) return { error: "ERR wrong number of arguments for 'memory|usage' command" }
+  const isValid = options.length === 0 || (options.length === 2 && /^samples \d+$/i.test(options.join(' ')))
+  return isValid ? (keyspace.describe(key)?.bytes ?? null) : errors.syntax
 }
 
 /** As Redis 7.0 stores a new key with this content. */

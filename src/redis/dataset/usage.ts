@@ -1,22 +1,15 @@
-import type { KeySample } from '../commands/index.ts'
+import { type KeySample, type Lfu, newKeyFrequency, raisedFrequency } from '../commands/index.ts'
 import type { Entry, Value } from './database.ts'
 
-/** Redis's `lfu-log-factor` and `lfu-decay-time`. */
-export interface LfuOptions {
-  readonly logFactor: number
-  /** 0: never. */
-  readonly decayMinutes: number
-}
+export type LfuOptions = Lfu
 
 /** Ticks wrap around at 32 bits, so they need no memory of their own. An idle time is right for six years. */
 const tickMs = 100
-/** As in Redis, a new key does not begin at 0, or it would be the first to be evicted. */
-const [newFrequency, frequencyMax] = [5, 255]
 
 /** Records when and how often this node has used each key. */
 export class Usage {
   /** Undefined: accesses are not counted. */
-  lfu: LfuOptions | undefined
+  lfu: Lfu | undefined
   readonly #clock: { readonly nowMs: number }
   readonly #random: () => number
 
@@ -35,17 +28,13 @@ export class Usage {
       sum: 0,
       bytes: 0,
       usedAt: this.#tick(),
-      frequency: newFrequency,
+      frequency: newKeyFrequency,
     }
   }
 
-  /** The counter is logarithmic: the higher it is, the less likely an access raises it. */
   use(entry: Entry): void {
-    if (this.lfu !== undefined) {
-      const frequency = this.#frequencyOf(entry)
-      const odds = Math.max(0, frequency - newFrequency) * this.lfu.logFactor + 1
-      entry.frequency = frequency < frequencyMax && this.#random() * odds < 1 ? frequency + 1 : frequency
-    }
+    if (this.lfu !== undefined)
+      entry.frequency = raisedFrequency(this.#frequencyOf(entry), this.lfu, this.#random())
     entry.usedAt = this.#tick()
   }
 
@@ -59,6 +48,7 @@ export class Usage {
       key,
       idleMs: this.#idleMsOf(entry),
       frequency: this.#frequencyOf(entry),
+      isCounted: this.lfu !== undefined,
       expiresAt: entry.expiry?.score ?? Number.POSITIVE_INFINITY,
       bytes: entry.bytes,
     }

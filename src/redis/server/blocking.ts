@@ -15,9 +15,12 @@ interface BlockingCall {
     readonly gone: AbortSignal
     readonly login: Login
     readonly databaseNumber: number
-    readonly link: { isCutOff?(): boolean; served?(reply: Reply): void }
+    readonly link: { readonly id: number; isCutOff?(): boolean; served?(reply: Reply): void }
   }
 }
+
+/** By the id of its client, what ends a wait: with a reply, or as the timeout would. */
+export type Waits = Map<number, (reply: Reply | undefined) => void>
 
 /** The limit for all clients together. */
 const blockedKeyCountMax = 100_000
@@ -28,12 +31,14 @@ const tooMany: Reply = { error: 'ERR too many clients wait for keys' }
 export class Blocking {
   readonly #time: Time
   readonly #databaseOf: (number: number) => Database
+  readonly #waits: Waits
   /** By database. */
   readonly #clients = new Map<number, WaitingClients>()
   /** The databases in which a key with blocked clients has changed. */
   readonly #changed = new Set<number>()
 
-  constructor(time: Time, databaseOf: (number: number) => Database) {
+  constructor(time: Time, databaseOf: (number: number) => Database, waits: Waits) {
+    this.#waits = waits
     this.#time = time
     this.#databaseOf = databaseOf
   }
@@ -97,6 +102,7 @@ export class Blocking {
     const { promise, resolve } = Promise.withResolvers<readonly Reply[]>()
     const end = (reply: Reply): void => {
       clients.remove(client)
+      if (this.#waits.get(link.id) === unblock) this.#waits.delete(link.id)
       timer?.cancel()
       gone.removeEventListener('abort', leave)
       resolve([reply])
@@ -107,6 +113,7 @@ export class Blocking {
       hasLeft = true
       if (!isTaking) end(operation.timeoutReply)
     }
+    const unblock = (reply: Reply | undefined): void => end(reply ?? operation.timeoutReply)
     const database = this.#databaseOf(databaseNumber)
     const client: WaitingClient = {
       ...operation,
@@ -131,6 +138,8 @@ export class Blocking {
     const timer = timeoutMs > 0 ? this.#time.startTimer(timeoutMs, leave) : undefined
     gone.addEventListener('abort', leave)
     clients.add(client)
+    // The requests that an always-writable node forwards have no id.
+    if (link.id !== 0) this.#waits.set(link.id, unblock)
     return promise
   }
 }

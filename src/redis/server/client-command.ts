@@ -1,123 +1,194 @@
-import { eachInSteps, type Steps } from '../../base/util/index.ts'
+import { mapInSteps } from '../../base/util/index.ts'
+import type { Strings } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { Client } from './client.ts'
-import { notAllowed, syntaxError, unknownSubcommand } from './errors.ts'
-import { ok } from './store.ts'
+import { parseIndex } from '../commands/index.ts'
+import { inUnicode, userNames } from './acl-command.ts'
+import type { Client, ServerState } from './client.ts'
+import { describeClient } from './client-line.ts'
+import { syntaxError } from './errors.ts'
+import { everywhere, type NodeRequest, sumOf } from './everywhere.ts'
+import { ok, type Work } from './store.ts'
+import type { Subcommands } from './subcommands.ts'
 
-/** CLIENT LIST truncates longer names. */
-const shownSizeMax = 1_024
+type Filter = (client: Client) => boolean
+type Refusal = { readonly error: string }
+
+/** An error shows so much of an argument. */
+const shownSizeMax = 128
+/** Each filter is applied to each client. */
+const filterCountMax = 64
+const unblocked: Reply = { error: 'UNBLOCKED client unblocked via CLIENT UNBLOCK' }
 
 export const clientNameError: Reply = {
   error: 'ERR Client names cannot contain spaces, newlines or special characters.',
+}
+
+const listClients: NodeRequest = {
+  name: 'list-clients',
+  *run(server, args) {
+    const filter = readListFilter(args)
+    return 'error' in filter ? [] : yield* mapInSteps([...server.clients].filter(filter), describeClient)
+  },
+}
+
+/** The first argument is the id of the client that asks. If it kills itself, it still gets the reply. */
+const killClients: NodeRequest = {
+  name: 'kill-clients',
+  run: (server, [asking, ...args]) => {
+    const filter = readKillFilter(server, Number(asking), args)
+    const killed = 'error' in filter ? [] : [...server.clients].filter(filter)
+    for (const client of killed) {
+      if (client.link.id === Number(asking)) client.isEnding = true
+      else client.link.close()
+    }
+    return [`${killed.length}`]
+  },
+}
+
+const pauseClients: NodeRequest = {
+  name: 'pause-clients',
+  run: ({ admin }, [mode, durationMs]) => {
+    if (mode === 'write' || mode === 'all') admin.pause.begin(mode, Number(durationMs) || 0)
+    else admin.pause.end()
+    return []
+  },
+}
+
+const unblockClient: NodeRequest = {
+  name: 'unblock-client',
+  run: (server, [id, how]) => [
+    `${Number(server.unblock(Number(id), how === 'error' ? unblocked : undefined))}`,
+  ],
+}
+
+export const clientRequests: readonly NodeRequest[] = [listClients, killClients, pauseClients, unblockClient]
+
+export const clientSubcommands: Subcommands = {
+  ID: ({ link }) => [link.id],
+  GETNAME: ({ name }) => [name === '' ? null : name],
+  SETNAME: (client, [name = '']) => {
+    if (!isClientName(name)) return [clientNameError]
+    client.name = name
+    return [ok]
+  },
+  SETINFO: ({ library }, [field = '', value = '']) => {
+    if (!/^lib-(name|ver)$/i.test(field))
+      return [{ error: `ERR Unrecognized option '${field.slice(0, shownSizeMax)}'` }]
+    library[/^lib-name$/i.test(field) ? 'name' : 'version'] = value
+    return [ok]
+  },
+  INFO: (client) => [{ verbatim: describeClient(client) }],
+  LIST: (client, args) => {
+    const filter = readListFilter(args)
+    if ('error' in filter) return [filter]
+    return everywhere(client, listClients, args, (lines) => ({ verbatim: lines.flat().join('') }))
+  },
+  KILL: kill,
+  PAUSE: pause,
+  UNPAUSE: (client) => everywhere(client, pauseClients, [], () => ok),
+  UNBLOCK: unblock,
+  REPLY: ({ status }, [mode = '']) => {
+    if (/^on$/i.test(mode)) status.mutedCount = 0
+    else if (/^off$/i.test(mode)) status.mutedCount = Number.POSITIVE_INFINITY
+    // Its own reply and the next one.
+    else if (/^skip$/i.test(mode)) status.mutedCount = Math.max(status.mutedCount, 2)
+    else return [syntaxError]
+    return [ok]
+  },
+  'NO-EVICT': ({ status }, [mode = '']) => {
+    if (!/^(on|off)$/i.test(mode)) return [syntaxError]
+    status.isNoEvict = /^on$/i.test(mode)
+    return [ok]
+  },
+  'NO-TOUCH': () => [ok],
 }
 
 export function isClientName(name: string): boolean {
   return /^[!-~]*$/.test(name)
 }
 
-export function* clientCommand(
-  client: Client,
-  [action = '', ...args]: readonly string[],
-): Steps<readonly Reply[]> {
-  const [first, second] = args
-  switch (action.toUpperCase()) {
-    case 'ID':
-      return [client.link.id]
-    case 'GETNAME':
-      return [client.name === '' ? null : client.name]
-    case 'SETNAME':
-      if (first === undefined) break
-      if (!isClientName(first)) return [clientNameError]
-      client.name = first
-      return [ok]
-    case 'SETINFO':
-      if (second === undefined || !/^lib-(name|ver)$/i.test(first ?? '')) break
-      if (/^lib-name$/i.test(first ?? '')) client.library.name = second
-      else client.library.version = second
-      return [ok]
-    case 'INFO':
-      return [{ verbatim: describeClient(client) }]
-    case 'LIST':
-      if (!client.login.isAdministrator) return [notAllowed('client|list')]
-      return [yield* list(client, args)]
-    case 'KILL':
-      if (!client.login.isAdministrator) return [notAllowed('client|kill')]
-      return [yield* kill(client, args)]
-    case 'NO-EVICT':
-    case 'NO-TOUCH':
-      return [ok]
-  }
-  return [unknownSubcommand('client', action)]
+/** All clients, or those of a `TYPE`, or those with an `ID`. */
+function readListFilter([name, ...values]: Strings): Filter | Refusal {
+  if (name === undefined) return () => true
+  if (/^type$/i.test(name) && values.length === 1) return readType(values[0] ?? '')
+  if (!/^id$/i.test(name) || values.length === 0) return syntaxError
+  const ids = new Set(values.map(parseIndex))
+  return ids.has(undefined) ? { error: 'ERR Invalid client ID' } : ({ link }) => ids.has(link.id)
 }
 
-/** All clients, or those of a `TYPE`, or those with an `ID`. */
-function* list({ server }: Client, [filter, ...values]: readonly string[]): Steps<Reply> {
-  let isWanted = (_: Client): boolean => true
-  if (/^type$/i.test(filter ?? '') && values.length === 1) {
-    const type = (values[0] as string).toLowerCase()
-    if (!/^(normal|pubsub|master|replica|slave)$/.test(type))
-      return { error: `ERR Unknown client type '${values[0]}'` }
-    isWanted = ({ subscriptions }) => type === (subscriptions.count > 0 ? 'pubsub' : 'normal')
-  } else if (/^id$/i.test(filter ?? '') && values.length > 0) {
-    const ids = new Set(values.map(Number))
-    isWanted = (one) => ids.has(one.link.id)
-  } else if (filter !== undefined) return syntaxError
-  let verbatim = ''
-  yield* eachInSteps([...server.clients].filter(isWanted), (one) => {
-    verbatim += describeClient(one)
-  })
-  return { verbatim }
+function readType(text: string): Filter | Refusal {
+  if (!/^(normal|pubsub|master|replica|slave)$/i.test(text))
+    return { error: `ERR Unknown client type '${text.slice(0, shownSizeMax)}'` }
+  return ({ subscriptions }) => text.toLowerCase() === (subscriptions.count > 0 ? 'pubsub' : 'normal')
 }
 
 /** With an address alone, the client must exist. With filters, the reply is the number of clients. */
-function* kill(client: Client, args: readonly string[]): Steps<Reply> {
-  const { clients } = client.server
-  const [first = ''] = args
-  if (args.length === 1) {
-    const found = [...clients].find(({ link }) => link.remote === first)
-    if (found === undefined) return { error: 'ERR No such client' }
-    end(found, client)
-    return ok
-  }
-  if (args.length === 0 || args.length % 2 === 1) return syntaxError
-  let found = [...clients]
+function kill(client: Client, given: Strings): Work {
+  const { server, link, login } = client
+  const args = given.length === 1 ? ['ADDR', ...given, 'SKIPME', 'no'] : given
+  const filter = readKillFilter(server, link.id, args)
+  if ('error' in filter) return [filter]
+  const user = args.find((_, at) => at % 2 === 1 && /^user$/i.test(args[at - 1] ?? ''))
+  if (user !== undefined && !userNames(login.access).includes(inUnicode(user)))
+    return [{ error: `ERR No such user '${user.slice(0, shownSizeMax)}'` }]
+  return everywhere(client, killClients, [`${link.id}`, ...args], (counts) => {
+    if (given.length > 1) return sumOf(counts)
+    return sumOf(counts) > 0 ? ok : { error: 'ERR No such client' }
+  })
+}
+
+function readKillFilter(server: ServerState, askingId: number, args: Strings): Filter | Refusal {
+  if (args.length % 2 === 1 || args.length > 2 * filterCountMax) return syntaxError
+  const filters: Filter[] = []
   let isSelfSpared = true
-  for (let i = 0; i < args.length; i += 2) {
-    const [filter = '', value = ''] = args.slice(i, i + 2)
-    yield
-    if (/^id$/i.test(filter)) found = found.filter(({ link }) => `${link.id}` === value)
-    else if (/^addr$/i.test(filter)) found = found.filter(({ link }) => link.remote === value)
-    else if (/^user$/i.test(filter)) found = found.filter(({ login }) => login.shownUser === value)
-    else if (/^skipme$/i.test(filter) && /^(yes|no)$/i.test(value)) isSelfSpared = /^yes$/i.test(value)
-    else return syntaxError
+  for (let at = 0; at < args.length; at += 2) {
+    const [name = '', value = ''] = args.slice(at, at + 2)
+    if (/^skipme$/i.test(name) && /^(yes|no)$/i.test(value)) isSelfSpared = /^yes$/i.test(value)
+    else {
+      const filter = readFilter(server, name, value)
+      if ('error' in filter) return filter
+      filters.push(filter)
+    }
   }
-  const ended = found.filter((each) => each !== client || !isSelfSpared)
-  for (const each of ended) end(each, client)
-  return ended.length
+  return (client) =>
+    !(isSelfSpared && client.link.id === askingId) && filters.every((filter) => filter(client))
 }
 
-/** A client that kills itself still gets the reply. */
-function end(ended: Client, asking: Client): void {
-  if (ended === asking) ended.isEnding = true
-  else ended.link.close()
+function readFilter(server: ServerState, name: string, value: string): Filter | Refusal {
+  const number = parseIndex(value) ?? 0
+  switch (name.slice(0, shownSizeMax).toUpperCase()) {
+    case 'ID':
+      return number > 0
+        ? ({ link }) => link.id === number
+        : { error: 'ERR client-id should be greater than 0' }
+    case 'MAXAGE':
+      if (number <= 0) return { error: 'ERR maxage should be greater than 0' }
+      return ({ connectedMs }) => server.nowMs() - connectedMs >= number * 1_000
+    case 'TYPE':
+      return readType(value)
+    case 'ADDR':
+      return ({ link }) => link.remote === value
+    case 'LADDR':
+      return ({ link }) => link.describe?.().local === value
+    case 'USER':
+      return ({ login }) => login.shownUser === value
+  }
+  return syntaxError
 }
 
-function describeClient(client: Client): string {
-  const { link, server, login, lastCommand } = client
-  const command =
-    lastCommand === undefined || lastCommand.kind === 'unknown' ? 'NULL' : lastCommand.name.toLowerCase()
-  const { channels, patterns } = client.subscriptions
-  const age = Math.floor((server.nowMs() - client.connectedMs) / 1_000)
-  const fields = [
-    `id=${link.id} addr=${link.remote} name=${shown(client.name)} age=${age} db=0`,
-    `sub=${channels.size} psub=${patterns.size} cmd=${command} user=${shown(login.shownUser)}`,
-    `lib-name=${shown(client.library.name)} lib-ver=${shown(client.library.version)} resp=${client.version}`,
-  ]
-  return `${fields.join(' ')}\n`
+function pause(client: Client, [duration = '', mode = 'all', ...rest]: Strings): Work {
+  const durationMs = parseIndex(duration)
+  if (rest.length > 0) return [syntaxError]
+  if (!/^(write|all)$/i.test(mode)) return [{ error: 'ERR CLIENT PAUSE mode must be WRITE or ALL' }]
+  if (durationMs === undefined) return [{ error: 'ERR timeout is not an integer or out of range' }]
+  if (durationMs < 0) return [{ error: 'ERR timeout is negative' }]
+  return everywhere(client, pauseClients, [mode.toLowerCase(), duration], () => ok)
 }
 
-/** Escapes a name, which must not look like another field or line, or control a terminal. */
-function shown(text: string): string {
-  const escaped = (byte: string): string => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`
-  return text.slice(0, shownSizeMax).replace(/[^!-~]/g, escaped)
+function unblock(client: Client, [id = '', how = 'timeout', ...rest]: Strings): Work {
+  if (rest.length > 0) return [syntaxError]
+  if (!/^(timeout|error)$/i.test(how))
+    return [{ error: 'ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR' }]
+  if (parseIndex(id) === undefined) return [{ error: 'ERR value is not an integer or out of range' }]
+  return everywhere(client, unblockClient, [id, how.toLowerCase()], (counts) => Math.min(sumOf(counts), 1))
 }

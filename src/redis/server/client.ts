@@ -1,10 +1,13 @@
 import type { NodeBudget } from '../../base/io/index.ts'
-import type { NodeId, Steps } from '../../base/util/index.ts'
+import type { NodeId } from '../../base/util/index.ts'
+import type { Administration, MemoryLimit } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { mayGrow, type Watch } from '../commands/index.ts'
+import { systemDatabase } from '../dataset/index.ts'
 import type { Scripts } from '../scripting/index.ts'
 import type { Blocking } from './blocking.ts'
 import { type Channels, type Message, type Subscriber, Subscriptions } from './channels.ts'
+import { ClientStatus, type LinkDescription } from './client-status.ts'
 import type { CommandInfo } from './command-table.ts'
 import type { RedisCounts } from './counts.ts'
 import type { Login } from './login.ts'
@@ -27,6 +30,7 @@ export interface ServerState {
   readonly announce: ConsistentBackend['announce'] | undefined
   /** Undefined: there is only the always-writable database 0. */
   readonly consistent: ConsistentDatabases | undefined
+  readonly admin: Administration
   readonly turns: Turns
   readonly budget: NodeBudget
   readonly channels: Channels
@@ -36,7 +40,10 @@ export interface ServerState {
   readonly counts: RedisCounts
   readonly startedMs: number
   nowMs(): number
-  keyCount(): Steps<number>
+  /** The first port at which clients connect, or 0. */
+  port(): number
+  /** Ends the wait of the client with this id, by default as its timeout would. Returns false if it is not blocked here. */
+  unblock(id: number, reply: Reply | undefined): boolean
   /** The memory of the whole process. */
   memory(): { readonly usedBytes: number; readonly residentBytes: number }
 }
@@ -50,6 +57,8 @@ export interface Link {
   close(): void
   /** Accounts for the memory of the client now. Returns false if the connection is closed, perhaps for this reason. */
   measure(): boolean
+  /** Only a connection has it. */
+  describe?(): LinkDescription
   /** The node of a stand-in's client. */
   readonly node?: NodeId
   /** That node is out of reach, so an element that it pops would be lost. */
@@ -72,6 +81,10 @@ export interface Call {
 
 const shortages = {
   memory: { error: "OOM command not allowed when used memory > 'maxmemory'." },
+  inCluster: {
+    error:
+      "OOM command not allowed when used memory > 'maxmemory'. In a cluster, only consistent databases evict: see --redis-mode",
+  },
   disk: {
     error: 'MISCONF The disk is nearly full. Commands that add data are refused; reads and deletes work.',
   },
@@ -84,6 +97,7 @@ export class Client implements Subscriber {
   readonly login: Login
   readonly connectedMs: number
   readonly subscriptions: Subscriptions
+  readonly status: ClientStatus
   version: 2 | 3 = 2
   databaseNumber = 0
   /** After READONLY, reads of a consistent database may run on this node's replica. */
@@ -101,6 +115,7 @@ export class Client implements Subscriber {
     this.server = server
     this.link = link
     this.login = login
+    this.status = new ClientStatus(server.admin.options.time.monotonicMs())
     this.connectedMs = server.nowMs()
     this.subscriptions = new Subscriptions(server.channels, this)
   }
@@ -123,10 +138,31 @@ export class Client implements Subscriber {
     this.#gone?.abort()
   }
 
-  /** The error for a request that can add data while the node is short of memory or disk space. */
+  /** The limit of the selected database. The system database has none. */
+  get memoryLimit(): MemoryLimit | undefined {
+    const { limits } = this.server.admin
+    if (!this.isConsistent) return limits.alwaysWritable
+    return this.databaseNumber === systemDatabase ? undefined : limits.consistent
+  }
+
+  /** The limit, if keys must be evicted before this request runs. A script cannot stop for that later. */
+  evictionBefore({ command }: Request): MemoryLimit | undefined {
+    const limit = command.access === 'write' || command.kind === 'script' ? this.memoryLimit : undefined
+    if (limit === undefined || command.access === 'read') return undefined
+    limit.measure(this.server.turns.taskCount)
+    return limit.isDue() ? limit : undefined
+  }
+
+  /** The error for a request that can add data while disk space is short, or memory that no eviction can free. */
   shortageFor(args: readonly string[]): { readonly error: string } | undefined {
     const shortage = this.server.budget.shortage('redis')
-    return shortage?.isRefused === true && mayGrow(args) ? shortages[shortage.resource] : undefined
+    const limit = this.memoryLimit
+    const resource = shortage?.isRefused === true ? shortage.resource : undefined
+    if ((resource === undefined && limit?.isExceeded() !== true) || !mayGrow(args)) return undefined
+    if (resource === 'disk') return shortages.disk
+    if (limit?.canEvict() === true) return undefined
+    const isPolicyIdle = !this.isConsistent && this.server.admin.settings.current.policy !== 'noeviction'
+    return isPolicyIdle && !this.server.peers.isAlone() ? shortages.inCluster : shortages.memory
   }
 
   deliver({ channel, text }: Message, pattern: string | undefined): void {

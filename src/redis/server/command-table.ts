@@ -1,3 +1,4 @@
+import { type Subcommand, subcommandsOf } from '../admin/index.ts'
 import { type Command, commandNames, findCommand } from '../commands/index.ts'
 import { refusedCommands } from './refused-commands.ts'
 
@@ -31,6 +32,9 @@ type Flag =
 export interface CommandInfo {
   /** In upper case. */
   readonly name: string
+  readonly lowerName: string
+  /** By their names in upper case. */
+  readonly subcommands: ReadonlyMap<string, Subcommand> | undefined
   /** The number of arguments with the name: exact, or the minimum if it is negative. */
   readonly arity: number
   readonly kind: Kind
@@ -59,6 +63,9 @@ const serverCommands: Readonly<Record<string, readonly [arity: number, kind: Kin
   COMMAND: [-1, 'session', 'anyUser', 'inScripts'],
   CONFIG: [-2, 'session', 'anyUser'],
   INFO: [-1, 'session', 'anyUser', 'inScripts'],
+  SLOWLOG: [-2, 'session'],
+  LATENCY: [-2, 'session'],
+  MONITOR: [1, 'session'],
   CLUSTER: [-2, 'session', 'anyUser'],
   ROLE: [1, 'session', 'anyUser'],
   SHUTDOWN: [-1, 'session'],
@@ -133,5 +140,7 @@ function describe(name: string): CommandInfo {
   const [arity, kind, ...flags] = serverCommands[name] ?? [data?.arity ?? 0, data ? 'data' : 'unknown']
   for (const [flag, names] of dataFlags) if (names.includes(name)) flags.push(flag)
   const access = data?.isWrite ? 'write' : data !== undefined || flags.includes('readOnly') ? 'read' : 'any'
-  return { name, arity, kind, access, flags: new Set(flags), isQuick: name === 'GET' || name === 'SET', data }
+  const [lowerName, subcommands] = [name.toLowerCase(), subcommandsOf(name)]
+  const isQuick = name === 'GET' || name === 'SET'
+  return { name, lowerName, subcommands, arity, kind, access, flags: new Set(flags), isQuick, data }
 }

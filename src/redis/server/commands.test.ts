@@ -43,7 +43,10 @@ const cases: readonly (readonly [request: string, answer: string | RegExp])[] = 
   ['TIME', /^\*2 \$10 \d+ \$\d \d+$/],
   ['SAVE', /^-ERR Quorate writes no RDB file/],
   ['BGSAVE SCHEDULE', /^-ERR Quorate writes no RDB file/],
-  ['COMMAND INFO mset none', '*2 *10 $4 mset :-3 *2 +write +denyoom :1 :-1 :2 *0 *0 *0 *0 $-1'],
+  [
+    'COMMAND INFO mset none',
+    '*2 *10 $4 mset :-3 *2 +write +denyoom :1 :-1 :2 *3 +@write +@string +@slow *0 *0 *0 $-1',
+  ],
   ['COMMAND LIST FILTERBY PATTERN ms*x', '*1 $6 msetnx'],
   ['WAIT 0 10', ':0'],
   ['LASTSAVE', /^:\d{10}$/],

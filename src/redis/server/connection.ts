@@ -1,7 +1,9 @@
 import type { Connection, Logger } from '../../base/io/index.ts'
 import { bytesFromLatin1, isQuorateError, type Steps } from '../../base/util/index.ts'
+import { countError } from '../admin/index.ts'
 import { isShortReply, type Reply, RequestReader, writeInSteps, writeReply } from '../codec/index.ts'
 import { Client, type Link, type ServerState } from './client.ts'
+import type { LinkDescription } from './client-status.ts'
 import type { RedisCounts } from './counts.ts'
 import { Executor, type StoreFactory } from './executor.ts'
 import { Login, type RedisAccess } from './login.ts'
@@ -13,6 +15,8 @@ import type { Turns } from './turns.ts'
 export interface ClientConnectionOptions {
   readonly id: number
   readonly connection: Connection
+  /** The address that has accepted it. */
+  readonly local: string
   readonly server: ServerState
   readonly storage: Storage
   readonly storeFor: StoreFactory
@@ -67,6 +71,8 @@ export class ClientConnection {
   #awaitsDrain = false
   /** The size of the pending request. */
   #requestBytes = 0
+  /** The pending request waits for a key or for replicas. */
+  #isBlocked = false
   /** The client has half-closed the connection. */
   #hasAllRequests = false
   /** The name of `client.lastCommand`, as it was sent. */
@@ -89,6 +95,7 @@ export class ClientConnection {
       remote: connection.remote,
       push: (reply) => this.#push(reply),
       close: () => this.close(),
+      describe: () => this.#describe(options.local),
       measure: () => {
         this.#measureAll()
         return !this.#isClosed
@@ -144,6 +151,18 @@ export class ClientConnection {
     return heldBytes
   }
 
+  #describe(local: string): LinkDescription {
+    return {
+      local,
+      isBlocked: this.#isBlocked || this.client.status.isPaused,
+      queued: this.#session.queued,
+      inputBytes: this.#reader.heldBytes,
+      requestBytes: this.#requestBytes,
+      outputBytes: this.#unsentBytes + this.#connection.bufferedBytes,
+      heldBytes: this.#heldBytes,
+    }
+  }
+
   #measureAll(): void {
     this.#sessionBytes = this.#session.heldBytes
     this.measure()
@@ -186,6 +205,7 @@ export class ClientConnection {
   /** Runs the requests that have arrived, until one is pending or the time slice ends. */
   #run(): void {
     this.#reader.limits = this.client.login.isMissing ? limitsBeforeLogin : limits
+    this.client.status.activeMs = this.#turns.beganMs
     let text = ''
     for (let request = this.#gather(); request !== undefined; request = this.#gather()) {
       const replies = request === 'pipeline' ? this.#session.flush() : this.#session.run(request)
@@ -193,10 +213,11 @@ export class ClientConnection {
         if (text !== '') this.#send(text)
         this.#isWaiting = true
         this.#requestBytes = request === 'pipeline' ? 0 : request.heldBytes
+        this.#isBlocked = request !== 'pipeline' && mayBlock(request)
         this.#replyLater(replies).catch((error: unknown) => this.#fail(error))
         return
       }
-      text += this.#textOf(replies)
+      text += this.#textOf(this.#unmuted(replies))
       if (this.client.isEnding || this.#isClosed) break
       // The check follows the request, so that every client makes progress while others write heavily.
       if (this.#mustWait(request, text.length)) {
@@ -237,6 +258,7 @@ export class ClientConnection {
       return undefined
     }
     this.#counts.commands++
+    this.client.status.lastSubcommand = request.subcommand?.name
     return request
   }
 
@@ -280,7 +302,8 @@ export class ClientConnection {
 
   /** Sends replies that are pending, or so long that they are encoded in steps. */
   async #replyLater(replies: Replies): Promise<void> {
-    const ready = isReady(replies) ? replies : await replies.catch(errorReplies)
+    const ready = this.#unmuted(isReady(replies) ? replies : await replies.catch(errorReplies))
+    this.#isBlocked = false
     this.#measureAll()
     if (this.#isClosed) return
     if (isShortReply(ready)) this.#send(this.#textOf(ready))
@@ -318,10 +341,23 @@ export class ClientConnection {
     this.close()
   }
 
+  /** CLIENT REPLY does not hold back the confirmation of a subscription. */
+  #unmuted(replies: readonly Reply[]): readonly Reply[] {
+    const { status } = this.client
+    if (status.mutedCount === 0) return replies
+    status.mutedCount--
+    return replies.filter(
+      (reply) => typeof reply === 'object' && reply !== null && Object.hasOwn(reply, 'push'),
+    )
+  }
+
   #textOf(replies: readonly Reply[]): string {
     let all = ''
     for (const reply of replies) {
-      if (isError(reply)) this.#counts.errors++
+      if (isError(reply)) {
+        this.#counts.errors++
+        countError(this.client.server.admin.activity.errors, reply.error)
+      }
       all += writeReply(reply, this.client.version)
     }
     return all
@@ -359,6 +395,10 @@ export class ClientConnection {
     }
     this.measure()
   }
+}
+
+function mayBlock(request: Request): boolean {
+  return request.command.kind === 'wait' || request.blockMs !== undefined
 }
 
 function errorReplies(error: unknown): readonly Reply[] {

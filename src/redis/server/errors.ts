@@ -2,7 +2,7 @@ import type { Reply } from '../codec/index.ts'
 
 export const syntaxError: { readonly error: string } = { error: 'ERR syntax error' }
 
-export function notAllowed(command: string): Reply {
+export function notAllowed(command: string): { readonly error: string } {
   return { error: `NOPERM this user has no permissions to run the '${command}' command` }
 }
 

@@ -5,6 +5,7 @@ import { runBlockingCommand, waitForReplicas } from './blocking-commands.ts'
 import { describeChannels, publish } from './channel-commands.ts'
 import type { Message } from './channels.ts'
 import type { Call, Client } from './client.ts'
+import { beginning, ended, rejected, showToMonitors } from './observation.ts'
 import type { Request } from './request.ts'
 import { runScript } from './script-commands.ts'
 import { runSessionCommand } from './session-commands.ts'
@@ -119,7 +120,15 @@ function start(call: Call, { requests, isTransaction }: Batch, watch: Watch | un
 }
 
 function startRequest(call: Call, request: Request): Work {
+  const beganMs = beginning(call.client, request, 'toplevel')
+  return ended(call.client, request, beganMs, dispatch(call, request))
+}
+
+function dispatch(call: Call, request: Request): Work {
   const { command, args } = request
+  // Only MEMORY USAGE is about a key.
+  if (command.name === 'MEMORY' && args.length > 1 && request.subcommand?.name !== 'memory|usage')
+    return runSessionCommand(call.client, request)
   if (command.kind === 'data' || command.kind === 'unknown') {
     const work = call.database.start(request)
     return isSteps(work) ? inList(work) : [work]
@@ -147,14 +156,17 @@ function* runTransaction(call: Call, requests: readonly Request[], watch: Watch 
   if (watch?.isBroken === true) return [watchBroken]
   const all: Replies[] = []
   let bytesLeft = replyBytesMax
+  showToMonitors(call.client, ['MULTI'])
   for (const request of requests) {
     const refusal = call.client.login.refusalOf(request)
+    if (refusal !== undefined) rejected(call.client, request, refusal, 'multi')
     const replies = refusal === undefined ? yield* stepsOf(startRequest(call, request)) : [refusal]
     // Replies that are too large to be sent are not kept.
     all.push(bytesLeft < 0 && isReady(replies) ? [replyTooLarge] : replies)
     if (isReady(replies)) bytesLeft -= sizeOfReply(replies, bytesLeft)
     yield
   }
+  showToMonitors(call.client, ['EXEC'])
   return all.every(isReady) ? [joined(all)] : Promise.all(all).then((ready) => [joined(ready)])
 }
 

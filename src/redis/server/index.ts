@@ -23,12 +23,15 @@
  *
  * Files in reading order: `command-table`, `request`, `store`, `server`, `connection`, `client`, `session`, `executor`, `turns`.
  * Consistent databases: `pipeline`, `stand-in`.
- * Permissions: `login`, `needs`. Commands: `session-commands`, `client-command`, `information`, `channel-commands` with
+ * Permissions: `login`, `needs`. Commands: `session-commands`, `channel-commands` with
  * `channels`, `script-commands`, `blocking-commands` with `blocking-pops`, `blocking` and `waiting-clients`.
+ * Administration: `admin-commands`, `subcommands`, `everywhere`, `observation`, then `config-command`, `information`,
+ * `diagnosis-commands`, `client-command` with `client-status` and `client-line`, `command-command`, `acl-command`.
  */
 export { waitMsMax } from './blocking-commands.ts'
 
 export type { Client, ConsistentDatabases, ServerState } from './client.ts'
+export { KeyCount } from './counts.ts'
 export type { DryRun, Executor, StoreFactory } from './executor.ts'
 export type { RedisAccess } from './login.ts'
 export { commonSlot, Request } from './request.ts'

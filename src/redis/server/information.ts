@@ -1,64 +1,235 @@
-import type { NodeBudget } from '../../base/io/index.ts'
-import type { Steps } from '../../base/util/index.ts'
+// INFO and MEMORY. Their figures are those of this node, and one that Quorate does not have is left out.
+import { type Steps, stepsOf } from '../../base/util/index.ts'
+import { emptyDataBytes, type MeasuredData } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { Client } from './client.ts'
+import type { Client, ServerState } from './client.ts'
 import { Request } from './request.ts'
+import { inList, ok } from './store.ts'
+import type { Subcommands } from './subcommands.ts'
+
+type Fields = Readonly<Record<string, string | number | undefined>>
 
 /** Clients detect features by the version of Redis. */
 export const redisVersion = '7.0.0'
 
+/** The average TTL is that of so many keys. */
+const ttlSampleCount = 16
+
+/** In the order of the reply. Those with `isExtra` must be asked for. */
+const sections: readonly { name: string; isExtra?: true; read(client: Client): Fields | Steps<Fields> }[] = [
+  { name: 'Server', read: ({ server }) => serverFields(server) },
+  { name: 'Clients', read: ({ server }) => clientFields(server) },
+  { name: 'Memory', read: ({ server }) => memoryFields(server) },
+  { name: 'Persistence', read: ({ server }) => persistenceFields(server) },
+  { name: 'Stats', read: statisticsFields },
+  // Every node takes writes, so clients must see a master.
+  { name: 'Replication', read: () => ({ role: 'master', connected_slaves: 0 }) },
+  { name: 'CPU', read: ({ server }) => cpuFields(server) },
+  { name: 'Modules', read: () => ({}) },
+  { name: 'Commandstats', isExtra: true, read: ({ server }) => commandFields(server) },
+  { name: 'Errorstats', read: ({ server }) => errorFields(server) },
+  { name: 'Latencystats', isExtra: true, read: ({ server }) => latencyFields(server) },
+  { name: 'Cluster', read: () => ({ cluster_enabled: 0 }) },
+  { name: 'Keyspace', read: keyspaceFields },
+]
+
+/** Those besides USAGE, which is a command on a key. */
+export const memorySubcommands: Subcommands = {
+  STATS: (client) => inList(memoryStatistics(client)),
+  DOCTOR: ({ server }) => [{ verbatim: diagnosisOf(server) }],
+  'MALLOC-STATS': () => [{ verbatim: 'Stats not supported for the current allocator' }],
+  PURGE: () => [ok],
+}
+
 /** INFO. It omits the figures that another command would refuse to this user. Clients wait until `loading` is 0. */
-export function* information({ server, login }: Client, names: readonly string[]): Steps<readonly Reply[]> {
-  const { counts, channels, budget, peers } = server
-  const wanted = new Set(names.map((name) => name.slice(0, 16).toLowerCase()))
-  const isAll = wanted.size === 0 || ['all', 'default', 'everything'].some((name) => wanted.has(name))
-  const isAllowed = (...args: readonly string[]): boolean => login.refusalOf(new Request(args)) === undefined
-  const keys = (isAll || wanted.has('keyspace')) && isAllowed('DBSIZE') ? yield* server.keyCount() : 0
-  const uptimeSeconds = Math.floor((server.nowMs() - server.startedMs) / 1_000)
-  const sections: Readonly<Record<string, () => Readonly<Record<string, string | number>>>> = {
-    Server: () => ({
-      redis_version: redisVersion,
-      redis_mode: 'standalone',
-      uptime_in_seconds: uptimeSeconds,
-      uptime_in_days: Math.floor(uptimeSeconds / 86_400),
-    }),
-    Clients: () => ({ connected_clients: counts.connections }),
-    Memory: () => {
-      const { usedBytes, residentBytes } = server.memory()
-      const policy = { maxmemory: memoryLimitOf(budget), maxmemory_policy: 'noeviction' }
-      return { used_memory: usedBytes, used_memory_rss: residentBytes, ...policy }
-    },
-    Persistence: () => ({ loading: Number(peers.isLoading()), aof_enabled: 1 }),
-    Stats: () => ({
-      total_connections_received: counts.connectionsAccepted,
-      total_commands_processed: counts.commands,
-      total_net_input_bytes: counts.bytesReceived,
-      total_net_output_bytes: counts.bytesSent,
-      rejected_connections: counts.connectionsRefused,
-      total_error_replies: counts.errors,
-      ...(isAllowed('PUBSUB', 'NUMPAT') && {
-        pubsub_channels: channels.channelCount,
-        pubsub_patterns: channels.patternCount,
-      }),
-    }),
-    Replication: () => ({ role: 'master', connected_slaves: 0 }),
-    Cluster: () => ({ cluster_enabled: 0 }),
-    Keyspace: () => (keys === 0 ? {} : { db0: `keys=${keys},expires=0,avg_ttl=0` }),
+export function* information(client: Client, names: readonly string[]): Steps<readonly Reply[]> {
+  const wanted = new Set(
+    names.length === 0 ? ['default'] : names.map((name) => name.slice(0, 16).toLowerCase()),
+  )
+  const texts: string[] = []
+  for (const { name, isExtra, read } of sections) {
+    const groups = [name.toLowerCase(), 'all', 'everything', ...(isExtra ? [] : ['default'])]
+    if (!groups.some((group) => wanted.has(group))) continue
+    const fields = Object.entries(yield* stepsOf(read(client))).filter(([, value]) => value !== undefined)
+    texts.push(`# ${name}\r\n${fields.map(([field, value]) => `${field}:${value}\r\n`).join('')}`)
   }
-  const text = Object.entries(sections)
-    .filter(([name]) => isAll || wanted.has(name.toLowerCase()))
-    .map(([name, read]) => `# ${name}\r\n${linesOf(read())}`)
-    .join('\r\n')
-  return [{ verbatim: text }]
+  return [{ verbatim: texts.join('\r\n') }]
 }
 
-/** `maxmemory`, which is 0 without a limit. */
-export function memoryLimitOf({ memoryBytesMax }: NodeBudget): number {
-  return Number.isFinite(memoryBytesMax) ? Math.floor(memoryBytesMax) : 0
+function serverFields({ admin, startedMs, nowMs, port }: ServerState): Fields {
+  const uptimeSeconds = Math.max(0, Math.floor((nowMs() - startedMs) / 1_000))
+  return {
+    redis_version: redisVersion,
+    redis_mode: 'standalone',
+    arch_bits: 64,
+    process_id: admin.options.process?.().id,
+    run_id: admin.runId,
+    tcp_port: port(),
+    server_time_usec: Math.floor(nowMs() * 1_000),
+    uptime_in_seconds: uptimeSeconds,
+    uptime_in_days: Math.floor(uptimeSeconds / 86_400),
+  }
 }
 
-function linesOf(fields: Readonly<Record<string, string | number>>): string {
-  return Object.entries(fields)
-    .map(([name, value]) => `${name}:${value}\r\n`)
-    .join('')
+function clientFields({ admin, counts, clients }: ServerState): Fields {
+  return {
+    connected_clients: counts.connections,
+    maxclients: admin.settings.text('maxclients'),
+    blocked_clients: [...clients].filter(({ link }) => link.describe?.().isBlocked).length,
+  }
+}
+
+/** `used_memory` is what `maxmemory` limits. Without that setting, the limit is the budget of the node. */
+function memoryFields({ admin, budget, counts, memory }: ServerState): Fields {
+  const { usedBytes, peakBytes } = admin.memory()
+  const { maxmemory, policy } = admin.settings.current
+  const process = memory()
+  const budgetBytes = Number.isFinite(budget.memoryBytesMax) ? Math.floor(budget.memoryBytesMax) : 0
+  return {
+    ...withHuman('used_memory', usedBytes),
+    ...withHuman('used_memory_rss', process.residentBytes),
+    ...withHuman('used_memory_peak', peakBytes),
+    used_memory_overhead: emptyDataBytes,
+    used_memory_dataset: usedBytes - emptyDataBytes,
+    ...withHuman('maxmemory', maxmemory || budgetBytes),
+    maxmemory_policy: policy,
+    allocator_allocated: process.usedBytes,
+    mem_fragmentation_ratio:
+      process.usedBytes === 0 ? undefined : (process.residentBytes / process.usedBytes).toFixed(2),
+    mem_clients_normal: counts.heldBytes,
+  }
+}
+
+function persistenceFields({ peers }: ServerState): Fields {
+  return {
+    loading: Number(peers.isLoading()),
+    rdb_bgsave_in_progress: 0,
+    aof_enabled: 1,
+    aof_rewrite_in_progress: 0,
+  }
+}
+
+function statisticsFields(client: Client): Fields {
+  const { admin, channels } = client.server
+  return {
+    total_connections_received: admin.total('connectionsAccepted'),
+    total_commands_processed: admin.total('commands'),
+    instantaneous_ops_per_sec: Math.round(admin.perSecond('commands')),
+    total_net_input_bytes: admin.total('bytesReceived'),
+    total_net_output_bytes: admin.total('bytesSent'),
+    instantaneous_input_kbps: (admin.perSecond('bytesReceived') / 1_024).toFixed(2),
+    instantaneous_output_kbps: (admin.perSecond('bytesSent') / 1_024).toFixed(2),
+    rejected_connections: admin.total('connectionsRefused'),
+    expired_keys: admin.total('expired'),
+    evicted_keys: admin.total('evicted'),
+    evicted_clients: admin.total('connectionsOverfull'),
+    keyspace_hits: admin.total('hits'),
+    keyspace_misses: admin.total('misses'),
+    total_error_replies: admin.total('errors'),
+    ...(isAllowed(client, 'PUBSUB', 'NUMPAT') && {
+      pubsub_channels: channels.channelCount,
+      pubsub_patterns: channels.patternCount,
+    }),
+  }
+}
+
+function cpuFields({ admin }: ServerState): Fields {
+  const { systemMs, userMs } = admin.options.process?.() ?? {}
+  const seconds = (ms: number | undefined): string | undefined =>
+    ms === undefined ? ms : (ms / 1_000).toFixed(6)
+  return { used_cpu_sys: seconds(systemMs), used_cpu_user: seconds(userMs) }
+}
+
+function commandFields({ admin }: ServerState): Fields {
+  const used = [...admin.activity.commands].filter(([, { calls, rejected }]) => calls + rejected > 0)
+  return Object.fromEntries(
+    used.map(([name, { calls, totalMs, rejected, failed }]) => {
+      const times = `usec=${Math.round(totalMs * 1_000)},usec_per_call=${((totalMs * 1_000) / (calls || 1)).toFixed(2)}`
+      return [`cmdstat_${name}`, `calls=${calls},${times},rejected_calls=${rejected},failed_calls=${failed}`]
+    }),
+  )
+}
+
+function errorFields({ admin }: ServerState): Fields {
+  return Object.fromEntries(
+    [...admin.activity.errors].map(([code, count]) => [`errorstat_${code}`, `count=${count}`]),
+  )
+}
+
+function latencyFields({ admin }: ServerState): Fields {
+  const { percentiles, tracksLatency } = admin.settings.current
+  const tracked = [...admin.activity.commands].filter(
+    ([, { trackedCount }]) => tracksLatency && trackedCount > 0,
+  )
+  return Object.fromEntries(
+    tracked.map(([name, statistics]) => [
+      `latency_percentiles_usec_${name}`,
+      percentiles.map((percent) => `p${percent}=${statistics.percentile(percent).toFixed(3)}`).join(),
+    ]),
+  )
+}
+
+function* keyspaceFields(client: Client): Steps<Fields> {
+  const { admin, nowMs } = client.server
+  const fields: Record<string, string> = {}
+  for (const { data } of isAllowed(client, 'DBSIZE') ? admin.allLimits : []) {
+    for (const { database, keys, expiring } of yield* data.sizes()) {
+      const ttlMs = expiring === 0 ? 0 : yield* averageTtlMs(data, database, nowMs())
+      fields[`db${database}`] = `keys=${keys},expires=${expiring},avg_ttl=${ttlMs}`
+    }
+  }
+  return fields
+}
+
+function* averageTtlMs(data: MeasuredData, database: number, nowMs: number): Steps<number> {
+  const sampled = yield* data.sample('expiring', ttlSampleCount, database)
+  const ttls = sampled.map(({ expiresAt }) => expiresAt - nowMs).filter((ttlMs) => ttlMs > 0)
+  return Math.round(ttls.reduce((sum, ttlMs) => sum + ttlMs, 0) / (ttls.length || 1))
+}
+
+function* memoryStatistics(client: Client): Steps<Reply> {
+  const { admin, counts, memory } = client.server
+  const { usedBytes, peakBytes } = admin.memory()
+  const dataBytes = usedBytes - emptyDataBytes
+  let keyCount = 0
+  for (const { data } of admin.allLimits) for (const { keys } of yield* data.sizes()) keyCount += keys
+  const fields = {
+    'peak.allocated': peakBytes,
+    'total.allocated': usedBytes,
+    'clients.normal': counts.heldBytes,
+    'overhead.total': emptyDataBytes,
+    ...(isAllowed(client, 'DBSIZE') && {
+      'keys.count': keyCount,
+      'keys.bytes-per-key': Math.floor(dataBytes / (keyCount || 1)),
+    }),
+    'dataset.bytes': dataBytes,
+    'dataset.percentage': { double: (100 * dataBytes) / usedBytes },
+    'peak.percentage': { double: (100 * usedBytes) / peakBytes },
+    'allocator.allocated': memory().usedBytes,
+    'allocator.resident': memory().residentBytes,
+  }
+  return { map: Object.entries(fields).flat() }
+}
+
+function diagnosisOf({ admin, budget }: ServerState): string {
+  const problems = [
+    ...(budget.shortage('redis')?.resource === 'memory'
+      ? ['A node is near its memory budget: see /status.']
+      : []),
+    ...(admin.allLimits.some((limit) => limit.isExceeded() && !limit.canEvict())
+      ? ['The data exceeds maxmemory, and no key may be evicted, so writes are refused.']
+      : []),
+  ]
+  return `${problems.join('\n') || 'No memory problem was found.'}\n`
+}
+
+function isAllowed({ login }: Client, ...args: readonly string[]): boolean {
+  return login.refusalOf(new Request(args)) === undefined
+}
+
+function withHuman(name: string, bytes: number): Fields {
+  const exponent = Math.min(Math.floor(Math.log2(Math.max(1, bytes)) / 10), 5)
+  const human =
+    exponent === 0 ? `${bytes}B` : `${(bytes / 1_024 ** exponent).toFixed(2)}${'KMGTP'[exponent - 1]}`
+  return { [name]: bytes, [`${name}_human`]: human }
 }

@@ -22,13 +22,19 @@ import type { Request } from './request.ts'
 
 /** The users of the cluster and their permissions. Clients of etcd and Kafka have the same ones. */
 export interface RedisAccess {
-  readonly control: Pick<AccessControl, 'isEnabled' | 'user' | 'isRoot' | 'checkInterval'>
+  readonly control: Pick<
+    AccessControl,
+    'isEnabled' | 'user' | 'isRoot' | 'checkInterval' | 'userNames' | 'role'
+  >
   readonly authenticator: Pick<Authenticator, 'verifyPassword'>
 }
 
+type Refusal = { readonly error: string }
+
 /** Clients that send only a password mean this user. */
 const defaultUser = 'default'
-const noLogin: Reply = { error: 'NOAUTH Authentication required.' }
+const searchedNeedsMax = 512
+const noLogin: Refusal = { error: 'NOAUTH Authentication required.' }
 const wrongPassword: Reply = { error: 'WRONGPASS invalid username-password pair or user is disabled.' }
 const noPassword: Reply = {
   error: [
@@ -39,19 +45,19 @@ const noPassword: Reply = {
 
 /** The identity of a client and its permissions. */
 export class Login {
-  readonly #access: RedisAccess | undefined
+  readonly access: RedisAccess | undefined
   readonly #certificateName: string | undefined
   #proved: { readonly name: string; readonly credentials: Credentials } | undefined
 
   /** Without `access`, all requests are allowed. */
   constructor(access: RedisAccess | undefined, certificateName: string | undefined) {
-    this.#access = access
+    this.access = access
     this.#certificateName = certificateName
   }
 
   /** Undefined without a login. A login expires when its user is deleted or gets another password. */
   get user(): string | undefined {
-    const control = this.#access?.control
+    const control = this.access?.control
     if (this.#proved === undefined) {
       const name = this.#certificateName
       return name === undefined || control?.user(name) === undefined ? undefined : name
@@ -67,7 +73,7 @@ export class Login {
 
   /** The client must log in before it can do anything. */
   get isMissing(): boolean {
-    return this.#access?.control.isEnabled === true && this.user === undefined
+    return this.access?.control.isEnabled === true && this.user === undefined
   }
 
   /** The client had logged in, and its user was deleted or got another password. */
@@ -77,7 +83,7 @@ export class Login {
 
   get isAdministrator(): boolean {
     const { user } = this
-    const control = this.#access?.control
+    const control = this.access?.control
     return control?.isEnabled !== true || (user !== undefined && control.isRoot(user))
   }
 
@@ -87,15 +93,15 @@ export class Login {
     const password = utf8Decode(bytesFromLatin1(sentPassword))
     if (user === undefined || password === undefined) return wrongPassword
     // The user that nodes use among themselves has no password.
-    const found = user === memberUser ? undefined : this.#access?.control.user(user)
-    if (found === undefined && this.#access?.control.isEnabled !== true) {
+    const found = user === memberUser ? undefined : this.access?.control.user(user)
+    if (found === undefined && this.access?.control.isEnabled !== true) {
       if (name === undefined) return noPassword
       // As in a Redis without passwords.
       return user === defaultUser ? undefined : wrongPassword
     }
     try {
       const credentials = found?.credentials
-      const isRight = await this.#access?.authenticator.verifyPassword(credentials, { user, password })
+      const isRight = await this.access?.authenticator.verifyPassword(credentials, { user, password })
       if (isRight !== true || credentials === undefined) return wrongPassword
       this.#proved = { name: user, credentials }
       return undefined
@@ -110,13 +116,13 @@ export class Login {
   }
 
   /** The error if the client may not make this request. */
-  refusalOf(request: Request): Reply | undefined {
+  refusalOf(request: Request): Refusal | undefined {
     return finish(this.check(request))
   }
 
   /** The same, in steps where there can be many keys. */
-  check(request: Request): Reply | undefined | Steps<Reply | undefined> {
-    const control = this.#access?.control
+  check(request: Request): Refusal | undefined | Steps<Refusal | undefined> {
+    const control = this.access?.control
     if (control?.isEnabled !== true) return undefined
     const needs = needsOf(request)
     if (needs === 'nothing') return undefined
@@ -127,7 +133,22 @@ export class Login {
     return this.#checkAll(user, needs)
   }
 
-  *#checkAll(user: string, needs: Iterable<Need>): Steps<Reply | undefined> {
+  /** The key or channel for which a request was refused, if it is among its first ones. */
+  deniedNameIn(
+    request: Request,
+  ): { readonly reason: 'key' | 'channel'; readonly object: string } | undefined {
+    const [needs, user] = [needsOf(request), this.user]
+    if (typeof needs === 'string' || user === undefined) return undefined
+    let left = searchedNeedsMax
+    for (const need of needs) {
+      if (!this.#has(user, need))
+        return { reason: need.of === 'keys' ? 'key' : 'channel', object: latin1FromBytes(need.interval.key) }
+      if (--left === 0) break
+    }
+    return undefined
+  }
+
+  *#checkAll(user: string, needs: Iterable<Need>): Steps<Refusal | undefined> {
     for (const need of needs) {
       if (!this.#has(user, need))
         return {
@@ -140,7 +161,7 @@ export class Login {
 
   #has(user: string, { kind, interval }: { kind: AccessKind; interval: Need['interval'] }): boolean {
     try {
-      this.#access?.control.checkInterval(user, kind, interval)
+      this.access?.control.checkInterval(user, kind, interval)
       return true
     } catch (error) {
       if (isQuorateError(error, 'permission-denied')) return false

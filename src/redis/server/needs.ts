@@ -67,7 +67,7 @@ function needOfPattern(of: Need['of'], pattern: string): Need {
   return { kind: 'read', of, interval: prefixInterval(/^[^*?[\\]*/.exec(pattern)?.[0] ?? '') }
 }
 
-function prefixInterval(prefix: string): Need['interval'] {
+export function prefixInterval(prefix: string): Need['interval'] {
   const key = bytesFromLatin1(prefix)
   const last = key.findLastIndex((byte) => byte < 0xff)
   if (last < 0) return { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd: Uint8Array.of(0) }

@@ -1,9 +1,10 @@
 import { present, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Client } from './client.ts'
+import { observed } from './observation.ts'
 import type { Request } from './request.ts'
 import { runSessionCommand } from './session-commands.ts'
-import { type Batch, type ConsistentStore, isReady, type Replies } from './store.ts'
+import { type Batch, type ConsistentStore, isReady, type Replies, type Work } from './store.ts'
 
 /** A batch for the leader, or replies that only wait for their place, such as QUEUED. */
 type Item = Batch | readonly Reply[]
@@ -80,7 +81,8 @@ export class Pipeline {
     const all: Replies[] = []
     for (const request of requests) {
       const reply = usesConnection(request) ? client.login.refusalOf(request) : replies.get(request)
-      all.push(reply === undefined ? yield* stepsOf(runSessionCommand(client, request)) : [reply])
+      const run = (): Work => runSessionCommand(client, request)
+      all.push(reply === undefined ? yield* stepsOf(observed(client, request, run)) : [reply])
       yield
     }
     return all

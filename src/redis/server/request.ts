@@ -1,3 +1,4 @@
+import type { Subcommand } from '../admin/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { readStreamsRequest, requestKeys, requestProblem } from '../commands/index.ts'
 import { slotOf } from '../crdt/index.ts'
@@ -6,6 +7,8 @@ import { type CommandInfo, lookUpCommand } from './command-table.ts'
 
 /** The memory of a string in an array, besides its characters. */
 export const argumentBytes = 32
+/** No subcommand has so long a name. */
+const subcommandSizeMax = 32
 
 /** A parsed request. Its keys are extracted on first use, because a node without peers and users never asks for them. */
 export class Request {
@@ -23,6 +26,11 @@ export class Request {
   get problem(): Reply | undefined {
     const { kind, arity } = this.command
     return requestProblem(this.args, kind === 'unknown' ? undefined : arity)?.[0]
+  }
+
+  /** Undefined if the command has none of this name. */
+  get subcommand(): Subcommand | undefined {
+    return this.command.subcommands?.get((this.args[1] ?? '').slice(0, subcommandSizeMax).toUpperCase())
   }
 
   /** The keys that a data command or script names. Undefined if it names none, or can touch any key. */

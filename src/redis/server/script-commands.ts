@@ -1,10 +1,11 @@
-import { assert, finish, isSteps, type Steps } from '../../base/util/index.ts'
+import { afterSteps, assert, finish, isSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { slotOf } from '../crdt/index.ts'
 import type { Caller, Scripts } from '../scripting/index.ts'
 import { publish } from './channel-commands.ts'
 import type { Message } from './channels.ts'
 import type { Call } from './client.ts'
+import { beginning, record, rejected } from './observation.ts'
 import { Request } from './request.ts'
 import { runSessionCommand } from './session-commands.ts'
 import { isReady, type Replies } from './store.ts'
@@ -62,9 +63,12 @@ function isOutside(request: Request, slot: number | undefined): boolean {
 }
 
 function runCommand(call: Call, request: Request): Reply | Steps<Reply> {
-  const { args, command } = request
+  const { command } = request
   const refusal = call.client.login.refusalOf(request)
-  if (refusal !== undefined) return refusal
+  if (refusal !== undefined) {
+    rejected(call.client, request, refusal, 'lua')
+    return refusal
+  }
   if (command.kind === 'unknown') return { error: 'ERR Unknown Redis command called from script' }
   if (command.data === undefined && !command.flags.has('inScripts'))
     return { error: 'ERR This Redis command is not allowed from script' }
@@ -74,6 +78,14 @@ function runCommand(call: Call, request: Request): Reply | Steps<Reply> {
     return {
       error: `ERR ${command.name.toLowerCase()} command is not allowed with BLOCK option from scripts`,
     }
+  const beganMs = beginning(call.client, request, 'lua')
+  const work = dispatch(call, request)
+  if (isSteps(work)) return afterSteps(work, (reply) => record(call.client, request, beganMs, reply))
+  return record(call.client, request, beganMs, work)
+}
+
+function dispatch(call: Call, request: Request): Reply | Steps<Reply> {
+  const { args, command } = request
   if (command.data !== undefined) return call.database.start(request)
   if (command.kind === 'publish') return publish(call, { channel: args[1] ?? '', text: args[2] ?? '' })
   const work = runSessionCommand(call.client, request)

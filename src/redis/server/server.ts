@@ -6,14 +6,15 @@ import {
   type Network,
   type NodeBudget,
   silentLogger,
-  type Time,
   unlimitedBudget,
 } from '../../base/io/index.ts'
 import { bytesFromLatin1, present, SeededRandom, type Steps, stepsOf } from '../../base/util/index.ts'
 import { ClientListener } from '../../net/listener/index.ts'
+import { Administration, type AdministrationOptions } from '../administration/index.ts'
 import { type Reply, writeReply } from '../codec/index.ts'
 import { Scripts } from '../scripting/index.ts'
-import { Blocking } from './blocking.ts'
+import { respondToNode } from './admin-commands.ts'
+import { Blocking, type Waits } from './blocking.ts'
 import { Channels } from './channels.ts'
 import { Client, type ConsistentDatabases, type ServerState } from './client.ts'
 import { ClientConnection } from './connection.ts'
@@ -33,9 +34,8 @@ import {
 } from './store.ts'
 import { Turns } from './turns.ts'
 
-export interface RedisServerOptions {
+export interface RedisServerOptions extends AdministrationOptions {
   readonly network: Network
-  readonly time: Time
   readonly logger?: Logger
   /** The SHA-1 of a byte string, in lowercase hexadecimal. */
   readonly sha1: (bytes: string) => string
@@ -49,8 +49,6 @@ export interface RedisServerOptions {
   readonly electionMs?: number
   /** The memory of the whole process, for INFO. */
   readonly memory?: ServerState['memory']
-  /** Default: there is no limit on the data. */
-  readonly budget?: NodeBudget
   /** The limit for the buffers of all clients together. The budget can lower it. */
   readonly heldBytesMax?: number
 }
@@ -74,6 +72,7 @@ const noMemory = { usedBytes: 0, residentBytes: 0 }
 /** Accepts the connections of clients, and holds the state that they share. */
 export class RedisServer {
   readonly counts: RedisCounts = createCounts()
+  readonly admin: Administration
   readonly #options: RedisServerOptions
   readonly #channels = new Channels()
   readonly scripts: Scripts
@@ -88,7 +87,10 @@ export class RedisServer {
   readonly #budget: NodeBudget
   readonly #turns: Turns
   readonly #keys: KeyCount
+  readonly #waits: Waits = new Map()
   #lastId = 0
+  #port = 0
+  #isEvicting = false
 
   constructor(options: RedisServerOptions) {
     this.#options = options
@@ -106,6 +108,11 @@ export class RedisServer {
       close: (client) => client.close(),
     })
     this.#turns = new Turns(time, () => this.#data?.storage.hold() ?? nothing)
+    this.admin = new Administration(options, this.counts, (request) => {
+      const server = this.#data?.server
+      return server === undefined ? [] : this.#turns.run(() => respondToNode(server, request))
+    })
+    this.admin.settings.onChange(() => void this.#evictInBackground())
     this.#keys = new KeyCount(
       () => this.#countKeys(),
       () => time.monotonicMs(),
@@ -139,6 +146,21 @@ export class RedisServer {
   *#countKeys(): Steps<number> {
     const count = yield* stepsOf(this.#data?.server.databaseOf(0).start(new Request(['DBSIZE'])) ?? 0)
     return typeof count === 'number' ? count : 0
+  }
+
+  /** Brings the always-writable database below a lowered limit. The leader does that for the consistent ones. */
+  async #evictInBackground(): Promise<void> {
+    const limit = this.admin.limits.alwaysWritable
+    if (limit === undefined || this.#isEvicting) return
+    this.#isEvicting = true
+    for (let before = -1; limit.evictedCount > before; ) {
+      before = limit.evictedCount
+      await this.#options.time.yieldTurn()
+      const { storage } = this.#data ?? {}
+      if (storage?.isDurable === false) await new Promise<void>((resolve) => storage.whenDurable(resolve))
+      if (limit.isDue()) await this.#turns.run(() => limit.evict())
+    }
+    this.#isEvicting = false
   }
 
   /** Serves these databases too. Call it before `open`. */
@@ -182,14 +204,20 @@ export class RedisServer {
       consistent: this.#consistent,
       turns: this.#turns,
       budget: this.#budget,
-      blocking: new Blocking(time, databaseOf),
+      blocking: new Blocking(time, databaseOf, this.#waits),
       channels: this.#channels,
       scripts: this.scripts,
       clients: this.#clients,
       counts: this.counts,
       startedMs: this.#startedMs,
       nowMs: () => time.wallMs(),
-      keyCount: () => this.#keys.read(),
+      admin: this.admin,
+      port: () => this.#port,
+      unblock: (id, reply) => {
+        const end = this.#waits.get(id)
+        end?.(reply)
+        return end !== undefined
+      },
       memory,
     }
   }
@@ -223,24 +251,29 @@ export class RedisServer {
   }
 
   /** `network` is for this address alone. Errors: `address-in-use`, `address-invalid`. */
-  listen(address: Address, network: Network = this.#options.network): Promise<Listener> {
-    return this.#listener.listen<Connection>({
+  async listen(address: Address, network: Network = this.#options.network): Promise<Listener> {
+    let local = ''
+    const listener = await this.#listener.listen<Connection>({
       bind: (accept) =>
         network.listen(address, (connection) => {
           if (this.#data === undefined)
             this.#refuse(connection, 'LOADING Redis is loading the dataset in memory')
           else accept(connection)
         }),
-      open: (connection, onClosed) => this.#accept(connection, onClosed),
+      open: (connection, onClosed) => this.#accept(connection, local, onClosed),
       refuse: (connection) => this.#refuse(connection, 'ERR max number of clients reached'),
     })
+    local = `${listener.address.host}:${listener.address.port}`
+    this.#port ||= listener.address.port
+    return listener
   }
 
   stop(): Promise<void> {
+    this.admin.stop()
     return this.#listener.stop()
   }
 
-  #accept(connection: Connection, onClosed: () => void): ClientConnection {
+  #accept(connection: Connection, local: string, onClosed: () => void): ClientConnection {
     const { access, logger = silentLogger } = this.#options
     const accepted: ClientConnection = new ClientConnection({
       ...present(this.#data, 'the data is open'),
@@ -251,7 +284,8 @@ export class RedisServer {
         this.#listener.noteBuffered(accepted)
         if (this.counts.heldBytes > this.#listener.bufferedBytesMax) this.#listener.enforceBudget()
       },
-      id: ++this.#lastId,
+      id: this.admin.uniqueId(++this.#lastId),
+      local,
       closed: () => {
         this.counts.connections--
         this.#clients.delete(accepted.client)

@@ -1,15 +1,15 @@
-import { present, type Steps } from '../../base/util/index.ts'
+import { present } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { Glob, listOf, mayGrow, parseIndex } from '../commands/index.ts'
+import { parseIndex } from '../commands/index.ts'
+import { adminCommands } from './admin-commands.ts'
 import { subscribe, unsubscribe } from './channel-commands.ts'
 import type { Client } from './client.ts'
-import { clientCommand, clientNameError, isClientName } from './client-command.ts'
-import { commandTable, lookUpCommand } from './command-table.ts'
-import { notAllowed, syntaxError, unknownSubcommand } from './errors.ts'
-import { information, memoryLimitOf, redisVersion } from './information.ts'
+import { clientNameError, isClientName } from './client-command.ts'
+import { notAllowed, syntaxError } from './errors.ts'
+import { redisVersion } from './information.ts'
 import { refusalOfCommand, refusedCommands } from './refused-commands.ts'
 import type { Request } from './request.ts'
-import { inList, ok, type Replies, type Work } from './store.ts'
+import { ok, type Replies, type Work } from './store.ts'
 
 /** `args` are the arguments after the name. */
 type Handler = (client: Client, args: readonly string[]) => Work
@@ -30,15 +30,10 @@ const handlers: Readonly<Record<string, Handler>> = {
   ECHO: (_, [text = '']) => [text],
   AUTH: authenticate,
   HELLO: hello,
-  ACL: describeAccess,
   SELECT: (client, [index = '']) => [crossesModes(client, index) ?? select(client, index)],
   READONLY: (client) => allowStaleReads(client, true),
   READWRITE: (client) => allowStaleReads(client, false),
   QUIT: quit,
-  CLIENT: clientCommand,
-  COMMAND: command,
-  CONFIG: (client, args) => inList(configuration(client, args)),
-  INFO: information,
   CLUSTER: () => [{ error: 'ERR This instance has cluster support disabled' }],
   ROLE: () => [['master', 0, []]],
   // Other nodes and the clients of other protocols need this process.
@@ -59,7 +54,10 @@ const handlers: Readonly<Record<string, Handler>> = {
 }
 
 /** Runs a well-formed request of kind `client`. */
-export function runSessionCommand(client: Client, { command, args }: Request): Work {
+export function runSessionCommand(client: Client, request: Request): Work {
+  const { command, args } = request
+  const administer = adminCommands[command.name]
+  if (administer !== undefined) return administer(client, request)
   if (command.name in refusedCommands) return [refusalOfCommand(command.name, args.slice(1))]
   return present(handlers[command.name], 'a client command has a handler')(client, args.slice(1))
 }
@@ -75,11 +73,6 @@ function authenticate(client: Client, args: readonly string[]): Replies {
   const { login } = client
   const proved = second === undefined ? login.prove(undefined, first) : login.prove(first, second)
   return proved.then((refusal) => [refusal ?? ok])
-}
-
-function describeAccess({ login }: Client, [action = '']: readonly string[]): readonly Reply[] {
-  if (action.toUpperCase() === 'WHOAMI') return [login.shownUser]
-  return [{ error: 'ERR Users and permissions are those of the cluster: see docs/operate/security.md' }]
 }
 
 function hello(client: Client, [version, ...options]: readonly string[]): Replies {
@@ -151,99 +144,6 @@ function allowStaleReads(client: Client, isAllowed: boolean): readonly Reply[] {
 function quit(client: Client): readonly Reply[] {
   client.isEnding = true
   return [ok]
-}
-
-/** Clients ask for `DOCS` for tab completion, and work without them. */
-function* command(_: Client, [action = 'INFO', ...args]: readonly string[]): Steps<readonly Reply[]> {
-  switch (action.toUpperCase()) {
-    case 'DOCS':
-      return [{ map: [] }]
-    case 'COUNT':
-      return [allNames().length]
-    case 'LIST': {
-      const isFiltered = args.length === 3 && /^filterby pattern$/i.test(`${args[0]} ${args[1]}`)
-      const glob = args.length === 0 || isFiltered ? Glob.parse(args[2]?.toLowerCase() ?? '*') : syntaxError
-      return ['error' in glob ? glob : allNames().filter((name) => glob.matches(name))]
-    }
-    case 'INFO':
-      return [yield* listOf(args.length === 0 ? allNames() : args, describeCommand)]
-  }
-  return [unknownSubcommand('command', action)]
-}
-
-/** Name, arity, flags and positions of the keys. The lists that follow them in Redis 7 are empty. */
-function describeCommand(arg: string): Reply {
-  const { kind, arity, data } = lookUpCommand(arg)
-  if (kind === 'unknown') return null
-  const flags = data === undefined ? [] : [data.isWrite ? 'write' : 'readonly']
-  if (mayGrow([arg])) flags.push('denyoom')
-  const [first, last, step] = data?.keys ?? [0, 0, 0]
-  const positions = /^s(union|inter|diff)store$/i.test(arg) ? [1, last, step] : [first, last, step]
-  return [
-    arg.toLowerCase(),
-    arity,
-    { set: flags.map((status) => ({ status })) },
-    ...positions,
-    [],
-    [],
-    [],
-    [],
-  ]
-}
-
-function allNames(): readonly string[] {
-  return commandTable.map(({ name }) => name.toLowerCase())
-}
-
-/** Settings that clients ask for when they connect. */
-function settingsOf({ server }: Client): ReadonlyMap<string, string> {
-  return new Map([
-    ['appendonly', 'yes'],
-    ['appendfsync', 'always'],
-    ['save', ''],
-    ['maxmemory', `${memoryLimitOf(server.budget)}`],
-    ['maxmemory-policy', 'noeviction'],
-    ['databases', '1'],
-    ['notify-keyspace-events', ''],
-  ])
-}
-
-function* configuration(client: Client, [action = '', ...args]: readonly string[]): Steps<Reply> {
-  const settings = settingsOf(client)
-  switch (action.toUpperCase()) {
-    case 'GET': {
-      const found = new Map<string, string>()
-      for (const arg of args) {
-        const glob = Glob.parse(arg.toLowerCase())
-        if ('error' in glob) return glob
-        for (const [name, value] of settings) if (glob.matches(name)) found.set(name, value)
-        yield
-      }
-      return { map: [...found].flat() }
-    }
-    case 'SET':
-      return client.login.isAdministrator ? set(settings, args) : notAllowed('config|set')
-  }
-  return unknownSubcommand('config', action)
-}
-
-/** Settings are immutable. Some libraries set one to its current value, which succeeds. */
-function set(settings: ReadonlyMap<string, string>, args: readonly string[]): Reply {
-  if (args.length === 0 || args.length % 2 === 1)
-    return { error: "ERR wrong number of arguments for 'config|set' command" }
-  for (let i = 0; i < args.length; i += 2) {
-    const [name = '', value = ''] = args.slice(i, i + 2)
-    const known = settings.get(name.toLowerCase())
-    if (known === undefined)
-      return { error: `ERR Unknown option or number of arguments for CONFIG SET - '${name}'` }
-    // There is no limit for Redis data alone, which is what 0 asks for.
-    if (/^maxmemory$/i.test(name) && value === '0') continue
-    if (known.toLowerCase() !== value.toLowerCase())
-      return {
-        error: `ERR CONFIG SET failed (possibly related to argument '${name}') - can't set immutable config`,
-      }
-  }
-  return ok
 }
 
 function time({ server }: Client): readonly Reply[] {

@@ -1,6 +1,10 @@
 import { assert, type Steps } from '../../base/util/index.ts'
+import type { MemoryLimit } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Client } from './client.ts'
+import { isPausedWrite, waitForPause } from './client-pause.ts'
+import { stopMonitor } from './diagnosis-commands.ts'
+import { observed, rejected } from './observation.ts'
 import { Pipeline, usesConnection } from './pipeline.ts'
 import type { Request } from './request.ts'
 import { crossesModes, runSessionCommand, select } from './session-commands.ts'
@@ -19,6 +23,7 @@ interface Transaction {
 /** The permissions of a request with more arguments are checked in steps. */
 const checkedAtOnceMax = 256
 const noReplies: Replies = []
+const notInTransaction: Reply = { error: 'ERR Command not allowed inside a transaction' }
 
 /** Admits the requests of one client, queues its transactions, and passes everything that needs data to the store. */
 export class Session {
@@ -49,6 +54,44 @@ export class Session {
 
   /** Call it in a task of `Turns`, and only after the previous request has settled. It may reject with a QuorateError. */
   run(request: Request): Replies {
+    const { client } = this
+    if (this.#isPaused(request)) return waitForPause(client, () => this.run(request))
+    const limit = client.isConsistent ? undefined : this.#evictionBefore(request)
+    if (limit === undefined) return this.#check(request)
+    const { turns } = client.server
+    const evicted = turns.run(() => limit.evict())
+    return evicted instanceof Promise
+      ? evicted.then(() => turns.run(() => this.#check(request)))
+      : this.#check(request)
+  }
+
+  /** The requests since MULTI. */
+  get queued(): { readonly count: number; readonly bytes: number } | undefined {
+    const transaction = this.#transaction
+    return transaction && { count: transaction.requests.length, bytes: transaction.heldBytes }
+  }
+
+  #isPaused(request: Request): boolean {
+    const { client } = this
+    const { mode } = client.server.admin.pause
+    if (mode === undefined || request.problem !== undefined) return false
+    if (mode === 'all') return request.subcommand?.name !== 'client|unpause'
+    return this.#runWith(request).some((one) => isPausedWrite(client, one))
+  }
+
+  #evictionBefore(request: Request): MemoryLimit | undefined {
+    const { client } = this
+    if (request.command.name !== 'EXEC') return client.evictionBefore(request)
+    return this.#runWith(request).some((one) => client.evictionBefore(one)) ? client.memoryLimit : undefined
+  }
+
+  /** The requests that this one makes run. */
+  #runWith(request: Request): readonly Request[] {
+    if (this.#transaction === undefined) return [request]
+    return request.command.name === 'EXEC' ? this.#transaction.requests : []
+  }
+
+  #check(request: Request): Replies {
     const { login, server } = this.client
     if (request.args.length <= checkedAtOnceMax) return this.#admit(request, login.refusalOf(request))
     const refusal = server.turns.run(() => login.check(request))
@@ -59,6 +102,7 @@ export class Session {
   /** Adds the request to the pipeline if it can travel with others. Its reply is then among those of `flush`. */
   gather(request: Request): boolean {
     if (!this.client.isConsistent || !this.#canTravel(request)) return false
+    if (this.client.status.mutedCount > 0 || this.#isPaused(request)) return false
     if (this.client.login.refusalOf(request) !== undefined) return false
     this.#isGathering = true
     const replies = this.#admit(request, undefined)
@@ -91,6 +135,7 @@ export class Session {
   end(): void {
     const { subscriptions, server } = this.client
     this.client.leave()
+    stopMonitor(this.client)
     if (subscriptions.count > 0) void server.turns.run(() => subscriptions.clear())
     this.#unwatch()
   }
@@ -101,7 +146,7 @@ export class Session {
     if (refusal !== undefined) {
       // Most libraries log in only when they connect, so an expired login closes the connection.
       client.isEnding = client.login.hasExpired
-      return this.#refuse(refusal)
+      return this.#refuse(request, refusal)
     }
     // The leader of the consistent databases checks its own memory.
     const shortage =
@@ -109,7 +154,7 @@ export class Session {
     if (shortage !== undefined) {
       // Each transaction first deletes expired keys, and nothing else may free memory now.
       client.server.databaseOf(0).atOnce(() => undefined)
-      return this.#refuse(shortage)
+      return this.#refuse(request, shortage)
     }
     if (client.version === 2 && client.subscriptions.count > 0 && !command.flags.has('subscribed')) {
       const allowed = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context'
@@ -120,13 +165,14 @@ export class Session {
     if (command.kind !== 'session' || (client.isConsistent && command.flags.has('atLeader')))
       return this.#execute({ requests: [request], isTransaction: false })
     const { problem } = request
-    return problem === undefined ? client.server.turns.run(() => this.#runSessionCommand(request)) : [problem]
+    if (problem !== undefined) return this.#refuse(request, problem)
+    return client.server.turns.run(() => observed(client, request, () => this.#runSessionCommand(request)))
   }
 
   #execute(batch: Batch): Replies {
     if (!this.client.isConsistent) return this.#store.execute(batch)
     const problem = batch.isTransaction ? undefined : batch.requests[0]?.problem
-    if (problem !== undefined) return [problem]
+    if (problem !== undefined) return this.#refuse(batch.requests[0] as Request, problem)
     if (!this.#isGathering) return this.pipeline.runAlone(batch)
     this.pipeline.add(batch)
     return noReplies
@@ -135,24 +181,27 @@ export class Session {
   /** The budget reads the clock, so the quick writes of a pipeline ask it once for each task. */
   #shortageFor({ command, args }: Request): Reply | undefined {
     const { taskCount } = this.client.server.turns
-    if (command.isQuick && taskCount === this.#taskWithRoom) return undefined
+    if (command.isQuick && taskCount === this.#taskWithRoom && !this.client.memoryLimit?.isExceeded())
+      return undefined
     const shortage = this.client.shortageFor(args)
     if (command.isQuick && shortage === undefined) this.#taskWithRoom = taskCount
     return shortage
   }
 
-  #refuse(refusal: Reply): Replies {
+  #refuse(request: Request, refusal: Reply): Replies {
+    rejected(this.client, request, refusal, this.#transaction === undefined ? 'toplevel' : 'multi')
     if (this.#transaction !== undefined) this.#transaction.isAborted = true
     return [refusal]
   }
 
   #queue(transaction: Transaction, request: Request): Replies {
     const { problem } = request
-    if (problem !== undefined) return this.#refuse(problem)
+    if (problem !== undefined) return this.#refuse(request, problem)
     const { command, args } = request
     // The requests after a failed SELECT would run in the wrong database.
     const crossing = command.name === 'SELECT' ? crossesModes(this.client, args[1] ?? '') : undefined
-    if (crossing !== undefined) return this.#refuse(crossing)
+    if (crossing !== undefined) return this.#refuse(request, crossing)
+    if (command.name === 'MONITOR') return this.#refuse(request, notInTransaction)
     if (!transaction.isAborted) {
       transaction.usesConnection ||= usesConnection(request)
       transaction.requests.push(request)
@@ -234,6 +283,9 @@ export class Session {
     const { client } = this
     this.#discard()
     yield* client.subscriptions.clear()
+    stopMonitor(client)
+    client.status.mutedCount = 0
+    client.status.isNoEvict = false
     client.version = 2
     client.databaseNumber = 0
     client.isReadOnly = false

@@ -1,8 +1,10 @@
 import { isSteps, type NodeId, type Steps } from '../../base/util/index.ts'
+import type { MemoryLimit } from '../administration/index.ts'
 import { type Reply, sizeOfReply } from '../codec/index.ts'
 import { Client, type ServerState } from './client.ts'
 import { Executor } from './executor.ts'
 import type { Login } from './login.ts'
+import { rejected } from './observation.ts'
 import type { Request } from './request.ts'
 import { type Batch, isReady, ok, type Replies, type Work, watchBroken } from './store.ts'
 
@@ -64,6 +66,8 @@ export class StandIn {
     const all: Reply[] = []
     let [bytes, quickCount] = [0, 0]
     for (const batch of call.batches) {
+      const limit = this.#evictionBefore(batch)
+      if (limit !== undefined) yield* limit.evict()
       const work = this.#start(batch, call.watchCount)
       const replies = isSteps(work) ? yield* work : work
       if (batch.isTransaction && this.isWatching) this.unwatch()
@@ -106,10 +110,20 @@ export class StandIn {
     return this.#executor.watch(args.slice(1))
   }
 
+  #evictionBefore({ requests }: Batch): MemoryLimit | undefined {
+    for (const request of requests) {
+      const limit = this.client.evictionBefore(request)
+      if (limit !== undefined) return limit
+    }
+    return undefined
+  }
+
   #shortageFor(requests: readonly Request[]): { readonly error: string } | undefined {
-    for (const { command, args } of requests) {
-      const shortage = command.access === 'write' ? this.client.shortageFor(args) : undefined
-      if (shortage !== undefined) return shortage
+    for (const request of requests) {
+      const shortage = request.command.access === 'write' ? this.client.shortageFor(request.args) : undefined
+      if (shortage === undefined) continue
+      rejected(this.client, request, shortage, 'toplevel')
+      return shortage
     }
     return undefined
   }

@@ -22,6 +22,8 @@ type Task = () => void
 export class Turns {
   /** The number of tasks that have begun. */
   taskCount = 0
+  /** When the last of them began, on the monotonic clock. */
+  beganMs = 0
   readonly #time: Time
   readonly #hold: () => () => void
   /** Tasks of requests that have begun come first, because these requests hold memory. */
@@ -83,6 +85,7 @@ export class Turns {
 
   #measure<Result>(task: () => Result): Result {
     const beganMs = this.#time.monotonicMs()
+    this.beganMs = beganMs
     this.#endMs = beganMs + sliceMs - this.#spentMs
     this.#isInTask = true
     this.taskCount++

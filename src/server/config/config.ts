@@ -19,6 +19,7 @@ import { type AuthenticationConfig, authenticationConfigOf } from './authenticat
 import { type BudgetConfig, budgetConfigOf } from './budget-config.ts'
 import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
 import { readDurationMs, readWhole } from './go-values.ts'
+import { redisSettingsOf } from './redis-settings.ts'
 import { peerTlsConfigOf, type TlsConfig, tlsConfigOf } from './tls-config.ts'
 
 /** The configuration of one server: checked, and with all defaults filled in. */
@@ -134,6 +135,7 @@ export function configFromFlags(values: FlagValues): ServerConfig {
     kafkaSettings: kafkaSettings(values),
     redisAddresses: redisListen,
     redisMode: values['redis-mode'] === '' ? undefined : choice(values, 'redis-mode', redisModes),
+    redisSettings: redisSettingsOf(values),
     redisCopies: redisCopies(values),
     clockErrorMs: clockErrorMs(values),
     redisSplitRule: choice(values, 'redis-split-rule', ['keep-all', 'keep-majority', 'keep-oldest']),

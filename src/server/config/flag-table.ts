@@ -28,6 +28,8 @@ export type FlagName =
   | 'kafka-transaction-max-timeout'
   | 'listen-redis-urls'
   | 'redis-mode'
+  | 'redis-maxmemory'
+  | 'redis-maxmemory-policy'
   | 'redis-copies'
   | 'redis-write-copies'
   | 'redis-read-copies'
@@ -256,6 +258,20 @@ export const flagSpecs: readonly FlagSpec[] = [
     'Member',
     'MODE',
     'Redis database 0: consistent, which converts its data for good, or always-writable. Default: as recorded, else the latter.',
+  ),
+  flag(
+    'redis-maxmemory',
+    '0',
+    'Member',
+    'SIZE',
+    'Limit for the data of Redis clients, such as 512mb. 0: only the memory budget. CONFIG SET overrides it.',
+  ),
+  flag(
+    'redis-maxmemory-policy',
+    'noeviction',
+    'Member',
+    'POLICY',
+    'Which keys are evicted at that limit, as in Redis: allkeys-lru, volatile-ttl and so on. CONFIG SET overrides it.',
   ),
   flag(
     'redis-copies',

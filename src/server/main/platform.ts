@@ -40,6 +40,7 @@ export async function createPlatform(
     compression: recordCompression,
     redis: {
       ...{ network: redisNetwork, secureNetwork: secured, time, entropy, logger, memory, freeBytes, cpuMs },
+      process: describeProcess,
       sha1: (bytes) => createHash('sha1').update(bytes, 'latin1').digest('hex'),
       ...(budget && { budget }),
     },
@@ -68,6 +69,11 @@ function cpuMs(): number {
   const { threadCpuUsage = process.cpuUsage } = process as { threadCpuUsage?: typeof process.cpuUsage }
   const { user, system } = threadCpuUsage()
   return (user + system) / 1_000
+}
+
+function describeProcess(): { readonly id: number; readonly userMs: number; readonly systemMs: number } {
+  const { user, system } = process.cpuUsage()
+  return { id: process.pid, userMs: user / 1_000, systemMs: system / 1_000 }
 }
 
 function freeBytes(): number {

@@ -6,6 +6,7 @@ import type { BrokerOptions } from '../../kafka/broker/index.ts'
 import type { BrokerSettings, KafkaServerOptions } from '../../kafka/server/index.ts'
 import type { Hmac, IpNetwork } from '../../kafka/webhook-rules/index.ts'
 import type { EndpointClient } from '../../kafka/webhooks/index.ts'
+import type { SettingTexts } from '../../redis/admin/index.ts'
 import type { RedisCopies, RedisEnvironment } from '../../redis-leaderless/service/index.ts'
 import type { GroupLimits, InitialMember, QuorateNode } from '../../replication/groups/index.ts'
 import type { StoreBackend } from '../../replication/tables/index.ts'
@@ -59,6 +60,8 @@ export interface NodeConfig extends Required<GroupZeroConfig> {
   readonly isRedisRequired: boolean
   /** The mode of Redis database 0. Default: the one that the cluster has recorded. */
   readonly redisMode?: RedisMode | undefined
+  /** They hold until CONFIG SET changes them. */
+  readonly redisSettings?: SettingTexts
   readonly redisCopies: RedisCopies
   /** How far two clocks may differ. Default: 0, for no clock-bound wait. */
   readonly clockErrorMs?: number

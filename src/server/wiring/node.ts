@@ -5,6 +5,7 @@ import type { Catalog } from '../../cluster/catalog/index.ts'
 import { type Cluster, openCluster } from '../../cluster/nodes/index.ts'
 import { catalogOf, type NodeAccess, type TransactRecords } from '../../etcd/server/index.ts'
 import { TopicBroker } from '../../kafka/broker/index.ts'
+import { CatalogCluster, settingsName } from '../../redis/administration/index.ts'
 import type { RedisServer } from '../../redis/server/index.ts'
 import { placementName } from '../../redis-leaderless/rebalance/index.ts'
 import { serveRedis } from '../../redis-leaderless/service/index.ts'
@@ -96,7 +97,7 @@ export class WiredNode implements GroupZero {
         version: quorateVersion,
         splitRule: config.redisSplitRule,
         isDataMember: this.isDataMember,
-        copiedEntries: [placementName],
+        copiedEntries: [placementName, settingsName],
       }),
     )
     this.access = accessOf(catalog, platform)
@@ -135,8 +136,11 @@ export class WiredNode implements GroupZero {
     const parts = this.#parts
     const topics = { broker, access: kafkaAccess(access, catalog, config, platform) }
     const kafka = parts.add(await serveKafka(config, platform, topics))
+    const { isDataMember } = this
+    const adminCluster = new CatalogCluster({ ...cluster, self: node.group.nodeId, catalog, isDataMember })
+    const environment = { ...platform.redis, adminCluster, settings: config.redisSettings ?? {} }
     const redis = parts.add(
-      await serveRedis(config, platform.redis, {
+      await serveRedis(config, environment, {
         ...cluster,
         node,
         catalog,

@@ -1,0 +1,74 @@
+import { type Steps, stepsOf } from '../../base/util/index.ts'
+import type { Among, Candidate } from '../../redis/admin/index.ts'
+import type { DatabaseSize, MeasuredData } from '../../redis/administration/index.ts'
+import type { KeyCounts, Lfu } from '../../redis/commands/index.ts'
+import { type Dataset, systemDatabase } from '../../redis/dataset/index.ts'
+
+/** The consistent databases, as eviction and INFO see them. The system database is neither counted nor evicted. */
+export class MeasuredDataset implements MeasuredData {
+  readonly counts: KeyCounts = { hits: 0, misses: 0, expired: 0 }
+  readonly #dataset: Dataset
+  readonly #owner: { readonly isWritable: boolean; random(): number }
+
+  constructor(dataset: Dataset, owner: { readonly isWritable: boolean; random(): number }) {
+    this.#dataset = dataset
+    this.#owner = owner
+  }
+
+  usedBytes(): number {
+    return this.#dataset.usedBytes - this.#dataset.counts(systemDatabase).bytes
+  }
+
+  has(among: Among): boolean {
+    return this.#sizes().some((size) => countOf(size, among) > 0)
+  }
+
+  /** Each key has the same chance, whatever the size of its database. */
+  sample(among: Among, count: number, only?: number): Steps<readonly Candidate[]> {
+    const sizes = this.#sizes().filter(({ database }) => only === undefined || database === only)
+    const total = sizes.reduce((sum, size) => sum + countOf(size, among), 0)
+    const found: Candidate[] = []
+    for (let left = total === 0 ? 0 : count; left > 0; left--) {
+      let index = Math.floor(this.#owner.random() * total)
+      for (const size of sizes) {
+        index -= countOf(size, among)
+        if (index >= 0) continue
+        const sample = this.#dataset.sample(size.database, among)
+        if (sample !== undefined) found.push({ database: size.database, ...sample })
+        break
+      }
+    }
+    return stepsOf(found)
+  }
+
+  describe(database: number, key: string): Candidate | undefined {
+    const sample = this.#dataset.describe(database, key)
+    return sample && { database, ...sample }
+  }
+
+  /** An ordinary effect, which the followers apply. */
+  *evict(database: number, key: string): Steps<void> {
+    if (this.#owner.isWritable) yield* this.#dataset.keyspace(database).remove(key)
+  }
+
+  sizes(): Steps<readonly DatabaseSize[]> {
+    return stepsOf(this.#sizes())
+  }
+
+  countUses(lfu: Lfu | undefined): void {
+    this.#dataset.lfu = lfu
+  }
+
+  #sizes(): readonly DatabaseSize[] {
+    const sizes: DatabaseSize[] = []
+    for (let database = 0; database < systemDatabase; database++) {
+      const { keys, expiring } = this.#dataset.counts(database)
+      if (keys > 0) sizes.push({ database, keys, expiring })
+    }
+    return sizes
+  }
+}
+
+function countOf({ keys, expiring }: DatabaseSize, among: Among): number {
+  return among === 'all' ? keys : expiring
+}

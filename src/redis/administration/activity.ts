@@ -1,0 +1,84 @@
+import type { Time } from '../../base/io/index.ts'
+import { CommandStatistics, RecentEntries, type Settings, Spikes, slowLogArguments } from '../admin/index.ts'
+
+export interface SlowCommand {
+  readonly id: number
+  /** Unix milliseconds. */
+  readonly endedMs: number
+  readonly durationMs: number
+  readonly args: readonly string[]
+  readonly address: string
+  readonly clientName: string
+}
+
+/** An entry of ACL LOG. Equal ones of the same minute are counted. */
+export interface Denial {
+  count: number
+  /** Unix milliseconds. */
+  lastMs: number
+  readonly reason: 'command' | 'key' | 'channel' | 'auth'
+  readonly context: 'toplevel' | 'multi' | 'lua'
+  readonly object: string
+  readonly username: string
+  readonly clientInfo: string
+}
+
+const denialGroupMs = 60_000
+const comparedDenialCount = 10
+
+/** What the commands on this node have done: the records behind INFO, SLOWLOG, LATENCY and ACL LOG. */
+export class Activity {
+  /** By the name of the command or subcommand, in lower case. */
+  readonly commands: Map<string, CommandStatistics> = new Map()
+  /** By error code. */
+  readonly errors: Map<string, number> = new Map()
+  readonly slowLog: RecentEntries<SlowCommand> = new RecentEntries()
+  readonly denials: RecentEntries<Denial> = new RecentEntries()
+  /** By event. */
+  readonly spikes: Map<string, Spikes> = new Map()
+  readonly #time: Time
+  readonly #settings: Settings
+
+  constructor(time: Time, settings: Settings) {
+    this.#time = time
+    this.#settings = settings
+  }
+
+  /** `name` must be that of a known command. */
+  statisticsOf(name: string): CommandStatistics {
+    const known = this.commands.get(name)
+    if (known !== undefined) return known
+    const statistics = new CommandStatistics()
+    this.commands.set(name, statistics)
+    return statistics
+  }
+
+  /** CONFIG RESETSTAT. */
+  reset(): void {
+    this.commands.clear()
+    this.errors.clear()
+  }
+
+  addSlow(command: Omit<SlowCommand, 'id' | 'endedMs'>): void {
+    const args = slowLogArguments(command.args)
+    const entry = { ...command, args, id: this.slowLog.addedCount, endedMs: this.#time.wallMs() }
+    this.slowLog.add(entry, this.#settings.current.slowLogSizeMax)
+  }
+
+  addSpike(event: 'command' | 'fast-command' | 'eviction-cycle', durationMs: number): void {
+    const spikes = this.spikes.get(event) ?? new Spikes()
+    this.spikes.set(event, spikes)
+    spikes.add(this.#time.wallMs(), durationMs)
+  }
+
+  addDenial(denial: Omit<Denial, 'count' | 'lastMs'>): void {
+    const { entries } = this.denials
+    const lastMs = this.#time.wallMs()
+    const isSame = (other: Denial): boolean =>
+      lastMs - other.lastMs < denialGroupMs &&
+      (['reason', 'context', 'object', 'username'] as const).every((field) => other[field] === denial[field])
+    const at = entries.slice(0, comparedDenialCount).findIndex(isSame)
+    const count = at < 0 ? 0 : (entries.splice(at, 1)[0]?.count ?? 0)
+    this.denials.add({ ...denial, count: count + 1, lastMs }, this.#settings.current.aclLogSizeMax)
+  }
+}

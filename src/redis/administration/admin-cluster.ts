@@ -1,0 +1,159 @@
+import { isQuorateError, type NodeId, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { NodeTable } from '../../cluster/nodes/index.ts'
+import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
+import {
+  decodeSettings,
+  encodeSettings,
+  type Settings,
+  type SettingTexts,
+  withChanges,
+} from '../admin/index.ts'
+
+/** A request between nodes, which begins with its name, or its response. Format: docs/internals/formats/redis.md. */
+export type Strings = readonly string[]
+
+export type Responder = (request: Strings) => Strings | Promise<Strings>
+
+/** The cluster, as administrative commands use it. */
+export interface AdminCluster {
+  /** Keeps `settings` up to date, and has `respond` handle the requests of other nodes. Call it once. */
+  join(settings: Settings, respond: Responder): void
+  /** Resolves when the change is durable and in force on all nodes that respond. Errors: those of `Catalog.update`. */
+  changeSettings(changes: SettingTexts): Promise<void>
+  /** The responses of the other nodes. Those that are down or slow are left out. */
+  askOthers(request: Strings): Promise<readonly Strings[]>
+  /** No other node has this number, which is below 2^20. */
+  nodeNumber(): number
+}
+
+export interface AdminClusterOptions {
+  readonly self: NodeId
+  /** Its catalog is only a copy. */
+  readonly isDataMember: boolean
+  readonly catalog: Catalog
+  readonly nodes: Pick<NodeTable, 'list'>
+  readonly rpc: NodeRpc
+}
+
+/** The entry in the catalog. */
+export const settingsName = 'redis-settings'
+
+const changeTimeoutMs = 5_000
+const askTimeoutMs = 1_000
+const nodeNumberCount = 2 ** 20
+
+/** For a server without a cluster. Its settings are not durable. */
+export function noCluster(): AdminCluster {
+  let own: Settings | undefined
+  return {
+    join: (settings) => {
+      own = settings
+    },
+    changeSettings: async (changes) => own?.adopt(withChanges(own.stored, changes)),
+    askOthers: async () => [],
+    nodeNumber: () => 0,
+  }
+}
+
+/** Stores the settings in the catalog, and reaches the other nodes by RPC. */
+export class CatalogCluster implements AdminCluster {
+  readonly #options: AdminClusterOptions
+  #settings: Settings | undefined
+
+  constructor(options: AdminClusterOptions) {
+    this.#options = options
+  }
+
+  join(settings: Settings, respond: Responder): void {
+    const { catalog, rpc } = this.#options
+    const read = (): void => settings.adopt(decodeSettings(catalog.get(settingsName)?.value))
+    this.#settings = settings
+    read()
+    catalog.onChange((names) => {
+      if (names === undefined || names.has(settingsName)) read()
+    })
+    rpc.handle(rpcKinds.redisAdmin, async (bytes) => {
+      const request = decode(bytes.subarray(rpcHeaderBytes))
+      const [name, json = ''] = request
+      if (name === 'settings') settings.adopt(decodeSettings(utf8Encode(json)))
+      else if (name === 'change-settings') await this.#commit(decodeSettings(utf8Encode(json)).values)
+      else return encode(await respond(request))
+      return encode([])
+    })
+  }
+
+  async changeSettings(changes: SettingTexts): Promise<void> {
+    if (!this.#options.isDataMember) return this.#commit(changes)
+    const request = ['change-settings', JSON.stringify({ values: changes })]
+    for (const id of this.#others()) {
+      if ((await this.#ask(id, request, changeTimeoutMs + askTimeoutMs)) !== undefined) return
+    }
+    throw new QuorateError('no-leader', 'no member has confirmed the change')
+  }
+
+  async askOthers(request: Strings): Promise<readonly Strings[]> {
+    const responses = await Promise.all(this.#others().map((id) => this.#ask(id, request, askTimeoutMs)))
+    return responses.filter((response) => response !== undefined)
+  }
+
+  /** The last bits of the node's id. If nodes have the same ones, those with higher ids count on. */
+  nodeNumber(): number {
+    const { self } = this.#options
+    const taken = new Set<number>()
+    let number = 0
+    for (const id of [...this.#others().filter((other) => other < self), self].sort((a, b) =>
+      Number(a - b),
+    )) {
+      number = Number(id % BigInt(nodeNumberCount))
+      while (taken.has(number)) number = (number + 1) % nodeNumberCount
+      taken.add(number)
+    }
+    return number
+  }
+
+  async #commit(changes: SettingTexts): Promise<void> {
+    const { catalog, isDataMember } = this.#options
+    if (isDataMember) throw new QuorateError('unimplemented', 'a data member cannot change the catalog')
+    const stored = await catalog.update(changeTimeoutMs, () => {
+      const entry = catalog.get(settingsName)
+      const value = withChanges(decodeSettings(entry?.value), changes)
+      return {
+        value,
+        changes: [{ name: settingsName, value: encodeSettings(value), expected: entry?.version ?? 0 }],
+      }
+    })
+    this.#settings?.adopt(stored)
+    // Followers apply the entry a moment later, and data members poll for it.
+    await this.askOthers(['settings', JSON.stringify(stored)])
+  }
+
+  #others(): readonly NodeId[] {
+    const { nodes, self } = this.#options
+    return nodes.list().ids.filter((id) => id !== self)
+  }
+
+  async #ask(id: NodeId, request: Strings, timeoutMs: number): Promise<Strings | undefined> {
+    try {
+      const bytes = requestOf(rpcKinds.redisAdmin, encode(request))
+      return decode(await this.#options.rpc.call(id, bytes, { timeoutMs, isSentOnce: true }))
+    } catch (error) {
+      if (isQuorateError(error)) return undefined
+      throw error
+    }
+  }
+}
+
+function encode(strings: Strings): Uint8Array {
+  return utf8Encode(JSON.stringify(strings))
+}
+
+function decode(bytes: Uint8Array): Strings {
+  try {
+    const json: unknown = JSON.parse(utf8Decode(bytes) ?? '')
+    if (Array.isArray(json) && json.every((item) => typeof item === 'string')) return json
+  } catch {
+    // The error below says it.
+  }
+  throw new QuorateError('format-unsupported', 'an administrative message that is no list of strings')
+}

@@ -1,0 +1,158 @@
+import { type Entropy, type NodeBudget, type Time, unlimitedBudget } from '../../base/io/index.ts'
+import { hexFromBytes } from '../../base/util/index.ts'
+import { Settings, type SettingTexts } from '../admin/index.ts'
+import { Activity } from './activity.ts'
+import { type AdminCluster, noCluster, type Responder } from './admin-cluster.ts'
+import { emptyDataBytes, type MeasuredData, MemoryLimit } from './memory-limit.ts'
+import { Monitors } from './monitors.ts'
+import { Pause } from './pause.ts'
+
+export interface AdministrationOptions {
+  readonly time: Time
+  /** Default: there is no limit on the data. */
+  readonly budget?: NodeBudget
+  /** For ACL GENPASS and the id of the run. */
+  readonly entropy?: Entropy
+  /** The values of flags. */
+  readonly settings?: SettingTexts
+  /** Default: there is no other node, and settings are not stored. */
+  readonly adminCluster?: AdminCluster
+  /** For INFO. */
+  readonly process?: () => { readonly id: number; readonly userMs: number; readonly systemMs: number }
+}
+
+/** Counters of the connections that only grow. */
+export interface Traffic {
+  readonly connectionsAccepted: number
+  readonly connectionsRefused: number
+  readonly connectionsOverfull: number
+  readonly commands: number
+  readonly errors: number
+  readonly bytesReceived: number
+  readonly bytesSent: number
+}
+
+type Totals = Record<keyof Traffic | 'hits' | 'misses' | 'expired' | 'evicted', number>
+
+interface TrafficSample extends Traffic {
+  readonly atMs: number
+}
+
+/** Rates are averages over at least this time. */
+const sampleMs = 1_000
+/** The ids of one node. With the 20 bits of its number, they are safe integers. */
+const idCount = 2 ** 33
+
+/** The state of one node that administrative commands read and change. */
+export class Administration {
+  readonly options: AdministrationOptions
+  readonly cluster: AdminCluster
+  readonly settings: Settings
+  readonly activity: Activity
+  readonly pause: Pause
+  readonly monitors: Monitors
+  /** Each is undefined while this node has no such data. */
+  readonly limits: Record<'consistent' | 'alwaysWritable', MemoryLimit | undefined> = {
+    consistent: undefined,
+    alwaysWritable: undefined,
+  }
+  readonly #traffic: Traffic
+  /** The totals at the last CONFIG RESETSTAT. The counters themselves go on, because metrics show them. */
+  #base: Partial<Totals> = {}
+  #samples: readonly [earlier: TrafficSample, latest: TrafficSample]
+  #peakBytes = 0
+  #runId: string | undefined
+
+  /** `respond` handles the requests of other nodes. */
+  constructor(options: AdministrationOptions, traffic: Traffic, respond: Responder) {
+    const { time, adminCluster = noCluster() } = options
+    const first = { ...traffic, atMs: time.monotonicMs() }
+    this.options = options
+    this.cluster = adminCluster
+    this.settings = new Settings(options.settings)
+    this.activity = new Activity(time, this.settings)
+    this.pause = new Pause(time)
+    this.monitors = new Monitors(time, adminCluster)
+    this.#traffic = traffic
+    this.#samples = [first, first]
+    adminCluster.join(this.settings, respond)
+  }
+
+  /** Limits and measures the data of a replication mode from now on. */
+  measure(mode: keyof Administration['limits'], data: MeasuredData): void {
+    const { budget = unlimitedBudget, time } = this.options
+    this.limits[mode] = new MemoryLimit(data, this.settings, budget, time)
+  }
+
+  /** It differs after each start. */
+  get runId(): string | undefined {
+    this.#runId ??= this.randomHex(20)
+    return this.#runId
+  }
+
+  /** Undefined without entropy. */
+  randomHex(byteCount: number): string | undefined {
+    const bytes = new Uint8Array(byteCount)
+    this.options.entropy?.fill(bytes)
+    return this.options.entropy && hexFromBytes(bytes)
+  }
+
+  get allLimits(): readonly MemoryLimit[] {
+    return Object.values(this.limits).filter((limit) => limit !== undefined)
+  }
+
+  /** Turns a number that counts up on this node into one that no other node has. */
+  uniqueId(count: number): number {
+    return this.cluster.nodeNumber() * idCount + (count % idCount)
+  }
+
+  /** An estimate of the memory of all databases, and the most that a sample has found. */
+  memory(): { readonly usedBytes: number; readonly peakBytes: number } {
+    const usedBytes = this.allLimits.reduce((sum, { data }) => sum + data.usedBytes(), emptyDataBytes)
+    this.#peakBytes = Math.max(this.#peakBytes, usedBytes)
+    return { usedBytes, peakBytes: this.#peakBytes }
+  }
+
+  /** Commands call it with a time that they have read anyway, so an idle node needs no timer. */
+  sample(nowMs: number): void {
+    const [, latest] = this.#samples
+    if (nowMs - latest.atMs < sampleMs) return
+    this.#samples = [latest, { ...this.#traffic, atMs: nowMs }]
+    this.memory()
+  }
+
+  perSecond(counter: keyof Traffic): number {
+    const nowMs = this.options.time.monotonicMs()
+    this.sample(nowMs)
+    const [earlier] = this.#samples
+    return (1_000 * (this.#traffic[counter] - earlier[counter])) / Math.max(sampleMs, nowMs - earlier.atMs)
+  }
+
+  /** Since the start, or since `resetStatistics`. */
+  total(counter: keyof Totals): number {
+    return this.#totals()[counter] - (this.#base[counter] ?? 0)
+  }
+
+  resetStatistics(): void {
+    this.#base = this.#totals()
+    this.#peakBytes = 0
+    this.activity.reset()
+  }
+
+  stop(): void {
+    this.pause.end()
+    this.monitors.stop()
+  }
+
+  #totals(): Totals {
+    const sum = (count: (limit: MemoryLimit) => number): number =>
+      this.allLimits.reduce((total, limit) => total + count(limit), 0)
+    return {
+      ...this.#traffic,
+      hits: sum(({ data }) => data.counts.hits),
+      misses: sum(({ data }) => data.counts.misses),
+      expired: sum(({ data }) => data.counts.expired),
+      evicted: sum(({ evictedCount }) => evictedCount),
+    }
+  }
+}

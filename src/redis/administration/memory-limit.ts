@@ -1,0 +1,95 @@
+import type { NodeBudget, Time } from '../../base/io/index.ts'
+import type { Steps } from '../../base/util/index.ts'
+import {
+  type Among,
+  amongOf,
+  type Candidate,
+  type EvictableData,
+  Evictor,
+  type Settings,
+  ShortageLimit,
+} from '../admin/index.ts'
+import type { KeyCounts, Lfu } from '../commands/index.ts'
+
+export interface DatabaseSize {
+  readonly database: number
+  readonly keys: number
+  /** The keys with a TTL. */
+  readonly expiring: number
+}
+
+/** This node's copy of the databases of one replication mode. */
+export interface MeasuredData extends EvictableData {
+  readonly counts: KeyCounts
+  /** With `database`, only keys of that one. */
+  sample(among: Among, count: number, database?: number): Steps<readonly Candidate[]>
+  /** Those that have keys. */
+  sizes(): Steps<readonly DatabaseSize[]>
+  /** Undefined: no policy needs the frequencies of keys. */
+  countUses(lfu: Lfu | undefined): void
+}
+
+/** The tables of empty databases. As in Redis, they count, so a tiny `maxmemory` refuses every write. */
+export const emptyDataBytes: number = 128 * 1024
+
+/** Keeps the databases of one replication mode within `maxmemory`, and within the memory of the nodes. */
+export class MemoryLimit {
+  readonly data: MeasuredData
+  evictedCount = 0
+  readonly #settings: Settings
+  readonly #budget: NodeBudget
+  readonly #time: Time
+  readonly #evictor = new Evictor()
+  readonly #ofShortage = new ShortageLimit()
+  #measuredTask = -1
+
+  constructor(data: MeasuredData, settings: Settings, budget: NodeBudget, time: Time) {
+    this.data = data
+    this.#settings = settings
+    this.#budget = budget
+    this.#time = time
+    const follow = (): void => data.countUses(settings.current.lfu.isOn ? settings.current.lfu : undefined)
+    settings.onChange(follow)
+    follow()
+  }
+
+  /** Whether the policy finds a key to evict. Then no write needs to be refused for memory. */
+  canEvict(): boolean {
+    const among = amongOf(this.#settings.current.policy)
+    return among !== undefined && this.data.has(among)
+  }
+
+  /** Whether the data exceeds `maxmemory`. */
+  isExceeded(): boolean {
+    const { maxmemory } = this.#settings.current
+    return maxmemory > 0 && emptyDataBytes + this.data.usedBytes() > maxmemory
+  }
+
+  /** Tells it what the budget says. That reads the clock, so the calls of one task share a result. */
+  measure(task: number): void {
+    if (task === this.#measuredTask || this.#settings.current.policy === 'noeviction') return
+    this.#measuredTask = task
+    const shortage = this.#budget.shortage('redis')
+    const isShort = shortage?.isRefused === true && shortage.resource === 'memory'
+    if (isShort || Number.isFinite(this.#ofShortage.bytes))
+      this.#ofShortage.update(isShort, this.data.usedBytes(), this.#time.monotonicMs())
+  }
+
+  /** Whether `evict` has work, by the last `measure`. */
+  isDue(): boolean {
+    const limitBytes = this.#limitBytes()
+    return Number.isFinite(limitBytes) && this.data.usedBytes() > limitBytes && this.canEvict()
+  }
+
+  *evict(): Steps<void> {
+    const count = yield* this.#evictor.evict(this.data, this.#limitBytes(), this.#settings.current)
+    this.evictedCount += count
+  }
+
+  #limitBytes(): number {
+    const { maxmemory } = this.#settings.current
+    return maxmemory === 0
+      ? this.#ofShortage.bytes
+      : Math.min(maxmemory - emptyDataBytes, this.#ofShortage.bytes)
+  }
+}

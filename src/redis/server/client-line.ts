@@ -1,0 +1,59 @@
+import type { Client } from './client.ts'
+
+/** Longer names are truncated. */
+const shownSizeMax = 1_024
+
+/** A line of CLIENT LIST. Libraries expect all fields of Redis 7.0, so those for buffers that do not exist here are 0. */
+export function describeClient(client: Client): string {
+  const { link, server, login, lastCommand, status, subscriptions, library } = client
+  const description = link.describe?.()
+  const {
+    local = '',
+    queued,
+    inputBytes = 0,
+    requestBytes = 0,
+    outputBytes = 0,
+    heldBytes = 0,
+  } = description ?? {}
+  const isKnown = lastCommand !== undefined && lastCommand.kind !== 'unknown'
+  const flags = {
+    O: status.monitor !== undefined,
+    P: subscriptions.count > 0,
+    x: queued !== undefined,
+    b: description?.isBlocked,
+    c: client.isEnding,
+    e: status.isNoEvict,
+  }
+  const fields = {
+    id: link.id,
+    addr: link.remote,
+    name: shown(client.name),
+    laddr: local,
+    fd: -1,
+    age: Math.max(0, Math.floor((server.nowMs() - client.connectedMs) / 1_000)),
+    idle: Math.floor((server.admin.options.time.monotonicMs() - status.activeMs) / 1_000),
+    flags: Object.entries(flags).reduce((all, [flag, isSet]) => (isSet ? all + flag : all), '') || 'N',
+    db: client.databaseNumber,
+    sub: subscriptions.channels.size,
+    psub: subscriptions.patterns.size,
+    ssub: 0,
+    multi: queued?.count ?? -1,
+    ...{ qbuf: inputBytes, 'qbuf-free': 0, 'argv-mem': requestBytes, 'multi-mem': queued?.bytes ?? 0 },
+    ...{ rbs: 0, rbp: 0, obl: 0, oll: 0, omem: outputBytes, 'tot-mem': heldBytes },
+    events: outputBytes > 0 ? 'rw' : 'r',
+    redir: -1,
+    cmd: isKnown ? (status.lastSubcommand ?? lastCommand.name.toLowerCase()) : 'NULL',
+    user: shown(login.shownUser),
+    'lib-name': shown(library.name),
+    'lib-ver': shown(library.version),
+    resp: client.version,
+  }
+  const pairs = Object.entries(fields).map(([name, value]) => `${name}=${value}`)
+  return `${pairs.join(' ')}\n`
+}
+
+/** Escapes a name, which must not look like another field or line, or control a terminal. */
+function shown(text: string): string {
+  const escaped = (byte: string): string => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`
+  return text.slice(0, shownSizeMax).replace(/[^!-~]/g, escaped)
+}

@@ -1,0 +1,155 @@
+// COMMAND: what clients, proxies and shells learn about the commands.
+import type { Steps } from '../../base/util/index.ts'
+import { categoriesOf, flagsOf, groupOf, keyFlagsOf, type Subcommand } from '../admin/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { Glob, listOf, mayGrow } from '../commands/index.ts'
+import { type CommandInfo, commandTable } from './command-table.ts'
+import { syntaxError } from './errors.ts'
+import { Request } from './request.ts'
+import { inList } from './store.ts'
+import type { Subcommands } from './subcommands.ts'
+
+/** A command or a subcommand. */
+interface Entry {
+  readonly name: string
+  readonly command: CommandInfo
+  readonly subcommand?: Subcommand
+}
+
+const commands: readonly Entry[] = commandTable.map((command) => ({
+  name: command.name.toLowerCase(),
+  command,
+}))
+const entries: ReadonlyMap<string, Entry> = new Map(
+  commands.flatMap((entry) => [entry, ...childrenOf(entry)]).map((entry) => [entry.name, entry]),
+)
+/** No name is longer. */
+const nameSizeMax = 64
+
+export const commandSubcommands: Subcommands = {
+  COUNT: () => [commands.length],
+  INFO: (_, names) => inList(describeCommands(names)),
+  DOCS: (_, names) => [documentationOf(names.length === 0 ? commands : [...new Set(names.flatMap(find))])],
+  LIST: (_, args) => [list(args)],
+  GETKEYS: (_, args) => inList(describeKeys(new Request(args), (key) => key)),
+  GETKEYSANDFLAGS: (_, args) => {
+    const request = new Request(args)
+    const withFlags = (key: string, at: number): Reply => [key, statuses(usesOf(request, at))]
+    return inList(describeKeys(request, withFlags))
+  },
+}
+
+/** COMMAND INFO. Without names, it describes all commands. */
+export function describeCommands(names: readonly string[]): Steps<Reply> {
+  if (names.length === 0) return listOf(commands, describe)
+  return listOf(names, (name) => find(name).map(describe)[0] ?? null)
+}
+
+/** The commands and subcommands of an ACL category. */
+export function namesIn(category: string): readonly string[] {
+  const isIn = (entry: Entry): boolean => categoriesOf(entry.name, allFlagsOf(entry)).includes(category)
+  return [...entries.values()].filter(isIn).map(({ name }) => name)
+}
+
+function find(name: string): readonly Entry[] {
+  const entry = entries.get(name.slice(0, nameSizeMax).toLowerCase())
+  return entry === undefined ? [] : [entry]
+}
+
+function childrenOf({ command, subcommand: own }: Entry): readonly Entry[] {
+  const subcommands = own === undefined ? [...(command.subcommands?.values() ?? [])] : []
+  return subcommands.map((subcommand) => ({ name: subcommand.name, command, subcommand }))
+}
+
+/** The lists of tips and key specifications are empty: clients that find none ask GETKEYS. */
+function describe(entry: Entry): Reply {
+  const { name, command, subcommand } = entry
+  const flags = allFlagsOf(entry)
+  const categories = categoriesOf(name, flags).map((category) => `@${category}`)
+  const facts = [
+    name,
+    (subcommand ?? command).arity,
+    statuses(flags),
+    ...keyPositionsOf(entry),
+    statuses(categories),
+  ]
+  return [...facts, [], [], childrenOf(entry).map(describe)]
+}
+
+function allFlagsOf({ name, command, subcommand }: Entry): readonly string[] {
+  const { kind, access, data, flags } = command
+  if (command.subcommands !== undefined && (subcommand === undefined || name.endsWith('|help'))) return []
+  const isPop = kind === 'blocking' && data === undefined
+  const own = {
+    write: access === 'write' || isPop,
+    readonly: access === 'read' && (command.name !== 'MEMORY' || name === 'memory|usage'),
+    denyoom: mayGrow(name === 'sort' ? [name, 'store'] : name.split('|')),
+    noscript: data === undefined && !flags.has('inScripts'),
+    blocking: kind === 'blocking',
+    no_auth: flags.has('noLogin'),
+  }
+  return [...Object.entries(own).flatMap(([flag, isSet]) => (isSet ? [flag] : [])), ...flagsOf(name)]
+}
+
+/** The first key, the last one, and the step between them. */
+function keyPositionsOf(entry: Entry): readonly number[] {
+  const { name, command } = entry
+  if (/^(s(union|inter|diff)store|watch|ssubscribe|sunsubscribe)$/.test(name)) return [1, -1, 1]
+  if (/^b(lpop|rpop|zpopmin|zpopmax)$/.test(name)) return [1, -2, 1]
+  if (/^(blmove|brpoplpush)$/.test(name)) return [1, 2, 1]
+  if (/^(z(union|inter|diff)store|spublish)$/.test(name)) return [1, 1, 1]
+  const hasKeys = allFlagsOf(entry).some((flag) => flag === 'write' || flag === 'readonly')
+  return (hasKeys ? command.data?.keys : undefined) ?? [0, 0, 0]
+}
+
+function documentationOf(all: readonly Entry[]): Reply {
+  const documentation = (entry: Entry): Reply => {
+    const children = childrenOf(entry)
+    const summary = entry.subcommand === undefined ? [] : ['summary', entry.subcommand.summary]
+    const subcommands = children.length === 0 ? [] : ['subcommands', documentationOf(children)]
+    return { map: [...summary, 'group', groupOf(entry.name), ...subcommands] }
+  }
+  return { map: all.flatMap((entry) => [entry.name, documentation(entry)]) }
+}
+
+function list(args: readonly string[]): Reply {
+  if (args.length === 0) return [...entries.keys()]
+  const [word, filter, value = ''] = args.slice(0, 3).map((arg) => arg.toLowerCase())
+  if (args.length !== 3 || word !== 'filterby') return syntaxError
+  if (filter === 'module') return []
+  if (filter === 'aclcat') return namesIn(value)
+  const glob = filter === 'pattern' ? Glob.parse(value) : syntaxError
+  return 'error' in glob ? glob : [...entries.keys()].filter((name) => glob.matches(name))
+}
+
+function* describeKeys(request: Request, toReply: (key: string, at: number) => Reply): Steps<Reply> {
+  const { command, subcommand } = request
+  const [entry] = find(subcommand?.name ?? command.name)
+  if (entry === undefined) return { error: 'ERR Invalid command specified' }
+  if (keyPositionsOf(entry)[0] === 0 && !allFlagsOf(entry).includes('movablekeys'))
+    return { error: 'ERR The command has no key arguments' }
+  if (request.problem !== undefined) return { error: 'ERR Invalid number of arguments specified for command' }
+  const keys = keysOf(request)
+  if (keys.length === 0 && command.kind !== 'script')
+    return { error: 'ERR Invalid arguments specified for command' }
+  return yield* listOf([...keys.keys()], (at) => toReply(keys[at] ?? '', at))
+}
+
+function keysOf(request: Request): readonly string[] {
+  const { command, args } = request
+  if (command.name === 'WATCH') return args.slice(1)
+  if (!command.name.startsWith('SORT')) return request.routingKeys
+  // With a pattern, the request can read any key, so it has no `keys`.
+  const store = args.findLastIndex((arg, at) => at > 1 && /^store$/i.test(arg))
+  return [args[1] ?? '', ...(store < 0 ? [] : args.slice(store + 1, store + 2))]
+}
+
+function usesOf({ command, subcommand, args }: Request, at: number): readonly string[] {
+  const isExchange = command.name === 'SET' && args.slice(3).some((option) => /^get$/i.test(option))
+  const name = isExchange ? 'getset' : (subcommand?.name ?? command.name.toLowerCase())
+  return keyFlagsOf(name, at, command.access === 'read')
+}
+
+function statuses(texts: readonly string[]): Reply {
+  return { set: texts.map((status) => ({ status })) }
+}

@@ -1,0 +1,53 @@
+import { isQuorateError, type Steps } from '../../base/util/index.ts'
+import { readChanges, settingNames } from '../admin/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { Glob } from '../commands/index.ts'
+import type { Client } from './client.ts'
+import { syntaxError } from './errors.ts'
+import { everywhere, type NodeRequest } from './everywhere.ts'
+import { ok, type Replies } from './store.ts'
+import type { Subcommands } from './subcommands.ts'
+
+export const resetStatistics: NodeRequest = {
+  name: 'reset-statistics',
+  run: ({ admin }) => {
+    admin.resetStatistics()
+    return []
+  },
+}
+
+export const configSubcommands: Subcommands = {
+  GET: get,
+  SET: set,
+  RESETSTAT: (client) => everywhere(client, resetStatistics, [], () => ok),
+  // Each change was durable before its reply.
+  REWRITE: () => [ok],
+}
+
+function* get({ server }: Client, patterns: readonly string[]): Steps<readonly Reply[]> {
+  const found = new Set<string>()
+  for (const pattern of patterns) {
+    const glob = Glob.parse(pattern.toLowerCase())
+    if ('error' in glob) return [glob]
+    for (const name of settingNames) if (glob.matches(name)) found.add(name)
+    yield
+  }
+  return [{ map: [...found].flatMap((name) => [name, server.admin.settings.text(name)]) }]
+}
+
+function set({ server, isConsistent }: Client, args: readonly string[]): Replies {
+  const { settings, cluster } = server.admin
+  const read = args.length % 2 === 1 ? syntaxError : readChanges(args)
+  if ('error' in read) return [read]
+  const changes = Object.entries(read.changes)
+  // Libraries set their settings at each start, and an always-writable database works without a majority.
+  const isUnchanged = !isConsistent && changes.every(([name, text]) => settings.text(name) === text)
+  if (changes.length === 0 || isUnchanged) return [ok]
+  return cluster.changeSettings(read.changes).then(
+    () => [ok],
+    (error: unknown) => {
+      if (!isQuorateError(error)) throw error
+      return [{ error: `ERR CONFIG SET needs a majority, and may or may not take effect: ${error.message}` }]
+    },
+  )
+}

@@ -1,0 +1,30 @@
+import { helpOf, isAdministrative } from '../admin/index.ts'
+import type { Client } from './client.ts'
+import { notAllowed } from './errors.ts'
+import type { Request } from './request.ts'
+import type { Work } from './store.ts'
+
+/** By name in upper case. A handler gets the arguments after that name, in a valid number. */
+export type Subcommands = Readonly<Record<string, (client: Client, args: readonly string[]) => Work>>
+
+/** An error shows so much of an unknown name. */
+const shownSizeMax = 128
+
+/** Runs a request whose command has subcommands. It checks the arity and the permission, and answers HELP. */
+export function runSubcommand(handlers: Subcommands, client: Client, request: Request): Work {
+  const { args, command, subcommand } = request
+  const action = (args[1] ?? '').slice(0, shownSizeMax)
+  const word = action.toUpperCase()
+  if (subcommand === undefined || (handlers[word] === undefined && word !== 'HELP'))
+    return [{ error: `ERR unknown subcommand '${action}'. Try ${command.name} HELP.` }]
+  const { name, arity } = subcommand
+  if (arity < 0 ? args.length < -arity : args.length !== arity)
+    return [{ error: `ERR wrong number of arguments for '${name}' command` }]
+  if (needsRoot(name) && !client.login.isAdministrator) return [notAllowed(name)]
+  return handlers[word]?.(client, args.slice(2)) ?? [helpOf(command.name).map((status) => ({ status }))]
+}
+
+/** Libraries read settings when they connect, and none is secret. */
+export function needsRoot(name: string): boolean {
+  return isAdministrative(name) && name !== 'config|get' && name !== 'client|no-evict'
+}
