@@ -125,6 +125,8 @@ test('active expiry deletes many fields a few at a time, and no read shows them 
     const [, scanned] = replica.reply('HSCAN', 'h', '1', 'COUNT', '900') as [string, string[]]
     assert.equal(scanned.length, 2 * 200)
   }
+  leader.dataset.seal()
+  play('DEL h', leader).dataset.seal().undo()
   leader.events = []
   let calls = 1
   while (!leader.dataset.expireSome(100)) calls++
@@ -212,6 +214,17 @@ test('a long list has the elements of an array, also after many inserts at one p
   assert.deepEqual(followerOf(leader).contents(), leader.contents())
   effects.undo()
   assert.deepEqual(leader.contents(), before)
+})
+
+test('a snapshot has all entries of a stream that stay while it is read', () => {
+  const [leader, follower] = [new Replica(), new Replica()]
+  for (let i = 1; i <= 900; i++) leader.run(`XADD x ${i} f ${'v'.repeat(1_000)}`)
+  leader.dataset.seal()
+  for (const chunk of leader.dataset.snapshot()) {
+    follower.apply([chunk])
+    play(`XTRIM x MAXLEN ${Number(leader.reply('XLEN', 'x')) - 100}\nXADD x * f v`, leader)
+  }
+  assert.deepEqual(follower.apply(leader.dataset.seal().chunks()).contents(), leader.contents())
 })
 
 test('long keys, fields and values span chunks of at most 256 KiB', () => {

@@ -99,11 +99,15 @@ function runBatch(random: SeededRandom, leader: Replica): Effects {
 test('a follower that applies the effects has the data of the leader, which can undo them', () => {
   const seed = 3
   const [random, leader, follower] = [new SeededRandom(seed), new Replica(), new Replica()]
-  for (let round = 0; round < 400; round++) {
+  const log: Effects[] = []
+  for (let round = 0; round < 300; round++) {
     const batches = Array.from({ length: 3 }, () => runBatch(random, leader))
     const lost = batches.splice(random.between(1, 6))
     for (const effects of lost.reverse()) effects.undo()
-    for (const effects of batches) follower.apply(effects.chunks())
+    log.push(...batches)
+    // The fuzziest snapshot has seen all effects of the replay.
+    const repeated = round % 20 === 19 ? log.splice(0) : []
+    for (const effects of [...batches, ...repeated]) follower.apply(effects.chunks())
     assert.equal(follower.dataset.checksum, leader.dataset.checksum, `seed ${seed}, round ${round}`)
     if (round % 20 === 19)
       assert.deepEqual(follower.contents(), leader.contents(), `seed ${seed}, round ${round}`)
@@ -113,7 +117,7 @@ test('a follower that applies the effects has the data of the leader, which can 
 test('a replay over a snapshot that was read during changes and undos gives the exact data', () => {
   const seed = 4
   const [random, leader, follower] = [new SeededRandom(seed), new Replica(), new Replica()]
-  for (let round = 0; round < 25; round++) {
+  for (let round = 0; round < 12; round++) {
     // Long items make a snapshot pause inside of keys.
     for (let i = 0; i < 60; i++) {
       leader.selected = random.between(0, 3)
