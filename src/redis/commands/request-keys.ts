@@ -8,9 +8,17 @@ const countPositions: ReadonlyMap<string, number> = new Map([
   ...['SINTERCARD', 'ZINTERCARD', 'ZUNION', 'ZINTER', 'ZDIFF', 'LMPOP', 'ZMPOP'].map(
     (name) => [name, 1] as const,
   ),
-  ...['ZUNIONSTORE', 'ZINTERSTORE', 'ZDIFFSTORE', 'EVAL', 'EVALSHA', 'EVAL_RO', 'EVALSHA_RO'].map(
-    (name) => [name, 2] as const,
-  ),
+  ...[
+    'ZUNIONSTORE',
+    'ZINTERSTORE',
+    'ZDIFFSTORE',
+    'EVAL',
+    'EVALSHA',
+    'EVAL_RO',
+    'EVALSHA_RO',
+    'FCALL',
+    'FCALL_RO',
+  ].map((name) => [name, 2] as const),
 ])
 
 /**

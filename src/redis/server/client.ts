@@ -19,6 +19,12 @@ import type { Turns } from './turns.ts'
 export interface ConsistentDatabases {
   isConsistent(databaseNumber: number): boolean
   storeFor(client: Client): ConsistentStore
+  /** Runs requests for this node itself, with all permissions. With `isTransaction`, there is one reply, a list. */
+  run(
+    databaseNumber: number,
+    requests: readonly (readonly string[])[],
+    isTransaction?: boolean,
+  ): Promise<readonly Reply[]>
 }
 
 /** The state that all clients of a node share. Connections have one on database 0, stand-ins one on the consistent databases. */

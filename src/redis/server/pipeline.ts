@@ -2,6 +2,7 @@ import { present, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Client } from './client.ts'
 import { observed } from './observation.ts'
+import { withLoadedScripts } from './replicated-scripts.ts'
 import type { Request } from './request.ts'
 import { runSessionCommand } from './session-commands.ts'
 import { type Batch, type ConsistentStore, isReady, type Replies, type Work } from './store.ts'
@@ -104,7 +105,10 @@ export class Pipeline {
 
   #open(): ConsistentStore {
     const client = this.#client
-    this.#store ??= present(client.server.consistent, 'there are consistent databases').storeFor(client)
+    this.#store ??= withLoadedScripts(
+      client,
+      present(client.server.consistent, 'there are consistent databases').storeFor(client),
+    )
     return this.#store
   }
 }

@@ -6,6 +6,7 @@ import { publish } from './channel-commands.ts'
 import type { Message } from './channels.ts'
 import type { Call } from './client.ts'
 import { beginning, record, rejected } from './observation.ts'
+import { systemKeysOf } from './replicated-scripts.ts'
 import { Request } from './request.ts'
 import { runSessionCommand } from './session-commands.ts'
 import { isReady, type Replies } from './store.ts'
@@ -15,7 +16,7 @@ const otherSlot: Reply = {
     'ERR Other members keep other keys, so a script can only use keys in the slot of those that it names',
 }
 
-/** Runs EVAL, EVALSHA or a read-only variant. Published messages leave when the script commits. */
+/** Runs EVAL, EVALSHA, FCALL or a read-only variant. Published messages leave when the script commits. */
 export function runScript(call: Call, { args, command }: Request): Reply {
   const { client, database } = call
   const { login, server } = client
@@ -25,6 +26,7 @@ export function runScript(call: Call, { args, command }: Request): Reply {
   const caller: Caller = {
     user: login.user,
     isAlone: server.peers.isAlone(),
+    system: systemKeysOf(client),
     call: (called) => {
       const request = new Request(called)
       return server.peers.isSharded() && isOutside(request, slot) ? otherSlot : runCommand(inScript, request)
@@ -40,13 +42,24 @@ export function runScript(call: Call, { args, command }: Request): Reply {
       return result
     },
   }
-  const method = command.name.startsWith('EVALSHA') ? 'evaluateSha' : 'evaluate'
-  return server.scripts[method](args.slice(1), command.access === 'read', caller)
+  const { name, access } = command
+  const method = name.startsWith('FCALL')
+    ? 'callFunction'
+    : name.startsWith('EVALSHA')
+      ? 'evaluateSha'
+      : 'evaluate'
+  // A SELECT of the script lasts until its end.
+  const { databaseNumber } = client
+  try {
+    return server.scripts[method](args.slice(1), access === 'read', caller)
+  } finally {
+    client.databaseNumber = databaseNumber
+  }
 }
 
 /** The request for a node that may not know the script. A source is cached here, because the client may send its hash next. */
 export function withScriptSource(scripts: Scripts, request: Request): Request {
-  if (request.command.kind !== 'script') return request
+  if (!request.command.name.startsWith('EVAL')) return request
   const [name = '', script = '', ...rest] = request.args
   if (!request.command.name.startsWith('EVALSHA')) {
     scripts.load(script)

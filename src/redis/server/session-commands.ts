@@ -5,11 +5,14 @@ import { adminCommands } from './admin-commands.ts'
 import { subscribe, unsubscribe } from './channel-commands.ts'
 import type { Client } from './client.ts'
 import { clientNameError, isClientName } from './client-command.ts'
-import { notAllowed, syntaxError } from './errors.ts'
+import { syntaxError } from './errors.ts'
+import { functionSubcommands } from './function-commands.ts'
 import { redisVersion } from './information.ts'
 import { refusalOfCommand, refusedCommands } from './refused-commands.ts'
 import type { Request } from './request.ts'
+import { scriptSubcommands } from './script-cache-commands.ts'
 import { ok, type Replies, type Work } from './store.ts'
+import { runSubcommand } from './subcommands.ts'
 
 /** `args` are the arguments after the name. */
 type Handler = (client: Client, args: readonly string[]) => Work
@@ -50,7 +53,6 @@ const handlers: Readonly<Record<string, Handler>> = {
   PSUBSCRIBE: (client, names) => subscribe(client, names, true),
   UNSUBSCRIBE: (client, names) => unsubscribe(client, names, false),
   PUNSUBSCRIBE: (client, names) => unsubscribe(client, names, true),
-  SCRIPT: (client, args) => [manageScripts(client, args)],
 }
 
 /** Runs a well-formed request of kind `client`. */
@@ -58,6 +60,8 @@ export function runSessionCommand(client: Client, request: Request): Work {
   const { command, args } = request
   const administer = adminCommands[command.name]
   if (administer !== undefined) return administer(client, request)
+  if (command.name === 'SCRIPT') return runSubcommand(scriptSubcommands, client, request)
+  if (command.name === 'FUNCTION') return runSubcommand(functionSubcommands, client, request)
   if (command.name in refusedCommands) return [refusalOfCommand(command.name, args.slice(1))]
   return present(handlers[command.name], 'a client command has a handler')(client, args.slice(1))
 }
@@ -149,32 +153,4 @@ function quit(client: Client): readonly Reply[] {
 function time({ server }: Client): readonly Reply[] {
   const nowMs = server.nowMs()
   return [[`${Math.floor(nowMs / 1_000)}`, `${Math.floor((nowMs % 1_000) * 1_000)}`]]
-}
-
-function manageScripts({ server, login }: Client, [action = '', ...args]: readonly string[]): Reply {
-  const { scripts, peers } = server
-  const [first] = args
-  switch (action.toUpperCase()) {
-    case 'LOAD':
-      return first === undefined || args.length > 1
-        ? wrongScriptArity('load')
-        : scripts.load(first, peers.isAlone())
-    case 'EXISTS':
-      return first === undefined ? wrongScriptArity('exists') : args.map((sha) => Number(scripts.has(sha)))
-    case 'FLUSH':
-      // All users share the cache.
-      if (!login.isAdministrator) return notAllowed('script|flush')
-      if (args.length > 1 || (first !== undefined && !/^a?sync$/i.test(first)))
-        return { error: 'ERR SCRIPT FLUSH only support SYNC|ASYNC option' }
-      scripts.flush()
-      return ok
-    case 'KILL':
-      // No other request runs while a script does.
-      return { error: 'NOTBUSY No scripts in execution right now.' }
-  }
-  return { error: `ERR unknown subcommand '${action}'. Try SCRIPT HELP.` }
-}
-
-function wrongScriptArity(action: string): Reply {
-  return { error: `ERR wrong number of arguments for 'script|${action}' command` }
 }

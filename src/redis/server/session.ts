@@ -6,6 +6,7 @@ import { isPausedWrite, waitForPause } from './client-pause.ts'
 import { stopMonitor } from './diagnosis-commands.ts'
 import { observed, rejected } from './observation.ts'
 import { Pipeline, usesConnection } from './pipeline.ts'
+import { afterLibraries, callsFunction } from './replicated-scripts.ts'
 import type { Request } from './request.ts'
 import { crossesModes, runSessionCommand, select } from './session-commands.ts'
 import { type Batch, isReady, ok, type Replies, type Store, type Work, watchBroken } from './store.ts'
@@ -170,7 +171,10 @@ export class Session {
   }
 
   #execute(batch: Batch): Replies {
-    if (!this.client.isConsistent) return this.#store.execute(batch)
+    if (!this.client.isConsistent)
+      return callsFunction(batch)
+        ? afterLibraries(this.client, () => this.#store.execute(batch))
+        : this.#store.execute(batch)
     const problem = batch.isTransaction ? undefined : batch.requests[0]?.problem
     if (problem !== undefined) return this.#refuse(batch.requests[0] as Request, problem)
     if (!this.#isGathering) return this.pipeline.runAlone(batch)

@@ -1,0 +1,92 @@
+// Connects scripts and functions to the system database, also for clients that use the always-writable database.
+import { finish, type Steps, stepsOf } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { systemDatabase } from '../dataset/index.ts'
+import { LibraryCopy, type SystemKeys } from '../scripting/index.ts'
+import type { Client } from './client.ts'
+import { Request } from './request.ts'
+import { type Batch, type ConsistentStore, isError, type Replies } from './store.ts'
+
+export const noLibraries: Reply = {
+  error: 'ERR Functions need the consistent databases, which this server lacks',
+}
+/** So many scripts travel to the leader in one call. */
+const sharedAtOnce = 64
+
+/** Undefined unless the client's commands run at the leader of the consistent databases. */
+export function systemKeysOf({ server }: Client): SystemKeys | undefined {
+  if (server.announce === undefined) return undefined
+  return (...args) => finish(server.databaseOf(systemDatabase).start(new Request(args)))
+}
+
+/** Runs a command that manages scripts or functions. If the system database refuses a write, that error is the reply. */
+export function* withSystemKeys(
+  system: SystemKeys,
+  run: (system: SystemKeys) => Reply | Steps<Reply>,
+): Steps<Reply> {
+  let failure: Reply | undefined
+  const reply = yield* stepsOf(
+    run((...args) => {
+      const result = system(...args)
+      if (isError(result)) failure ??= result
+      return result
+    }),
+  )
+  return failure ?? reply
+}
+
+/** A store that first loads the scripts that clients of this node have loaded in the always-writable database. */
+export function withLoadedScripts({ server: { scripts } }: Client, store: ConsistentStore): ConsistentStore {
+  const share = async (): Promise<Reply | undefined> => {
+    for (let hashes = [...scripts.unshared]; hashes.length > 0; ) {
+      const loads = hashes.slice(0, sharedAtOnce).map((sha) => ({
+        // An evicted script needs no load.
+        requests: [new Request(['SCRIPT', ...loadOf(scripts.sourceOf(sha), sha)])],
+        isTransaction: false,
+      }))
+      const replies = await store.execute(loads, 'structured')
+      const failure = replies.find(
+        (reply) => isError(reply) && /^(CLUSTERDOWN|OUTCOMEUNKNOWN)/.test(reply.error),
+      )
+      if (failure !== undefined) return failure
+      for (const sha of hashes.slice(0, replies.length)) scripts.unshared.delete(sha)
+      hashes = hashes.slice(replies.length)
+    }
+    return undefined
+  }
+  return {
+    execute: (batches, form) => {
+      if (scripts.unshared.size === 0 || !batches.some(usesScriptCache)) return store.execute(batches, form)
+      return share().then((failure) =>
+        failure === undefined ? store.execute(batches, form) : batches.map(() => failure),
+      )
+    },
+    unwatch: () => store.unwatch(),
+  }
+}
+
+function loadOf(source: string | undefined, sha: string): readonly string[] {
+  return source === undefined ? ['EXISTS', sha] : ['LOAD', source]
+}
+
+function usesScriptCache({ requests }: Batch): boolean {
+  return requests.some(({ command: { name } }) => name === 'SCRIPT' || name.startsWith('EVALSHA'))
+}
+
+export function callsFunction({ requests }: Batch): boolean {
+  return requests.some(({ command }) => command.kind === 'script' && command.name.startsWith('FCALL'))
+}
+
+/** Runs a batch of the always-writable database when this node has the current libraries. */
+export async function afterLibraries({ server }: Client, run: () => Replies): Promise<readonly Reply[]> {
+  const { consistent, scripts, turns } = server
+  if (consistent === undefined) return [noLibraries]
+  const [version = null] = await consistent.run(systemDatabase, LibraryCopy.requests.slice(0, 1))
+  if (isError(version)) return [version]
+  if (!scripts.libraryCopy.isCurrent(version)) {
+    const [replies = null] = await consistent.run(systemDatabase, LibraryCopy.requests, true)
+    if (!Array.isArray(replies)) return [replies]
+    scripts.libraryCopy.update(replies)
+  }
+  return turns.run(run)
+}

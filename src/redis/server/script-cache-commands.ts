@@ -1,0 +1,49 @@
+// SCRIPT, on the cache of the consistent databases or on that of this node.
+import type { Reply } from '../codec/index.ts'
+import { listOf } from '../commands/index.ts'
+import type { SystemKeys } from '../scripting/index.ts'
+import type { Client } from './client.ts'
+import { notAllowed } from './errors.ts'
+import { systemKeysOf, withSystemKeys } from './replicated-scripts.ts'
+import { inList, ok, type Work } from './store.ts'
+import type { Subcommands } from './subcommands.ts'
+
+/** As many as the cache of a node holds. */
+const unsharedCountMax = 10_000
+
+/** No other request runs while a script does. */
+export const notBusy: Reply = { error: 'NOTBUSY No scripts in execution right now.' }
+
+export const scriptSubcommands: Subcommands = {
+  LOAD: (client, [source = '']) => onCache(client, (system) => load(client, system, source)),
+  EXISTS: (client, hashes) => listOfExisting(client, hashes),
+  FLUSH: (client, [mode = 'sync', ...rest]) => {
+    // All users share the cache.
+    if (!client.login.isAdministrator) return [notAllowed('script|flush')]
+    if (rest.length > 0 || !/^a?sync$/i.test(mode))
+      return [{ error: 'ERR SCRIPT FLUSH only support SYNC|ASYNC option' }]
+    return onCache(client, (system) => {
+      client.server.scripts.flush(system)
+      return ok
+    })
+  },
+  KILL: () => [notBusy],
+}
+
+function listOfExisting(client: Client, hashes: readonly string[]): Work {
+  const system = systemKeysOf(client)
+  return inList(listOf(hashes, (sha) => Number(client.server.scripts.has(sha, system))))
+}
+
+function onCache(client: Client, run: (system: SystemKeys | undefined) => Reply): Work {
+  const system = systemKeysOf(client)
+  return system === undefined ? [run(undefined)] : inList(withSystemKeys(system, run))
+}
+
+function load({ server: { scripts, peers } }: Client, system: SystemKeys | undefined, source: string): Reply {
+  const sha = scripts.load(source, peers.isAlone(), system)
+  const { unshared } = scripts
+  if (system === undefined && typeof sha === 'string' && unshared.add(sha).size > unsharedCountMax)
+    unshared.delete(unshared.values().next().value ?? '')
+  return sha
+}
