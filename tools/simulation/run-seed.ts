@@ -39,7 +39,10 @@ export interface SeedReport {
 /** Runs one seed. With `withStory`, a failure is reduced and gets a story; otherwise the report has only the facts. */
 export async function runSeed(seed: number, plan: RunPlan, withStory: boolean): Promise<SeedReport> {
   const startServer = serverOf(plan.server)
-  const options = { ...drawOptions(seed, plan.change.redisClients), ...plan.change }
+  const options = {
+    ...drawOptions(seed, plan.change.redisClients, plan.change.consistentRedis),
+    ...plan.change,
+  }
   const isReplayed = plan.replayEvery > 0 && seed % plan.replayEvery === 0
   let result: SimulationResult
   try {

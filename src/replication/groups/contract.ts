@@ -1,5 +1,5 @@
 import type { ClusterId, NodeId } from '../../base/util/index.ts'
-import type { PeerProgress, Role } from '../raft/index.ts'
+import type { PeerProgress, RaftView, Role } from '../raft/index.ts'
 
 /** Each call has a deadline. A call that is pending by then is rejected. */
 export interface CallOptions {
@@ -140,6 +140,8 @@ export interface Group<Result> {
   transferLeadership(to: NodeId, options: CallOptions): Promise<void>
 
   status(): GroupStatus
+  /** A live view for the simulator. Only a real group has it. */
+  readonly raftView?: RaftView
 }
 
 /** Indices of a group that raft does not know. */

@@ -51,7 +51,7 @@ export class SimulatedCluster {
   readonly unreachable: Set<ClusterNode> = new Set()
   /** When a server last became the leader. */
   lastElectedAt = 0
-  /** Called after an event for each node whose raft state it changed. */
+  /** Called after an event for each node whose raft state it changed: that of the Redis group if it runs, or of group 0. */
   readonly onMoved: Set<(node: ClusterNode, raft: RaftView) => void> = new Set()
   readonly scheduler: Scheduler
   readonly options: SimulationOptions
@@ -87,10 +87,11 @@ export class SimulatedCluster {
     const names = Array.from({ length: options.nodes }, (_, i) => `n${i + 1}`)
     const members = names.map((name) => ({ name, host: name, port: peerPort }))
     const spares = options.members ? spareMachines : (options.dataMembers ?? 0)
-    // Half of the runs that change the catalog begin with builds that do not know it. 3 is this build.
+    // Half of the runs that change the catalog begin with builds that do not know it, which came with 3. 4 is this build.
     const isSharded = (this.shared?.replicationFactor ?? 'all') !== 'all'
     const needsCatalog = this.topics !== undefined || isSharded || options.users || options.dataMembers
-    const version = !needsCatalog && (options.groups ?? 0) % 2 === 0 ? 1 : 3
+    const oldest = !needsCatalog && (options.groups ?? 0) % 2 === 0 ? 1 : 3
+    const version = options.consistentRedis ? 4 : oldest
     this.nodes = Array.from({ length: options.nodes + spares }, (_, i) => {
       const name = `n${i + 1}`
       const machine = new SimulatedMachine({
@@ -231,14 +232,14 @@ export class SimulatedCluster {
   /**
    * Whether the files of this node may be damaged. Everything acknowledged must then still be on a majority of intact disks.
    * All others must run, because an absent one may have the only other copy of the entries in a damaged tail
-   * (docs/internals/design/storage.md). The newest Redis writes are only in the files of one member.
+   * (docs/internals/design/storage.md). The newest writes to always-writable Redis data are only in the files of one member.
    */
   mayDamage(node: ClusterNode): boolean {
     const members = this.nodes.filter(({ membership }) => membership !== undefined)
     const others = members.filter((other) => other !== node)
     const areWhole = others.every(({ isDamaged, membership }) => !isDamaged && membership?.wipe === 'none')
     const arePresent = others.every(({ life, machine }) => life?.server !== undefined && !machine.isPaused)
-    const areFilesSpared = members.length < 3 || this.shared !== undefined
+    const areFilesSpared = members.length < 3 || (this.shared !== undefined && !this.options.consistentRedis)
     return !areFilesSpared && node.membership?.wipe === 'none' && areWhole && arePresent
   }
 
@@ -391,6 +392,11 @@ export class SimulatedCluster {
     return this.serving.find(({ server }) => server?.status().isLeader === true)?.node
   }
 
+  /** The leader of the consistent Redis databases, if the run has them. */
+  get redisLeader(): ClusterNode | undefined {
+    return this.serving.find(({ server }) => server?.redisRaft?.role === 'leader')?.node
+  }
+
   #end(node: ClusterNode): void {
     const { life } = node
     node.life = undefined
@@ -525,12 +531,14 @@ export class SimulatedCluster {
       const { life } = node
       const raft = life?.raft
       if (life === undefined || raft === undefined || !isInCore(node)) continue
+      const redisRaft = life.server?.redisRaft
+      if (redisRaft !== undefined) for (const tell of this.onMoved) tell(node, redisRaft)
       if (!this.checker.hasMoved(raft, life.number)) continue
       if (node.membership?.isForced === true) this.#noteForced(raft)
       const all = this.nodes.flatMap((one) => (isInCore(one) ? (one.life?.raft ?? []) : []))
       this.checker.checkRaft(raft, life.number, all)
       this.#observe(life)
-      for (const tell of this.onMoved) tell(node, raft)
+      if (redisRaft === undefined) for (const tell of this.onMoved) tell(node, raft)
     }
   }
 

@@ -37,6 +37,9 @@
  * Runs with Redis clients: redis-load.ts (the clients, and what all members have in the end), redis-client.ts with
  * redis-connection.ts, redis-servers.ts, and the checkers of check-redis.ts, which read a redis-history.ts.
  *
+ * Runs with a consistent database: consistent-load.ts, consistent-client.ts with consistent-session.ts, and check-consistent.ts,
+ * which compares a consistent-history.ts with consistent-model.ts.
+ *
  * The cluster layer: data-members.ts (nodes that join and leave), administrator.ts with authenticator.ts (access control), and
  * check-gossip.ts. The real node is started by quorate-server.ts, with quorate-setup.ts and machine-store.ts.
  *

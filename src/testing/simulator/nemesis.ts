@@ -85,7 +85,7 @@ export class Nemesis {
 
   /** Picks the leader more often than other nodes. */
   #pickNode(): ClusterNode {
-    const leader = this.#random.chance(0.4) ? this.#cluster.leader : undefined
+    const leader = this.#random.chance(0.4) ? (this.#cluster.redisLeader ?? this.#cluster.leader) : undefined
     return leader ?? this.#random.pick(this.#cluster.nodes)
   }
 

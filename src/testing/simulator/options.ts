@@ -84,6 +84,8 @@ export interface SimulationOptions {
   readonly partitions?: number
   /** Clients of Redis. 0: the servers do not serve any. Default: 0. */
   readonly redisClients?: number
+  /** They use a consistent database. Default: false, the always-writable one. */
+  readonly consistentRedis?: boolean
   /** The replication factor of Redis data. Default: all. */
   readonly redisCopies?: number | 'all'
   /**
@@ -99,17 +101,20 @@ export interface SimulationOptions {
 const topicChance = 0.1
 /** Share of the runs without topics and further groups. */
 const redisChance = 0.15
+/** Share of the remaining runs. */
+const consistentChance = 0.3
 /** Gives the draw for Redis clients numbers of its own, so that all others stay as they are. */
 const redisStream = 0x5ed15
 const copiesStream = 0xc091e5
+const consistentStream = 0xc3f24
 const clusterStream = 0xc1a57e
 
 /**
  * Draws the options of a run. Swarm testing: some runs have one kind of fault at a high rate, some have all kinds, and the
- * others have a random selection. `redisClients` replaces what the seed draws.
+ * others have a random selection. `redisClients` and `isConsistent` replace what the seed draws.
  */
-export function drawOptions(seed: number, redisClients?: number): SimulationOptions {
-  const run = drawLoad(seed, redisClients)
+export function drawOptions(seed: number, redisClients?: number, isConsistent?: boolean): SimulationOptions {
+  const run = drawLoad(seed, redisClients, isConsistent)
   const random = new SeededRandom(seed ^ clusterStream)
   const hasRedis = Boolean(run.redisClients)
   const dataMembers = hasRedis ? random.pick([0, 0, 1, 2]) : 0
@@ -135,9 +140,14 @@ export function withoutConflicts(options: SimulationOptions): SimulationOptions 
   }
 }
 
-function drawLoad(seed: number, redisClients: number | undefined): SimulationOptions {
-  const run = drawRun(seed)
+function drawLoad(seed: number, redisClients?: number, isConsistent?: boolean): SimulationOptions {
+  const run = { ...drawRun(seed), consistentRedis: false }
   const clients = redisClients ?? drawRedisClients(seed, run)
+  const random = new SeededRandom(seed ^ consistentStream)
+  const isFree = redisClients === undefined && clients === 0 && !run.partitions && !run.groups
+  if (isConsistent ?? (isFree && random.chance(consistentChance))) {
+    return withConsistentRedis(run, redisClients ?? random.between(3, 7))
+  }
   if (clients === 0) return { ...run, redisClients: 0, redisCopies: 'all' }
   const redisCopies = new SeededRandom(seed ^ copiesStream).pick(['all', 'all', 2, 3] as const)
   // All replicas of a key could be among the servers that stay down.
@@ -223,6 +233,21 @@ function withRedis(options: SimulationOptions, redisClients: number): Simulation
     leases: false,
     redisClients,
     chaosMs: Math.min(options.chaosMs, 6_000),
+  }
+}
+
+/** A run with clients of a consistent database, and little other load. */
+function withConsistentRedis(options: SimulationOptions, redisClients: number): SimulationOptions {
+  const { groups: _, ...run } = withRedis(options, redisClients)
+  const tuning = { ...run.tuning, snapshotEntries: options.tuning.snapshotEntries }
+  return {
+    ...run,
+    tuning,
+    clients: 1,
+    thinkMs: 100,
+    partitions: 0,
+    consistentRedis: true,
+    redisCopies: 'all',
   }
 }
 

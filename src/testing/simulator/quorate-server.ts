@@ -136,6 +136,10 @@ class QuorateUnderSimulation implements SimulatedServer {
     return this.#node.raft
   }
 
+  get redisRaft(): SimulatedServer['redisRaft'] {
+    return this.#wired.consistentRedis?.group?.raftView
+  }
+
   status(): ReturnType<SimulatedServer['status']> {
     const { role, term, commitIndex, lastIndex } = this.#node.raft
     const { configurationIndex, lowWaterMark, durableAppliedIndex } = this.#node.marks

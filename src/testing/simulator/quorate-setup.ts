@@ -89,6 +89,7 @@ export function platformOf(setup: ServerSetup, failed: NodePlatform['failed']): 
     overrides: {
       groupLimits: groupLimitsOf(setup.tuning),
       kafkaLimits: { stopGraceMs: 200 },
+      redisPartBytesMax: setup.seed % 4 === 0 ? 65_536 : 900,
       createCore: (backend) => coreOf(setup, backend),
       broker: (node) => (topics instanceof TopicServers ? topics.brokerOptions(node, setup) : {}),
     },

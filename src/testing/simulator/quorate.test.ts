@@ -79,6 +79,15 @@ for (let seed = firstSeed; seed < firstSeed + 3; seed++) {
   })
 }
 
+test('a consistent Redis database: every promise is kept while its leaders fail, and the run repeats', async (t) => {
+  if (isLeftOut(t)) return
+  const faults = { faults: ['ambush', 'kill', 'partition'], faultEveryMs: 500 } as const
+  const options = { ...drawOptions(firstSeed, 4, true), ...faults, nodes: 3, rot: false }
+  const { history } = await passes(t, firstSeed, options)
+  const answered = history.consistent?.calls.filter(({ outcome }) => outcome.kind === 'answered') ?? []
+  assert.ok(answered.length > 20 && answered.some(({ isFinal }) => isFinal))
+})
+
 test('gossip, data members and users: every promise is kept, and the run repeats', async (t) => {
   if (isLeftOut(t)) return
   const cluster = {

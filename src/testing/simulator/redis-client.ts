@@ -48,7 +48,7 @@ const sessionSecondsMax = 3
 const textPlaces = ['text:1', 'text:2', 'hash field:1', 'hash field:2'] as const
 const counters = ['count:1', 'count:2'] as const
 const locks = ['lock:1', 'lock:2'] as const
-const releaseScript =
+export const releaseScript =
   "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
 
 /** A call and its reply. Without a reply, the outcome is unknown. */

@@ -12,6 +12,8 @@ const connectTimeoutMs = 1_000
 
 /** A Redis client's connection to one server, through the simulated network. It can have several requests under way. */
 export class RedisConnection {
+  /** What was published to the channels of its subscription. */
+  readonly messages: string[] = []
   readonly #scheduler: ClientTime
   readonly #connection: Connection
   /** Requests without a reply, oldest first. Replies have the same order. */
@@ -72,7 +74,9 @@ export class RedisConnection {
     this.#received += text
     for (let read = readReply(this.#received, 0); read !== undefined; read = readReply(this.#received, 0)) {
       this.#received = this.#received.slice(read.end)
-      this.#waiting.shift()?.resolve(read.reply)
+      const waiting = this.#waiting.shift()
+      if (waiting !== undefined) waiting.resolve(read.reply)
+      else if (Array.isArray(read.reply)) this.messages.push(String(read.reply.at(-1)))
     }
   }
 }

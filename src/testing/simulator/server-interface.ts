@@ -244,6 +244,8 @@ export interface SimulatedServer {
   status(): NodeStatus
   /** A live view of the raft state, checked after every event. Undefined for a server without raft. */
   readonly raft: RaftView | undefined
+  /** The same for the group of the consistent Redis databases, once it runs. */
+  readonly redisRaft?: RaftView | undefined
   /** Resolves with the reason when the server stops by itself, for example after a disk failure or a broken invariant. */
   readonly stopped: Promise<unknown>
   /** Stops in order. The caller makes no new calls; the server completes or rejects the running ones. */

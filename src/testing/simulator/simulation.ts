@@ -5,6 +5,7 @@
  */
 import { SeededRandom } from '../../base/util/index.ts'
 import { Administrator } from './administrator.ts'
+import { checkConsistent } from './check-consistent.ts'
 import { gossipProblem, gossipPromise } from './check-gossip.ts'
 import { checkGroupMembers } from './check-group-members.ts'
 import { checkHashes } from './check-hash.ts'
@@ -20,6 +21,8 @@ import { checkWatches, type RecordedWatch, type WatchMessage, type WatchRequest 
 import { SimulatedClient } from './client.ts'
 import { type CallResult, ClientPaths, type Recorder } from './client-paths.ts'
 import { SimulatedCluster } from './cluster.ts'
+import { type ConsistentHistory, describeConsistent } from './consistent-history.ts'
+import { ConsistentLoad } from './consistent-load.ts'
 import { DataMemberOperator } from './data-members.ts'
 import type { RecordedCall, Sighting, Violation } from './history.ts'
 import type { Journal } from './journal.ts'
@@ -66,13 +69,14 @@ export interface RunHistory extends KvHistory {
   readonly watches: readonly RecordedWatch[]
   /** Undefined if the run had no topic. */
   readonly topics?: TopicHistory | undefined
-  /** Undefined if the run had no clients of Redis. */
+  /** Undefined if the run had no clients of Redis in this mode. */
   readonly shared?: SharedHistory | undefined
+  readonly consistent?: ConsistentHistory | undefined
 }
 
 /** Violations that the records of the clients show. */
 export function checkHistory(history: RunHistory): Violation[] {
-  const { calls, log, sightings, leaseRecords, leasePeace, watches, topics, shared } = history
+  const { calls, log, sightings, leaseRecords, leasePeace, watches, topics, shared, consistent } = history
   return [
     ...checkKv(history),
     ...checkTransactions(history),
@@ -88,6 +92,7 @@ export function checkHistory(history: RunHistory): Violation[] {
           ...checkLinkedRecords(log, topics),
         ]),
     ...(shared === undefined ? [] : checkRedis(shared)),
+    ...(consistent === undefined ? [] : checkConsistent(consistent)),
   ]
 }
 
@@ -143,6 +148,7 @@ class Run {
   readonly #operator: Operator | undefined
   readonly #topics: TopicLoad | undefined
   readonly #shared: RedisLoad | undefined
+  readonly #consistent: ConsistentLoad | undefined
   /** They finish in this order. */
   readonly #workloads: Workload[] = []
   readonly #violations: Violation[] = []
@@ -197,7 +203,10 @@ class Run {
       this.#topics = new TopicLoad(this.#cluster, topics, this.#random.fork(), keys)
       this.#workloads.push(this.#topics)
     }
-    if (shared !== undefined) {
+    if (shared !== undefined && options.consistentRedis) {
+      this.#consistent = new ConsistentLoad(this.#cluster, this.#random.fork(), options.redisClients ?? 0)
+      this.#workloads.push(this.#consistent)
+    } else if (shared !== undefined) {
       this.#shared = new RedisLoad(this.#cluster, shared, this.#random.fork(), options.redisClients ?? 0)
       this.#workloads.push(this.#shared)
     }
@@ -487,6 +496,7 @@ class Run {
       watches,
       topics: this.#topics?.history,
       shared: this.#shared?.history,
+      consistent: this.#consistent?.history,
     }
     for (const node of this.#cluster.nodes) {
       for (const facts of node.machine.disk.misuse)
@@ -549,7 +559,7 @@ function allSightings(calls: readonly RecordedCall[], sightings: readonly Sighti
 /** Describes a run in one line. */
 export function describeRun(result: SimulationResult): string {
   const { answered, failed, unknown } = result.calls
-  const { topics, shared } = result.history
+  const { topics, shared, consistent } = result.history
   const counts = (map: ReadonlyMap<string, number>): string =>
     map.size === 0 ? 'none' : [...map].map(([kind, count]) => `${kind}=${count}`).join(' ')
   return [
@@ -559,6 +569,7 @@ export function describeRun(result: SimulationResult): string {
     ...(result.options.groups === undefined ? [] : [`groups ${result.options.groups + 1}`]),
     ...(topics === undefined ? [] : [describeTopic(topics)]),
     ...(shared === undefined ? [] : [describeRedis(shared)]),
+    ...(consistent === undefined ? [] : [describeConsistent(consistent)]),
     ...(result.options.dataMembers ? [`data members ${result.options.dataMembers}`] : []),
     ...(result.options.users ? ['users'] : []),
     `calls ${answered}/${failed}/${unknown}`,

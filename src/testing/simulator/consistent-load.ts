@@ -1,0 +1,213 @@
+import { isQuorateError, type SeededRandom } from '../../base/util/index.ts'
+import { rootPassword } from './authenticator.ts'
+import type { SimulatedCluster } from './cluster.ts'
+import type { ClusterNode } from './cluster-node.ts'
+import { ConsistentClient, channel, readsOf } from './consistent-client.ts'
+import { type AtomicCall, type ConsistentHistory, describeAtomicCall } from './consistent-history.ts'
+import { ConsistentSession } from './consistent-session.ts'
+import type { Violation } from './history.ts'
+import { SimulatedProcess } from './process.ts'
+import { RedisConnection } from './redis-connection.ts'
+import { redisPort } from './redis-servers.ts'
+
+export const healedPromises = {
+  serves: 'consistent Redis: a healed cluster serves',
+  equal: 'consistent Redis: all replicas of a healed cluster have the same data',
+  left: 'consistent Redis: a client that has gone takes no element',
+  errors: 'consistent Redis: a valid request is not called invalid',
+} as const
+
+const clientHost = 'redis clients'
+/** A long request of a client that must log in first is a protocol error, as in Redis. */
+const invalidRequest = /^(ERR(?! Protocol error)|WRONGTYPE|CROSSSLOT)/
+const retryAfterMs = 200
+/** The last is longer than a server waits for a leader. */
+const patiencesMs = [500, 2_000, 15_000]
+const thinkTimesMs = [20, 50, 100]
+/** The search through the orders of a round is exponential in its calls without a reply. */
+const roundLimits = { calls: 24, open: 5 }
+/** Differences of wall clocks without faults (redis-servers.ts), and with clocks that drift. */
+const clockErrorsMs = { exact: 210, drifting: 2_000 }
+
+/** The clients of a consistent Redis database, and what they saw. */
+export class ConsistentLoad {
+  readonly violations: Violation[] = []
+  readonly #cluster: SimulatedCluster
+  readonly #random: SeededRandom
+  readonly #network: ReturnType<SimulatedCluster['network']['attach']>
+  readonly #clients: readonly ConsistentClient[]
+  readonly #calls: AtomicCall[] = []
+  readonly #heard: string[][] = []
+  readonly #rounds = { data: 1, lock: 1 }
+  readonly #left: { readonly host: string; readonly key: string }[] = []
+  #running: Promise<unknown> = Promise.resolve()
+  #isStopped = false
+
+  constructor(cluster: SimulatedCluster, random: SeededRandom, clientCount: number) {
+    const { scheduler, network } = cluster
+    this.#cluster = cluster
+    this.#random = random
+    this.#network = network.attach(clientHost, new SimulatedProcess(scheduler), true)
+    this.#clients = Array.from({ length: clientCount }, (_, i) => {
+      const name = `r${i + 1}`
+      return new ConsistentClient({
+        name,
+        scheduler,
+        random: random.fork(),
+        thinkMs: random.pick(thinkTimesMs),
+        connect: () => this.#connect(name, this.#pickServing(), random.pick(patiencesMs)),
+        roundOf: (kind) => this.#roundOf(kind),
+        noteLeft: (host, key) => this.#left.push({ host, key }),
+      })
+    })
+  }
+
+  get history(): ConsistentHistory {
+    const { faults } = this.#cluster.options
+    const errorMs = faults.includes('clockRate') ? clockErrorsMs.drifting : clockErrorsMs.exact
+    const clockErrorMs = faults.includes('wallJump') ? Number.POSITIVE_INFINITY : errorMs
+    return { calls: this.#calls, heard: this.#heard, clockErrorMs }
+  }
+
+  start(): void {
+    this.#running = Promise.all([...this.#clients.map((client) => client.run()), this.#listen()])
+  }
+
+  /** Ends the load, and reads what it has left: from the leader, and then from each replica. */
+  async finish(deadline: number): Promise<void> {
+    this.#isStopped = true
+    for (const client of this.#clients) client.stop()
+    if (!this.#cluster.shared?.areUsed) return
+    await this.#running
+    for (const call of this.#calls) {
+      if (call.outcome.kind !== 'failed' || !invalidRequest.test(call.outcome.error)) continue
+      this.violations.push({ promise: healedPromises.errors, facts: describeAtomicCall(call) })
+    }
+    const nodes = [...this.#cluster.healableNodes, ...this.#cluster.dataMembers]
+    const until = async (promise: string, node: ClusterNode, check: Check): Promise<void> => {
+      const facts = await this.#problemAt(node, check, deadline)
+      if (facts !== undefined) this.violations.push({ promise, facts: `${node.name}: ${facts}` })
+    }
+    for (const node of nodes) await until(healedPromises.serves, node, (session) => this.#write(session))
+    if (this.violations.length > 0) return
+    const reader = this.#random.pick(nodes)
+    await until(healedPromises.serves, reader, (session) => this.#pushToLeft(session, nodes))
+    await until(healedPromises.serves, reader, (session) => this.#readFinally(session))
+    for (const node of nodes) await until(healedPromises.equal, node, (session) => this.#compare(session))
+  }
+
+  /** Repeats a check until it finds no problem. Returns the problem that remains at the deadline. */
+  async #problemAt(node: ClusterNode, check: Check, deadline: number): Promise<string | undefined> {
+    const { scheduler } = this.#cluster
+    for (;;) {
+      const session = await this.#connect('last', node, Math.max(...patiencesMs))
+      const problem = session === undefined ? 'it accepts no client' : await check(session)
+      session?.connection.close('the client ends')
+      if (problem === undefined || scheduler.now >= deadline) return problem
+      await scheduler.wait(retryAfterMs)
+    }
+  }
+
+  async #write(session: ConsistentSession): Promise<string | undefined> {
+    return (await session.prepare(['SET', 'healed', session.host])) ? undefined : 'it acknowledges no write'
+  }
+
+  /** A server that is left out may never learn that its client has gone. */
+  async #pushToLeft(session: ConsistentSession, nodes: readonly ClusterNode[]): Promise<string | undefined> {
+    const keys = this.#left
+      .filter(({ host }) => nodes.some(({ name }) => name === host))
+      .map(({ key }) => key)
+    for (const key of keys) {
+      if (!(await session.prepare(['RPUSH', key, 'job']))) return 'it acknowledges no write'
+      if ((await session.read(['LLEN', key])) === 0)
+        this.violations.push({ promise: healedPromises.left, facts: key })
+    }
+    return undefined
+  }
+
+  async #readFinally(session: ConsistentSession): Promise<string | undefined> {
+    const done = new Set(this.#finals().map(({ round }) => round))
+    for (let number = 1; number <= this.#rounds.data; number++) {
+      const round = `data${number}`
+      if (done.has(round)) continue
+      const outcome = await session.perform({ round, commands: readsOf(round), isFinal: true }, 'transaction')
+      if (outcome.kind !== 'answered') return `the last read of ${round} has no reply`
+    }
+    return undefined
+  }
+
+  async #compare(session: ConsistentSession): Promise<string | undefined> {
+    if (!(await session.prepare(['READONLY']))) return 'it refuses READONLY'
+    for (const { round, commands, outcome } of this.#finals()) {
+      const reads = commands.map((command) => session.read(command))
+      const [own, final] = [await Promise.all(reads), outcome.kind === 'answered' && outcome.replies].map(
+        (all) => JSON.stringify(all),
+      )
+      if (own !== final) return `${round} is ${own}, not ${final}`
+    }
+    return undefined
+  }
+
+  #finals(): AtomicCall[] {
+    return this.#calls.filter(({ isFinal, outcome }) => isFinal && outcome.kind === 'answered')
+  }
+
+  /** Subscribes at one server after the other. */
+  async #listen(): Promise<void> {
+    const { scheduler } = this.#cluster
+    while (!this.#isStopped) {
+      const session = await this.#connect('listener', this.#pickServing(), Math.min(...patiencesMs))
+      if (await session?.prepare(['SUBSCRIBE', channel])) this.#heard.push(session?.connection.messages ?? [])
+      do await scheduler.wait(retryAfterMs)
+      while (session?.connection.isClosed === false && !this.#isStopped)
+      session?.connection.close('the client ends')
+    }
+  }
+
+  #roundOf(kind: 'data' | 'lock'): string {
+    const calls = this.#calls.filter(({ round }) => round === `${kind}${this.#rounds[kind]}`)
+    const open = calls.filter(({ outcome }) => outcome.kind === 'unknown')
+    if (calls.length >= roundLimits.calls || open.length >= roundLimits.open) this.#rounds[kind]++
+    return `${kind}${this.#rounds[kind]}`
+  }
+
+  #pickServing(): ClusterNode | undefined {
+    const { serving, dataMembers } = this.#cluster
+    const nodes = [
+      ...serving.map(({ node }) => node),
+      ...dataMembers.filter(({ life }) => life?.server !== undefined),
+    ]
+    return nodes.length === 0 ? undefined : this.#random.pick(nodes)
+  }
+
+  async #connect(
+    client: string,
+    node: ClusterNode | undefined,
+    patienceMs: number,
+  ): Promise<ConsistentSession | undefined> {
+    if (node === undefined) return undefined
+    const { scheduler, options } = this.#cluster
+    const host = node.name
+    try {
+      const connection = await RedisConnection.open(scheduler, this.#network, { host, port: redisPort })
+      // It fails until the user exists.
+      if (options.users) await connection.call(['AUTH', 'root', rootPassword], patienceMs)
+      const name = `${client} at ${host}`
+      const session = new ConsistentSession({
+        name,
+        host,
+        scheduler,
+        connection,
+        patienceMs,
+        calls: this.#calls,
+      })
+      return (await session.prepare(['SELECT', '1'])) ? session : undefined
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      return undefined
+    }
+  }
+}
+
+/** Resolves with a problem, or with nothing. */
+type Check = (session: ConsistentSession) => Promise<string | undefined>

@@ -1,0 +1,134 @@
+/** One Redis that executes one call after the other, for the few commands of `consistent-client.ts`. It shares no code with the server. */
+import type { SequentialModel } from './check-linearizable.ts'
+import type { AtomicCall, Command, Value } from './consistent-history.ts'
+
+export type AtomicModel<State> = SequentialModel<State, AtomicCall, readonly Value[]>
+
+type Data = Record<string, Value>
+
+const reads = new Set(['GET', 'LRANGE', 'XRANGE', 'XPENDING', 'PUBLISH'])
+
+/** Strings, counters, lists, and streams with one consumer group. */
+export const dataModel: AtomicModel<Readonly<Data>> = {
+  initial: {},
+  key: (data) => JSON.stringify(Object.entries(data).sort(([one], [other]) => (one < other ? -1 : 1))),
+  isRead: ({ commands, pipeline }, replies) =>
+    pipeline === undefined && commands.every(([name = ''], i) => reads.has(name) || replies[i] === null),
+  step: (before, { commands, watched, pipeline }, replies) => {
+    if (watched !== undefined && (before[watched.key] ?? null) !== watched.value) return undefined
+    const data = { ...before }
+    // A client that was told OUTCOMEUNKNOWN must expect the effect at any later time.
+    if (pipeline !== undefined && replies !== undefined) {
+      if (Number(data[pipeline.name] ?? -1) > pipeline.position) return undefined
+      data[pipeline.name] = pipeline.position
+    }
+    const expected = commands.map((command) => execute(data, command))
+    return replies === undefined || JSON.stringify(expected) === JSON.stringify(replies) ? data : undefined
+  },
+}
+
+/** A blocking command is its last attempt: the one that succeeded, or one that found nothing. */
+function execute(data: Data, command: Command): Value {
+  const [name, key = '', argument = ''] = command
+  const listAt = (at: string): readonly Value[] => (data[at] ?? []) as readonly Value[]
+  const append = (to: string, value: string): number => {
+    data[to] = [...listAt(to), value]
+    return listAt(to).length
+  }
+  const take = (from: string): string | null => {
+    const [first, ...rest] = listAt(from)
+    if (first === undefined) return null
+    data[from] = rest
+    return String(first)
+  }
+  const add = (to: string, amount: number): number => {
+    data[to] = String(Number(data[to] ?? 0) + amount)
+    return Number(data[to])
+  }
+  switch (name) {
+    case 'GET':
+      return data[key] ?? null
+    case 'SET':
+      data[key] = argument
+      return 'OK'
+    case 'INCR':
+      return add(key, 1)
+    case 'RPUSH':
+      return append(key, argument)
+    case 'LRANGE':
+    case 'XRANGE':
+      return listAt(key)
+    case 'LPOP':
+    case 'BLPOP':
+      return take(key)
+    case 'LMOVE':
+    case 'BLMOVE': {
+      const moved = take(key)
+      if (moved !== null) append(argument, moved)
+      return moved
+    }
+    case 'XADD':
+      append(key, command.at(-1) ?? '')
+      append(`${key} undelivered`, command.at(-1) ?? '')
+      return 'OK'
+    case 'XREADGROUP': {
+      const stream = command.at(-2)
+      const delivered = take(`${stream} undelivered`)
+      if (delivered !== null) add(`${stream} pending`, 1)
+      return delivered
+    }
+    case 'XACK':
+      add(`${key} pending`, -1)
+      return 1
+    case 'XPENDING':
+      return Number(data[`${key} pending`] ?? 0)
+    case 'PUBLISH':
+    case 'XGROUP':
+      return 'OK'
+    default:
+      throw new RangeError(`the model has no command ${name}`)
+  }
+}
+
+interface Lock {
+  readonly owner: string | null
+  /** The lock lasts at least until `endsFrom`, and at most until `endsBy`. */
+  readonly endsFrom: number
+  readonly endsBy: number
+  /** The time of the server when the lock was last taken. */
+  readonly takenAtMs: number
+}
+
+/**
+ * A lock with a TTL. Its calls are `SET key owner NX GET PX ttl` with `PEXPIRETIME key`, `GET key`, and `RELEASE key owner`,
+ * which stands for a script that deletes the key of this owner.
+ */
+export function lockModel(clockErrorMs: number): AtomicModel<Lock> {
+  const free = { owner: null, endsFrom: 0, endsBy: Number.POSITIVE_INFINITY }
+  return {
+    initial: { ...free, takenAtMs: 0 },
+    key: ({ owner, takenAtMs }) => `${owner} ${takenAtMs}`,
+    // A call that finds no owner may be the first to see that the lock has ended.
+    isRead: ({ commands }, [reply]) => commands[0]?.[0] !== 'RELEASE' && reply !== null,
+    step: (lock, { commands, calledAt, outcome }, replies) => {
+      const [name, , owner = '', , , , ttl] = commands[0] ?? []
+      const returnedAt = outcome.kind === 'answered' ? outcome.returnedAt : Number.POSITIVE_INFINITY
+      const mayLast = lock.owner !== null && calledAt <= lock.endsBy
+      const mayBeFree = returnedAt >= lock.endsFrom
+      const freed = { ...lock, ...free }
+      const [reply, expiresAtMs] = replies ?? []
+      if (name === 'RELEASE') {
+        if (lock.owner !== owner) return reply === 1 ? undefined : lock
+        return (reply === 0 ? mayBeFree : mayLast) ? freed : undefined
+      }
+      if (typeof reply === 'string') return mayLast && reply === lock.owner ? lock : undefined
+      if (!mayBeFree) return undefined
+      if (name === 'GET') return freed
+      const ttlMs = Number(ttl)
+      const takenAtMs = replies === undefined ? lock.takenAtMs : Number(expiresAtMs) - ttlMs
+      if (takenAtMs < lock.takenAtMs) return undefined
+      const [endsFrom, endsBy] = [calledAt + ttlMs - clockErrorMs, returnedAt + ttlMs + clockErrorMs]
+      return { owner, endsFrom, endsBy, takenAtMs }
+    },
+  }
+}
