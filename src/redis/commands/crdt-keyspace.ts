@@ -88,7 +88,9 @@ export class CrdtKeyspace implements Keyspace {
   constructor(data: CrdtMap, owner: KeyspaceOwner) {
     this.#data = data
     this.#owner = owner
-    this.watches = new Watches(data)
+    this.watches = new Watches((key) =>
+      data.key(key)?.type === undefined ? undefined : data.key(key)?.expiresAt,
+    )
     this.uses = new KeyUses(data, owner)
     this.journal = new Journal(data, (update) => owner.keep(update))
   }

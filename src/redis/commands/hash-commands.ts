@@ -11,7 +11,15 @@ const read = { keys: [1, 1, 1], type: 'hash' } as const
 const change = { ...read, isWrite: true } as const
 
 export const hashCommands: Readonly<Record<string, Command>> = {
-  HSET: { ...change, arity: -4, run: (keyspace, args) => setFields(keyspace, args, 'hset') },
+  HSET: {
+    ...change,
+    arity: -4,
+    // One field needs no steps.
+    run: (keyspace, args) =>
+      args.length === 3
+        ? Number(keyspace.setField(...(args as [string, string, string])))
+        : setFields(keyspace, args, 'hset'),
+  },
   HMSET: {
     ...change,
     arity: -4,

@@ -1,5 +1,4 @@
 import { eachInSteps, type Steps, StringMap, StringSet } from '../../base/util/index.ts'
-import type { CrdtMap } from '../crdt/index.ts'
 
 /** The keys that one client watches before a transaction. */
 export interface Watch {
@@ -29,11 +28,8 @@ export class Watches {
   /** By `idOf`. */
   readonly #byKey = new StringMap<Set<Watcher>>()
 
-  constructor(data: CrdtMap | ExpiryOf) {
-    this.#expiryOf =
-      typeof data === 'function'
-        ? data
-        : (key) => (data.key(key)?.type === undefined ? undefined : data.key(key)?.expiresAt)
+  constructor(expiryOf: ExpiryOf) {
+    this.#expiryOf = expiryOf
   }
 
   get isEmpty(): boolean {
