@@ -95,7 +95,10 @@ export class Dataset {
       state.perform(effect)
       if (kind === 'reset') this.#noteRollback()
       else if (kind === 'flush' || kind === 'mapping') watches.touchAll()
-      else if (!watches.isEmpty) watches.touch(key, state.mapping.indexOf(String.fromCharCode(database)))
+      else {
+        state.use(effect)
+        if (!watches.isEmpty) watches.touch(key, state.mapping.indexOf(String.fromCharCode(database)))
+      }
     }
   }
 

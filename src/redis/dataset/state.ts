@@ -78,6 +78,12 @@ export class State {
     return before
   }
 
+  /** A write counts as an access on a follower too, so that it knows what to evict when it leads. */
+  use({ database, key }: Effect): void {
+    const entry = this.#databases[database]?.entry(key)
+    if (entry !== undefined) this.#usage.use(entry)
+  }
+
   /** Undoes the last effect that is not undone yet. */
   revert(effect: Effect, before: Before): void {
     const { kind, key, field } = effect
