@@ -289,3 +289,13 @@ test('a sample has the idle time and the frequency of a random key', () => {
   assert.deepEqual([hot?.idleMs, hot?.frequency, cold?.frequency], [120_000, 6, 3])
   assert.deepEqual(dataset.counts(0), { keys: 2, expiring: 1, bytes: (hot?.bytes ?? 0) + (cold?.bytes ?? 0) })
 })
+
+test('on a follower, a key is idle since its last write or since the restore', () => {
+  const leader = play('SET a 1\nSET b 1')
+  const follower = Object.assign(new Replica(), { nowMs: 0 }).apply(leader.dataset.seal().chunks())
+  for (const nowMs of [1_000_000, 1_005_000]) {
+    follower.nowMs = nowMs
+    follower.apply(play('INCR a', leader).dataset.seal().chunks())
+  }
+  play('OBJECT IDLETIME a => :0\nOBJECT IDLETIME b => :5', follower)
+})

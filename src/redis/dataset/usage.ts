@@ -12,6 +12,8 @@ export class Usage {
   lfu: Lfu | undefined
   readonly #clock: { readonly nowMs: number }
   readonly #random: () => number
+  /** The clock is at 0 while a node restores its data. Such keys count as used when it first shows a time. */
+  #firstTick = 0
 
   constructor(clock: { readonly nowMs: number }, random: () => number) {
     this.#clock = clock
@@ -68,6 +70,8 @@ export class Usage {
   }
 
   #tick(): number {
-    return (this.#clock.nowMs / tickMs) | 0
+    const tick = Math.floor(this.#clock.nowMs / tickMs)
+    this.#firstTick ||= tick
+    return (tick - this.#firstTick) | 0
   }
 }
