@@ -37,7 +37,7 @@ export interface AdminClusterOptions {
 }
 
 /** The entry in the catalog. */
-export const settingsName = 'redis-settings'
+export const settingsName = 'redis/settings'
 
 const changeTimeoutMs = 5_000
 const askTimeoutMs = 1_000
@@ -97,10 +97,11 @@ export class CatalogCluster implements AdminCluster {
     return responses.filter((response) => response !== undefined)
   }
 
-  /** The last bits of the node's id. If nodes have the same ones, those with higher ids count on. */
+  /** It derives from the node's id. Of nodes with the same result, those with higher ids count on. Only a single node has 0. */
   nodeNumber(): number {
     const { self } = this.#options
-    const taken = new Set<number>()
+    if (this.#others().length === 0) return 0
+    const taken = new Set([0])
     let number = 0
     for (const id of [...this.#others().filter((other) => other < self), self].sort((a, b) =>
       Number(a - b),

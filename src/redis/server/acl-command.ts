@@ -127,9 +127,11 @@ function readLog({ server }: Client, [text = '10', ...rest]: readonly string[]):
   }
   const count = parseIndex(text)
   if (count === undefined) return { error: 'ERR value is not an integer or out of range' }
-  return denials.entries.slice(0, Math.max(0, count)).map(({ lastMs, clientInfo, ...fields }) => {
+  return denials.entries.slice(0, Math.max(0, count)).map(({ count, lastMs, clientInfo, ...fields }) => {
     const age = { double: (server.nowMs() - lastMs) / 1_000 }
-    return { map: [...Object.entries(fields).flat(), 'age-seconds', age, 'client-info', clientInfo] }
+    return {
+      map: ['count', count, ...Object.entries(fields).flat(), 'age-seconds', age, 'client-info', clientInfo],
+    }
   })
 }
 

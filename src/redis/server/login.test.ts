@@ -141,3 +141,38 @@ test('no client can forge a line or a field of CLIENT LIST', async (t) => {
   const list = await admin.run('CLIENT LIST ID 1')
   assert.match(list, /^\$\d+ id=1 .* cmd=NULL user=default lib-name=x\\x0aid=9\\x20\\x1b lib-ver= resp=2$/)
 })
+
+test('ACL shows the users of the cluster and their refusals, and administration needs the role root', async (t) => {
+  const { users: control, authenticator } = await usersWithAnn()
+  const open = await serveRedis(t, { access: { control, authenticator } })
+  const [ann, root] = [await open(), await open()]
+  await ann.run('AUTH ann wrong', 'AUTH ann pencil', 'MGET app/a other', 'GET other')
+  await root.run('AUTH root secret')
+  const log = await root.run('ACL LOG')
+  assert.match(
+    log,
+    /^\*2 .* count :2 \S+ reason \S+ key .* object \S+ other \S+ username \S+ ann .* auth .* AUTH /s,
+  )
+  assert.doesNotMatch(log, /wrong/)
+  assert.equal(await root.run('ACL USERS'), '*3 $3 ann $7 default $4 root')
+  assert.match(await root.run('ACL LIST'), /user ann on ~app\/\* %R~config &app\/\* &config \+@all -@admin /)
+  assert.match(
+    await root.run('ACL DRYRUN ann SET app/a 1', 'ACL DRYRUN ann SET config 1'),
+    /^\+OK \$\d+ This user has no/,
+  )
+  const refused = [
+    'MONITOR',
+    'SLOWLOG GET',
+    'LATENCY LATEST',
+    'CLIENT PAUSE 1',
+    'CLIENT UNBLOCK 1',
+    'ACL LOG',
+    'ACL LIST',
+  ]
+  for (const line of [...refused, 'CONFIG SET maxmemory 1', 'CONFIG RESETSTAT', 'MEMORY USAGE other'])
+    assert.match(await ann.run(line), /^-NOPERM/, line)
+  assert.doesNotMatch(
+    await ann.run('CONFIG GET maxmemory', 'MEMORY USAGE app/a', 'MEMORY STATS'),
+    /NOPERM|keys.count/,
+  )
+})
