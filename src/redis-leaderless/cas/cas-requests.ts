@@ -1,5 +1,5 @@
 import type { Reply } from '../../redis/codec/index.ts'
-import { execute, type Keyspace } from '../../redis/commands/index.ts'
+import { execute, type Keyspace, TooLargeError } from '../../redis/commands/index.ts'
 import { type CrdtMap, isLinearizable } from '../../redis/crdt/index.ts'
 import {
   type Batch,
@@ -89,6 +89,7 @@ export class CasRequests {
         if (verdict.kind !== 'done') throw undo
       })
     } catch (error) {
+      if (error instanceof TooLargeError) return { kind: 'refused', reply: { error: error.message } }
       if (error !== undo) throw error
     }
     return verdict

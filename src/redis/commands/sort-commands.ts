@@ -116,7 +116,7 @@ function* store(keyspace: Keyspace, target: string, values: readonly (string | n
 function* elementsOf(
   keyspace: Keyspace,
   key: string,
-  { by, isReverse, target }: SortOptions,
+  { by, isReverse }: SortOptions,
 ): Steps<readonly string[] | undefined> {
   switch (keyspace.typeOf(key)) {
     case undefined:
@@ -127,9 +127,8 @@ function* elementsOf(
     }
     case 'set': {
       const members = yield* mapInSteps(keyspace.fields(key, 'set'), String)
-      return by?.includes('*') === false && target !== undefined
-        ? yield* sortInSteps(members, compareStrings)
-        : members
+      // Scripts and STORE need an order that does not depend on the node.
+      return by?.includes('*') === false ? yield* sortInSteps(members, compareStrings) : members
     }
     case 'sortedSet': {
       const members = yield* mapInSteps(keyspace.order(key), ({ member }) => member)

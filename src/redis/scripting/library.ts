@@ -28,6 +28,7 @@ export interface LibraryFunction extends FunctionDetails {
 export interface Library {
   readonly name: string
   readonly code: string
+  /** By name in lower case: as in Redis, the case does not matter. */
   readonly functions: ReadonlyMap<string, LibraryFunction>
 }
 
@@ -91,7 +92,7 @@ function runWithLoader(machine: Machine, main: LuaFunction, functions: Map<strin
         ? readRegistration(args, functions)
         : 'redis.register_function can only be called on FUNCTION LOAD command'
       if (typeof found === 'string') throw new LuaError(errorTable(`ERR ${found}`), machine.location)
-      functions.set(found.name, found)
+      functions.set(found.name.toLowerCase(), found)
       return []
     },
   })
@@ -119,7 +120,7 @@ function readRegistration(
   if (typeof found === 'string') return found
   if (!namePattern.test(found.name)) return badName
   if (known.size === functionCountMax) return `A library can have at most ${functionCountMax} functions`
-  return known.has(found.name) ? 'Function already exists in the library' : found
+  return known.has(found.name.toLowerCase()) ? 'Function already exists in the library' : found
 }
 
 function readPositional(first: Value, callback: Value): LibraryFunction | string {

@@ -15,6 +15,8 @@ export interface Caller {
   readonly system?: SystemKeys | undefined
   /** Runs a command with the permissions that the client has now. */
   call(args: readonly string[]): Reply | Steps<Reply>
+  /** Hears of a command that the script may not call now. */
+  refused?(args: readonly string[], refusal: Reply): void
   /** Whether those permissions allow a command. Undefined if there is no such command. */
   mayCall(args: readonly string[]): boolean | undefined
   /** The error for a request that can add data, if the node is short of memory or disk space. */
@@ -61,10 +63,14 @@ export class ScriptRun {
   call(args: readonly string[]): Reply {
     const { caller, meter, limit, isReadOnly, ignoresShortage } = this.#options
     const isWrite = isWriteRequest(args)
-    if (isReadOnly && (isWrite || /^publish$/i.test(args[0] ?? ''))) return writeRefused
+    const isForbidden = isReadOnly && (isWrite || /^s?publish$/i.test(args[0] ?? ''))
     // As in Redis: a script that has begun to write is not stopped halfway.
     const shortage = isWrite && !this.#hasWritten && !ignoresShortage ? caller.shortageFor(args) : undefined
-    if (shortage !== undefined) return shortage
+    const refusal = isForbidden ? writeRefused : shortage
+    if (refusal !== undefined) {
+      caller.refused?.(args, refusal)
+      return refusal
+    }
     this.#hasWritten ||= isWrite
     const spend = (steps: number): void => {
       if (isWrite) limit.reserve(steps)

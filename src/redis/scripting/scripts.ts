@@ -89,7 +89,7 @@ export class Scripts {
       const [name = ''] = args
       const library = this.#libraryWith(name, caller.system ?? this.libraryCopy.system)
       if (library !== undefined && 'error' in library) return library
-      const found = library?.functions.get(name)
+      const found = library?.functions.get(name.toLowerCase())
       if (library === undefined || found === undefined) return { error: 'ERR Function not found' }
       const input = readInput(args, 'ERR Bad number of keys provided')
       if ('error' in input) return input
@@ -97,7 +97,12 @@ export class Scripts {
       if (isReadOnly && !flags.isReadOnly)
         return { error: 'ERR Can not execute a script with write flag using *_ro command.' }
       try {
-        return this.#start({ name, flags, main: found.callback, values: input }, args, isReadOnly, caller)
+        return this.#start(
+          { name: found.name, flags, main: found.callback, values: input },
+          args,
+          isReadOnly,
+          caller,
+        )
       } catch (error) {
         // Its writes are undone, so its variables must not keep half of a change.
         this.#libraries.delete(library.name)

@@ -3,7 +3,7 @@ import type { Reply } from '../codec/index.ts'
 import type { FunctionDetails, Library } from './library.ts'
 import { type SystemKeys, stringIn, stringsIn } from './system-keys.ts'
 
-/** Hashes: the code and the functions (as JSON) of each library, and the library of each function. */
+/** Hashes: the code and the functions (as JSON) of each library, and the library of each function, in lower case. */
 const keys = { code: 'functions:code', details: 'functions:details', library: 'functions:library' }
 /** Counts the changes. */
 const versionKey = 'functions:version'
@@ -31,7 +31,7 @@ export function functionsOf(system: SystemKeys, library: string): readonly Funct
 }
 
 export function libraryOf(system: SystemKeys, functionName: string): string | undefined {
-  return stringIn(system('HGET', keys.library, functionName))
+  return stringIn(system('HGET', keys.library, functionName.toLowerCase()))
 }
 
 export function countFunctions(system: SystemKeys): {
@@ -83,7 +83,7 @@ export function storeLibraries(
 
 /** Returns whether the library existed. */
 export function deleteLibrary(system: SystemKeys, library: string): boolean {
-  for (const { name } of functionsOf(system, library)) system('HDEL', keys.library, name)
+  for (const { name } of functionsOf(system, library)) system('HDEL', keys.library, name.toLowerCase())
   if (system('HDEL', keys.details, library) === 1) system('INCR', versionKey)
   return system('HDEL', keys.code, library) === 1
 }

@@ -77,7 +77,7 @@ test('a function gets its keys and arguments, shares the variables of its librar
     /not allowed from read-only scripts\. script: liar, on @user_function:6/,
   )
   one.load(library('store', constant('put', 7)), 'REPLACE')
-  assert.deepEqual([other.call('put 0'), errorOf(other.call('get 0'))], [7, 'ERR Function not found'])
+  assert.deepEqual([other.call('PUT 0'), errorOf(other.call('get 0'))], [7, 'ERR Function not found'])
 })
 
 test('an aborted function changes neither keys nor the variables of its library', () => {

@@ -60,8 +60,8 @@ export const functionSubcommands: Subcommands = {
 
 function atLeader(word: string, handler: Handler): Subcommands[string] {
   return (client, args) => {
-    if (forRoot.test(word) && !client.login.isAdministrator)
-      return [notAllowed(`function|${word.toLowerCase()}`)]
+    const isForRoot = forRoot.test(word) || args.some((arg) => /^withcode$/i.test(arg))
+    if (isForRoot && !client.login.isAdministrator) return [notAllowed(`function|${word.toLowerCase()}`)]
     const system = systemKeysOf(client)
     if (system !== undefined) return inList(withSystemKeys(system, (keys) => handler(client, keys, args)))
     const batch = { requests: [new Request(['FUNCTION', word, ...args])], isTransaction: false }
@@ -76,7 +76,9 @@ function load(
   policy: 'APPEND' | 'REPLACE' | 'FLUSH',
 ): Reply {
   const { scripts, peers } = client.server
-  return client.shortageFor(anyWrite) ?? scripts.loadLibraries(codes, policy, peers.isAlone(), system)
+  const reply = client.shortageFor(anyWrite) ?? scripts.loadLibraries(codes, policy, peers.isAlone(), system)
+  const isLate = isError(reply) && reply.error.startsWith('ERR The script was ended because it ran too long')
+  return isLate ? { error: 'ERR Error registering functions: ERR FUNCTION LOAD timeout' } : reply
 }
 
 function* restore(client: Client, system: SystemKeys, args: readonly string[]): Steps<Reply> {
@@ -90,7 +92,7 @@ function* restore(client: Client, system: SystemKeys, args: readonly string[]): 
   return isError(names) ? { error: names.error.replace(/^ERR Library '(\w+)'/, 'ERR Library $1') } : ok
 }
 
-function* list({ login }: Client, system: SystemKeys, args: readonly string[]): Steps<Reply> {
+function* list(_: Client, system: SystemKeys, args: readonly string[]): Steps<Reply> {
   let hasCode = false
   let pattern: string | undefined
   for (let at = 0; at < args.length; at++) {
@@ -101,7 +103,6 @@ function* list({ login }: Client, system: SystemKeys, args: readonly string[]): 
     else if (++at < args.length) pattern = args[at]
     else return { error: 'ERR library name argument was not given' }
   }
-  if (hasCode && !login.isAdministrator) return notAllowed('function|list')
   const glob = Glob.parse(pattern?.toLowerCase() ?? '*')
   if ('error' in glob) return glob
   const libraries: Reply[] = []

@@ -40,7 +40,7 @@ test('a script that is aborted in the middle of a long command leaves its keys w
   }
 })
 
-test('a script has the permissions that its caller has now, and only root empties the cache', async (t) => {
+test('a script has the permissions that its caller has now, and only root empties the cache or manages libraries', async (t) => {
   const access = new MemoryAccess(time)
   const key = { key: utf8Encode('mine'), rangeEnd: new Uint8Array(0) }
   access.request({ kind: 'addRole', role: 'app' })
@@ -58,7 +58,20 @@ test('a script has the permissions that its caller has now, and only root emptie
   assert.equal(await root.run(`EVALSHA ${sha} 0`), '*3 :1 :1 :0')
   assert.equal(await ann.run(`EVALSHA ${sha} 0`), '*3 :1 $-1 :0')
   assert.match(await ann.run('SCRIPT FLUSH'), /^-NOPERM /)
+  for (const line of ['LOAD code', 'DELETE name', 'FLUSH', 'RESTORE payload', 'DUMP', 'LIST WITHCODE']) {
+    assert.match(await ann.run(`FUNCTION ${line}`), /^-NOPERM /)
+    assert.doesNotMatch(await root.run(`FUNCTION ${line}`), /^-NOPERM /)
+  }
   access.request({ kind: 'revokePermission', role: 'app', interval: key })
   assert.match(await ann.run(`EVALSHA ${sha} 0`), /^\*3 \$-1 \$-1 -NOPERM /)
   assert.equal(await root.run('SCRIPT FLUSH', `SCRIPT EXISTS ${sha}`), '+OK *1 :0')
+})
+
+test('a script gets the members of a set in order from SORT BY a constant', async (t) => {
+  const client = await (await serveRedis(t))()
+  await client.run('SADD letters c a b')
+  assert.equal(
+    await client.run(`EVAL "return redis.call('sort', 'letters', 'by', '_')" 0`),
+    '*3 $1 a $1 b $1 c',
+  )
 })

@@ -31,6 +31,7 @@ export function runScript(call: Call, { args, command }: Request): Reply {
       const request = new Request(called)
       return server.peers.isSharded() && isOutside(request, slot) ? otherSlot : runCommand(inScript, request)
     },
+    refused: (called, refusal) => rejected(client, new Request(called), refusal, 'lua'),
     mayCall: (called) => {
       const request = new Request(called)
       return request.command.kind === 'unknown' ? undefined : login.refusalOf(request) === undefined

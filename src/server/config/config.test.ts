@@ -92,3 +92,9 @@ test('reads and writes of Redis clients cannot ask for more copies than there ar
   assert.throws(() => copiesOf('--redis-copies=3', '--redis-write-copies=4'), /a number from 1 to 3/)
   assert.throws(() => copiesOf('--redis-copies=1'), /must be all, or a number from 2 to 9/)
 })
+
+test('--clock-error is a duration of at most a second, and 0 by default', () => {
+  const errorOf = (...args: string[]): unknown => configFromFlags(parseFlags(args, {})).clockErrorMs
+  assert.deepEqual([errorOf(), errorOf('--clock-error=50ms')], [0, 50])
+  assert.throws(() => errorOf('--clock-error=2s'), /at most 1s/)
+})
