@@ -40,7 +40,7 @@ const keyBytesMax = 512 * 1024
 
 const remedy = 'or use a database from 1 to 15 or --redis-mode consistent'
 const crossSlot: Reply = {
-  error: `CROSSSLOT Keys in request don't hash to the same slot, and a majority must decide about them. Give them one hash tag, ${remedy}`,
+  error: `CROSSSLOT Keys in request don't hash to the same slot, as a majority decision needs. Use a hash tag, ${remedy}`,
 }
 const unnamedKey: Reply = {
   error: `ERR A majority decides about keys of this script or transaction, so it must name all of its keys, ${remedy}`,

@@ -71,5 +71,6 @@ export class InexactUses {
 
 function describe(names: readonly string[]): string {
   const remedy = 'use a database from 1 to 15, or --redis-mode consistent'
-  return `Redis clients use ${names.join(', ')} in the always-writable database 0, where clients of different members can get the same result or undo each other: ${remedy}`
+  const risk = 'clients of different members can get the same result or undo each other'
+  return `Redis clients use ${names.join(', ')} in the always-writable database 0, where ${risk}: ${remedy}`
 }

@@ -37,6 +37,7 @@ type Refusal = { readonly error: string }
 const namePattern = /^\w+$/
 const badName =
   'Library names can only contain letters, numbers, or underscores(_) and must be at least one character long'
+const needsTable = 'calling redis.register_function with a single argument is only applicable to Lua table'
 const headSizeMax = 4_096
 const functionCountMax = 10_000
 /** The part of `redis` that a library can use while it loads. */
@@ -131,8 +132,7 @@ function readPositional(first: Value, callback: Value): LibraryFunction | string
 }
 
 function readNamed(table: Value): LibraryFunction | string {
-  if (!(table instanceof Table))
-    return 'calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments).'
+  if (!(table instanceof Table)) return `${needsTable} (representing named arguments).`
   const given = new Map<string, Value>()
   for (const [key, value] of table.map ?? []) {
     if (typeof key !== 'string') return 'named argument key given to redis.register_function is not a string'
