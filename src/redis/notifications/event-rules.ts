@@ -49,7 +49,7 @@ const rulesByNames: Readonly<Record<string, Rule>> = {
   'RENAME RENAMENX': { keys: firstTwo, events: rename },
   COPY: { sources: first, events: copy },
   MOVE: { events: move },
-  RESTORE: { events: restore },
+  'RESTORE RESTORE-ASKING': { events: restore },
   SORT: stores('l', 'sortstore', (args) => targetOf(args, 2, /^store$/i), first),
 
   SET: { sources: (args) => (hasOption(args, 3, /^get$/i) ? first(args) : []), events: set },
