@@ -18,7 +18,7 @@ Usage:
   quorate log                show the entries of the replicated log; see quorate log --help
   quorate backup             save everything in a directory, and restore it; see quorate backup --help
   quorate snapshot           save and restore keys in the format of etcd; see quorate snapshot --help
-  quorate import             copy keys and users from a running etcd, or from its files; see quorate import --help
+  quorate import             copy the data of a running etcd or Redis, or of their files; see quorate import --help
   quorate completion         let your shell complete commands and flags; see quorate completion --help
   quorate --help             this text
   quorate --version

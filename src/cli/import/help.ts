@@ -1,10 +1,15 @@
-export const importHelp: string = `Copies keys, leases, users and roles into a running cluster of Quorate.
+export const importHelp: string = `Copies the data of etcd, Redis or Valkey into a running cluster of Quorate.
 
 Usage:
   quorate import --from URL [--endpoints URL]      from a running etcd: all keys, and then every change
   quorate import --from PATH [--endpoints URL]     from a snapshot, or from the data directory of an etcd that is stopped
+  quorate import --from redis://HOST:PORT          from a running Redis or Valkey, as its replica; rediss:// is for TLS
+  quorate import --from FILE.rdb                   from an RDB file
 
-The keys get new revisions. Leases keep their ids, and are renewed while the import runs and they live in the source.
+From Redis, all databases and functions are copied to the Redis port, and no users. The data passes through a temporary file.
+
+From etcd, keys, leases, users and roles are copied. The keys get new revisions. Leases keep their ids, and are
+renewed while the import runs and they live in the source.
 To keep revisions, start a new cluster with "quorate snapshot restore" instead, which reads the same files.
 
 To move without a long pause: start the import, wait until it follows the changes, stop the writers, press Ctrl-C, and start the
@@ -15,9 +20,13 @@ A running etcd does not export password hashes. Its users need new ones, and the
   --from URL or PATH
         What to copy
   --endpoints URL
-        A member of the cluster to copy to (default: http://127.0.0.1:2379). It must have no keys
+        A member of the cluster to copy to (default: http://127.0.0.1:2379, or redis://127.0.0.1:6379). It must have no keys
   --continue
         Go on after an interruption. The target gets exactly the keys of the source, and all others are deleted
+  --merge
+        For Redis data: the target keeps its keys, unless the source has the same name
+  --restore-ttls
+        Instead of --from, after an import from a running Redis was killed: give the keys their own TTLs back
   --skip-hash-check
         Accept a file without a checksum, and the directory of an etcd that was killed and cannot start
   --ca-file FILE, --cert-file FILE, --key-file FILE, --user NAME, --password-file FILE

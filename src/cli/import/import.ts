@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { type BackupFile, withBackup } from '../backup/snapshot-file.ts'
+import { isRedisImport, runRedisImport } from '../import-redis/import-redis.ts'
 import { ClientArguments, type Flags } from '../shared/client-arguments.ts'
 import { connectMember, etcdClientFlags } from '../shared/member-flags.ts'
 import { onStop, Progress } from '../shared/output.ts'
@@ -15,6 +16,8 @@ const isSet = { type: 'boolean' } as const
 const flags: Flags = {
   from: text,
   continue: isSet,
+  merge: isSet,
+  'restore-ttls': isSet,
   'skip-hash-check': isSet,
   'from-ca-file': text,
   'from-cert-file': text,
@@ -25,9 +28,14 @@ const flags: Flags = {
 
 export async function runImport(values: readonly string[]): Promise<void> {
   const args = new ClientArguments(values, flags, etcdClientFlags)
+  if (isRedisImport(args)) return runRedisImport(args)
+  if (args.has('merge')) throw new QuorateError('flag-invalid', '--merge is only for Redis data')
   const from = args.text('from')
   if (from === undefined)
-    throw new QuorateError('flag-invalid', '--from is missing: the URL of an etcd, or the path of a backup')
+    throw new QuorateError(
+      'flag-invalid',
+      '--from is missing: the URL of an etcd or a Redis, or the path of a backup',
+    )
   if (!existsSync(from)) {
     if (from.includes('/') && !from.includes('://'))
       throw new QuorateError('file-not-found', `--from: there is no file or directory ${from}`)

@@ -1,0 +1,97 @@
+/**
+ * A replica must not expire keys itself: a command that is still on its way may extend the TTL, or read the key. The source sends
+ * a DEL when it is time. So the import adds a constant to each expiry while it follows, and subtracts it at the end.
+ */
+import type { Answer, Command } from './connection.ts'
+import { databaseCount, type Target } from './target.ts'
+
+/** Held expiries lie in [shift, heldEnd): the years 6429 to 8659. That is below Redis' limit for fields, 2^48. */
+const shift = 2n ** 47n
+const heldEnd = shift + shift / 2n
+const pageSize = '1000'
+
+type Page = readonly [cursor: string, items: readonly string[]]
+
+export class HeldTtls {
+  readonly #held = new Set<'key' | 'field'>()
+
+  /** For TTLs that an earlier import has left. */
+  static ofEarlierImport(): HeldTtls {
+    const ttls = new HeldTtls()
+    ttls.#held.add('key').add('field')
+    return ttls
+  }
+
+  /** The expiry to write. One that is thousands of years away needs no holding, but must not look held. */
+  hold(expiresAt: bigint, of: 'key' | 'field'): bigint {
+    if (expiresAt >= heldEnd - shift)
+      return expiresAt >= shift && expiresAt < heldEnd ? shift - 1n : expiresAt
+    this.#held.add(of)
+    return shift + (expiresAt > 0n ? expiresAt : 1n)
+  }
+
+  /** Gives each key and field its own expiry. It can be repeated. */
+  async release(target: Target, hasFieldTtlsInZero: boolean): Promise<void> {
+    for (let database = 0; database < databaseCount; database++) {
+      if (this.#held.has('field') && (database > 0 || hasFieldTtlsInZero))
+        for await (const keys of pagesOf(target, database, ['TYPE', 'hash']))
+          await releaseFields(target, database, keys)
+      if (!this.#held.has('key')) continue
+      for await (const keys of pagesOf(target, database, [])) {
+        const times = await target.ask(
+          database,
+          keys.map((key) => ['PEXPIRETIME', key]),
+        )
+        for (const [key, time] of released(keys, times)) target.add(database, ['PEXPIREAT', key, time])
+      }
+    }
+    await target.drain()
+  }
+}
+
+async function* pagesOf(
+  target: Target,
+  database: number,
+  options: Command,
+): AsyncIterable<readonly string[]> {
+  let cursor = '0'
+  do {
+    const [page] = await target.ask(database, [['SCAN', cursor, 'COUNT', pageSize, ...options]])
+    const [next, keys] = page as Page
+    yield keys
+    cursor = next
+  } while (cursor !== '0')
+}
+
+async function releaseFields(target: Target, database: number, keys: readonly string[]): Promise<void> {
+  let open = keys.map((key) => ({ key, cursor: '0' }))
+  while (open.length > 0) {
+    const pages = (await target.ask(
+      database,
+      open.map(({ key, cursor }) => ['HSCAN', key, cursor, 'COUNT', '100']),
+    )) as readonly Page[]
+    const all = pages.map(([cursor, items], at) => ({
+      key: open[at]?.key ?? '',
+      cursor,
+      fields: items.filter((_, i) => i % 2 === 0),
+    }))
+    const filled = all.filter(({ fields }) => fields.length > 0)
+    const times = await target.ask(
+      database,
+      filled.map(({ key, fields }) => ['HPEXPIRETIME', key, 'FIELDS', `${fields.length}`, ...fields]),
+    )
+    for (const [at, { key, fields }] of filled.entries()) {
+      for (const [field, time] of released(fields, times[at] as readonly Answer[]))
+        target.add(database, ['HPEXPIREAT', key, time, 'FIELDS', '1', field])
+    }
+    open = all.filter(({ cursor }) => cursor !== '0')
+  }
+}
+
+/** The names whose time is held, with their own. */
+function* released(names: readonly string[], times: readonly Answer[]): Iterable<readonly [string, string]> {
+  for (const [at, name] of names.entries()) {
+    const time = BigInt(times[at] as number)
+    if (time >= shift && time < heldEnd) yield [name, `${time - shift}`]
+  }
+}

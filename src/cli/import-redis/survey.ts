@@ -1,0 +1,119 @@
+import { finish, QuorateError } from '../../base/util/index.ts'
+import { dumpValue, type FileItem, type Group } from '../../redis/rdb/index.ts'
+import type { Visitor } from './rdb-file.ts'
+import { type Abilities, databaseCount, shownName, tooManyDatabases } from './target.ts'
+
+const alwaysWritableSizeMax = 2 * 1024 * 1024
+const remedy =
+  'start Quorate with --redis-mode consistent, or move the data to a database from 1 to 15 with SWAPDB in Redis'
+
+/** The first pass over a file. It finds what the target would refuse before anything is written. */
+export class Survey implements Visitor {
+  /** What the user should know. */
+  readonly notes: Set<string> = new Set()
+  /** The selected database of the commands that follow the file. Only a source that is a replica itself needs it. */
+  streamDatabase = 0
+  readonly #abilities: Abilities
+  /** By the number of the key in the file. */
+  readonly #emptyStreams = new Map<number, string>()
+  #groups: Group[] = []
+  #keyCount = 0
+  #key = ''
+  #isAlwaysWritable = false
+
+  constructor(abilities: Abilities) {
+    this.#abilities = abilities
+  }
+
+  /**
+   * A payload for RESTORE with the groups of a stream and no entries. Commands could not add a pending entry that was deleted,
+   * and the file has the groups last.
+   */
+  emptyStream(keyNumber: number): string {
+    return this.#emptyStreams.get(keyNumber) ?? payloadWith([])
+  }
+
+  visit(item: FileItem): void {
+    switch (item.kind) {
+      case 'key':
+        this.end()
+        if (item.database >= databaseCount) throw tooManyDatabases(item.database)
+        this.#keyCount++
+        this.#key = item.key
+        this.#isAlwaysWritable = item.database === 0 && this.#abilities.isAlwaysWritable
+        this.#requireSize(item.key.length)
+        if (this.#isAlwaysWritable && (item.type === 'list' || item.type === 'stream'))
+          this.#noteList(item.type)
+        break
+      case 'field':
+        if (this.#isAlwaysWritable && Number.isFinite(item.expiresAt))
+          throw refusal(`the always-writable database 0 has no TTLs for fields: ${remedy}`)
+        this.#requireSize(Math.max(item.field.length, item.value.length))
+        break
+      case 'string':
+      case 'element':
+      case 'member':
+        this.#requireSize(item.value.length)
+        break
+      case 'scored':
+        this.#requireSize(item.member.length)
+        break
+      case 'entry':
+        this.#requireSize(item.fields.reduce((sum, { length }) => sum + length + 8, 0))
+        break
+      case 'group':
+        this.#groups.push(item)
+        break
+      case 'module':
+        this.notes.add(`Data of the module ${item.name} outside of keys, such as an index, is left out.`)
+        break
+      case 'auxiliary':
+        if (item.name === 'repl-stream-db') this.streamDatabase = Number(item.value)
+        if (item.name === 'aof-base' && item.value === '1')
+          this.notes.add(
+            'This is the base of an append-only file. The writes since its last rewrite are not in it.',
+          )
+    }
+  }
+
+  /** Call it after the last item. */
+  end(): void {
+    if (this.#groups.length === 0) return
+    const payload = payloadWith(this.#groups)
+    if (payload.length > this.#sizeMax)
+      throw refusal(
+        `the stream "${shownName(this.#key)}" has too many pending entries: acknowledge some first`,
+      )
+    this.#emptyStreams.set(this.#keyCount, payload)
+    this.#groups = []
+  }
+
+  get #sizeMax(): number {
+    return this.#isAlwaysWritable ? alwaysWritableSizeMax : this.#abilities.valueSizeMax
+  }
+
+  #requireSize(size: number): void {
+    if (size <= this.#sizeMax) return
+    const problem = `a value has ${size} bytes, and its database takes ${this.#sizeMax}`
+    throw refusal(this.#isAlwaysWritable ? `${problem}: ${remedy}` : problem)
+  }
+
+  #noteList(type: string): void {
+    if (!this.#abilities.hasLists)
+      throw refusal(`the always-writable database 0 of a cluster takes no ${type}: ${remedy}`)
+    this.notes.add(
+      `Database 0 is always-writable, so its lists and streams work only on one member. To grow, ${remedy}.`,
+    )
+  }
+}
+
+function payloadWith(groups: readonly Group[]): string {
+  const state = { lastId: '0-0', addedCount: 0, deletedId: '0-0' }
+  return finish(
+    dumpValue({ type: 'stream', count: 0, items: [], groups, ...state }, Number.POSITIVE_INFINITY),
+  ) as string
+}
+
+function refusal(problem: string): QuorateError {
+  return new QuorateError('format-unsupported', problem)
+}
