@@ -4,13 +4,20 @@ import { QuorateError } from '../../base/util/index.ts'
 import type { TopicBackup } from '../../kafka/backup/index.ts'
 import { restoredRedisGroup } from '../../redis-leaderless/backup/index.ts'
 import { configFromFlags, parseFlags } from '../../server/main/index.ts'
+import { restoredImage, restoredRedisCatalog } from '../../server/redis/index.ts'
 import { nodeArguments } from '../node/cluster.ts'
 import { ClientArguments } from '../shared/client-arguments.ts'
 import { etcdClientFlags } from '../shared/member-flags.ts'
 import { printJson } from '../shared/output.ts'
 import { type Manifest, partPaths, readManifest } from './manifest.ts'
-import { checkRedis, readRedis } from './redis-part.ts'
-import { memberArguments, reserveDirectory, restoreFlags, restoreMember } from './restore-member.ts'
+import { checkRedis, type RedisParts, type RedisPaths, readRedis } from './redis-part.ts'
+import {
+  memberArguments,
+  type RestoredRedis,
+  reserveDirectory,
+  restoreFlags,
+  restoreMember,
+} from './restore-member.ts'
 import { saveBackup } from './save.ts'
 import { withBackup } from './snapshot-file.ts'
 import { checkTopicDirectory } from './topics-part.ts'
@@ -55,8 +62,7 @@ async function runRestore(args: ClientArguments): Promise<void> {
   // After an interruption, two empty members would be a majority.
   if (configs.length > 1) for (const config of configs) await reserveDirectory(config)
   for (const config of configs) {
-    const group = restoredRedisGroup(readRedis(paths.redis, redis, 'restored'))
-    const parts = { topics, redis: { sha256: redis.sha256, group } }
+    const parts = { topics, redis: restoredRedis(manifest.parts, paths) }
     await withBackup(paths.keys, 'required', (backup, file) => {
       // Another save may have replaced the backup since the check.
       if (file.sha256 !== keys.sha256) throw foreignPartError(paths.keys)
@@ -66,8 +72,18 @@ async function runRestore(args: ClientArguments): Promise<void> {
   print([`restored cluster ${manifest.cluster} as of ${manifest.savedAt}`, ...contentLines(manifest)])
   if (redis.hasListsOrStreams && configs.some(({ initialCluster }) => initialCluster.length > 1))
     print([
-      'The Redis data has lists or streams. A cluster of several members can read them, but not change them.',
+      'The Redis data has lists or streams. Start the members with --redis-mode consistent, or they cannot change them.',
     ])
+}
+
+function restoredRedis({ redis, consistent }: RedisParts, paths: RedisPaths): RestoredRedis {
+  const image = consistent && restoredImage(readRedis(paths.consistent, consistent, 'restored'))
+  return {
+    contentId: consistent === undefined ? redis.sha256 : `${redis.sha256} and ${consistent.sha256}`,
+    groups: [restoredRedisGroup(readRedis(paths.redis, redis, 'restored')), ...(image ? [image] : [])],
+    hasImage: image !== undefined,
+    entries: (voters) => restoredRedisCatalog(redis.catalog ?? {}, image && voters),
+  }
 }
 
 /** Reads all files. Errors: those of `readManifest`; `data-damaged` if a part is damaged, missing, or of another save. */
@@ -76,7 +92,9 @@ async function checkBackup(directory: string): Promise<{ manifest: Manifest; top
   const { parts } = manifest
   const paths = partPaths(directory, manifest.number)
   const listPath = `${paths.topics.directory}/${paths.topics.list}`
-  const missing = [paths.keys, listPath, paths.redis].find((path) => !existsSync(path))
+  const missing = [paths.keys, listPath, paths.redis, ...(parts.consistent ? [paths.consistent] : [])].find(
+    (path) => !existsSync(path),
+  )
   if (missing !== undefined)
     throw new QuorateError('data-damaged', `the backup is incomplete: ${missing} is missing`)
   const sha256 = await withBackup(paths.keys, 'required', (_, file) => file.sha256)
@@ -84,6 +102,7 @@ async function checkBackup(directory: string): Promise<{ manifest: Manifest; top
   const { backup: topics } = await checkTopicDirectory(paths.topics.directory, paths.topics.list)
   if (topics.checksum !== parts.topics.checksum) throw foreignPartError(listPath)
   checkRedis(paths.redis, parts.redis)
+  if (parts.consistent !== undefined) checkRedis(paths.consistent, parts.consistent)
   return { manifest, topics }
 }
 
@@ -91,14 +110,14 @@ function foreignPartError(path: string): QuorateError {
   return new QuorateError('data-damaged', `${path} does not match the manifest: it is of another backup`)
 }
 
-function contentLines({ parts: { keys, topics, redis } }: Manifest): readonly string[] {
+function contentLines({ parts: { keys, topics, redis, consistent } }: Manifest): readonly string[] {
   const absent = redis.absentMembers.join(', ')
   return [
     `  keys    ${counted(keys.keyCount, 'key')} at revision ${keys.revision}, ` +
       `${counted(keys.userCount, 'user')}, ${keys.bytes} bytes`,
     `  topics  ${counted(topics.topics, 'topic')}, ${counted(topics.partitions, 'partition')}, ` +
       `offsets of ${counted(topics.groups, 'group')}, ${topics.bytes} bytes`,
-    `  Redis   ${counted(redis.keyCount, 'key')}, ${redis.bytes} bytes`,
+    `  Redis   ${counted(redis.keyCount + (consistent?.keyCount ?? 0), 'key')}, ${redis.bytes + (consistent?.bytes ?? 0)} bytes`,
     ...(absent === ''
       ? []
       : [`Redis writes that only these members had are left out, because they did not answer: ${absent}`]),

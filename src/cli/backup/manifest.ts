@@ -5,7 +5,7 @@ import type { Disk } from '../../base/io/index.ts'
 import { QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { writeDurably } from '../../kafka/backup/index.ts'
 import type { KeysPart } from './keys-part.ts'
-import type { RedisPart } from './redis-part.ts'
+import type { RedisParts, RedisPaths } from './redis-part.ts'
 import type { TopicsPart } from './topics-part.ts'
 
 export interface Manifest {
@@ -18,22 +18,21 @@ export interface Manifest {
   readonly cluster: string
   /** When the save began, in the form of ISO 8601. */
   readonly savedAt: string
-  readonly parts: { readonly keys: KeysPart; readonly topics: TopicsPart; readonly redis: RedisPart }
+  readonly parts: { readonly keys: KeysPart; readonly topics: TopicsPart } & RedisParts
 }
 
-export interface PartPaths {
+export interface PartPaths extends RedisPaths {
   readonly keys: string
   readonly topics: { readonly directory: string; readonly list: string }
-  readonly redis: string
 }
 
 export const format = 1
 const manifestName = 'manifest'
 const topicsName = 'topics'
 const manifestBytesMax = 1024 * 1024
-const knownParts = ['keys', 'topics', 'redis']
+const knownParts = ['keys', 'topics', 'redis', 'consistent']
 /** The files of one save. */
-const partForm = /^(?:keys|redis|list)\.(\d+)(?:\.db|\.db\.part|\.new)?$/
+const partForm = /^(?:keys|redis|consistent|list)\.(\d+)(?:\.db|\.db\.part|\.new)?$/
 const otherForm = /^(?:manifest(?:\.new)?|topics|lock(?:\..+)?|lost\+found)$/
 
 export function partPaths(directory: string, number: number): PartPaths {
@@ -41,6 +40,7 @@ export function partPaths(directory: string, number: number): PartPaths {
     keys: `${directory}/keys.${number}.db`,
     topics: { directory: `${directory}/${topicsName}`, list: `list.${number}` },
     redis: `${directory}/redis.${number}`,
+    consistent: `${directory}/consistent.${number}`,
   }
 }
 

@@ -1,61 +1,110 @@
-/** The part of a backup with the Redis data. Shape: `(u32 size | update*)*`. */
+/**
+ * The parts of a backup with the Redis data. Both files have the shape `(u32 size | piece)*`. A piece is some updates of the
+ * always-writable database in one, and a chunk of a snapshot of the consistent databases in the other.
+ */
 import { createHash } from 'node:crypto'
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { open } from 'node:fs/promises'
+import { type FileHandle, open } from 'node:fs/promises'
 import { QuorateError } from '../../base/util/index.ts'
 import { decodeRedisBackupResponse, encodeRedisBackupRequest } from '../../etcd/codec/index.ts'
-import { hasListOrStream, type RedisSummary } from '../../redis-leaderless/backup/index.ts'
+import { hasListOrStream } from '../../redis-leaderless/backup/index.ts'
 import type { MemberClient } from '../../sdk/client/index.ts'
+import type { BackupSummary, ImageSummary } from '../../server/redis/index.ts'
 import { Progress } from '../shared/output.ts'
 
-export interface RedisPart extends RedisSummary {
-  /** Of the file, in hex. */
+interface PieceFile {
+  /** In hex. */
   readonly sha256: string
   readonly bytes: number
-  readonly hasListsOrStreams: boolean
+}
+
+export interface RedisParts {
+  readonly redis: PieceFile & Omit<BackupSummary, 'image'> & { readonly hasListsOrStreams: boolean }
+  /** Absent if the cluster has never used a consistent database. */
+  readonly consistent?: PieceFile & ImageSummary
+}
+
+export interface RedisPaths {
+  readonly redis: string
+  readonly consistent: string
 }
 
 const sizeBytes = 4
 /** The size limit of a snapshot chunk. */
 const pieceBytesMax = 16 * 1024 * 1024
 
-/** Resolves when the file is durable. Errors: `frame-malformed`, and those of the client. */
-export async function saveRedis(client: Pick<MemberClient, 'responses'>, path: string): Promise<RedisPart> {
-  const hash = createHash('sha256')
-  let [bytes, hasListsOrStreams, summary] = [0, false, '']
-  const file = await open(path, 'w', 0o600)
-  const progress = new Progress(() => progressText(bytes, 'received'))
+/** Resolves when the files are durable. Errors: `frame-malformed`, and those of the client. */
+export async function saveRedis(
+  client: Pick<MemberClient, 'responses'>,
+  paths: RedisPaths,
+): Promise<RedisParts> {
+  const [updates, image] = [new PieceWriter(paths.redis), new PieceWriter(paths.consistent)]
+  const progress = new Progress(() => progressText(updates.bytes + image.bytes, 'received'))
+  const request = encodeRedisBackupRequest({ acceptsImage: true })
+  let [hasListsOrStreams, text] = [false, '']
   try {
-    for await (const message of client.responses('/quorate.Backup/Redis', encodeRedisBackupRequest({}))) {
-      const { updates, ...last } = decodeRedisBackupResponse(message)
-      summary = last.summary
-      if (updates.length === 0) continue
-      if (hasListOrStream(updates)) hasListsOrStreams = true
-      const piece = Buffer.allocUnsafe(sizeBytes + updates.length)
-      piece.writeUInt32LE(updates.length)
-      piece.set(updates, sizeBytes)
-      hash.update(piece)
-      await file.appendFile(piece)
-      bytes += piece.length
+    for await (const message of client.responses('/quorate.Backup/Redis', request)) {
+      const response = decodeRedisBackupResponse(message)
+      text = response.summary
+      hasListsOrStreams ||= hasListOrStream(response.updates)
+      if (response.updates.length > 0) await updates.add(response.updates)
+      if (response.image.length > 0) await image.add(response.image)
     }
-    await file.sync()
+    if (text === '') throw new QuorateError('frame-malformed', 'the Redis data that was received has no end')
+    const { image: ofImage, ...summary }: BackupSummary = JSON.parse(text)
+    return {
+      redis: { ...(await updates.finish()), ...summary, hasListsOrStreams },
+      ...(ofImage && { consistent: { ...(await image.finish()), ...ofImage } }),
+    }
   } finally {
     progress.end()
-    await file.close()
+    await Promise.all([updates.close(), image.close()])
   }
-  if (summary === '') throw new QuorateError('frame-malformed', 'the Redis data that was received has no end')
-  const { keyCount, absentMembers }: RedisSummary = JSON.parse(summary)
-  return { sha256: hash.digest('hex'), bytes, keyCount, absentMembers, hasListsOrStreams }
+}
+
+/** It creates its file at the first need. */
+class PieceWriter {
+  bytes = 0
+  readonly #path: string
+  readonly #hash = createHash('sha256')
+  #file: FileHandle | undefined
+
+  constructor(path: string) {
+    this.#path = path
+  }
+
+  async add(content: Uint8Array): Promise<void> {
+    const piece = Buffer.allocUnsafe(sizeBytes + content.length)
+    piece.writeUInt32LE(content.length)
+    piece.set(content, sizeBytes)
+    this.#hash.update(piece)
+    await (await this.#open()).appendFile(piece)
+    this.bytes += piece.length
+  }
+
+  async finish(): Promise<PieceFile> {
+    await (await this.#open()).sync()
+    return { sha256: this.#hash.digest('hex'), bytes: this.bytes }
+  }
+
+  async close(): Promise<void> {
+    await this.#file?.close()
+  }
+
+  async #open(): Promise<FileHandle> {
+    this.#file ??= await open(this.#path, 'w', 0o600)
+    return this.#file
+  }
 }
 
 /** Reads the whole file. Error: `data-damaged`. */
-export function checkRedis(path: string, part: RedisPart): void {
+export function checkRedis(path: string, part: PieceFile): void {
   const pieces = readRedis(path, part, 'checked')
   while (pieces.next().done !== true);
 }
 
 /** Yields the pieces of the file. They are verified only at its end. `done` labels the progress. Error: `data-damaged`. */
-export function* readRedis(path: string, part: RedisPart, done: string): Generator<Uint8Array, void, void> {
+export function* readRedis(path: string, part: PieceFile, done: string): Generator<Uint8Array, void, void> {
   const damaged = new QuorateError(
     'data-damaged',
     `${path} does not match the manifest: it is damaged or incomplete`,

@@ -7,9 +7,9 @@ import {
   createNodeTime,
   lockDirectory,
 } from '../../base/platform/index.ts'
-import { crc32c, formatId, QuorateError, utf8Encode } from '../../base/util/index.ts'
+import { crc32c, formatId, type NodeId, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { type Backup, type RestoredState, restoredPlace, restoredState } from '../../etcd/backup/index.ts'
-import { commandVersion } from '../../etcd/mvcc/index.ts'
+import { clusterVersionMax, commandVersion } from '../../etcd/mvcc/index.ts'
 import { type RestoredGroup, restoredCatalog, type TopicBackup } from '../../kafka/backup/index.ts'
 import { beginRestore, restoreDirectory } from '../../replication/groups/index.ts'
 import type { ServerConfig } from '../../server/main/index.ts'
@@ -22,7 +22,16 @@ interface RestoredParts {
   readonly backup: Backup
   readonly file: BackupFile
   readonly topics: TopicBackup | undefined
-  readonly redis?: { readonly sha256: string; readonly group: RestoredGroup }
+  readonly redis?: RestoredRedis
+}
+
+export interface RestoredRedis {
+  readonly contentId: string
+  readonly groups: readonly RestoredGroup[]
+  /** One of the groups has the consistent databases. */
+  readonly hasImage: boolean
+  /** For the catalog. */
+  entries(voters: readonly NodeId[]): readonly { readonly name: string; readonly value: Uint8Array }[]
 }
 
 const text = { type: 'string' } as const
@@ -62,7 +71,7 @@ export async function restoreMember(
   { args, config }: { readonly args: ClientArguments; readonly config: ServerConfig },
   parts: RestoredParts,
 ): Promise<void> {
-  const { backup, file, topics } = parts
+  const { backup, file, topics, redis } = parts
   const { dataDirectory, name } = config
   const bumpRevision = bumpRevisionOf(args)
   const contentId = contentIdOf(parts, bumpRevision)
@@ -84,11 +93,22 @@ export async function restoreMember(
       logger: silentLogger,
       // With users, also while access control is off, every write needs a command that older builds do not know.
       // Topics are in the catalog, which they do not know either.
-      clusterVersion: state.hasUsers || topics !== undefined ? commandVersion : 1,
+      clusterVersion: redis?.hasImage
+        ? clusterVersionMax
+        : state.hasUsers || topics !== undefined
+          ? commandVersion
+          : 1,
       contentId,
       chain: digest,
       ...restoredPlace,
-      chunks: (voters) => unchanged(state.encode(topics && restoredCatalog(topics, voters)), file),
+      chunks: (voters) =>
+        unchanged(
+          state.encode([
+            ...(topics ? restoredCatalog(topics, voters) : []),
+            ...(redis?.entries(voters) ?? []),
+          ]),
+          file,
+        ),
       groups: otherGroups(parts, dataDirectory),
     })
     const member = `member "${name}" of the new cluster ${formatId(clusterId)}`
@@ -112,7 +132,7 @@ function contentIdOf({ file, topics, redis }: RestoredParts, bumpRevision: numbe
     file.sha256,
     ...(bumpRevision === 0 ? [] : [`${bumpRevision} revisions more`]),
     ...(topics === undefined ? [] : [`topics ${topics.checksum}`]),
-    ...(redis === undefined ? [] : [`Redis data ${redis.sha256}`]),
+    ...(redis === undefined ? [] : [`Redis data ${redis.contentId}`]),
   ].join(' with ')
 }
 
@@ -121,7 +141,7 @@ async function* otherGroups(
   dataDirectory: string,
 ): AsyncGenerator<RestoredGroup, void, void> {
   if (topics !== undefined) yield* restoredGroups(topics, dataDirectory)
-  if (redis !== undefined) yield redis.group
+  if (redis !== undefined) yield* redis.groups
 }
 
 /** Withholds the last chunk if the backup was modified meanwhile. */

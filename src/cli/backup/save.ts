@@ -74,8 +74,8 @@ async function saveParts(
   const topics = await withClient((client) =>
     addTopicsPart(client, paths.topics, { revision: keys.revision, before: before?.parts.topics }),
   )
-  const redis = await withClient((client) => saveRedis(client, paths.redis))
-  return { keys, topics, redis }
+  const redis = await withClient((client) => saveRedis(client, paths))
+  return { keys, topics, ...redis }
 }
 
 /** Finds the first endpoint that serves a linearizable read, and therefore has all acknowledged keys. */

@@ -49,6 +49,8 @@ interface Derived {
 
 /** All nodes of the cluster. The table also tells the peer connections which nodes to reach and which to refuse. */
 export class NodeTable {
+  /** Resolves when a node may be added. Its errors are QuorateErrors. */
+  beforeGrowth: () => Promise<void> = () => Promise.resolve()
   readonly #options: NodeTableOptions
   readonly #stopListening: () => void
   #derived: Derived
@@ -95,6 +97,9 @@ export class NodeTable {
   /** Adds a data member, or changes its name and URLs. Errors: `handshake-refused`, and those of `Catalog.update`. */
   async admit(request: JoinRequest): Promise<void> {
     const coreUrls = this.#options.node.group.members().flatMap(({ peerUrls }) => peerUrls)
+    const known = decodeDataMembers(this.#options.catalog.get(dataMembersName)?.value)
+    // A request that will be refused must have no effect.
+    if (typeof withDataMember(known, request, coreUrls) !== 'string') await this.beforeGrowth()
     await this.#change((list) => {
       const changed = withDataMember(list, request, coreUrls)
       if (typeof changed === 'string') throw new QuorateError('handshake-refused', changed)

@@ -17,6 +17,7 @@ export const rpcKinds = {
   redisCall: 13,
   subscriptions: 14,
   redisAdmin: 20,
+  redisMode: 21,
 } as const
 export type RpcKind = (typeof rpcKinds)[keyof typeof rpcKinds]
 

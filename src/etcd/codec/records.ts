@@ -386,22 +386,28 @@ export function writeReadBackupResponse(to: MessageWriter, message: ReadBackupRe
   to.byteString(0xa, message.batches)
 }
 
-/** RedisBackupRequest {  } */
-export type RedisBackupRequest = object
+/** RedisBackupRequest { acceptsImage bool=1 } */
+export interface RedisBackupRequest {
+  readonly acceptsImage: boolean
+}
 
 export function decodeRedisBackupRequest(bytes: Uint8Array): RedisBackupRequest {
   return readRedisBackupRequest(new MessageReader(bytes))
 }
-const fieldsOfRedisBackupRequest: readonly number[] = []
+const fieldsOfRedisBackupRequest: readonly number[] = [1]
 export function readRedisBackupRequest(reader: MessageReader): RedisBackupRequest {
+  let acceptsImage: boolean = false
   while (reader.position < reader.end) {
     const tag = reader.tag()
     switch (tag) {
+      case 0x8:
+        acceptsImage = reader.bool()
+        break
       default:
         reader.skip(tag, fieldsOfRedisBackupRequest)
     }
   }
-  return {}
+  return { acceptsImage }
 }
 
 export function encodeRedisBackupRequest(message: RedisBackupRequest): Uint8Array {
@@ -409,21 +415,25 @@ export function encodeRedisBackupRequest(message: RedisBackupRequest): Uint8Arra
   writeRedisBackupRequest(writer, message)
   return writer.finish()
 }
-export function writeRedisBackupRequest(_to: MessageWriter, _message: RedisBackupRequest): void {}
+export function writeRedisBackupRequest(to: MessageWriter, message: RedisBackupRequest): void {
+  to.bool(0x8, message.acceptsImage)
+}
 
-/** RedisBackupResponse { updates bytes=1, summary string=2 } */
+/** RedisBackupResponse { updates bytes=1, summary string=2, image bytes=3 } */
 export interface RedisBackupResponse {
   readonly updates: Uint8Array
   readonly summary: string
+  readonly image: Uint8Array
 }
 
 export function decodeRedisBackupResponse(bytes: Uint8Array): RedisBackupResponse {
   return readRedisBackupResponse(new MessageReader(bytes))
 }
-const fieldsOfRedisBackupResponse: readonly number[] = [1, 2]
+const fieldsOfRedisBackupResponse: readonly number[] = [1, 2, 3]
 export function readRedisBackupResponse(reader: MessageReader): RedisBackupResponse {
   let updates: Uint8Array = emptyBytes
   let summary: string = ''
+  let image: Uint8Array = emptyBytes
   while (reader.position < reader.end) {
     const tag = reader.tag()
     switch (tag) {
@@ -433,11 +443,14 @@ export function readRedisBackupResponse(reader: MessageReader): RedisBackupRespo
       case 0x12:
         summary = reader.text()
         break
+      case 0x1a:
+        image = reader.byteString()
+        break
       default:
         reader.skip(tag, fieldsOfRedisBackupResponse)
     }
   }
-  return { updates, summary }
+  return { updates, summary, image }
 }
 
 export function encodeRedisBackupResponse(message: RedisBackupResponse): Uint8Array {
@@ -446,6 +459,7 @@ export function encodeRedisBackupResponse(message: RedisBackupResponse): Uint8Ar
   return writer.finish()
 }
 export function writeRedisBackupResponse(to: MessageWriter, message: RedisBackupResponse): void {
+  to.byteString(0x1a, message.image)
   to.text(0x12, message.summary)
   to.byteString(0xa, message.updates)
 }

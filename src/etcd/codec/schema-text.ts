@@ -190,8 +190,9 @@ message ReadBackupRequest
 message ReadBackupResponse
   bytes batches 1; int64 start 2; bool complete 3
 message RedisBackupRequest
+  bool accepts_image 1
 message RedisBackupResponse
-  bytes updates 1; string summary 2
+  bytes updates 1; string summary 2; bytes image 3
 message MembersViewRequest
 message MembersViewResponse
   ResponseHeader header 1; uint64 coordinator 2; repeated MemberView members 3

@@ -58,7 +58,13 @@
 
 export { leaseTtlSecondsMax } from './applier.ts'
 export { additionName, currentAccessVersion } from './catalog.ts'
-export { commandVersion, decodeCommand, encodeCommand, transactionDepthMax } from './command-codec.ts'
+export {
+  clusterVersionMax,
+  commandVersion,
+  decodeCommand,
+  encodeCommand,
+  transactionDepthMax,
+} from './command-codec.ts'
 export type {
   Applied,
   Command,

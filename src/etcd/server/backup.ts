@@ -91,11 +91,11 @@ async function read(node: EtcdNode, request: Uint8Array, responses: ResponseStre
 }
 
 async function sendRedis(node: EtcdNode, request: Uint8Array, responses: ResponseStream): Promise<void> {
-  decodeRedisBackupRequest(request)
+  const { acceptsImage } = decodeRedisBackupRequest(request)
   await requireRoot(node, responses.call)
   if (node.redisBackup === undefined) throw new QuorateError('unimplemented', 'this member has no Redis data')
   const checkRoot = rootCheck(node, responses.call)
-  for await (const part of node.redisBackup()) {
+  for await (const part of node.redisBackup(acceptsImage)) {
     if (responses.isClosed) return
     checkRoot()
     await responses.send(encodeRedisBackupResponse(part))

@@ -31,6 +31,7 @@ export function clusterService(node: EtcdNode): [string, GrpcMethod][] {
       unary(node, writeRules, async (bytes, call) => {
         const { peerUrls, isLearner } = decodeMemberAddRequest(bytes)
         checkPeerUrls(peerUrls)
+        await node.beforeGrowth?.()
         const { added, members } = await group.addMember(peerUrls, isLearner, longWaitOptions(node, call))
         const header = headerAt(node, 0)
         return encodeMemberAddResponse({ header, member: memberOf(added), members: membersOf(members) })

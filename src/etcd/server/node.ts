@@ -26,7 +26,9 @@ export interface EtcdNode {
   /** Default: the member has no topics. */
   readonly topicBackups?: TopicBackupSource
   /** The Redis data of the cluster in parts. The last one has the summary. Default: the member has none. */
-  readonly redisBackup?: () => AsyncIterable<{ readonly updates: Uint8Array; readonly summary: string }>
+  readonly redisBackup?: (
+    acceptsImage: boolean,
+  ) => AsyncIterable<{ readonly updates: Uint8Array; readonly image: Uint8Array; readonly summary: string }>
   /**
    * Returns durable entries of [first, end): at least one, then as many as fit into `bytesMax`. Errors: `log-released`,
    * `log-index-out-of-range`, `data-damaged`. Default: the member does not show its log.
@@ -34,6 +36,8 @@ export interface EtcdNode {
   readonly readLog?: (first: number, end: number, bytesMax: number) => Promise<readonly LoggedEntry[]>
   /** How this member sees all others. Default: it does not watch them. */
   readonly viewMembers?: () => MembersView
+  /** Resolves when a member may be added, because that takes nothing from Redis clients. Error: `cluster-unhealthy`. */
+  readonly beforeGrowth?: () => Promise<void>
   /** Resolves when a member may be removed, because others have its data of Redis clients. Error: `cluster-unhealthy`. */
   readonly drain?: (id: NodeId) => Promise<void>
   /** The members without a vote and without the log. Default: the cluster has none. */

@@ -1,7 +1,8 @@
 import type { Logger, Time } from '../../base/io/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
 import { type RpcKind, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import type { Backend, RedisServer, StoreFactory } from '../../redis/server/index.ts'
+import type { Backend, Executor, RedisServer, Store, StoreFactory } from '../../redis/server/index.ts'
 import { AntiEntropy, type Members } from '../anti-entropy/index.ts'
 import { BackupSource } from '../backup/index.ts'
 import { CasRequests, InexactUses, PaxosNode } from '../cas/index.ts'
@@ -24,6 +25,7 @@ import {
   type LocalStoreOptions,
   type Quorums,
 } from '../store/index.ts'
+import { WriteFence } from './write-fence.ts'
 
 /** How far the clocks of two nodes may differ. Others can take a lock so long after its expiry. */
 const clockErrorMsMax = 500
@@ -51,6 +53,10 @@ export interface RedisDataOptions extends Pick<LocalStoreOptions, 'node' | 'hasJ
   readonly isCutOff?: (() => boolean) | undefined
   /** Some nodes run a build without Redis data, so a new node cannot wait for theirs. Default: none. */
   readonly hasOldMembers?: () => boolean
+  /** It opens with its `WriteFence` closed. Default: false. */
+  readonly isFrozen?: boolean
+  /** Puts another store in front of those of a client. */
+  readonly inFront?: (store: Store, executor: Executor) => Store
   /** It serves the data when that is open. */
   readonly server: RedisServer
   readonly time: Time
@@ -64,6 +70,7 @@ export interface RedisData {
   readonly store: LocalStore
   readonly antiEntropy: AntiEntropy
   readonly paxos: PaxosNode
+  readonly fence: WriteFence
   /** This node is new and has not copied the data yet. Its clients get `LOADING`. */
   isLoading(): boolean
   /** For operators, with the next steps. */
@@ -72,6 +79,8 @@ export interface RedisData {
   warnings(): readonly string[]
   /** Handles an RPC of one of `redisRpcKinds`. Its errors are QuorateErrors. */
   handle(bytes: Uint8Array): Promise<Uint8Array>
+  /** After a conversion: ends the replication for good, and drops the data. Resolves with whether this call has dropped any. */
+  retire(): Promise<boolean>
   stop(): void
 }
 
@@ -85,15 +94,15 @@ export const redisRpcKinds: readonly RpcKind[] = [
 
 /** Errors: those of `LocalStore.open`. */
 export async function openRedisData(options: RedisDataOptions): Promise<RedisData> {
-  const { copies, members, server, clockErrorMs: errorMs = 0 } = options
+  const { copies, members, server, clockErrorMs: errorMs = 0, inFront = (first) => first } = options
   const memberCount = (): number => members.list().ids.length
   const store = await LocalStore.open({
     ...options,
     hasOthers: memberCount() > 1,
     leadMsMax: errorMs > 0 ? leadMsMax(errorMs) : undefined,
   })
-  const fence = new ClockFence({ ...options, store, errorMs })
-  const clockRefusal = (): Reply | undefined => fence.refusal()
+  const clock = new ClockFence({ ...options, store, errorMs })
+  const clockRefusal = (): Reply | undefined => clock.refusal()
   const storage = errorMs > 0 ? withCommitWait(store, new CommitWait({ ...options, store, errorMs })) : store
   const settled = async (): Promise<void> => {
     if (!storage.isDurable) await new Promise<void>((resolve) => storage.whenDurable(resolve))
@@ -116,7 +125,9 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     clockErrorMsMax,
     timeoutMs: paxosMsMax,
   })
-  const isLoading = (): boolean => !paxos.hasData && options.hasOldMembers?.() !== true
+  const fence = new WriteFence({ ...options, store, paxos })
+  let isRetired = false
+  const isLoading = (): boolean => !isRetired && !paxos.hasData && options.hasOldMembers?.() !== true
   const backups = new BackupSource({ ...options, self: members.self, store, antiEntropy, isLoading })
   const parts = { ...options, store, antiEntropy, paxos }
   const drain = new Drain(parts)
@@ -126,7 +137,7 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
       has: (id) => id === members.self || options.liveness.isReachable(id) !== false,
     })
   const cas = new CasRequests({
-    paxos,
+    paxos: fence,
     data: store.data,
     acceptors: store.acceptors,
     memberCount,
@@ -157,37 +168,46 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
   }
   server.admin.measure('alwaysWritable', store.measured)
   server.open(
-    backendOf({ store, antiEntropy, isLoading }, { ...options, storage, clockRefusal }),
-    (executor) => new Router(routing, executor, coordinate(executor)),
+    backendOf({ store, antiEntropy, fence, isLoading }, { ...options, storage, clockRefusal }),
+    (executor) => inFront(new Router(routing, executor, coordinate(executor)), executor),
   )
   const handlePlacement = async (bytes: Uint8Array): Promise<Uint8Array> => {
     const request = readRequest(bytes)
     if (request === 'status') return writeStatus(await placer.status())
-    return writeDrainResponse(request === 'leave' && (await drain.run()))
+    return writeDrainResponse(request === 'leave' && (isRetired || (await drain.run())))
+  }
+  const stop = (): void => {
+    for (const part of [backups, placer, antiEntropy, paxos, clock]) part.stop()
   }
   return {
     store,
     antiEntropy,
     paxos,
+    fence,
     isLoading,
-    problems: () => [...antiEntropy.problems, ...paxos.problems, ...placer.problems, ...fence.problems],
+    problems: () => [...antiEntropy.problems, ...paxos.problems, ...placer.problems, ...clock.problems],
     warnings: () => inexactUses.warnings,
     handle: (bytes) => {
       const [, kind] = bytes
-      if (isClockRequest(bytes)) return Promise.resolve(fence.handle())
+      if (isClockRequest(bytes)) return Promise.resolve(clock.handle())
       if (kind === rpcKinds.placement) return handlePlacement(bytes)
+      if (isRetired) return Promise.reject(new QuorateError('conflict', 'Redis database 0 is consistent now'))
       if (kind === rpcKinds.forwardedBatch) return forwarder.handle(bytes)
       if (kind === rpcKinds.redisBackup) return backups.handle(bytes)
       return kind === rpcKinds.paxos ? paxos.handle(bytes) : antiEntropy.handle(bytes)
     },
-    stop: () => {
-      for (const part of [backups, placer, antiEntropy, paxos, fence]) part.stop()
+    retire: async () => {
+      if (isRetired) return false
+      isRetired = true
+      stop()
+      return await fence.dropAll()
     },
+    stop,
   }
 }
 
 function backendOf(
-  { store, antiEntropy, isLoading }: Pick<RedisData, 'store' | 'antiEntropy' | 'isLoading'>,
+  { store, antiEntropy, fence, isLoading }: Pick<RedisData, 'store' | 'antiEntropy' | 'fence' | 'isLoading'>,
   {
     storage,
     clockRefusal,
@@ -203,7 +223,9 @@ function backendOf(
       start: (request) => {
         if (isLoading()) return loading
         if (isCutOff()) return cutOff
-        return (request.command.access === 'write' ? clockRefusal() : undefined) ?? store.start(request)
+        const refusal =
+          fence.refusalOf(request) ?? (request.command.access === 'write' ? clockRefusal() : undefined)
+        return refusal ?? store.start(request)
       },
       atOnce: (run) => store.atOnce(run),
     },

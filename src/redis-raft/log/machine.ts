@@ -39,6 +39,15 @@ export interface LogListener {
   applied(timeMs: number): void
 }
 
+interface SnapshotHead {
+  readonly index: number
+  readonly term: number
+  readonly sequence: number
+  readonly unitCount: number
+  readonly timeMs: number
+  readonly digest: number
+}
+
 const snapshotVersion = 1
 const chunkKinds = { head: 1, effects: 2, part: 3, end: 4 } as const
 
@@ -65,6 +74,8 @@ export class RedisMachine implements StateMachine<void> {
   /** Rises whenever the log changes the dataset. A read that has paused must not go on then. */
   changeCount = 0
   speculation: Speculation | undefined
+  /** Each gets the parts of every commit unit when it is applied. They are valid only during the call. */
+  readonly followers: Set<(parts: readonly Uint8Array[]) => void> = new Set()
   readonly #dataset: Dataset
   readonly #listener: LogListener
   /** Of the commit unit that is incomplete. */
@@ -158,6 +169,7 @@ export class RedisMachine implements StateMachine<void> {
     this.timeMs = head.timeMs
     const checksum = this.isExact ? this.#dataset.checksum : head.checksum
     this.digest = (Math.imul(this.digest, 31) + checksum) >>> 0
+    for (const follower of this.followers) follower(parts)
     speculation?.committed()
     this.#listener.applied(head.timeMs)
   }
@@ -173,10 +185,18 @@ export class RedisMachine implements StateMachine<void> {
   }
 
   openSnapshot(): SnapshotSource {
-    const { appliedIndex, appliedTerm } = this
+    const { appliedIndex, appliedTerm, sequence, timeMs, digest } = this
     const rollBackCount = this.#rollBackCount
     let exactFrom = Number.POSITIVE_INFINITY
-    const chunks = snapshotChunks(this.#snapshotHead(), [...this.#parts], this.#dataset, () => {
+    const head = {
+      index: appliedIndex,
+      term: appliedTerm,
+      sequence,
+      unitCount: this.#unitCount,
+      timeMs,
+      digest,
+    }
+    const chunks = snapshotChunks(head, [...this.#parts], this.#dataset.snapshot(), () => {
       const uncommitted = this.speculation?.unitCount ?? Number(this.#isApplying)
       exactFrom = Math.max(this.#exactFrom, this.#unitCount + uncommitted)
       return exactFrom
@@ -198,19 +218,6 @@ export class RedisMachine implements StateMachine<void> {
       },
       done: () => undefined,
     }
-  }
-
-  #snapshotHead(): Uint8Array {
-    const head = new ByteWriter(64)
-    head.u8(chunkKinds.head)
-    head.u8(snapshotVersion)
-    head.u53(this.appliedIndex)
-    head.u53(this.appliedTerm)
-    head.varint(this.sequence)
-    head.u53(this.#unitCount)
-    head.u53(this.timeMs)
-    head.u32(this.digest)
-    return head.view()
   }
 
   beginRestore(): SnapshotSink {
@@ -249,15 +256,37 @@ export class RedisMachine implements StateMachine<void> {
   }
 }
 
+/** The first snapshot of a new cluster, from the chunks of an image. */
+export function restoredSnapshot(
+  position: Pick<SnapshotHead, 'index' | 'term'>,
+  image: Iterable<Uint8Array>,
+): Iterable<Uint8Array> {
+  return snapshotChunks({ ...position, sequence: 0, unitCount: 0, timeMs: 0, digest: 0 }, [], image, () => 0)
+}
+
+/** The effects in a chunk of a snapshot, if it has any. */
+export function effectsIn(chunk: Uint8Array): Uint8Array | undefined {
+  return chunk[0] === chunkKinds.effects ? chunk.subarray(1) : undefined
+}
+
 function* snapshotChunks(
-  head: Uint8Array,
+  { index, term, sequence, unitCount, timeMs, digest }: SnapshotHead,
   parts: readonly Uint8Array[],
-  dataset: Dataset,
+  data: Iterable<Uint8Array>,
   exactFrom: () => number,
 ): Generator<Uint8Array, undefined, void> {
-  yield head
+  const head = new ByteWriter(64)
+  head.u8(chunkKinds.head)
+  head.u8(snapshotVersion)
+  head.u53(index)
+  head.u53(term)
+  head.varint(sequence)
+  head.u53(unitCount)
+  head.u53(timeMs)
+  head.u32(digest)
+  yield head.view()
   for (const part of parts) yield concatBytes([Uint8Array.of(chunkKinds.part), part])
-  for (const effects of dataset.snapshot()) yield concatBytes([Uint8Array.of(chunkKinds.effects), effects])
+  for (const effects of data) yield concatBytes([Uint8Array.of(chunkKinds.effects), effects])
   const end = new ByteWriter(16)
   end.u8(chunkKinds.end)
   end.u53(exactFrom())

@@ -21,6 +21,7 @@ import { Forwarder } from './forwarder.ts'
 import { createGroup, firstVoters, groupEntryName, redisGroupNumber } from './group-entry.ts'
 import { Leadership } from './leadership.ts'
 import { readMessage, writeStatus, writeTarget } from './messages.ts'
+import { readImage } from './read-image.ts'
 import { Replica } from './replica.ts'
 
 interface ConsistentRedisOptions {
@@ -164,6 +165,14 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
       for (const reply of await store.execute(batches.slice(replies.length), 'structured'))
         replies.push(reply)
     return replies
+  }
+
+  /** The data at one committed moment: see `readImage`. Errors: its own, and `no-leader` without a replica on this node. */
+  async *image(): AsyncGenerator<Uint8Array, void, void> {
+    await this.start()
+    if (this.#running === undefined)
+      throw new QuorateError('no-leader', 'this node has no replica of the consistent Redis databases')
+    yield* readImage(this.#running, this.time)
   }
 
   leadership(): Leadership | undefined {

@@ -1,21 +1,21 @@
-import { ByteReader, ByteWriter, type NodeId, QuorateError } from '../../base/util/index.ts'
+import { formatId, type NodeId, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
-import { readList, writeList } from '../../redis/codec/index.ts'
 
-/** The catalog entry that makes every member start the group. Shape: `u8 version | list of u64 first voters`. */
+/** The catalog entry that makes every member start the group. It is JSON, with the ids of the first `voters` in hex. */
 export const groupEntryName = 'redis/group'
 /** Above the groups of topics, and below the local ones. */
 export const redisGroupNumber = 0x4000_0000
-const version = 1
 
-/** Undefined until a client has used a consistent database. Errors: `format-unsupported`. */
+/** Undefined until a client has used a consistent database. */
 export function firstVoters(catalog: Catalog): readonly NodeId[] | undefined {
   const entry = catalog.get(groupEntryName)
   if (entry === undefined) return undefined
-  const reader = new ByteReader(entry.value)
-  if (reader.u8() !== version)
-    throw new QuorateError('format-unsupported', 'the Redis group needs a newer build')
-  return readList(reader, () => reader.u64())
+  const { voters }: { readonly voters: readonly string[] } = JSON.parse(utf8Decode(entry.value) ?? '')
+  return voters.map((id) => BigInt(`0x${id}`))
+}
+
+export function encodeGroupEntry(voters: readonly NodeId[]): Uint8Array {
+  return utf8Encode(JSON.stringify({ voters: voters.map(formatId) }))
 }
 
 /** Does nothing if the group exists. Errors: those of `Catalog.update`. */
@@ -25,10 +25,7 @@ export function createGroup(
   timeoutMs: number,
 ): Promise<void> {
   return catalog.update(timeoutMs, () => {
-    if (catalog.get(groupEntryName) !== undefined) return { changes: [], value: undefined }
-    const writer = new ByteWriter()
-    writer.u8(version)
-    writeList(writer, voters(), (id) => writer.u64(id))
-    return { changes: [{ name: groupEntryName, value: writer.view(), expected: 0 }], value: undefined }
+    const change = { name: groupEntryName, value: encodeGroupEntry(voters()), expected: 0 }
+    return { changes: catalog.get(groupEntryName) === undefined ? [change] : [], value: undefined }
   })
 }

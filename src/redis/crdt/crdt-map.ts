@@ -121,6 +121,11 @@ export class CrdtMap {
     return this.#packed.size === 0 && !this.#slots.some((slot) => (slot?.keys?.size ?? 0) > 0)
   }
 
+  /** The types of the keys that are not packed. All collections are among them. */
+  *collectionTypes(): Iterable<CrdtKey['type']> {
+    for (const slot of this.#slots) for (const crdtKey of slot?.keys?.values() ?? []) yield crdtKey.type
+  }
+
   /** `isSuccessor`: the update was derived from the current state, and so simply replaces it. */
   merge(update: Update, isSuccessor = false): RegisterChange {
     const { key, part, field } = update

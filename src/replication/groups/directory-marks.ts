@@ -6,6 +6,7 @@ import type { Disk } from '../../base/io/index.ts'
  *   send the state. `state-lost-N` is the same for group N.
  * - `store-closed`: the store was closed in order and not opened since. Without this mark, a start verifies the store.
  * - `new-cluster-forced`: `--force-new-cluster` took effect. The flag is ignored until a start without it removes the mark.
+ * - `redis-fenced`: Redis database 0 may have become consistent, so this node must not serve it as always writable.
  * - `restoring`: a backup is being restored into this directory. No member starts from it.
  *
  * Format: docs/internals/formats/directory.md.
@@ -15,6 +16,7 @@ export type DirectoryMark =
   | `state-lost-${number}`
   | 'store-closed'
   | 'new-cluster-forced'
+  | 'redis-fenced'
   | 'restoring'
 
 export function hasMark(disk: Disk, directory: string, mark: DirectoryMark): Promise<boolean> {

@@ -55,6 +55,7 @@ export type {
   Proposed,
   RpcOptions,
 } from './contract.ts'
+export { clearMark, hasMark, setMark } from './directory-marks.ts'
 export { groupProblems } from './group-status.ts'
 export { type LoggedEntry, loggedEntry } from './logged-entry.ts'
 export { decodeMemberList } from './members.ts'

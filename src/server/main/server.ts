@@ -5,7 +5,6 @@ import { createClientHandler } from '../../etcd/gateway/index.ts'
 import type { Applied, ConsistentCore, WriteCommand } from '../../etcd/mvcc/index.ts'
 import { costOf, type TransactRecords } from '../../etcd/server/index.ts'
 import type { TopicBroker } from '../../kafka/broker/index.ts'
-import type { LocalReply } from '../../redis-leaderless/service/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { createDiskGauge, createMemoryGauge, fittingSegmentBytes, MeasuredBudget } from '../budget/index.ts'
 import type { ServerConfig } from '../config/index.ts'
@@ -18,6 +17,7 @@ import {
   listenHttp,
   ServerMonitor,
 } from '../monitor/index.ts'
+import type { LocalReply } from '../redis/index.ts'
 import { createTlsServer } from '../tls/index.ts'
 import { Parts, WiredNode } from '../wiring/index.ts'
 import { createClientServer, listenForClients } from './client-server.ts'

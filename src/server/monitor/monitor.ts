@@ -12,7 +12,7 @@ import { metricText, withoutNames } from './metric-text.ts'
 import { metricsText } from './metrics.ts'
 import { OperationCounts } from './operation-counts.ts'
 import { ProbeCounts } from './probes.ts'
-import { redisFamilies } from './redis-metrics.ts'
+import { keyCountsOf, redisFamilies } from './redis-metrics.ts'
 import type { ServerStatus } from './status.ts'
 import type { StatusSource } from './status-http.ts'
 import { TopicMeasures } from './topic-measures.ts'
@@ -51,6 +51,7 @@ export class ServerMonitor implements StatusSource {
     const { config, platform, node, core, backend, cluster } = wired
     const redis = wired.served?.redis.clients
     const { rss, heapUsed } = process.memoryUsage()
+    const databases = wired.redis?.status()
     const own = node.group.status()
     // A data member leads a private group 0, which means nothing to the cluster.
     const group = wired.isDataMember ? { ...own, role: 'follower' as const, isLearner: true } : own
@@ -59,15 +60,18 @@ export class ServerMonitor implements StatusSource {
       clusterId: node.group.clusterId,
       memberId: node.group.nodeId,
       version: etcdVersion,
-      group: { ...group, problems: [...group.problems, ...wired.dataProblems()] },
+      group: { ...group, problems: [...group.problems, ...(wired.redis?.problems ?? [])] },
       alarms: this.health.alarms.list(),
       failedProposals: wired.failedProposals,
       log: node.log.gauges,
       store: { ...backend.sizeBytes(), quota: wired.quota.bytes },
       core: { revision: core.revision, compactRevision: core.compactRevision, ...core.counts },
       topics: this.#topics.counts(),
-      ...(redis && { redis: { connections: redis.counts.connections, keys: redis.keyCount() } }),
-      warnings: wired.dataWarnings(),
+      ...(redis && {
+        redis: { connections: redis.counts.connections, keys: keyCountsOf(redis, databases)[0] ?? 0 },
+      }),
+      ...(databases && { redisDatabases: databases }),
+      warnings: wired.redis?.warnings ?? [],
       loopLagMs: this.#lag.read(),
       memory: { residentBytes: rss, heapUsedBytes: heapUsed },
       budget: this.#parts.budget.status(),
@@ -85,11 +89,11 @@ export class ServerMonitor implements StatusSource {
       ...topicFamilies(await this.#topics.read()),
       ...webhookFamilies(webhooks?.counts ?? new Map()),
     ]
-    const ofRedis = redis?.clients === undefined ? '' : metricText(redisFamilies(redis.clients))
     const ofTopics = metricText(
       wired.access.control.isEnabled && !isForOperators ? withoutNames(families) : families,
     )
     const status = this.status()
+    const ofRedis = metricText(redisFamilies(redis?.clients, status.redisDatabases))
     const keys = this.keyCount()
     const operations = this.#operations
     const members = wired.node.group.members().map(({ id }) => id)

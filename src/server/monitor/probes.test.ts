@@ -52,7 +52,7 @@ test('/readyz has a check for each reason to reject requests of clients', async 
     return lines.filter((line) => line.startsWith('[-]')).join(', ')
   }
   assert.equal(
-    await failed({ ...member(), isRedisLoading: () => true }),
+    await failed({ ...member(), checkRedisData: () => 'this new member is copying the Redis data' }),
     '[-]redis_data failed: this new member is copying the Redis data',
   )
   assert.equal(await failed(member({ isLearner: true })), '[-]non_learner failed: not supported for learner')

@@ -20,8 +20,7 @@ const checks: Readonly<Record<ProbeType, Readonly<Record<string, Check>>>> = {
     non_learner: (_, { isLearner }) => (isLearner ? 'not supported for learner' : undefined),
     // etcd has no such check: there a full disk stops the writes of all members.
     disk: (_, { diskProblem }) => diskProblem,
-    redis_data: (member) =>
-      member.isRedisLoading?.() ? 'this new member is copying the Redis data' : undefined,
+    redis_data: (member) => member.checkRedisData?.(),
   },
 }
 

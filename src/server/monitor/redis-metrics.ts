@@ -1,19 +1,60 @@
+import { noNode } from '../../base/util/index.ts'
 import type { RedisServer } from '../../redis/server/index.ts'
+import type { DatabasesStatus } from '../redis/index.ts'
 import type { Family } from './metric-text.ts'
 
 /** The counters of this member's Redis server. */
-export type ServedClients = Pick<RedisServer, 'counts' | 'keyCount'>
+type ServedClients = Pick<RedisServer, 'counts' | 'keyCount'>
+
+/** `clients` is undefined if this member serves none, and `databases` while it starts. */
+export function redisFamilies(
+  clients: ServedClients | undefined,
+  databases: DatabasesStatus | undefined,
+): readonly Family[] {
+  return [
+    ...(clients ? clientFamilies(clients, databases) : []),
+    ...(databases ? modeFamilies(databases) : []),
+  ]
+}
+
+/** The keys on this member, by database. */
+export function keyCountsOf(
+  clients: ServedClients,
+  databases: DatabasesStatus | undefined,
+): readonly number[] {
+  const [first = 0, ...others] = databases?.group?.keys ?? []
+  return [databases?.mode === 'consistent' ? first : clients.keyCount(), ...others]
+}
+
+function modeFamilies({ mode, group, forwardedCalls }: DatabasesStatus): readonly Family[] {
+  const family = (name: string, help: string, value: number | boolean): Family => ({
+    name: `quorate_redis_${name}`,
+    help,
+    type: name.endsWith('_total') ? 'counter' : 'gauge',
+    samples: [{ labels: {}, value: Number(value) }],
+  })
+  const ofGroup = group && [
+    family('has_leader', 'Whether the consistent databases have a leader.', group.leader !== noNode),
+    family('is_leader', 'Whether this member is that leader.', group.role === 'leader'),
+    family('dataset_bytes', 'An estimate of the memory of the consistent databases.', group.bytes),
+  ]
+  return [
+    family('is_consistent', 'Whether Redis database 0 is consistent.', mode === 'consistent'),
+    family('forwarded_calls_total', 'Pipelines that were sent to the leader.', forwardedCalls),
+    ...(ofGroup ?? []),
+  ]
+}
 
 /** The names are those of `redis_exporter`, so that its dashboards work. */
-export function redisFamilies(clients: ServedClients): readonly Family[] {
+function clientFamilies(clients: ServedClients, databases: DatabasesStatus | undefined): readonly Family[] {
   const { counts } = clients
   const family =
     (type: Family['type']) =>
-    (name: string, help: string, value: number, labels = {}): Family => ({
+    (name: string, help: string, value: number): Family => ({
       name: `redis_${name}`,
       help,
       type,
-      samples: [{ labels, value }],
+      samples: [{ labels: {}, value }],
     })
   const [gauge, counter] = [family('gauge'), family('counter')]
   return [
@@ -29,6 +70,11 @@ export function redisFamilies(clients: ServedClients): readonly Family[] {
     counter('total_error_replies', 'Errors in answers to Redis clients.', counts.errors),
     counter('net_input_bytes_total', 'Bytes from Redis clients.', counts.bytesReceived),
     counter('net_output_bytes_total', 'Bytes to Redis clients.', counts.bytesSent),
-    gauge('db_keys', 'Keys of Redis clients.', clients.keyCount(), { db: 'db0' }),
+    {
+      ...gauge('db_keys', 'Keys of Redis clients.', 0),
+      samples: keyCountsOf(clients, databases).flatMap((value, number) =>
+        value === 0 && number > 0 ? [] : { labels: { db: `db${number}` }, value },
+      ),
+    },
   ]
 }

@@ -2,6 +2,7 @@ import type { Alarm, MembersView } from '../../etcd/server/index.ts'
 import type { GroupStatus } from '../../replication/groups/index.ts'
 import type { LogGauges } from '../../replication/wal/index.ts'
 import type { BudgetStatus } from '../budget/index.ts'
+import type { DatabasesStatus } from '../redis/index.ts'
 import type { LoopLag } from './loop-lag.ts'
 import type { TopicCounts } from './topic-measures.ts'
 
@@ -31,6 +32,8 @@ export interface ServerStatus {
   readonly topics: TopicCounts
   /** Undefined if this member serves no Redis clients. */
   readonly redis?: { readonly connections: number; readonly keys: number }
+  /** Undefined while the member starts. */
+  readonly redisDatabases?: DatabasesStatus
   /** What clients do that may not give what they expect, with the remedy. It does not affect the health of the member. */
   readonly warnings: readonly string[]
   /** Event loop lag in milliseconds over the last 30 to 60 seconds. */

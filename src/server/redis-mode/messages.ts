@@ -8,9 +8,10 @@ import type { ModeRecord, RedisMode } from './record.ts'
  * - `freeze`: the replica refuses the writes that are still on their way, and finishes those that have begun.
  * - `settle`: the replica commits the Paxos proposals that it has only accepted. The data is copied after this round.
  * - `seal`: reads wait too. They would be stale once another node has seen the flip.
- * - `convert` asks for an attempt, and `read` asks a core node for a linearizable read of the record.
+ * - `convert` asks a core node for an attempt. It passes that on to the leader as `attempt`.
+ * - `read` asks a core node for a linearizable read of the record.
  */
-const requests = ['survey', 'pause', 'freeze', 'settle', 'seal', 'convert', 'read'] as const
+const requests = ['survey', 'pause', 'freeze', 'settle', 'seal', 'convert', 'attempt', 'read'] as const
 export type ModeRequest = (typeof requests)[number]
 
 export interface ModeResponse {
@@ -19,7 +20,7 @@ export interface ModeResponse {
   readonly isLoading?: boolean
   /** To `settle`: the replica has no data. */
   readonly isEmpty?: boolean
-  /** To `convert`: what the conversion does or waits for. */
+  /** To `convert` and `attempt`: what the conversion does or waits for. */
   readonly progress?: string
   /** To `read`. */
   readonly record?: ModeRecord

@@ -14,9 +14,9 @@ interface StartFacts {
   readonly hasJoined: boolean
 }
 
-/** Failed attempts pause the writes for at most a tenth of the time. */
-const retryFactor = 10
-const [retryMsMin, retryMsMax] = [200, 30 * 60_000]
+/** Attempts that keep failing pause the writes for about a tenth of the time. */
+const retryFactorMax = 10
+const [retryMsMin, retryMsMax] = [1_000, 30 * 60_000]
 
 /** The local catalog does not count: after a start it can be behind, and the mode may have flipped meanwhile. */
 export function fenceAtStart({ flag, hasMark, isNew, hasJoined }: StartFacts): Fence {
@@ -68,7 +68,8 @@ export function convertsBeforeGrowth(
   return node.flag === 'consistent' || (node.flag === undefined && mode === undefined && node.usesQueues)
 }
 
-/** The time between a failed attempt that took `pausedMs` and the next one. */
-export function retryMsAfter(pausedMs: number): number {
-  return Math.min(Math.max(retryMsMin, retryFactor * pausedMs), retryMsMax)
+/** The time between a failed attempt that took `pausedMs` and the next one. `failureCount` includes it. */
+export function retryMsAfter(pausedMs: number, failureCount: number): number {
+  const factor = Math.min(3 * (failureCount - 1), retryFactorMax)
+  return Math.min(Math.max(retryMsMin, factor * pausedMs), retryMsMax)
 }

@@ -7,9 +7,10 @@ import type { BrokerSettings, KafkaServerOptions } from '../../kafka/server/inde
 import type { Hmac, IpNetwork } from '../../kafka/webhook-rules/index.ts'
 import type { EndpointClient } from '../../kafka/webhooks/index.ts'
 import type { SettingTexts } from '../../redis/admin/index.ts'
-import type { RedisCopies, RedisEnvironment } from '../../redis-leaderless/service/index.ts'
+import type { RedisCopies } from '../../redis-leaderless/service/index.ts'
 import type { GroupLimits, InitialMember, QuorateNode } from '../../replication/groups/index.ts'
 import type { StoreBackend } from '../../replication/tables/index.ts'
+import type { RedisEnvironment } from '../redis/index.ts'
 import type { RedisMode } from '../redis-mode/index.ts'
 
 /** The settings of group 0 and the peer connections. Optional ones have the defaults of `openNode`. */

@@ -9,7 +9,7 @@ import {
 } from '../../etcd/server/index.ts'
 import { encodeRows } from '../../kafka/backup/index.ts'
 import type { GrpcError, GrpcMethod, GrpcServices } from '../../net/grpc/index.ts'
-import { drain, redisBackup } from '../../redis-leaderless/service/index.ts'
+import { drain } from '../../redis-leaderless/service/index.ts'
 import { loggedEntry } from '../../replication/groups/index.ts'
 import type { WiredNode } from './node.ts'
 import { etcdVersion, storageVersion } from './version.ts'
@@ -32,6 +32,7 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
     group: node.group,
     viewMembers: () => membersViewOf(gossip, nodes),
     dataMembers: nodes,
+    beforeGrowth: () => wired.beforeGrowth(),
     drain: (id) => drain(rpc, id),
     core,
     time: platform.time,
@@ -47,7 +48,7 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
       },
       read: (partition, range) => backups.read(partition, range),
     },
-    redisBackup: () => redisBackup({ node, rpc, nodes }, platform),
+    redisBackup: (acceptsImage) => wired.backUpRedis(acceptsImage),
     readLog: async (first, end, bytesMax) =>
       (await node.log.read(0, first, end, bytesMax)).entries.map(loggedEntry),
     maintenance: {

@@ -4,6 +4,7 @@ import { type Applied, type ConsistentCore, plainRange } from '../../etcd/mvcc/i
 import { type Alarm, alarmsOfProblems, ClusterAlarms, toGrpcError } from '../../etcd/server/index.ts'
 import { HealthState } from '../../net/grpc/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
+import type { Databases } from '../redis/index.ts'
 import { type Condition, conditionOf } from './condition.ts'
 import type { StoreQuota } from './store-quota.ts'
 
@@ -19,8 +20,8 @@ const probeRange = { ...plainRange({ key: Uint8Array.of(0), rangeEnd: emptyBytes
 /** The input of the HTTP probes. A check returns undefined if it succeeds, else the reason of the failure. */
 export interface ProbedMember {
   condition(): Condition
-  /** The member is new, and replies to Redis clients with `LOADING`. */
-  isRedisLoading?(): boolean
+  /** Fails while a new member replies to Redis clients with `LOADING`, or a replica of consistent databases is behind. */
+  checkRedisData?(): string | undefined | Promise<string | undefined>
   /** Reads the local state. */
   checkSerializableRead(): string | undefined
   /** Reads after a quorum has confirmed that the local state is up to date. */
@@ -45,7 +46,10 @@ export class MemberHealth implements ProbedMember {
    */
   readonly grpc: HealthState = new HealthState()
   readonly alarms: ClusterAlarms
-  isRedisLoading: () => boolean = () => false
+  /** Undefined until the node serves. */
+  redis:
+    | { readonly databases: Pick<Databases, 'isLoading' | 'checkReplica'>; readonly hasClients: boolean }
+    | undefined
   readonly #options: MemberHealthOptions
   #isServing = false
   #timer: Timer | undefined
@@ -85,6 +89,13 @@ export class MemberHealth implements ProbedMember {
     } catch (error) {
       return toGrpcError(error, 'read').message
     }
+  }
+
+  checkRedisData(): string | undefined | Promise<string | undefined> {
+    const { databases, hasClients } = this.redis ?? {}
+    return hasClients && databases?.isLoading
+      ? 'this new member is copying the Redis data'
+      : databases?.checkReplica()
   }
 
   /** Concurrent calls share one read. */

@@ -1,15 +1,14 @@
-import { randomU32 } from '../../base/io/index.ts'
-import { isQuorateError, SeededRandom } from '../../base/util/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { AccessControl, verifierChanges } from '../../cluster/auth/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import { type Cluster, openCluster } from '../../cluster/nodes/index.ts'
 import { catalogOf, type NodeAccess, type TransactRecords } from '../../etcd/server/index.ts'
 import { TopicBroker } from '../../kafka/broker/index.ts'
-import { CatalogCluster, settingsName } from '../../redis/administration/index.ts'
-import type { RedisServer } from '../../redis/server/index.ts'
+import { settingsName } from '../../redis/administration/index.ts'
 import { placementName } from '../../redis-leaderless/rebalance/index.ts'
-import { serveRedis } from '../../redis-leaderless/service/index.ts'
-import { ConsistentRedis } from '../../redis-raft/service/index.ts'
+import { groupEntryName } from '../../redis-raft/service/index.ts'
+import { checkRedisMode, type Databases, type ServedRedis, serveRedis } from '../redis/index.ts'
+import { modeRecordName } from '../redis-mode/index.ts'
 import { compactAutomatically } from './auto-compaction.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
 import { type GroupZero, openGroupZero } from './group-zero.ts'
@@ -37,7 +36,7 @@ interface ServedProtocols {
   readonly kafka: ServedKafka
   /** Undefined without an address for Kafka clients. */
   readonly webhooks: ServedWebhooks | undefined
-  readonly redis: Awaited<ReturnType<typeof serveRedis>>
+  readonly redis: ServedRedis
 }
 
 /**
@@ -62,10 +61,7 @@ export class WiredNode implements GroupZero {
   /** Undefined until `serve` resolves. */
   served: ServedProtocols | undefined
   /** Undefined until `serve` has begun. */
-  consistentRedis: ConsistentRedis | undefined
-  /** Problems of the Redis data, for operators. */
-  dataProblems: () => readonly string[] = () => []
-  dataWarnings: () => readonly string[] = () => []
+  redis: Databases | undefined
   /** Commands of etcd clients that were not confirmed, since the start. */
   failedProposals = 0
   readonly #parts: Parts
@@ -97,9 +93,10 @@ export class WiredNode implements GroupZero {
         version: quorateVersion,
         splitRule: config.redisSplitRule,
         isDataMember: this.isDataMember,
-        copiedEntries: [placementName, settingsName],
+        copiedEntries: [placementName, settingsName, modeRecordName, groupEntryName],
       }),
     )
+    this.cluster.nodes.beforeGrowth = () => this.beforeGrowth()
     this.access = accessOf(catalog, platform)
     // Every member has all partitions, even one that serves no Kafka clients.
     this.broker = parts.add(
@@ -115,7 +112,7 @@ export class WiredNode implements GroupZero {
   /**
    * Resolves when the node is up to date and the cluster knows its data directory. From then on, the cluster notices if this node
    * loses an acknowledged write. After ten seconds without a leader it resolves anyway, and the node serves what it can.
-   * Errors: `stopped`; `no-leader` for a new data member.
+   * Errors: `stopped`; `no-leader` for a new data member; `flag-invalid` if `--redis-mode` contradicts the cluster.
    */
   async ready(): Promise<void> {
     const { time, logger } = this.platform
@@ -128,6 +125,7 @@ export class WiredNode implements GroupZero {
       logger.log('warn', 'serving-without-leader', { cause: error.message })
     }
     await this.cluster.ready()
+    checkRedisMode(this.config.redisMode, this.catalog)
   }
 
   /** Listens for Kafka and Redis clients, and starts webhooks and gossip. Errors: `address-in-use`, `address-invalid`. */
@@ -136,19 +134,18 @@ export class WiredNode implements GroupZero {
     const parts = this.#parts
     const topics = { broker, access: kafkaAccess(access, catalog, config, platform) }
     const kafka = parts.add(await serveKafka(config, platform, topics))
-    const { isDataMember } = this
-    const adminCluster = new CatalogCluster({ ...cluster, self: node.group.nodeId, catalog, isDataMember })
-    const environment = { ...platform.redis, adminCluster, settings: config.redisSettings ?? {} }
     const redis = parts.add(
-      await serveRedis(config, environment, {
-        ...cluster,
-        node,
-        catalog,
-        access,
-        monitor: this,
-        attach: (server) => this.#attachConsistent(server),
+      await serveRedis(config, platform.redis, {
+        ...{ ...cluster, node, catalog, access },
+        disk: platform.disk,
+        isDataMember: this.isDataMember,
+        partBytesMax: platform.overrides?.redisPartBytesMax,
+        created: (databases) => {
+          this.redis = databases
+        },
       }),
     )
+    health.redis = { databases: redis.databases, hasClients: redis.clients !== undefined }
     const webhooks = kafka.own && serveWebhooks(config, platform, { ...topics, own: kafka.own })
     if (webhooks !== undefined) parts.add(webhooks)
     this.served = { kafka, webhooks, redis }
@@ -159,21 +156,24 @@ export class WiredNode implements GroupZero {
     return this.served
   }
 
-  #attachConsistent(server: RedisServer): Promise<void> {
-    const { platform, node, catalog, cluster, isDataMember } = this
-    const random = new SeededRandom(randomU32(platform.entropy))
-    const consistent = this.#parts.add(
-      new ConsistentRedis({
-        ...{ ...platform.redis, ...cluster, node, catalog, server, isDataMember },
-        random: () => random.unit(),
-        partBytesMax: platform.overrides?.redisPartBytesMax,
-        hasDatabaseZero: () => false,
-      }),
-    )
-    this.consistentRedis = consistent
-    server.attach(consistent)
-    return consistent.start()
+  /**
+   * Resolves when a node may be added. Errors: `no-leader` before a single node serves, and those of `Databases.beforeGrowth`.
+   */
+  async beforeGrowth(): Promise<void> {
+    if (this.served !== undefined) return await this.served.redis.databases.beforeGrowth()
+    if (this.config.redisAddresses.length > 0 && this.cluster.nodes.list().ids.length === 1)
+      throw startingError()
   }
+
+  /** Errors: `no-leader` before the node serves, and those of `Databases.backUp`. */
+  backUpRedis(acceptsImage: boolean): ReturnType<Databases['backUp']> {
+    if (this.redis === undefined) throw startingError()
+    return this.redis.backUp(acceptsImage)
+  }
+}
+
+function startingError(): QuorateError {
+  return new QuorateError('no-leader', 'this member is still starting')
 }
 
 function accessOf(catalog: Catalog, platform: NodePlatform): NodeAccess {

@@ -7,7 +7,10 @@ import type { ServerSetup } from './server-interface.ts'
 const stores = new WeakMap<object, MachineStore>()
 
 /** Opens the state store of the server's data directory. */
-export function openStore({ data, seed, world }: ServerSetup, directory: string): Promise<MemoryBackend> {
+export function openStore(
+  { data, seed, world }: Pick<ServerSetup, 'data' | 'seed' | 'world'>,
+  directory: string,
+): Promise<MemoryBackend> {
   const store = stores.get(data) ?? new MachineStore(seed)
   stores.set(data, store)
   return store.open(world, directory)

@@ -137,7 +137,7 @@ class QuorateUnderSimulation implements SimulatedServer {
   }
 
   get redisRaft(): SimulatedServer['redisRaft'] {
-    return this.#wired.consistentRedis?.group?.raftView
+    return this.#wired.redis?.consistent.group?.raftView
   }
 
   status(): ReturnType<SimulatedServer['status']> {

@@ -1,0 +1,48 @@
+import { ByteReader, present } from '../../base/util/index.ts'
+import { CrdtKeyspace, type Keyspace } from '../../redis/commands/index.ts'
+import { CrdtMap, readUpdate, slotOf } from '../../redis/crdt/index.ts'
+
+/** Some whole slots. They are valid until the next ones are asked for. */
+export interface WholeSlots {
+  /** Only for reads. */
+  readonly keyspace: Keyspace
+  readonly slots: readonly number[]
+}
+
+/**
+ * Turns the pieces of scans into keys, and holds few slots at a time. No client may write during the scans: a change of a slot
+ * that a scan has passed is left out.
+ */
+export async function* wholeSlotsOf(
+  pieces: AsyncIterable<Uint8Array>,
+  nowMs: number,
+): AsyncGenerator<WholeSlots, void, void> {
+  const data = new CrdtMap()
+  const refuse = (): never => present<never>(undefined, 'the keys of a scan are only read')
+  const keyspace = new CrdtKeyspace(data, {
+    nowMs,
+    stringSizeMax: 0,
+    random: refuse,
+    nextWrite: refuse,
+    keep: refuse,
+  })
+  const passed = new Set<number>()
+  let current: number | undefined
+  for await (const piece of pieces) {
+    const slots: number[] = []
+    for (const reader = new ByteReader(piece); reader.remaining > 0; ) {
+      const update = readUpdate(reader)
+      const slot = slotOf(update.key)
+      if (passed.has(slot)) continue
+      if (current !== undefined && slot !== current) {
+        passed.add(current)
+        slots.push(current)
+      }
+      current = slot
+      data.merge(update)
+    }
+    yield { keyspace, slots }
+    for (const slot of slots) data.drop(slot)
+  }
+  if (current !== undefined) yield { keyspace, slots: [current] }
+}

@@ -1,0 +1,146 @@
+import {
+  type Entropy,
+  type Logger,
+  type NodeBudget,
+  randomU32,
+  randomU64,
+  type Time,
+} from '../../base/io/index.ts'
+import { type NodeId, SeededRandom } from '../../base/util/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { Liveness } from '../../cluster/liveness/index.ts'
+import type { NodeTable } from '../../cluster/nodes/index.ts'
+import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
+import type { RedisServer } from '../../redis/server/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
+import type { Members } from '../anti-entropy/index.ts'
+import { type BackupPart, collectRedisData } from '../backup/index.ts'
+import { placementInCatalog, readRequest, requestDrain, writeDrainResponse } from '../rebalance/index.ts'
+import {
+  openRedisData,
+  type RedisCopies,
+  type RedisData,
+  type RedisDataOptions,
+  redisRpcKinds,
+} from './redis-data.ts'
+
+export interface ReplicaConfig {
+  readonly redisCopies: RedisCopies
+  /** Default: 0, for no clock-bound wait. */
+  readonly clockErrorMs?: number
+  readonly zone: string
+  /** Default: `keep-all`. */
+  readonly redisSplitRule?: string
+}
+
+interface LazyReplicaOptions extends ReplicaConfig, Pick<RedisDataOptions, 'inFront'> {
+  readonly node: QuorateNode<unknown>
+  readonly catalog: Catalog
+  readonly nodes: Pick<NodeTable, 'list'>
+  readonly liveness: Liveness
+  readonly rpc: NodeRpc
+  readonly server: RedisServer
+  readonly isDataMember: boolean
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly logger: Logger
+  readonly budget?: NodeBudget | undefined
+  /** Resolves with whether the replica opens frozen. Nothing is written before. */
+  beforeOpening(): Promise<boolean>
+  opened(data: RedisData): void
+}
+
+/** Every build with this version of commands has Redis data. */
+const redisClusterVersion = 3
+
+/**
+ * This node's replica of the always-writable database. A node without an address for clients opens it on the first RPC. The
+ * others count on it: without it, the GC watermark would not advance, and Paxos could lack a majority.
+ */
+export class LazyReplica {
+  /** Undefined until something has needed the replica. */
+  opening: Promise<RedisData> | undefined
+  data: RedisData | undefined
+  readonly #options: LazyReplicaOptions
+  readonly #members: Members
+
+  constructor(options: LazyReplicaOptions) {
+    const { node, nodes, rpc } = options
+    this.#options = options
+    this.#members = { self: node.group.nodeId, list: () => nodes.list(), ask: rpc.call.bind(rpc) }
+  }
+
+  /** Errors: those of `LocalStore.open`. */
+  open(): Promise<RedisData> {
+    if (this.opening === undefined) {
+      this.opening = this.#open()
+      this.opening.catch((error) => this.#logFailure(error))
+    }
+    return this.opening
+  }
+
+  handleRpcs(): void {
+    for (const kind of redisRpcKinds) {
+      this.#options.rpc.handle(kind, async (bytes) => {
+        // A node that has never opened the data needs no drain.
+        const isLeaving = kind === rpcKinds.placement && readRequest(bytes) !== 'status'
+        return isLeaving && this.opening === undefined
+          ? writeDrainResponse(true)
+          : (await this.open()).handle(bytes)
+      })
+    }
+  }
+
+  /** The data of the whole cluster: see `collectRedisData`. */
+  collect(): AsyncIterable<BackupPart> {
+    const { entropy, time } = this.#options
+    return collectRedisData(this.#members, time, Number(BigInt.asUintN(53, randomU64(entropy))))
+  }
+
+  stop(): void {
+    this.opening?.then(
+      (data) => data.stop(),
+      () => undefined,
+    )
+  }
+
+  async #open(): Promise<RedisData> {
+    const {
+      node,
+      catalog,
+      liveness,
+      server,
+      isDataMember,
+      entropy,
+      redisSplitRule = 'keep-all',
+    } = this.#options
+    const random = new SeededRandom(randomU32(entropy))
+    const { group, hasJoined } = node
+    this.data = await openRedisData({
+      ...this.#options,
+      hasJoined,
+      isFrozen: await this.#options.beforeOpening(),
+      copies: this.#options.redisCopies,
+      members: this.#members,
+      placement: placementInCatalog(catalog, isDataMember ? undefined : group),
+      isCutOff: redisSplitRule === 'keep-all' ? undefined : () => liveness.isCutOff,
+      hasOldMembers: () => group.status().clusterVersion < redisClusterVersion && !isDataMember,
+      random: () => random.unit(),
+      failed: (error) => {
+        this.#logFailure(error)
+        void server.stop()
+      },
+    })
+    this.#options.opened(this.data)
+    return this.data
+  }
+
+  #logFailure(error: unknown): void {
+    this.#options.logger.log('error', 'redis-data-failed', { cause: String(error) })
+  }
+}
+
+/** Resolves when a node may be removed, because the others have its data, or it is down. Error: `cluster-unhealthy`. */
+export function drain(rpc: NodeRpc, member: NodeId): Promise<void> {
+  return requestDrain({ ask: rpc.call.bind(rpc) }, member)
+}

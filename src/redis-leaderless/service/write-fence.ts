@@ -1,0 +1,97 @@
+import type { Time } from '../../base/io/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import { commandNames } from '../../redis/commands/index.ts'
+import { slotCount } from '../../redis/crdt/index.ts'
+import type { Request } from '../../redis/server/index.ts'
+import type { CasRequest, PaxosNode } from '../cas/index.ts'
+import type { LocalStore } from '../store/index.ts'
+
+interface WriteFenceOptions {
+  readonly store: LocalStore
+  readonly paxos: Pick<PaxosNode, 'run' | 'finishOpen'>
+  readonly time: Time
+  readonly isFrozen?: boolean
+}
+
+export const frozenReply: Reply = {
+  error: 'TRYAGAIN Database 0 is being converted to the consistent mode. Nothing was changed.',
+}
+/** A blocking pop runs as one of these. */
+const queueCommands: ReadonlySet<string> = new Set(
+  commandNames.filter((name) => /^(?:[LR](?:PUSH|POP)|LM(?:OVE|POP)|X)/.test(name)),
+)
+const keysPerTurn = 10_000
+const turnMsMax = 5
+
+/** The part of this replica in a conversion to the consistent mode. All writes of clients pass it, also forwarded ones. */
+export class WriteFence {
+  readonly #options: WriteFenceOptions
+  #isFrozen: boolean
+  #hasSeenQueue = false
+  readonly #deciding = new Set<Promise<Reply>>()
+
+  constructor(options: WriteFenceOptions) {
+    this.#options = options
+    this.#isFrozen = options.isFrozen === true
+  }
+
+  /** Call it for each request that runs on the replica. */
+  refusalOf({ command }: Request): Reply | undefined {
+    this.#hasSeenQueue ||= !command.isQuick && queueCommands.has(command.name)
+    return this.#isFrozen && command.access === 'write' ? frozenReply : undefined
+  }
+
+  /** `PaxosNode.run` for the requests of clients. */
+  run(request: CasRequest): Promise<Reply> {
+    if (this.#isFrozen && !request.isRead) return Promise.resolve(frozenReply)
+    const reply = this.#options.paxos.run(request).finally(() => this.#deciding.delete(reply))
+    this.#deciding.add(reply)
+    return reply
+  }
+
+  /** Resolves when no write of a client runs here any more. */
+  async freeze(): Promise<void> {
+    const { store } = this.#options
+    // A transaction must not fail halfway.
+    while (store.isHeld) await store.released()
+    this.#isFrozen = true
+    await Promise.all(this.#deciding)
+  }
+
+  thaw(): void {
+    this.#isFrozen = false
+  }
+
+  /**
+   * A chosen proposal is acknowledged even if its commit fails, so only the acceptors may have it. Error: `cluster-unhealthy`.
+   */
+  async settle(): Promise<void> {
+    if (await this.#options.paxos.finishOpen()) return
+    throw new QuorateError('cluster-unhealthy', 'a conditional write is still undecided')
+  }
+
+  /** Whether there is a list or a stream, or a client has asked for one since the start: a queue is often empty. */
+  async usesQueues(): Promise<boolean> {
+    const { store, time } = this.#options
+    let count = 0
+    for (const type of store.data.collectionTypes()) {
+      if (this.#hasSeenQueue || type === 'list' || type === 'stream') return true
+      if (++count % keysPerTurn === 0) await time.yieldTurn()
+    }
+    return this.#hasSeenQueue
+  }
+
+  /** Deletes the data without tombstones. Resolves with whether there was any. */
+  async dropAll(): Promise<boolean> {
+    const { store, time } = this.#options
+    await this.freeze()
+    if (store.data.isEmpty) return false
+    for (let slot = 0; slot < slotCount; await time.yieldTurn()) {
+      const endMs = time.monotonicMs() + turnMsMax
+      while (slot < slotCount && time.monotonicMs() < endMs) store.drop(slot++)
+    }
+    await store.durable()
+    return true
+  }
+}

@@ -1,0 +1,44 @@
+import { copyBytes, QuorateError } from '../../base/util/index.ts'
+import { recordsOf } from './entry.ts'
+import { effectsIn, type RedisMachine } from './machine.ts'
+
+/** The commit units that arrive while the snapshot is read. */
+const waitingBytesMax = 256 * 1024 * 1024
+
+/**
+ * The dataset at one committed moment, as chunks for `Dataset.apply`: a fuzzy snapshot, and then the effects that were committed
+ * while it was read. Yields undefined while it waits for a commit. It must be read to its end, or closed with `return`.
+ *
+ * Errors: `leader-changed` after a rollback, `overloaded`.
+ */
+export function* imageOf(machine: RedisMachine): Generator<Uint8Array | undefined, void, void> {
+  let units: (readonly Uint8Array[])[] = []
+  let waitingBytes = 0
+  const follow = (parts: readonly Uint8Array[]): void => {
+    for (const part of parts) waitingBytes += part.length
+    if (waitingBytes <= waitingBytesMax) units.push(parts.map((part) => copyBytes(part)))
+    else {
+      units = []
+      machine.followers.delete(follow)
+    }
+  }
+  machine.followers.add(follow)
+  try {
+    const snapshot = machine.openSnapshot()
+    for (
+      let chunk = snapshot.next();
+      chunk !== undefined && waitingBytes <= waitingBytesMax;
+      chunk = snapshot.next()
+    ) {
+      const effects = effectsIn(chunk)
+      if (effects !== undefined) yield effects
+    }
+    while (waitingBytes <= waitingBytesMax && snapshot.isLogged?.() === false) yield undefined
+  } finally {
+    machine.followers.delete(follow)
+  }
+  if (waitingBytes > waitingBytesMax)
+    throw new QuorateError('overloaded', 'Redis clients write faster than the copy of their data is received')
+  for (const parts of units)
+    for (const record of recordsOf(parts)) if ('effects' in record) yield record.effects
+}

@@ -1,0 +1,239 @@
+import {
+  type Disk,
+  type Entropy,
+  type Logger,
+  type NodeBudget,
+  randomU32,
+  type Time,
+} from '../../base/io/index.ts'
+import { isQuorateError, type NodeId, noNode, SeededRandom } from '../../base/util/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { Cluster } from '../../cluster/nodes/index.ts'
+import { rpcKinds } from '../../cluster/rpc/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import type { Client, ConsistentStore, RedisServer } from '../../redis/server/index.ts'
+import { LazyReplica, type ReplicaConfig } from '../../redis-leaderless/service/index.ts'
+import { ConsistentRedis, groupEntryName } from '../../redis-raft/service/index.ts'
+import { type GroupStatus, groupProblems, type QuorateNode } from '../../replication/groups/index.ts'
+import type { RedisMode } from '../redis-mode/index.ts'
+import { type BackupMessage, backUpRedis } from './backup.ts'
+import { Converter } from './converter.ts'
+import { FencedStore } from './fenced-store.ts'
+import { withFlushAll } from './flush-all.ts'
+import { askNode, recordMsMax } from './mode-calls.ts'
+import { ModeKeeper, readMarks, type StartMarks } from './mode-keeper.ts'
+
+interface DatabasesOptions extends ReplicaConfig, Pick<Cluster, 'nodes' | 'liveness' | 'rpc'> {
+  /** This node's `--redis-mode`. */
+  readonly flag: RedisMode | undefined
+  readonly node: QuorateNode<unknown>
+  readonly catalog: Catalog
+  readonly server: RedisServer
+  readonly isDataMember: boolean
+  readonly disk: Disk
+  readonly dataDirectory: string
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly logger: Logger
+  readonly budget?: NodeBudget | undefined
+  readonly partBytesMax: number | undefined
+  /** Runs FLUSHDB as a client of database 0. */
+  flushDatabaseZero(): Promise<Reply>
+}
+
+export interface DatabasesStatus {
+  /** Of database 0. */
+  readonly mode: RedisMode
+  /** What a conversion does or waits for, on the nodes that ask for one or are paused by it. */
+  readonly conversion?: string | undefined
+  /** The pipelines that this node has sent to the leader of the consistent databases, since its start. */
+  readonly forwardedCalls: number
+  /** This node's replica of them. */
+  readonly group?: Pick<GroupStatus, 'role' | 'term' | 'lastIndex' | 'commitIndex' | 'appliedIndex'> & {
+    readonly leader: NodeId
+    /** For each database from 0 to 15. */
+    readonly keys: readonly number[]
+    /** An estimate of their memory. */
+    readonly bytes: number
+  }
+}
+
+const databaseCount = 16
+const readyMsMax = 2_000
+
+/** The databases of one node in both modes, and the conversion between them. */
+export class Databases {
+  readonly consistent: ConsistentRedis
+  readonly replica: LazyReplica
+  readonly #options: DatabasesOptions
+  readonly #keeper: ModeKeeper
+  readonly #converter: Converter
+  readonly #hasOldLog: boolean
+
+  /** Errors: those of `readMarks`. */
+  static async open(options: DatabasesOptions): Promise<Databases> {
+    return new Databases(options, await readMarks(options))
+  }
+
+  private constructor(options: DatabasesOptions, marks: StartMarks) {
+    const { node, server, entropy, time } = options
+    const random = new SeededRandom(randomU32(entropy))
+    this.#options = options
+    this.#hasOldLog = !marks.isNew
+    const flushOthers = (): Promise<Reply> | undefined => this.#flushConsistent()
+    this.replica = new LazyReplica({
+      ...options,
+      inFront: (store, { client }) => new FencedStore({ keeper, time, flushOthers }, client, store),
+      beforeOpening: () => keeper.keepFence(),
+      opened: () => this.#retireIfConsistent(),
+    })
+    const keeper: ModeKeeper = new ModeKeeper(
+      { ...options, replica: this.replica, convert: (mayPassOn) => this.#convert(mayPassOn) },
+      marks,
+    )
+    this.#keeper = keeper
+    this.consistent = new ConsistentRedis({
+      ...options,
+      random: () => random.unit(),
+      hasDatabaseZero: () => keeper.isConsistent,
+    })
+    this.#converter = new Converter({
+      ...options,
+      collect: () => this.replica.collect(),
+      failed: (error) => node.fail(error),
+    })
+    keeper.listeners.add(() => this.#retireIfConsistent())
+    server.attach({
+      isConsistent: (number) => number !== 0 || keeper.isConsistent,
+      run: (...args) => this.consistent.run(...args),
+      storeFor: (client) => this.#storeFor(client),
+    })
+  }
+
+  /** Begins to handle the RPCs of other nodes, and to do what the flag asks for. */
+  start(): void {
+    const { rpc, node } = this.#options
+    this.replica.handleRpcs()
+    rpc.handle(rpcKinds.redisMode, (bytes) => this.#keeper.handle(bytes))
+    // No RPC will open it, and the log of a group that does not run is never released.
+    if (this.#hasOldLog && this.#keeper.isConsistent) this.replica.open().catch((error) => node.fail(error))
+    this.#keeper.start()
+  }
+
+  async stop(): Promise<void> {
+    this.#keeper.stop()
+    this.replica.stop()
+    await this.consistent.stop()
+  }
+
+  /** This node is new, and replies to the clients of database 0 with `LOADING`. */
+  get isLoading(): boolean {
+    return !this.#keeper.isConsistent && this.replica.data?.isLoading() === true
+  }
+
+  /** It does that, or holds all their requests. */
+  get isStarting(): boolean {
+    return this.isLoading || (!this.#keeper.isConsistent && this.#keeper.fence === 'all')
+  }
+
+  /** Why this node's replica of the consistent databases could not take over, if there is a reason. */
+  async checkReplica(): Promise<string | undefined> {
+    try {
+      await this.consistent.start()
+      await this.consistent.group?.readBarrier({ timeoutMs: readyMsMax })
+      return this.consistent.problems[0]
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      return `the consistent Redis databases are not up to date here: ${error.message}`
+    }
+  }
+
+  /** Resolves when a node may be added without freezing lists and streams. Error: `cluster-unhealthy`. */
+  beforeGrowth(): Promise<void> {
+    return this.#keeper.beforeGrowth()
+  }
+
+  /** See `backUpRedis`. */
+  backUp(acceptsImage: boolean): AsyncIterable<BackupMessage> {
+    const { consistent, replica } = this
+    return backUpRedis({ ...this.#options, consistent, collect: () => replica.collect() }, acceptsImage)
+  }
+
+  status(): DatabasesStatus {
+    const { group, dataset, forwarder } = this.consistent
+    const mode = this.#keeper.isConsistent ? 'consistent' : 'always-writable'
+    const status = { mode, conversion: this.#keeper.conversion, forwardedCalls: forwarder.count } as const
+    if (group === undefined || dataset === undefined) return status
+    const { role, term, leader, lastIndex, commitIndex, appliedIndex } = group.status()
+    const keys = Array.from({ length: databaseCount }, (_, number) => dataset.counts(number).keys)
+    const bytes = dataset.usedBytes
+    return { ...status, group: { role, term, leader, lastIndex, commitIndex, appliedIndex, keys, bytes } }
+  }
+
+  /** For operators, with the next steps. */
+  get problems(): readonly string[] {
+    const { contradiction, isConsistent } = this.#keeper
+    // Group 0 reports those of the disk.
+    const ofGroup = this.consistent.group
+      ?.status()
+      .problems.filter(
+        (text) => text === groupProblems.noLeader || text.startsWith(groupProblems.corruptPrefix),
+      )
+    return [
+      ...(isConsistent ? [] : (this.replica.data?.problems() ?? [])),
+      ...(contradiction === undefined ? [] : [contradiction]),
+      ...this.consistent.problems,
+      ...(ofGroup ?? []).map((text) => `the consistent Redis databases: ${text}`),
+    ]
+  }
+
+  /** They say nothing about the health of the node. */
+  get warnings(): readonly string[] {
+    const { conversion, isConsistent } = this.#keeper
+    if (isConsistent) return []
+    return [...(conversion === undefined ? [] : [conversion]), ...(this.replica.data?.warnings() ?? [])]
+  }
+
+  #storeFor(client: Client): ConsistentStore {
+    const store = this.consistent.storeFor(client)
+    const keeper = this.#keeper
+    if (keeper.isConsistent) return store
+    return withFlushAll(store, () => (keeper.isConsistent ? undefined : this.#options.flushDatabaseZero()))
+  }
+
+  /** Undefined if no client has used the consistent databases. */
+  #flushConsistent(): Promise<Reply> | undefined {
+    const { consistent } = this
+    if (
+      this.#options.catalog.get(groupEntryName) === undefined &&
+      consistent.forwarder.target() === undefined
+    )
+      return undefined
+    return consistent.run(1, [['FLUSHALL']]).then(([reply = null]) => reply)
+  }
+
+  /** A request is passed on once, so that it cannot circle between nodes that disagree about the leader. */
+  async #convert(mayPassOn: boolean): Promise<string> {
+    const { consistent } = this
+    await consistent.open()
+    const leadership = consistent.leadership()
+    if (leadership !== undefined) return this.#converter.request(leadership)
+    const leader = consistent.group?.leader ?? noNode
+    if (!mayPassOn || leader === noNode || leader === consistent.self)
+      return 'waits for a leader of the consistent databases'
+    return (await askNode(this.#options.rpc, leader, 'attempt', recordMsMax)).progress ?? ''
+  }
+
+  #retireIfConsistent(): void {
+    const { node, logger } = this.#options
+    if (!this.#keeper.isConsistent) return
+    this.replica.data?.retire().then(
+      (hadData) => {
+        if (!hadData) return
+        node.shortenLog()
+        logger.log('info', 'redis-old-data-dropped', {})
+      },
+      (error) => node.fail(error),
+    )
+  }
+}

@@ -1,0 +1,107 @@
+import type { Time } from '../../base/io/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import {
+  type Batch,
+  type Client,
+  isReady,
+  Pipeline,
+  type Replies,
+  type Store,
+  type Work,
+  watchBroken,
+} from '../../redis/server/index.ts'
+import { frozenReply } from '../../redis-leaderless/service/index.ts'
+import { type FlushOthers, hasFlushAll, thenFlush } from './flush-all.ts'
+import type { ModeKeeper } from './mode-keeper.ts'
+
+interface FencedStoreOptions {
+  readonly keeper: Pick<ModeKeeper, 'fence' | 'isConsistent' | 'conversion' | 'listeners'>
+  readonly time: Time
+  readonly flushOthers: FlushOthers
+}
+
+/** How long a request waits at the fence. */
+const waitMsMax = 30_000
+
+/** The first store of a client of the always-writable database. It holds requests at the fence, and moves them at the flip. */
+export class FencedStore implements Store {
+  readonly #options: FencedStoreOptions
+  readonly #client: Client
+  readonly #next: Store
+  #isWatching = false
+
+  constructor(options: FencedStoreOptions, client: Client, next: Store) {
+    this.#options = options
+    this.#client = client
+    this.#next = next
+  }
+
+  execute(batch: Batch): Replies {
+    if (this.#options.keeper.fence !== 'none' && this.#isHeld(batch)) return this.#hold(batch)
+    const replies = this.#next.execute(batch)
+    if (hasFlushAll(batch)) return thenFlush(batch, replies, this.#options.flushOthers)
+    return isReady(replies) || !mayBlock(batch) ? replies : this.#whileBlocked(batch, replies)
+  }
+
+  watch(keys: readonly string[]): Work {
+    this.#isWatching = true
+    return this.#next.watch(keys)
+  }
+
+  unwatch(): void {
+    this.#isWatching = false
+    this.#next.unwatch()
+  }
+
+  get heldBytes(): number {
+    return this.#next.heldBytes
+  }
+
+  #isHeld({ requests }: Batch): boolean {
+    const { fence } = this.#options.keeper
+    if (fence !== 'writes') return fence === 'all'
+    return requests.some(({ command }) => command.access !== 'read' || command.kind === 'blocking')
+  }
+
+  async #hold(batch: Batch): Promise<readonly Reply[]> {
+    const { keeper, time } = this.#options
+    const late = Promise.withResolvers<'late'>()
+    const timer = time.startTimer(waitMsMax, () => late.resolve('late'))
+    const outcome = await this.#until(() => keeper.isConsistent || !this.#isHeld(batch), late.promise)
+    timer.cancel()
+    if (outcome !== 'late') return this.#retry(batch)
+    const cause = keeper.conversion ?? 'this node cannot learn the mode of Redis database 0 from a majority'
+    return [{ error: `TRYAGAIN Nothing was changed: ${cause}` }]
+  }
+
+  /** The old database is frozen before the flip, so the request that stays blocked there takes nothing. */
+  async #whileBlocked(batch: Batch, replies: Promise<readonly Reply[]>): Promise<readonly Reply[]> {
+    const ready = await this.#until(() => this.#options.keeper.isConsistent, replies)
+    return ready === undefined || ready[0] === frozenReply ? this.#retry(batch) : ready
+  }
+
+  /** Resolves with undefined when the condition holds, unless `other` settles first. */
+  #until<Result>(isReached: () => boolean, other: Promise<Result>): Promise<Result | undefined> {
+    const { listeners } = this.#options.keeper
+    const { promise, resolve, reject } = Promise.withResolvers<Result | undefined>()
+    const look = (): void => (isReached() ? resolve(undefined) : undefined)
+    listeners.add(look)
+    other.then(resolve, reject)
+    look()
+    return promise.finally(() => listeners.delete(look))
+  }
+
+  #retry(batch: Batch): Replies {
+    return this.#client.server.turns.run<Replies>(() => {
+      if (!this.#options.keeper.isConsistent) return this.execute(batch)
+      return batch.isTransaction && this.#isWatching
+        ? [watchBroken]
+        : new Pipeline(this.#client).runAlone(batch)
+    })
+  }
+}
+
+function mayBlock({ isTransaction, requests }: Batch): boolean {
+  const kind = requests[0]?.command.kind
+  return !isTransaction && (kind === 'blocking' || kind === 'wait')
+}

@@ -1,0 +1,40 @@
+// FLUSHALL empties the databases of its client's mode. While both modes are in use, those of the other one follow before the
+// reply.
+import type { Reply } from '../../redis/codec/index.ts'
+import { type Batch, type ConsistentStore, isError, type Replies } from '../../redis/server/index.ts'
+
+/** Undefined: the other mode is not in use. */
+export type FlushOthers = () => Promise<Reply> | undefined
+
+export function hasFlushAll({ requests }: Batch): boolean {
+  for (const { command } of requests) if (command.name === 'FLUSHALL') return true
+  return false
+}
+
+/** A batch with FLUSHALL travels alone, so that the later requests of its pipeline find all databases empty. */
+export function withFlushAll(store: ConsistentStore, flushOthers: FlushOthers): ConsistentStore {
+  return {
+    unwatch: () => store.unwatch(),
+    execute(batches, form) {
+      const at = batches.findIndex(hasFlushAll)
+      if (at !== 0) return store.execute(at < 0 ? batches : batches.slice(0, at), form)
+      return thenFlush(batches[0] as Batch, store.execute(batches.slice(0, 1), 'structured'), flushOthers)
+    },
+  }
+}
+
+/** `replies` are those of a batch with FLUSHALL. If it has run, `flushOthers` does too. */
+export async function thenFlush(
+  { requests, isTransaction }: Batch,
+  replies: Replies,
+  flushOthers: FlushOthers,
+): Promise<readonly Reply[]> {
+  const [reply = null] = await replies
+  const own: readonly Reply[] = !isTransaction ? [reply] : Array.isArray(reply) ? reply : []
+  if (!own.some((one, at) => requests[at]?.command.name === 'FLUSHALL' && !isError(one))) return [reply]
+  const other = await flushOthers()
+  if (other === undefined || !isError(other)) return [reply]
+  const error = `ERR FLUSHALL has emptied only the databases in the mode of the selected one: ${other.error}`
+  if (!isTransaction) return [{ error }]
+  return [own.map((one, at) => (requests[at]?.command.name === 'FLUSHALL' ? { error } : one))]
+}

@@ -1,0 +1,131 @@
+// Whole nodes with real flags on simulated machines, for tests that tell one story in virtual time.
+import assert from 'node:assert/strict'
+import type { LogFields } from '../../src/base/io/index.ts'
+import { present, SeededRandom } from '../../src/base/util/index.ts'
+import { noCompression } from '../../src/kafka/compression/index.ts'
+import type { Reply } from '../../src/redis/codec/index.ts'
+import { configFromFlags, parseFlags } from '../../src/server/main/index.ts'
+import { Parts, WiredNode } from '../../src/server/wiring/index.ts'
+import { plainAuthenticator } from '../../src/testing/simulator/authenticator.ts'
+import {
+  RedisConnection,
+  redisPort,
+  Scheduler,
+  SimulatedMachine,
+  SimulatedNetwork,
+  SimulatedProcess,
+} from '../../src/testing/simulator/index.ts'
+import { openStore } from '../../src/testing/simulator/machine-store.ts'
+import { sha1 } from './scripts.ts'
+
+export interface StoryNode {
+  readonly name: string
+  readonly machine: SimulatedMachine
+  /** Besides those that say which member it is. */
+  flags: readonly string[]
+  readonly memberFlags: readonly string[]
+  /** Undefined while it does not run. */
+  wired: WiredNode | undefined
+}
+
+const replyMsMax = 60_000
+
+export class WiredCluster {
+  readonly scheduler: Scheduler = new Scheduler()
+  readonly network: SimulatedNetwork
+  readonly nodes: StoryNode[] = []
+  logged: (node: StoryNode, event: string, fields: LogFields | undefined) => void = () => undefined
+  readonly #random: SeededRandom
+  readonly #clients: ReturnType<SimulatedNetwork['attach']>
+
+  constructor(count: number, flags: readonly string[] = [], seed = 1) {
+    const { scheduler } = this
+    this.#random = new SeededRandom(seed)
+    this.network = new SimulatedNetwork({ scheduler, random: this.#random.fork() })
+    this.#clients = this.network.attach('clients', new SimulatedProcess(scheduler), true)
+    const names = Array.from({ length: count }, (_, at) => `n${at + 1}`)
+    for (const name of names) this.plan(name, [initialCluster(names)], flags)
+  }
+
+  node(index: number): StoryNode {
+    return present(this.nodes[index], 'the node is planned')
+  }
+
+  plan(name: string, memberFlags: readonly string[], flags: readonly string[] = []): StoryNode {
+    const { scheduler, network } = this
+    const machine = new SimulatedMachine({ name, scheduler, network, random: this.#random.fork() })
+    machine.clock.setWall(1_700_000_000_000 + scheduler.now + this.#random.between(-50, 50))
+    const node = { name, machine, flags, memberFlags, wired: undefined }
+    this.nodes.push(node)
+    return node
+  }
+
+  /** Resolves when the node serves. Time passes only while the test lets it. */
+  async start(node: StoryNode): Promise<void> {
+    const { name, machine } = node
+    const args = [
+      ...[`--name=${name}`, '--data-dir=/data', `--listen-peer-urls=${peerUrlOf(name)}`],
+      ...['--listen-kafka-urls=', `--listen-redis-urls=${name}:${redisPort}`, '--wal-segment-bytes=65536'],
+    ]
+    const config = configFromFlags(parseFlags([...args, ...node.memberFlags, ...node.flags], {}))
+    const world = machine.boot()
+    const logger = {
+      log: (_: unknown, event: string, fields?: LogFields) => this.logged(node, event, fields),
+    }
+    await world.disk.makeDirectory(config.dataDirectory)
+    const wired = await WiredNode.open(
+      config,
+      {
+        ...{ ...world, logger, kafkaNetwork: world.network, compression: noCompression },
+        arePeersChecked: true,
+        redis: { ...world, logger, sha1 },
+        failed: (error) => assert.fail(`${name} has failed: ${error}`),
+        openBackend: (directory) => openStore({ data: node, seed: 1, world }, directory),
+        createAuthenticator: ({ users }) => plainAuthenticator(users),
+      },
+      new Parts(),
+    )
+    node.wired = wired
+    await wired.ready()
+    await wired.serve()
+  }
+
+  async startAll(): Promise<void> {
+    const stopped = this.nodes.filter(({ machine }) => !machine.isRunning)
+    await this.scheduler.complete(Promise.all(stopped.map((node) => this.start(node))))
+  }
+
+  /** Cuts the power. */
+  crash(node: StoryNode): void {
+    node.machine.crash()
+    node.wired = undefined
+  }
+
+  /** Lets time pass until something holds. */
+  async until(holds: () => boolean, claim: string, limitMs = 120_000): Promise<void> {
+    assert.ok(await this.scheduler.runUntil(holds, this.scheduler.now + limitMs), `not in time: ${claim}`)
+  }
+
+  /** Error `connect-failed`. */
+  connect({ name }: StoryNode): Promise<RedisConnection> {
+    return RedisConnection.open(this.scheduler, this.#clients, { host: name, port: redisPort })
+  }
+
+  /** Runs commands on one connection, and resolves with their replies. Each is split at its spaces. */
+  run(node: StoryNode, ...commands: readonly string[]): Promise<Reply[]> {
+    const run = async (): Promise<Reply[]> => {
+      const connection = await this.connect(node)
+      const replies = commands.map((command) => connection.call(command.split(' '), replyMsMax))
+      return Promise.all(replies).finally(() => connection.close('the client ends'))
+    }
+    return this.scheduler.complete(run(), 2 * replyMsMax)
+  }
+}
+
+export function peerUrlOf(name: string): string {
+  return `http://${name}:2380`
+}
+
+export function initialCluster(names: readonly string[]): string {
+  return `--initial-cluster=${names.map((name) => `${name}=${peerUrlOf(name)}`).join()}`
+}
