@@ -6,6 +6,8 @@ import { parseIndex } from './numbers.ts'
 
 const read = { keys: [1, 1, 1], type: 'string' } as const
 
+const pageSize = 64 * 1024
+
 /** For each byte, how many of its bits are set. */
 const bitCounts = Uint8Array.from({ length: 256 }, (_, byte) => byte.toString(2).replaceAll('0', '').length)
 
@@ -13,6 +15,12 @@ const bitCounts = Uint8Array.from({ length: 256 }, (_, byte) => byte.toString(2)
 interface Range {
   readonly first: number
   readonly end: number
+}
+
+/** A range of `value`, which begins at the bit `offset` of the whole string. */
+interface Page extends Range {
+  readonly offset: number
+  readonly value: string
 }
 
 export const wrongOffset: Refusal = { error: 'ERR bit offset is not an integer or out of range' }
@@ -28,22 +36,33 @@ export const bitCommands: Readonly<Record<string, Command>> = {
     },
   },
   SETBIT: { ...read, isWrite: true, arity: 4, run: setBit },
-  BITCOUNT: {
-    ...read,
-    arity: -2,
-    run: (keyspace, [key = '', ...args]) => {
-      const value = keyspace.string(key)
-      if (value === undefined) return 0
-      const range = args.length === 1 ? errors.syntax : readRange(args, value)
-      if ('error' in range) return range
-      return countBits(value, range)
-    },
-  },
+  BITCOUNT: { ...read, arity: -2, run: countBits },
   BITPOS: { ...read, arity: -3, run: findBit },
   BITOP: { keys: [2, -1, 1], isWrite: true, arity: -4, run: combine },
 }
 
-function countBits(value: string, { first, end }: Range): number {
+function* countBits(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps<Reply> {
+  if (keyspace.typeOf(key) === undefined) return 0
+  const range = args.length === 1 ? errors.syntax : readRange(args, keyspace.stringSize(key))
+  if ('error' in range) return range
+  let count = 0
+  for (const page of pagesOf(keyspace, key, range)) {
+    count += countInPage(page)
+    yield
+  }
+  return count
+}
+
+/** The bytes of a range of bits, in pages that are short enough for one step. */
+function* pagesOf(keyspace: Keyspace, key: string, { first, end }: Range): Iterable<Page> {
+  for (let offset = first - (first % 8); offset < end; offset += 8 * pageSize) {
+    const size = Math.min(end - offset, 8 * pageSize)
+    const value = keyspace.stringRange(key, offset / 8, offset / 8 + Math.ceil(size / 8))
+    yield { offset, value, first: Math.max(0, first - offset), end: size }
+  }
+}
+
+function countInPage({ value, first, end }: Page): number {
   let [offset, count] = [first, 0]
   for (; offset < end && offset % 8 !== 0; offset++) count += bitAt(value, offset)
   for (; offset + 8 <= end; offset += 8) count += bitCounts[value.charCodeAt(offset / 8)] as number
@@ -74,21 +93,29 @@ function byteWith(keyspace: Keyspace, key: string, offset: number): string {
   return keyspace.stringRange(key, at, at + 1)
 }
 
-function findBit(keyspace: Keyspace, [key = '', arg = '', ...args]: readonly string[]): Reply {
+function* findBit(keyspace: Keyspace, [key = '', arg = '', ...args]: readonly string[]): Steps<Reply> {
   const bit = parseIndex(arg)
   if (bit === undefined) return errors.notInteger
   if (bit !== 0 && bit !== 1) return { error: 'ERR The bit argument must be 1 or 0.' }
-  const value = keyspace.string(key)
-  if (value === undefined) return -bit
-  const range = readRange(args, value)
+  if (keyspace.typeOf(key) === undefined) return -bit
+  const range = readRange(args, keyspace.stringSize(key))
   if ('error' in range) return range
-  const without = bit === 1 ? 0 : 0xff
-  for (let offset = range.first; offset < range.end; offset++) {
-    if (value.charCodeAt(Math.floor(offset / 8)) === without) offset += 7 - (offset % 8)
-    else if (bitAt(value, offset) === bit) return offset
+  for (const page of pagesOf(keyspace, key, range)) {
+    const found = findInPage(page, bit)
+    if (found !== undefined) return page.offset + found
+    yield
   }
   // Without an end argument, the string counts as followed by zeros.
   return bit === 0 && args.length < 2 && range.first < range.end ? range.end : -1
+}
+
+function findInPage({ value, first, end }: Page, bit: number): number | undefined {
+  const without = bit === 1 ? 0 : 0xff
+  for (let offset = first; offset < end; offset++) {
+    if (value.charCodeAt(offset >> 3) === without) offset |= 7
+    else if (bitAt(value, offset) === bit) return offset
+  }
+  return undefined
 }
 
 function* combine(keyspace: Keyspace, [name = '', to = '', ...keys]: readonly string[]): Steps<Reply> {
@@ -102,16 +129,21 @@ function* combine(keyspace: Keyspace, [name = '', to = '', ...keys]: readonly st
   yield* eachInSteps(keys, (key) => counts.set(key, (counts.get(key) ?? 0) + 1))
   let [shortest, size] = [Number.POSITIVE_INFINITY, 0]
   const hasOtherType = yield* someInSteps(counts.keys(), (key) => {
-    const { length } = keyspace.string(key) ?? ''
+    const type = keyspace.typeOf(key)
+    const length = type === 'string' ? keyspace.stringSize(key) : 0
     shortest = Math.min(shortest, length)
     size = Math.max(size, length)
-    return (keyspace.typeOf(key) ?? 'string') !== 'string'
+    return (type ?? 'string') !== 'string'
   })
   if (hasOtherType) return errors.wrongType
   const bytes = new Uint8Array(size)
   if (operation === 'AND' || operation === 'NOT') bytes.fill(0xff, 0, shortest)
   for (const [key, count] of counts) {
-    if (operation !== 'XOR' || count % 2 === 1) mix(bytes, keyspace.string(key) ?? '', operation)
+    const end = operation === 'XOR' && count % 2 === 0 ? 0 : 8 * keyspace.stringSize(key)
+    for (const { offset, value } of pagesOf(keyspace, key, { first: 0, end })) {
+      mix(bytes.subarray(offset / 8), value, operation)
+      yield
+    }
     yield
   }
   if (size === 0) yield* keyspace.remove(to)
@@ -141,14 +173,17 @@ function readOffset(keyspace: Keyspace, arg: string): number | undefined {
 }
 
 /** The bits [first, end) of the string. `args`: the first and last byte, or bit if BIT follows. */
-function readRange([first, last, unit = 'BYTE', ...rest]: readonly string[], value: string): Range | Refusal {
+function readRange(
+  [first, last, unit = 'BYTE', ...rest]: readonly string[],
+  byteCount: number,
+): Range | Refusal {
   if (rest.length > 0) return errors.syntax
   const [from, to] = [parseIndex(first ?? '0'), parseIndex(last ?? '-1')]
   if (from === undefined || to === undefined) return errors.notInteger
   if (from < 0 && to < 0 && from > to) return { first: 0, end: 0 }
   if (!/^(BYTE|BIT)$/i.test(unit)) return errors.syntax
   const scale = unit.toUpperCase() === 'BIT' ? 1 : 8
-  const size = (value.length * 8) / scale
+  const size = (byteCount * 8) / scale
   const start = Math.max(0, from < 0 ? from + size : from)
   const end = Math.min(size, Math.max(0, to < 0 ? to + size : to) + 1)
   return start < end ? { first: start * scale, end: end * scale } : { first: 0, end: 0 }
