@@ -3,6 +3,7 @@ import { assert, finish, isQuorateError, present, QuorateError, type Steps } fro
 import { HybridClock, mergeSeen, type Timestamp, timestampAt, wallTimeOf } from '../../redis/clocks/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import {
+  alwaysWritableStringSizeMax,
   CrdtKeyspace,
   type KeyspaceOwner,
   mayGrow,
@@ -64,8 +65,6 @@ const gatherMsMax = 1
 const gatheredCountMax = 128
 /** Backpressure begins when so many bytes wait for the disk. */
 const waitingBytesMax = 16 * 1024 * 1024
-/** The longest string that a command such as APPEND builds. */
-const stringSizeMax = 2 * 1024 * 1024
 /** Entries are large: the 10,000 of group 0 could be gigabytes. So the size of the log decides when a snapshot replaces it. */
 const snapshotCount = 16
 const prefetchedCount = 32
@@ -89,7 +88,7 @@ export class LocalStore implements LocalReplica {
   readonly data: CrdtMap
   readonly measured: MeasuredReplica
   readonly acceptors: SlotAcceptors
-  readonly stringSizeMax: number = stringSizeMax
+  readonly stringSizeMax: number = alwaysWritableStringSizeMax
   /** A random id of this process. */
   readonly run: number
   lastWrite: Timestamp = 0
@@ -199,7 +198,7 @@ export class LocalStore implements LocalReplica {
     this.#writer = new Writer(actorOf(node.group.nodeId), () => 1 + Math.floor(random() * actorsMax))
     this.#owner = {
       nowMs: 0,
-      stringSizeMax,
+      stringSizeMax: alwaysWritableStringSizeMax,
       isOnlyWriter: true,
       random,
       nextWrite: () => {

@@ -1,6 +1,6 @@
 import type { NodeBudget } from '../../base/io/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import { start } from '../../redis/commands/index.ts'
+import { start, stringSizeMax } from '../../redis/commands/index.ts'
 import { Dataset, type DatasetOwner } from '../../redis/dataset/index.ts'
 import type { Database, Request } from '../../redis/server/index.ts'
 import { MeasuredDataset } from './measured-dataset.ts'
@@ -9,9 +9,6 @@ interface ReplicaOptions extends Pick<DatasetOwner, 'random' | 'changed'> {
   hasDatabaseZero(): boolean
   readonly budget?: NodeBudget | undefined
 }
-
-/** The longest string that a command such as APPEND builds. */
-const stringSizeMax = 64 * 1024 * 1024
 
 /** The data of the consistent databases on this node. */
 export class Replica {

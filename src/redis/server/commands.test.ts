@@ -7,6 +7,7 @@ const cases: readonly (readonly [request: string, answer: string | RegExp])[] = 
   ['ECHO hello', '$5 hello'],
   ['SELECT 0', '+OK'],
   ['SELECT 1', '-ERR DB index is out of range'],
+  ['PING a b', "-ERR wrong number of arguments for 'ping' command"],
   ['LOLWUT', /Redis ver\. 7/],
   ['MODULE LIST', '*0'],
   ...'ASKING,BGREWRITEAOF,DEBUG SLEEP 1,FAILOVER,MIGRATE h 1 k 0 1,MODULE LOAD x,PFDEBUG GETREG k,PFSELFTEST,PSYNC ? -1,REPLICAOF NO ONE,SLAVEOF h 1'

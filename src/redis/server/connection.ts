@@ -2,6 +2,7 @@ import type { Connection, Logger } from '../../base/io/index.ts'
 import { bytesFromLatin1, isQuorateError, type Steps } from '../../base/util/index.ts'
 import { countError } from '../admin/index.ts'
 import { isShortReply, type Reply, RequestReader, writeInSteps, writeReply } from '../codec/index.ts'
+import { stringSizeMax } from '../commands/index.ts'
 import { Client, type Link, type ServerState } from './client.ts'
 import type { LinkDescription } from './client-status.ts'
 import type { RedisCounts } from './counts.ts'
@@ -27,7 +28,7 @@ export interface ClientConnectionOptions {
   readonly closed: () => void
 }
 
-const limits = { stringSizeMax: 2 * 1024 * 1024, argumentCountMax: 1024 * 1024 }
+const limits = { stringSizeMax, argumentCountMax: 1024 * 1024 }
 /** As in Redis, a client without a login cannot fill the memory. */
 const limitsBeforeLogin = { stringSizeMax: 16 * 1024, argumentCountMax: 10 }
 /** With more unsent replies, the next request waits: short requests can have very long replies. */
@@ -42,7 +43,9 @@ const quickPerClockRead = 16
 const tlsHandshake = 0x16
 /** The usual request or reply is smaller, and need not cause a check of the memory budget. */
 const unreportedBytesMax = 1_024
-const requestBytesMax = 64 * 1024 * 1024
+const requestBytesMax = 96 * 1024 * 1024
+/** The messages that a subscriber has not read. */
+const unreadBytesMax = 32 * 1024 * 1024
 
 const outcomeUnknown: Reply = {
   error: 'MISCONF The disk is full. Requests that have no reply yet may or may not take effect.',
@@ -323,7 +326,7 @@ export class ClientConnection {
   #push(message: Reply): void {
     if (this.#isClosed) return
     this.#send(writeReply(message, this.client.version), false)
-    if (this.#unsentBytes + this.#connection.bufferedBytes > replyBytesMax) this.close()
+    if (this.#unsentBytes + this.#connection.bufferedBytes > unreadBytesMax) this.close()
     else this.measure()
   }
 

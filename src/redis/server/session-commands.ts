@@ -66,7 +66,8 @@ export function runSessionCommand(client: Client, request: Request): Work {
   return present(handlers[command.name], 'a client command has a handler')(client, args.slice(1))
 }
 
-function ping(client: Client, [text]: readonly string[]): readonly Reply[] {
+function ping(client: Client, [text, extra]: readonly string[]): readonly Reply[] {
+  if (extra !== undefined) return [{ error: "ERR wrong number of arguments for 'ping' command" }]
   if (client.version === 2 && client.subscriptions.count > 0) return [['pong', text ?? '']]
   return [text ?? { status: 'PONG' }]
 }

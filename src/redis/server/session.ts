@@ -9,6 +9,7 @@ import { Pipeline, usesConnection } from './pipeline.ts'
 import { afterLibraries, callsFunction } from './replicated-scripts.ts'
 import type { Request } from './request.ts'
 import { crossesModes, runSessionCommand, select } from './session-commands.ts'
+import { alwaysWritableSizeRefusal, consistentSizeRefusal } from './size-limits.ts'
 import { type Batch, isReady, ok, type Replies, type Store, type Work, watchBroken } from './store.ts'
 
 /** The requests since MULTI. */
@@ -149,6 +150,8 @@ export class Session {
       client.isEnding = client.login.hasExpired
       return this.#refuse(request, refusal)
     }
+    const tooLarge = client.isConsistent ? undefined : alwaysWritableSizeRefusal(request.args)
+    if (tooLarge !== undefined) return this.#refuse(request, tooLarge)
     // The leader of the consistent databases checks its own memory.
     const shortage =
       command.access === 'write' && !client.isConsistent ? this.#shortageFor(request) : undefined
@@ -265,8 +268,10 @@ export class Session {
     return replies
   }
 
-  #refusalOf({ isAborted, requests }: Transaction): Replies | undefined {
+  #refusalOf({ isAborted, requests, heldBytes }: Transaction): Replies | undefined {
     if (isAborted) return [{ error: 'EXECABORT Transaction discarded because of previous errors.' }]
+    const tooLarge = this.client.isConsistent ? consistentSizeRefusal(heldBytes) : undefined
+    if (tooLarge !== undefined) return [tooLarge]
     // No transaction can be atomic with a watch in a database of the other mode.
     if (this.client.isConsistent) return this.#watches.alwaysWritable ? [watchBroken] : undefined
     if (this.#watches.consistent) return [watchBroken]

@@ -98,8 +98,8 @@ export interface ConsistentStore {
   unwatch(): void
 }
 
-/** The limit for the replies to one request, and for the messages that a subscriber has not read. */
-export const replyBytesMax: number = 32 * 1024 * 1024
+/** The limit for the replies to one request. The longest string fits, with much else. */
+export const replyBytesMax: number = 96 * 1024 * 1024
 
 export const ok: Reply = { status: 'OK' }
 /** The reply to EXEC after a watched key has changed. */
