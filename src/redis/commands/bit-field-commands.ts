@@ -1,6 +1,6 @@
 import { latin1FromBytes, mapInSteps, putLatin1, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { parseInteger } from '../crdt/index.ts'
+import { parseInteger } from '../structures/index.ts'
 import { wrongOffset } from './bit-commands.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'

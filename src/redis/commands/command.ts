@@ -1,6 +1,6 @@
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { TypeName } from '../crdt/index.ts'
+import type { TypeName } from '../structures/index.ts'
 import type { Keyspace } from './keyspace.ts'
 
 /** One command of the protocol. */

@@ -1,5 +1,5 @@
 import type { Reply } from '../codec/index.ts'
-import { parseInteger } from '../crdt/index.ts'
+import { parseInteger } from '../structures/index.ts'
 import { errors } from './command.ts'
 
 /** The expiry options: a TTL or a Unix time, in seconds or milliseconds. */

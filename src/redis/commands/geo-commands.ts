@@ -1,6 +1,6 @@
 import { eachInSteps, present, type Steps, someInSteps, sortInSteps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { Scored } from '../crdt/index.ts'
+import type { Scored } from '../structures/index.ts'
 import { type Command, errors } from './command.ts'
 import {
   readPosition,

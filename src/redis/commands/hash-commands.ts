@@ -1,6 +1,6 @@
 import { countInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { parseInteger } from '../crdt/index.ts'
+import { parseInteger } from '../structures/index.ts'
 import { type Command, errors, ok } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { formatSum, parseLongDouble } from './long-double.ts'

@@ -1,6 +1,6 @@
 import { countInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { slotCount } from '../crdt/index.ts'
+import { slotCount } from '../structures/index.ts'
 import { type Command, databaseCount, errors, ok, typeNames } from './command.ts'
 import { readExpiry } from './expiry-options.ts'
 import { Glob } from './glob.ts'

@@ -1,6 +1,6 @@
 import type { Steps } from '../../base/util/index.ts'
 import type { Seen } from '../clocks/index.ts'
-import type { HashOrder, ScoreOrder, StreamEntries, StreamGroup, TypeName } from '../crdt/index.ts'
+import type { HashOrder, ScoreOrder, StreamEntries, StreamGroup, TypeName } from '../structures/index.ts'
 
 /** The types with members, fields or elements. */
 export type FieldsName = Exclude<TypeName, 'string'>

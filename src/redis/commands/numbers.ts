@@ -1,4 +1,4 @@
-import { parseInteger } from '../crdt/index.ts'
+import { parseInteger } from '../structures/index.ts'
 
 /** An integer in its shortest form, or undefined. It is for counts and positions: beyond 2^53 it is not exact. */
 export function parseIndex(text: string): number | undefined {

@@ -1,5 +1,5 @@
 import type { Reply } from '../codec/index.ts'
-import { parseInteger } from '../crdt/index.ts'
+import { parseInteger } from '../structures/index.ts'
 import { type Command, errors } from './command.ts'
 import { withHelp } from './help.ts'
 import type { FieldsName, Keyspace } from './keyspace.ts'

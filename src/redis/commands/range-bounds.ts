@@ -1,4 +1,4 @@
-import type { Scored } from '../crdt/index.ts'
+import type { Scored } from '../structures/index.ts'
 import { parseFloatArgument } from './numbers.ts'
 
 /** An end of a range: whether a member lies before it. */

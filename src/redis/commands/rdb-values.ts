@@ -1,7 +1,7 @@
 /** Converts between the keys of a keyspace and the values of `redis/rdb`. */
 import { eachInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
-import { consumerField, deliveryField, encodeDelivery, type StreamEntry } from '../crdt/index.ts'
 import type { Group, Part, StreamValue, Value } from '../rdb/index.ts'
+import { consumerField, deliveryField, encodeDelivery, type StreamEntry } from '../structures/index.ts'
 import { inRedisEncoding } from './hyperloglog-encoding.ts'
 import type { Keyspace } from './keyspace.ts'
 import { pack, saveState, stateOf, unpack } from './stream.ts'

@@ -1,6 +1,6 @@
 import { filterInSteps, mapInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import { formatDouble, type Reply } from '../codec/index.ts'
-import { slotCount } from '../crdt/index.ts'
+import { slotCount } from '../structures/index.ts'
 import { type Command, errors, type Refusal, typeNames } from './command.ts'
 import { Glob } from './glob.ts'
 import type { FieldsName, Keyspace } from './keyspace.ts'

@@ -8,7 +8,7 @@ import {
   sortInSteps,
 } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { Scored } from '../crdt/index.ts'
+import type { Scored } from '../structures/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseFloatArgument, parseIndex } from './numbers.ts'

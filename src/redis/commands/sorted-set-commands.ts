@@ -1,6 +1,6 @@
 import { countInSteps, eachInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { Scored } from '../crdt/index.ts'
+import type { Scored } from '../structures/index.ts'
 import { type Command, errors } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseFloatArgument, parseIndex } from './numbers.ts'

@@ -1,6 +1,6 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { Scored, ScoreOrder } from '../crdt/index.ts'
+import type { Scored, ScoreOrder } from '../structures/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'

@@ -1,6 +1,6 @@
 import { countInSteps, mapInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type Delivery, deliveryField, encodeDelivery, type StreamGroup } from '../crdt/index.ts'
+import { type Delivery, deliveryField, encodeDelivery, type StreamGroup } from '../structures/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'

@@ -1,5 +1,5 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
-import { consumerField, deliveryField, groupField, type StreamGroup } from '../crdt/index.ts'
+import { consumerField, deliveryField, groupField, type StreamGroup } from '../structures/index.ts'
 import type { Keyspace } from './keyspace.ts'
 import { pack, type StreamState, stateOf, unpack } from './stream.ts'
 import { firstId } from './stream-ids.ts'

@@ -1,6 +1,6 @@
 import { filterInSteps, mapInSteps, type Steps, sortInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { StreamConsumer, StreamGroup } from '../crdt/index.ts'
+import type { StreamConsumer, StreamGroup } from '../structures/index.ts'
 import { type Command, errors } from './command.ts'
 import { withHelp } from './help.ts'
 import type { Keyspace } from './keyspace.ts'

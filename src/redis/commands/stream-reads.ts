@@ -1,6 +1,6 @@
 import { eachInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { StreamConsumer, StreamEntry, StreamGroup } from '../crdt/index.ts'
+import type { StreamConsumer, StreamEntry, StreamGroup } from '../structures/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { entriesIn, findEntry, showEachOnce } from './stream.ts'

@@ -1,6 +1,6 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { StreamEntry } from '../crdt/index.ts'
+import type { StreamEntry } from '../structures/index.ts'
 import type { Keyspace } from './keyspace.ts'
 import { firstId, showId } from './stream-ids.ts'
 

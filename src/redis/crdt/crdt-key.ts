@@ -1,13 +1,21 @@
 import { eachInSteps, type Steps, StringMap } from '../../base/util/index.ts'
 import { LoneValue, type Timestamp } from '../clocks/index.ts'
-import { type HashOrder, hashed, orderByHash } from './hash-order.ts'
+import {
+  type HashOrder,
+  hashed,
+  orderByHash,
+  orderByScore,
+  orderEntries,
+  type ScoreOrder,
+  type StreamEntries,
+  type StreamGroup,
+  type TypeName,
+} from '../structures/index.ts'
 import { HashRegisters } from './hash-registers.ts'
 import { type Elements, ListRegisters, orderElements } from './list-registers.ts'
 import { casActor, emptyRegister, hasValue, lastWrite, mergeRegisters, type Register } from './register.ts'
 import { type ScoreRegister, scoreOf } from './score.ts'
-import { orderByScore, type ScoreOrder } from './score-order.ts'
-import type { StreamGroup } from './stream-groups.ts'
-import { orderEntries, type StreamEntries, StreamRegisters } from './stream-registers.ts'
+import { StreamRegisters } from './stream-registers.ts'
 import { type StringRegister, stringOf } from './string.ts'
 
 /** The register type of each part. */
@@ -26,8 +34,6 @@ export interface PartRegisters {
 }
 
 export type PartName = keyof PartRegisters
-/** The parts that are a Redis type. Clients see one of them. */
-export type TypeName = Exclude<PartName, 'expiry'>
 
 type SinglePart = 'string' | 'expiry'
 

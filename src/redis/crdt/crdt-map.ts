@@ -1,12 +1,19 @@
 import { assert, StringMap } from '../../base/util/index.ts'
 import { type Timestamp, timestampAt } from '../clocks/index.ts'
+import {
+  type Hashed,
+  type HashOrder,
+  hashed,
+  orderByHash,
+  pageOf,
+  slotCount,
+  slotOf,
+} from '../structures/index.ts'
 import { CrdtKey, type PartName, type PartRegisters, type RegisterChange } from './crdt-key.ts'
 import { digestOfRegisters, SlotDigests } from './digests.ts'
-import { type Hashed, type HashOrder, hashed, orderByHash, pageOf } from './hash-order.ts'
 import { PackedKeys } from './packed-keys.ts'
 import { emptyRegister, hasValue, lastChange, type Register } from './register.ts'
 import { bytesOfCollection, bytesOfKey, bytesOfRegister } from './sizes.ts'
-import { slotCount, slotOf } from './slot.ts'
 
 /** A delta: the new state of one register. Merging it twice, or after a later one, changes nothing. */
 export interface Update<P extends PartName = PartName> {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { LoneValue } from '../clocks/index.ts'
+import { slotOf } from '../structures/index.ts'
 import { CrdtMap } from './crdt-map.ts'
-import { slotOf } from './slot.ts'
 
 test('the digest of a string with an expiry equals that of released builds', () => {
   const data = new CrdtMap()

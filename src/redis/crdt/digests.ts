@@ -1,8 +1,7 @@
 import { LoneValue } from '../clocks/index.ts'
+import { finish, mixNumber, mixString, slotCount } from '../structures/index.ts'
 import type { RegisterChange } from './crdt-key.ts'
-import { finish, mixNumber, mixString } from './hash.ts'
 import type { Register } from './register.ts'
-import { slotCount } from './slot.ts'
 
 /** Identifies a register. */
 interface Name {

@@ -1,5 +1,5 @@
 import { StringMap } from '../../base/util/index.ts'
-import { hashOfString } from './hash.ts'
+import { hashOfString } from '../structures/index.ts'
 import { PackedKeys } from './packed-keys.ts'
 import type { StringRegister } from './string.ts'
 

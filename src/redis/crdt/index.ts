@@ -26,22 +26,19 @@
  * 1. Replicas that have merged the same updates, in any order and any number of times, give the same replies and digests.
  * 2. The digest of a slot covers all its registers, including tombstones.
  *
- * Files in reading order: `register`, `string`, `score`, `crdt-key`, `crdt-map`, `slot`, `digests`, `update-codec`,
- * `large-siblings`. Indexes: `order`, `score-order`, `hash-order`, `hash`. Collections: `hash-registers`, `list-*`, `stream-*`.
+ * Files in reading order: `register`, `string`, `score`, `crdt-key`, `crdt-map`, `digests`, `update-codec`,
+ * `large-siblings`. Collections: `hash-registers`, `list-registers`, `stream-registers`.
  * Packing: `cells`, `cell-index`, `packed-keys`.
  *
  * Source of the rules: the documentation of Redis's Active-Active databases.
  */
 
-export { type CrdtKey, isLinearizable, type PartName, type PartRegisters, type TypeName } from './crdt-key.ts'
+export { slotCount, slotOf } from '../structures/index.ts'
+export { type CrdtKey, isLinearizable, type PartName, type PartRegisters } from './crdt-key.ts'
 export { CrdtMap, idOf, type RegisterName, type Update } from './crdt-map.ts'
 export { digestOfRegister, isChanged } from './digests.ts'
-export { hashOfString } from './hash.ts'
-export { type HashOrder, hashed, orderByHash } from './hash-order.ts'
 export { withoutLargeSiblings } from './large-siblings.ts'
-export { positionFor, spread } from './list-positions.ts'
 export { type Element, type Elements, orderElements } from './list-registers.ts'
-export type { Order } from './order.ts'
 export {
   type Amount,
   casActor,
@@ -55,18 +52,5 @@ export {
   write,
 } from './register.ts'
 export { addToScore, scoreOf } from './score.ts'
-export { orderByScore, type Scored, type ScoreOrder } from './score-order.ts'
-export { slotCount, slotOf } from './slot.ts'
-export {
-  consumerField,
-  type Delivery,
-  deliveryField,
-  encodeDelivery,
-  groupField,
-  type StreamConsumer,
-  type StreamGroup,
-  StreamGroups,
-} from './stream-groups.ts'
-export { isEntryField, orderEntries, type StreamEntries, type StreamEntry } from './stream-registers.ts'
-export { addToString, integerIn, parseInteger, type StringRegister, stringOf } from './string.ts'
+export { addToString, integerIn, type StringRegister, stringOf } from './string.ts'
 export { readUpdate, writeUpdate } from './update-codec.ts'

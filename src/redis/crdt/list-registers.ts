@@ -1,5 +1,5 @@
 import { StringMap } from '../../base/util/index.ts'
-import { Order } from './order.ts'
+import { Order } from '../structures/index.ts'
 import { emptyRegister, hasValue } from './register.ts'
 import type { StringRegister } from './string.ts'
 

@@ -2,14 +2,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SeededRandom } from '../../base/util/index.ts'
 import { LoneValue } from '../clocks/index.ts'
+import { seededHashOf, slotOf } from '../structures/index.ts'
 import { CellIndex } from './cell-index.ts'
 import { Cells, cellSizeMax, noAddress } from './cells.ts'
 import { CrdtMap } from './crdt-map.ts'
-import { seededHashOf } from './hash.ts'
 import { HashRegisters } from './hash-registers.ts'
 import { PackedKeys, type PackedRegisters } from './packed-keys.ts'
 import { LoneSum, type Register, remove } from './register.ts'
-import { slotOf } from './slot.ts'
 
 const timestamp = 2 ** 52 + 1
 const stringRegister = (string: string): LoneValue<string> => new LoneValue(7, timestamp, string)

@@ -1,8 +1,8 @@
 import { latin1FromRange, putLatin1 } from '../../base/util/index.ts'
 import { LoneValue } from '../clocks/index.ts'
+import { seededHashOf } from '../structures/index.ts'
 import { CellIndex } from './cell-index.ts'
 import { type Address, Cells, noAddress } from './cells.ts'
-import { seededHashOf } from './hash.ts'
 import { LoneSum, type Register } from './register.ts'
 import type { StringRegister } from './string.ts'
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { heal, Member } from '../../../test/support/redis-member.ts'
 import { SeededRandom } from '../../base/util/index.ts'
-import { slotOf } from './slot.ts'
+import { slotOf } from '../structures/index.ts'
 
 test('the running total equals the sum of the keys, also after merges, and a dropped slot leaves nothing', () => {
   const seed = 3

@@ -1,18 +1,14 @@
 import { StringMap } from '../../base/util/index.ts'
-import { Order } from './order.ts'
+import {
+  isEntryField,
+  type Order,
+  orderEntries,
+  type StreamEntry,
+  type StreamGroup,
+  StreamGroups,
+} from '../structures/index.ts'
 import { emptyRegister, hasValue } from './register.ts'
-import { type StreamGroup, StreamGroups } from './stream-groups.ts'
 import { type StringRegister, stringOf } from './string.ts'
-
-/** An entry of a stream. */
-export interface StreamEntry {
-  /** Encoded as in `m1700000000000a0`: a letter gives the digit count of each number, so ids sort as strings. */
-  readonly id: string
-  readonly value: string
-}
-
-/** The entries by their ids. */
-export type StreamEntries = Pick<Order<StreamEntry>, 'count' | 'at' | 'slice' | 'find' | 'countBefore'>
 
 class Entry implements StreamEntry {
   readonly id: string
@@ -26,17 +22,6 @@ class Entry implements StreamEntry {
   get value(): string {
     return stringOf(this.register) ?? ''
   }
-}
-
-const entryField = /^([a-t][0-9]{1,20}){2}$/
-
-/** Whether the field of a stream is that of an entry. */
-export function isEntryField(field: string): boolean {
-  return entryField.test(field)
-}
-
-export function orderEntries<One extends StreamEntry>(): Order<One> {
-  return new Order<One>((one, other) => (one.id < other.id ? -1 : one.id > other.id ? 1 : 0), [])
 }
 
 /** The registers of a stream by their fields: the id of an entry, '' for the stream itself, or one of `stream-groups`. */
@@ -60,7 +45,7 @@ export class StreamRegisters implements Iterable<[string, StringRegister]> {
 
   set(field: string, register: StringRegister): void {
     this.delete(field)
-    if (entryField.test(field) && hasValue(register)) this.entries.add(new Entry(field, register))
+    if (isEntryField(field) && hasValue(register)) this.entries.add(new Entry(field, register))
     else {
       this.#others.set(field, register)
       this.#groups.set(field, stringOf(register))

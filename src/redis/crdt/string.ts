@@ -1,4 +1,5 @@
 import { LoneValue } from '../clocks/index.ts'
+import { parseInteger } from '../structures/index.ts'
 import { add, countingSums, LoneSum, type Register, type Write } from './register.ts'
 
 /** A byte string, with the increments to the integer in it. */
@@ -34,13 +35,6 @@ export function addToString(
   const before = integerIn(register)
   if (before === undefined || clamp(before + amount) !== before + amount) return undefined
   return add(register, write, amount)
-}
-
-/** An integer of 64 bits in its shortest form, or undefined. Redis takes no spaces, plus signs or leading zeros. */
-export function parseInteger(value: string): bigint | undefined {
-  if (!/^(0|-?[1-9][0-9]{0,18})$/.test(value)) return undefined
-  const number = BigInt(value)
-  return clamp(number) === number ? number : undefined
 }
 
 function clamp(number: bigint): bigint {

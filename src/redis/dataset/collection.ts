@@ -12,7 +12,7 @@ import {
   type ScoreOrder,
   type StreamEntry,
   StreamGroups,
-} from '../crdt/index.ts'
+} from '../structures/index.ts'
 import type { Scalar } from './effects.ts'
 import { List } from './list.ts'
 import { mix, sumOfScalar } from './sums.ts'

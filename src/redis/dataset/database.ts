@@ -1,5 +1,5 @@
 import { StringMap } from '../../base/util/index.ts'
-import { hashOfString, orderByScore, type Scored, type ScoreOrder } from '../crdt/index.ts'
+import { hashOfString, orderByScore, type Scored, type ScoreOrder } from '../structures/index.ts'
 import { Collection } from './collection.ts'
 import { KeyTable, type Linked } from './key-table.ts'
 import { type PagedString, Siblings } from './strings.ts'

@@ -26,7 +26,7 @@ import {
   type StreamGroup,
   spread,
   type TypeName,
-} from '../crdt/index.ts'
+} from '../structures/index.ts'
 import type { ChangeLog } from './change-log.ts'
 import { Collection, type Stream } from './collection.ts'
 import type { Entry } from './database.ts'

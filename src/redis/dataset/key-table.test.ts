@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SeededRandom } from '../../base/util/index.ts'
-import { slotCount } from '../crdt/index.ts'
+import { slotCount } from '../structures/index.ts'
 import { KeyTable, type Linked } from './key-table.ts'
 
 interface Item extends Linked<Item> {}

@@ -1,5 +1,5 @@
 import { StringMap } from '../../base/util/index.ts'
-import { slotCount } from '../crdt/index.ts'
+import { slotCount } from '../structures/index.ts'
 
 /** What the table keeps in each of its items. */
 export interface Linked<Item> {

@@ -1,5 +1,5 @@
 import type { FieldsName } from '../commands/index.ts'
-import { slotCount } from '../crdt/index.ts'
+import { slotCount } from '../structures/index.ts'
 import { Collection, isFieldsName } from './collection.ts'
 import { Database, type Entry, type Value } from './database.ts'
 import { type Effect, type EffectKind, malformed, type Scalar } from './effects.ts'

@@ -1,4 +1,4 @@
-/** A well-mixed hash below 2^31. */
+/** A well-mixed hash below 2^31. Replicas compare checksums that depend on it. */
 export function hashOfString(text: string): number {
   return finish(mixString(0, text)) >>> 1
 }

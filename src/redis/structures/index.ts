@@ -1,0 +1,25 @@
+/**
+ * structures: the data structures that the always-writable and the consistent databases share. Pure.
+ *
+ * Files in reading order: `values`, `hash`, `slot`, `order` with its uses `score-order`, `hash-order`, `stream-entries` and
+ * `stream-groups`, then `list-positions`.
+ */
+
+export { finish, hashOfString, mixNumber, mixString, seededHashOf } from './hash.ts'
+export { type Hashed, type HashOrder, hashed, orderByHash, pageOf } from './hash-order.ts'
+export { positionFor, spread } from './list-positions.ts'
+export { Order } from './order.ts'
+export { orderByScore, type Scored, type ScoreOrder } from './score-order.ts'
+export { slotCount, slotOf } from './slot.ts'
+export { isEntryField, orderEntries, type StreamEntries, type StreamEntry } from './stream-entries.ts'
+export {
+  consumerField,
+  type Delivery,
+  deliveryField,
+  encodeDelivery,
+  groupField,
+  type StreamConsumer,
+  type StreamGroup,
+  StreamGroups,
+} from './stream-groups.ts'
+export { parseInteger, type TypeName } from './values.ts'
