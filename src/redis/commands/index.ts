@@ -1,6 +1,6 @@
 /**
- * commands: the Redis commands that read and write keys, on top of the CRDTs of `redis/crdt`. Pure: requests in, replies and
- * updates out.
+ * commands: the Redis commands that read and write keys. They run on a `Keyspace`: that over the CRDTs of `redis/crdt`, or one of
+ * `redis/dataset`. Pure: requests in, replies and changes out.
  *
  * To add a command, add a `Command` to the table of its type, such as `stringCommands`. `execute` lists the tables.
  *
@@ -9,9 +9,10 @@
  * 2. Replies and errors have Redis's wording, because clients compare them.
  * 3. Work that grows with a request or with the data is done in steps, between which the node does other work.
  *
- * Files in reading order: `command`, `keyspace`, `journal`, `crdt-keyspace`, `watches`, `execute`, `request-keys`, then the commands of each type.
- * They share `numbers`, `long-double`, `glob`, `reply-list`, `expiry-options` and `random-members`. Stream commands begin with
- * `stream`, and geographic ones with `geohash`. `version-commands` has VGET, VSET and VDEL, which Redis lacks.
+ * Files in reading order: `command`, `keyspace`, `journal`, `crdt-keyspace`, `watches`, `execute`, `request-keys`, then the
+ * commands of each type. They share `numbers`, `long-double`, `glob`, `reply-list`, `expiry-options` and `random-members`. Stream
+ * commands begin with `stream`, and geographic ones with `geohash`. `version-commands` has VGET, VSET and VDEL, which Redis
+ * lacks.
  *
  * Source: the command reference of Redis.
  */

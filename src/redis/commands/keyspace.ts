@@ -108,7 +108,7 @@ export interface Keyspace {
   /** Whether a string has replaced a large key. Then `removeReplaced` must run before the command ends. */
   readonly hasReplaced: boolean
   removeReplaced(): Steps<void>
-  /** The keys of a slot in pages, in no particular order. A key never changes its slot. Yield after each page, also an empty one. */
+  /** The keys of a slot in pages, in any order. A key never changes its slot. Yield after each page, also an empty one. */
   keysOf(slot: number): Iterable<readonly string[]>
   keyCount(): Steps<number>
   /** Deletes all keys. */

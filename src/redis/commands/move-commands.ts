@@ -15,7 +15,8 @@ const sameObject: Refusal = { error: 'ERR source and destination objects are the
 const noDatabase: Refusal = { error: 'ERR DB index is out of range' }
 const acrossModes: Refusal = {
   error:
-    'ERR The always-writable database 0 cannot exchange keys with another database. Use databases from 1 to 15, or --redis-mode consistent',
+    'ERR The always-writable database 0 cannot exchange keys with another database. ' +
+    'Use databases from 1 to 15, or --redis-mode consistent',
 }
 
 const twoKeys = { keys: [1, 2, 1], isWrite: true } as const

@@ -11,8 +11,8 @@
  *
  * Invariants
  * 1. Applying the sealed effects in their order gives the leader's data, checksum and `usedBytes`.
- * 2. So does applying them over a snapshot that was read while they happened (a fuzzy snapshot): the last write to each place wins,
- *    and a place without a write has not changed.
+ * 2. So does applying them over a snapshot that was read while they happened (a fuzzy snapshot): the last write to each place
+ *    wins, and a place without a write has not changed.
  * 3. Only the leader decides that something has expired. `apply` does not depend on the time.
  * 4. Deleting a key, flushing a database, and their undo take constant time.
  *
