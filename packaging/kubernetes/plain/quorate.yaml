@@ -92,6 +92,7 @@ spec:
             - { name: ETCD_INITIAL_CLUSTER_STATE, value: new }
             # Probes and metrics, also for those who have no certificate.
             - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
+            - { name: QUORATE_REDIS_MODE, value: consistent }
             - { name: QUORATE_LISTEN_KAFKA_URLS, value: "kafka://0.0.0.0:9092" }
             - {
                 name: QUORATE_ADVERTISE_KAFKA_URLS,

@@ -25,7 +25,7 @@ const errorCodes: readonly (readonly [pattern: RegExp, code: ErrorCode])[] = [
   [/^(CONFLICT|CONTENTION) /, 'conflict'],
   [/^(TOOLARGE|ERR Protocol error:) /, 'request-too-large'],
   [/^(OVERLOADED|ERR max number of clients) /, 'overloaded'],
-  [/^NOQUORUM /, 'timeout'],
+  [/^(NOQUORUM|TRYAGAIN|CLUSTERDOWN No majority) /, 'timeout'],
   [/^MISCONF /, 'disk-full'],
 ]
 

@@ -88,7 +88,12 @@ export class Databases {
       opened: () => this.#retireIfConsistent(),
     })
     const keeper: ModeKeeper = new ModeKeeper(
-      { ...options, replica: this.replica, convert: (mayPassOn) => this.#convert(mayPassOn) },
+      {
+        ...options,
+        replica: this.replica,
+        convert: (mayPassOn) => this.#convert(mayPassOn),
+        catchUp: () => this.#catchUp(recordMsMax),
+      },
       marks,
     )
     this.#keeper = keeper
@@ -139,8 +144,7 @@ export class Databases {
   /** Why this node's replica of the consistent databases could not take over, if there is a reason. */
   async checkReplica(): Promise<string | undefined> {
     try {
-      await this.consistent.start()
-      await this.consistent.group?.readBarrier({ timeoutMs: readyMsMax })
+      await this.#catchUp(readyMsMax)
       return this.consistent.problems[0]
     } catch (error) {
       if (!isQuorateError(error)) throw error
@@ -192,6 +196,11 @@ export class Databases {
     const { conversion, isConsistent } = this.#keeper
     if (isConsistent) return []
     return [...(conversion === undefined ? [] : [conversion]), ...(this.replica.data?.warnings() ?? [])]
+  }
+
+  async #catchUp(timeoutMs: number): Promise<void> {
+    await this.consistent.start()
+    await this.consistent.group?.readBarrier({ timeoutMs })
   }
 
   #storeFor(client: Client): ConsistentStore {

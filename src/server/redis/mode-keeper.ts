@@ -43,6 +43,8 @@ interface ModeKeeperOptions {
   readonly replica: Pick<LazyReplica, 'opening' | 'open'>
   /** On a core node: passes a request for an attempt to the leader of the consistent databases, and returns its progress. */
   convert(mayPassOn: boolean): Promise<string>
+  /** Resolves when this node's replica of the consistent databases has all that is committed. */
+  catchUp(): Promise<void>
 }
 
 /** What the data directory says at the start: see `fenceAtStart`. */
@@ -159,6 +161,8 @@ export class ModeKeeper {
     data: RedisData,
   ): Promise<ModeResponse> {
     const { node, isDataMember } = this.#options
+    // The old data is dropped after the flip, and any node may be the only survivor.
+    if (round === 'seal') await this.#options.catchUp()
     if (round === 'seal' || this.fence === 'none') this.#setFence(round === 'seal' ? 'all' : 'writes')
     this.#wake()
     // The group 0 of a data member is its own, so the cluster version does not keep an older build from ignoring the mark.

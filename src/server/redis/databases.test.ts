@@ -1,0 +1,92 @@
+// Both modes on whole nodes in virtual time: FLUSHALL, backups, readiness and a lost majority.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
+import { present } from '../../base/util/index.ts'
+import { Dataset } from '../../redis/dataset/index.ts'
+import type { Databases } from './databases.ts'
+
+const ok = { status: 'OK' }
+
+function databasesOf({ wired }: StoryNode): Databases {
+  return present(wired?.redis, 'the node serves')
+}
+
+test('FLUSHALL empties the databases of both modes, and creates none', async () => {
+  const cluster = new WiredCluster(1)
+  await cluster.startAll()
+  const node = cluster.node(0)
+  assert.deepEqual(await cluster.run(node, 'SET a 1', 'FLUSHALL', 'DBSIZE'), [ok, ok, 0])
+  assert.equal(databasesOf(node).status().group, undefined)
+  const sizesAfter = async (...commands: string[]): Promise<unknown> => {
+    const fill = ['SET a 1', 'SELECT 2', 'SET a 1']
+    const replies = await cluster.run(node, ...fill, ...commands, 'SELECT 2', 'DBSIZE', 'SELECT 0', 'DBSIZE')
+    return [replies.at(-1), replies.at(-3)]
+  }
+  for (const select of ['SELECT 0', 'SELECT 1']) {
+    assert.deepEqual(await sizesAfter(select, 'FLUSHALL'), [0, 0])
+    assert.deepEqual(await sizesAfter(select, 'MULTI', 'SET b 1', 'FLUSHALL', 'EXEC'), [0, 0])
+    assert.deepEqual(await sizesAfter(select, 'FLUSHALL NOW'), [1, 1])
+  }
+})
+
+test('a backup has the consistent databases at one moment, while transactions go on and a node is down', async () => {
+  const cluster = new WiredCluster(3, ['--redis-mode=consistent'])
+  await cluster.startAll()
+  const { scheduler } = cluster
+  const roleOf = (node: StoryNode): string | undefined => databasesOf(node).status().group?.role
+  const leader = present(
+    cluster.nodes.find((node) => roleOf(node) === 'leader'),
+    'a node leads',
+  )
+  const [follower, down] = cluster.nodes.filter((node) => node !== leader) as [StoryNode, StoryNode]
+  cluster.crash(down)
+  const accounts = Array.from({ length: 40 }, (_, at) => `account${at}`)
+  // The padding spreads the accounts over several chunks.
+  await cluster.run(
+    leader,
+    ...accounts.flatMap((key) => [`SET ${key} 0`, `SET pad-${key} ${'x'.repeat(15_000)}`]),
+  )
+  const connection = await scheduler.complete(cluster.connect(leader))
+  const transfer = (): Promise<unknown> => {
+    const requests = [['MULTI'], ...accounts.map((key) => ['INCR', key]), ['EXEC']]
+    return Promise.all(requests.map((args) => connection.call(args, 10_000)))
+  }
+  let count = 0
+  const save = async (node: StoryNode): Promise<Dataset> => {
+    const owner = { nowMs: 0, isWritable: false, stringSizeMax: 0, random: () => 0, changed: () => undefined }
+    const dataset = new Dataset(owner, 1)
+    for await (const { image } of databasesOf(node).backUp(true)) {
+      if (image.length > 0) dataset.apply(image)
+      await transfer()
+      count++
+    }
+    return dataset
+  }
+  for (const node of [leader, follower]) {
+    const before = count
+    const keyspace = (await scheduler.complete(save(node))).keyspace(0)
+    const values = [...new Set(accounts.map((key) => Number(keyspace.string(key))))]
+    assert.equal(values.length, 1, `${values}`)
+    assert.ok(Number(values[0]) > before + 1, 'transactions have run between the chunks')
+  }
+  const byOldCommand = databasesOf(leader).backUp(false)[Symbol.asyncIterator]().next()
+  await assert.rejects(scheduler.complete(byOldCommand), /need a newer quorate command/)
+})
+
+test('a node without a majority is not ready, and goes on alone when a new cluster is forced', async () => {
+  const cluster = new WiredCluster(3, ['--redis-mode=consistent'])
+  await cluster.startAll()
+  const survivor = cluster.node(2)
+  const check = (): Promise<string | undefined> =>
+    cluster.scheduler.complete(databasesOf(survivor).checkReplica())
+  await cluster.run(survivor, 'RPUSH jobs a b')
+  assert.equal(await check(), undefined)
+  for (const node of cluster.nodes.slice(0, 2)) cluster.crash(node)
+  assert.match((await check()) ?? '', /not up to date here/)
+  cluster.crash(survivor)
+  survivor.flags = ['--force-new-cluster']
+  await cluster.scheduler.complete(cluster.start(survivor))
+  assert.deepEqual(await cluster.run(survivor, 'LPOP jobs'), ['a'])
+  assert.equal(await check(), undefined)
+})
