@@ -5,8 +5,8 @@
 import type { Answer, Command } from './connection.ts'
 import { databaseCount, type Target } from './target.ts'
 
-/** Held expiries lie in [shift, heldEnd): the years 6429 to 8659. That is below Redis' limit for fields, 2^48. */
-const shift = 2n ** 47n
+/** Held expiries lie in [shift, heldEnd): the years 3085 to 3642. That is below Redis' limit for fields, 2^46. */
+const shift = 2n ** 45n
 const heldEnd = shift + shift / 2n
 const pageSize = '1000'
 
@@ -22,7 +22,7 @@ export class HeldTtls {
     return ttls
   }
 
-  /** The expiry to write. One that is thousands of years away needs no holding, but must not look held. */
+  /** The expiry to write. One that is centuries away needs no holding, but must not look held. */
   hold(expiresAt: bigint, of: 'key' | 'field'): bigint {
     if (expiresAt >= heldEnd - shift)
       return expiresAt >= shift && expiresAt < heldEnd ? shift - 1n : expiresAt

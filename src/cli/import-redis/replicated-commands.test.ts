@@ -13,7 +13,7 @@ const cases: readonly (readonly [sent: string, written: string])[] = [
   ['EXPIRE a 1', 'PEXPIREAT a @2000'],
   ['PEXPIREAT a 9 GT', 'PEXPIREAT a @9'],
   ['PEXPIREAT a 9223372036854775807', 'PEXPIREAT a 9223372036854775807'],
-  [`PEXPIREAT a ${2 ** 47 + 5}`, `PEXPIREAT a ${2 ** 47 - 1}`],
+  [`PEXPIREAT a ${2 ** 45 + 5}`, `PEXPIREAT a ${2 ** 45 - 1}`],
   ['RESTORE a 0 payload', 'RESTORE a 0 payload REPLACE ABSTTL'],
   ['RESTORE a 50 payload ABSTTL', 'RESTORE a @50 payload REPLACE ABSTTL'],
   ['HSETEX h FNX PXAT 9 FIELDS 2 f 1 g 2', 'HSET h f 1 g 2; HPEXPIREAT h @9 FIELDS 2 f g'],
@@ -26,7 +26,7 @@ test('a replicated command loses its conditions, and its expiry is held', () => 
     const commands = translate(sent.split(' '), new HeldTtls(), 1_000)
     assert.equal(
       commands.map((command) => command.join(' ')).join('; '),
-      written.replace(/@([0-9]+)/g, (_, time) => `${2 ** 47 + Number(time)}`),
+      written.replace(/@([0-9]+)/g, (_, time) => `${2 ** 45 + Number(time)}`),
     )
   }
 })
