@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { LeaderClock, lagBehind } from './leader-clock.ts'
+
+const start = 1_000_000
+
+test('the time stands still while the clock of the new leader is behind the log', () => {
+  const clock = new LeaderClock({ loggedMs: start, lagMs: 0, wallMs: start - 300 })
+  assert.deepEqual(
+    [-300, -1, 0, 50, 20, 60].map((ms) => clock.read(start + ms) - start),
+    [0, 0, 0, 50, 50, 60],
+  )
+})
+
+test('a new leader whose clock is ahead shortens a lock by less than one percent, and catches up', () => {
+  const wallMs = start + 400
+  const clock = new LeaderClock({ loggedMs: start, lagMs: lagBehind(wallMs, start), wallMs })
+  assert.equal(clock.read(wallMs), start)
+  assert.equal(clock.read(wallMs + 10_000), start + 10_050)
+  assert.equal(clock.read(wallMs + 80_000), wallMs + 80_000)
+})
+
+test('a clock that was years ahead does not stop expiry after its correction', () => {
+  const clock = new LeaderClock({ loggedMs: 1_000 * start, lagMs: 0, wallMs: start })
+  assert.equal(clock.read(start), start)
+})
+
+test('a replayed entry causes no lag, and a fresh one at most the clock error', () => {
+  assert.deepEqual(
+    [-200, 3, 700, 5_000].map((ms) => lagBehind(start + ms, start)),
+    [0, 3, 500, 0],
+  )
+})

@@ -1,0 +1,236 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { peerUrlOf, type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
+import { present } from '../../base/util/index.ts'
+import { type Reply, writeReply } from '../../redis/codec/index.ts'
+
+/** Sends commands as one pipeline. The result is their replies in one line. */
+type Send = (...commands: readonly string[]) => Promise<string>
+
+/** Three nodes whose database 0 is consistent. */
+class Story {
+  readonly cluster = new WiredCluster(3, ['--redis-mode=consistent'])
+
+  static async begin(): Promise<Story> {
+    const story = new Story()
+    await story.cluster.startAll()
+    for (const node of story.cluster.nodes) assert.equal(await story.run(node, 'exists x'), ':0')
+    return story
+  }
+
+  /** The leader first. */
+  get roles(): readonly [StoryNode, StoryNode, StoryNode] {
+    const leads = ({ wired }: StoryNode): number =>
+      Number(wired?.redis?.consistent.leadership() !== undefined)
+    return this.cluster.nodes.slice(0, 3).toSorted((one, other) => leads(other) - leads(one)) as never
+  }
+
+  async clientAt(node: StoryNode): Promise<Send> {
+    const connection = await this.end(this.cluster.connect(node))
+    return async (...commands) =>
+      lineOf(await Promise.all(commands.map((command) => connection.call(command.split(' '), 100_000))))
+  }
+
+  async run(node: StoryNode, ...commands: readonly string[]): Promise<string> {
+    return lineOf(await this.cluster.run(node, ...commands))
+  }
+
+  end<Result>(promise: Promise<Result>): Promise<Result> {
+    return this.cluster.scheduler.complete(promise, 100_000)
+  }
+
+  pass(ms: number): Promise<void> {
+    return this.end(this.cluster.scheduler.wait(ms))
+  }
+
+  /** With `deaf`, the node can still send. */
+  isolate(node: StoryNode, how: 'both' | 'deaf' = 'both'): void {
+    const others = this.cluster.nodes.filter((other) => other !== node).map(({ name }) => name)
+    this.cluster.network.partition(others, [node.name], how === 'both' ? 'both' : 'one-way')
+  }
+}
+
+function lineOf(replies: readonly Reply[]): string {
+  const text = replies.map((reply) => writeReply(reply, 2)).join('')
+  return text
+    .replace(/\$\d+\r\n/g, '')
+    .trimEnd()
+    .replaceAll('\r\n', ' ')
+}
+
+test('a follower forwards a pipeline with a transaction and a script as one call', async () => {
+  const story = await Story.begin()
+  const [, follower] = story.roles
+  const { forwarder } = present(follower.wired?.redis, 'it serves').consistent
+  const before = forwarder.count
+  const send = await story.clientAt(follower)
+  // The requests behind a blocked one arrive before it ends.
+  const script = "eval return(redis.call('llen','a')) 0"
+  const replies = send('blpop none 0.5', 'rpush a 1 2', 'multi', 'lpop a', 'incr b', 'exec', script)
+  assert.equal(await story.end(replies), '$-1 :2 +OK +QUEUED +QUEUED *2 1 :1 :1')
+  assert.equal(forwarder.count - before, 2)
+})
+
+test('a transaction can change the database and the connection, on the leader and on a follower', async () => {
+  const story = await Story.begin()
+  for (const node of story.roles.slice(0, 2)) {
+    const commands = ['multi', 'set a zero', 'select 2', 'client setname me', 'set a two', 'exec']
+    const replies = await story.run(node, ...commands, 'get a', 'client getname', 'select 0', 'get a')
+    assert.equal(replies, `+OK ${'+QUEUED '.repeat(4)}*4 +OK +OK +OK +OK two me +OK zero`)
+  }
+})
+
+test('a write in flight at the death of the leader is retried, and runs once', async () => {
+  const story = await Story.begin()
+  const [leader, follower] = story.roles
+  const send = await story.clientAt(follower)
+  story.isolate(leader)
+  const reply = send('incr count')
+  await story.pass(100)
+  story.cluster.crash(leader)
+  assert.equal(await story.end(reply), ':1')
+})
+
+test('a job that the old leader has popped reaches its worker through the log', async () => {
+  const story = await Story.begin()
+  const [leader, follower, other] = story.roles
+  const [worker, producer] = [await story.clientAt(follower), await story.clientAt(leader)]
+  const job = worker('brpop jobs 0')
+  await story.pass(100)
+  story.isolate(leader, 'deaf')
+  producer('lpush jobs first').catch(() => undefined)
+  await story.pass(100)
+  story.cluster.crash(leader)
+  assert.equal(await story.end(job), '*2 jobs first')
+  assert.equal(await story.run(other, 'llen jobs'), ':0')
+})
+
+test('a deposed leader replies to what was committed, and retries what was lost', async () => {
+  for (const how of ['deaf', 'both'] as const) {
+    const story = await Story.begin()
+    const [leader, follower] = story.roles
+    const send = await story.clientAt(leader)
+    story.isolate(leader, how)
+    const reply = send('incr count')
+    await story.pass(5_000)
+    assert.equal(await story.run(follower, 'incrby count 10'), how === 'deaf' ? ':11' : ':10')
+    story.cluster.network.heal()
+    assert.equal(await story.end(reply), how === 'deaf' ? ':1' : ':11')
+    assert.equal(await story.run(leader, 'READONLY', 'wait 2 1000', 'get count'), '+OK :2 11')
+  }
+})
+
+test('a leader without a majority shows neither old nor uncommitted data, and its errors say what has happened', async () => {
+  const story = await Story.begin()
+  const [leader] = story.roles
+  const [reader, writer] = [await story.clientAt(leader), await story.clientAt(leader)]
+  story.isolate(leader)
+  const replies = await story.end(
+    Promise.all([reader('get a'), story.cluster.scheduler.wait(50).then(() => writer('set a 1'))]),
+  )
+  assert.match(replies.join('\n'), /^-CLUSTERDOWN .*\n-OUTCOMEUNKNOWN /)
+  assert.match(await story.run(leader, 'READONLY', 'get a'), /^\+OK -CLUSTERDOWN /)
+  assert.match(await story.run(leader, 'set b 1'), /^-CLUSTERDOWN .* Nothing was changed/)
+})
+
+test('a call runs once if its request or its response is lost, while the leader stays', async () => {
+  for (const lost of ['request', 'response']) {
+    const story = await Story.begin()
+    const [leader, follower] = story.roles
+    const { network } = story.cluster
+    const send = await story.clientAt(follower)
+    const [from, to] = lost === 'request' ? [follower, leader] : [leader, follower]
+    network.partition([from.name], [to.name], 'one-way')
+    const reply = send('incr count')
+    await story.pass(100)
+    network.cutConnections(leader.name, follower.name)
+    network.heal()
+    assert.equal(await story.end(reply), ':1', lost)
+    assert.equal(story.roles[0], leader)
+  }
+})
+
+test('a blocked client outlasts polls and a failover, and its timeout holds', async () => {
+  const story = await Story.begin()
+  const [leader, follower, other] = story.roles
+  const worker = await story.clientAt(follower)
+  const { scheduler } = story.cluster
+  const startMs = scheduler.now
+  assert.equal(await story.end(worker('blpop jobs 12')), '$-1')
+  assert.ok(Math.abs(scheduler.now - startMs - 12_000) < 500)
+  const job = worker('blpop jobs 0')
+  await story.pass(15_000)
+  story.cluster.crash(leader)
+  assert.equal(await story.run(other, 'rpush jobs late'), ':1')
+  assert.equal(await story.end(job), '*2 jobs late')
+})
+
+test('the leader pops nothing for a client that has gone, or whose node has', async () => {
+  for (const how of ['client', 'killed', 'cut off']) {
+    const story = await Story.begin()
+    const [leader, follower] = story.roles
+    const connection = await story.end(story.cluster.connect(follower))
+    connection.call(['blpop', 'jobs', '0'], 100_000).catch(() => undefined)
+    await story.pass(100)
+    if (how === 'client') connection.close('the worker ends')
+    else if (how === 'killed') follower.machine.kill()
+    else story.isolate(follower)
+    await story.pass(how === 'cut off' ? 3_500 : 100)
+    assert.equal(await story.run(leader, 'rpush jobs a', 'llen jobs'), ':1 :1', how)
+  }
+})
+
+test('a watch sees writes through other nodes, and a failover aborts its transaction', async () => {
+  const story = await Story.begin()
+  const [leader, follower, other] = story.roles
+  const send = await story.clientAt(follower)
+  const transaction = (): Promise<string> => story.end(send('multi', 'incr a', 'exec'))
+  await story.end(send('watch a'))
+  assert.equal(await transaction(), '+OK +QUEUED *1 :1')
+  await story.end(send('watch a'))
+  await story.run(other, 'incr a')
+  assert.equal(await transaction(), '+OK +QUEUED $-1')
+  await story.end(send('watch a'))
+  story.cluster.crash(leader)
+  await story.run(other, 'incr a')
+  await story.end(send('watch b'))
+  assert.equal(await transaction(), '+OK +QUEUED $-1')
+  assert.equal(await transaction(), '+OK +QUEUED *1 :4')
+})
+
+test('after READONLY a follower reads its replica without the leader, and still forwards writes', async () => {
+  const story = await Story.begin()
+  const [, follower] = story.roles
+  assert.equal(await story.run(follower, 'READONLY', 'set a 1', 'wait 2 1000'), '+OK +OK :2')
+  await story.pass(500)
+  story.isolate(follower)
+  assert.match(
+    await story.run(follower, 'READONLY', 'get a', 'READWRITE', 'get a'),
+    /^\+OK 1 \+OK -CLUSTERDOWN/,
+  )
+})
+
+test('a new leader whose clock is ahead does not end a lock early', async () => {
+  const story = await Story.begin()
+  const [leader, follower, other] = story.roles
+  for (const { machine } of [follower, other]) machine.clock.jumpWall(400)
+  assert.equal(await story.run(leader, 'set lock first nx px 5000'), '+OK')
+  const takenMs = story.cluster.scheduler.now
+  await story.pass(50)
+  story.cluster.crash(leader)
+  await story.pass(4_000)
+  while ((await story.run(follower, 'set lock second nx')) !== '+OK') await story.pass(10)
+  assert.ok(story.cluster.scheduler.now - takenMs >= 4_950)
+})
+
+test('a data member forwards to the leader, also after a failover', async () => {
+  const story = await Story.begin()
+  const { cluster } = story
+  const [leader, follower] = story.roles
+  const member = cluster.plan('d1', [`--join=${peerUrlOf(follower.name)}`])
+  await cluster.startAll()
+  assert.equal(await story.run(member, 'rpush jobs a b'), ':2')
+  leader.machine.kill()
+  await story.pass(100)
+  assert.equal(await story.run(member, 'blpop jobs 1', 'llen jobs'), '*2 jobs a :1')
+})
