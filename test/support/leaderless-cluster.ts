@@ -133,9 +133,9 @@ export class LeaderlessCluster {
     const failed = (error: unknown): never => assert.fail(String(error))
     const network = this.#network.attach(`${member.id}`, process, true)
     const server = new RedisServer({ network, time, sha1, ...(this.access && { access: this.access }) })
-    server.deliver = (channel, text) => {
+    server.deliver = (...message) => {
       this.heard(member)
-      RedisServer.prototype.deliver.call(server, channel, text)
+      RedisServer.prototype.deliver.call(server, ...message)
     }
     const members: Members = {
       self: member.id,

@@ -5,7 +5,7 @@ import { forwardedRequest } from './forwarded-batch.ts'
 import type { Forwarder } from './forwarder.ts'
 
 export function isAboutSubscribers({ command, args }: Request): boolean {
-  return command.kind === 'pubsub' && /^(numsub|channels)$/i.test(args[1] ?? '')
+  return command.kind === 'pubsub' && /^(shard)?(numsub|channels)$/i.test(args[1] ?? '')
 }
 
 /** Runs `PUBSUB NUMSUB` or `PUBSUB CHANNELS` on all reachable nodes. socket.io counts its servers with the first. */
@@ -16,10 +16,13 @@ export async function queryAllSubscribers(
 ): Promise<Reply> {
   const { args } = request
   const { replies } = await forwarder.toAll(forwardedRequest(request, user))
-  const all = [...replies.values()]
+  // A node of an older build has no shard channels.
+  const all = [...replies].flatMap(([id, reply]) =>
+    id !== forwarder.self && isError(reply) && /^shard/i.test(args[1] ?? '') ? [] : [reply],
+  )
   const error = all.find(isError)
   if (error !== undefined) return error
-  if (/^channels$/i.test(args[1] ?? '')) return [...new Set(all.flatMap(listOf))]
+  if (/channels$/i.test(args[1] ?? '')) return [...new Set(all.flatMap(listOf))]
   // A node of an older build replies with a map.
   const maps = all.map((reply) => listOf(Array.isArray(reply) ? reply : Object(reply).map))
   const countAt = (at: number): number => maps.reduce((sum, map) => sum + Number(map[2 * at + 1] ?? 0), 0)

@@ -19,7 +19,7 @@ interface Part {
 
 const here: Plan = { kind: 'here' }
 /** Their effect merges with any state of the replicas. */
-const blindWrites = /^(SETEX|PSETEX|MSET|INCR|INCRBY|DECR|DECRBY|HSET|HMSET|HINCRBY|SADD|ZINCRBY|PUBLISH)$/
+const blindWrites = /^(SETEX|PSETEX|MSET|INCR|INCRBY|DECR|DECRBY|HSET|HMSET|HINCRBY|SADD|ZINCRBY|S?PUBLISH)$/
 /** With these, a client can read its own hinted write and extend its TTL. */
 const onHintedStrings = /^(GET|MGET|EXISTS|EXPIRE|PEXPIRE|TTL|PTTL)$/
 

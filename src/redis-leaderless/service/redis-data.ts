@@ -110,7 +110,7 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
   const antiEntropy = new AntiEntropy({
     ...options,
     own: store,
-    published: ({ channel, text }) => server.deliver(channel, text),
+    published: ({ channel, text, isSharded }) => server.deliver(channel, text, isSharded),
   })
   store.share(antiEntropy)
   warnOfOldReads(options)
@@ -233,7 +233,7 @@ function backendOf(
       isAlone: () => antiEntropy.isAlone,
       isSharded: () => antiEntropy.isSharded,
       isLoading,
-      broadcast: (message) => antiEntropy.publish(message),
+      broadcast: (message, nodes) => antiEntropy.publish(message, nodes),
       waitForReplicas: async (count, timeoutMs) =>
         (await antiEntropy.waitForReplicas(count + 1, timeoutMs)) - 1,
     },

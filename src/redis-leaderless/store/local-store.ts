@@ -387,7 +387,7 @@ export class LocalStore implements LocalReplica {
     const others = this.#others
     this.#writer.isHinted =
       others?.isSharded === true && request.keys?.some((key) => !others.serves(key)) === true
-    return start(this.#keyspace, args, command.data, this.measured.counts)
+    return start(this.#keyspace, args, command.data, request.isProbe ? undefined : this.measured.counts)
   }
 
   /**

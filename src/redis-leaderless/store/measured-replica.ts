@@ -27,6 +27,7 @@ const emptySlotsPerStep = 512
  */
 export class MeasuredReplica implements MeasuredData {
   readonly counts: KeyCounts
+  removed: MeasuredData['removed'] = () => undefined
   readonly #keyCount: KeyCount
   readonly #replica: Replica
   readonly #keyspace: CrdtKeyspace
@@ -38,6 +39,7 @@ export class MeasuredReplica implements MeasuredData {
       () => time.monotonicMs(),
     )
     this.counts = keyspace.counts
+    keyspace.expired = (key) => this.removed(0, key, 'key')
     this.#replica = replica
     this.#keyspace = keyspace
   }
@@ -80,8 +82,9 @@ export class MeasuredReplica implements MeasuredData {
     return { database, key, expiresAt, ...this.#keyspace.uses.describe(key) }
   }
 
-  evict(_: number, key: string): Steps<void> {
-    return this.#keyspace.evict(key)
+  *evict(_: number, key: string): Steps<void> {
+    yield* this.#keyspace.evict(key)
+    this.removed(0, key, 'evicted')
   }
 
   *sizes(): Steps<readonly DatabaseSize[]> {

@@ -34,7 +34,9 @@ export interface Routes {
 export type CallingClient = Pick<
   Client,
   'databaseNumber' | 'version' | 'name' | 'isReadOnly' | 'login' | 'gone' | 'hasLeft'
-> & { readonly link: Pick<Client['link'], 'id' | 'remote'>; readonly isInternal?: true }
+> & { readonly link: Pick<Client['link'], 'id' | 'remote'>; readonly isInternal?: true } & Partial<
+    Pick<Client, 'isNoLoop' | 'tracksScripts'>
+  >
 
 type Attempt = Outcome<readonly Reply[]> | Promise<Outcome<readonly Reply[]>>
 
@@ -62,7 +64,16 @@ export class ClientStore implements ConsistentStore {
   }
 
   execute(batches: readonly Batch[], form?: 'structured'): Replies {
-    const { databaseNumber, version, name, login, link, isInternal = false } = this.#client
+    const {
+      databaseNumber,
+      version,
+      name,
+      login,
+      link,
+      isInternal = false,
+      isNoLoop = false,
+      tracksScripts = false,
+    } = this.#client
     const { isTransaction, requests } = batches[0] as Batch
     if (isTransaction && this.#hasWatchFailed) return [watchBroken]
     const call: Call = {
@@ -75,6 +86,8 @@ export class ClientStore implements ConsistentStore {
       remote: link.remote,
       user: login.user,
       isInternal,
+      isNoLoop,
+      tracksScripts,
       isStructured: form === 'structured',
     }
     const { changeCount } = this.#routes

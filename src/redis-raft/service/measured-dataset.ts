@@ -7,6 +7,7 @@ import { type Dataset, systemDatabase } from '../../redis/dataset/index.ts'
 /** The consistent databases, as eviction and INFO see them. The system database is neither counted nor evicted. */
 export class MeasuredDataset implements MeasuredData {
   readonly counts: KeyCounts = { hits: 0, misses: 0, expired: 0 }
+  removed: MeasuredData['removed'] = () => undefined
   readonly #dataset: Dataset
   readonly #owner: { readonly isWritable: boolean; random(): number }
 
@@ -49,6 +50,7 @@ export class MeasuredDataset implements MeasuredData {
   /** An ordinary effect, which the followers apply. */
   *evict(database: number, key: string): Steps<void> {
     if (this.#owner.isWritable) yield* this.#dataset.keyspace(database).remove(key)
+    this.removed(database, key, 'evicted')
   }
 
   sizes(): Steps<readonly DatabaseSize[]> {

@@ -84,7 +84,8 @@ export function readMessage(bytes: Uint8Array): Message {
 }
 
 function writeCall(writer: ByteWriter, call: Call): void {
-  writer.u8(Number(call.version === 3) | (Number(call.isInternal) << 1) | (Number(call.isStructured) << 2))
+  const flags = [call.version === 3, call.isInternal, call.isStructured, call.isNoLoop, call.tracksScripts]
+  writer.u8(flags.reduce((all, isSet, bit) => all | (Number(isSet) << bit), 0))
   writer.u8(call.databaseNumber)
   writer.varint(call.watchCount)
   writer.u53(call.clientId)
@@ -104,6 +105,8 @@ function readCall(reader: ByteReader): Call {
     version: (flags & 1) === 0 ? 2 : 3,
     isInternal: (flags & 2) !== 0,
     isStructured: (flags & 4) !== 0,
+    isNoLoop: (flags & 8) !== 0,
+    tracksScripts: (flags & 16) !== 0,
     databaseNumber: reader.u8(),
     watchCount: reader.varint(),
     clientId: reader.u53(),

@@ -1,11 +1,12 @@
 import type { NodeBudget } from '../../base/io/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { start, stringSizeMax } from '../../redis/commands/index.ts'
-import { Dataset, type DatasetOwner } from '../../redis/dataset/index.ts'
-import type { Database, Request } from '../../redis/server/index.ts'
+import { Dataset, type DatasetOwner, systemDatabase } from '../../redis/dataset/index.ts'
+import type { Database, RedisServer, Request } from '../../redis/server/index.ts'
 import { MeasuredDataset } from './measured-dataset.ts'
 
 interface ReplicaOptions extends Pick<DatasetOwner, 'random' | 'changed'> {
+  readonly server: Pick<RedisServer, 'tracking'>
   hasDatabaseZero(): boolean
   readonly budget?: NodeBudget | undefined
 }
@@ -17,14 +18,23 @@ export class Replica {
   readonly #owner: DatasetOwner & { nowMs: number; isWritable: boolean; firstDatabase: number }
   readonly #hasDatabaseZero: () => boolean
 
-  constructor({ random, changed, hasDatabaseZero, budget }: ReplicaOptions) {
-    const expired: NonNullable<DatasetOwner['expired']> = (_database, _key, what) => {
+  constructor({ random, changed: written, server, hasDatabaseZero, budget }: ReplicaOptions) {
+    const applied: DatasetOwner['changed'] = (database, key) => {
+      if (database !== systemDatabase) server.tracking.changed(key, true)
+    }
+    const changed: DatasetOwner['changed'] = (database, key) => {
+      written(database, key)
+      applied(database, key)
+    }
+    const expired: NonNullable<DatasetOwner['expired']> = (database, key, what) => {
+      this.measured.removed(database, key, what)
       if (what === 'key') this.measured.counts.expired++
     }
     this.#owner = { nowMs: 0, isWritable: false, firstDatabase: 1, stringSizeMax, random, changed, expired }
     this.#hasDatabaseZero = hasDatabaseZero
     this.dataset = new Dataset(this.#owner, Math.floor(random() * 2 ** 32))
     this.measured = new MeasuredDataset(this.dataset, this.#owner)
+    this.dataset.applied = applied
     this.dataset.shareOf = (usualBytes) => budget?.bufferBytesMax(usualBytes) ?? usualBytes
   }
 
@@ -43,7 +53,12 @@ export class Replica {
       databases[number] ??= {
         start: (request) =>
           refusalOf(request) ??
-          start(dataset.keyspace(number), request.args, request.command.data, this.measured.counts),
+          start(
+            dataset.keyspace(number),
+            request.args,
+            request.command.data,
+            request.isProbe ? undefined : this.measured.counts,
+          ),
         atOnce: (run) => dataset.transact(run),
       }
       return databases[number]

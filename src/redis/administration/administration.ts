@@ -3,7 +3,7 @@ import { hexFromBytes } from '../../base/util/index.ts'
 import { Settings, type SettingTexts } from '../admin/index.ts'
 import { Activity } from './activity.ts'
 import { type AdminCluster, noCluster, type Responder } from './admin-cluster.ts'
-import { emptyDataBytes, type MeasuredData, MemoryLimit } from './memory-limit.ts'
+import { emptyDataBytes, type MeasuredData, MemoryLimit, type Removal } from './memory-limit.ts'
 import { Monitors } from './monitors.ts'
 import { Pause } from './pause.ts'
 
@@ -48,6 +48,9 @@ export class Administration {
   readonly options: AdministrationOptions
   readonly cluster: AdminCluster
   readonly settings: Settings
+  /** Gets each key that expiry or eviction has changed on this node. */
+  removed: (mode: keyof Administration['limits'], database: number, key: string, why: Removal) => void = () =>
+    undefined
   readonly activity: Activity
   readonly pause: Pause
   readonly monitors: Monitors
@@ -81,6 +84,7 @@ export class Administration {
   /** Limits and measures the data of a replication mode from now on. */
   measure(mode: keyof Administration['limits'], data: MeasuredData): void {
     const { budget = unlimitedBudget, time } = this.options
+    data.removed = (database, key, why) => this.removed(mode, database, key, why)
     this.limits[mode] = new MemoryLimit(data, this.settings, budget, time)
   }
 

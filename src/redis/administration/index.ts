@@ -15,5 +15,6 @@ export {
   emptyDataBytes,
   type MeasuredData,
   type MemoryLimit,
+  type Removal,
 } from './memory-limit.ts'
 export type { Monitor } from './monitors.ts'

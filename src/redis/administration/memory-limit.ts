@@ -18,9 +18,14 @@ export interface DatabaseSize {
   readonly expiring: number
 }
 
+/** What has gone without a command: a key or fields of a hash by their TTL, or a key by eviction. */
+export type Removal = 'key' | 'fields' | 'last fields' | 'evicted'
+
 /** This node's copy of the databases of one replication mode. */
 export interface MeasuredData extends EvictableData {
   readonly counts: KeyCounts
+  /** It is called after each removal, and must not run requests. */
+  removed: (database: number, key: string, why: Removal) => void
   /** With `database`, only keys of that one. */
   sample(among: Among, count: number, database?: number): Steps<readonly Candidate[]>
   /** Those that have keys. */

@@ -25,6 +25,8 @@ export interface DatabaseCounts {
 
 /** The consistent databases of one replica. */
 export class Dataset {
+  /** Like `DatasetOwner.changed`, for each change by `apply`. */
+  applied: DatasetOwner['changed'] = () => undefined
   readonly #shared: Shared
   readonly #keyspaces: (DatasetKeyspace | undefined)[] = []
   readonly #decoder = new EffectDecoder()
@@ -93,11 +95,14 @@ export class Dataset {
     for (const effect of effects) {
       const { kind, database, key } = effect
       state.perform(effect)
+      const number = state.mapping.indexOf(String.fromCharCode(database))
+      const isWhole = kind === 'reset' || kind === 'flush' || kind === 'mapping'
+      this.applied(number, isWhole ? undefined : key)
       if (kind === 'reset') this.#noteRollback()
-      else if (kind === 'flush' || kind === 'mapping') watches.touchAll()
+      else if (isWhole) watches.touchAll()
       else {
         state.use(effect)
-        if (!watches.isEmpty) watches.touch(key, state.mapping.indexOf(String.fromCharCode(database)))
+        if (!watches.isEmpty) watches.touch(key, number)
       }
     }
   }

@@ -27,6 +27,8 @@ export class TrackingTable {
   #bytes = 0
   /** The next key to evict. A new iterator would pass all deleted entries again. */
   #oldest: Iterator<string, void> | undefined
+  /** The readers in broadcast mode. They may have read keys before they changed to it. */
+  readonly #followers = new Set<number>()
   readonly #byPrefix = new Map<string, Followers>()
   #changedBytes = 0
 
@@ -52,6 +54,7 @@ export class TrackingTable {
     const fresh = prefixes.filter((prefix) => !this.#byPrefix.has(prefix))
     if (this.#byPrefix.size + fresh.length > prefixCountMax) return false
     this.#readers.set(id, reader)
+    if (prefixes.length > 0) this.#followers.add(id)
     for (const prefix of prefixes) {
       const followers: Followers = this.#byPrefix.get(prefix) ?? new Map()
       if (!followers.has(id)) this.#byPrefix.set(prefix, followers.set(id, new StringSet()))
@@ -61,6 +64,7 @@ export class TrackingTable {
 
   remove(id: number): void {
     if (!this.#readers.delete(id)) return
+    this.#followers.delete(id)
     for (const [prefix, followers] of this.#byPrefix)
       if (followers.delete(id) && followers.size === 0) this.#byPrefix.delete(prefix)
     if (this.#readers.size === 0) this.flush()
@@ -130,7 +134,8 @@ export class TrackingTable {
     this.#byKey.delete(key)
     this.#bytes -= keyBytes + key.length
     this.itemCount -= ids.size
-    for (const id of ids) if (id !== spared) this.#readers.get(id)?.invalidate([key])
+    for (const id of ids)
+      if (id !== spared && !this.#followers.has(id)) this.#readers.get(id)?.invalidate([key])
     return spared !== undefined && ids.has(spared)
   }
 }

@@ -154,7 +154,7 @@ function* take(database: Database, operation: BlockingOperation, key: string): S
 }
 
 function typeOf(database: Database, key: string): string | undefined {
-  const reply = finish(run(database, ['TYPE', key]))
+  const reply = finish(database.start(Request.probe(['TYPE', key])))
   const type = typeof reply === 'object' && reply !== null && 'status' in reply ? reply.status : 'none'
   return type === 'none' ? undefined : type
 }

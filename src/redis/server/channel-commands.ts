@@ -1,35 +1,72 @@
-import { eachInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
+import { eachInSteps, mapInSteps, type Steps, StringSet } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { Glob } from '../commands/index.ts'
-import type { Message } from './channels.ts'
-import type { Call, Client } from './client.ts'
-import { syntaxError, unknownSubcommand } from './errors.ts'
+import type { Channels, SubscriptionKind } from './channels.ts'
+import type { Client } from './client.ts'
+import { syntaxError } from './errors.ts'
+import type { Request } from './request.ts'
+import type { Replies, Work } from './store.ts'
+import type { Subcommands } from './subcommands.ts'
 
-/**
- * Returns the number of receivers on this node, as a node of Redis Cluster does. A message of a script or dry run waits in
- * the outbox: a subscriber must not hear of a change before it is committed.
- */
-export function* publish({ client, outbox }: Call, message: Message): Steps<number> {
-  const { peers, channels } = client.server
-  if (outbox !== undefined) {
-    outbox.push(message)
-    return yield* channels.reach(message.channel)
-  }
-  peers.broadcast(message)
-  return yield* channels.publish(message)
+/** What the names of the commands for each kind begin with. */
+const initials: Readonly<Record<SubscriptionKind, string>> = {
+  channels: '',
+  patterns: 'p',
+  shardChannels: 's',
+}
+/** As long as a command of a consistent database waits for a majority. */
+const majorityMsMax = 10_000
+/** A request that needs no majority waits only so long for the leader. */
+const leaderMsMax = 500
+
+/** PUBLISH and SPUBLISH. */
+export function publish(
+  { server }: Client,
+  { command, args: [, channel = '', text = ''] }: Request,
+): Steps<number> {
+  return server.publisher.publish(
+    command.name === 'SPUBLISH' ? { channel, text, isSharded: true } : { channel, text },
+  )
 }
 
-export function* subscribe(
-  { subscriptions, link }: Client,
-  names: readonly string[],
-  isPattern: boolean,
-): Steps<readonly Reply[]> {
+/**
+ * In a consistent database, the node first delivers all earlier messages, and replies when the leader knows the subscription.
+ * Other clients need no leader, but wait briefly for one that is there: it would leave their messages out of the log.
+ */
+export function subscribe(client: Client, kind: SubscriptionKind, names: readonly string[]): Work {
+  const { turns, publisher } = client.server
+  const { shared } = publisher
+  if (shared === undefined || !client.isConsistent) return thenRegister(client, add(client, kind, names))
+  return shared.catchUp(majorityMsMax).then(async (refusal) => {
+    if (refusal !== undefined) return [refusal]
+    const replies = await turns.run(() => add(client, kind, names))
+    // Clients subscribe again when they reconnect.
+    if (!(await shared.whenRegistered(majorityMsMax))) client.link.close()
+    return replies
+  })
+}
+
+/** Without names, it ends all subscriptions of the kind. */
+export function unsubscribe(client: Client, kind: SubscriptionKind, names: readonly string[]): Work {
+  return thenRegister(client, remove(client, kind, names))
+}
+
+function* thenRegister({ server }: Client, steps: Steps<readonly Reply[]>): Steps<Replies> {
+  const replies = yield* steps
+  const { shared } = server.publisher
+  return shared?.hasLeader === true ? shared.whenRegistered(leaderMsMax).then(() => replies) : replies
+}
+
+function* add(client: Client, kind: SubscriptionKind, names: readonly string[]): Steps<readonly Reply[]> {
+  const { subscriptions, link } = client
   const replies: Reply[] = []
+  // The connection may have closed while the request waited.
+  if (!link.measure()) return replies
   for (const name of names) {
-    const glob = isPattern ? Glob.parse(name) : undefined
+    const glob = kind === 'patterns' ? Glob.parse(name) : undefined
     if (glob !== undefined && 'error' in glob) return [...replies, glob]
-    subscriptions.add(name, glob)
-    replies.push({ push: [isPattern ? 'psubscribe' : 'subscribe', name, subscriptions.count] })
+    subscriptions.add(kind, name, glob)
+    replies.push({ push: [`${initials[kind]}subscribe`, name, subscriptions.countLike(kind)] })
     // A pattern can take a hundred times the memory of its source.
     if (!link.measure()) break
     yield
@@ -37,39 +74,61 @@ export function* subscribe(
   return replies
 }
 
-/** Without names, it ends all subscriptions. */
-export function* unsubscribe(
+function* remove(
   { subscriptions }: Client,
+  kind: SubscriptionKind,
   names: readonly string[],
-  isPattern: boolean,
 ): Steps<readonly Reply[]> {
-  const own = isPattern ? subscriptions.patterns : subscriptions.channels
-  const type = isPattern ? 'punsubscribe' : 'unsubscribe'
-  if (names.length === 0 && own.size === 0) return [{ push: [type, null, subscriptions.count] }]
+  const own = subscriptions[kind]
+  const type = `${initials[kind]}unsubscribe`
+  if (names.length === 0 && own.size === 0) return [{ push: [type, null, subscriptions.countLike(kind)] }]
   return yield* mapInSteps(names.length === 0 ? own.keys() : names, (name) => {
-    subscriptions.remove(name, isPattern)
-    return { push: [type, name, subscriptions.count] }
+    subscriptions.remove(kind, name)
+    return { push: [type, name, subscriptions.countLike(kind)] }
   })
 }
 
-/** PUBSUB. */
-export function* describeChannels(
+export const pubsubSubcommands: Subcommands = {
+  CHANNELS: (client, args) => listChannels(client, 'channels', args),
+  SHARDCHANNELS: (client, args) => listChannels(client, 'shardChannels', args),
+  NUMSUB: (client, names) => countSubscribers(client, 'channels', names),
+  SHARDNUMSUB: (client, names) => countSubscribers(client, 'shardChannels', names),
+  *NUMPAT({ server }) {
+    return [(yield* namesIn(server.publisher.audience(), 'patterns', undefined)).length]
+  },
+}
+
+function* listChannels({ server }: Client, kind: SubscriptionKind, args: readonly string[]): Steps<Replies> {
+  const glob = args.length > 1 ? syntaxError : Glob.parse(args[0] ?? '*')
+  return ['error' in glob ? glob : yield* namesIn(server.publisher.audience(), kind, glob)]
+}
+
+function* countSubscribers(
   { server }: Client,
-  [action = '', ...names]: readonly string[],
-): Steps<Reply> {
-  const { channels } = server
-  switch (action.toUpperCase()) {
-    case 'CHANNELS': {
-      const glob = names.length > 1 ? syntaxError : Glob.parse(names[0] ?? '*')
-      return 'error' in glob ? glob : yield* channels.names(glob)
-    }
-    case 'NUMSUB': {
-      const counts: Reply[] = []
-      yield* eachInSteps(names, (name) => counts.push(name, channels.subscriberCount(name)))
-      return counts
-    }
-    case 'NUMPAT':
-      return channels.patternCount
+  kind: SubscriptionKind,
+  names: readonly string[],
+): Steps<Replies> {
+  const audience = server.publisher.audience()
+  const countOf = (name: string): number =>
+    audience.reduce((sum, one) => sum + one.subscriberCount(kind, name), 0)
+  const counts: Reply[] = []
+  yield* eachInSteps(names, (name) => counts.push(name, countOf(name)))
+  return [counts]
+}
+
+function* namesIn(
+  audience: readonly Channels[],
+  kind: SubscriptionKind,
+  glob: Glob | undefined,
+): Steps<string[]> {
+  const seen = new StringSet()
+  const found: string[] = []
+  for (const channels of audience) {
+    yield* eachInSteps(channels.names(kind), (name) => {
+      if (seen.has(name) || glob?.matches(name) === false) return
+      seen.add(name)
+      found.push(name)
+    })
   }
-  return unknownSubcommand('pubsub', action)
+  return found
 }

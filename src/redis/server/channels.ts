@@ -1,9 +1,11 @@
-import { eachInSteps, filterInSteps, type Steps, StringMap } from '../../base/util/index.ts'
+import { eachInSteps, type Steps, StringMap } from '../../base/util/index.ts'
 import type { Glob } from '../commands/index.ts'
 
 export interface Message {
   readonly channel: string
   readonly text: string
+  /** It is for a shard channel. These have their own names, and no pattern matches them. */
+  readonly isSharded?: boolean
 }
 
 /** Receives the messages of its channels. */
@@ -12,75 +14,91 @@ export interface Subscriber {
   deliver(message: Message, pattern: string | undefined): void
 }
 
-interface Pattern {
-  readonly glob: Glob
-  readonly subscribers: Set<Subscriber>
+/** Their positions are in the messages between nodes. */
+export const subscriptionKinds = ['channels', 'patterns', 'shardChannels'] as const
+export type SubscriptionKind = (typeof subscriptionKinds)[number]
+
+interface Entry {
+  count: number
+  /** Only for a pattern. */
+  readonly glob: Glob | undefined
+  /** Undefined if they are on another node. */
+  readonly subscribers: Set<Subscriber> | undefined
 }
 
 /** The memory of a subscription, besides its name. */
 const subscriptionBytes = 400
 
-/** The subscribers of this node, by channel and by pattern. */
+/** The subscriptions of one node, by channel and by pattern. */
 export class Channels {
-  readonly #channels = new StringMap<{ readonly subscribers: Set<Subscriber> }>()
-  readonly #patterns = new StringMap<Pattern>()
-
-  /** `glob` is undefined unless the name is a pattern. */
-  subscribe(subscriber: Subscriber, name: string, glob: Glob | undefined): void {
-    const known = (glob === undefined ? this.#channels : this.#patterns).get(name)
-    if (known !== undefined) known.subscribers.add(subscriber)
-    else if (glob === undefined) this.#channels.set(name, { subscribers: new Set([subscriber]) })
-    else this.#patterns.set(name, { glob, subscribers: new Set([subscriber]) })
+  /** Gets each name whose number of subscribers has changed. */
+  changed: (kind: SubscriptionKind, name: string) => void = () => undefined
+  readonly #entries: Readonly<Record<SubscriptionKind, StringMap<Entry>>> = {
+    channels: new StringMap(),
+    patterns: new StringMap(),
+    shardChannels: new StringMap(),
   }
 
-  unsubscribe(subscriber: Subscriber, name: string, isPattern: boolean): void {
-    const table = isPattern ? this.#patterns : this.#channels
-    const subscribers = table.get(name)?.subscribers
-    subscribers?.delete(subscriber)
-    if (subscribers?.size === 0) table.delete(name)
+  /** `glob` is undefined unless the name is a pattern. */
+  subscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string, glob: Glob | undefined): void {
+    const entry = this.#entries[kind].get(name) ?? { count: 0, glob, subscribers: new Set() }
+    entry.subscribers?.add(subscriber)
+    if (++entry.count === 1) this.#entries[kind].set(name, entry)
+    this.changed(kind, name)
+  }
+
+  unsubscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
+    const entry = this.#entries[kind].get(name)
+    if (entry?.subscribers?.delete(subscriber) !== true) return
+    if (--entry.count === 0) this.#entries[kind].delete(name)
+    this.changed(kind, name)
+  }
+
+  /** For the subscriptions of another node, which are only counted. */
+  setCount(kind: SubscriptionKind, name: string, count: number, glob: Glob | undefined): void {
+    if (count === 0) this.#entries[kind].delete(name)
+    else this.#entries[kind].set(name, { count, glob, subscribers: undefined })
   }
 
   /** Returns how many subscriptions got the message. */
   publish(message: Message): Steps<number> {
-    return this.#visit(message.channel, (subscriber, pattern) => subscriber.deliver(message, pattern))
+    return this.#visit(message, true)
   }
 
-  /** How many subscriptions would get a message. */
-  reach(channel: string): Steps<number> {
-    return this.#visit(channel, () => undefined)
+  /** How many subscriptions would get the message. */
+  reach(message: Message): Steps<number> {
+    return this.#visit(message, false)
   }
 
-  *#visit(channel: string, visit: (subscriber: Subscriber, pattern?: string) => void): Steps<number> {
-    let count = 0
-    for (const subscriber of this.#channels.get(channel)?.subscribers ?? []) {
-      visit(subscriber)
-      count++
+  *#visit(message: Message, delivers: boolean): Steps<number> {
+    const { channel, isSharded } = message
+    const named = this.#entries[isSharded ? 'shardChannels' : 'channels'].get(channel)
+    let count = named?.count ?? 0
+    if (delivers) yield* eachInSteps(named?.subscribers ?? [], (one) => one.deliver(message, undefined))
+    for (const [pattern, entry] of isSharded ? [] : this.#entries.patterns) {
       yield
-    }
-    for (const [pattern, { glob, subscribers }] of this.#patterns) {
-      yield
-      if (!glob.matches(channel)) continue
-      count += subscribers.size
-      yield* eachInSteps(subscribers, (subscriber) => visit(subscriber, pattern))
+      if (entry.glob?.matches(channel) !== true) continue
+      count += entry.count
+      if (delivers) yield* eachInSteps(entry.subscribers ?? [], (one) => one.deliver(message, pattern))
     }
     return count
   }
 
-  /** The channels with subscribers, without those that only match a pattern. */
-  names(glob: Glob): Steps<readonly string[]> {
-    return filterInSteps(this.#channels.keys(), (name) => glob.matches(name))
+  /** Those with subscribers, in a live view. */
+  names(kind: SubscriptionKind): Iterable<string> {
+    return this.#entries[kind].keys()
   }
 
-  subscriberCount(channel: string): number {
-    return this.#channels.get(channel)?.subscribers.size ?? 0
+  get hasSubscribers(): boolean {
+    return subscriptionKinds.some((kind) => this.nameCount(kind) > 0)
   }
 
-  get channelCount(): number {
-    return this.#channels.size
+  nameCount(kind: SubscriptionKind): number {
+    return this.#entries[kind].size
   }
 
-  get patternCount(): number {
-    return this.#patterns.size
+  subscriberCount(kind: SubscriptionKind, name: string): number {
+    return this.#entries[kind].get(name)?.count ?? 0
   }
 }
 
@@ -88,10 +106,12 @@ export class Channels {
 export class Subscriptions {
   /** An estimate of their memory. */
   heldBytes = 0
+  /** Of all kinds. */
   count = 0
   /** The values are sizes in bytes. */
   readonly channels: StringMap<number> = new StringMap()
   readonly patterns: StringMap<number> = new StringMap()
+  readonly shardChannels: StringMap<number> = new StringMap()
   readonly #all: Channels
   readonly #subscriber: Subscriber
 
@@ -101,25 +121,28 @@ export class Subscriptions {
   }
 
   /** `glob` is undefined unless the name is a pattern. */
-  add(name: string, glob: Glob | undefined): void {
-    const own = glob === undefined ? this.channels : this.patterns
-    if (own.has(name)) return
+  add(kind: SubscriptionKind, name: string, glob: Glob | undefined): void {
+    if (this[kind].has(name)) return
     const bytes = subscriptionBytes + name.length + (glob?.heldBytes ?? 0)
-    own.set(name, bytes)
+    this[kind].set(name, bytes)
     this.heldBytes += bytes
     this.count++
-    this.#all.subscribe(this.#subscriber, name, glob)
+    this.#all.subscribe(this.#subscriber, kind, name, glob)
   }
 
-  remove(name: string, isPattern: boolean): void {
-    const own = isPattern ? this.patterns : this.channels
-    this.heldBytes -= own.get(name) ?? 0
-    if (own.delete(name)) this.count--
-    this.#all.unsubscribe(this.#subscriber, name, isPattern)
+  remove(kind: SubscriptionKind, name: string): void {
+    this.heldBytes -= this[kind].get(name) ?? 0
+    if (this[kind].delete(name)) this.count--
+    this.#all.unsubscribe(this.#subscriber, kind, name)
+  }
+
+  /** The number in the reply to a subscription of this kind: shard channels count apart from the others. */
+  countLike(kind: SubscriptionKind): number {
+    return kind === 'shardChannels' ? this.shardChannels.size : this.count - this.shardChannels.size
   }
 
   *clear(): Steps<void> {
-    yield* eachInSteps(this.channels.keys(), (name) => this.remove(name, false))
-    yield* eachInSteps(this.patterns.keys(), (name) => this.remove(name, true))
+    for (const kind of subscriptionKinds)
+      yield* eachInSteps(this[kind].keys(), (name) => this.remove(kind, name))
   }
 }

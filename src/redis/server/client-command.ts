@@ -9,6 +9,7 @@ import { syntaxError } from './errors.ts'
 import { everywhere, type NodeRequest, sumOf } from './everywhere.ts'
 import { ok, type Work } from './store.ts'
 import type { Subcommands } from './subcommands.ts'
+import { trackingSubcommands } from './tracking-commands.ts'
 
 type Filter = (client: Client) => boolean
 type Refusal = { readonly error: string }
@@ -64,6 +65,7 @@ const unblockClient: NodeRequest = {
 export const clientRequests: readonly NodeRequest[] = [listClients, killClients, pauseClients, unblockClient]
 
 export const clientSubcommands: Subcommands = {
+  ...trackingSubcommands,
   ID: ({ link }) => [link.id],
   GETNAME: ({ name }) => [name === '' ? null : name],
   SETNAME: (client, [name = '']) => {

@@ -16,11 +16,15 @@ export function describeClient(client: Client): string {
     heldBytes = 0,
   } = description ?? {}
   const isKnown = lastCommand !== undefined && lastCommand.kind !== 'unknown'
+  const tracker = server.tracking.of(client)
   const flags = {
     O: status.monitor !== undefined,
     P: subscriptions.count > 0,
     x: queued !== undefined,
     b: description?.isBlocked,
+    t: tracker !== undefined,
+    R: tracker?.isRedirectBroken,
+    B: tracker?.options.flags.has('bcast'),
     c: client.isEnding,
     e: status.isNoEvict,
   }
@@ -36,12 +40,12 @@ export function describeClient(client: Client): string {
     db: client.databaseNumber,
     sub: subscriptions.channels.size,
     psub: subscriptions.patterns.size,
-    ssub: 0,
+    ssub: subscriptions.shardChannels.size,
     multi: queued?.count ?? -1,
     ...{ qbuf: inputBytes, 'qbuf-free': 0, 'argv-mem': requestBytes, 'multi-mem': queued?.bytes ?? 0 },
     ...{ rbs: 0, rbp: 0, obl: 0, oll: 0, omem: outputBytes, 'tot-mem': heldBytes },
     events: outputBytes > 0 ? 'rw' : 'r',
-    redir: -1,
+    redir: tracker?.options.redirect ?? -1,
     cmd: isKnown ? (status.lastSubcommand ?? lastCommand.name.toLowerCase()) : 'NULL',
     user: shown(login.shownUser),
     'lib-name': shown(library.name),

@@ -11,8 +11,10 @@ import { ClientStatus, type LinkDescription } from './client-status.ts'
 import type { CommandInfo } from './command-table.ts'
 import type { RedisCounts } from './counts.ts'
 import type { Login } from './login.ts'
+import type { Publisher } from './publisher.ts'
 import { Request } from './request.ts'
 import type { ConsistentBackend, ConsistentStore, Database, Peers } from './store.ts'
+import type { Tracking } from './tracking.ts'
 import type { Turns } from './turns.ts'
 
 /** The consistent databases of a node. */
@@ -40,6 +42,8 @@ export interface ServerState {
   readonly turns: Turns
   readonly budget: NodeBudget
   readonly channels: Channels
+  readonly publisher: Publisher
+  readonly tracking: Tracking
   readonly scripts: Scripts
   readonly blocking: Blocking
   readonly clients: ReadonlySet<Client>
@@ -58,8 +62,8 @@ export interface ServerState {
 export interface Link {
   readonly id: number
   readonly remote: string
-  /** Sends a message that answers no request. */
-  push(reply: Reply): void
+  /** Sends a message that answers no request. Unless it is urgent, it follows the replies that are being computed. */
+  push(reply: Reply, isUrgent?: boolean): void
   close(): void
   /** Accounts for the memory of the client now. Returns false if the connection is closed, perhaps for this reason. */
   measure(): boolean
@@ -81,8 +85,6 @@ export interface Call {
   readonly isInTransaction: boolean
   /** The effects may be discarded. */
   readonly isDryRun: boolean
-  /** Collects published messages until their script or dry run commits. Undefined: they are delivered at once. */
-  readonly outbox: Message[] | undefined
 }
 
 const shortages = {
@@ -108,6 +110,10 @@ export class Client implements Subscriber {
   databaseNumber = 0
   /** After READONLY, reads of a consistent database may run on this node's replica. */
   isReadOnly = false
+  /** It tracks keys, and wants no invalidations for its own writes. */
+  isNoLoop = false
+  /** It tracks the keys that its scripts read. */
+  tracksScripts = false
   name = ''
   library = { name: '', version: '' }
   lastCommand: CommandInfo | undefined
@@ -171,9 +177,10 @@ export class Client implements Subscriber {
     return isPolicyIdle && !this.server.peers.isAlone() ? shortages.inCluster : shortages.memory
   }
 
-  deliver({ channel, text }: Message, pattern: string | undefined): void {
+  deliver({ channel, text, isSharded }: Message, pattern: string | undefined): void {
     const subscription = pattern === undefined ? ['SUBSCRIBE', channel] : ['PSUBSCRIBE', pattern]
-    const push = pattern === undefined ? ['message', channel, text] : ['pmessage', pattern, channel, text]
+    const type = isSharded ? 'smessage' : 'message'
+    const push = pattern === undefined ? [type, channel, text] : ['pmessage', pattern, channel, text]
     if (this.login.refusalOf(new Request(subscription)) === undefined) this.link.push({ push })
     else this.link.close()
   }

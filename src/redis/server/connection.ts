@@ -82,6 +82,8 @@ export class ClientConnection {
   #lastName: string | undefined
   /** A parsed request that waits for the pipeline before it. */
   #parsed: Request | undefined
+  /** Pushes that wait for the replies of the running requests. Undefined while none need to. */
+  #heldPushes: string | undefined
   /** The memory of the session. It changes only when a request runs. */
   #sessionBytes = 0
 
@@ -96,7 +98,7 @@ export class ClientConnection {
     const link: Link = {
       id,
       remote: connection.remote,
-      push: (reply) => this.#push(reply),
+      push: (reply, isUrgent) => this.#push(reply, isUrgent),
       close: () => this.close(),
       describe: () => this.#describe(options.local),
       measure: () => {
@@ -145,13 +147,17 @@ export class ClientConnection {
   /** Accounts for the memory that the connection takes now, and returns it. */
   measure(): number {
     const input = this.#reader.heldBytes + argumentBytes * this.#reader.argumentCount + this.#requestBytes
-    const output = this.#unsentBytes + this.#connection.bufferedBytes
+    const output = this.#outputBytes
     const heldBytes = this.#isClosed ? 0 : input + output + this.#sessionBytes
     const isGrown = heldBytes > this.#heldBytes && heldBytes > unreportedBytesMax
     this.#counts.heldBytes += heldBytes - this.#heldBytes
     this.#heldBytes = heldBytes
     if (isGrown) this.#grown()
     return heldBytes
+  }
+
+  get #outputBytes(): number {
+    return this.#unsentBytes + this.#connection.bufferedBytes + (this.#heldPushes?.length ?? 0)
   }
 
   #describe(local: string): LinkDescription {
@@ -161,7 +167,7 @@ export class ClientConnection {
       queued: this.#session.queued,
       inputBytes: this.#reader.heldBytes,
       requestBytes: this.#requestBytes,
-      outputBytes: this.#unsentBytes + this.#connection.bufferedBytes,
+      outputBytes: this.#outputBytes,
       heldBytes: this.#heldBytes,
     }
   }
@@ -210,9 +216,11 @@ export class ClientConnection {
     this.#reader.limits = this.client.login.isMissing ? limitsBeforeLogin : limits
     this.client.status.activeMs = this.#turns.beganMs
     let text = ''
+    this.#heldPushes ??= ''
     for (let request = this.#gather(); request !== undefined; request = this.#gather()) {
       const replies = request === 'pipeline' ? this.#session.flush() : this.#session.run(request)
       if (!isReady(replies) || !isShortReply(replies)) {
+        if (request !== 'pipeline' && !isReady(replies) && mayBlock(request)) text += this.#releasePushes()
         if (text !== '') this.#send(text)
         this.#isWaiting = true
         this.#requestBytes = request === 'pipeline' ? 0 : request.heldBytes
@@ -221,15 +229,20 @@ export class ClientConnection {
         return
       }
       text += this.#textOf(this.#unmuted(replies))
+      if (this.#heldPushes !== '') {
+        text += this.#releasePushes()
+        this.#heldPushes ??= ''
+      }
       if (this.client.isEnding || this.#isClosed) break
       // The check follows the request, so that every client makes progress while others write heavily.
       if (this.#mustWait(request, text.length)) {
-        this.#send(text)
+        this.#send(text + this.#releasePushes())
         this.#goOn()
         return
       }
     }
     if (this.#isClosed) return
+    text += this.#releasePushes()
     if (this.#reader.problem !== undefined && !this.client.isEnding) {
       text += writeReply({ error: `ERR Protocol error: ${this.#reader.problem}` }, 2)
       this.client.isEnding = true
@@ -240,7 +253,9 @@ export class ClientConnection {
   /** The next work: a request, or the pipeline that the session has gathered for the leader of the consistent databases. */
   #gather(): Request | 'pipeline' | undefined {
     const session = this.#session
-    while (session.pipeline.hasRoom) {
+    // Held pushes wait for an empty pipeline, so it must not grow.
+    const isDraining = this.#heldPushes !== '' && !session.pipeline.isEmpty
+    while (session.pipeline.hasRoom && !isDraining) {
       const request = this.#parsed ?? this.#nextRequest()
       this.#parsed = undefined
       if (request === undefined) break
@@ -311,6 +326,8 @@ export class ClientConnection {
     if (this.#isClosed) return
     if (isShortReply(ready)) this.#send(this.#textOf(ready))
     else await this.#turns.run(() => this.#sendInSteps(ready))
+    const pushes = this.#releasePushes()
+    if (pushes !== '') this.#send(pushes, false)
     this.#requestBytes = 0
     if (!this.client.isEnding) this.#goOn()
   }
@@ -323,10 +340,20 @@ export class ClientConnection {
     this.measure()
   }
 
-  #push(message: Reply): void {
+  /** Ends the hold on pushes and returns them, unless requests of the pipeline are still without a reply. */
+  #releasePushes(): string {
+    if (!this.#session.pipeline.isEmpty) return ''
+    const held = this.#heldPushes ?? ''
+    this.#heldPushes = undefined
+    return held
+  }
+
+  #push(message: Reply, isUrgent = false): void {
     if (this.#isClosed) return
-    this.#send(writeReply(message, this.client.version), false)
-    if (this.#unsentBytes + this.#connection.bufferedBytes > unreadBytesMax) this.close()
+    const text = writeReply(message, this.client.version)
+    if (this.#heldPushes === undefined || isUrgent) this.#send(text, false)
+    else this.#heldPushes += text
+    if (this.#outputBytes > unreadBytesMax) this.close()
     else this.measure()
   }
 

@@ -2,8 +2,7 @@ import { eachInSteps, finish, isSteps, type Steps, stepsOf } from '../../base/ut
 import { type Reply, sizeOfReply } from '../codec/index.ts'
 import { replyTooLarge, type Watch } from '../commands/index.ts'
 import { runBlockingCommand, waitForReplicas } from './blocking-commands.ts'
-import { describeChannels, publish } from './channel-commands.ts'
-import type { Message } from './channels.ts'
+import { publish, pubsubSubcommands } from './channel-commands.ts'
 import type { Call, Client } from './client.ts'
 import { beginning, ended, rejected, showToMonitors } from './observation.ts'
 import type { Request } from './request.ts'
@@ -21,6 +20,7 @@ import {
   type Work,
   watchBroken,
 } from './store.ts'
+import { runSubcommand } from './subcommands.ts'
 
 /** Builds the chain of stores for one client. */
 export type StoreFactory = (executor: Executor) => Store
@@ -46,7 +46,7 @@ export class Executor implements Store {
       atOnce: (run) => server.databaseOf(client.databaseNumber).atOnce(run),
     }
     this.client = client
-    this.#call = { client, database, isInTransaction: false, isDryRun: false, outbox: undefined }
+    this.#call = { client, database, isInTransaction: false, isDryRun: false }
   }
 
   execute(batch: Batch): Replies {
@@ -57,24 +57,33 @@ export class Executor implements Store {
 
   /** Begins the batch. The caller runs its steps, and then serves the blocked clients. */
   start(batch: Batch): Work {
-    return start(this.#call, batch, this.#watch)
+    return this.#start(batch, this.#watch)
+  }
+
+  #start(batch: Batch, watch: Watch | undefined): Work {
+    const { client } = this
+    if (!client.isNoLoop || batch.requests.every(({ command }) => command.access === 'read'))
+      return start(this.#call, batch, watch)
+    return client.server.tracking.asWriter(client, () => start(this.#call, batch, watch))
   }
 
   /** Like `execute`, for a store that must do more in the same turn. Nothing runs before the first step. */
   prepare(batch: Batch): Steps<Replies> {
     const watch = this.#watch
-    return this.#thenUnblock(() => start(this.#call, batch, watch))
+    return this.#thenUnblock(() => this.#start(batch, watch))
   }
 
   /** Executes the batch on another database without a pause. It ignores the watch, which an earlier run could have broken. */
   dryRun(batch: Batch, database: Database): DryRun {
-    const { scripts, turns } = this.client.server
-    const outbox: Message[] = []
-    const call = { ...this.#call, database, isDryRun: true, outbox }
+    const { scripts, turns, publisher } = this.client.server
+    const call = { ...this.#call, database: publisher.observe(database, 0), isDryRun: true }
+    const { result, messages } = publisher.withhold(() =>
+      scripts.together(() => finish(start(call, batch, undefined))),
+    )
     return {
-      replies: scripts.together(() => finish(start(call, batch, undefined))),
+      replies: result,
       publish: async () => {
-        for (const message of outbox) await turns.run(() => publish(this.#call, message))
+        for (const message of messages) await turns.run(() => publisher.publish(message))
       },
     }
   }
@@ -137,15 +146,16 @@ function dispatch(call: Call, request: Request): Work {
   if (problem !== undefined) return [problem]
   switch (command.kind) {
     case 'script':
-      return [runScript(call, request)]
+      if (!call.client.tracksScripts) return [runScript(call, request)]
+      return [call.client.server.tracking.runScript(call, request, (tracked) => runScript(tracked, request))]
     case 'blocking':
       return runBlockingCommand(call, request)
     case 'wait':
       return waitForReplicas(call, args.slice(1))
     case 'publish':
-      return inList(publish(call, { channel: args[1] ?? '', text: args[2] ?? '' }))
+      return inList(publish(call.client, request))
     case 'pubsub':
-      return inList(describeChannels(call.client, args.slice(1)))
+      return runSubcommand(pubsubSubcommands, call.client, request)
     case 'session':
       return runSessionCommand(call.client, request)
   }

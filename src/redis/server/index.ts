@@ -20,21 +20,25 @@
  * 8. All work on the data and the channels runs in a task of `turns`. Long work pauses for the rest of the node, and never for
  *    other Redis clients.
  * 9. A permission is checked when data leaves or changes, also for a blocked client or a subscriber.
+ * 10. A push never overtakes the reply to an earlier request, unless that is blocked.
  *
  * Files in reading order: `command-table`, `request`, `store`, `server`, `connection`, `client`, `session`, `executor`, `turns`.
  * Consistent databases: `pipeline`, `stand-in`.
  * Permissions: `login`, `needs`. Commands: `session-commands`, `channel-commands` with
  * `channels`, `script-commands`, `blocking-commands` with `blocking-pops`, `blocking` and `waiting-clients`.
+ * Pushes: `publisher`, `tracking` with `tracking-commands`.
  * Administration: `admin-commands`, `subcommands`, `everywhere`, `observation`, then `config-command`, `information`,
  * `diagnosis-commands`, `client-command` with `client-status` and `client-line`, `command-command`, `acl-command`.
  */
 export { waitMsMax } from './blocking-commands.ts'
 
+export { Channels, type Message, type SubscriptionKind, subscriptionKinds } from './channels.ts'
 export type { Client, ConsistentDatabases, ServerState } from './client.ts'
 export { KeyCount } from './counts.ts'
 export type { DryRun, Executor, StoreFactory } from './executor.ts'
 export type { RedisAccess } from './login.ts'
 export { Pipeline } from './pipeline.ts'
+export { noticeKinds, type SharedChannels } from './publisher.ts'
 export { commonSlot, Request } from './request.ts'
 export { withScriptSource } from './script-commands.ts'
 export { type ForwardedRequests, RedisServer, type RedisServerOptions } from './server.ts'

@@ -71,10 +71,11 @@ function serverFields({ admin, startedMs, nowMs, port }: ServerState): Fields {
   }
 }
 
-function clientFields({ admin, counts, clients }: ServerState): Fields {
+function clientFields({ admin, counts, clients, tracking }: ServerState): Fields {
   return {
     connected_clients: counts.connections,
     maxclients: admin.settings.text('maxclients'),
+    tracking_clients: tracking.table.readerCount,
     blocked_clients: [...clients].filter(({ link }) => link.describe?.().isBlocked).length,
   }
 }
@@ -96,6 +97,7 @@ function memoryFields({ admin, budget, counts, memory }: ServerState): Fields {
     allocator_allocated: process.usedBytes,
     mem_fragmentation_ratio:
       process.usedBytes === 0 ? undefined : (process.residentBytes / process.usedBytes).toFixed(2),
+    lazyfree_pending_objects: 0,
     mem_clients_normal: counts.heldBytes,
   }
 }
@@ -110,7 +112,7 @@ function persistenceFields({ peers }: ServerState): Fields {
 }
 
 function statisticsFields(client: Client): Fields {
-  const { admin, channels } = client.server
+  const { admin, channels, tracking } = client.server
   return {
     total_connections_received: admin.total('connectionsAccepted'),
     total_commands_processed: admin.total('commands'),
@@ -126,9 +128,13 @@ function statisticsFields(client: Client): Fields {
     keyspace_hits: admin.total('hits'),
     keyspace_misses: admin.total('misses'),
     total_error_replies: admin.total('errors'),
+    tracking_total_keys: tracking.table.keyCount,
+    tracking_total_items: tracking.table.itemCount,
+    tracking_total_prefixes: tracking.table.prefixCount,
     ...(isAllowed(client, 'PUBSUB', 'NUMPAT') && {
-      pubsub_channels: channels.channelCount,
-      pubsub_patterns: channels.patternCount,
+      pubsub_channels: channels.nameCount('channels'),
+      pubsub_patterns: channels.nameCount('patterns'),
+      pubsubshard_channels: channels.nameCount('shardChannels'),
     }),
   }
 }

@@ -23,13 +23,15 @@ export function needsOf(request: Request): Iterable<Need> | 'nothing' | 'root' {
     case 'WATCH':
       return needsFor(rest, (key) => [need('read', 'keys', key)])
     case 'SUBSCRIBE':
+    case 'SSUBSCRIBE':
       return needsFor(rest, (channel) => [need('read', 'channels', channel)])
     case 'PSUBSCRIBE':
       return needsFor(rest, (pattern) => [needOfPattern('channels', pattern)])
     case 'PUBLISH':
+    case 'SPUBLISH':
       return rest.slice(0, 1).map((channel) => need('write', 'channels', channel))
     case 'PUBSUB':
-      return /^numsub$/i.test(rest[0] ?? '')
+      return /^(shard)?numsub$/i.test(rest[0] ?? '')
         ? needsFor(rest.slice(1), (channel) => [need('read', 'channels', channel)])
         : [needOfPattern('channels', rest[1] ?? '')]
     case 'KEYS':

@@ -15,11 +15,19 @@ export class Request {
   /** The first one is the name of the command, as the client sent it. */
   readonly args: readonly string[]
   readonly command: CommandInfo
+  /** The server itself reads, so a missing key is no miss. */
+  isProbe = false
   #keys: readonly string[] | undefined | null = null
 
   constructor(args: readonly string[], command: CommandInfo = lookUpCommand(args[0] ?? '')) {
     this.args = args
     this.command = command
+  }
+
+  static probe(args: readonly string[]): Request {
+    const request = new Request(args)
+    request.isProbe = true
+    return request
   }
 
   /** The error for an unknown command or a wrong number of arguments. */

@@ -1,9 +1,8 @@
-import { afterSteps, assert, finish, isSteps, type Steps } from '../../base/util/index.ts'
+import { afterSteps, assert, isSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { slotOf } from '../crdt/index.ts'
 import type { Caller, Scripts } from '../scripting/index.ts'
 import { publish } from './channel-commands.ts'
-import type { Message } from './channels.ts'
 import type { Call } from './client.ts'
 import { beginning, record, rejected } from './observation.ts'
 import { systemKeysOf } from './replicated-scripts.ts'
@@ -21,15 +20,13 @@ export function runScript(call: Call, { args, command }: Request): Reply {
   const { client, database } = call
   const { login, server } = client
   const slot = Number(args[2]) > 0 ? slotOf(args[3] ?? '') : undefined
-  const outbox: Message[] = []
-  const inScript = { ...call, outbox }
   const caller: Caller = {
     user: login.user,
     isAlone: server.peers.isAlone(),
     system: systemKeysOf(client),
     call: (called) => {
       const request = new Request(called)
-      return server.peers.isSharded() && isOutside(request, slot) ? otherSlot : runCommand(inScript, request)
+      return server.peers.isSharded() && isOutside(request, slot) ? otherSlot : runCommand(call, request)
     },
     refused: (called, refusal) => rejected(client, new Request(called), refusal, 'lua'),
     mayCall: (called) => {
@@ -37,11 +34,7 @@ export function runScript(call: Call, { args, command }: Request): Reply {
       return request.command.kind === 'unknown' ? undefined : login.refusalOf(request) === undefined
     },
     shortageFor: (called) => client.shortageFor(called),
-    atOnce: (run) => {
-      const result = database.atOnce(run)
-      for (const message of outbox) finish(publish(call, message))
-      return result
-    },
+    atOnce: (run) => database.atOnce(run),
   }
   const { name, access } = command
   const method = name.startsWith('FCALL')
@@ -99,9 +92,9 @@ function runCommand(call: Call, request: Request): Reply | Steps<Reply> {
 }
 
 function dispatch(call: Call, request: Request): Reply | Steps<Reply> {
-  const { args, command } = request
+  const { command } = request
   if (command.data !== undefined) return call.database.start(request)
-  if (command.kind === 'publish') return publish(call, { channel: args[1] ?? '', text: args[2] ?? '' })
+  if (command.kind === 'publish') return publish(call.client, request)
   const work = runSessionCommand(call.client, request)
   return isSteps(work) ? replyAfter(work) : replyIn(work)
 }

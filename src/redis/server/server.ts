@@ -6,32 +6,43 @@ import {
   type Network,
   type NodeBudget,
   silentLogger,
+  type Timer,
   unlimitedBudget,
 } from '../../base/io/index.ts'
-import { bytesFromLatin1, present, SeededRandom, type Steps, stepsOf } from '../../base/util/index.ts'
+import {
+  bytesFromLatin1,
+  type NodeId,
+  present,
+  SeededRandom,
+  type Steps,
+  stepsOf,
+} from '../../base/util/index.ts'
 import { ClientListener } from '../../net/listener/index.ts'
 import { Administration, type AdministrationOptions } from '../administration/index.ts'
 import { type Reply, writeReply } from '../codec/index.ts'
 import { Scripts } from '../scripting/index.ts'
 import { respondToNode } from './admin-commands.ts'
 import { Blocking, type Waits } from './blocking.ts'
-import { Channels } from './channels.ts'
+import { Channels, type Message } from './channels.ts'
 import { Client, type ConsistentDatabases, type ServerState } from './client.ts'
 import { ClientConnection } from './connection.ts'
 import { createCounts, KeyCount, type RedisCounts } from './counts.ts'
 import { Executor, type StoreFactory } from './executor.ts'
 import { Login, type RedisAccess } from './login.ts'
+import { Publisher, type SharedChannels } from './publisher.ts'
 import { Request } from './request.ts'
 import { Session } from './session.ts'
 import {
   type Backend,
   type Batch,
   type ConsistentBackend,
+  type Database,
   isReady,
   type Replies,
   type Storage,
   watchBroken,
 } from './store.ts'
+import { Tracking } from './tracking.ts'
 import { Turns } from './turns.ts'
 
 export interface RedisServerOptions extends AdministrationOptions {
@@ -65,6 +76,7 @@ const connectionCountMax = 4_000
 const heldBytesMaxDefault = 256 * 1024 * 1024
 /** A longer count of the keys ends in later turns. */
 const countMsMax = 5
+const expiryMs = 100
 const stepsPerClockRead = 64
 const nothing = (): void => undefined
 const noMemory = { usedBytes: 0, residentBytes: 0 }
@@ -74,7 +86,8 @@ export class RedisServer {
   readonly counts: RedisCounts = createCounts()
   readonly admin: Administration
   readonly #options: RedisServerOptions
-  readonly #channels = new Channels()
+  readonly channels: Channels = new Channels()
+  readonly tracking: Tracking
   readonly scripts: Scripts
   readonly #clients = new Set<Client>()
   readonly #listener: ClientListener<ClientConnection>
@@ -83,6 +96,11 @@ export class RedisServer {
     | { readonly server: ServerState; readonly storage: Storage; readonly storeFor: StoreFactory }
     | undefined
   #consistent: ConsistentDatabases | undefined
+  #shared: SharedChannels | undefined
+  /** That of the consistent databases is of the last term in which this node has led. */
+  readonly #publishers: { alwaysWritable?: Publisher; consistent?: Publisher } = {}
+  #expiryTimer: Timer | undefined
+  #isStopped = false
   readonly #startedMs: number
   readonly #budget: NodeBudget
   readonly #turns: Turns
@@ -113,6 +131,21 @@ export class RedisServer {
       return server === undefined ? [] : this.#turns.run(() => respondToNode(server, request))
     })
     this.admin.settings.onChange(() => void this.#evictInBackground())
+    const keyCountMax = (): number => this.admin.settings.current.trackingKeysMax
+    this.tracking = new Tracking({
+      budget: this.#budget,
+      turns: this.#turns,
+      keyCountMax,
+      begun: () => this.#expireSoon(),
+    })
+    this.admin.settings.onChange(() => {
+      this.#expireSoon()
+      if (this.tracking.table.keyCount > 0) void this.#turns.run(() => this.tracking.evict())
+    })
+    this.admin.removed = (mode, database, key, why) => {
+      this.tracking.writer?.removed.push(key)
+      this.#publishers[mode]?.removed(database, key, why)
+    }
     this.#keys = new KeyCount(
       () => this.#countKeys(),
       () => time.monotonicMs(),
@@ -163,19 +196,42 @@ export class RedisServer {
     this.#isEvicting = false
   }
 
+  /** Requests drive the expiry in the always-writable database. Clients that wait to hear of it may send none. */
+  #expireSoon(): void {
+    const isAwaited = this.#publishers.alwaysWritable?.classes.has('x') || this.tracking.table.readerCount > 0
+    if (!isAwaited || this.#isStopped) return
+    this.#expiryTimer ??= this.#options.time.startTimer(expiryMs, () => {
+      this.#expiryTimer = undefined
+      void this.#turns.run(() => this.#data?.server.databaseOf(0).atOnce(nothing))
+      this.#expireSoon()
+    })
+  }
+
   /** Serves these databases too. Call it before `open`. */
   attach(consistent: ConsistentDatabases): void {
     this.#consistent = consistent
   }
 
+  /** Counts and orders subscriptions across nodes. Call it before `open`, and before the consistent databases start. */
+  shareChannels(shared: SharedChannels): void {
+    this.#shared = shared
+  }
+
   /** Serves this data from now on. Until then, clients get `LOADING`. */
   open({ database, storage, peers }: Backend, storeFor: StoreFactory = (executor) => executor): void {
-    const server = this.stateOn({ databaseOf: () => database, watch: () => storage.watch(), peers })
-    const { blocking } = server
+    const server = this.stateOn({
+      databaseOf: () => this.tracking.noticingFlushes(database),
+      watch: () => storage.watch(),
+      peers,
+    })
+    const { blocking, publisher } = server
+    this.#publishers.alwaysWritable = publisher
+    this.#expireSoon()
     storage.followStalls(() => {
       for (const client of this.#listener.clients()) client.giveUpWaiting()
     })
     storage.followKeys((key) => {
+      this.tracking.changed(key, false)
       const wasDue = blocking.isDue
       blocking.changed(0, key)
       // Replication changes keys too, and no executor serves the blocked clients then.
@@ -195,7 +251,16 @@ export class RedisServer {
   /** The state for clients that execute on `backend`. The caller reports changed keys to its `blocking`. */
   stateOn(backend: Omit<ConsistentBackend, 'announce'> & Partial<ConsistentBackend>): ServerState {
     const { time, memory = () => noMemory } = this.#options
-    const { databaseOf, watch, peers, announce } = backend
+    const { watch, peers, announce } = backend
+    const { channels, tracking } = this
+    const eventSetting = (): string => this.admin.settings.current.keyspaceEvents
+    const publisher = new Publisher({ channels, peers, announce, shared: this.#shared, eventSetting })
+    if (announce !== undefined) this.#publishers.consistent = publisher
+    const databases: Database[] = []
+    const databaseOf = (number: number): Database => {
+      databases[number] ??= publisher.observe(backend.databaseOf(number), number)
+      return databases[number]
+    }
     return {
       databaseOf,
       watch,
@@ -205,7 +270,9 @@ export class RedisServer {
       turns: this.#turns,
       budget: this.#budget,
       blocking: new Blocking(time, databaseOf, this.#waits),
-      channels: this.#channels,
+      channels,
+      publisher,
+      tracking,
       scripts: this.scripts,
       clients: this.#clients,
       counts: this.counts,
@@ -246,8 +313,20 @@ export class RedisServer {
   }
 
   /** Delivers a message from another node to the subscribers here. */
-  deliver(channel: string, text: string): void {
-    void this.#turns.run(() => this.#channels.publish({ channel, text }))
+  deliver(channel: string, text: string, isSharded = false): void {
+    if (this.channels.hasSubscribers)
+      void this.#turns.run(() => this.channels.publish({ channel, text, isSharded }))
+  }
+
+  /** Sends a committed message to nodes that have no replica of the consistent databases. */
+  passOn(message: Message, nodes: readonly NodeId[]): void {
+    this.#data?.server.peers.broadcast(message, nodes)
+  }
+
+  /** This node has missed messages. A lost connection is how clients of Redis learn that. */
+  dropConsistentSubscribers(): void {
+    for (const client of [...this.#clients])
+      if (client.isConsistent && client.subscriptions.count > 0) client.link.close()
   }
 
   /** `network` is for this address alone. Errors: `address-in-use`, `address-invalid`. */
@@ -270,6 +349,8 @@ export class RedisServer {
 
   stop(): Promise<void> {
     this.admin.stop()
+    this.#isStopped = true
+    this.#expiryTimer?.cancel()
     return this.#listener.stop()
   }
 

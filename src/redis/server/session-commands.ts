@@ -49,10 +49,12 @@ const handlers: Readonly<Record<string, Handler>> = {
   TIME: time,
   // Only a transaction gets here, and its watch ends with it.
   UNWATCH: () => [ok],
-  SUBSCRIBE: (client, names) => subscribe(client, names, false),
-  PSUBSCRIBE: (client, names) => subscribe(client, names, true),
-  UNSUBSCRIBE: (client, names) => unsubscribe(client, names, false),
-  PUNSUBSCRIBE: (client, names) => unsubscribe(client, names, true),
+  SUBSCRIBE: (client, names) => subscribe(client, 'channels', names),
+  PSUBSCRIBE: (client, names) => subscribe(client, 'patterns', names),
+  SSUBSCRIBE: (client, names) => subscribe(client, 'shardChannels', names),
+  UNSUBSCRIBE: (client, names) => unsubscribe(client, 'channels', names),
+  PUNSUBSCRIBE: (client, names) => unsubscribe(client, 'patterns', names),
+  SUNSUBSCRIBE: (client, names) => unsubscribe(client, 'shardChannels', names),
 }
 
 /** Runs a well-formed request of kind `client`. */

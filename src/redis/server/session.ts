@@ -1,4 +1,4 @@
-import { assert, type Steps } from '../../base/util/index.ts'
+import { assert, finish, type Steps } from '../../base/util/index.ts'
 import type { MemoryLimit } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Client } from './client.ts'
@@ -138,6 +138,7 @@ export class Session {
     const { subscriptions, server } = this.client
     this.client.leave()
     stopMonitor(this.client)
+    server.tracking.end(this.client)
     if (subscriptions.count > 0) void server.turns.run(() => subscriptions.clear())
     this.#unwatch()
   }
@@ -145,6 +146,7 @@ export class Session {
   #admit(request: Request, refusal: Reply | undefined): Replies {
     const { client } = this
     const { command } = request
+    if (this.#transaction === undefined) client.server.tracking.of(client)?.next(request)
     if (refusal !== undefined) {
       // Most libraries log in only when they connect, so an expired login closes the connection.
       client.isEnding = client.login.hasExpired
@@ -174,6 +176,18 @@ export class Session {
   }
 
   #execute(batch: Batch): Replies {
+    const { client } = this
+    const { tracking, turns } = client.server
+    const tracker = tracking.of(client)
+    if (tracker === undefined) return this.#send(batch)
+    const steps = tracking.remember(tracker, batch)
+    const remembered = this.#isGathering ? finish(steps) : turns.run(() => steps)
+    return remembered instanceof Promise
+      ? remembered.then(() => turns.run(() => this.#send(batch)))
+      : this.#send(batch)
+  }
+
+  #send(batch: Batch): Replies {
     if (!this.client.isConsistent)
       return callsFunction(batch)
         ? afterLibraries(this.client, () => this.#store.execute(batch))
@@ -261,10 +275,16 @@ export class Session {
 
   #commit(transaction: Transaction): Replies {
     const { requests } = transaction
+    const { tracking } = this.client.server
+    const before = tracking.of(this.client)
+    const end = (): void => {
+      tracking.of(this.client)?.transactionEnded(before)
+      this.#discard()
+    }
     const replies = this.#refusalOf(transaction) ?? this.#execute({ requests, isTransaction: true })
     // The keys stay watched and the memory stays accounted for until the transaction has settled.
-    if (!isReady(replies)) return replies.finally(() => this.#discard())
-    this.#discard()
+    if (!isReady(replies)) return replies.finally(end)
+    end()
     return replies
   }
 
@@ -293,6 +313,7 @@ export class Session {
     this.#discard()
     yield* client.subscriptions.clear()
     stopMonitor(client)
+    client.server.tracking.end(client)
     client.status.mutedCount = 0
     client.status.isNoEvict = false
     client.version = 2

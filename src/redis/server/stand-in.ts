@@ -15,6 +15,8 @@ export interface PipelineCall {
   readonly version: 2 | 3
   /** The name of the client. */
   readonly name: string
+  readonly isNoLoop: boolean
+  readonly tracksScripts: boolean
   /** The WATCH requests of the client that still count. */
   readonly watchCount: number
 }
@@ -63,6 +65,8 @@ export class StandIn {
     client.databaseNumber = call.databaseNumber
     client.version = call.version
     client.name = call.name
+    client.isNoLoop = call.isNoLoop
+    client.tracksScripts = call.tracksScripts
     const all: Reply[] = []
     let [bytes, quickCount] = [0, 0]
     for (const batch of call.batches) {

@@ -13,6 +13,7 @@ import { rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import type { Client, ConsistentStore, RedisServer } from '../../redis/server/index.ts'
 import { LazyReplica, type ReplicaConfig } from '../../redis-leaderless/service/index.ts'
+import { ClusterChannels } from '../../redis-raft/pubsub/index.ts'
 import { ConsistentRedis, groupEntryName } from '../../redis-raft/service/index.ts'
 import { type GroupStatus, groupProblems, type QuorateNode } from '../../replication/groups/index.ts'
 import type { RedisMode } from '../redis-mode/index.ts'
@@ -66,6 +67,7 @@ export class Databases {
   readonly consistent: ConsistentRedis
   readonly replica: LazyReplica
   readonly #options: DatabasesOptions
+  readonly #channels: ClusterChannels
   readonly #keeper: ModeKeeper
   readonly #converter: Converter
   readonly #hasOldLog: boolean
@@ -102,6 +104,12 @@ export class Databases {
       random: () => random.unit(),
       hasDatabaseZero: () => keeper.isConsistent,
     })
+    this.#channels = new ClusterChannels({
+      ...options,
+      consistent: this.consistent,
+      random: () => random.unit(),
+    })
+    server.shareChannels(this.#channels)
     this.#converter = new Converter({
       ...options,
       collect: () => this.replica.collect(),
@@ -123,10 +131,12 @@ export class Databases {
     // No RPC will open it, and the log of a group that does not run is never released.
     if (this.#hasOldLog && this.#keeper.isConsistent) this.replica.open().catch((error) => node.fail(error))
     this.#keeper.start()
+    this.#channels.start()
   }
 
   async stop(): Promise<void> {
     this.#keeper.stop()
+    this.#channels.stop()
     this.replica.stop()
     await this.consistent.stop()
   }

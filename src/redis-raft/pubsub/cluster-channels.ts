@@ -1,0 +1,202 @@
+import type { Time, Timer } from '../../base/io/index.ts'
+import { isQuorateError, type NodeId, noNode, type Steps } from '../../base/util/index.ts'
+import type { NodeTable } from '../../cluster/nodes/index.ts'
+import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import {
+  type Channels,
+  isError,
+  type Message,
+  noticeKinds,
+  type RedisServer,
+  type SharedChannels,
+} from '../../redis/server/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
+import type { ConsistentRedis } from '../service/index.ts'
+import { Registrar } from './registrar.ts'
+import { readRegistration } from './registration.ts'
+import { Registry } from './registry.ts'
+
+interface ClusterChannelsOptions {
+  readonly consistent: ConsistentRedis
+  readonly server: RedisServer
+  readonly node: Pick<QuorateNode<unknown>, 'unreachableMs'>
+  readonly nodes: Pick<NodeTable, 'list' | 'dataMember'>
+  readonly rpc: NodeRpc
+  readonly time: Time
+  readonly isDataMember: boolean
+  /** A number in [0, 1). */
+  readonly random: () => number
+}
+
+const tickMs = 100
+/** So often, a node without a leader repeats that caches are void, and a data member asks for the leader. */
+const ticksPerReminder = 10
+/** The subscribers of a node that has been out of reach for so long no longer count. */
+const goneMs = 1_000
+const noMajority: Reply = { error: 'CLUSTERDOWN No majority of the nodes is reachable from this one.' }
+
+/** Connects the subscribers and the tracking clients of this node with the log. */
+export class ClusterChannels implements SharedChannels {
+  readonly #options: ClusterChannelsOptions
+  readonly #registrar: Registrar
+  #registry = new Registry(0)
+  /** The term of the entries that are being applied. */
+  #appliedTerm = 0
+  /** The log may still bring messages from before the start of this process. */
+  #isReplaying = true
+  #ticker: Timer | undefined
+  #tickCount = 0
+  #hadLeader = false
+  #isStopped = false
+
+  constructor(options: ClusterChannelsOptions) {
+    const { consistent, server, rpc, time, random } = options
+    const run = Math.floor(random() * Number.MAX_SAFE_INTEGER)
+    this.#options = options
+    this.#registrar = new Registrar({ self: consistent.self, run, channels: server.channels, rpc, time })
+    server.channels.changed = (kind, name) => this.#registrar.changed(kind, name)
+    rpc.handle(rpcKinds.subscriptions, (request) => {
+      const registration = readRegistration(request)
+      const isLeader = consistent.group?.leader === consistent.self
+      return Uint8Array.of(Number(isLeader && this.#currentRegistry().accept(registration)))
+    })
+    consistent.listeners.add({
+      termBegan: (term) => {
+        this.#appliedTerm = term
+        server.tracking.writer = undefined
+        this.#follow()
+      },
+      skipped: () => {
+        server.dropConsistentSubscribers()
+        server.tracking.changed(undefined, true)
+      },
+      notice: ({ kind, strings }) => this.#apply(kind, strings),
+    })
+  }
+
+  /** Call it when this node's replica has started, if the group exists. */
+  start(): void {
+    this.#isReplaying = this.#options.consistent.group !== undefined
+    if (this.#isReplaying) this.#follow()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#ticker?.cancel()
+    this.#registrar.follow({ leader: noNode, term: 0 })
+  }
+
+  get hasReplica(): boolean {
+    return !this.#options.isDataMember && this.#options.consistent.problems.length === 0
+  }
+
+  get hasLeader(): boolean {
+    const { group, forwarder, self } = this.#options.consistent
+    return group?.leader === self || forwarder.target() !== undefined
+  }
+
+  others(): readonly Channels[] {
+    const registry = this.#currentRegistry()
+    return this.#otherNodes()
+      .filter((id) => this.#options.node.unreachableMs(id) < goneMs)
+      .flatMap((id) => registry.channelsOf(id) ?? [])
+  }
+
+  /** A node that is out of reach may come back, and apply the entry then. */
+  *mayReach(message: Message): Steps<boolean> {
+    const registry = this.#currentRegistry()
+    for (const id of this.#otherNodes()) {
+      const channels = registry.isComplete(id) ? registry.channelsOf(id) : undefined
+      if (channels === undefined || (yield* channels.reach(message)) > 0) return true
+    }
+    return false
+  }
+
+  async catchUp(waitMs: number): Promise<Reply | undefined> {
+    const { consistent, isDataMember } = this.#options
+    // The first use creates the group, and shows a data member the leader.
+    const [reply = null] = consistent.group === undefined ? await consistent.run(1, [['PING']]) : []
+    if (isError(reply)) return reply
+    if (!isDataMember && !this.hasReplica) return { error: `ERR On this node, ${consistent.problems[0]}` }
+    try {
+      await consistent.group?.readBarrier({ timeoutMs: waitMs })
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      return noMajority
+    }
+    this.#isReplaying = false
+    this.#follow()
+    return undefined
+  }
+
+  async whenRegistered(waitMs: number): Promise<boolean> {
+    if (this.#isReplaying) await this.catchUp(waitMs)
+    this.#follow()
+    return this.#registrar.whenRegistered(waitMs)
+  }
+
+  #apply(kind: number, strings: readonly string[]): void {
+    const { consistent, server, nodes } = this.#options
+    const { group, self } = consistent
+    const isOwn = group?.leader === self && group.term === this.#appliedTerm
+    const [first = '', second = ''] = strings
+    if (kind === noticeKinds.message || kind === noticeKinds.shardMessage) {
+      const message = { channel: first, text: second, isSharded: kind === noticeKinds.shardMessage }
+      if (!this.#isReplaying) server.deliver(first, second, message.isSharded)
+      const dataMembers = isOwn ? nodes.list().ids.filter((id) => nodes.dataMember(id) !== undefined) : []
+      if (dataMembers.length > 0) server.passOn(message, dataMembers)
+    }
+    // The leader has told its own clients when it ran the commands.
+    if (isOwn) return
+    if (kind === noticeKinds.writerBegins)
+      server.tracking.writer = { id: Number(first), isConsistent: true, removed: [] }
+    else if (kind === noticeKinds.writerEnds) server.tracking.endWriter(strings, true)
+    else if (kind === noticeKinds.scriptReads) server.tracking.scriptHasRead(Number(first), strings.slice(1))
+  }
+
+  #otherNodes(): readonly NodeId[] {
+    const { nodes, consistent } = this.#options
+    return nodes.list().ids.filter((id) => id !== consistent.self)
+  }
+
+  #currentRegistry(): Registry {
+    const term = this.#options.consistent.group?.term ?? 0
+    if (this.#registry.term !== term) this.#registry = new Registry(term)
+    return this.#registry
+  }
+
+  /** Follows the leader, now and with each tick. */
+  #follow(): void {
+    if (this.#isStopped) return
+    const { consistent, time } = this.#options
+    const { leader = noNode, term = 0 } = consistent.group ?? consistent.forwarder.target() ?? {}
+    this.#registrar.follow({ leader, term })
+    this.#ticker ??= time.startTimer(tickMs, () => {
+      this.#ticker = undefined
+      this.#tick()
+      this.#follow()
+    })
+  }
+
+  #tick(): void {
+    const { consistent, server, isDataMember } = this.#options
+    const isReminder = ++this.#tickCount % ticksPerReminder === 0
+    const { hasLeader } = this
+    // It frees the registry of a term that is over.
+    this.#currentRegistry()
+    if (isDataMember) {
+      if (isReminder && server.channels.hasSubscribers) consistent.forwarder.locate().catch(ignoreRefusal)
+      return
+    }
+    if (!this.hasReplica) server.dropConsistentSubscribers()
+    if (!hasLeader || !this.hasReplica) {
+      if (this.#hadLeader || isReminder) server.tracking.loseTouch()
+    } else if (this.#isReplaying) void this.catchUp(tickMs)
+    this.#hadLeader = hasLeader && this.hasReplica
+  }
+}
+
+function ignoreRefusal(error: unknown): void {
+  if (!isQuorateError(error)) throw error
+}

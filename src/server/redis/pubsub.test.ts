@@ -1,0 +1,230 @@
+// Messages, notifications and invalidations of the consistent databases, on whole nodes in virtual time.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { peerUrlOf, type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
+import { present } from '../../base/util/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import type { RedisConnection } from '../../testing/simulator/index.ts'
+
+/** Three nodes whose consistent databases are in use. */
+class Story extends WiredCluster {
+  static async begin(): Promise<Story> {
+    const story = new Story(3)
+    await story.startAll()
+    for (const node of story.nodes) await story.in1(node, 'DBSIZE')
+    return story
+  }
+
+  groupOf({ wired }: StoryNode) {
+    return wired?.redis?.status().group
+  }
+
+  /** The leader first. */
+  roles(): readonly [StoryNode, StoryNode, StoryNode] {
+    const termLed = (node: StoryNode): number =>
+      this.groupOf(node)?.role === 'leader' ? (this.groupOf(node)?.term ?? 0) : 0
+    return this.nodes.toSorted((one, other) => termLed(other) - termLed(one)) as [
+      StoryNode,
+      StoryNode,
+      StoryNode,
+    ]
+  }
+
+  /** The replies to commands in database 1. */
+  async in1(node: StoryNode, ...commands: readonly string[]): Promise<Reply[]> {
+    return (await this.run(node, 'SELECT 1', ...commands)).slice(1)
+  }
+
+  /** A connection that has run these commands. */
+  async client(node: StoryNode, ...commands: readonly string[]): Promise<RedisConnection> {
+    const connection = await this.scheduler.complete(this.connect(node))
+    for (const command of commands) await this.call(connection, command)
+    return connection
+  }
+
+  call(connection: RedisConnection, command: string): Promise<Reply> {
+    return this.scheduler.complete(connection.call(command.split(' '), 30_000))
+  }
+
+  /** Takes the messages of a connection, when no more are on their way. */
+  async heard({ messages }: RedisConnection): Promise<readonly string[]> {
+    await this.scheduler.run(300)
+    return messages.splice(0)
+  }
+
+  isolate({ name }: StoryNode): void {
+    this.network.partition(
+      [name],
+      this.nodes.map((node) => node.name).filter((one) => one !== name),
+      'both',
+    )
+  }
+}
+
+test('channels are those of one Redis, whichever node and database a client uses', async () => {
+  const story = await Story.begin()
+  const [leader, one, other] = story.roles()
+  const subscribers = [
+    await story.client(leader, 'SELECT 2', 'SUBSCRIBE news'),
+    await story.client(one, 'SELECT 1', 'PSUBSCRIBE n*'),
+    await story.client(other, 'SUBSCRIBE news'),
+  ]
+  const sharded = await story.client(one, 'SELECT 1', 'SSUBSCRIBE news')
+  const script = "EVAL return(redis.call('publish','news','b')) 0"
+  assert.deepEqual(await story.in1(other, 'PUBLISH news a', script, 'SPUBLISH news s'), [3, 3, 1])
+  assert.deepEqual(
+    await story.in1(one, 'PUBSUB NUMSUB news', 'PUBSUB CHANNELS', 'PUBSUB NUMPAT', 'PUBSUB SHARDNUMSUB news'),
+    [['news', 2], ['news'], 1, ['news', 1]],
+  )
+  await story.scheduler.run(300)
+  assert.deepEqual(await story.run(leader, 'PUBLISH news c', 'SPUBLISH news t', 'PUBSUB SHARDCHANNELS'), [
+    1,
+    0,
+    ['news'],
+  ])
+  for (const subscriber of subscribers) assert.deepEqual(await story.heard(subscriber), ['a', 'b', 'c'])
+  assert.deepEqual(await story.heard(sharded), ['s', 't'])
+
+  await story.call(sharded, 'SUNSUBSCRIBE')
+  const before = story.groupOf(leader)?.lastIndex
+  assert.deepEqual(await story.in1(other, 'SPUBLISH news unheard'), [0])
+  assert.equal(story.groupOf(leader)?.lastIndex, before, 'a message that nobody hears needs no log entry')
+})
+
+test('a subscriber hears each committed message once across a failover, and none that was lost', async () => {
+  const story = await Story.begin()
+  const [leader, one, other] = story.roles()
+  const subscribers = [
+    await story.client(leader, 'SELECT 1', 'SUBSCRIBE news'),
+    await story.client(one, 'SELECT 1', 'SUBSCRIBE news'),
+  ]
+  const publisher = await story.client(leader, 'SELECT 1', 'PUBLISH news a')
+  story.isolate(leader)
+  const refused = publisher.call(['PUBLISH', 'news', 'lost'], 30_000)
+  await story.in1(other, 'PUBLISH news b')
+  await story.scheduler.run(3_000)
+  assert.deepEqual(
+    await story.in1(other, 'PUBLISH news c'),
+    [1],
+    'the new leader counts the nodes that it reaches',
+  )
+  await story.scheduler.run(300)
+  await story.call(present(subscribers[1], 'it has subscribed'), 'UNSUBSCRIBE')
+  assert.deepEqual(await story.in1(other, 'PUBLISH news d'), [0])
+  const alwaysWritable = await story.client(leader, 'SUBSCRIBE local')
+  assert.deepEqual(await story.run(leader, 'PUBLISH local works'), [1])
+  assert.deepEqual(await story.heard(alwaysWritable), ['works'])
+  assert.match(JSON.stringify(await story.scheduler.complete(refused)), /OUTCOMEUNKNOWN/)
+  story.network.heal()
+  await story.in1(leader, 'DBSIZE')
+  await story.scheduler.run(1_000)
+  assert.deepEqual(
+    subscribers.map(({ messages }) => messages),
+    [
+      ['a', 'b', 'c', 'd'],
+      ['a', 'b', 'c'],
+    ],
+  )
+})
+
+test('a node that is behind, or starts again, delivers no message from before a subscription', async () => {
+  const story = await Story.begin()
+  const [leader, one] = story.roles()
+  await story.client(leader, 'SELECT 1', 'SUBSCRIBE news')
+  story.network.clog(leader.name, one.name, 300)
+  await story.in1(leader, 'PUBLISH news old')
+  const late = await story.client(one, 'SELECT 1', 'SUBSCRIBE news')
+  assert.deepEqual(await story.in1(leader, 'PUBLISH news new'), [2])
+  story.network.heal()
+  await story.scheduler.run(1_000)
+  assert.deepEqual(await story.heard(late), ['new'])
+
+  story.crash(one)
+  await story.in1(leader, 'PUBLISH news missed')
+  story.network.clog(leader.name, one.name, 300)
+  await story.startAll()
+  const alwaysWritable = await story.client(one, 'SUBSCRIBE news')
+  story.network.heal()
+  await story.scheduler.run(2_000)
+  assert.deepEqual(await story.in1(leader, 'PUBLISH news next'), [2])
+  assert.deepEqual(await story.heard(alwaysWritable), ['next'])
+})
+
+test('keyspace notifications reach other nodes, also for expiry and eviction', async () => {
+  const story = await Story.begin()
+  const [leader, one, other] = story.roles()
+  await story.run(one, 'CONFIG SET notify-keyspace-events KA')
+  const subscriber = await story.client(other, 'SELECT 1', 'PSUBSCRIBE __keyspace@[12]__:*')
+  await story.in1(one, 'SET a 1 PX 50', 'HSET h f 1', 'HPEXPIRE h 300 FIELDS 1 f')
+  await story.scheduler.run(500)
+  assert.deepEqual(await story.heard(subscriber), [
+    'set',
+    'expire',
+    'hset',
+    'hexpire',
+    'expired',
+    'hexpired',
+    'del',
+  ])
+  await story.in1(one, 'RPUSH l x', 'BLPOP l 0', 'SET b 1', 'MOVE b 2')
+  assert.deepEqual(await story.heard(subscriber), ['rpush', 'lpop', 'del', 'set', 'move_from', 'move_to'])
+  await story.run(leader, 'CONFIG SET maxmemory-policy allkeys-lru maxmemory 1')
+  assert.deepEqual(await story.heard(subscriber), ['evicted'])
+})
+
+test('a client of a follower is told of changes across a failover, and when its node is cut off', async () => {
+  const story = await Story.begin()
+  const [leader, one, other] = story.roles()
+  const inbox = await story.client(one, 'SELECT 1')
+  const id = await story.call(inbox, 'CLIENT ID')
+  await story.call(inbox, 'SUBSCRIBE __redis__:invalidate')
+  const script = "EVAL_RO return(redis.call('get','c')) 0"
+  const reader = await story.client(
+    one,
+    'SELECT 1',
+    `CLIENT TRACKING ON REDIRECT ${id} NOLOOP`,
+    'MGET a b',
+    script,
+  )
+  await story.call(reader, 'SET a own')
+  assert.deepEqual(await story.heard(inbox), [])
+  await story.in1(other, 'SET a 1', 'SET a 2', 'SET c 1')
+  assert.deepEqual(await story.heard(inbox), ['a', 'c'])
+
+  story.crash(leader)
+  await story.in1(other, 'SET b 1')
+  assert.deepEqual(
+    (await story.heard(inbox)).filter((keys) => keys !== 'null'),
+    ['b'],
+  )
+  await story.startAll()
+  await story.heard(inbox)
+  story.isolate(one)
+  await story.until(() => inbox.messages.includes('null'), 'the client must drop its cache', 4_000)
+})
+
+test('a subscriber whose node skips entries by a snapshot loses its connection', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.begin()
+  const [leader, one] = story.roles()
+  const subscriber = await story.client(one, 'SELECT 1', 'SUBSCRIBE news')
+  story.isolate(one)
+  for (let i = 0; i < 40; i++) await story.in1(leader, `PUBLISH news ${i}`)
+  leader.wired?.node.shortenLog()
+  await story.scheduler.run(120_000)
+  story.network.heal()
+  await story.until(() => subscriber.isClosed, 'the connection closes')
+  assert.deepEqual(subscriber.messages, [])
+})
+
+test('a subscriber on a data member is counted, and gets messages', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.begin()
+  const [leader] = story.roles()
+  const member = story.plan('n4', [`--join=${peerUrlOf(leader.name)}`])
+  await story.startAll()
+  const subscriber = await story.client(member, 'SELECT 1', 'SUBSCRIBE news')
+  assert.deepEqual(await story.in1(member, 'PUBLISH news a', 'PUBLISH news b'), [1, 1])
+  assert.deepEqual(await story.heard(subscriber), ['a', 'b'])
+})
