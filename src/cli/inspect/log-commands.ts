@@ -84,13 +84,18 @@ class LogMember {
   }
 
   /** Tries the members in turn until one responds, or until the timeout after the first failure. Undefined after `stop`. */
-  async read(request: LogRequest): Promise<LogResponse | undefined> {
+  async read(request: Omit<LogRequest, 'redis'>): Promise<LogResponse | undefined> {
     const { endpoints, timeoutMs } = this.#args
+    const redis = this.#args.has('redis')
     let deadlineMs: number | undefined
     for (let failures = 1; !this.#isStopped; failures++) {
       try {
         this.#client ??= connectMember(this.#args, { address: endpoints[this.#place] })
-        return decodeLogResponse(await this.#client.call('/quorate.Log/Read', encodeLogRequest(request)))
+        const response = decodeLogResponse(
+          await this.#client.call('/quorate.Log/Read', encodeLogRequest({ ...request, redis })),
+        )
+        if (response.redis !== redis) throw new QuorateError('unimplemented', 'it shows only group 0')
+        return response
       } catch (error) {
         if (this.#isStopped) break
         this.#client?.close()

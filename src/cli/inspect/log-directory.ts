@@ -1,8 +1,15 @@
 import { silentLogger } from '../../base/io/index.ts'
 import { createNodeDisk, createNodeTime, lockDirectory } from '../../base/platform/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
-import { isMemberDirectory, openMemberLog, type StoppedMemberLog } from '../../replication/groups/index.ts'
+import type { LogEntry } from '../../etcd/codec/index.ts'
+import {
+  isMemberDirectory,
+  type LoggedEntry,
+  openMemberLog,
+  type StoppedMemberLog,
+} from '../../replication/groups/index.ts'
 import { describeEntry } from '../../server/main/index.ts'
+import { describePart, redisGroupNumber } from '../../server/redis/index.ts'
 import type { KeyArguments } from '../shared/key-arguments.ts'
 import type { LogPrinter } from './log-printer.ts'
 
@@ -28,11 +35,21 @@ export async function printLogOf(
   // A lock would create a file in a directory that may be something else.
   if (!(await isMemberDirectory(disk, directory)))
     throw new QuorateError('file-not-found', `${directory} is no data directory of a member`)
+  const isRedis = args.has('redis')
   const lock = await lockDirectory(directory)
   try {
-    const log = await openMemberLog({ disk, time: createNodeTime(), logger: silentLogger }, directory)
+    const log = await openMemberLog(
+      { disk, time: createNodeTime(), logger: silentLogger },
+      directory,
+      isRedis ? redisGroupNumber : 0,
+    )
     try {
-      await print(log, { from, count }, args.has('values'), printer)
+      await print(
+        log,
+        { from, count },
+        (entry) => describeEntry(entry, args.has('values'), isRedis ? describePart : undefined),
+        printer,
+      )
     } finally {
       await log.close()
     }
@@ -44,7 +61,7 @@ export async function printLogOf(
 async function print(
   log: StoppedMemberLog,
   { from, count }: LogPlace,
-  hasValues: boolean,
+  describe: (entry: LoggedEntry) => LogEntry,
   printer: LogPrinter,
 ): Promise<void> {
   const { firstIndex, lastIndex, commitIndex } = log
@@ -55,10 +72,7 @@ async function print(
   const end = Math.min(next + count, lastIndex + 1)
   while (next < end) {
     const entries = await log.read(next, end, stepBytes)
-    printer.print(
-      entries.map((entry) => describeEntry(entry, hasValues)),
-      { commitIndex, appliedIndex: undefined },
-    )
+    printer.print(entries.map(describe), { commitIndex, appliedIndex: undefined })
     next += entries.length
   }
 }

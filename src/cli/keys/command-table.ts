@@ -19,6 +19,7 @@ const logFlags: Flags = {
   count: { ...text, short: 'n' },
   follow: { ...isSet, short: 'f' },
   from: text,
+  redis: isSet,
   values: isSet,
 }
 

@@ -100,6 +100,8 @@ Usage:
         Go on with new entries as soon as they are committed
   --values
         Also show the values of keys
+  --redis
+        Show the log of the consistent Redis databases instead
 
 The state of an entry is \`waiting\` until a majority has it, then \`committed\`, and \`applied\` when this member serves it.
 

@@ -717,23 +717,25 @@ export function writeExpectMemberResponse(to: MessageWriter, message: ExpectMemb
   }
 }
 
-/** LogRequest { first count=1, limit count=2, values bool=3, wait bool=4 } */
+/** LogRequest { first count=1, limit count=2, values bool=3, wait bool=4, redis bool=5 } */
 export interface LogRequest {
   readonly first: number
   readonly limit: number
   readonly values: boolean
   readonly wait: boolean
+  readonly redis: boolean
 }
 
 export function decodeLogRequest(bytes: Uint8Array): LogRequest {
   return readLogRequest(new MessageReader(bytes))
 }
-const fieldsOfLogRequest: readonly number[] = [1, 2, 3, 4]
+const fieldsOfLogRequest: readonly number[] = [1, 2, 3, 4, 5]
 export function readLogRequest(reader: MessageReader): LogRequest {
   let first: number = 0
   let limit: number = 0
   let values: boolean = false
   let wait: boolean = false
+  let redis: boolean = false
   while (reader.position < reader.end) {
     const tag = reader.tag()
     switch (tag) {
@@ -749,11 +751,14 @@ export function readLogRequest(reader: MessageReader): LogRequest {
       case 0x20:
         wait = reader.bool()
         break
+      case 0x28:
+        redis = reader.bool()
+        break
       default:
         reader.skip(tag, fieldsOfLogRequest)
     }
   }
-  return { first, limit, values, wait }
+  return { first, limit, values, wait, redis }
 }
 
 export function encodeLogRequest(message: LogRequest): Uint8Array {
@@ -762,6 +767,7 @@ export function encodeLogRequest(message: LogRequest): Uint8Array {
   return writer.finish()
 }
 export function writeLogRequest(to: MessageWriter, message: LogRequest): void {
+  to.bool(0x28, message.redis)
   to.bool(0x20, message.wait)
   to.bool(0x18, message.values)
   to.count(0x10, message.limit)
@@ -770,7 +776,8 @@ export function writeLogRequest(to: MessageWriter, message: LogRequest): void {
 
 /**
  * LogResponse { header ResponseHeader=1, entries repeated LogEntry=2, firstIndex count=3, lastIndex
- * count=4, commitIndex count=5, appliedIndex count=6, leader uid=7, leaderName string=8 }
+ * count=4, commitIndex count=5, appliedIndex count=6, leader uid=7, leaderName string=8, redis bool=9
+ * }
  */
 export interface LogResponse {
   readonly header: ResponseHeader | undefined
@@ -781,12 +788,13 @@ export interface LogResponse {
   readonly appliedIndex: number
   readonly leader: bigint
   readonly leaderName: string
+  readonly redis: boolean
 }
 
 export function decodeLogResponse(bytes: Uint8Array): LogResponse {
   return readLogResponse(new MessageReader(bytes))
 }
-const fieldsOfLogResponse: readonly number[] = [1, 2, 3, 4, 5, 6, 7, 8]
+const fieldsOfLogResponse: readonly number[] = [1, 2, 3, 4, 5, 6, 7, 8, 9]
 export function readLogResponse(reader: MessageReader): LogResponse {
   let header: ResponseHeader | undefined
   const entries: LogEntry[] = []
@@ -796,6 +804,7 @@ export function readLogResponse(reader: MessageReader): LogResponse {
   let appliedIndex: number = 0
   let leader: bigint = 0n
   let leaderName: string = ''
+  let redis: boolean = false
   while (reader.position < reader.end) {
     const tag = reader.tag()
     switch (tag) {
@@ -829,11 +838,14 @@ export function readLogResponse(reader: MessageReader): LogResponse {
       case 0x42:
         leaderName = reader.text()
         break
+      case 0x48:
+        redis = reader.bool()
+        break
       default:
         reader.skip(tag, fieldsOfLogResponse)
     }
   }
-  return { header, entries, firstIndex, lastIndex, commitIndex, appliedIndex, leader, leaderName }
+  return { header, entries, firstIndex, lastIndex, commitIndex, appliedIndex, leader, leaderName, redis }
 }
 
 export function encodeLogResponse(message: LogResponse): Uint8Array {
@@ -842,6 +854,7 @@ export function encodeLogResponse(message: LogResponse): Uint8Array {
   return writer.finish()
 }
 export function writeLogResponse(to: MessageWriter, message: LogResponse): void {
+  to.bool(0x48, message.redis)
   to.text(0x42, message.leaderName)
   to.id(0x38, message.leader)
   to.count(0x30, message.appliedIndex)

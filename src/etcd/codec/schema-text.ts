@@ -206,10 +206,10 @@ message ExpectMemberRequest
 message ExpectMemberResponse
   ResponseHeader header 1
 message LogRequest
-  int64 first 1; int64 limit 2; bool values 3; bool wait 4
+  int64 first 1; int64 limit 2; bool values 3; bool wait 4; bool redis 5
 message LogResponse
   ResponseHeader header 1; repeated LogEntry entries 2; int64 first_index 3; int64 last_index 4
-  int64 commit_index 5; int64 applied_index 6; uint64 leader 7; string leader_name 8
+  int64 commit_index 5; int64 applied_index 6; uint64 leader 7; string leader_name 8; bool redis 9
 message LogEntry
   int64 index 1; int64 term 2; string kind 3; int64 time_ms 4; int64 size 5; string text 6
   repeated LogChange changes 7

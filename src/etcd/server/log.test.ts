@@ -14,7 +14,7 @@ import {
 import { encodeCommand } from '../mvcc/index.ts'
 import { describeEntry } from './log.ts'
 
-const question = { first: 0, limit: 0, values: false, wait: false }
+const question = { first: 0, limit: 0, values: false, wait: false, redis: false }
 
 async function read(api: EtcdApi, change: Partial<typeof question> = {}): Promise<LogResponse> {
   const { message, error } = await api.call('/quorate.Log/Read', encodeLogRequest({ ...question, ...change }))

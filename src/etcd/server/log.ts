@@ -11,7 +11,7 @@ import {
 import { type CommandDescription, describeCommand } from '../mvcc/index.ts'
 import { requireRoot } from './method-rules.ts'
 import { headerAt, localRules, unary } from './methods.ts'
-import type { EtcdNode } from './node.ts'
+import type { EtcdNode, ShownLog } from './node.ts'
 
 const entriesDefault = 100
 const entriesMax = 1_000
@@ -29,16 +29,25 @@ export function logService(node: EtcdNode): [string, GrpcMethod][] {
 
 async function read(node: EtcdNode, bytes: Uint8Array, call: GrpcCall): Promise<Uint8Array> {
   const request = decodeLogRequest(bytes)
+  const log = logOf(node, request)
   if (request.wait && request.first > 0) {
-    await waitForEntry(node, request.first, call)
+    await waitForEntry(log, request.first, call)
     // The client may have lost the role meanwhile.
     await requireRoot(node, call, true)
   }
-  return encodeLogResponse(await answerOf(node, request, call))
+  return encodeLogResponse(await answerOf(node, log, request, call))
+}
+
+/** Errors: `unimplemented`, `log-index-out-of-range`. */
+function logOf({ group, readLog, redisLog }: EtcdNode, { redis }: LogRequest): ShownLog {
+  if (readLog === undefined) throw new QuorateError('unimplemented', 'this member does not show its log')
+  const log = redis ? redisLog?.() : { group, read: readLog, describe: describeCommand }
+  if (log !== undefined) return log
+  throw new QuorateError('log-index-out-of-range', 'this member has no log of consistent Redis databases yet')
 }
 
 /** Resolves when the entry is applied, or after a few seconds. */
-async function waitForEntry({ group }: EtcdNode, index: number, call: GrpcCall): Promise<void> {
+async function waitForEntry({ group }: ShownLog, index: number, call: GrpcCall): Promise<void> {
   const timeoutMs = Math.min(waitMsMax, (call.timeoutMs ?? Number.POSITIVE_INFINITY) / 2)
   const isApplied = (): boolean => group.status().appliedIndex >= index
   await group.waitApplied(isApplied, { timeoutMs }).catch((error: unknown) => {
@@ -46,16 +55,22 @@ async function waitForEntry({ group }: EtcdNode, index: number, call: GrpcCall):
   })
 }
 
-async function answerOf(node: EtcdNode, request: LogRequest, call: GrpcCall): Promise<LogResponse> {
+async function answerOf(
+  node: EtcdNode,
+  log: ShownLog,
+  request: LogRequest,
+  call: GrpcCall,
+): Promise<LogResponse> {
   const { group, core } = node
-  const { firstIndex, durableIndex, commitIndex, appliedIndex, leader } = group.status()
+  const { firstIndex, durableIndex, commitIndex, appliedIndex, leader, term } = log.group.status()
   const limit = Math.min(Math.max(request.limit, 0) || entriesDefault, entriesMax)
   const wanted = request.first > 0 ? request.first : durableIndex - limit + 1
   const first = Math.max(wanted, firstIndex)
   const end = Math.min(first + limit, durableIndex + 1)
   return {
-    header: headerAt(node, core.revision),
-    entries: await readEntries(node, { first, end, values: request.values }, call),
+    header: { ...headerAt(node, core.revision), raftTerm: term },
+    redis: request.redis,
+    entries: await readEntries(node, log, { first, end, values: request.values }, call),
     firstIndex,
     lastIndex: durableIndex,
     commitIndex,
@@ -66,11 +81,11 @@ async function answerOf(node: EtcdNode, request: LogRequest, call: GrpcCall): Pr
 }
 
 async function readEntries(
-  { readLog, time, group }: EtcdNode,
+  { time }: EtcdNode,
+  { group, read: readLog, describe }: ShownLog,
   { first, end, values }: { readonly first: number; readonly end: number; readonly values: boolean },
   call: GrpcCall,
 ): Promise<readonly LogEntry[]> {
-  if (readLog === undefined) throw new QuorateError('unimplemented', 'this member does not show its log')
   const entries: LogEntry[] = []
   let answerBytes = 0
   let readBytes = 0
@@ -88,7 +103,7 @@ async function readEntries(
       continue
     }
     for (const entry of step) {
-      const described = describeEntry(entry, values)
+      const described = describeEntry(entry, values, describe)
       answerBytes += sizeOf(described)
       if (answerBytes > responseBytesMax && entries.length > 0) return entries
       entries.push(described)
@@ -101,7 +116,11 @@ async function readEntries(
 }
 
 /** An entry as the API shows it. An entry of a newer build says so. */
-export function describeEntry(entry: LoggedEntry, values: boolean): LogEntry {
+export function describeEntry(
+  entry: LoggedEntry,
+  values: boolean,
+  describe: ShownLog['describe'] = describeCommand,
+): LogEntry {
   const { index, term, size, content } = entry
   const common = { index, term, size, timeMs: 0, text: '', changes: [] }
   if (content.kind === 'noop') return { ...common, kind: 'no-op', text: 'a leader begins its term' }
@@ -111,7 +130,7 @@ export function describeEntry(entry: LoggedEntry, values: boolean): LogEntry {
     })
     return { ...common, kind: 'configuration', text: members.join(', ') }
   }
-  const { kind, text, changes } = descriptionOf(content.command)
+  const { kind, text, changes } = descriptionOf(content.command, describe)
   return {
     ...common,
     kind,
@@ -121,9 +140,9 @@ export function describeEntry(entry: LoggedEntry, values: boolean): LogEntry {
   }
 }
 
-function descriptionOf(command: Uint8Array): CommandDescription {
+function descriptionOf(command: Uint8Array, describe: ShownLog['describe']): CommandDescription {
   try {
-    return describeCommand(command)
+    return describe(command)
   } catch (error) {
     if (!isQuorateError(error)) throw error
     return { kind: 'unknown', text: error.message, changes: [] }

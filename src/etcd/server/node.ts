@@ -3,7 +3,20 @@ import type { NodeId } from '../../base/util/index.ts'
 import type { AccessControl, Authenticator } from '../../cluster/auth/index.ts'
 import type { CallOptions, Group, LoggedEntry } from '../../replication/groups/index.ts'
 import type { MembersViewResponse } from '../codec/index.ts'
-import type { Applied, ConsistentCoreReads, TransactionOperation, TransactionResult } from '../mvcc/index.ts'
+import type {
+  Applied,
+  CommandDescription,
+  ConsistentCoreReads,
+  TransactionOperation,
+  TransactionResult,
+} from '../mvcc/index.ts'
+
+/** The log of a Raft group, for people. */
+export interface ShownLog {
+  readonly group: Pick<Group<unknown>, 'status' | 'waitApplied'>
+  read(first: number, end: number, bytesMax: number): Promise<readonly LoggedEntry[]>
+  describe(command: Uint8Array): CommandDescription
+}
 
 /** The node that the etcd services run on. */
 export interface EtcdNode {
@@ -34,6 +47,8 @@ export interface EtcdNode {
    * `log-index-out-of-range`, `data-damaged`. Default: the member does not show its log.
    */
   readonly readLog?: (first: number, end: number, bytesMax: number) => Promise<readonly LoggedEntry[]>
+  /** The log of the consistent Redis databases. Undefined while this member has none. */
+  readonly redisLog?: () => ShownLog | undefined
   /** How this member sees all others. Default: it does not watch them. */
   readonly viewMembers?: () => MembersView
   /** Resolves when a member may be added, because that takes nothing from Redis clients. Error: `cluster-unhealthy`. */

@@ -17,8 +17,9 @@
  * 4. A snapshot is saved only if all effects that it may contain are committed.
  * 5. The digest covers the checksum of each replica's own data.
  *
- * Files in reading order: `entry`, `machine`, `image`, `leader-clock`. Format: docs/internals/formats/redis-log.md.
+ * Files in reading order: `entry`, `machine`, `image`, `describe`, `leader-clock`. Format: docs/internals/formats/redis-log.md.
  */
+export { describePart } from './describe.ts'
 export { type CallResult, type LogRecord, partsOf } from './entry.ts'
 export { imageOf } from './image.ts'
 export { LeaderClock, lagBehind } from './leader-clock.ts'

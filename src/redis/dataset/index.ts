@@ -21,4 +21,5 @@
  */
 export { Dataset, type Effects } from './dataset.ts'
 export type { DatasetOwner } from './dataset-keyspace.ts'
+export { EffectDecoder } from './effects.ts'
 export { systemDatabase } from './state.ts'

@@ -4,7 +4,7 @@ import { openStoppedLog } from '../wal/index.ts'
 import { readIdentity } from './identity.ts'
 import { type LoggedEntry, loggedEntry } from './logged-entry.ts'
 
-/** The log of group 0 in the data directory of a member that does not run. */
+/** The log of a group in the data directory of a member that does not run. */
 export interface StoppedMemberLog {
   readonly firstIndex: number
   readonly lastIndex: number
@@ -15,8 +15,6 @@ export interface StoppedMemberLog {
   close(): Promise<void>
 }
 
-const groupZero = 0
-
 /** Whether a member has data there. Errors: `data-damaged`, `format-unsupported`. */
 export async function isMemberDirectory(disk: Disk, dataDirectory: string): Promise<boolean> {
   return (await readIdentity(disk, dataDirectory)) !== undefined
@@ -26,18 +24,20 @@ export async function isMemberDirectory(disk: Disk, dataDirectory: string): Prom
 export async function openMemberLog(
   environment: { readonly disk: Disk; readonly time: Time; readonly logger: Logger },
   dataDirectory: string,
+  groupNumber = 0,
 ): Promise<StoppedMemberLog> {
   const identity = await readIdentity(environment.disk, dataDirectory)
   if (identity === undefined)
     throw new QuorateError('file-not-found', `${dataDirectory} has no data of a member`)
   const { clusterId, nodeId } = identity
   const log = await openStoppedLog({ ...environment, directory: `${dataDirectory}/wal`, clusterId, nodeId })
-  const group = log.recovered.find(({ group: number }) => number === groupZero)
+  const group = log.recovered.find(({ group: number }) => number === groupNumber)
   return {
     firstIndex: (group?.base.index ?? 0) + 1,
     lastIndex: group?.end.index ?? 0,
     commitIndex: group?.hardState.commit ?? 0,
-    read: async (first, end, bytesMax) => (await log.read(groupZero, first, end, bytesMax)).map(loggedEntry),
+    read: async (first, end, bytesMax) =>
+      (await log.read(groupNumber, first, end, bytesMax)).map(loggedEntry),
     close: () => log.close(),
   }
 }

@@ -10,6 +10,8 @@
  * Files in reading order: `redis-member` (listeners), `databases`, `mode-keeper`, `fenced-store`, `converter`, `mode-calls`,
  * `flush-all`, `backup`, and `local-client` for the program that embeds the node.
  */
+export { describePart } from '../../redis-raft/log/index.ts'
+export { redisGroupNumber } from '../../redis-raft/service/index.ts'
 export { type BackupSummary, type ImageSummary, restoredImage, restoredRedisCatalog } from './backup.ts'
 export type { Databases, DatabasesStatus } from './databases.ts'
 export type { LocalReply } from './local-client.ts'

@@ -11,6 +11,7 @@ import { encodeRows } from '../../kafka/backup/index.ts'
 import type { GrpcError, GrpcMethod, GrpcServices } from '../../net/grpc/index.ts'
 import { drain } from '../../redis-leaderless/service/index.ts'
 import { loggedEntry } from '../../replication/groups/index.ts'
+import { describePart, redisGroupNumber } from '../redis/index.ts'
 import type { WiredNode } from './node.ts'
 import { etcdVersion, storageVersion } from './version.ts'
 
@@ -28,6 +29,8 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
   const { config, platform, node, core, backend, access, quota, health, transact } = wired
   const { rpc, nodes, gossip } = wired.cluster
   const { backups } = wired.broker
+  const readerOf = (group: number) => async (first: number, end: number, bytesMax: number) =>
+    (await node.log.read(group, first, end, bytesMax)).entries.map(loggedEntry)
   return {
     group: node.group,
     viewMembers: () => membersViewOf(gossip, nodes),
@@ -49,8 +52,11 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
       read: (partition, range) => backups.read(partition, range),
     },
     redisBackup: (acceptsImage) => wired.backUpRedis(acceptsImage),
-    readLog: async (first, end, bytesMax) =>
-      (await node.log.read(0, first, end, bytesMax)).entries.map(loggedEntry),
+    readLog: readerOf(0),
+    redisLog: () => {
+      const group = wired.redis?.consistent.group
+      return group && { group, read: readerOf(redisGroupNumber), describe: describePart }
+    },
     maintenance: {
       ...downloads,
       sizes: () => {
