@@ -108,9 +108,9 @@ export class Dataset {
   }
 
   /**
-   * Chunks for `apply` that replace everything. They can be read lazily, while the data changes. The state is exact after a replay
-   * of all effects from a seal before the first chunk was read, up to one after the last. So these effects must commit. After an
-   * undo before the end, the chunks begin again.
+   * Chunks for `apply` that replace everything. They can be read lazily, while the data changes. The state is exact after a
+   * replay of all effects from a seal before the first chunk was read, up to one after the last. So these effects must commit.
+   * After an undo before the end, the chunks begin again.
    */
   *snapshot(): Iterable<Uint8Array> {
     for (let rollbackCount = -1; rollbackCount !== this.#rollbackCount; ) {
