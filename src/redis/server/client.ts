@@ -83,8 +83,6 @@ export interface Call {
   readonly database: Database
   /** Nothing blocks in a transaction. */
   readonly isInTransaction: boolean
-  /** The effects may be discarded. */
-  readonly isDryRun: boolean
 }
 
 const shortages = {

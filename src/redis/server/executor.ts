@@ -46,7 +46,7 @@ export class Executor implements Store {
       atOnce: (run) => server.databaseOf(client.databaseNumber).atOnce(run),
     }
     this.client = client
-    this.#call = { client, database, isInTransaction: false, isDryRun: false }
+    this.#call = { client, database, isInTransaction: false }
   }
 
   execute(batch: Batch): Replies {
@@ -76,7 +76,7 @@ export class Executor implements Store {
   /** Executes the batch on another database without a pause. It ignores the watch, which an earlier run could have broken. */
   dryRun(batch: Batch, database: Database): DryRun {
     const { scripts, turns, publisher } = this.client.server
-    const call = { ...this.#call, database: publisher.observe(database, 0), isDryRun: true }
+    const call = { ...this.#call, database: publisher.observe(database, 0) }
     const { result, messages } = publisher.withhold(() =>
       scripts.together(() => finish(start(call, batch, undefined))),
     )

@@ -25,7 +25,8 @@
  * Files in reading order: `command-table`, `request`, `store`, `server`, `connection`, `client`, `session`, `executor`, `turns`.
  * Consistent databases: `pipeline`, `stand-in`.
  * Permissions: `login`, `needs`. Commands: `session-commands`, `channel-commands` with
- * `channels`, `script-commands`, `blocking-commands` with `blocking-pops`, `blocking` and `waiting-clients`.
+ * `channels`, `blocking-commands` with `blocking-pops`, `blocking` and `waiting-clients`.
+ * Scripts: `script-commands`, `script-cache-commands`, `function-commands`, `replicated-scripts`.
  * Pushes: `publisher`, `tracking` with `tracking-commands`.
  * Administration: `admin-commands`, `subcommands`, `everywhere`, `observation`, then `config-command`, `information`,
  * `diagnosis-commands`, `client-command` with `client-status` and `client-line`, `command-command`, `acl-command`.
