@@ -128,26 +128,26 @@ export class RedisMachine implements StateMachine<void> {
     this.appliedIndex = index
   }
 
-  /** The uncommitted effects of a leader that stays were undone, so a snapshot that is being read is void. */
-  noteRollBack(): void {
+  /** Undoes the speculation. `isLost`: its entries can no longer be committed. If they are after all, they apply like others. */
+  rollBack(isLost: boolean): void {
+    if (this.speculation === undefined) return
+    this.speculation.rollBack(isLost)
+    this.speculation = undefined
+    this.#voidReaders()
+  }
+
+  #voidReaders(): void {
     this.#rollBackCount++
     this.changeCount++
   }
 
   #enter(term: number): void {
     if (term === this.appliedTerm) return
-    this.#rollBack(true)
+    this.rollBack(true)
     this.appliedTerm = term
     this.sequence = 0
     this.#parts = []
     this.#listener.termBegan(term)
-  }
-
-  #rollBack(isLost: boolean): void {
-    if (this.speculation === undefined) return
-    this.speculation.rollBack(isLost)
-    this.speculation = undefined
-    this.noteRollBack()
   }
 
   /** A speculation that has outlived `#enter` is of this term, so the dataset has these effects already. */
@@ -221,8 +221,8 @@ export class RedisMachine implements StateMachine<void> {
   }
 
   beginRestore(): SnapshotSink {
-    this.#rollBack(false)
-    this.noteRollBack()
+    this.rollBack(false)
+    this.#voidReaders()
     this.#isApplying = false
     this.#isRestoring = true
     this.#parts = []

@@ -12,7 +12,7 @@ import {
   watchBroken,
 } from '../../redis/server/index.ts'
 import { type Call, mayBlock, type Outcome, waitMsMax } from './call.ts'
-import type { FollowerReads } from './follower-reads.ts'
+import { diskFull, type FollowerReads } from './follower-reads.ts'
 import type { Forwarder } from './forwarder.ts'
 import type { Leadership } from './leadership.ts'
 
@@ -24,6 +24,8 @@ export interface Routes {
   /** Undefined unless this node can execute writes now. */
   leadership(): Leadership | undefined
   followerReads(): FollowerReads | undefined
+  /** This node is the only voter, and its disk is full. */
+  readonly isStalled: boolean
   /** Rises when another route may have opened. */
   readonly changeCount: number
   /** Resolves when a retry makes sense, at once if `changeCount` has passed `since`. With an error if none does. */
@@ -44,8 +46,7 @@ const noLeader: Reply = {
   error: 'CLUSTERDOWN No majority of the nodes is reachable from this one. Nothing was changed.',
 }
 const outcomeUnknown: Reply = {
-  error:
-    'OUTCOMEUNKNOWN The leader was lost before it confirmed this request. It may or may not have taken effect.',
+  error: 'OUTCOMEUNKNOWN No leader has confirmed this request. It may or may not have taken effect.',
 }
 
 /** Takes the pipelines of one client to the leader, and retries them as long as that is safe. */
@@ -115,13 +116,14 @@ export class ClientStore implements ConsistentStore {
     const routes = this.#routes
     const leadership = routes.leadership()
     if (leadership !== undefined) return this.#executeHere(leadership, call)
-    const reads = mayBeStale ? routes.followerReads() : undefined
-    if (reads?.canRun(call) === true) {
+    const reads = mayBeStale || routes.isStalled ? routes.followerReads() : undefined
+    if (reads?.canRun(call, routes.isStalled) === true) {
       const read = reads.run(call, this.#standInOn(reads.server))
       const orAtLeader = (outcome: readonly Reply[] | 'retry'): Attempt =>
         outcome === 'retry' ? this.#attempt(call, false) : outcome
       return read instanceof Promise ? read.then(orAtLeader) : orAtLeader(read)
     }
+    if (routes.isStalled) return [diskFull]
     const target = routes.forwarder.target()
     if (target === undefined) return 'retry'
     return routes.forwarder.send(call, target, mayBlock(call) ? this.#client.gone : undefined)

@@ -12,7 +12,7 @@ import {
   type RedisServer,
   Request,
 } from '../../redis/server/index.ts'
-import type { Group, QuorateNode } from '../../replication/groups/index.ts'
+import { type Group, groupProblems, type QuorateNode } from '../../replication/groups/index.ts'
 import { type LogListener, lagBehind, RedisMachine } from '../log/index.ts'
 import { type CallingClient, ClientStore, type Routes } from './client-store.ts'
 import { FollowerReads } from './follower-reads.ts'
@@ -56,6 +56,7 @@ const partBytesDefault = 1024 * 1024
 /** Entries are large, so the size of the log decides when a snapshot replaces it. */
 const snapshotCount = 16
 const tickMs = 100
+const stallTicks = 25
 const createMsMax = 5_000
 /** All members of a new cluster have published their versions by then. */
 const versionWaitMs = 3_000
@@ -71,8 +72,10 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
   /** They hear what this node's replica applies. */
   readonly listeners: Set<Partial<LogListener>> = new Set()
   changeCount = 0
+  isStalled = false
   readonly #options: ConsistentRedisOptions
   readonly #stopListening: () => void
+  readonly #fences = new Map<number, number>()
   #running: Running | undefined
   #leading: { readonly leadership: Leadership; readonly calls: ForwardedCalls } | undefined
   #starting: Promise<void> | undefined
@@ -82,6 +85,7 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
   #change: PromiseWithResolvers<undefined> | undefined
   #ticker: Timer | undefined
   #lagMs = 0
+  #fullDiskTicks = 0
   #isStopped = false
 
   constructor(options: ConsistentRedisOptions) {
@@ -177,7 +181,7 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
 
   leadership(): Leadership | undefined {
     if (this.#leading?.leadership.isCurrent === true) return this.#leading.leadership
-    if (this.#running === undefined || this.#isStopped) return undefined
+    if (this.#running === undefined || this.#isStopped || this.isStalled) return undefined
     const { group, machine } = this.#running
     if (!group.isSettledLeader || machine.appliedTerm !== group.term || !machine.isAtRest) return undefined
     return this.#lead(this.#running)
@@ -274,7 +278,7 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
   /** From now on this node forwards, like one without a replica. */
   #failed(error: unknown): void {
     this.#failure = String(error)
-    this.#leading?.leadership.rollBack(false)
+    this.#running?.machine.rollBack(false)
     this.#running = undefined
     this.forwarder.skipped()
   }
@@ -309,7 +313,10 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
     const leadership = new Leadership({ ...this.#options, ...running, partBytesMax, lagMs })
     const isReachable = (id: NodeId): boolean => node.unreachableMs(id) === 0
     this.#leading?.calls.end()
-    this.#leading = { leadership, calls: new ForwardedCalls({ ...this.#options, leadership, isReachable }) }
+    this.#leading = {
+      leadership,
+      calls: new ForwardedCalls({ ...this.#options, leadership, isReachable, fences: this.#fences }),
+    }
     running.machine.speculation = leadership
     return leadership
   }
@@ -323,6 +330,24 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
     }
     const calls = this.leadership()?.term === message.term ? this.#leading?.calls : undefined
     return calls?.handle(message) ?? writeStatus(message.type === 'call' ? 'retry' : 'elsewhere')
+  }
+
+  /** An only voter cannot hand over when its disk is full. It drops its uncommitted effects, so that reads need not wait. */
+  #watchDisk({ group, machine }: Running): void {
+    if (!this.isStalled && !(group.isOnlyVoter && (machine.speculation?.unitCount ?? 0) > 0)) {
+      this.#fullDiskTicks = 0
+      return
+    }
+    const { problems, lastIndex, queues } = group.status()
+    const isFull = problems.includes(groupProblems.diskFull)
+    this.#fullDiskTicks = isFull ? this.#fullDiskTicks + 1 : 0
+    // The next leadership of this term must see the fate of all that the last one has proposed.
+    if (this.isStalled)
+      this.isStalled = isFull || machine.appliedIndex < lastIndex || queues.waiting?.size !== 0
+    else if (this.#fullDiskTicks >= stallTicks) {
+      this.isStalled = true
+      machine.rollBack(false)
+    }
   }
 
   #changed(): void {
@@ -339,7 +364,10 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
     if (this.#ticker !== undefined || this.#isStopped) return
     this.#ticker = this.time.startTimer(tickMs, () => {
       this.#ticker = undefined
-      if (this.#running !== undefined) this.#startTicker()
+      if (this.#running !== undefined) {
+        this.#startTicker()
+        this.#watchDisk(this.#running)
+      }
       this.leadership()
       this.#leading?.leadership.tick()
       this.#leading?.calls.tick()

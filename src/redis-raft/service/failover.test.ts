@@ -234,3 +234,18 @@ test('a data member forwards to the leader, also after a failover', async () => 
   await story.pass(100)
   assert.equal(await story.run(member, 'blpop jobs 1', 'llen jobs'), '*2 jobs a :1')
 })
+
+test('a full disk refuses writes without losing or showing one, and they go on when there is space', async () => {
+  const cluster = new WiredCluster(1, ['--redis-mode=consistent'])
+  await cluster.startAll()
+  const node = cluster.node(0)
+  const run = async (...commands: readonly string[]): Promise<string> =>
+    lineOf(await cluster.run(node, ...commands))
+  assert.equal(await run('set a 1'), '+OK')
+  node.machine.disk.setFaults({ bytesMax: 0 })
+  assert.match(await run(`set b ${'x'.repeat(200_000)}`), /^-(OUTCOMEUNKNOWN|MISCONF) /)
+  assert.match(await run('get a', 'set c 1'), /^1 -MISCONF /)
+  node.machine.disk.clearFaults()
+  await cluster.scheduler.run(5_000)
+  assert.equal(await run('exists c', 'incr a'), ':0 :2')
+})

@@ -1,14 +1,19 @@
 import type { Time } from '../../base/io/index.ts'
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import type { RedisServer, Replies, ServerState, StandIn } from '../../redis/server/index.ts'
+import type { RedisServer, Replies, Request, ServerState, StandIn } from '../../redis/server/index.ts'
 import type { RedisMachine } from '../log/index.ts'
 import { type Call, whileValid } from './call.ts'
 import type { Replica } from './replica.ts'
 
-const readOnly: Reply = { error: "READONLY You can't write against a read only replica." }
+export const diskFull: Reply = {
+  error: 'MISCONF The disk is full. Changes are refused until there is space, reads work.',
+}
 
-/** Runs the reads of READONLY clients on the replica of a follower, which may be behind the leader. */
+/**
+ * Runs reads on the committed data of this node: for READONLY clients of a follower, which may be behind the leader, and for all
+ * clients of an only voter whose disk is full.
+ */
 export class FollowerReads {
   /** For their stand-ins. */
   readonly server: ServerState
@@ -22,7 +27,7 @@ export class FollowerReads {
     this.#machine = machine
     this.#time = time
     this.server = server.stateOn({
-      databaseOf: replica.databases(({ command }) => (command.access === 'write' ? readOnly : undefined)),
+      databaseOf: replica.databases(({ command }) => (command.access === 'write' ? diskFull : undefined)),
       watch: () => replica.dataset.watch(() => time.wallMs()),
       peers: {
         isAlone: () => false,
@@ -34,11 +39,12 @@ export class FollowerReads {
     })
   }
 
-  canRun({ batches, watchCount }: Call): boolean {
+  /** `isStalled`: no leader could do better, so the writes among the requests get their error here. */
+  canRun({ batches, watchCount }: Call, isStalled: boolean): boolean {
     if (watchCount > 0 || !this.#machine.isExact) return false
-    return batches.every(({ requests }) =>
-      requests.every(({ command }) => command.access === 'read' && command.kind === 'data'),
-    )
+    const isPossible = ({ command: { kind, access } }: Request): boolean =>
+      isStalled ? kind === 'data' || kind === 'script' : kind === 'data' && access === 'read'
+    return batches.every(({ requests }) => requests.every(isPossible))
   }
 
   /** `retry`: an entry was applied while the reads paused. */

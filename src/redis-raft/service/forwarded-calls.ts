@@ -9,14 +9,14 @@ export interface ForwardedCallsOptions {
   readonly leadership: Leadership
   readonly server: Pick<RedisServer, 'loginOf'>
   readonly time: Time
+  /** By run: no attempt up to this one may begin any more. It outlasts the leadership. */
+  readonly fences: Map<number, number>
   isReachable(node: NodeId): boolean
 }
 
 /** The process of a node that forwards calls. */
 interface Origin {
   readonly node: NodeId
-  /** No attempt up to this one may begin any more. */
-  fence: number
   /** By sequence. */
   readonly attempts: Map<number, Attempt>
   /** The stand-ins with watches, by the id of their client. */
@@ -57,8 +57,8 @@ export class ForwardedCalls {
     }
     const attempt = origin.attempts.get(number)
     if (attempt === undefined) {
-      if (call === undefined) return this.#fence(origin, number)
-      return number <= origin.fence
+      if (call === undefined) return this.#fence(run, number)
+      return number <= (this.#options.fences.get(run) ?? 0)
         ? writeStatus('retry')
         : this.#begin(origin, call, { run, sequence: number })
     }
@@ -94,15 +94,16 @@ export class ForwardedCalls {
 
   #addOrigin(node: NodeId, run: number): Origin {
     for (const earlier of this.#origins.values()) if (earlier.node === node) dropWatches(earlier)
-    const origin = { node, fence: 0, attempts: new Map(), watching: new Map() }
+    const origin = { node, attempts: new Map(), watching: new Map() }
     this.#origins.set(run, origin)
     return origin
   }
 
   /** The attempt or its response was lost. The log tells the origin which, once the attempt can no longer arrive late. */
-  async #fence(origin: Origin, sequence: number): Promise<Uint8Array> {
-    origin.fence = Math.max(origin.fence, sequence)
-    return writeStatus((await this.#options.leadership.barrier()) ? 'fenced' : 'elsewhere')
+  async #fence(run: number, sequence: number): Promise<Uint8Array> {
+    const { fences, leadership } = this.#options
+    fences.set(run, Math.max(fences.get(run) ?? 0, sequence))
+    return writeStatus((await leadership.barrier()) ? 'fenced' : 'elsewhere')
   }
 
   #begin(origin: Origin, call: Call, id: { run: number; sequence: number }): Promise<Uint8Array> {

@@ -1,4 +1,4 @@
-import { type Logger, sleep, type Time } from '../../base/io/index.ts'
+import { sleep, type Time } from '../../base/io/index.ts'
 import { emptyBytes, finish, isQuorateError, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
@@ -16,7 +16,6 @@ export interface LeadershipOptions {
   readonly replica: Replica
   readonly server: RedisServer
   readonly time: Time
-  readonly logger: Logger
   readonly partBytesMax: number
   /** See `lagBehind`. */
   readonly lagMs: number
@@ -34,9 +33,6 @@ const callMsMax = 20
 const loggedRepliesBytesMax = 256 * 1024
 const expiredCountMax = 200
 const replicasPollMs = 10
-const diskFull: Reply = {
-  error: 'MISCONF The disk is full. Changes are refused until there is space, reads work.',
-}
 
 /** One term of this node as the leader: it executes calls, and holds their replies back until they are safe. */
 export class Leadership implements Speculation {
@@ -61,9 +57,7 @@ export class Leadership implements Speculation {
     const writer = new UnitWriter({ ...options, dataset: replica.dataset, nowMs, betweenCommands })
     this.#writer = writer
     this.server = options.server.stateOn({
-      databaseOf: replica.databases(({ command }) =>
-        writer.isDiskFull && command.access === 'write' ? diskFull : undefined,
-      ),
+      databaseOf: replica.databases(),
       watch: () => replica.dataset.watch(nowMs),
       announce: (kind, strings) => writer.add({ notice: { kind, strings } }),
       peers: {
@@ -107,7 +101,6 @@ export class Leadership implements Speculation {
   *#change(
     work: (dataset: Dataset) => undefined | Steps<void>,
   ): Steps<Outcome<true> | Promise<Outcome<true>>> {
-    if (this.#writer.isDiskFull) return 'retry'
     this.#setTime()
     yield* stepsOf(work(this.#options.replica.dataset))
     yield* this.server.blocking.serve()
@@ -207,7 +200,7 @@ export class Leadership implements Speculation {
     const { group, time } = this.#options
     if (!this.isCurrent) return 'retry'
     const open = this.#writer.flush()
-    const unit = open ?? (this.#writer.isDiskFull ? undefined : this.#writer.inFlight)
+    const unit = open ?? this.#writer.inFlight
     const needsQuorum = open === undefined && !group.isOnlyVoter
     if (unit === undefined && !needsQuorum) return result
     return new Promise((resolve, reject) => {
@@ -227,7 +220,7 @@ export class Leadership implements Speculation {
   #setTime(): number {
     const { replica, time } = this.#options
     const wallMs = time.wallMs()
-    replica.begin(this.#clock.read(wallMs), !this.#writer.isDiskFull)
+    replica.begin(this.#clock.read(wallMs), true)
     return wallMs
   }
 
@@ -240,7 +233,7 @@ export class Leadership implements Speculation {
 
   /** Returns false if there is more to do. */
   *#expireSome(): Steps<boolean> {
-    if (this.#writer.isDiskFull || this.#writer.isBehind) return true
+    if (this.#writer.isBehind) return true
     this.#setTime()
     const isDone = this.#options.replica.dataset.expireSome(expiredCountMax)
     const limit = this.server.admin.limits.consistent

@@ -46,13 +46,13 @@ export class Replica {
   }
 
   /** The databases by their numbers. A request runs unless `refusalOf` has an error for it. */
-  databases(refusalOf: (request: Request) => Reply | undefined): (number: number) => Database {
+  databases(refusalOf?: (request: Request) => Reply | undefined): (number: number) => Database {
     const { dataset } = this
     const databases: Database[] = []
     return (number) => {
       databases[number] ??= {
         start: (request) =>
-          refusalOf(request) ??
+          refusalOf?.(request) ??
           start(
             dataset.keyspace(number),
             request.args,

@@ -1,4 +1,4 @@
-import { type Logger, sleep, type Time } from '../../base/io/index.ts'
+import { sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import type { Dataset, Effects } from '../../redis/dataset/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
@@ -10,7 +10,6 @@ export interface UnitWriterOptions {
   readonly machine: RedisMachine
   readonly dataset: Dataset
   readonly time: Time
-  readonly logger: Logger
   readonly partBytesMax: number
   /** The time of the databases. */
   nowMs(): number
@@ -68,14 +67,10 @@ const gatheredCountMax = 128
 /** New calls wait while so many bytes do. */
 const openBytesMax = 16 * 1024 * 1024
 const retryMs = 200
-/** In a cluster, a leader with a full disk hands over sooner than that. */
-const fullDiskAttemptsMax = 5
 const recordBytes = 32
 
 /** Logs the effects of one term. One commit unit is in flight, while the next one is open. */
 export class UnitWriter {
-  /** Writes are refused until an empty unit gets through. */
-  isDiskFull = false
   readonly #options: UnitWriterOptions
   readonly #term: number
   #open = new CommitUnit()
@@ -127,7 +122,6 @@ export class UnitWriter {
   committed(): void {
     const unit = this.#inFlight
     this.#inFlight = undefined
-    this.isDiskFull = false
     unit?.settle('committed')
   }
 
@@ -162,7 +156,7 @@ export class UnitWriter {
 
   async #write(): Promise<void> {
     this.#isWriting = true
-    while (!this.#isEnded && (this.#hasChanges || this.isDiskFull)) {
+    while (!this.#isEnded && this.#hasChanges) {
       await this.#gather()
       let parts: Iterable<Uint8Array> = []
       await this.#options.betweenCommands(() => {
@@ -199,36 +193,21 @@ export class UnitWriter {
     return partsOf(unit.records(), { ...head, partBytesMax })
   }
 
-  /** Resolves with true when the part is applied. It may be in the log twice, and counts once. */
+  /** Resolves when the part is applied, or with false at the end of the term. It may be in the log twice, and counts once. */
   async #propose(part: Uint8Array): Promise<boolean> {
     const { group, machine, time } = this.#options
     const sequence = machine.sequence + 1
-    let mayBeLogged = false
-    for (let attempt = 1; !this.#isEnded && machine.sequence < sequence; attempt++) {
+    while (!this.#isEnded && machine.sequence < sequence) {
       try {
         await group.propose(part, { timeoutMs: waitMsMax })
         break
       } catch (error) {
         if (!isQuorateError(error)) throw error
         if (error.code === 'stopped') this.end()
-        if (this.#isEnded) break
-        mayBeLogged ||= error.code === 'outcome-unknown'
-        await sleep(time, retryMs)
-        if (error.code !== 'disk-full' || mayBeLogged || attempt < fullDiskAttemptsMax) continue
-        await this.#options.betweenCommands(() => this.#giveUp())
-        return false
+        else await sleep(time, retryMs)
       }
     }
     return !this.#isEnded
-  }
-
-  /** Reads can go on when no effects wait for the disk. */
-  #giveUp(): void {
-    if (this.#isEnded) return
-    if (!this.isDiskFull) this.#options.logger.log('warn', 'redis-disk-full', {})
-    this.isDiskFull = true
-    this.rollBack('lost')
-    this.#options.machine.noteRollBack()
   }
 }
 
