@@ -6,8 +6,7 @@
  * 2. A `volatile` policy never evicts a key without a TTL.
  * 3. Every log and table has a limit, and none shows a password.
  *
- * Files in reading order: `settings-table`, `settings`, `eviction`, `statistics`, `shown-requests`, `subcommands`,
- * `command-classes`.
+ * Files in reading order: `settings-table`, `settings`, `eviction`, `statistics`, `shown-requests`, `command-classes`.
  *
  * Sources: `evict.c` and the replies of Redis 7.0.
  */
@@ -39,4 +38,3 @@ export {
 export { evictionPolicies, parseBytes } from './settings-table.ts'
 export { monitorLine, slowLogArguments } from './shown-requests.ts'
 export { CommandStatistics, countError, RecentEntries, Spikes } from './statistics.ts'
-export { helpOf, type Subcommand, subcommandsOf } from './subcommands.ts'

@@ -32,6 +32,22 @@ export class CommandStatistics {
     this.#buckets[this.#lastBucket] = (this.#buckets[this.#lastBucket] as number) + 1
   }
 
+  /** For `addNumbers` on another node. */
+  toNumbers(): readonly number[] {
+    return [this.calls, this.rejected, this.failed, this.totalMs, ...this.#buckets]
+  }
+
+  addNumbers([calls = 0, rejected = 0, failed = 0, totalMs = 0, ...buckets]: readonly number[]): void {
+    this.calls += calls
+    this.rejected += rejected
+    this.failed += failed
+    this.totalMs += totalMs
+    for (const [at, before] of this.#buckets.entries()) {
+      this.#buckets[at] = before + (buckets[at] ?? 0)
+      this.trackedCount += buckets[at] ?? 0
+    }
+  }
+
   /** The microseconds that this percentage of the calls did not exceed. */
   percentile(percent: number): number {
     let left = Math.max(1, Math.ceil((this.trackedCount * percent) / 100))

@@ -17,7 +17,10 @@ export interface AdministrationOptions {
   readonly settings?: SettingTexts
   /** Default: there is no other node, and settings are not stored. */
   readonly adminCluster?: AdminCluster
-  /** For INFO. */
+  /** For INFO: this node's replica of the consistent databases, and its process. */
+  readonly groupStatus?: () =>
+    | { readonly role: string; readonly term: number; readonly appliedIndex: number }
+    | undefined
   readonly process?: () => { readonly id: number; readonly userMs: number; readonly systemMs: number }
 }
 

@@ -1,18 +1,11 @@
 import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../structures/index.ts'
 import { type Command, errors } from './command.ts'
-import { withHelp } from './help.ts'
 import type { FieldsName, Keyspace } from './keyspace.ts'
-
-const subcommands = {
-  'ENCODING <key>': 'The encoding that Redis would use for the value.',
-  'FREQ <key>': 'The logarithmic counter of accesses, under an LFU policy.',
-  'IDLETIME <key>': 'The seconds since the last access.',
-  'REFCOUNT <key>': 'The number of references to the value: always 1.',
-}
+import { withHelp } from './subcommands.ts'
 
 export const objectCommands: Readonly<Record<string, Command>> = {
-  OBJECT: { keys: [2, 2, 1], arity: -2, run: withHelp('OBJECT', subcommands, describe) },
+  OBJECT: { keys: [2, 2, 1], arity: -2, run: withHelp('OBJECT', describe) },
   // The server has the other subcommands.
   MEMORY: { keys: [2, 2, 1], arity: -2, run: measure },
 }

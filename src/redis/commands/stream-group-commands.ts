@@ -1,7 +1,6 @@
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors, ok, type Refusal } from './command.ts'
-import { withHelp } from './help.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { saveState, stateOf } from './stream.ts'
@@ -15,6 +14,7 @@ import {
 } from './stream-groups.ts'
 import { noId, readId, readLooseId } from './stream-ids.ts'
 import { nameProblem } from './stream-requests.ts'
+import { withHelp } from './subcommands.ts'
 
 /** How many arguments follow the name of the group, at least. */
 const argumentCounts: Readonly<Record<string, number>> = {
@@ -29,21 +29,13 @@ const noStream =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option ' +
   'to create an empty stream automatically.'
 
-const subcommands = {
-  'CREATE <key> <group> <id|$> [MKSTREAM] [ENTRIESREAD <count>]': 'Creates a group that reads after the id.',
-  'CREATECONSUMER <key> <group> <consumer>': 'Adds a consumer to the group.',
-  'DELCONSUMER <key> <group> <consumer>': 'Removes a consumer with its pending entries.',
-  'DESTROY <key> <group>': 'Removes the group.',
-  'SETID <key> <group> <id|$> [ENTRIESREAD <count>]': 'Lets the group read after the id.',
-}
-
 export const streamGroupCommands: Readonly<Record<string, Command>> = {
   XGROUP: {
     keys: [2, 2, 1],
     type: 'stream',
     isWrite: true,
     arity: -2,
-    run: withHelp('XGROUP', subcommands, manage),
+    run: withHelp('XGROUP', manage),
   },
 }
 

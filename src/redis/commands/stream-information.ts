@@ -2,22 +2,16 @@ import { filterInSteps, mapInSteps, type Steps, sortInSteps } from '../../base/u
 import type { Reply } from '../codec/index.ts'
 import type { StreamConsumer, StreamGroup } from '../structures/index.ts'
 import { type Command, errors } from './command.ts'
-import { withHelp } from './help.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { entriesIn, showEntry } from './stream.ts'
 import { noGroupFor } from './stream-group-commands.ts'
 import { countsOf, findGroup, groupState, lagOf } from './stream-groups.ts'
 import { firstId, lastId, showId } from './stream-ids.ts'
-
-const subcommands = {
-  'CONSUMERS <key> <group>': 'Describes the consumers of the group.',
-  'GROUPS <key>': 'Describes the consumer groups of the stream.',
-  'STREAM <key> [FULL [COUNT <count>]]': 'Describes the stream.',
-}
+import { withHelp } from './subcommands.ts'
 
 export const streamInformation: Readonly<Record<string, Command>> = {
-  XINFO: { keys: [2, 2, 1], type: 'stream', arity: -2, run: withHelp('XINFO', subcommands, describe) },
+  XINFO: { keys: [2, 2, 1], type: 'stream', arity: -2, run: withHelp('XINFO', describe) },
 }
 
 /** How many entries and deliveries XINFO STREAM FULL shows. */

@@ -111,6 +111,17 @@ export class Scripts {
     })
   }
 
+  /** Whether a function has the flag `no-writes`, by `libraryCopy`. */
+  isReadOnlyFunction(name: string): boolean {
+    const found = this.#limited(false, () => {
+      const library = this.#libraryWith(name, this.libraryCopy.system)
+      const own =
+        library === undefined || 'error' in library ? undefined : library.functions.get(name.toLowerCase())
+      return Number(own !== undefined && declaredFlags(own.flags).isReadOnly)
+    })
+    return found === 1
+  }
+
   /** SCRIPT LOAD: returns the hash. */
   load(source: string, isAlone = false, system?: SystemKeys): Reply {
     return this.#limited(isAlone, () => {

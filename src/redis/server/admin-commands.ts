@@ -4,6 +4,7 @@ import { aclCommand } from './acl-command.ts'
 import type { Client, ServerState } from './client.ts'
 import { clientRequests, clientSubcommands } from './client-command.ts'
 import { commandSubcommands, describeCommands } from './command-command.ts'
+import { readStatistics } from './command-statistics.ts'
 import { configSubcommands, resetStatistics } from './config-command.ts'
 import { diagnosisRequests, latencySubcommands, monitor, slowLogSubcommands } from './diagnosis-commands.ts'
 import { information, memorySubcommands } from './information.ts'
@@ -11,7 +12,7 @@ import type { Request } from './request.ts'
 import { inList, type Work } from './store.ts'
 import { runSubcommand } from './subcommands.ts'
 
-const nodeRequests = [...clientRequests, ...diagnosisRequests, resetStatistics]
+const nodeRequests = [...clientRequests, ...diagnosisRequests, readStatistics, resetStatistics]
 
 /** The commands that describe and manage the server. */
 export const adminCommands: Readonly<Record<string, (client: Client, request: Request) => Work>> = {

@@ -1,6 +1,8 @@
 // Which requests CLIENT PAUSE holds back, and how they wait.
+
 import type { Reply } from '../codec/index.ts'
 import type { Client } from './client.ts'
+import { afterLibraries, callsFunction } from './replicated-scripts.ts'
 import type { Request } from './request.ts'
 import type { Replies } from './store.ts'
 
@@ -19,11 +21,24 @@ export function isPausedWrite({ server }: Client, { command, subcommand, args }:
   return command.access !== 'read' && !/^#!lua[^\n]*[=,]no-writes/.test(source ?? '')
 }
 
-/** Calls `run` in a task, after the pause. */
-export async function waitForPause(client: Client, run: () => Replies): Promise<readonly Reply[]> {
+/** Calls `run` in a task, after the pause. It does so at once if `requests` turn out to call only functions that read. */
+export async function waitForPause(
+  client: Client,
+  requests: readonly Request[],
+  run: (ignoresPause: boolean) => Replies,
+): Promise<readonly Reply[]> {
   const { server, status } = client
+  const { pause } = server.admin
+  if (pause.mode === 'write' && callsFunction({ requests, isTransaction: false })) {
+    const isRead = (request: Request): boolean =>
+      request.command.name === 'FCALL'
+        ? server.scripts.isReadOnlyFunction(request.args[1] ?? '')
+        : !isPausedWrite(client, request)
+    const [areReads] = await afterLibraries(client, () => [Number(requests.every(isRead))])
+    if (areReads === 1) return server.turns.run(() => run(true))
+  }
   status.isPaused = true
-  await server.admin.pause.wait(client.gone)
+  if (pause.mode !== undefined) await pause.wait(client.gone)
   status.isPaused = false
-  return client.hasLeft ? [notRun] : server.turns.run(run)
+  return client.hasLeft ? [notRun] : server.turns.run(() => run(false))
 }

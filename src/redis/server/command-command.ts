@@ -1,8 +1,8 @@
 // COMMAND: what clients, proxies and shells learn about the commands.
 import type { Steps } from '../../base/util/index.ts'
-import { categoriesOf, flagsOf, groupOf, keyFlagsOf, type Subcommand } from '../admin/index.ts'
+import { categoriesOf, flagsOf, groupOf, keyFlagsOf } from '../admin/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { Glob, listOf, mayGrow } from '../commands/index.ts'
+import { Glob, listOf, mayGrow, type Subcommand } from '../commands/index.ts'
 import { type CommandInfo, commandTable } from './command-table.ts'
 import { syntaxError } from './errors.ts'
 import { Request } from './request.ts'

@@ -1,5 +1,4 @@
-import { type Subcommand, subcommandsOf } from '../admin/index.ts'
-import { type Command, commandNames, findCommand } from '../commands/index.ts'
+import { type Command, commandNames, findCommand, type Subcommand, subcommandsOf } from '../commands/index.ts'
 import { refusedCommands } from './refused-commands.ts'
 
 /** Selects the code that executes a command. A `session` command uses only its connection and the state of this node. */

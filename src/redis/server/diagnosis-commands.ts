@@ -1,9 +1,11 @@
 // SLOWLOG, LATENCY and MONITOR.
-import type { Spikes } from '../admin/index.ts'
+
+import type { CommandStatistics, Spikes } from '../admin/index.ts'
 import type { Monitor, Strings } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { parseIndex } from '../commands/index.ts'
 import type { Client } from './client.ts'
+import { withAllStatistics } from './command-statistics.ts'
 import { syntaxError } from './errors.ts'
 import { everywhere, type NodeRequest, sumOf } from './everywhere.ts'
 import { ok, type Replies, type Work } from './store.ts'
@@ -82,7 +84,7 @@ export const latencySubcommands: Subcommands = {
   },
   GRAPH: (client, [event = '']) => [graphOf(event, spikesOf(client).get(event))],
   DOCTOR: (client) => [{ verbatim: reportOf(client) }],
-  HISTOGRAM: (client, names) => [histogramsOf(client, names)],
+  HISTOGRAM: (client, names) => withAllStatistics(client, (commands) => histogramsOf(commands, names)),
 }
 
 /** MONITOR. It ends with the connection, with RESET, or when the user loses the role root. */
@@ -154,12 +156,12 @@ function reportOf(client: Client): string {
 }
 
 /** The name of a command also selects its subcommands. */
-function histogramsOf({ server }: Client, names: readonly string[]): Reply {
+function histogramsOf(commands: ReadonlyMap<string, CommandStatistics>, names: readonly string[]): Reply {
   const wanted = new Set(names.map((name) => name.slice(0, 64).toLowerCase()))
   const isWanted = (name: string): boolean =>
     names.length === 0 || wanted.has(name) || wanted.has(name.split('|')[0] ?? '')
   return {
-    map: [...server.admin.activity.commands]
+    map: [...commands]
       .filter(([name, { trackedCount }]) => trackedCount > 0 && isWanted(name))
       .flatMap(([name, statistics]) => [
         name,

@@ -1,10 +1,13 @@
-// INFO and MEMORY. Their figures are those of this node, and one that Quorate does not have is left out.
+// INFO and MEMORY. A figure that Quorate does not have is left out.
+
 import { type Steps, stepsOf } from '../../base/util/index.ts'
+import type { CommandStatistics } from '../admin/index.ts'
 import { emptyDataBytes, type MeasuredData } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Client, ServerState } from './client.ts'
+import { withAllStatistics } from './command-statistics.ts'
 import { Request } from './request.ts'
-import { inList, ok } from './store.ts'
+import { inList, ok, type Work } from './store.ts'
 import type { Subcommands } from './subcommands.ts'
 
 type Fields = Readonly<Record<string, string | number | undefined>>
@@ -22,11 +25,14 @@ const sections: readonly { name: string; isExtra?: true; read(client: Client): F
   { name: 'Memory', read: ({ server }) => memoryFields(server) },
   { name: 'Persistence', read: ({ server }) => persistenceFields(server) },
   { name: 'Stats', read: statisticsFields },
-  // Every node takes writes, so clients must see a master.
-  { name: 'Replication', read: () => ({ role: 'master', connected_slaves: 0 }) },
+  { name: 'Replication', read: ({ server }) => replicationFields(server) },
   { name: 'CPU', read: ({ server }) => cpuFields(server) },
   { name: 'Modules', read: () => ({}) },
-  { name: 'Commandstats', isExtra: true, read: ({ server }) => commandFields(server) },
+  {
+    name: 'Commandstats',
+    isExtra: true,
+    read: ({ server }) => commandFields(server.admin.activity.commands),
+  },
   { name: 'Errorstats', read: ({ server }) => errorFields(server) },
   { name: 'Latencystats', isExtra: true, read: ({ server }) => latencyFields(server) },
   { name: 'Cluster', read: () => ({ cluster_enabled: 0 }) },
@@ -41,8 +47,19 @@ export const memorySubcommands: Subcommands = {
   PURGE: () => [ok],
 }
 
-/** INFO. It omits the figures that another command would refuse to this user. Clients wait until `loading` is 0. */
-export function* information(client: Client, names: readonly string[]): Steps<readonly Reply[]> {
+/**
+ * INFO. The statistics of commands add up all nodes if they alone are asked for. Exporters ask for all sections, and their
+ * counters must not fall while a node is down.
+ */
+export function information(client: Client, names: readonly string[]): Work {
+  if (names.length !== 1 || !/^commandstats$/i.test(names[0] ?? '')) return describeNode(client, names)
+  return withAllStatistics(client, (commands) => ({
+    verbatim: textOf('Commandstats', commandFields(commands)),
+  }))
+}
+
+/** It omits the figures that another command would refuse to this user. Clients wait until `loading` is 0. */
+function* describeNode(client: Client, names: readonly string[]): Steps<readonly Reply[]> {
   const wanted = new Set(
     names.length === 0 ? ['default'] : names.map((name) => name.slice(0, 16).toLowerCase()),
   )
@@ -50,10 +67,14 @@ export function* information(client: Client, names: readonly string[]): Steps<re
   for (const { name, isExtra, read } of sections) {
     const groups = [name.toLowerCase(), 'all', 'everything', ...(isExtra ? [] : ['default'])]
     if (!groups.some((group) => wanted.has(group))) continue
-    const fields = Object.entries(yield* stepsOf(read(client))).filter(([, value]) => value !== undefined)
-    texts.push(`# ${name}\r\n${fields.map(([field, value]) => `${field}:${value}\r\n`).join('')}`)
+    texts.push(textOf(name, yield* stepsOf(read(client))))
   }
   return [{ verbatim: texts.join('\r\n') }]
+}
+
+function textOf(section: string, fields: Fields): string {
+  const known = Object.entries(fields).filter(([, value]) => value !== undefined)
+  return `# ${section}\r\n${known.map(([field, value]) => `${field}:${value}\r\n`).join('')}`
 }
 
 function serverFields({ admin, startedMs, nowMs, port }: ServerState): Fields {
@@ -139,6 +160,18 @@ function statisticsFields(client: Client): Fields {
   }
 }
 
+/** Every node takes writes, so clients must see a master. The other fields are about the log of the consistent databases. */
+function replicationFields({ admin }: ServerState): Fields {
+  const { role, term, appliedIndex = 0 } = admin.options.groupStatus?.() ?? {}
+  return {
+    role: 'master',
+    connected_slaves: 0,
+    master_repl_offset: appliedIndex,
+    raft_role: role,
+    raft_term: term,
+  }
+}
+
 function cpuFields({ admin }: ServerState): Fields {
   const { systemMs, userMs } = admin.options.process?.() ?? {}
   const seconds = (ms: number | undefined): string | undefined =>
@@ -146,8 +179,8 @@ function cpuFields({ admin }: ServerState): Fields {
   return { used_cpu_sys: seconds(systemMs), used_cpu_user: seconds(userMs) }
 }
 
-function commandFields({ admin }: ServerState): Fields {
-  const used = [...admin.activity.commands].filter(([, { calls, rejected }]) => calls + rejected > 0)
+function commandFields(commands: ReadonlyMap<string, CommandStatistics>): Fields {
+  const used = [...commands].filter(([, { calls, rejected }]) => calls + rejected > 0)
   return Object.fromEntries(
     used.map(([name, { calls, totalMs, rejected, failed }]) => {
       const times = `usec=${Math.round(totalMs * 1_000)},usec_per_call=${((totalMs * 1_000) / (calls || 1)).toFixed(2)}`

@@ -1,6 +1,5 @@
-import type { Subcommand } from '../admin/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { readStreamsRequest, requestKeys, requestProblem } from '../commands/index.ts'
+import { readStreamsRequest, requestKeys, requestProblem, type Subcommand } from '../commands/index.ts'
 import { slotOf } from '../crdt/index.ts'
 import { type BlockingOperation, parseBlockingPop } from './blocking-pops.ts'
 import { type CommandInfo, lookUpCommand } from './command-table.ts'

@@ -55,9 +55,10 @@ export class Session {
   }
 
   /** Call it in a task of `Turns`, and only after the previous request has settled. It may reject with a QuorateError. */
-  run(request: Request): Replies {
+  run(request: Request, ignoresPause = false): Replies {
     const { client } = this
-    if (this.#isPaused(request)) return waitForPause(client, () => this.run(request))
+    if (!ignoresPause && this.#isPaused(request))
+      return waitForPause(client, this.#runWith(request), (mayRun) => this.run(request, mayRun))
     const limit = client.isConsistent ? undefined : this.#evictionBefore(request)
     if (limit === undefined) return this.#check(request)
     const { turns } = client.server

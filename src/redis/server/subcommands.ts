@@ -1,4 +1,5 @@
-import { helpOf, isAdministrative } from '../admin/index.ts'
+import { isAdministrative } from '../admin/index.ts'
+import { helpOf } from '../commands/index.ts'
 import type { Client } from './client.ts'
 import { notAllowed } from './errors.ts'
 import type { Request } from './request.ts'
@@ -21,7 +22,7 @@ export function runSubcommand(handlers: Subcommands, client: Client, request: Re
   if (arity < 0 ? args.length < -arity : args.length !== arity)
     return [{ error: `ERR wrong number of arguments for '${name}' command` }]
   if (needsRoot(name) && !client.login.isAdministrator) return [notAllowed(name)]
-  return handlers[word]?.(client, args.slice(2)) ?? [helpOf(command.name).map((status) => ({ status }))]
+  return handlers[word]?.(client, args.slice(2)) ?? [helpOf(command.name)]
 }
 
 /** Libraries read settings when they connect, and none is secret. */

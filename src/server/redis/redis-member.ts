@@ -75,11 +75,14 @@ export async function serveRedis(
   parts: RedisParts,
 ): Promise<ServedRedis> {
   const { logger, network, secureNetwork, time } = environment
+  // Other nodes can send calls before `Databases.open` has resolved.
+  let opened: Databases | undefined
   const server = new RedisServer({
     ...environment,
     electionMs: config.electionMs,
     access: withProgramUser(parts.access),
     adminCluster: new CatalogCluster({ ...parts, self: parts.node.group.nodeId }),
+    groupStatus: () => opened?.consistent.group?.status(),
     settings: config.redisSettings ?? {},
   })
   const databases: Databases = await Databases.open({
@@ -87,6 +90,7 @@ export async function serveRedis(
     flag: config.redisMode,
     flushDatabaseZero: () => local.run(['FLUSHDB'], new AbortController().signal),
   })
+  opened = databases
   const openLoaded = async (): Promise<void> => {
     await databases.replica.open()
     const endMs = time.monotonicMs() + startMsMax

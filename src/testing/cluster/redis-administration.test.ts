@@ -83,11 +83,23 @@ test('to a client of a consistent database, the connections and records of all n
   while ((await worker.run(`CLIENT UNBLOCK ${ids[1]?.slice(1)} ERROR`)) !== ':1');
   assert.match(await popped, /^-UNBLOCKED/)
 
-  await admin.run('CLIENT PAUSE 100000 WRITE')
+  const declaration = "function_name='f', callback=function() return 7 end, flags={'no-writes'}"
+  const library = `#!lua name=l\\nredis.register_function{${declaration}}`
+  await admin.run(`FUNCTION LOAD "${library}"`, 'CLIENT PAUSE 100000 WRITE')
+  assert.equal(await worker.run('FCALL f 0'), ':7')
   const written = worker.run('INCR held')
   while (!/name=worker [^\n]* flags=b/.test(await admin.run('CLIENT LIST')));
   assert.equal(await admin.run('GET held', 'CLIENT UNPAUSE'), '$-1 +OK')
   assert.equal(await written, ':1')
+
+  for (const client of [worker, admin]) {
+    assert.match(await client.run('INFO commandstats'), /cmdstat_incr:calls=1,/)
+    assert.match(await client.run('LATENCY HISTOGRAM incr'), /calls :1 /)
+    assert.match(
+      await client.run('INFO replication'),
+      /master_repl_offset:[1-9].* raft_role:(leader|follower) /,
+    )
+  }
 
   // The marker of `run` must not get into the log.
   admin.send('CONFIG SET slowlog-log-slower-than 0\r\n')

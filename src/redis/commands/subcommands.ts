@@ -1,4 +1,5 @@
 // The subcommands of Redis 7.0 that work here, with their arities and the text of HELP.
+import type { Reply } from '../codec/index.ts'
 
 export interface Subcommand {
   /** As in COMMAND LIST, such as `client|list`. */
@@ -135,11 +136,23 @@ export function subcommandsOf(command: string): ReadonlyMap<string, Subcommand> 
   return byCommand.get(command)
 }
 
-/** The lines of HELP. */
-export function helpOf(command: string): readonly string[] {
-  const lines = [...(byCommand.get(command)?.values() ?? [])].flatMap(({ usage, summary }) => [
-    usage,
-    `    ${summary}`,
-  ])
-  return [`${command} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`, ...lines]
+/** The reply to HELP, in Redis' layout. */
+export function helpOf(command: string): Reply {
+  const subcommands = [...(byCommand.get(command)?.values() ?? [])]
+  return [
+    `${command} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`,
+    ...subcommands.flatMap(({ usage, summary }) => [usage, `    ${summary}`]),
+  ].map((status) => ({ status }))
+}
+
+/** Adds the subcommand HELP to the implementation of a command. */
+export function withHelp<Target, Result>(
+  command: string,
+  run: (target: Target, args: readonly string[]) => Result,
+): (target: Target, args: readonly string[]) => Result | Reply {
+  return (target, args) => {
+    if (!/^help$/i.test(args[0] ?? '')) return run(target, args)
+    if (args.length === 1) return helpOf(command)
+    return { error: `ERR wrong number of arguments for '${command.toLowerCase()}|help' command` }
+  }
 }
