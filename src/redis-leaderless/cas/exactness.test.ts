@@ -163,3 +163,16 @@ test('clients of all nodes that keep competing for a key get no error, and none 
   await scheduler.complete(Promise.all(clients.map(compete)))
   assert(slowestMs < 600, `${slowestMs} ms`)
 })
+
+test('keyspace notifications do not change the verdict of a trial, and leave once', async () => {
+  const { at, cluster, scheduler, warnings, isolateFirst } = await start()
+  await at(0, 'CONFIG', 'SET', 'notify-keyspace-events', 'KAn')
+  const blind = `redis.call('SET', KEYS[1], 1) return 7`
+  let heardCount = 0
+  cluster.heard = () => heardCount++
+  await at(0, 'EVAL', blind, '1', 'a')
+  await scheduler.run(100)
+  assert.equal(heardCount, 4, 'two other nodes hear "new" and "set"')
+  isolateFirst()
+  assert.deepEqual([await at(0, 'EVAL', blind, '1', 'b'), warnings(0)], [7, ''])
+})

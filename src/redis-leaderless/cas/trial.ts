@@ -27,6 +27,8 @@ export class Trial implements Database {
 
   start(request: Request): ReturnType<Database['start']> {
     const work = this.#database.start(request)
+    // A probe is the server's own look at a key.
+    if (request.isProbe) return work
     if (!isSteps(work)) return this.#record(request, work)
     return this.#recordAfter(request, work)
   }

@@ -144,7 +144,9 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     reachesMajority,
   })
   const inexactUses = new InexactUses(options.logger)
+  const backend = backendOf({ store, antiEntropy, fence, isLoading }, { ...options, storage, clockRefusal })
   const replication = {
+    database: backend.database,
     store,
     antiEntropy,
     cas,
@@ -167,10 +169,7 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     random: options.random,
   }
   server.admin.measure('alwaysWritable', store.measured)
-  server.open(
-    backendOf({ store, antiEntropy, fence, isLoading }, { ...options, storage, clockRefusal }),
-    (executor) => inFront(new Router(routing, executor, coordinate(executor)), executor),
-  )
+  server.open(backend, (executor) => inFront(new Router(routing, executor, coordinate(executor)), executor))
   const handlePlacement = async (bytes: Uint8Array): Promise<Uint8Array> => {
     const request = readRequest(bytes)
     if (request === 'status') return writeStatus(await placer.status())

@@ -3,6 +3,7 @@ import type { Reply } from '../../redis/codec/index.ts'
 import { slotOf } from '../../redis/crdt/index.ts'
 import {
   type Batch,
+  type Database,
   type Executor,
   type Replies,
   type Store,
@@ -23,6 +24,8 @@ export interface Quorums {
 export interface CoordinatorOptions {
   readonly store: Pick<LocalStore, 'lastWrite'>
   readonly antiEntropy: Pick<AntiEntropy, 'isAlone' | 'readRepair' | 'waitForQuorum'>
+  /** The local one, without notifications: a dry run adds its own. */
+  readonly database: Database
   readonly cas: CasRequests
   readonly inexactUses: Pick<InexactUses, 'note'>
   /** The error for a write, while the clock of this node is out of bounds. */
@@ -79,7 +82,7 @@ export class Coordinator implements Store {
     const { cas } = this.#options
     const executor = this.#executor
     if (batch.isTransaction && executor.isWatchBroken) return [watchBroken]
-    const verdict = cas.try(batch, executor, executor.client.server.databaseOf(0))
+    const verdict = cas.try(batch, executor, this.#options.database)
     switch (verdict.kind) {
       case 'refused':
         return [verdict.reply]

@@ -16,7 +16,8 @@ const sharedAtOnce = 64
 /** Undefined unless the client's commands run at the leader of the consistent databases. */
 export function systemKeysOf({ server }: Client): SystemKeys | undefined {
   if (server.announce === undefined) return undefined
-  return (...args) => finish(server.databaseOf(systemDatabase).start(new Request(args)))
+  // A probe counts neither as a hit nor as a miss.
+  return (...args) => finish(server.databaseOf(systemDatabase).start(Request.probe(args)))
 }
 
 /** Runs a command that manages scripts or functions. If the system database refuses a write, that error is the reply. */
