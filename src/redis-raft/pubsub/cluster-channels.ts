@@ -1,4 +1,4 @@
-import type { Time, Timer } from '../../base/io/index.ts'
+import { sleep, type Time, type Timer } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId, noNode, type Steps } from '../../base/util/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
 import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
@@ -34,6 +34,8 @@ const tickMs = 100
 const ticksPerReminder = 10
 /** The subscribers of a node that has been out of reach for so long no longer count. */
 const goneMs = 1_000
+/** A new leader waits so long for the registrations of nodes that seem to be up. */
+const [settleMsMax, settleLookMs] = [200, 5]
 const noMajority: Reply = { error: 'CLUSTERDOWN No majority of the nodes is reachable from this one.' }
 
 /** Connects the subscribers and the tracking clients of this node with the log. */
@@ -66,6 +68,7 @@ export class ClusterChannels implements SharedChannels {
         this.#appliedTerm = term
         server.tracking.writer = undefined
         this.#follow()
+        if (this.#isReplaying) time.startTimer(0, () => this.#tick())
       },
       skipped: () => {
         server.dropConsistentSubscribers()
@@ -101,6 +104,23 @@ export class ClusterChannels implements SharedChannels {
     return this.#otherNodes()
       .filter((id) => this.#options.node.unreachableMs(id) < goneMs)
       .flatMap((id) => registry.channelsOf(id) ?? [])
+  }
+
+  whenCounted(): Promise<void> | undefined {
+    const registry = this.#currentRegistry()
+    if (registry.isSettled) return undefined
+    registry.settling ??= this.#settle(registry)
+    return registry.isSettled ? undefined : registry.settling
+  }
+
+  /** A data member registers only while it has subscribers. */
+  async #settle(registry: Registry): Promise<void> {
+    const { node, nodes, time } = this.#options
+    const isAwaited = (id: NodeId): boolean =>
+      !registry.isComplete(id) && node.unreachableMs(id) === 0 && nodes.dataMember(id) === undefined
+    const endMs = time.monotonicMs() + settleMsMax
+    while (this.#otherNodes().some(isAwaited) && time.monotonicMs() < endMs) await sleep(time, settleLookMs)
+    registry.isSettled = true
   }
 
   /** A node that is out of reach may come back, and apply the entry then. */
@@ -180,6 +200,7 @@ export class ClusterChannels implements SharedChannels {
   }
 
   #tick(): void {
+    if (this.#isStopped) return
     const { consistent, server, isDataMember } = this.#options
     const isReminder = ++this.#tickCount % ticksPerReminder === 0
     const { hasLeader } = this

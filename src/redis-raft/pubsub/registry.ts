@@ -13,6 +13,9 @@ interface Registered {
 /** What the leader of one term knows about the subscriptions of the other nodes. */
 export class Registry {
   readonly term: number
+  /** Commands no longer wait for registrations. */
+  isSettled = false
+  settling: Promise<void> | undefined
   readonly #nodes = new Map<NodeId, Registered>()
 
   constructor(term: number) {

@@ -143,6 +143,10 @@ export class Leadership implements Speculation {
     standIn: StandIn,
     conclude: Conclude<Result>,
   ): Outcome<Result> | Promise<Outcome<Result>> {
+    // A count of subscribers would be too low while the other nodes are still registering theirs.
+    const counted = this.server.publisher.shared?.whenCounted()
+    if (counted !== undefined && mayCountSubscribers(call))
+      return counted.then(() => (this.isCurrent ? this.#execute(call, standIn, conclude) : 'retry'))
     if (!this.#writer.isBehind)
       return this.#inTask(this.#run(call, standIn, conclude)) as Outcome<Result> | Promise<Outcome<Result>>
     return this.barrier().then((isDone) => (isDone ? this.#execute(call, standIn, conclude) : 'retry'))
@@ -257,4 +261,9 @@ export class Leadership implements Speculation {
         : sleep(time, replicasPollMs).then(poll)
     return poll()
   }
+}
+
+function mayCountSubscribers({ batches }: Call): boolean {
+  const kinds = ['publish', 'pubsub', 'script']
+  return batches.some(({ requests }) => requests.some(({ command }) => kinds.includes(command.kind)))
 }

@@ -110,6 +110,27 @@ test('before access control is on, everybody may do everything, and known passwo
   )
 })
 
+test('shard channels and tracking need permissions', async (t) => {
+  const access = await usersWithAnn()
+  const open = await serveRedis(t, { access: { control: access.users, authenticator: access.authenticator } })
+  const [ann, admin] = [await open(), await open()]
+  const id = (await admin.run('AUTH root secret', 'CLIENT ID')).slice('+OK :'.length)
+  await ann.run('AUTH ann pencil', 'HELLO 3')
+  for (const line of [
+    'SSUBSCRIBE other',
+    'SPUBLISH config a',
+    'PUBSUB SHARDNUMSUB other',
+    'PUBSUB SHARDCHANNELS',
+  ])
+    assert.equal(await ann.run(line), noChannel, line)
+  assert.equal(await ann.run('SPUBLISH app/news a', 'CLIENT TRACKING ON BCAST'), `:0 ${noKey}`)
+  assert.match(await ann.run(`CLIENT TRACKING ON REDIRECT ${id}`), /^-NOPERM/)
+  assert.equal(await ann.run('CLIENT TRACKING ON BCAST PREFIX app/'), '+OK')
+  access.request({ kind: 'revokeRole', user: 'ann', role: 'app' })
+  await admin.run('SET app/secret 1')
+  assert.equal(await ann.closed(), '')
+})
+
 test('blocked clients and queued commands get nothing when their permissions are revoked', async (t) => {
   const access = await usersWithAnn()
   const { users: control, authenticator } = access

@@ -14,6 +14,8 @@ export interface SharedChannels {
   readonly hasLeader: boolean
   /** On the leader: the subscriptions of the other nodes that are up. */
   others(): readonly Channels[]
+  /** On a new leader: resolves when the other nodes have told it their subscriptions, or soon. Undefined after that. */
+  whenCounted(): Promise<void> | undefined
   /** On the leader: false if it is certain that no other node has a subscriber for the message. */
   mayReach(message: Message): Steps<boolean>
   /** Resolves when this node has delivered all messages that were published before. With an error if there is no majority. */

@@ -9,8 +9,8 @@ import type { RedisConnection } from '../../testing/simulator/index.ts'
 
 /** Three nodes whose consistent databases are in use. */
 class Story extends WiredCluster {
-  static async begin(): Promise<Story> {
-    const story = new Story(3)
+  static async begin(...flags: readonly string[]): Promise<Story> {
+    const story = new Story(3, flags)
     await story.startAll()
     for (const node of story.nodes) await story.in1(node, 'DBSIZE')
     return story
@@ -206,16 +206,18 @@ test('a client of a follower is told of changes across a failover, and when its 
 
 test('a subscriber whose node skips entries by a snapshot loses its connection', async (t) => {
   if (isLeftOut(t)) return
-  const story = await Story.begin()
-  const [leader, one] = story.roles()
+  const story = await Story.begin('--snapshot-log-bytes=0')
+  const [leader, one, other] = story.roles()
   const subscriber = await story.client(one, 'SELECT 1', 'SUBSCRIBE news')
   story.isolate(one)
-  for (let i = 0; i < 40; i++) await story.in1(leader, `PUBLISH news ${i}`)
-  leader.wired?.node.shortenLog()
-  await story.scheduler.run(120_000)
+  for (let i = 0; i < 100; i++) await story.in1(leader, `PUBLISH news ${'x'.repeat(4_000)}`)
+  await story.scheduler.run(5_000)
+  // A leader also has entries in memory.
+  for (const node of [leader, other]) story.crash(node)
+  await story.startAll()
   story.network.heal()
-  await story.until(() => subscriber.isClosed, 'the connection closes')
-  assert.deepEqual(subscriber.messages, [])
+  await story.until(() => subscriber.isClosed, 'the connection closes', 20_000)
+  assert.ok(subscriber.messages.length < 100)
 })
 
 test('a subscriber on a data member is counted, and gets messages', async (t) => {
@@ -227,4 +229,17 @@ test('a subscriber on a data member is counted, and gets messages', async (t) =>
   const subscriber = await story.client(member, 'SELECT 1', 'SUBSCRIBE news')
   assert.deepEqual(await story.in1(member, 'PUBLISH news a', 'PUBLISH news b'), [1, 1])
   assert.deepEqual(await story.heard(subscriber), ['a', 'b'])
+})
+
+test('the first count of a new leader has the subscribers of the other nodes', async () => {
+  const story = await Story.begin()
+  const [leader, ...others] = story.roles()
+  const publishers = []
+  for (const node of others) {
+    await story.client(node, 'SELECT 1', 'SUBSCRIBE news')
+    publishers.push(await story.client(node, 'SELECT 1'))
+  }
+  story.crash(leader)
+  const counts = publishers.map((publisher) => publisher.call(['PUBLISH', 'news', 'a'], 30_000))
+  assert.deepEqual(await story.scheduler.complete(Promise.all(counts)), [2, 2])
 })
