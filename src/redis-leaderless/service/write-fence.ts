@@ -19,7 +19,7 @@ export const frozenReply: Reply = {
 }
 /** A blocking pop runs as one of these. */
 const queueCommands: ReadonlySet<string> = new Set(
-  commandNames.filter((name) => /^(?:[LR](?:PUSH|POP)|LM(?:OVE|POP)|X)/.test(name)),
+  commandNames.filter((name) => /^(?:[LR](?:PUSH|POP)|LM(?:OVE|POP)|X(?:ADD|READ|GROUP))/.test(name)),
 )
 const keysPerTurn = 10_000
 const turnMsMax = 5

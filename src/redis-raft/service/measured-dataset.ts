@@ -4,20 +4,30 @@ import type { DatabaseSize, MeasuredData } from '../../redis/administration/inde
 import type { KeyCounts, Lfu } from '../../redis/commands/index.ts'
 import { type Dataset, systemDatabase } from '../../redis/dataset/index.ts'
 
-/** The consistent databases, as eviction and INFO see them. The system database is neither counted nor evicted. */
+/**
+ * The consistent databases, as eviction and INFO see them. The system database is neither counted nor evicted, and neither is
+ * database 0 while it only holds the unfinished copy of a conversion.
+ */
 export class MeasuredDataset implements MeasuredData {
   readonly counts: KeyCounts = { hits: 0, misses: 0, expired: 0 }
   removed: MeasuredData['removed'] = () => undefined
   readonly #dataset: Dataset
   readonly #owner: { readonly isWritable: boolean; random(): number }
+  readonly #hasDatabaseZero: () => boolean
 
-  constructor(dataset: Dataset, owner: { readonly isWritable: boolean; random(): number }) {
+  constructor(
+    dataset: Dataset,
+    owner: { readonly isWritable: boolean; random(): number },
+    hasDatabaseZero: () => boolean,
+  ) {
+    this.#hasDatabaseZero = hasDatabaseZero
     this.#dataset = dataset
     this.#owner = owner
   }
 
   usedBytes(): number {
-    return this.#dataset.usedBytes - this.#dataset.counts(systemDatabase).bytes
+    const copyBytes = this.#hasDatabaseZero() ? 0 : this.#dataset.counts(0).bytes
+    return this.#dataset.usedBytes - this.#dataset.counts(systemDatabase).bytes - copyBytes
   }
 
   has(among: Among): boolean {
@@ -63,7 +73,7 @@ export class MeasuredDataset implements MeasuredData {
 
   #sizes(): readonly DatabaseSize[] {
     const sizes: DatabaseSize[] = []
-    for (let database = 0; database < systemDatabase; database++) {
+    for (let database = this.#hasDatabaseZero() ? 0 : 1; database < systemDatabase; database++) {
       const { keys, expiring } = this.#dataset.counts(database)
       if (keys > 0) sizes.push({ database, keys, expiring })
     }

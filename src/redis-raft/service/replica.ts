@@ -33,7 +33,7 @@ export class Replica {
     this.#owner = { nowMs: 0, isWritable: false, firstDatabase: 1, stringSizeMax, random, changed, expired }
     this.#hasDatabaseZero = hasDatabaseZero
     this.dataset = new Dataset(this.#owner, Math.floor(random() * 2 ** 32))
-    this.measured = new MeasuredDataset(this.dataset, this.#owner)
+    this.measured = new MeasuredDataset(this.dataset, this.#owner, hasDatabaseZero)
     this.dataset.applied = applied
     this.dataset.shareOf = (usualBytes) => budget?.bufferBytesMax(usualBytes) ?? usualBytes
   }

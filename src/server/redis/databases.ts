@@ -125,11 +125,11 @@ export class Databases {
 
   /** Begins to handle the RPCs of other nodes, and to do what the flag asks for. */
   start(): void {
-    const { rpc, node } = this.#options
+    const { rpc } = this.#options
     this.replica.handleRpcs()
     rpc.handle(rpcKinds.redisMode, (bytes) => this.#keeper.handle(bytes))
     // No RPC will open it, and the log of a group that does not run is never released.
-    if (this.#hasOldLog && this.#keeper.isConsistent) this.replica.open().catch((error) => node.fail(error))
+    if (this.#hasOldLog && this.#keeper.isConsistent) void this.replica.open()
     this.#keeper.start()
     this.#channels.start()
   }

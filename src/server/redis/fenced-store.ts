@@ -15,7 +15,7 @@ import { type FlushOthers, hasFlushAll, thenFlush } from './flush-all.ts'
 import type { ModeKeeper } from './mode-keeper.ts'
 
 interface FencedStoreOptions {
-  readonly keeper: Pick<ModeKeeper, 'fence' | 'isConsistent' | 'conversion' | 'listeners'>
+  readonly keeper: Pick<ModeKeeper, 'fence' | 'isConsistent' | 'isStopped' | 'conversion' | 'listeners'>
   readonly time: Time
   readonly flushOthers: FlushOthers
 }
@@ -67,8 +67,12 @@ export class FencedStore implements Store {
     const { keeper, time } = this.#options
     const late = Promise.withResolvers<'late'>()
     const timer = time.startTimer(waitMsMax, () => late.resolve('late'))
-    const outcome = await this.#until(() => keeper.isConsistent || !this.#isHeld(batch), late.promise)
+    const outcome = await this.#until(
+      () => keeper.isConsistent || keeper.isStopped || !this.#isHeld(batch),
+      late.promise,
+    )
     timer.cancel()
+    if (keeper.isStopped) return [{ error: 'TRYAGAIN Nothing was changed: this node is shutting down' }]
     if (outcome !== 'late') return this.#retry(batch)
     const cause = keeper.conversion ?? 'this node cannot learn the mode of Redis database 0 from a majority'
     return [{ error: `TRYAGAIN Nothing was changed: ${cause}` }]

@@ -65,7 +65,8 @@ export class ModeKeeper {
   /** It never becomes false again. */
   isConsistent = false
   fence: Fence
-  /** Each is called when one of the two has changed. */
+  isStopped = false
+  /** Each is called when one of these has changed. */
   readonly listeners: Set<() => void> = new Set()
   readonly #options: ModeKeeperOptions
   readonly #stopFollowing: () => void
@@ -77,7 +78,6 @@ export class ModeKeeper {
   #isWanted: boolean
   #progress = 'begins'
   #isRunning = false
-  #isStopped = false
 
   constructor(options: ModeKeeperOptions, marks: StartMarks) {
     const { flag, node, catalog } = options
@@ -99,8 +99,9 @@ export class ModeKeeper {
   }
 
   stop(): void {
-    this.#isStopped = true
+    this.isStopped = true
     this.#stopFollowing()
+    for (const listener of this.listeners) listener()
   }
 
   /** Must resolve before the replica is opened, after which the node no longer counts as new. True: the replica opens frozen. */
@@ -203,7 +204,7 @@ export class ModeKeeper {
 
   get #hasWork(): boolean {
     const isUnrecorded = this.#options.flag === 'always-writable' && this.#record.mode === undefined
-    return !this.#isStopped && !this.isConsistent && (this.#isWanted || this.fence !== 'none' || isUnrecorded)
+    return !this.isStopped && !this.isConsistent && (this.#isWanted || this.fence !== 'none' || isUnrecorded)
   }
 
   #wake(): void {
