@@ -19,6 +19,8 @@ test-runners      180  test clusters in node:test, Vitest and Jest
 order-flow        240  orders while everything is killed
 redis-compare     300  commands and scripts with the replies of Redis
 redis-split       240  Redis clients on both sides of a network partition
+redis-apps        600  BullMQ, Sidekiq, Celery, RQ, Django, redlock and others, each client on another node
+redis-failover    900  BullMQ while the leader is killed, paused and cut off; also on Sentinel and Redis Cluster
 tls               120  real clients with TLS
 kafka-logins      300  Kafka clients that authenticate
 kubernetes        420  a Kubernetes control plane on one node, and on three that are killed
@@ -81,6 +83,19 @@ stage_redis_compare() {
 }
 
 stage_redis_split() { TEST_PROGRAM=$program suite test/clients/redis/cluster.ts; }
+
+stage_redis_apps() {
+  need_redis
+  need_debian ruby-sidekiq
+  cached celery-5.7.0-rq-3.1.0-django-5.2.20 pip install -q --root-user-action=ignore 'celery[redis]==5.7.0' rq==3.1.0 django==5.2.20 --target
+  PYTHONPATH=$tools/celery-5.7.0-rq-3.1.0-django-5.2.20 TEST_PROGRAM=$program suite test/clients/redis/applications.ts
+}
+
+stage_redis_failover() {
+  need_redis
+  TEST_PROGRAM=$program npm run redis:failover -- --systems quorate,sentinel,cluster
+}
+
 stage_tls() { suite test/clients/tls.ts; }
 stage_kafka_logins() { KAFKA_CLIENTS=java suite test/clients/kafka/logins.ts; }
 

@@ -24,6 +24,7 @@ const programs = [
   'rate-limits',
   'scripts',
   'bullmq',
+  'contention',
   'tools',
 ]
 const startDeadlineMs = 60_000

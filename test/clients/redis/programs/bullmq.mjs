@@ -2,21 +2,20 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import test from 'node:test'
-import { Queue, QueueEvents, Worker } from 'bullmq'
-import { newName, url } from './connection.mjs'
+import { FlowProducer, Queue, QueueEvents, Worker } from 'bullmq'
+import { newName, nextUrl } from './connection.mjs'
 
-const { hostname: host, port } = new URL(url)
-const connection = { host, port: Number(port), maxRetriesPerRequest: null }
+const nextNode = () => ({ connection: { url: nextUrl(), maxRetriesPerRequest: null } })
 
 /** Runs `use` with a queue and what it opens for it, and closes all of that. */
 async function withQueue(use) {
-  const queue = new Queue(newName('queue'), { connection })
+  const queue = new Queue(newName('queue'), nextNode())
   const opened = [queue]
   const open = (one) => {
     opened.unshift(one)
     return one
   }
-  const startWorker = (work, options) => open(new Worker(queue.name, work, { connection, ...options }))
+  const startWorker = (work, options) => open(new Worker(queue.name, work, { ...nextNode(), ...options }))
   try {
     await use(queue, startWorker, open)
   } finally {
@@ -26,7 +25,7 @@ async function withQueue(use) {
 
 test('BullMQ: workers share the jobs, and each job runs once', () =>
   withQueue(async (queue, startWorker, open) => {
-    const events = open(new QueueEvents(queue.name, { connection }))
+    const events = open(new QueueEvents(queue.name, nextNode()))
     await events.waitUntilReady()
     const done = []
     const work = async ({ data }) => {
@@ -106,4 +105,18 @@ test('BullMQ: a schedule makes one job after the other until it is removed', () 
     await thrice.promise
     assert.equal(await queue.removeJobScheduler('tick'), true)
     assert.deepEqual(await queue.getJobSchedulers(), [])
+  }))
+
+test('BullMQ: a parent runs after its children, with their results', () =>
+  withQueue(async (queue, startWorker, open) => {
+    const sum = Promise.withResolvers()
+    const work = async (job) => {
+      if (job.name === 'child') return job.data.number
+      sum.resolve(Object.values(await job.getChildrenValues()).reduce((all, one) => all + one))
+    }
+    startWorker(work)
+    startWorker(work)
+    const children = [1, 2, 4].map((number) => ({ name: 'child', queueName: queue.name, data: { number } }))
+    await open(new FlowProducer(nextNode())).add({ name: 'parent', queueName: queue.name, children })
+    assert.equal(await sum.promise, 7)
   }))

@@ -2,9 +2,17 @@
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 
-export const url = process.env.REDIS_URL ?? 'redis://127.0.0.1:6379'
+/** REDIS_URL may name several nodes of one cluster, with commas between them. */
+const urls = (process.env.REDIS_URL ?? 'redis://127.0.0.1:6379').split(',')
+export const [url] = urls
 
 let names = 0
+let clients = 0
+
+/** The nodes in turn, so that each client uses another one. */
+export function nextUrl() {
+  return urls[clients++ % urls.length]
+}
 
 /** A name that no other program and no other run uses. */
 export function newName(label) {

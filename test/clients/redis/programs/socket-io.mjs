@@ -7,10 +7,10 @@ import { createAdapter } from '@socket.io/redis-adapter'
 import { Redis } from 'ioredis'
 import { Server } from 'socket.io'
 import { io as connect } from 'socket.io-client'
-import { newName, url } from './connection.mjs'
+import { newName, nextUrl } from './connection.mjs'
 
 async function startServer(key) {
-  const [publisher, subscriber] = [new Redis(url), new Redis(url)]
+  const [publisher, subscriber] = [new Redis(nextUrl()), new Redis(nextUrl())]
   const http = createServer()
   const io = new Server(http, { adapter: createAdapter(publisher, subscriber, { key }) })
   io.on('connection', (socket) => {
