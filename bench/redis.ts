@@ -6,11 +6,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { type ServerSet, startServerSet } from '../test/clients/redis/server-sets.ts'
 import { nodeOfCommand, type ProcessNode, splitCommand } from '../test/processes/harness.ts'
 import { Arguments } from '../test/support/arguments.ts'
 import { freePorts } from '../test/support/ports.ts'
 import { processorMs, processorMsByThread, residentBytes } from '../test/support/processes.ts'
 import { median } from './median.ts'
+import { type JobPlan, measureJobs } from './redis-jobs.ts'
 import { serveWithoutWork } from './redis-no-work.ts'
 
 const usage = `npm run bench:redis -- [options] [NAME=COMMAND ...]
@@ -25,6 +27,7 @@ const usage = `npm run bench:redis -- [options] [NAME=COMMAND ...]
   --commands set,get,incr,hset
   --keys 100000     each request names one at random
   --sessions 0      then puts so many texts of 300 bytes with an expiry into new servers, and reports their memory
+  --jobs-seconds 0  instead, BullMQ for so long in each window: three nodes of each COMMAND beside one Redis with appendfsync always
 redis-server and redis-benchmark 7.0 must be in PATH. Prints medians, and the processor time of the server for each request, which
 is steadier than requests per second. Then a table, with the ratios of the last server to each Redis.`
 
@@ -57,12 +60,11 @@ async function main(): Promise<void> {
   const pipelines = options.list('pipelines', '1,16').map(Number)
   const commands = options.list('commands', 'set,get,incr,hset')
   const [keys, sessions] = [options.number('keys', 100_000), options.number('sessions', 0)]
-  const words = options.words()
+  const jobsMs = 1_000 * options.number('jobs-seconds', 0)
+  const words = options.words().length > 0 ? options.words() : ['quorate=bin/quorate']
   options.refuseUnknown()
-  const sides = [
-    ...redisSides(redis),
-    ...(words.length > 0 ? words : ['quorate=bin/quorate']).map(quorateSide),
-  ]
+  if (jobsMs > 0) return await compareJobs(words, { rounds, producers: clients, windowMs: jobsMs })
+  const sides = [...redisSides(redis), ...words.map(quorateSide)]
   const directory = mkdtempSync(join(tmpdir(), 'bench-redis-'))
   const rows: Row[] = []
   try {
@@ -104,6 +106,31 @@ async function main(): Promise<void> {
   }
 }
 
+async function compareJobs(words: readonly string[], plan: JobPlan): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), 'bench-redis-'))
+  const clusters = new Map<string, ServerSet>()
+  try {
+    for (const { name, command } of words.map(namedCommandOf)) {
+      clusters.set(name, await startServerSet('quorate', undefined, command))
+    }
+    await withServers(redisSides('always'), join(directory, 'load'), async (redis) => {
+      const sides = [
+        ...redis.map(({ name, port, node }) => ({ name, urls: [`redis://${host}:${port}`], nodes: [node] })),
+        ...[...clusters].map(([name, { urls, hosts }]) => ({ name, urls, nodes: hosts.flat() })),
+      ]
+      printTable(sides, await measureJobs(sides, plan, directory))
+    })
+  } finally {
+    for (const cluster of clusters.values()) await cluster.stop()
+    rmSync(directory, { recursive: true, force: true })
+  }
+}
+
+function namedCommandOf(word: string): { readonly name: string; readonly command: string } {
+  const [, name = '', command = ''] = /^([^=]+)=(.*)$/.exec(word) ?? []
+  return { name, command }
+}
+
 function redisSides(which: string): Side[] {
   const start =
     (flags: readonly string[]): Side['command'] =>
@@ -124,7 +151,7 @@ function redisSides(which: string): Side[] {
 }
 
 function quorateSide(word: string): Side {
-  const [, name = '', command = ''] = /^([^=]+)=(.*)$/.exec(word) ?? []
+  const { name, command } = namedCommandOf(word)
   return {
     name,
     command: async (directory, port) => {
@@ -216,7 +243,7 @@ function print(load: string, samples: ReadonlyMap<Running, readonly Sample[]>): 
   console.log(`${load}: ${cells.join(' | ')}`)
 }
 
-function printTable(sides: readonly Side[], rows: readonly Row[]): void {
+function printTable(sides: readonly Pick<Side, 'name'>[], rows: readonly Row[]): void {
   const names = sides.map(({ name }) => name)
   const compared = names.filter((name) => name.startsWith('redis'))
   const head = ['', ...names, ...compared.map((name) => `times ${name}`)]
