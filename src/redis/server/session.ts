@@ -220,6 +220,10 @@ export class Session {
     const { problem } = request
     if (problem !== undefined) return this.#refuse(request, problem)
     const { command, args } = request
+    // As in Redis, a write above `maxmemory` is refused when it is queued. Requests in the pipeline may still free memory.
+    const isFull = this.pipeline.isEmpty && this.client.memoryLimit?.isExceeded() === true
+    const shortage = isFull ? this.client.shortageFor(args) : undefined
+    if (shortage !== undefined) return this.#refuse(request, shortage)
     // The requests after a failed SELECT would run in the wrong database.
     const crossing = command.name === 'SELECT' ? crossesModes(this.client, args[1] ?? '') : undefined
     if (crossing !== undefined) return this.#refuse(request, crossing)
