@@ -43,6 +43,7 @@ export type {
 } from './keyspace.ts'
 export { copyKey } from './move-commands.ts'
 export { parseFloatArgument, parseIndex } from './numbers.ts'
+export { copyValue } from './rdb-values.ts'
 export { listOf, replyTooLarge } from './reply-list.ts'
 export { requestKeys } from './request-keys.ts'
 export { pack, unpack } from './stream.ts'

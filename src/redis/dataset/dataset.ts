@@ -3,6 +3,7 @@ import { type KeySample, type Keyspace, type Watch, Watches } from '../commands/
 import { ChangeLog } from './change-log.ts'
 import { DatasetKeyspace, type DatasetOwner, type Shared } from './dataset-keyspace.ts'
 import { EffectDecoder, encodeEffects } from './effects.ts'
+import { FrozenDataset } from './frozen-dataset.ts'
 import { checkEffect, State, systemDatabase } from './state.ts'
 import { mix } from './sums.ts'
 import { type LfuOptions, Usage } from './usage.ts'
@@ -22,6 +23,9 @@ export interface DatabaseCounts {
   readonly expiring: number
   readonly bytes: number
 }
+
+/** What a frozen dataset may copy before its reader has taken it. */
+const frozenBytesMax = 256 * 1024 * 1024
 
 /** The consistent databases of one replica. */
 export class Dataset {
@@ -120,6 +124,28 @@ export class Dataset {
         if (rollbackCount !== this.#rollbackCount) break
       }
     }
+  }
+
+  /** The keys as they are now, until `close`. The system database is valid only until the next change. */
+  freeze(): { readonly keys: FrozenDataset; readonly system: Keyspace } {
+    const {
+      state: live,
+      log,
+      owner: { stringSizeMax },
+    } = this.#shared
+    const state = live.shallowCopy()
+    const owner = {
+      nowMs: 0,
+      isWritable: false,
+      stringSizeMax,
+      random: this.#random,
+      changed: () => undefined,
+    }
+    const shared = { ...this.#shared, owner, state, log: new ChangeLog(state) }
+    const keyspaceOf = (own: number): Keyspace =>
+      new DatasetKeyspace(shared, { own, at: () => undefined, swap: () => undefined })
+    const keys = new FrozenDataset({ live, frozen: state }, keyspaceOf, log.shareOf(frozenBytesMax))
+    return { keys, system: keyspaceOf(systemDatabase) }
   }
 
   /** Also drops the effects since the last seal. Sealed ones can no longer be undone. */

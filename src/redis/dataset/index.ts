@@ -16,10 +16,11 @@
  * 3. Only the leader decides that something has expired. `apply` does not depend on the time.
  * 4. Deleting a key, flushing a database, and their undo take constant time.
  *
- * Files in reading order: `effects`, `state`, `change-log`, `dataset-keyspace`, `dataset`. The data: `database`, `key-table`,
- * `collection`, `list`, `strings`. Bookkeeping: `sums`, `usage`.
+ * Files in reading order: `effects`, `state`, `change-log`, `dataset-keyspace`, `dataset`, `frozen-dataset`. The data:
+ * `database`, `key-table`, `collection`, `list`, `strings`. Bookkeeping: `sums`, `usage`.
  */
 export { Dataset, type Effects } from './dataset.ts'
 export type { DatasetOwner } from './dataset-keyspace.ts'
 export { EffectDecoder } from './effects.ts'
+export type { FrozenDataset } from './frozen-dataset.ts'
 export { systemDatabase } from './state.ts'

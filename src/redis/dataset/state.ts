@@ -26,11 +26,21 @@ export type Before = Value | Scalar | Entry | Database | OldRange | undefined
 /** All databases, and what each effect does to them. */
 export class State {
   mapping: string = firstMapping
+  /** They hear of a key before it changes. */
+  readonly beforeChange: Set<(database: Database, key: string) => void> = new Set()
   #databases: (Database | undefined)[] = []
   readonly #usage: Usage
 
   constructor(usage: Usage) {
     this.#usage = usage
+  }
+
+  /** A state with the same databases. It does not follow flushes and swaps. */
+  shallowCopy(): State {
+    const copy = new State(this.#usage)
+    copy.mapping = this.mapping
+    copy.#databases = [...this.#databases]
+    return copy
   }
 
   physicalOf(logical: number): number {
@@ -49,6 +59,7 @@ export class State {
   perform(effect: Effect): Before {
     const { kind, key, value } = effect
     const database = this.#databases[effect.database]
+    if (this.beforeChange.size > 0) this.#announce(effect)
     switch (kind) {
       case 'string':
         return this.#setValue(effect, value as string)
@@ -88,6 +99,7 @@ export class State {
   revert(effect: Effect, before: Before): void {
     const { kind, key, field } = effect
     const database = this.#databases[effect.database] as Database
+    if (this.beforeChange.size > 0) this.#announce(effect)
     if (kind === 'flush') this.#databases[effect.database] = before as Database | undefined
     else if (kind === 'delete') database.add(before as Entry)
     else if (kind === 'string' || kind === 'versions' || kind === 'create') {
@@ -113,6 +125,11 @@ export class State {
           yield* effectsOf(database, entry)
       }
     }
+  }
+
+  #announce({ database: number, key }: Effect): void {
+    const database = this.#databases[number]
+    if (database !== undefined) for (const listener of this.beforeChange) listener(database, key)
   }
 
   /** The key keeps its TTL. */
