@@ -9,6 +9,7 @@ import {
   type Batch,
   type ConsistentDatabases,
   type ConsistentStore,
+  type Frozen,
   type RedisServer,
   Request,
 } from '../../redis/server/index.ts'
@@ -18,6 +19,7 @@ import { type CallingClient, ClientStore, type Routes } from './client-store.ts'
 import { FollowerReads } from './follower-reads.ts'
 import { ForwardedCalls } from './forwarded-calls.ts'
 import { Forwarder } from './forwarder.ts'
+import { freeze } from './freeze.ts'
 import { createGroup, firstVoters, groupEntryName, redisGroupNumber } from './group-entry.ts'
 import { Leadership } from './leadership.ts'
 import { readMessage, writeStatus, writeTarget } from './messages.ts'
@@ -177,6 +179,22 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
     if (this.#running === undefined)
       throw new QuorateError('no-leader', 'this node has no replica of the consistent Redis databases')
     yield* readImage(this.#running, this.time)
+  }
+
+  async freeze(): Promise<Frozen | undefined> {
+    const { node, catalog, isDataMember } = this.#options
+    if (!isDataMember) {
+      await node.group.readBarrier({ timeoutMs: createMsMax })
+      if (firstVoters(catalog) === undefined) return undefined
+      await this.start()
+    }
+    if (this.#running === undefined)
+      throw new QuorateError(
+        'no-leader',
+        'This member has no replica of the consistent databases. Connect to a voter',
+      )
+    const { dataset } = this.#running.replica
+    return freeze({ ...this.#running, dataset, leadership: () => this.leadership(), time: this.time })
   }
 
   leadership(): Leadership | undefined {

@@ -13,7 +13,7 @@
  * 5. A follower read shows a prefix of the committed log.
  *
  * Files in reading order: `call`, `consistent-redis`, `client-store`, `replica`, `leadership`, `unit-writer`, `forwarder`,
- * `messages`, `forwarded-calls`, `follower-reads`, `group-entry`, `read-image`.
+ * `messages`, `forwarded-calls`, `follower-reads`, `group-entry`, `read-image`, `freeze`.
  */
 export { ConsistentRedis } from './consistent-redis.ts'
 export { encodeGroupEntry, groupEntryName, redisGroupNumber } from './group-entry.ts'

@@ -20,4 +20,4 @@ export type { Field, Group, Part, StreamValue, Value, ValueType } from './format
 export { Input } from './input.ts'
 export { dumpLibraries, dumpValue, openPayload, type Payload, readLibraries, readPayload } from './payload.ts'
 export { type FileItem, isRdbFile, readFile } from './read-file.ts'
-export { FileWriter, writeKey } from './write-file.ts'
+export { FileWriter, writeDatabase, writeDumpedKey, writeKey } from './write-file.ts'

@@ -6,16 +6,30 @@ import { codeOf, versionFor, writeValue } from './write-value.ts'
 
 /** The bytes of a key in a file, in pieces. */
 export function* writeKey(key: string, value: Value, expiresAt: number): Iterable<string> {
-  const expiry = Number.isFinite(expiresAt) ? writeByte(opcodes.expiryMs) + writeTime(expiresAt) : ''
-  yield expiry + writeByte(codeOf(value)) + writeString(key)
+  yield writeKeyHead(key, codeOf(value), expiresAt)
   yield* writeValue(value)
+}
+
+/** The same for the payload of DUMP, without its version and checksum. */
+export function writeDumpedKey(key: string, payload: string, expiresAt: number): string {
+  return writeKeyHead(key, payload.charCodeAt(0), expiresAt) + payload.slice(1, -10)
+}
+
+function writeKeyHead(key: string, code: number, expiresAt: number): string {
+  const expiry = Number.isFinite(expiresAt) ? writeByte(opcodes.expiryMs) + writeTime(expiresAt) : ''
+  return expiry + writeByte(code) + writeString(key)
+}
+
+/** Selects the database of the next keys. Databases may come in any order, and more than once. */
+export function writeDatabase(database: number): string {
+  return writeByte(opcodes.database) + writeLength(database)
 }
 
 export function writeLibrary(code: string): string {
   return writeByte(opcodes.library) + writeString(code)
 }
 
-/** Frames a file. Each method returns the next bytes. Databases may come in any order, and more than once. */
+/** Frames a file. Each method returns the next bytes. */
 export class FileWriter {
   readonly #crc = new Crc64()
 
@@ -23,11 +37,7 @@ export class FileWriter {
     return this.add(`REDIS00${versionFor(hasFieldTtls)}${libraries.map(writeLibrary).join('')}`)
   }
 
-  select(database: number): string {
-    return this.add(writeByte(opcodes.database) + writeLength(database))
-  }
-
-  /** For the bytes of `writeKey`. */
+  /** For keys and databases. */
   add(text: string): string {
     this.#crc.add(bytesFromLatin1(text))
     return text

@@ -12,6 +12,8 @@ export class ClientStatus {
   /** Its request waits for the end of CLIENT PAUSE. */
   isPaused = false
   monitor: Monitor | undefined
+  /** What REPLCONF has said about the next SYNC. */
+  readonly sync = { takesMark: false, isFileOnly: false, hasKeys: true }
 
   constructor(nowMs: number) {
     this.activeMs = nowMs

@@ -3,6 +3,7 @@ import type { NodeId } from '../../base/util/index.ts'
 import type { Administration, MemoryLimit } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { mayGrow, type Watch } from '../commands/index.ts'
+import type { FrozenDataset } from '../dataset/index.ts'
 import { systemDatabase } from '../dataset/index.ts'
 import type { Scripts } from '../scripting/index.ts'
 import type { Blocking } from './blocking.ts'
@@ -17,10 +18,18 @@ import type { ConsistentBackend, ConsistentStore, Database, Peers } from './stor
 import type { Tracking } from './tracking.ts'
 import type { Turns } from './turns.ts'
 
+/** The consistent databases and the code of their function libraries, at one moment. */
+export interface Frozen {
+  readonly keys: FrozenDataset
+  readonly libraries: readonly string[]
+}
+
 /** The consistent databases of a node. */
 export interface ConsistentDatabases {
   isConsistent(databaseNumber: number): boolean
   storeFor(client: Client): ConsistentStore
+  /** Undefined if no client has used them. The caller closes the keys. It may reject with a QuorateError. */
+  freeze(): Promise<Frozen | undefined>
   /** Runs requests for this node itself, with all permissions. With `isTransaction`, there is one reply, a list. */
   run(
     databaseNumber: number,
@@ -69,6 +78,8 @@ export interface Link {
   measure(): boolean
   /** Only a connection has it. */
   describe?(): LinkDescription
+  /** Sends bytes as fast as the client reads them. If they fail, it closes. Only a connection has it. */
+  stream?(chunks: AsyncIterable<string>): Promise<void>
   /** The node of a stand-in's client. */
   readonly node?: NodeId
   /** That node is out of reach, so an element that it pops would be lost. */

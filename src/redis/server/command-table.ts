@@ -64,6 +64,8 @@ const serverCommands: Readonly<Record<string, readonly [arity: number, kind: Kin
   INFO: [-1, 'session', 'anyUser', 'inScripts'],
   SLOWLOG: [-2, 'session'],
   LATENCY: [-2, 'session'],
+  REPLCONF: [-1, 'session'],
+  SYNC: [1, 'session'],
   MONITOR: [1, 'session'],
   CLUSTER: [-2, 'session', 'anyUser'],
   ROLE: [1, 'session', 'anyUser'],

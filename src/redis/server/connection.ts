@@ -86,6 +86,8 @@ export class ClientConnection {
   #heldPushes: string | undefined
   /** The memory of the session. It changes only when a request runs. */
   #sessionBytes = 0
+  /** Set while `#stream` waits until the client has read. */
+  #continueStream: (() => void) | undefined
 
   constructor(options: ClientConnectionOptions) {
     const { id, connection, server, storage, storeFor, access, logger, grown, closed } = options
@@ -100,6 +102,7 @@ export class ClientConnection {
       remote: connection.remote,
       push: (reply, isUrgent) => this.#push(reply, isUrgent),
       close: () => this.close(),
+      stream: (chunks) => this.#stream(chunks),
       describe: () => this.#describe(options.local),
       measure: () => {
         this.#measureAll()
@@ -113,6 +116,7 @@ export class ClientConnection {
       onDrain: () => {
         this.#isBehind = false
         this.measure()
+        this.#continueStream?.()
         if (this.#awaitsDrain) this.#takeTurn()
         this.#readOn()
       },
@@ -123,6 +127,7 @@ export class ClientConnection {
       },
       onClose: () => {
         this.#isClosed = true
+        this.#continueStream?.()
         this.#session.end()
         this.measure()
         closed()
@@ -346,6 +351,29 @@ export class ClientConnection {
     const held = this.#heldPushes ?? ''
     this.#heldPushes = undefined
     return held
+  }
+
+  async #stream(chunks: AsyncIterable<string>): Promise<void> {
+    try {
+      for await (const chunk of chunks) {
+        this.#send(chunk, false)
+        if (this.#unsentBytes > unsentBytesMax)
+          await new Promise<void>((resolve) => this.#storage.whenDurable(resolve))
+        if (this.#isBehind && !this.#isClosed) {
+          await new Promise<void>((resolve) => {
+            this.#continueStream = resolve
+          })
+        }
+        if (this.#isClosed) return
+      }
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      this.#logger.log('warn', 'redis-export-failed', {
+        remote: this.#connection.remote,
+        cause: error.message,
+      })
+      this.close()
+    }
   }
 
   #push(message: Reply, isUrgent = false): void {

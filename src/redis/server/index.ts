@@ -34,7 +34,7 @@
 export { waitMsMax } from './blocking-commands.ts'
 
 export { Channels, type Message, type SubscriptionKind, subscriptionKinds } from './channels.ts'
-export type { Client, ConsistentDatabases, ServerState } from './client.ts'
+export type { Client, ConsistentDatabases, Frozen, ServerState } from './client.ts'
 export { KeyCount } from './counts.ts'
 export type { DryRun, Executor, StoreFactory } from './executor.ts'
 export type { RedisAccess } from './login.ts'

@@ -13,6 +13,7 @@ import type { Request } from './request.ts'
 import { scriptSubcommands } from './script-cache-commands.ts'
 import { ok, type Replies, type Work } from './store.ts'
 import { runSubcommand } from './subcommands.ts'
+import { configureSync } from './sync-command.ts'
 
 /** `args` are the arguments after the name. */
 type Handler = (client: Client, args: readonly string[]) => Work
@@ -36,6 +37,7 @@ const handlers: Readonly<Record<string, Handler>> = {
   SELECT: (client, [index = '']) => [crossesModes(client, index) ?? select(client, index)],
   READONLY: (client) => allowStaleReads(client, true),
   READWRITE: (client) => allowStaleReads(client, false),
+  REPLCONF: (client, args) => [configureSync(client, args)],
   QUIT: quit,
   CLUSTER: () => [{ error: 'ERR This instance has cluster support disabled' }],
   ROLE: () => [['master', 0, []]],

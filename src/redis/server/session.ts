@@ -11,6 +11,7 @@ import type { Request } from './request.ts'
 import { crossesModes, runSessionCommand, select } from './session-commands.ts'
 import { alwaysWritableSizeRefusal, consistentSizeRefusal } from './size-limits.ts'
 import { type Batch, isReady, ok, type Replies, type Store, type Work, watchBroken } from './store.ts'
+import { sync } from './sync-command.ts'
 
 /** The requests since MULTI. */
 interface Transaction {
@@ -227,7 +228,7 @@ export class Session {
     // The requests after a failed SELECT would run in the wrong database.
     const crossing = command.name === 'SELECT' ? crossesModes(this.client, args[1] ?? '') : undefined
     if (crossing !== undefined) return this.#refuse(request, crossing)
-    if (command.name === 'MONITOR') return this.#refuse(request, notInTransaction)
+    if (command.name === 'MONITOR' || command.name === 'SYNC') return this.#refuse(request, notInTransaction)
     if (!transaction.isAborted) {
       transaction.usesConnection ||= usesConnection(request)
       transaction.requests.push(request)
@@ -257,6 +258,8 @@ export class Session {
         return [ok]
       case 'SELECT':
         return [select(this.client, request.args[1] ?? '')]
+      case 'SYNC':
+        return sync(this.client, this.#store)
       case 'RESET':
         return this.#reset()
       default:

@@ -118,6 +118,7 @@ export class Databases {
     keeper.listeners.add(() => this.#retireIfConsistent())
     server.attach({
       isConsistent: (number) => number !== 0 || keeper.isConsistent,
+      freeze: () => this.consistent.freeze(),
       run: (...args) => this.consistent.run(...args),
       storeFor: (client) => this.#storeFor(client),
     })

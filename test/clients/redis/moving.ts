@@ -2,10 +2,12 @@
 //   node --test --test-force-exit test/clients/redis/moving.ts
 // `redis-server` and `redis-cli` must be in the path. They can be those of Redis 6.2 to 8, or of Valkey.
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
+import { promisify } from 'node:util'
 import { finish, SeededRandom } from '../../../src/base/util/index.ts'
 import { openQuorate } from '../../../src/index.ts'
 import { openPayload, type Part, readPayload } from '../../../src/redis/rdb/index.ts'
@@ -171,4 +173,20 @@ test('a key whose TTL is extended while the import is away survives, and a lost 
   assert.equal((await importer.ended()).code, 1)
   assert.match(importer.stderr, /repl-backlog-size.*--continue/)
   assert.ok(((await quorate.client.must('TTL session')) as number) <= 9_000)
+})
+
+test('Redis loads the file of redis-cli --rdb, with both modes of databases and the functions', async (t) => {
+  const [quorate, directory] = [await startQuorate(t), temporaryDirectory(t)]
+  await writeRandomly(quorate.client, new SeededRandom(1), 600)
+  await quorate.client.must([
+    'FUNCTION',
+    'LOAD',
+    "#!lua name=one\nredis.register_function('f', function() return 7 end)",
+  ])
+  for (const flag of ['--functions-rdb', '--rdb']) {
+    await promisify(execFile)('redis-cli', ['-p', `${quorate.port}`, flag, join(directory, 'dump.rdb')])
+    const redis = await startRedis(t, directory)
+    assert.equal(await redis.client.must('FCALL f 0'), 7)
+    assert.deepEqual(await contentOf(redis.client), flag === '--rdb' ? await contentOf(quorate.client) : {})
+  }
 })

@@ -1,0 +1,41 @@
+import { sleep, type Time } from '../../base/io/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
+import { execute } from '../../redis/commands/index.ts'
+import type { Dataset } from '../../redis/dataset/index.ts'
+import { libraryCodes } from '../../redis/scripting/index.ts'
+import type { Frozen } from '../../redis/server/index.ts'
+import type { Group } from '../../replication/groups/index.ts'
+import type { RedisMachine } from '../log/index.ts'
+import { waitMsMax } from './call.ts'
+import type { Leadership } from './leadership.ts'
+
+interface FreezeOptions {
+  readonly group: Group<void>
+  readonly machine: RedisMachine
+  readonly dataset: Dataset
+  leadership(): Leadership | undefined
+  readonly time: Time
+}
+
+const pollMs = 5
+
+/**
+ * One committed moment, with all writes that were acknowledged before the call. Unlike an image, it can be read key by key.
+ * Errors: `timeout`, and those of a read barrier.
+ */
+export async function freeze({ group, machine, dataset, leadership, time }: FreezeOptions): Promise<Frozen> {
+  const now = (): Frozen => {
+    const { keys, system } = dataset.freeze()
+    return { keys, libraries: libraryCodes((...args) => execute(system, args)) }
+  }
+  await group.readBarrier({ timeoutMs: waitMsMax })
+  for (const endMs = time.monotonicMs() + waitMsMax; time.monotonicMs() < endMs; await sleep(time, pollMs)) {
+    if (machine.isExact) return now()
+    // A leader's dataset has effects that must commit first.
+    const leading = leadership()
+    const frozen = await leading?.server.turns.run(() => (leading.isCurrent ? now() : undefined))
+    if (frozen !== undefined && (await leading?.barrier()) === true) return frozen
+    frozen?.keys.close()
+  }
+  throw new QuorateError('timeout', 'the last writes of Redis clients are not committed')
+}
