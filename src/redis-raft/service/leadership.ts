@@ -238,6 +238,7 @@ export class Leadership implements Speculation {
   /** Returns false if there is more to do. */
   *#expireSome(): Steps<boolean> {
     if (this.#writer.isBehind) return true
+    if (this.server.admin.pause.mode !== undefined) return true
     this.#setTime()
     const isDone = this.#options.replica.dataset.expireSome(expiredCountMax)
     const limit = this.server.admin.limits.consistent

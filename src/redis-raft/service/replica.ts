@@ -57,7 +57,7 @@ export class Replica {
             dataset.keyspace(number),
             request.args,
             request.command.data,
-            request.isProbe ? undefined : this.measured.counts,
+            request.isProbe || number === systemDatabase ? undefined : this.measured.counts,
           ),
         atOnce: (run) => dataset.transact(run),
       }

@@ -5,7 +5,7 @@ import { aliases, type EvictionPolicy, settingsTable } from './settings-table.ts
 export type SettingTexts = Readonly<Record<string, string>>
 
 /** What CONFIG SET has changed in a cluster. Format: docs/internals/formats/catalog.md. */
-export interface StoredSettings {
+interface StoredSettings {
   /** Counts the changes. */
   readonly revision: number
   readonly values: SettingTexts

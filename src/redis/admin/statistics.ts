@@ -79,7 +79,7 @@ export function countError(counts: Map<string, number>, error: string): void {
 }
 
 /** One second in which an event took long. */
-export interface Spike {
+interface Spike {
   readonly second: number
   durationMs: number
 }

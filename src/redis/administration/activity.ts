@@ -1,7 +1,7 @@
 import type { Time } from '../../base/io/index.ts'
 import { CommandStatistics, RecentEntries, type Settings, Spikes, slowLogArguments } from '../admin/index.ts'
 
-export interface SlowCommand {
+interface SlowCommand {
   readonly id: number
   /** Unix milliseconds. */
   readonly endedMs: number
@@ -65,7 +65,7 @@ export class Activity {
     this.slowLog.add(entry, this.#settings.current.slowLogSizeMax)
   }
 
-  addSpike(event: 'command' | 'fast-command' | 'eviction-cycle', durationMs: number): void {
+  addSpike(event: 'command' | 'fast-command', durationMs: number): void {
     const spikes = this.spikes.get(event) ?? new Spikes()
     this.spikes.set(event, spikes)
     spikes.add(this.#time.wallMs(), durationMs)

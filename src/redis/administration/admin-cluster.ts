@@ -27,7 +27,7 @@ export interface AdminCluster {
   nodeNumber(): number
 }
 
-export interface AdminClusterOptions {
+interface AdminClusterOptions {
   readonly self: NodeId
   /** Its catalog is only a copy. */
   readonly isDataMember: boolean

@@ -1,6 +1,6 @@
 import type { Time, Timer } from '../../base/io/index.ts'
 
-export type PauseMode = 'write' | 'all'
+type PauseMode = 'write' | 'all'
 
 /** A longer timer would fire at once. */
 const pauseMsMax = 2 ** 31 - 1

@@ -150,7 +150,7 @@ test('MONITOR shows the commands of clients, transactions and scripts until RESE
   )
   const lines = (await monitor.read('"end"\r\n')).replace(/\+\d+\.\d{6} |127[\d.:]+|"/g, '')
   const script = "[0 ] EVAL redis.call('del', 'a') 0 [0 lua] del a"
-  assert.equal(lines, `[0 ] AUTH (redacted) [0 ] MULTI [0 ] SET a 1 [0 ] EXEC ${script} [0 ] echo end`)
+  assert.equal(lines, `[0 ] AUTH (redacted) [0 ] multi [0 ] SET a 1 [0 ] exec ${script} [0 ] echo end`)
   assert.equal(await monitor.run('RESET'), '+RESET')
   await client.run('GET a')
   assert.equal(await monitor.run('PING'), '+PONG')

@@ -166,7 +166,7 @@ function* runTransaction(call: Call, requests: readonly Request[], watch: Watch 
   if (watch?.isBroken === true) return [watchBroken]
   const all: Replies[] = []
   let bytesLeft = replyBytesMax
-  showToMonitors(call.client, ['MULTI'])
+  showToMonitors(call.client, ['multi'])
   for (const request of requests) {
     const refusal = call.client.login.refusalOf(request)
     if (refusal !== undefined) rejected(call.client, request, refusal, 'multi')
@@ -176,7 +176,7 @@ function* runTransaction(call: Call, requests: readonly Request[], watch: Watch 
     if (isReady(replies)) bytesLeft -= sizeOfReply(replies, bytesLeft)
     yield
   }
-  showToMonitors(call.client, ['EXEC'])
+  showToMonitors(call.client, ['exec'])
   return all.every(isReady) ? [joined(all)] : Promise.all(all).then((ready) => [joined(ready)])
 }
 

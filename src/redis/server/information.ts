@@ -2,7 +2,7 @@
 
 import { type Steps, stepsOf } from '../../base/util/index.ts'
 import type { CommandStatistics } from '../admin/index.ts'
-import { emptyDataBytes, type MeasuredData } from '../administration/index.ts'
+import { type DatabaseSize, emptyDataBytes, type MeasuredData } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Client, ServerState } from './client.ts'
 import { withAllStatistics } from './command-statistics.ts'
@@ -118,8 +118,10 @@ function memoryFields({ admin, budget, counts, memory }: ServerState): Fields {
     allocator_allocated: process.usedBytes,
     mem_fragmentation_ratio:
       process.usedBytes === 0 ? undefined : (process.residentBytes / process.usedBytes).toFixed(2),
-    lazyfree_pending_objects: 0,
     mem_clients_normal: counts.heldBytes,
+    // Deleted values are garbage at once.
+    lazyfree_pending_objects: 0,
+    lazyfreed_objects: 0,
   }
 }
 
@@ -209,15 +211,29 @@ function latencyFields({ admin }: ServerState): Fields {
 }
 
 function* keyspaceFields(client: Client): Steps<Fields> {
-  const { admin, nowMs } = client.server
   const fields: Record<string, string> = {}
-  for (const { data } of isAllowed(client, 'DBSIZE') ? admin.allLimits : []) {
-    for (const { database, keys, expiring } of yield* data.sizes()) {
-      const ttlMs = expiring === 0 ? 0 : yield* averageTtlMs(data, database, nowMs())
-      fields[`db${database}`] = `keys=${keys},expires=${expiring},avg_ttl=${ttlMs}`
-    }
+  for (const { data, database, keys, expiring } of isAllowed(client, 'DBSIZE')
+    ? yield* sizesOf(client.server)
+    : []) {
+    const ttlMs = expiring === 0 ? 0 : yield* averageTtlMs(data, database, client.server.nowMs())
+    fields[`db${database}`] = `keys=${keys},expires=${expiring},avg_ttl=${ttlMs}`
   }
   return fields
+}
+
+/** While database 0 converts, both modes have a copy. Only the one that clients use counts. */
+function* sizesOf({
+  admin,
+  consistent,
+}: ServerState): Steps<readonly (DatabaseSize & { data: MeasuredData })[]> {
+  const sizes: (DatabaseSize & { data: MeasuredData })[] = []
+  for (const limit of admin.allLimits) {
+    for (const size of yield* limit.data.sizes()) {
+      const isConsistent = consistent?.isConsistent(size.database) === true
+      if (isConsistent === (limit === admin.limits.consistent)) sizes.push({ ...size, data: limit.data })
+    }
+  }
+  return sizes.sort((one, other) => one.database - other.database)
 }
 
 function* averageTtlMs(data: MeasuredData, database: number, nowMs: number): Steps<number> {
@@ -230,8 +246,7 @@ function* memoryStatistics(client: Client): Steps<Reply> {
   const { admin, counts, memory } = client.server
   const { usedBytes, peakBytes } = admin.memory()
   const dataBytes = usedBytes - emptyDataBytes
-  let keyCount = 0
-  for (const { data } of admin.allLimits) for (const { keys } of yield* data.sizes()) keyCount += keys
+  const keyCount = (yield* sizesOf(client.server)).reduce((sum, { keys }) => sum + keys, 0)
   const fields = {
     'peak.allocated': peakBytes,
     'total.allocated': usedBytes,

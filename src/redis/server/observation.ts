@@ -4,6 +4,7 @@ import { bytesFromLatin1, isSteps, latin1FromBytes, type Steps } from '../../bas
 import { type CommandStatistics, flagsOf, isAdministrative } from '../admin/index.ts'
 import type { Denial } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
+import { systemDatabase } from '../dataset/index.ts'
 import type { Client } from './client.ts'
 import { describeClient } from './client-line.ts'
 import type { Request } from './request.ts'
@@ -22,8 +23,8 @@ const deniedSizeMax = 256
 /** Call it right before a command runs, and pass the result to `ended`. */
 export function beginning(client: Client, request: Request, context: Context): number {
   const { monitors, settings, options } = client.server.admin
+  if (!isRecorded(client, request)) return untimed
   if (monitors.isOn && isMonitored(request)) showToMonitors(client, request.args, context)
-  if (request.command.kind === 'unknown') return untimed
   const isSampled =
     (request.command.isQuick || context === 'lua') && settings.current.slowMs >= sampledSlowMsMin
   return isSampled && statisticsOf(client, request).calls % callsPerTiming !== 0
@@ -53,8 +54,7 @@ export function record(client: Client, request: Request, beganMs: number, reply:
 
 function count(client: Client, request: Request, beganMs: number, reply: Reply | undefined): void {
   const { admin } = client.server
-  const { kind, name } = request.command
-  if (kind === 'unknown') return
+  if (!isRecorded(client, request)) return
   const statistics = statisticsOf(client, request)
   const isFailed = reply !== undefined && isError(reply)
   if (isFailed && reply.error.startsWith('ERR wrong number') && request.problem !== undefined) {
@@ -69,7 +69,7 @@ function count(client: Client, request: Request, beganMs: number, reply: Reply |
   const durationMs = nowMs - beganMs
   admin.sample(nowMs)
   // The commands of a transaction have their own entries.
-  if (durationMs >= slowMs && name !== 'EXEC')
+  if (durationMs >= slowMs && request.command.name !== 'EXEC')
     admin.activity.addSlow({
       args: request.args,
       durationMs,
@@ -86,7 +86,7 @@ function count(client: Client, request: Request, beganMs: number, reply: Reply |
 /** A monitor does not see its own commands. */
 export function showToMonitors(client: Client, args: readonly string[], context: Context = 'toplevel'): void {
   const { monitors } = client.server.admin
-  if (monitors.isOn && client.status.monitor === undefined)
+  if (monitors.isOn && client.status.monitor === undefined && client.databaseNumber !== systemDatabase)
     monitors.show(client.databaseNumber, context === 'lua' ? context : client.link.remote, args)
 }
 
@@ -111,6 +111,9 @@ function noteFailure(client: Client, request: Request, reply: Reply | undefined)
   if (reply === undefined || !isError(reply)) return
   const { args, command, subcommand } = request
   statisticsOf(client, request).failed++
+  // An aborted transaction runs nowhere.
+  if (command.name === 'EXEC' && reply.error.startsWith('EXECABORT'))
+    for (const name of ['multi', 'exec']) showToMonitors(client, [name])
   if (subcommand !== undefined && reply.error.startsWith('NOPERM'))
     deny(client, {
       reason: 'command',
@@ -140,6 +143,11 @@ function deny(client: Client, denial: Omit<Denial, 'count' | 'lastMs' | 'clientI
 function isMonitored(request: Request): boolean {
   const name = nameOf(request)
   return request.problem === undefined && !isAdministrative(name) && !/^(multi|exec|discard)$/.test(name)
+}
+
+/** The requests of the nodes themselves, on the system database, are not. */
+function isRecorded({ databaseNumber }: Client, { command }: Request): boolean {
+  return command.kind !== 'unknown' && databaseNumber !== systemDatabase
 }
 
 function statisticsOf({ server }: Client, request: Request): CommandStatistics {

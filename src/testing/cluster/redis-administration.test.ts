@@ -75,8 +75,11 @@ test('to a client of a consistent database, the connections and records of all n
   assert.doesNotMatch(await (await connect(cluster.nodes[1] as TestNode, 0)).run('CLIENT LIST'), /worker/)
 
   await monitor.run('MONITOR')
+  await (await connect(cluster.nodes[0] as TestNode, 0)).run('FCALL none 0')
   await admin.run(`EVAL "redis.call('set', 'seen', 1)" 0`)
-  assert.match(await monitor.read('"seen" "1"\r\n'), /\[1 127\S+\] "EVAL" .* \[1 lua\] "set"/)
+  const lines = await monitor.read('"seen" "1"\r\n')
+  assert.doesNotMatch(lines, /\[16 /)
+  assert.match(lines, /\[1 127\S+\] "EVAL" .* \[1 lua\] "set"/)
   monitor.close()
 
   const popped = admin.run('BLPOP jobs 0')
