@@ -8,6 +8,7 @@ const cases: readonly (readonly [request: string, answer: string | RegExp])[] = 
   ['SELECT 0', '+OK'],
   ['SELECT 1', '-ERR DB index is out of range'],
   ['PING a b', "-ERR wrong number of arguments for 'ping' command"],
+  ['MULTI\r\nSAVE\r\nEXEC', /^\+OK -ERR Command not allowed inside a transaction -EXECABORT /],
   ['LOLWUT', /Redis ver\. 7/],
   ['MODULE LIST', '*0'],
   ...'ASKING,BGREWRITEAOF,DEBUG SLEEP 1,FAILOVER,MIGRATE h 1 k 0 1,MODULE LOAD x,PFDEBUG GETREG k,PFSELFTEST,PSYNC ? -1,REPLICAOF NO ONE,SLAVEOF h 1'

@@ -26,6 +26,7 @@ interface Transaction {
 /** The permissions of a request with more arguments are checked in steps. */
 const checkedAtOnceMax = 256
 const noReplies: Replies = []
+const neverQueued: ReadonlySet<string> = new Set(['MONITOR', 'PSYNC', 'SAVE', 'SHUTDOWN', 'SYNC'])
 const notInTransaction: Reply = { error: 'ERR Command not allowed inside a transaction' }
 
 /** Admits the requests of one client, queues its transactions, and passes everything that needs data to the store. */
@@ -228,7 +229,7 @@ export class Session {
     // The requests after a failed SELECT would run in the wrong database.
     const crossing = command.name === 'SELECT' ? crossesModes(this.client, args[1] ?? '') : undefined
     if (crossing !== undefined) return this.#refuse(request, crossing)
-    if (command.name === 'MONITOR' || command.name === 'SYNC') return this.#refuse(request, notInTransaction)
+    if (neverQueued.has(command.name)) return this.#refuse(request, notInTransaction)
     if (!transaction.isAborted) {
       transaction.usesConnection ||= usesConnection(request)
       transaction.requests.push(request)
