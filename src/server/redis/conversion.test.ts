@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { errorOf } from '../../../test/support/redis-client.ts'
-import { isThorough } from '../../../test/support/slow.ts'
+import { isLeftOut, isThorough } from '../../../test/support/slow.ts'
 import {
   initialCluster,
   peerUrlOf,
@@ -38,8 +38,13 @@ async function addMember(cluster: WiredCluster, name: string): Promise<StoryNode
 }
 
 /** A client on each node writes new keys, every other one through Paxos, and notes those that are acknowledged. */
-function startWriters(cluster: WiredCluster): { readonly keys: string[]; stop(): Promise<unknown> } {
+function startWriters(cluster: WiredCluster): {
+  readonly keys: string[]
+  readonly refusals: Reply[]
+  stop(): Promise<unknown>
+} {
   const keys: string[] = []
+  const refusals: Reply[] = []
   let isStopped = false
   const write = async (node: StoryNode): Promise<void> => {
     for (let count = 0; !isStopped; await cluster.scheduler.wait(200)) {
@@ -49,6 +54,7 @@ function startWriters(cluster: WiredCluster): { readonly keys: string[]; stop():
           const key = `${node.name}:${count++}`
           const reply = await connection.call(['SET', key, 'v', ...(count % 2 === 0 ? ['NX'] : [])], 40_000)
           if (reply !== null && errorOf(reply) === undefined) keys.push(key)
+          else refusals.push(reply)
         }
       } catch (error) {
         if (!isQuorateError(error)) throw error
@@ -60,7 +66,7 @@ function startWriters(cluster: WiredCluster): { readonly keys: string[]; stop():
     isStopped = true
     return cluster.scheduler.complete(all)
   }
-  return { keys, stop }
+  return { keys, refusals, stop }
 }
 
 test('a new cluster with the flag is consistent from its first reply, and refuses the other flag', async () => {
@@ -166,7 +172,8 @@ test('a single node stays always writable when it grows without queues, or by th
   }
 })
 
-test('a conversion says which node it waits for, and writes go on meanwhile', async () => {
+test('a conversion says which node it waits for, and writes go on meanwhile', async (t) => {
+  if (isLeftOut(t)) return
   const cluster = new WiredCluster(3)
   await cluster.startAll()
   const [first, third] = [cluster.node(0), cluster.node(2)]
@@ -218,6 +225,34 @@ test('a node that misses the flip serves nothing from the old data, also after a
   assert.deepEqual(await cluster.run(cutOff, 'GET key'), ['new'])
 })
 
+test('writers of sharded data only wait, also on a data member and on a node that joins meanwhile', async (t) => {
+  if (isLeftOut(t)) return
+  const sharded = '--redis-copies=2'
+  const cluster = new WiredCluster(2, [sharded])
+  await cluster.startAll()
+  const dataMember = cluster.plan('d1', [`--join=${peerUrlOf('n1')}`], [sharded])
+  await cluster.startAll()
+  await cluster.scheduler.run(5_000)
+  await cluster.run(dataMember, 'SET early 1')
+  const writers = startWriters(cluster)
+  await cluster.scheduler.run(300)
+  const dropped = new Set<string>()
+  let late: StoryNode | undefined
+  cluster.logged = ({ name }, event, fields) => {
+    if (event === 'redis-old-data-dropped') dropped.add(name)
+    if (late !== undefined || fields?.round !== 'seal') return
+    late = cluster.plan('d2', [`--join=${peerUrlOf('n1')}`], [sharded])
+    void cluster.start(late)
+  }
+  await restart(cluster, dataMember, consistent)
+  await cluster.until(() => isConverted(cluster) && dropped.size === 3, 'all nodes have dropped the old data')
+  await cluster.scheduler.run(300)
+  await writers.stop()
+  assert.deepEqual(writers.refusals, [])
+  const replies = await cluster.run(present(late, 'it has joined'), `EXISTS early ${writers.keys.join(' ')}`)
+  assert.deepEqual(replies, [writers.keys.length + 1])
+})
+
 const rounds = ['pause', 'freeze', 'settle', 'copy', 'seal', 'flip']
 const crashes = rounds.flatMap((round) =>
   ['the leader', 'a follower', 'all nodes'].flatMap((victim) =>
@@ -226,8 +261,7 @@ const crashes = rounds.flatMap((round) =>
 )
 
 for (const [at, { round, victim, copies }] of crashes.entries()) {
-  // A quick run has each kind of crash once.
-  if (!isThorough && at % 14 !== 0) continue
+  if (!isThorough && !(round === 'copy' && victim === 'the leader' && copies === 'all')) continue
   test(`no acknowledged write is lost when ${victim} crashed at "${round}", with ${copies} copies`, async () => {
     const cluster = new WiredCluster(3, [`--redis-copies=${copies}`], at + 1)
     await cluster.startAll()
