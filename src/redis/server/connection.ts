@@ -329,7 +329,8 @@ export class ClientConnection {
     this.#isBlocked = false
     this.#measureAll()
     if (this.#isClosed) return
-    if (isShortReply(ready)) this.#send(this.#textOf(ready))
+    // In one write, so that the client reads its invalidations before it acts on the reply.
+    if (isShortReply(ready)) this.#send(this.#textOf(ready) + this.#releasePushes())
     else await this.#turns.run(() => this.#sendInSteps(ready))
     const pushes = this.#releasePushes()
     if (pushes !== '') this.#send(pushes, false)
@@ -449,6 +450,8 @@ export class ClientConnection {
     }
     if (isLast) {
       this.#isClosed = true
+      // The client may take long to close its side, and counts as a subscriber no longer.
+      this.#session.end()
       connection.end()
     }
     this.measure()
