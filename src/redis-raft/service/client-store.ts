@@ -37,7 +37,7 @@ export type CallingClient = Pick<
   Client,
   'databaseNumber' | 'version' | 'name' | 'isReadOnly' | 'login' | 'gone' | 'hasLeft'
 > & { readonly link: Pick<Client['link'], 'id' | 'remote'>; readonly isInternal?: true } & Partial<
-    Pick<Client, 'isNoLoop' | 'tracksScripts'>
+    Pick<Client, 'isNoLoop' | 'tracksScripts' | 'server'>
   >
 
 type Attempt = Outcome<readonly Reply[]> | Promise<Outcome<readonly Reply[]>>
@@ -126,7 +126,13 @@ export class ClientStore implements ConsistentStore {
     if (routes.isStalled) return [diskFull]
     const target = routes.forwarder.target()
     if (target === undefined) return 'retry'
-    return routes.forwarder.send(call, target, mayBlock(call) ? this.#client.gone : undefined)
+    const sent = routes.forwarder.send(call, target, mayBlock(call) ? this.#client.gone : undefined)
+    if (!this.#client.server?.tracking.table.readerCount || !mayWrite(call)) return sent
+    // The response can overtake the log. A client would then miss its own write in the cache of its library.
+    return sent.then(async (outcome) => {
+      if (typeof outcome !== 'string') await routes.forwarder.catchUp()
+      return outcome
+    })
   }
 
   #executeHere(leadership: Leadership, call: Call): Attempt {

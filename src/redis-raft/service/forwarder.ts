@@ -125,7 +125,7 @@ export class Forwarder {
     let endMs = time.monotonicMs() + waitMsMax
     while (isOpen()) {
       if (typeof response !== 'string' || response === 'retry') return this.#end(attempt, response)
-      if (response === 'fenced' && (await this.#catchUp())) return this.#conclude(attempt)
+      if (response === 'fenced' && (await this.catchUp())) return this.#conclude(attempt)
       if (response === 'pending') endMs = time.monotonicMs() + waitMsMax
       else if (time.monotonicMs() >= endMs) return this.#end(attempt, 'unknown')
       else
@@ -137,7 +137,7 @@ export class Forwarder {
   }
 
   /** Resolves with true when this node has applied all that is committed now, or has no replica. */
-  async #catchUp(): Promise<boolean> {
+  async catchUp(): Promise<boolean> {
     try {
       await this.#options.group()?.readBarrier({ timeoutMs: responseMsMax })
       return true

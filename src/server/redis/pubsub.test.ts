@@ -191,6 +191,17 @@ test('a client of a follower is told of changes across a failover, and when its 
   assert.deepEqual(await story.heard(inbox), [])
   await story.in1(other, 'SET a 1', 'SET a 2', 'SET c 1')
   assert.deepEqual(await story.heard(inbox), ['a', 'c'])
+  const writer = await story.client(one, 'SELECT 1')
+  for (let i = 0; i < 5; i++) {
+    await story.call(reader, 'GET d')
+    await story.call(writer, `SET d ${i}`)
+    assert.equal(
+      one.wired?.redis?.consistent.dataset?.keyspace(1).string('d'),
+      `${i}`,
+      'the node has invalidated it',
+    )
+  }
+  assert.equal((await story.heard(inbox)).length, 5)
 
   story.crash(leader)
   await story.in1(other, 'SET b 1')
