@@ -80,6 +80,7 @@ stage_order_flow() { suite test/clients/order-flow.ts; }
 stage_redis_compare() {
   need_redis
   SEEDS=300 suite test/clients/redis/compare.ts test/clients/redis/compare-scripts.ts
+  TEST_PROGRAM=$program suite test/clients/redis/moving.ts
 }
 
 stage_redis_split() { TEST_PROGRAM=$program suite test/clients/redis/cluster.ts; }

@@ -7,8 +7,9 @@ import type { Target } from './target.ts'
 
 /** With less in the spool, the target has caught up. */
 const caughtUpBytes = 64 * 1024
-const instructions = `The target has caught up, and changes are copied as they happen. The source decides when keys expire, so TTLs read too long here.
-To move: stop all writers of the source, press Ctrl-C, wait for the import to end, and start them with the addresses of the target.
+const instructions = `The target has caught up, and changes are copied as they happen.
+Until the import ends, the source decides when keys expire, and TTLs at the target read far too long.
+To move: stop all writers of the source, press Ctrl-C, wait for the end, and start them with the addresses of the target.
 `
 
 /** Receives the commands of the source from its construction on, and copies them when the file is done. */
@@ -35,8 +36,9 @@ export class CommandStream {
     const replica = this.#replica
     if (stop.aborted) void this.#setGoal(timeoutMs)
     else stop.addEventListener('abort', () => void this.#setGoal(timeoutMs))
+    const lag = (): string => `${replica.receivedOffset - replica.appliedOffset} bytes behind`
     const show = (): string =>
-      `${follower.commandCount} commands copied, ${replica.isConnected ? `${replica.receivedOffset - replica.appliedOffset} bytes behind` : 'not connected'}`
+      `${follower.commandCount} commands copied, ${replica.isConnected ? lag() : 'not connected'}`
     let progress = new Progress(show)
     let hasCaughtUp = false
     try {

@@ -79,10 +79,7 @@ export class Follower {
         `the source has run ${name}, which would also hit the other keys of the target`,
       )
     this.commandCount++
-    // Each mode has its own FLUSHALL.
-    if (name === 'FLUSHALL') for (const database of [0, 1]) this.#add(database, command)
-    else
-      for (const one of translate(command, this.#options.heldTtls, Date.now())) this.#add(this.#database, one)
+    for (const one of translate(command, this.#options.heldTtls, Date.now())) this.#add(this.#database, one)
   }
 
   #add(database: number, command: Command): void {

@@ -103,7 +103,7 @@ async function copyFile(job: Import, file: RdbFile, heldTtls: HeldTtls | undefin
   if (!hasChecksum && heldTtls === undefined && !args.has('skip-hash-check'))
     throw new QuorateError('data-damaged', `${file.name} has no checksum: --skip-hash-check accepts it`)
   for (const note of survey.notes) print(note)
-  if (args.has('continue')) target.clear()
+  if (args.has('continue')) target.add(0, ['FLUSHALL'])
   const copy = new FileCopy({ target, survey, heldTtls, replaces: args.has('merge') })
   await showing(() => `${file.percent} % copied, ${copy.copiedCount} keys`, file.read(copy, stop))
   copy.end()
@@ -118,6 +118,7 @@ async function follow(job: Import, source: RedisAddress, targetAddress: RedisAdd
   const { args, target, abilities, stop } = job
   const [file, spooled] = [await temporaryFile(), await temporaryFile()]
   const [replica, spool, heldTtls] = [new Replica(source), new Spool(spooled), new HeldTtls()]
+  process.on('exit', warnOfHeldTtls)
   try {
     const close = (): void => replica.close()
     stop.addEventListener('abort', close)
@@ -127,30 +128,32 @@ async function follow(job: Import, source: RedisAddress, targetAddress: RedisAdd
     stop.removeEventListener('abort', close)
     const offset = replica.receivedOffset
     const stream = new CommandStream(replica, spool)
-    const database = await copyFile(
-      job,
-      new RdbFile(`the data of ${source.name}`, file, replica.fileBytes),
-      heldTtls,
-    )
-    const follower = new Follower({
-      target,
-      abilities,
-      heldTtls,
-      isMerging: args.has('merge'),
-      offset,
-      database,
-    })
+    const data = new RdbFile(`the data of ${source.name}`, file, replica.fileBytes)
+    const database = await copyFile(job, data, heldTtls)
+    const isMerging = args.has('merge')
+    const follower = new Follower({ target, abilities, heldTtls, isMerging, offset, database })
     print(await stream.copy(follower, target, { stop, timeoutMs: source.timeoutMs }))
   } finally {
     replica.close()
     await Promise.all([file.close(), spooled.close()])
-    // On a connection of its own, because the other one may have failed.
-    if (target.isChanged)
-      await target
-        .drain()
-        .catch(() => undefined)
-        .then(() => restoreTtls(heldTtls, targetAddress, abilities))
-        .catch(reportHeldTtls)
+    if (target.isChanged) await endHolding(heldTtls, job, targetAddress)
+    else process.off('exit', warnOfHeldTtls)
+  }
+}
+
+/** On a connection of its own, because the other one may have failed. */
+async function endHolding(
+  ttls: HeldTtls,
+  { target, abilities }: Import,
+  address: RedisAddress,
+): Promise<void> {
+  await target.drain().catch(() => undefined)
+  try {
+    await restoreTtls(ttls, address, abilities)
+    process.off('exit', warnOfHeldTtls)
+  } catch (error) {
+    process.stderr.write(`quorate: ${messageOf(error)}\n`)
+    process.exitCode = exitCode.failed
   }
 }
 
@@ -162,11 +165,9 @@ async function restoreTtls(ttls: HeldTtls, address: RedisAddress, abilities: Abi
   print('The TTLs are those of the source.')
 }
 
-function reportHeldTtls(error: unknown): void {
-  process.stderr.write(
-    `The TTLs are not restored: ${messageOf(error)}. Run "quorate import --restore-ttls".\n`,
-  )
-  process.exitCode = exitCode.failed
+/** Also after a second Ctrl-C. */
+function warnOfHeldTtls(): void {
+  process.stderr.write('TTLs at the target may still be too long: run "quorate import --restore-ttls".\n')
 }
 
 async function showing<Result>(text: () => string, work: Promise<Result>): Promise<Result> {

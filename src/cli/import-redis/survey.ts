@@ -1,9 +1,9 @@
 import { finish, QuorateError } from '../../base/util/index.ts'
+import { alwaysWritableStringSizeMax, stringSizeMax } from '../../redis/commands/index.ts'
 import { dumpValue, type FileItem, type Group } from '../../redis/rdb/index.ts'
 import type { Visitor } from './rdb-file.ts'
 import { type Abilities, databaseCount, shownName, tooManyDatabases } from './target.ts'
 
-const alwaysWritableSizeMax = 2 * 1024 * 1024
 const remedy =
   'start Quorate with --redis-mode consistent, or move the data to a database from 1 to 15 with SWAPDB in Redis'
 
@@ -89,7 +89,7 @@ export class Survey implements Visitor {
   }
 
   get #sizeMax(): number {
-    return this.#isAlwaysWritable ? alwaysWritableSizeMax : this.#abilities.valueSizeMax
+    return this.#isAlwaysWritable ? alwaysWritableStringSizeMax : stringSizeMax
   }
 
   #requireSize(size: number): void {

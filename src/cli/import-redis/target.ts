@@ -15,8 +15,6 @@ export interface Abilities {
   readonly isAlwaysWritable: boolean
   /** Database 0 takes lists and streams. */
   readonly hasLists: boolean
-  /** The longest value of a consistent database. */
-  readonly valueSizeMax: number
 }
 
 /** Writes to the Redis port of Quorate in a pipeline. It never sends a command twice: any error ends the import. */
@@ -82,13 +80,8 @@ export class Target {
     return count
   }
 
-  /** Each mode has its own FLUSHALL. */
-  clear(): void {
-    for (const database of [0, 1]) this.add(database, ['FLUSHALL'])
-  }
-
+  /** It asks by commands that change nothing. Call it first. */
   async abilities(): Promise<Abilities> {
-    const [setting] = await this.ask(0, [['CONFIG', 'GET', 'proto-max-bulk-len']])
     this.#connection.send([['MULTI'], ['SELECT', '1'], ['DISCARD'], ['LPOP', probeKey]])
     const [, select, , pop] = await this.#connection.answers(4)
     const isRefusedForMode = (answer: Answer = null): boolean =>
@@ -96,7 +89,6 @@ export class Target {
     return {
       isAlwaysWritable: isRefusedForMode(select),
       hasLists: !isRefusedForMode(pop),
-      valueSizeMax: Number((setting as readonly Answer[])[1] ?? Number.POSITIVE_INFINITY),
     }
   }
 

@@ -7,6 +7,7 @@ import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { addGroup, addPart, copyValue } from './rdb-values.ts'
 import { nameProblem } from './stream-requests.ts'
+import { stringSizeMax } from './string-sizes.ts'
 
 interface RestoreOptions {
   readonly replaces: boolean
@@ -15,12 +16,10 @@ interface RestoreOptions {
   readonly frequency?: number
 }
 
-/** A payload may always have so many bytes, and else those of the longest string with its framing. */
-const [payloadSizeMin, framingBytes] = [31 * 1024 * 1024, 64]
+/** A payload can hold the longest string. */
+const payloadSizeMax = stringSizeMax + 64
 /** The memory of a stored item besides its strings. */
 const itemBytes = 64
-/** A compact encoding can hold many strings of the longest size. */
-const encodedSizeMin = 64 * 1024 * 1024
 
 const badFormat: Refusal = { error: 'ERR Bad data format' }
 const noFieldTtls: Refusal = {
@@ -39,9 +38,8 @@ export const dumpCommands: Readonly<Record<string, Command>> = {
 function* dump(keyspace: Keyspace, [key = '']: readonly string[]): Steps<Reply> {
   const value = keyspace.typeOf(key) === undefined ? undefined : yield* copyValue(keyspace, key)
   if (value === undefined) return null
-  const sizeMax = Math.max(payloadSizeMin, keyspace.stringSizeMax + framingBytes)
-  const payload = yield* dumpValue(value, sizeMax)
-  return payload ?? { error: `ERR The payload would have more than ${sizeMax} bytes. Use redis-cli --rdb` }
+  const payload = yield* dumpValue(value, payloadSizeMax)
+  return payload ?? { error: 'ERR The payload would have more than 64 MiB' }
 }
 
 /** It reads the payload twice, so that a bad one changes nothing. */
@@ -64,7 +62,7 @@ function* restore(
   const expiresAt = ttlMs === 0 ? Number.POSITIVE_INFINITY : ttlMs + (options.isAbsolute ? 0 : keyspace.nowMs)
   if (expiresAt <= keyspace.nowMs) return ok
   const groups: Group[] = []
-  yield* readParts(keyspace, payload, (part) =>
+  yield* readPayload(payload, stringSizeMax, (part) =>
     part.kind === 'group' ? groups.push(part) : addPart(keyspace, key, part),
   )
   for (const group of groups) yield* addGroup(keyspace, key, group)
@@ -95,17 +93,13 @@ function readOptions(args: readonly string[]): RestoreOptions | Refusal {
   return options
 }
 
-function readParts(keyspace: Keyspace, payload: Payload, emit: (part: Part) => void): Steps<unknown> {
-  return readPayload(payload, Math.max(encodedSizeMin, keyspace.stringSizeMax), emit)
-}
-
 /** Why the payload cannot become this key. Compression lets a short one stand for much data, so it stops at the limit. */
 function* refusalOf(keyspace: Keyspace, key: string, payload: Payload): Steps<Refusal | undefined> {
   const names = new StringSet()
   let refusal: Refusal | undefined
   let [count, bytes] = [0, 0]
   try {
-    yield* readParts(keyspace, payload, (part) => {
+    yield* readPayload(payload, stringSizeMax, (part) => {
       const name =
         part.kind === 'member'
           ? part.value

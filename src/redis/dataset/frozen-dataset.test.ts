@@ -2,9 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Replica } from '../../../test/support/redis-replica.ts'
 import { finish, SeededRandom } from '../../base/util/index.ts'
-import { slotCount } from '../crdt/index.ts'
 import { writeKey } from '../rdb/index.ts'
-import { hashOfString } from '../structures/index.ts'
+import { hashOfString, slotCount } from '../structures/index.ts'
 import type { FrozenDataset } from './index.ts'
 
 const changes = [

@@ -1,7 +1,7 @@
 import { finish, QuorateError, type Steps, StringSet } from '../../base/util/index.ts'
 import { copyValue, type Keyspace } from '../commands/index.ts'
-import { slotCount } from '../crdt/index.ts'
 import type { Value } from '../rdb/index.ts'
+import { slotCount } from '../structures/index.ts'
 import type { Database } from './database.ts'
 import { type State, systemDatabase } from './state.ts'
 

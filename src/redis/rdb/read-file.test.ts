@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { itemsOf, sampleFile, sampleServers, withChecksum } from '../../../test/support/rdb-samples.ts'
-import { bytesFromLatin1, finish } from '../../base/util/index.ts'
+import { bytesFromLatin1, finish, latin1FromBytes } from '../../base/util/index.ts'
 import { dumpLibraries, type FileItem, readLibraries } from './index.ts'
 
 /** The parts of each key in one line. Only lists and streams have an order. */
@@ -64,6 +64,15 @@ test('the encodings of old versions are read: zipmap, scores as text, and an exp
     '0 h': 'hash: f=v1=Infinity',
     '0 z': 'sortedSet until 16000: a=2.5 b=Infinity',
   })
+})
+
+test('a group of an old stream has read none or all of its entries when it is at an end', () => {
+  const file = latin1FromBytes(sampleFile('redis-6.2')).slice(0, -8)
+  const readCountAt = (id: string): unknown => {
+    const items = itemsOf(bytesFromLatin1(withChecksum(file.replace('workers\x02\0', `workers${id}`))))
+    return items.find((item) => item.kind === 'group')?.readCount
+  }
+  assert.deepEqual(['\0\0', '\x01\x05', `\x81${'\xff'.repeat(8)}\x01`].map(readCountAt), [0, 1, 3])
 })
 
 test('a file with a changed bit or without its end is refused', () => {

@@ -21,7 +21,7 @@ const nameCountMax = 1024 * 1024
 
 /** Here an id is one number of 128 bits. */
 export function* readStream(input: Input, emit: Emit, version: number): Steps<void> {
-  let [count, highest] = [0, 0n]
+  let [count, lowest, highest] = [0, 0n, 0n]
   for (let left = yield* input.length(); left > 0; left--) {
     const base = yield* input.blob()
     expect(base.length === 16)
@@ -30,7 +30,7 @@ export function* readStream(input: Input, emit: Emit, version: number): Steps<vo
       if (entry === undefined) continue
       expect(entry.id > highest)
       highest = entry.id
-      count++
+      if (count++ === 0) lowest = highest
       emit({ kind: 'entry', id: showId(entry.id), fields: entry.fields })
     }
     yield
@@ -45,14 +45,29 @@ export function* readStream(input: Input, emit: Emit, version: number): Steps<vo
   const names = new StringSet()
   for (let left = yield* input.length(); left > 0; left--) {
     const name = yield* readNewName(input, names)
-    const groupId = showId(yield* readId(input))
-    const stored = version >= 2 ? yield* input.length() : -1
+    const groupId = yield* readId(input)
+    const stored = version >= 2 ? yield* input.length() : estimateRead(groupId, { count, lowest, lastId })
     // Redis writes -1 for unknown, without a sign.
     const readCount = stored >= 0 && Number.isSafeInteger(stored) ? stored : undefined
-    emit({ kind: 'group', name, lastId: groupId, readCount, consumers: yield* readConsumers(input, version) })
+    emit({
+      kind: 'group',
+      name,
+      lastId: showId(groupId),
+      readCount,
+      consumers: yield* readConsumers(input, version),
+    })
     yield
   }
   if (version >= 4) yield* skipProducers(input)
+}
+
+/** Version 1 has no count of the entries that a group has read. As in Redis, it is known at the ends of the stream. */
+function estimateRead(
+  id: bigint,
+  { count, lowest, lastId }: { count: number; lowest: bigint; lastId: bigint },
+): number {
+  if (count === 0 || id === lastId) return count
+  return id <= lowest ? Number(id === lowest) : -1
 }
 
 /** Undefined stands for a deleted entry, or for a step of other work. */

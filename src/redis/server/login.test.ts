@@ -154,6 +154,14 @@ test('INFO hides the counts that DBSIZE and PUBSUB refuse', async (t) => {
   assert.match(await client.run('AUTH root secret', 'INFO'), /pubsub_channels:0.*keys=1/)
 })
 
+test('only the role root may export all data', async (t) => {
+  const { users: control, authenticator } = await usersWithAnn()
+  const client = await (await serveRedis(t, { access: { control, authenticator } }))()
+  assert.match(await client.run('AUTH ann pencil', 'SYNC', 'DUMP other'), /^\+OK -NOPERM .* -NOPERM /)
+  client.send('AUTH root secret\r\nREPLCONF capa eof rdb-only 1\r\nSYNC\r\n')
+  assert.match(await client.closed(), /\$EOF:.{40}\r\nREDIS0010/)
+})
+
 test('no client can forge a line or a field of CLIENT LIST', async (t) => {
   const open = await serveRedis(t)
   const [forger, admin] = [await open(), await open()]
