@@ -38,7 +38,7 @@ export class Monitors {
     this.#cluster = cluster
   }
 
-  /** Resolves when the other nodes collect their lines. Call it before `add`, so that a monitor misses nothing after its reply. */
+  /** Resolves when the other nodes collect their lines. After it, `add` begins a monitor that misses nothing. */
   async prepare(): Promise<void> {
     await this.#poll()
   }

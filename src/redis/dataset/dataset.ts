@@ -1,12 +1,12 @@
 import { assert, SeededRandom } from '../../base/util/index.ts'
-import { type KeySample, type Keyspace, type Watch, Watches } from '../commands/index.ts'
+import { type KeySample, type Keyspace, type Lfu, type Watch, Watches } from '../commands/index.ts'
 import { ChangeLog } from './change-log.ts'
 import { DatasetKeyspace, type DatasetOwner, type Shared } from './dataset-keyspace.ts'
 import { EffectDecoder, encodeEffects } from './effects.ts'
 import { FrozenDataset } from './frozen-dataset.ts'
 import { checkEffect, State, systemDatabase } from './state.ts'
 import { mix } from './sums.ts'
-import { type LfuOptions, Usage } from './usage.ts'
+import { Usage } from './usage.ts'
 
 /** The changes between two seals. */
 export interface Effects {
@@ -207,7 +207,7 @@ export class Dataset {
   }
 
   /** Undefined, the default: accesses are not counted. */
-  set lfu(options: LfuOptions | undefined) {
+  set lfu(options: Lfu | undefined) {
     this.#shared.usage.lfu = options
   }
 

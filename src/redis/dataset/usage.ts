@@ -1,8 +1,6 @@
 import { type KeySample, type Lfu, newKeyFrequency, raisedFrequency } from '../commands/index.ts'
 import type { Entry, Value } from './database.ts'
 
-export type LfuOptions = Lfu
-
 /** Ticks wrap around at 32 bits, so they need no memory of their own. An idle time is right for six years. */
 const tickMs = 100
 

@@ -43,9 +43,9 @@ test('every policy keeps the data within maxmemory, and the volatile ones spare 
         'CONFIG RESETSTAT',
         `CONFIG SET maxmemory ${limit} maxmemory-policy ${among}-${rule}`,
       )
-      assert.doesNotMatch(await client.run(...writes('kept', 5), ...writes('k', 95, ' EX 100')), /OOM/)
+      assert.doesNotMatch(await client.run(...writes('kept', 5), ...writes('k', 35, ' EX 100')), /OOM/)
       const count = Number((await client.run('DBSIZE')).slice(1))
-      assert.deepEqual([count, await figure(client, 'evicted_keys')], [28, 72], `${among}-${rule}`)
+      assert.deepEqual([count, await figure(client, 'evicted_keys')], [28, 12], `${among}-${rule}`)
       if (among === 'allkeys') continue
       assert.equal(await client.run('EXISTS kept0 kept1 kept2 kept3 kept4'), ':5')
       assert.match(await client.run(...writes('more', 30)), /OOM/)

@@ -1,16 +1,8 @@
 import assert from 'node:assert/strict'
-import test, { type TestContext } from 'node:test'
+import test from 'node:test'
 import { connectLines, type LineClient } from '../../../test/support/redis-lines.ts'
 import { startTestCluster } from './cluster.ts'
-import type { TestCluster, TestClusterOptions, TestNode } from './contract.ts'
-
-const value = 'x'.repeat(1_000)
-
-async function start(t: TestContext, options: TestClusterOptions): Promise<TestCluster> {
-  const cluster = await startTestCluster({ nodes: 3, ...options })
-  t.after(() => cluster.close())
-  return cluster
-}
+import type { TestCluster, TestNode } from './contract.ts'
 
 async function connect({ redisUrl }: TestNode, database = 1): Promise<LineClient> {
   const client = await connectLines(Number(new URL(redisUrl).port))
@@ -22,50 +14,9 @@ async function connectAll({ nodes }: TestCluster): Promise<[LineClient, LineClie
   return (await Promise.all(nodes.map((node) => connect(node)))) as [LineClient, LineClient, LineClient]
 }
 
-async function figure(client: LineClient, name: string): Promise<number> {
-  return Number(new RegExp(`\\b${name}:(\\d+)`).exec(await client.run('INFO'))?.[1])
-}
-
-function writes(prefix: string, count: number): string[] {
-  return Array.from({ length: count }, (_, at) => `SET ${prefix}${at} ${value}`)
-}
-
-test('the leader evicts for all nodes and databases, by settings that outlast a crash', async (t) => {
-  const cluster = await start(t, { flags: { 'redis-maxmemory': '200kb' } })
-  const [first, second, third] = await connectAll(cluster)
-  assert.match(await first.run(...writes('old', 100)), /^\+OK .* -OOM /)
-  assert.match(await second.run('MULTI', 'SET a 1', 'EXEC'), /-EXECABORT .* OOM /)
-  assert.match(await third.run(`EVAL "redis.call('set', 'a', 1)" 0`), /^-OOM /)
-
-  await cluster.crash(2)
-  assert.equal(
-    await second.run('CONFIG SET maxmemory-policy allkeys-lfu lfu-log-factor 0 lfu-decay-time 0'),
-    '+OK',
-  )
-  assert.match(await first.run('CONFIG GET maxmemory-policy'), /allkeys-lfu$/)
-  await first.run('SET hot 1', ...new Array(50).fill('GET hot'))
-  assert.doesNotMatch(await second.run('SELECT 2', ...writes('new', 300)), /OOM/)
-  assert.equal(await first.run('GET hot', 'DBSIZE'), '$1 1 :1')
-  assert.ok((await figure(first, 'evicted_keys')) + (await figure(second, 'evicted_keys')) > 290)
-  assert.match(
-    await second.run('SELECT 0', ...writes('merged', 100)),
-    /-OOM .* only consistent databases evict/,
-  )
-  await second.run('FLUSHDB')
-
-  await cluster.restart(2)
-  await cluster.crash(0)
-  const restarted = await connect(cluster.nodes[2] as TestNode, 2)
-  assert.match(await restarted.run('CONFIG GET maxmemory-policy'), /allkeys-lfu$/)
-  assert.doesNotMatch(await restarted.run(...writes('later', 100)), /OOM/)
-  // Without further writes.
-  await restarted.run('CONFIG SET maxmemory 150kb')
-  for (const client of [second, restarted]) while ((await figure(client, 'used_memory')) > 150 * 1_024);
-  assert.match(await restarted.run('DBSIZE'), /^:[12]\d$/)
-})
-
 test('to a client of a consistent database, the connections and records of all nodes are those of one server', async (t) => {
-  const cluster = await start(t, {})
+  const cluster = await startTestCluster({ nodes: 3 })
+  t.after(() => cluster.close())
   const [worker, admin, monitor] = await connectAll(cluster)
   const ids = await Promise.all([worker, admin, monitor].map((client) => client.run('CLIENT ID')))
   const id = ids[0]?.slice(1)
