@@ -135,8 +135,8 @@ export class ClusterChannels implements SharedChannels {
 
   async catchUp(waitMs: number): Promise<Reply | undefined> {
     const { consistent, isDataMember } = this.#options
-    // The first use creates the group, and shows a data member the leader.
-    const [reply = null] = consistent.group === undefined ? await consistent.run(1, [['PING']]) : []
+    // The first use creates the group, and shows a data member the leader. A read is retried in any case.
+    const [reply = null] = consistent.group === undefined ? await consistent.run(1, [['DBSIZE']]) : []
     if (isError(reply)) return reply
     if (!isDataMember && !this.hasReplica) return { error: `ERR On this node, ${consistent.problems[0]}` }
     try {

@@ -10,6 +10,8 @@ export interface Call extends PipelineCall {
   readonly isInternal: boolean
   /** The caller reads the replies. Otherwise they may come back as bytes for the client. */
   readonly isStructured: boolean
+  /** The node of the client knows that database 0 is consistent. */
+  readonly hasDatabaseZero: boolean
 }
 
 /** The end of an attempt. `retry`: it has had no effect, and never will. `unknown`: it may have. */
@@ -19,7 +21,8 @@ export type Outcome<Result> = Result | 'retry' | 'unknown'
 export const waitMsMax = 10_000
 
 export function mayBlock({ batches: [first] }: Call): boolean {
-  return first?.isTransaction === false && first.requests[0]?.command.kind === 'blocking'
+  const kind = first?.isTransaction === false ? first.requests[0]?.command.kind : undefined
+  return kind === 'blocking' || kind === 'wait'
 }
 
 /** Resumes the steps only while the data that they have read is still there. Otherwise the result is `retry`. */

@@ -21,6 +21,7 @@ export interface Routes {
   readonly self: NodeId
   readonly time: Time
   readonly forwarder: Forwarder
+  isConsistent(databaseNumber: number): boolean
   /** Undefined unless this node can execute writes now. */
   leadership(): Leadership | undefined
   followerReads(): FollowerReads | undefined
@@ -42,6 +43,8 @@ export type CallingClient = Pick<
 
 type Attempt = Outcome<readonly Reply[]> | Promise<Outcome<readonly Reply[]>>
 
+/** A shorter attempt was turned away, and has not blocked. */
+const blockedMsMin = 1_000
 const noLeader: Reply = {
   error: 'CLUSTERDOWN No majority of the nodes is reachable from this one. Nothing was changed.',
 }
@@ -90,6 +93,7 @@ export class ClientStore implements ConsistentStore {
       isNoLoop,
       tracksScripts,
       isStructured: form === 'structured',
+      hasDatabaseZero: this.#routes.isConsistent(0),
     }
     const { changeCount } = this.#routes
     const attempt = this.#attempt(call, this.#client.isReadOnly)
@@ -163,12 +167,14 @@ export class ClientStore implements ConsistentStore {
     const forAll = (error: Reply): readonly Reply[] => call.batches.map(() => error)
     let endMs = time.monotonicMs() + waitMsMax
     for (let [attempt, since] = [first, changeCount]; ; ) {
+      const startMs = time.monotonicMs()
       const outcome = await attempt
       if (typeof outcome !== 'string') return outcome
       if (outcome === 'unknown' && mayWrite(call)) return forAll(outcomeUnknown)
-      if (mayBlock(call) && this.#client.hasLeft) return [{ noList: true }]
-      if (mayBlock(call) && attempt instanceof Promise) endMs = time.monotonicMs() + waitMsMax
+      if (mayBlock(call) && time.monotonicMs() - startMs >= blockedMsMin)
+        endMs = time.monotonicMs() + waitMsMax
       const refusal = time.monotonicMs() >= endMs ? noLeader : await routes.whenChanged(since)
+      if (mayBlock(call) && this.#client.hasLeft) return [timeoutReplyOf(call)]
       if (refusal !== undefined) return forAll(refusal)
       since = routes.changeCount
       attempt = this.#attempt(call, this.#client.isReadOnly)
@@ -176,6 +182,12 @@ export class ClientStore implements ConsistentStore {
   }
 }
 
+function timeoutReplyOf({ batches: [first] }: Call): Reply {
+  return first?.requests[0]?.command.kind === 'wait' ? 0 : { noList: true }
+}
+
 function mayWrite({ batches }: Call): boolean {
-  return batches.some(({ requests }) => requests.some(({ command }) => command.access !== 'read'))
+  return batches.some(({ requests }) =>
+    requests.some(({ command }) => command.access !== 'read' && command.kind !== 'wait'),
+  )
 }

@@ -25,6 +25,7 @@ import { Leadership } from './leadership.ts'
 import { readMessage, writeStatus, writeTarget } from './messages.ts'
 import { readImage } from './read-image.ts'
 import { Replica } from './replica.ts'
+import { withStreamEnds } from './stream-ends.ts'
 
 interface ConsistentRedisOptions {
   readonly node: QuorateNode<unknown>
@@ -147,7 +148,7 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
   }
 
   storeFor(client: CallingClient): ConsistentStore {
-    return new ClientStore(this, client)
+    return withStreamEnds(new ClientStore(this, client), () => this.group?.isOnlyVoter !== true)
   }
 
   /** Runs requests for this node itself, with all permissions. Errors are replies. With `isTransaction`, there is one, a list. */

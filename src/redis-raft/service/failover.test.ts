@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { peerUrlOf, type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
-import { present } from '../../base/util/index.ts'
+import { present, QuorateError } from '../../base/util/index.ts'
+import { type AccessRequest, planAccessChange } from '../../cluster/auth/index.ts'
 import { type Reply, writeReply } from '../../redis/codec/index.ts'
+import { plainAuthenticator } from '../../testing/simulator/authenticator.ts'
 
 /** Sends commands as one pipeline. The result is their replies in one line. */
 type Send = (...commands: readonly string[]) => Promise<string>
@@ -248,4 +250,135 @@ test('a full disk refuses writes without losing or showing one, and they go on w
   node.machine.disk.clearFaults()
   await cluster.scheduler.run(5_000)
   assert.equal(await run('exists c', 'incr a'), ':0 :2')
+})
+
+test('a client with a watch has the permissions of its latest login at the leader', async () => {
+  const story = await Story.begin()
+  const [leader, follower] = story.roles
+  const { catalog } = present(leader.wired, 'it runs')
+  const credentials = await plainAuthenticator({ user: () => undefined }).hashPassword('secret')
+  const requests: readonly AccessRequest[] = [
+    ...['root', 'ann'].map((user) => ({ kind: 'addUser', user, credentials }) as const),
+    { kind: 'grantRole', user: 'root', role: 'root' },
+    { kind: 'enable' },
+  ]
+  for (const request of requests) {
+    const { changes } = planAccessChange(catalog, request, new Uint8Array(32))
+    await story.end(catalog.commit(changes, { timeoutMs: 5_000 }))
+  }
+  await story.pass(200)
+  const script = "eval return(redis.pcall('get','a')) 0"
+  const replies = await story.run(
+    follower,
+    'auth root secret',
+    'set a 1',
+    'watch b',
+    'auth ann secret',
+    script,
+  )
+  assert.match(replies, /^(\+OK ){4}-NOPERM /)
+})
+
+test('a reply that is too large for a follower is not built, and its error says that the writes have run', async () => {
+  const story = await Story.begin()
+  const [, follower] = story.roles
+  await story.run(follower, `set long ${'x'.repeat(100_000)}`)
+  const replies = await story.run(
+    follower,
+    'multi',
+    'ping',
+    'incr a',
+    `mget${' long'.repeat(2_000)}`,
+    'exec',
+    'get a',
+  )
+  assert.match(replies, /QUEUED -ERR The request has run, .* 1$/)
+})
+
+test('an exception in a forwarded command stops no node, and the call is not repeated', async (t) => {
+  const story = await Story.begin()
+  const [leader, follower] = story.roles
+  const { scripts } = present(leader.wired?.redis?.consistent.leadership(), 'it leads').server
+  t.mock.method(scripts, 'evaluate', () => assert.fail('a bug'))
+  const events: string[] = []
+  story.cluster.logged = (_, event) => events.push(event)
+  const replies = await story.run(follower, 'multi', 'incr a', 'eval return 0', 'exec')
+  assert.match(replies, /QUEUED -OUTCOMEUNKNOWN /)
+  assert.equal(await story.run(follower, 'get a'), '1')
+  assert.ok(events.includes('redis-command-failed'))
+})
+
+test('a reader that waits for new entries of a stream misses none in a failover', async () => {
+  const story = await Story.begin()
+  const [leader, follower, other] = story.roles
+  await story.run(other, 'xadd s 1-1 a old')
+  const readers = [await story.clientAt(follower), await story.clientAt(other)]
+  const entries = Promise.all(readers.map((send) => send('xread block 20000 streams s $')))
+  const writers = [await story.clientAt(follower), await story.clientAt(other)]
+  await story.pass(100)
+  story.isolate(leader)
+  // One of the two nodes leads next, and retries its write before the read of the other one arrives.
+  const writes = writers.map((send, at) => send(`xadd s 2-* a ${at}`))
+  await story.end(Promise.all(writes))
+  for (const reply of await story.end(entries)) assert.match(reply, /^\*1 \*2 s \*\d \*2 2-0 /)
+})
+
+test('the leader forgets the WAIT of a client that has gone', async (t) => {
+  const story = await Story.begin()
+  const { group } = present(story.roles[0].wired?.redis, 'it serves').consistent
+  for (const node of story.roles.slice(0, 2)) {
+    const connection = await story.end(story.cluster.connect(node))
+    connection.call(['wait', '5', '0'], 100_000).catch(() => undefined)
+    await story.pass(100)
+    connection.close('the client ends')
+  }
+  await story.pass(100)
+  const polls = t.mock.method(present(group, 'it runs'), 'status')
+  await story.pass(1_000)
+  assert.ok(polls.mock.callCount() < 20, `${polls.mock.callCount()}`)
+})
+
+test('a leader runs no call of a node that has learnt of the conversion before it', async (t) => {
+  const cluster = new WiredCluster(2)
+  await cluster.startAll()
+  for (const node of cluster.nodes) await cluster.run(node, 'select 1', 'exists a')
+  const all = cluster.nodes.map(({ wired }) => present(wired?.redis, 'it serves').consistent)
+  const follower = present(
+    all.find((one) => one.leadership() === undefined),
+    'one follows',
+  )
+  t.mock.method(follower, 'isConsistent', () => true)
+  const replies = follower.run(
+    0,
+    [
+      ['SELECT', '1'],
+      ['SET', 'a', '1'],
+    ],
+    true,
+  )
+  assert.match(lineOf(await cluster.scheduler.complete(replies)), /^-CLUSTERDOWN /)
+})
+
+test('a blocking command on a data member ends when the former leader has no majority', async () => {
+  const story = await Story.begin()
+  const { cluster } = story
+  const [leader, ...others] = story.roles
+  const member = cluster.plan('d1', [`--join=${peerUrlOf(leader.name)}`])
+  await cluster.startAll()
+  await story.run(member, 'exists jobs')
+  for (const node of others) cluster.crash(node)
+  await story.pass(3_000)
+  assert.match(await story.run(member, 'blpop jobs 1'), /^-CLUSTERDOWN /)
+})
+
+test('a pipeline whose call fails ends its connection, and does not run again', async (t) => {
+  const cluster = new WiredCluster(1)
+  await cluster.startAll()
+  const node = cluster.node(0)
+  const { consistent } = present(node.wired?.redis, 'it serves')
+  t.mock.method(consistent, 'whenChanged', () => Promise.reject(new QuorateError('stopped', '')), {
+    times: 1,
+  })
+  await assert.rejects(cluster.run(node, 'select 1', 'incr a'))
+  assert.equal(lineOf(await cluster.run(node, 'select 1', 'exists a')), '+OK :0')
 })

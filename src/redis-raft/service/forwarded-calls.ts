@@ -12,6 +12,7 @@ export interface ForwardedCallsOptions {
   /** By run: no attempt up to this one may begin any more. It outlasts the leadership. */
   readonly fences: Map<number, number>
   isReachable(node: NodeId): boolean
+  hasDatabaseZero(): boolean
 }
 
 /** The process of a node that forwards calls. */
@@ -58,7 +59,9 @@ export class ForwardedCalls {
     const attempt = origin.attempts.get(number)
     if (attempt === undefined) {
       if (call === undefined) return this.#fence(run, number)
-      return number <= (this.#options.fences.get(run) ?? 0)
+      // Until this node knows of the conversion too, it would refuse a SELECT, and FLUSHALL would spare database 0.
+      const isEarly = call.hasDatabaseZero && !this.#options.hasDatabaseZero()
+      return isEarly || number <= (this.#options.fences.get(run) ?? 0)
         ? writeStatus('retry')
         : this.#begin(origin, call, { run, sequence: number })
     }
@@ -110,7 +113,7 @@ export class ForwardedCalls {
     const { leadership } = this.#options
     // A blocked stand-in may be sent away, so it is never the one with the watches.
     const isOwn = mayBlock(call)
-    const standIn = (isOwn ? undefined : origin.watching.get(call.clientId)) ?? this.#standIn(origin, call)
+    const standIn = (isOwn ? undefined : watcherOf(origin, call)) ?? this.#standIn(origin, call)
     const attempt: Attempt = { standIn, respond: undefined, response: undefined, sinceMs: 0 }
     origin.attempts.set(id.sequence, attempt)
     const response = this.#wait(attempt)
@@ -145,6 +148,14 @@ export class ForwardedCalls {
     attempt.respond = undefined
     attempt.sinceMs = this.#options.time.monotonicMs()
   }
+}
+
+/** The stand-in with the watches of a client. It has the permissions of one user, so another login ends the watches. */
+function watcherOf({ watching }: Origin, { clientId, user }: Call): StandIn | undefined {
+  const standIn = watching.get(clientId)
+  if (standIn?.client.login.user === user) return standIn
+  standIn?.unwatch()
+  return undefined
 }
 
 function dropWatches({ watching }: Origin): void {

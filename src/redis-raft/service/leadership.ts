@@ -1,8 +1,14 @@
-import { sleep, type Time } from '../../base/io/index.ts'
+import { type Logger, sleep, type Time } from '../../base/io/index.ts'
 import { emptyBytes, finish, isQuorateError, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
-import { isReady, type RedisServer, type ServerState, type StandIn } from '../../redis/server/index.ts'
+import {
+  isReady,
+  type RedisServer,
+  type Replies,
+  type ServerState,
+  type StandIn,
+} from '../../redis/server/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import { type CallResult, LeaderClock, type RedisMachine, type Speculation } from '../log/index.ts'
 import { type Call, type Outcome, waitMsMax, whileValid } from './call.ts'
@@ -16,6 +22,7 @@ export interface LeadershipOptions {
   readonly replica: Replica
   readonly server: RedisServer
   readonly time: Time
+  readonly logger: Logger
   readonly partBytesMax: number
   /** See `lagBehind`. */
   readonly lagMs: number
@@ -33,6 +40,10 @@ const callMsMax = 20
 const loggedRepliesBytesMax = 256 * 1024
 const expiredCountMax = 200
 const replicasPollMs = 10
+const commandFailed: Reply = {
+  error:
+    'OUTCOMEUNKNOWN A command has failed at the leader, whose log has the cause. It may have taken effect in part.',
+}
 
 /** One term of this node as the leader: it executes calls, and holds their replies back until they are safe. */
 export class Leadership implements Speculation {
@@ -65,7 +76,7 @@ export class Leadership implements Speculation {
         isSharded: () => false,
         isLoading: () => false,
         broadcast: () => undefined,
-        waitForReplicas: (count, timeoutMs) => this.#waitForReplicas(count, timeoutMs),
+        waitForReplicas: (...args) => this.#waitForReplicas(...args),
       },
     })
   }
@@ -163,14 +174,24 @@ export class Leadership implements Speculation {
     conclude: Conclude<Result>,
   ): Steps<Outcome<Result> | Promise<Outcome<Result>>> {
     const before = this.#writer.openBytes
-    const startMs = this.#setTime()
-    const replies = yield* standIn.run(call, () => Math.abs(this.#setTime() - startMs) < callMsMax)
+    const replies = yield* this.#repliesOf(call, standIn)
     if (!isReady(replies)) {
       this.#writer.flush()
       return this.#whenUnblocked(standIn, replies, conclude)
     }
     const hasEffects = this.#writer.openBytes > before
     return this.#whenSafe(yield* stepsOf(conclude(replies, hasEffects)), hasEffects)
+  }
+
+  /** An exception must not stop the node: the call would be retried at each next leader, and stop them all. */
+  *#repliesOf(call: Call, standIn: StandIn): Steps<Replies> {
+    const startMs = this.#setTime()
+    try {
+      return yield* standIn.run(call, () => Math.abs(this.#setTime() - startMs) < callMsMax)
+    } catch (error) {
+      this.#options.logger.log('error', 'redis-command-failed', { remote: call.remote, error: String(error) })
+      return call.batches.map(() => commandFailed)
+    }
   }
 
   /** The result of a pop must be in the commit unit of its effect, so it cannot wait for the promise. */
@@ -249,7 +270,7 @@ export class Leadership implements Speculation {
   }
 
   /** WAIT. The acknowledged writes of its client are committed. */
-  #waitForReplicas(count: number, timeoutMs: number): number | Promise<number> {
+  #waitForReplicas(count: number, timeoutMs: number, gone: AbortSignal): number | Promise<number> {
     const { group, time } = this.#options
     const { commitIndex } = group.status()
     const found = (): number =>
@@ -257,7 +278,7 @@ export class Leadership implements Speculation {
         .length
     const endMs = time.monotonicMs() + timeoutMs
     const poll = (): number | Promise<number> =>
-      found() >= count || time.monotonicMs() >= endMs || this.isEnded
+      found() >= count || time.monotonicMs() >= endMs || this.isEnded || gone.aborted
         ? found()
         : sleep(time, replicasPollMs).then(poll)
     return poll()

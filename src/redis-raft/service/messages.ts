@@ -3,7 +3,8 @@
  * number | call?`. The number is the sequence of an attempt, or the id of a client for `unwatch`.
  *
  * - call: `u8 flags | u8 database | varint watchCount | u53 client | sized remote | sized name | user | list of (u8 isTransaction
- *   | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal call, 4 for structured replies.
+ *   | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal call, 4 for structured replies, 8
+ *   for NOLOOP, 16 if the reads of scripts are tracked, 32 if database 0 is consistent.
  * - user: a list of code units of UTF-16, each a varint; empty for none
  *
  * A response is `u8 status`, and for status 0 a list of packed replies. That to `locate` is `u64 leader | u53 term`.
@@ -22,12 +23,12 @@ import {
   packReply,
   type Reply,
   readList,
+  sizeOfReply,
   unpackReply,
   writeInSteps,
   writeList,
   writeReply,
 } from '../../redis/codec/index.ts'
-import { replyTooLarge } from '../../redis/commands/index.ts'
 import { isError, Request, replyBytesMax } from '../../redis/server/index.ts'
 import type { Call } from './call.ts'
 
@@ -58,6 +59,7 @@ export interface Target {
   readonly term: number
 }
 
+const replyTooLarge: Reply = { error: 'ERR The request has run, but its reply is too large to be sent.' }
 const header = requestOf(rpcKinds.redisCall, new Uint8Array(0))
 
 export function writeMessage({ type, node, run, term, number, call }: Message): Uint8Array {
@@ -84,7 +86,14 @@ export function readMessage(bytes: Uint8Array): Message {
 }
 
 function writeCall(writer: ByteWriter, call: Call): void {
-  const flags = [call.version === 3, call.isInternal, call.isStructured, call.isNoLoop, call.tracksScripts]
+  const flags = [
+    call.version === 3,
+    call.isInternal,
+    call.isStructured,
+    call.isNoLoop,
+    call.tracksScripts,
+    call.hasDatabaseZero,
+  ]
   writer.u8(flags.reduce((all, isSet, bit) => all | (Number(isSet) << bit), 0))
   writer.u8(call.databaseNumber)
   writer.varint(call.watchCount)
@@ -107,6 +116,7 @@ function readCall(reader: ByteReader): Call {
     isStructured: (flags & 4) !== 0,
     isNoLoop: (flags & 8) !== 0,
     tracksScripts: (flags & 16) !== 0,
+    hasDatabaseZero: (flags & 32) !== 0,
     databaseNumber: reader.u8(),
     watchCount: reader.varint(),
     clientId: reader.u53(),
@@ -129,7 +139,8 @@ export function* encodeReplies(
   writer.u8(0)
   writer.varint(replies.length)
   for (const reply of replies) {
-    if (isStructured || isError(reply)) packReply(writer, reply)
+    if (isStructured || isError(reply))
+      packReply(writer, sizeOfReply(reply, replyBytesMax) > replyBytesMax ? replyTooLarge : reply)
     else if (isShortReply([reply])) packReply(writer, { encoded: writeReply(reply, version) })
     else {
       const chunks = yield* writeInSteps([reply], version, replyBytesMax)

@@ -25,7 +25,7 @@ export function waitForReplicas(call: Call, [count = '', timeoutMs = '']: readon
   if (limitMs === undefined) return [{ error: 'ERR timeout is not an integer or out of range' }]
   if (limitMs < 0) return [{ error: 'ERR timeout is negative' }]
   const waitMs = call.isInTransaction ? 0 : Math.min(limitMs || waitMsMax, waitMsMax)
-  const found = call.client.server.peers.waitForReplicas(Math.max(0, wanted), waitMs)
+  const found = call.client.server.peers.waitForReplicas(Math.max(0, wanted), waitMs, call.client.gone)
   return typeof found === 'number' ? [found] : found.then((count) => [count])
 }
 

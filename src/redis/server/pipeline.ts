@@ -49,7 +49,7 @@ export class Pipeline {
   flush(): Replies {
     const batches = this.#items.filter(isBatch)
     const replies = batches.length === 0 ? [] : this.#open().execute(batches)
-    return isReady(replies) ? this.#take(replies) : replies.then((ready) => this.#take(ready))
+    return isReady(replies) ? this.#take(replies) : replies.then((ready) => this.#take(ready), failPipeline)
   }
 
   /** Runs a batch that cannot travel with others. The pipeline must be empty. */
@@ -116,6 +116,11 @@ export class Pipeline {
 /** Whether the request reads or changes the connection of its client, or the state of that node. */
 export function usesConnection({ command }: Request): boolean {
   return command.kind === 'session' && !command.flags.has('atLeader')
+}
+
+/** An error reply would stand for one request, and all would run again. Any other exception closes the connection. */
+function failPipeline(cause: unknown): never {
+  throw new Error(`a pipeline has failed: ${cause}`, { cause })
 }
 
 function isBatch(item: Item): item is Batch {

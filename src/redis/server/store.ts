@@ -67,7 +67,7 @@ export interface Peers {
   /** Sends a message to the subscribers on these nodes, or on all others. */
   broadcast(message: Message, nodes?: readonly NodeId[]): void
   /** The number of other nodes that have all writes so far, when it reaches `count` or after `timeoutMs`. */
-  waitForReplicas(count: number, timeoutMs: number): number | Promise<number>
+  waitForReplicas(count: number, timeoutMs: number, gone: AbortSignal): number | Promise<number>
 }
 
 /** The always-writable database 0 on this node, shared by all clients. */

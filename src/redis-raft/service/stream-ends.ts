@@ -1,0 +1,44 @@
+import type { Reply } from '../../redis/codec/index.ts'
+import { readStreamsRequest } from '../../redis/commands/index.ts'
+import { type Batch, type ConsistentStore, isError, Request } from '../../redis/server/index.ts'
+
+/** So many streams are looked up in one call. */
+const streamCountMax = 512
+const lastEntry = ['+', '-', 'COUNT', '1']
+
+/**
+ * A store that replaces each `$` of a blocking XREAD by the last id of its stream first. The next leader would look it up anew,
+ * and the reader would miss the entries that reach that leader before its retry does.
+ */
+export function withStreamEnds(store: ConsistentStore, mayFailOver: () => boolean): ConsistentStore {
+  const read = async (args: string[], form?: 'structured'): Promise<readonly Reply[]> => {
+    const parsed = readStreamsRequest(args)
+    const streams = 'error' in parsed ? [] : parsed.streams
+    const idsAt = args.length - streams.length
+    const open = streams.flatMap(({ key, after }, at) => (after === '$' ? { key, at: idsAt + at } : []))
+    while (open.length > 0) {
+      const lookups = open.slice(0, streamCountMax).map(({ key }) => alone(['XREVRANGE', key, ...lastEntry]))
+      const replies = await store.execute(lookups, 'structured')
+      const failure = replies.find(isError)
+      if (failure !== undefined) return [failure]
+      for (const [index, { at }] of open.splice(0, replies.length).entries()) {
+        const [entry] = replies[index] as readonly (readonly Reply[])[]
+        args[at] = `${entry?.[0] ?? 0}`
+      }
+    }
+    return store.execute([alone(args)], form)
+  }
+  return {
+    execute: (batches, form) => {
+      const { requests, isTransaction } = batches[0] as Batch
+      const request = isTransaction ? undefined : requests[0]
+      const waits = request?.command.name === 'XREAD' && request.blockMs !== undefined
+      return waits && mayFailOver() ? read([...request.args], form) : store.execute(batches, form)
+    },
+    unwatch: () => store.unwatch(),
+  }
+}
+
+function alone(args: readonly string[]): Batch {
+  return { requests: [new Request(args)], isTransaction: false }
+}
