@@ -23,14 +23,12 @@ function namesIn(heading: string, column: number): readonly string[] {
   })
 }
 
-export const listed: Readonly<
-  Record<'commands' | 'missing' | 'subcommands' | 'missingSubcommands', readonly string[]>
-> = {
-  commands: namesIn('Commands', 1),
-  missing: namesIn('Missing commands', 1),
-  subcommands: namesIn('Subcommands', 1),
-  missingSubcommands: namesIn('Subcommands', 2),
-}
+export const listed: Readonly<Record<'commands' | 'subcommands' | 'missingSubcommands', readonly string[]>> =
+  {
+    commands: namesIn('Commands', 1),
+    subcommands: namesIn('Subcommands', 1),
+    missingSubcommands: namesIn('Subcommands', 2),
+  }
 
 /** Quorate has them, and Redis 7.0 does not. */
 export const notInRedis: readonly string[] = [

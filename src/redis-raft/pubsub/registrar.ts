@@ -5,13 +5,13 @@ import { type Channels, type SubscriptionKind, subscriptionKinds } from '../../r
 import { type NameCount, writeRegistration } from './registration.ts'
 
 /** The leader of the group as this node knows it. */
-export interface Leadership {
+interface Leadership {
   /** 0n if it is unknown. */
   readonly leader: NodeId
   readonly term: number
 }
 
-export interface RegistrarOptions {
+interface RegistrarOptions {
   readonly self: NodeId
   /** A random id of this process. */
   readonly run: number

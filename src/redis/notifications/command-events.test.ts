@@ -139,6 +139,14 @@ XSETID x 9 => xsetid x
 XDEL x 2 => xdel x
 XTRIM x MAXLEN 5 =>
 XTRIM x MAXLEN 0 => xtrim x
+GEOADD g 1 1 a 2 2 b => new g, zadd g
+GEOADD g NX 3 3 a =>
+GEOADD g CH 3 3 a => zadd g
+GEORADIUS g 2 2 10 km =>
+GEORADIUS g 2 2 10 km STORE near => new near, georadiusstore near
+GEORADIUSBYMEMBER g a 1 m STOREDIST near => georadiusstore near
+GEOSEARCHSTORE near g FROMMEMBER a BYRADIUS 1 m => geosearchstore near
+GEOSEARCHSTORE near g FROMLONLAT 9 9 BYRADIUS 1 m => del near
 FLUSHALL =>
 `
 

@@ -7,7 +7,7 @@ import { eventRules } from './event-rules.ts'
 type Work = Reply | Steps<Reply>
 
 /** A data command that is about to run. */
-export interface ObservedCommand {
+interface ObservedCommand {
   /** In upper case. */
   readonly name: string
   readonly args: readonly string[]

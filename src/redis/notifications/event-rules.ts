@@ -7,7 +7,7 @@ import type { EventClass, KeyEvent } from './event-classes.ts'
 type Args = readonly string[]
 
 /** What is known about a write that has not failed. */
-export interface Outcome {
+interface Outcome {
   readonly args: Args
   readonly reply: Reply
   /** The `keys` of the rule, and the first of them. */
@@ -20,7 +20,7 @@ export interface Outcome {
   readonly after: readonly Reply[]
 }
 
-export interface Rule {
+interface Rule {
   /** The keys that the command may change. Default: its first argument. */
   readonly keys?: (args: Args) => Args
   /** The keys that it reads as a read-only command does, so that a missing one is a `keymiss`. */

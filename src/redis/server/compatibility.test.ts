@@ -26,16 +26,9 @@ test('the page lists all commands, each with a test that runs it', () => {
   assert.deepEqual(listed.commands.toSorted(), commandTable.map(({ name }) => name).sort())
 })
 
-test('the page has each command of Redis once, and those that it calls missing are unknown', async (t) => {
-  const names = [...listed.commands, ...listed.missing].filter((name) => !notInRedis.includes(name))
+test('the page has each command of Redis once', () => {
+  const names = listed.commands.filter((name) => !notInRedis.includes(name))
   assert.deepEqual([names.length, new Set(names).size], [redisCommandCount, redisCommandCount])
-  const client = await (await serveRedis(t))()
-  for (const name of listed.missing) {
-    assert.equal(
-      await client.run(`${name} x`),
-      `-ERR unknown command '${name}', with args beginning with: 'x'`,
-    )
-  }
 })
 
 test('the subcommands of the page are known, and those that it calls missing are refused', async (t) => {

@@ -194,12 +194,16 @@ test('a client of a follower is told of changes across a failover, and when its 
   const writer = await story.client(one, 'SELECT 1')
   for (let i = 0; i < 5; i++) {
     await story.call(reader, 'GET d')
+    // The other two nodes commit, and this one is late.
+    one.machine.disk.hang()
+    const healed = story.scheduler.wait(200).then(() => one.machine.disk.resume())
     await story.call(writer, `SET d ${i}`)
     assert.equal(
       one.wired?.redis?.consistent.dataset?.keyspace(1).string('d'),
       `${i}`,
       'the node has invalidated it',
     )
+    await story.scheduler.complete(healed)
   }
   assert.equal((await story.heard(inbox)).length, 5)
 
@@ -233,7 +237,7 @@ test('a subscriber whose node skips entries by a snapshot loses its connection',
 
 test('a subscriber on a data member is counted, and gets messages', async (t) => {
   if (isLeftOut(t)) return
-  const story = await Story.begin()
+  const story = await Story.begin('--redis-mode=consistent')
   const [leader] = story.roles()
   const member = story.plan('n4', [`--join=${peerUrlOf(leader.name)}`])
   await story.startAll()
@@ -253,4 +257,14 @@ test('the first count of a new leader has the subscribers of the other nodes', a
   story.crash(leader)
   const counts = publishers.map((publisher) => publisher.call(['PUBLISH', 'news', 'a'], 30_000))
   assert.deepEqual(await story.scheduler.complete(Promise.all(counts)), [2, 2])
+})
+
+test('an always-writable cluster notifies once of a write, also of one that a majority decides', async () => {
+  const story = new Story(3)
+  await story.startAll()
+  const [one, other] = story.roles()
+  await story.run(one, 'CONFIG SET notify-keyspace-events KA')
+  const subscriber = await story.client(other, 'SUBSCRIBE __keyspace@0__:a')
+  await story.run(one, 'SET a 1 NX', 'SET a 2 NX', 'APPEND a 3', 'DEL a')
+  assert.deepEqual(await story.heard(subscriber), ['set', 'append', 'del'])
 })

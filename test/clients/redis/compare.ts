@@ -26,10 +26,8 @@ after(() => server?.stop())
 test('docs/reference/compatibility/redis.md has every command of Redis, as one that exists or is missing', async () => {
   const [answer = ''] = await server.ask([['COMMAND', 'LIST']])
   const names = answer.split('\r\n').flatMap((line) => (/^[a-z]/.test(line) ? [line.toUpperCase()] : []))
-  // A missing command stands for its subcommands.
-  const expected = names.filter((name) => !listed.missing.some((missing) => name.startsWith(`${missing}|`)))
   const found = Object.values(listed).flatMap((some) => some.filter((name) => !notInRedis.includes(name)))
-  assert.deepEqual(found.sort(), expected.sort())
+  assert.deepEqual(found.sort(), names.sort())
 })
 
 test('random commands have the same answers as in Redis', () => compare(drawRequest))
