@@ -16,6 +16,7 @@ import type { ConsistentRedis } from '../service/index.ts'
 import { Registrar } from './registrar.ts'
 import { readRegistration } from './registration.ts'
 import { Registry } from './registry.ts'
+import { Relay } from './relay.ts'
 
 interface ClusterChannelsOptions {
   readonly consistent: ConsistentRedis
@@ -42,6 +43,7 @@ const noMajority: Reply = { error: 'CLUSTERDOWN No majority of the nodes is reac
 export class ClusterChannels implements SharedChannels {
   readonly #options: ClusterChannelsOptions
   readonly #registrar: Registrar
+  readonly #relay: Relay
   #registry = new Registry(0)
   /** The term of the entries that are being applied. */
   #appliedTerm = 0
@@ -57,6 +59,7 @@ export class ClusterChannels implements SharedChannels {
     const run = Math.floor(random() * Number.MAX_SAFE_INTEGER)
     this.#options = options
     this.#registrar = new Registrar({ self: consistent.self, run, channels: server.channels, rpc, time })
+    this.#relay = new Relay(rpc, ({ channel, text, isSharded }) => server.deliver(channel, text, isSharded))
     server.channels.changed = (kind, name) => this.#registrar.changed(kind, name)
     rpc.handle(rpcKinds.subscriptions, (request) => {
       const registration = readRegistration(request)
@@ -164,8 +167,8 @@ export class ClusterChannels implements SharedChannels {
     if (kind === noticeKinds.message || kind === noticeKinds.shardMessage) {
       const message = { channel: first, text: second, isSharded: kind === noticeKinds.shardMessage }
       if (!this.#isReplaying) server.deliver(first, second, message.isSharded)
-      const dataMembers = isOwn ? nodes.list().ids.filter((id) => nodes.dataMember(id) !== undefined) : []
-      if (dataMembers.length > 0) server.passOn(message, dataMembers)
+      for (const id of isOwn ? nodes.list().ids : [])
+        if (nodes.dataMember(id) !== undefined) this.#relay.send(id, message)
     }
     // The leader has told its own clients when it ran the commands.
     if (isOwn) return

@@ -13,6 +13,6 @@
  *
  * A data member has no replica. The leader passes messages on to it, at most once.
  *
- * Files in reading order: `cluster-channels`, `registrar`, `registry`, `registration`.
+ * Files in reading order: `cluster-channels`, `registrar`, `registry`, `registration`, `relay`.
  */
 export { ClusterChannels } from './cluster-channels.ts'

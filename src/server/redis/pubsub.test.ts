@@ -263,7 +263,7 @@ test('an always-writable cluster notifies once of a write, also of one that a ma
   const story = new Story(3)
   await story.startAll()
   const [one, other] = story.roles()
-  await story.run(one, 'CONFIG SET notify-keyspace-events KA')
+  await story.run(one, 'CONFIG SET notify-keyspace-events KA', 'SET b 1', 'WAIT 2 0')
   const subscriber = await story.client(other, 'SUBSCRIBE __keyspace@0__:a')
   await story.run(one, 'SET a 1 NX', 'SET a 2 NX', 'APPEND a 3', 'DEL a')
   assert.deepEqual(await story.heard(subscriber), ['set', 'append', 'del'])
