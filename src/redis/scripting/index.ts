@@ -29,4 +29,5 @@ export {
   libraryCodes,
   libraryNames,
 } from './stored-libraries.ts'
+export { sourceRequest } from './stored-scripts.ts'
 export type { SystemKeys } from './system-keys.ts'

@@ -17,6 +17,11 @@ export function storedSource(system: SystemKeys, sha: string): string | undefine
   return stringIn(system('HGET', keys.sources, sha))
 }
 
+/** The request that reads a source from the system database, for a node that does not lead. */
+export function sourceRequest(sha: string): readonly string[] {
+  return ['HGET', keys.sources, sha.toLowerCase()]
+}
+
 /** `lastUseOf` orders the scripts for eviction. It is the leader's own knowledge, so that using a script writes nothing. */
 export function storeScript(
   system: SystemKeys,

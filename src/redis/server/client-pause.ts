@@ -1,14 +1,17 @@
 // Which requests CLIENT PAUSE holds back, and how they wait.
 
 import type { Reply } from '../codec/index.ts'
+import { systemDatabase } from '../dataset/index.ts'
+import { sourceRequest } from '../scripting/index.ts'
 import type { Client } from './client.ts'
-import { afterLibraries, callsFunction } from './replicated-scripts.ts'
+import { afterLibraries } from './replicated-scripts.ts'
 import type { Request } from './request.ts'
 import type { Replies } from './store.ts'
 
 const notRun: Reply = { error: 'ERR The connection has ended during CLIENT PAUSE. Nothing was changed.' }
 /** Besides the writes to keys. Redis counts PFCOUNT too, because it updates a cache. */
 const otherWrites = /^(pfcount|function\|(load|delete|flush|restore))$/
+const noWrites = /^#!lua[^\n]*[=,]no-writes/
 
 /** Whether CLIENT PAUSE WRITE holds it back. A script counts as a write unless it declares otherwise. */
 export function isPausedWrite({ server }: Client, { command, subcommand, args }: Request): boolean {
@@ -18,10 +21,10 @@ export function isPausedWrite({ server }: Client, { command, subcommand, args }:
     return command.access === 'write' || isPop || isOther
   }
   const source = command.name === 'EVAL' ? args[1] : server.scripts.sourceOf(args[1] ?? '')
-  return command.access !== 'read' && !/^#!lua[^\n]*[=,]no-writes/.test(source ?? '')
+  return command.access !== 'read' && !noWrites.test(source ?? '')
 }
 
-/** Calls `run` in a task, after the pause. It does so at once if `requests` turn out to call only functions that read. */
+/** Calls `run` in a task, after the pause. It does so at once if `requests` turn out only to read. */
 export async function waitForPause(
   client: Client,
   requests: readonly Request[],
@@ -29,16 +32,27 @@ export async function waitForPause(
 ): Promise<readonly Reply[]> {
   const { server, status } = client
   const { pause } = server.admin
-  if (pause.mode === 'write' && callsFunction({ requests, isTransaction: false })) {
-    const isRead = (request: Request): boolean =>
-      request.command.name === 'FCALL'
-        ? server.scripts.isReadOnlyFunction(request.args[1] ?? '')
-        : !isPausedWrite(client, request)
-    const [areReads] = await afterLibraries(client, () => [Number(requests.every(isRead))])
-    if (areReads === 1) return server.turns.run(() => run(true))
-  }
+  const mayRun = pause.mode === 'write' && (await areReads(client, requests))
+  // The pause may have become stricter meanwhile.
+  if (mayRun && pause.mode !== 'all') return server.turns.run(() => run(true))
   status.isPaused = true
   if (pause.mode !== undefined) await pause.wait(client.gone)
   status.isPaused = false
   return client.hasLeft ? [notRun] : server.turns.run(() => run(false))
+}
+
+/** Asks the leader for the flags of the functions and scripts that this node does not know. */
+async function areReads(client: Client, requests: readonly Request[]): Promise<boolean> {
+  const { consistent, scripts } = client.server
+  for (const { command, args } of requests.filter((request) => isPausedWrite(client, request))) {
+    const name = args[1] ?? ''
+    if (command.name === 'FCALL') {
+      const [isRead] = await afterLibraries(client, () => [Number(scripts.isReadOnlyFunction(name))])
+      if (isRead !== 1) return false
+    } else if (command.name === 'EVALSHA' && client.isConsistent) {
+      const [source] = (await consistent?.run(systemDatabase, [sourceRequest(name)])) ?? []
+      if (typeof source !== 'string' || !noWrites.test(source)) return false
+    } else return false
+  }
+  return true
 }

@@ -40,7 +40,9 @@ test('to a client of a consistent database, the connections and records of all n
   const declaration = "function_name='f', callback=function() return 7 end, flags={'no-writes'}"
   const library = `#!lua name=l\\nredis.register_function{${declaration}}`
   await admin.run(`FUNCTION LOAD "${library}"`, 'CLIENT PAUSE 100000 WRITE')
-  assert.equal(await worker.run('FCALL f 0'), ':7')
+  const sha = (await admin.run('SCRIPT LOAD "#!lua flags=no-writes\\nreturn 8"')).slice(-40)
+  for (const client of [worker, admin])
+    assert.equal(await client.run('FCALL f 0', `EVALSHA ${sha} 0`), ':7 :8')
   const written = worker.run('INCR held')
   while (!/name=worker [^\n]* flags=b/.test(await admin.run('CLIENT LIST')));
   assert.equal(await admin.run('GET held', 'CLIENT UNPAUSE'), '$-1 +OK')
