@@ -79,7 +79,9 @@ export class SimulatedCluster {
     this.checker = new ClusterChecker(options.tuning.inflightMax)
     this.groups = new MoreGroups(options.partitions ? 0 : (options.groups ?? 0), () => scheduler.now)
     this.topics = options.partitions ? new TopicServers(options.partitions) : undefined
-    this.shared = options.redisClients ? new RedisServers(scheduler, options.redisCopies) : undefined
+    this.shared = options.redisClients
+      ? new RedisServers(scheduler, options.redisCopies, options.redisMode ?? undefined)
+      : undefined
     this.#startServer = setup.startServer
     this.#journal = setup.journal
     this.network = new SimulatedNetwork({ scheduler, random: random.fork() })

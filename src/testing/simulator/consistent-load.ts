@@ -23,6 +23,8 @@ const invalidRequest = /^(ERR(?! Protocol error)|WRONGTYPE|CROSSSLOT)/
 const retryAfterMs = 200
 /** The last is longer than a server waits for a leader. */
 const patiencesMs = [500, 2_000, 15_000]
+const readerPatienceMs = 1_000
+const readEveryMs = 25
 const thinkTimesMs = [20, 50, 100]
 /** The search through the orders of a round is exponential in its calls without a reply. */
 const roundLimits = { calls: 24, open: 5 }
@@ -37,6 +39,8 @@ export class ConsistentLoad {
   readonly #network: ReturnType<SimulatedCluster['network']['attach']>
   readonly #clients: readonly ConsistentClient[]
   readonly #calls: AtomicCall[] = []
+  /** Those of the readers. They do not fill a round, because reads add nothing to its search. */
+  readonly #reads: AtomicCall[] = []
   readonly #heard: string[][] = []
   readonly #rounds = { data: 1, lock: 1 }
   readonly #left: { readonly host: string; readonly key: string }[] = []
@@ -66,11 +70,13 @@ export class ConsistentLoad {
     const { faults } = this.#cluster.options
     const errorMs = faults.includes('clockRate') ? clockErrorsMs.drifting : clockErrorsMs.exact
     const clockErrorMs = faults.includes('wallJump') ? Number.POSITIVE_INFINITY : errorMs
-    return { calls: this.#calls, heard: this.#heard, clockErrorMs }
+    const reads = this.#reads.filter(({ outcome }) => outcome.kind === 'answered')
+    return { calls: [...this.#calls, ...reads], heard: this.#heard, clockErrorMs }
   }
 
   start(): void {
-    this.#running = Promise.all([...this.#clients.map((client) => client.run()), this.#listen()])
+    const readers = this.#cluster.nodes.map((node) => this.#readAt(node))
+    this.#running = Promise.all([...this.#clients.map((client) => client.run()), ...readers, this.#listen()])
   }
 
   /** Ends the load, and reads what it has left: from the leader, and then from each replica. */
@@ -152,6 +158,25 @@ export class ConsistentLoad {
     return this.#calls.filter(({ isFinal, outcome }) => isFinal && outcome.kind === 'answered')
   }
 
+  /** Only reads. The other clients of a leader that is cut off soon wait for a write, and would not see what it shows. */
+  async #readAt(node: ClusterNode): Promise<void> {
+    const { scheduler } = this.#cluster
+    while (!this.#isStopped) {
+      const isServing = node.life?.server !== undefined && !node.isLeftOut
+      const session = isServing
+        ? await this.#connect('reader', node, readerPatienceMs, this.#reads)
+        : undefined
+      while (session?.connection.isClosed === false && !this.#isStopped) {
+        const round = `data${this.#rounds.data}`
+        await session.perform({ round, commands: readsOf(round).slice(0, 4) }, 'transaction')
+        const isLeader = node.life?.server?.redisRaft?.role === 'leader'
+        await scheduler.wait((isLeader ? readEveryMs : 5 * readEveryMs) * 2 * this.#random.unit())
+      }
+      session?.connection.close('the client ends')
+      await scheduler.wait(retryAfterMs)
+    }
+  }
+
   /** Subscribes at one server after the other. */
   async #listen(): Promise<void> {
     const { scheduler } = this.#cluster
@@ -184,6 +209,7 @@ export class ConsistentLoad {
     client: string,
     node: ClusterNode | undefined,
     patienceMs: number,
+    calls: AtomicCall[] = this.#calls,
   ): Promise<ConsistentSession | undefined> {
     if (node === undefined) return undefined
     const { scheduler, options } = this.#cluster
@@ -199,9 +225,11 @@ export class ConsistentLoad {
         scheduler,
         connection,
         patienceMs,
-        calls: this.#calls,
+        calls,
       })
-      return (await session.prepare(['SELECT', '1'])) ? session : undefined
+      return (await session.prepare(['SELECT', options.redisMode === 'consistent' ? '0' : '1']))
+        ? session
+        : undefined
     } catch (error) {
       if (!isQuorateError(error)) throw error
       return undefined

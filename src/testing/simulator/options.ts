@@ -86,6 +86,8 @@ export interface SimulationOptions {
   readonly redisClients?: number
   /** They use a consistent database. Default: false, the always-writable one. */
   readonly consistentRedis?: boolean
+  /** The flag `--redis-mode`. With it, `consistentRedis` uses database 0. Default: none. */
+  readonly redisMode?: 'consistent' | null
   /** The replication factor of Redis data. Default: all. */
   readonly redisCopies?: number | 'all'
   /**
@@ -141,12 +143,13 @@ export function withoutConflicts(options: SimulationOptions): SimulationOptions 
 }
 
 function drawLoad(seed: number, redisClients?: number, isConsistent?: boolean): SimulationOptions {
-  const run = { ...drawRun(seed), consistentRedis: false }
+  const run = { ...drawRun(seed), consistentRedis: false, redisMode: null }
   const clients = redisClients ?? drawRedisClients(seed, run)
   const random = new SeededRandom(seed ^ consistentStream)
   const isFree = redisClients === undefined && clients === 0 && !run.partitions && !run.groups
   if (isConsistent ?? (isFree && random.chance(consistentChance))) {
-    return withConsistentRedis(run, redisClients ?? random.between(3, 7))
+    const drawn = withConsistentRedis(run, redisClients ?? random.between(3, 7))
+    return { ...drawn, redisMode: random.chance(0.4) ? 'consistent' : null }
   }
   if (clients === 0) return { ...run, redisClients: 0, redisCopies: 'all' }
   const redisCopies = new SeededRandom(seed ^ copiesStream).pick(['all', 'all', 2, 3] as const)

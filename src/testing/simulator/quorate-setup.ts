@@ -69,6 +69,7 @@ export function configOf(setup: ServerSetup): NodeConfig {
       writes: 'one',
       kept: shared instanceof RedisServers ? shared.replicationFactor : 'all',
     },
+    redisMode: shared instanceof RedisServers ? shared.mode : undefined,
     redisSplitRule: 'keep-all',
   }
 }

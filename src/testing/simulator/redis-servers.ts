@@ -13,11 +13,13 @@ const jumpShare = 1 / 3_600
 export class RedisServers {
   /** Whether the servers of this run serve Redis clients at all. */
   areUsed = false
+  readonly mode: 'consistent' | undefined
   readonly replicationFactor: number | 'all'
   readonly #scheduler: Scheduler
   readonly #random = new SeededRandom(1)
 
-  constructor(scheduler: Scheduler, replicationFactor: number | 'all' = 'all') {
+  constructor(scheduler: Scheduler, replicationFactor: number | 'all' = 'all', mode?: 'consistent') {
+    this.mode = mode
     this.replicationFactor = replicationFactor
     this.#scheduler = scheduler
   }
