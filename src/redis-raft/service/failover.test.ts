@@ -382,3 +382,32 @@ test('a pipeline whose call fails ends its connection, and does not run again', 
   await assert.rejects(cluster.run(node, 'select 1', 'incr a'))
   assert.equal(lineOf(await cluster.run(node, 'select 1', 'exists a')), '+OK :0')
 })
+
+test('a data member does not repeat a write whose response was lost with the leader', async () => {
+  const story = await Story.begin()
+  const { cluster } = story
+  const [leader, follower] = story.roles
+  const member = cluster.plan('d1', [`--join=${peerUrlOf(follower.name)}`])
+  await cluster.startAll()
+  const send = await story.clientAt(member)
+  assert.equal(await story.end(send('incr count')), ':1')
+  cluster.network.partition([leader.name], [member.name], 'one-way')
+  const reply = send('incr count')
+  await story.pass(100)
+  cluster.crash(leader)
+  assert.match(await story.end(reply), /^-OUTCOMEUNKNOWN /)
+  assert.equal(await story.run(member, 'get count'), '2')
+})
+
+test('a read waits for the write that it shows, although a quorum has confirmed the leader', async () => {
+  const story = await Story.begin()
+  const [leader] = story.roles
+  const [reader, writer] = [await story.clientAt(leader), await story.clientAt(leader)]
+  for (const { machine } of story.cluster.nodes) machine.disk.hang()
+  const written = writer('set a 1')
+  await story.pass(50)
+  const read = reader('get a')
+  assert.equal(await story.end(Promise.race([read, story.cluster.scheduler.wait(200)])), undefined)
+  for (const { machine } of story.cluster.nodes) machine.disk.resume()
+  assert.deepEqual(await story.end(Promise.all([written, read])), ['+OK', '1'])
+})
