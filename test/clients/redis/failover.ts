@@ -62,7 +62,7 @@ async function examine(system: System): Promise<string[]> {
     const delaysMs = faults.map((): number[] => [])
     for (let round = 0; round < rounds; round++) {
       for (const [i, fault] of faults.entries()) {
-        const delayMs = await strike(fault, servers, load)
+        const delayMs = await strike(fault, system, servers, load)
         console.log(`${system}: the next job was acknowledged ${delayMs} ms after the ${fault}`)
         delaysMs[i]?.push(delayMs)
       }
@@ -92,7 +92,7 @@ async function examine(system: System): Promise<string[]> {
 }
 
 /** Lets the leader fail under load, and repairs it. Returns the time until a job that was added afterwards is acknowledged. */
-async function strike(fault: Fault, servers: ServerSet, load: JobLoad): Promise<number> {
+async function strike(fault: Fault, system: System, servers: ServerSet, load: JobLoad): Promise<number> {
   await servers.leaderOf(queueName)
   await progressOf(load)
   const leader = await servers.leaderOf(queueName)
@@ -110,9 +110,8 @@ async function strike(fault: Fault, servers: ServerSet, load: JobLoad): Promise<
       progressMsMax,
     )
   if (fault === 'kill') {
-    // The others must go on without it.
-    await nextJob()
-    await progressOf(load)
+    // Redis Cluster cannot go on without a host that has gathered two of its three primaries.
+    await (system === 'cluster' ? sleep(faultMs) : nextJob().then(() => progressOf(load)))
     for (const node of processes) await node.end('SIGKILL')
     for (const node of processes) node.start()
   } else {
