@@ -10,6 +10,8 @@ import { listOf } from './reply-list.ts'
 
 const read = { keys: [1, 1, 1], type: 'sortedSet' } as const
 const change = { ...read, isWrite: true } as const
+/** The command checks the type itself, because Redis reports a wrong count first. */
+const untyped = { keys: [1, 1, 1], isWrite: true } as const
 const noNumber = { error: 'ERR resulting score is not a number (NaN)' }
 
 export const sortedSetCommands: Readonly<Record<string, Command>> = {
@@ -43,8 +45,8 @@ export const sortedSetCommands: Readonly<Record<string, Command>> = {
   },
   ZRANK: { ...read, arity: 3, run: (keyspace, args) => rank(keyspace, args, false) },
   ZREVRANK: { ...read, arity: 3, run: (keyspace, args) => rank(keyspace, args, true) },
-  ZPOPMIN: { ...change, arity: -2, run: (keyspace, args) => pop(keyspace, args, false) },
-  ZPOPMAX: { ...change, arity: -2, run: (keyspace, args) => pop(keyspace, args, true) },
+  ZPOPMIN: { ...untyped, arity: -2, run: (keyspace, args) => pop(keyspace, args, false) },
+  ZPOPMAX: { ...untyped, arity: -2, run: (keyspace, args) => pop(keyspace, args, true) },
   ZMPOP: { arity: -4, isWrite: true, run: popFirst },
   ZRANDMEMBER: {
     ...read,
@@ -88,6 +90,7 @@ function* pop(
   if (rest.length > 0) return errors.syntax
   const number = count === undefined ? 1 : parseIndex(count)
   if (number === undefined || number < 0) return errors.notPositive
+  if ((keyspace.typeOf(key) ?? 'sortedSet') !== 'sortedSet') return errors.wrongType
   const popped = yield* take(keyspace, key, isLast, number)
   return yield* count === undefined ? scoredPairs(popped) : scoredReply(popped)
 }
