@@ -12,8 +12,8 @@
  * 4. Blocked clients and watches live at the leader. The next leader gets the blocked calls again, and aborts the transactions.
  * 5. A follower read shows a prefix of the committed log.
  *
- * Files in reading order: `call`, `consistent-redis`, `client-store`, `stream-ends`, `replica`, `leadership`, `unit-writer`, `forwarder`,
- * `messages`, `forwarded-calls`, `follower-reads`, `group-entry`, `read-image`, `freeze`.
+ * Files in reading order: `call`, `consistent-redis`, `client-store`, `stream-ends`, `replica`, `leadership`, `unit-writer`,
+ * `forwarder`, `messages`, `forwarded-calls`, `follower-reads`, `group-entry`, `read-image`, `freeze`.
  */
 export { ConsistentRedis } from './consistent-redis.ts'
 export { encodeGroupEntry, groupEntryName, redisGroupNumber } from './group-entry.ts'
