@@ -1,4 +1,4 @@
-// Redis data under random faults, with the promises of docs/use/redis.md. The simulator's checkers report lost
+// Redis data under random faults, with the promises of docs/use/redis-always-writable.md. The simulator's checkers report lost
 // writes, increments that count twice or not at all, deleted data that returns, wrong expiry, two owners of a lock, and members
 // that differ.
 import { isDeepStrictEqual } from 'node:util'

@@ -34,8 +34,8 @@ async function start(seed = 1) {
 }
 
 test('the page shows the table of exact writes', () => {
-  const page = readFileSync('docs/use/redis.md', 'utf8')
-  const table = /### Exact commands\n[^|]*((?:\|.*\n)+)/.exec(page)?.[1] ?? ''
+  const page = readFileSync('docs/use/redis-always-writable.md', 'utf8')
+  const table = /## Exact commands\n[^|]*((?:\|.*\n)+)/.exec(page)?.[1] ?? ''
   const rows = table.split('\n').slice(2, 5)
   const shown = rows.map((row) => row.split('|')[1]?.trim().split(' '))
   assert.deepEqual(shown, Object.values(exactWrites))

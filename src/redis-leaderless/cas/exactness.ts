@@ -9,7 +9,7 @@ import type { Request } from '../../redis/server/index.ts'
  */
 type Exactness = 'decided' | 'tried' | 'merged' | 'inexact'
 
-/** Every other write is inexact, and so is WATCH. docs/use/redis.md shows this table. */
+/** Every other write is inexact, and so is WATCH. docs/use/redis-always-writable.md shows this table. */
 export const exactWrites: Readonly<Record<Exclude<Exactness, 'inexact'>, readonly string[]>> = {
   decided: ['SETNX', 'MSETNX'],
   tried: ['EVAL', 'EVALSHA', 'FCALL', 'INCRBYFLOAT', 'HINCRBYFLOAT'],
