@@ -16,7 +16,7 @@
  *
  * Sources: rdb.h, rdb.c and cluster.c of Redis 7.4; files of Redis 6.2 to 8.8 and Valkey 9.1.
  */
-export type { Field, Group, Part, StreamValue, Value, ValueType } from './format.ts'
+export type { Group, Part, StreamValue, Value } from './format.ts'
 export { Input } from './input.ts'
 export { dumpLibraries, dumpValue, openPayload, type Payload, readLibraries, readPayload } from './payload.ts'
 export { type FileItem, isRdbFile, readFile } from './read-file.ts'

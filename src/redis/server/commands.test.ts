@@ -11,8 +11,11 @@ const cases: readonly (readonly [request: string, answer: string | RegExp])[] = 
   ['MULTI\r\nSAVE\r\nEXEC', /^\+OK -ERR Command not allowed inside a transaction -EXECABORT /],
   ['LOLWUT', /Redis ver\. 7/],
   ['MODULE LIST', '*0'],
-  ...'ASKING,BGREWRITEAOF,DEBUG SLEEP 1,FAILOVER,MIGRATE h 1 k 0 1,MODULE LOAD x,PFDEBUG GETREG k,PFSELFTEST,PSYNC ? -1,REPLICAOF NO ONE,SLAVEOF h 1'
-    .split(',')
+  ...[
+    'ASKING,BGREWRITEAOF,DEBUG SLEEP 1,FAILOVER,MIGRATE h 1 k 0 1',
+    'MODULE LOAD x,PFDEBUG GETREG k,PFSELFTEST,PSYNC ? -1,REPLICAOF NO ONE,SLAVEOF h 1',
+  ]
+    .flatMap((requests) => requests.split(','))
     .map((request) => [request, /^-ERR [A-Z]+ is refused: /] as const),
   ['OBJECT HELP', /^\*11 \+OBJECT <subcommand>/],
   ['XGROUP HELP', /\+DESTROY <key> <group>/],
