@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Member } from '../../../test/support/redis-member.ts'
+import { Replica } from '../../../test/support/redis-replica.ts'
 
 test('PFCOUNT knows about how many different elements there were', () => {
   const member = new Member()
@@ -31,12 +32,13 @@ test('a key that is named very often is read once', (t) => {
   assert.equal(reads.mock.callCount(), 1)
 })
 
-test('the string is that of Redis, unless a member with an earlier release could read it', () => {
+test('the string is that of Redis, unless an earlier release could read it', () => {
   const ofRedis = `HYLL\x01${'\0'.repeat(10)}\x80\x60\xf3\x80\x50\xb1\x84\x4b\xfb\x80\x42\x5a`
   const member = new Member()
-  member.run('PFADD', 'alone', 'a', 'b', 'c')
-  assert.equal(member.reply('GET', 'alone'), ofRedis)
-  member.isOnlyWriter = false
+  const consistent = new Replica()
+  consistent.run('PFADD alone a b c')
+  assert.equal(consistent.reply('GET', 'alone'), ofRedis)
+  member.run('SET', 'alone', ofRedis)
   member.run('PFADD', 'shared', 'a', 'b', 'c')
   assert.match(member.reply('GET', 'shared') as string, /^HYLLf/)
   assert.equal(member.run('PFCOUNT', 'shared', 'alone'), ':3')

@@ -75,9 +75,9 @@ function* merged(keyspace: Keyspace, keys: readonly string[]): Steps<Uint8Array 
   return registers
 }
 
-/** Another writer can be a member with an earlier release, which cannot read Redis' encoding. */
+/** An earlier release cannot read Redis' encoding. It may share the always-writable database, or open it after a rollback. */
 function save(keyspace: Keyspace, key: string, registers: Uint8Array): void {
-  const isLikeRedis = keyspace.isOnlyWriter || hasRedisEncoding(keyspace.string(key) ?? '')
+  const isLikeRedis = keyspace.databases !== undefined || hasRedisEncoding(keyspace.string(key) ?? '')
   keyspace.setString(key, isLikeRedis ? encode(registers) : encodeEarly(registers), 'keep')
 }
 
