@@ -131,7 +131,8 @@ function kill(client: Client, given: Strings): Work {
   const filter = readKillFilter(server, link.id, args)
   if ('error' in filter) return [filter]
   const user = args.find((_, at) => at % 2 === 1 && /^user$/i.test(args[at - 1] ?? ''))
-  if (user !== undefined && !userNames(login.access).includes(inUnicode(user)))
+  // Released programs get 0 for an unknown user.
+  if (client.isConsistent && user !== undefined && !userNames(login.access).includes(inUnicode(user)))
     return [{ error: `ERR No such user '${user.slice(0, shownSizeMax)}'` }]
   return everywhere(client, killClients, [`${link.id}`, ...args], (counts) => {
     if (given.length > 1) return sumOf(counts)
