@@ -64,15 +64,7 @@ export function configFromFlags(values: FlagValues): ServerConfig {
   const members = initialCluster(values)
   const peerUrls = members.find(({ name }) => name === values.name)?.peerUrls ?? []
   const peerAddresses = peerListeners(values, peerUrls)
-  const heartbeatMs = number(values, 'heartbeat-interval', 10, 60_000)
-  const electionMs = number(values, 'election-timeout', 50, 600_000)
-  if (electionMs < 5 * heartbeatMs) {
-    throw invalid(
-      values,
-      'election-timeout',
-      `must be at least five times --heartbeat-interval (${heartbeatMs} ms)`,
-    )
-  }
+  const { heartbeatMs, electionMs } = raftTimesOf(values)
   // etcd's tools show a member without a name as one that was never started.
   if (values.name === '') throw invalid(values, 'name', 'a name is needed')
   if (values['data-dir'] === '') throw invalid(values, 'data-dir', 'a path is needed')
@@ -180,6 +172,19 @@ export function configFromFlags(values: FlagValues): ServerConfig {
       ...notesOnWriteSize(requestBytesMax),
     ],
   }
+}
+
+function raftTimesOf(values: FlagValues): Pick<ServerConfig, 'heartbeatMs' | 'electionMs'> {
+  const heartbeatMs = number(values, 'heartbeat-interval', 10, 60_000)
+  const electionMs = number(values, 'election-timeout', 50, 600_000)
+  if (electionMs < 5 * heartbeatMs) {
+    throw invalid(
+      values,
+      'election-timeout',
+      `must be at least five times --heartbeat-interval (${heartbeatMs} ms)`,
+    )
+  }
+  return { heartbeatMs, electionMs }
 }
 
 function zoneOf(values: FlagValues): string {
