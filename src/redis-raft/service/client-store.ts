@@ -7,6 +7,7 @@ import {
   type ConsistentStore,
   isError,
   type Replies,
+  type Request,
   type ServerState,
   StandIn,
   watchBroken,
@@ -176,6 +177,11 @@ export class ClientStore implements ConsistentStore {
       const refusal = time.monotonicMs() >= endMs ? noLeader : await routes.whenChanged(since)
       if (mayBlock(call) && this.#client.hasLeft) return [timeoutReplyOf(call)]
       if (refusal !== undefined) return forAll(refusal)
+      // The permission may have ended while the request was blocked.
+      const denial = mayBlock(call)
+        ? this.#client.login.refusalOf(call.batches[0]?.requests[0] as Request)
+        : undefined
+      if (denial !== undefined) return [denial]
       since = routes.changeCount
       attempt = this.#attempt(call, this.#client.isReadOnly)
     }

@@ -55,6 +55,14 @@ export class Login {
     this.#certificateName = certificateName
   }
 
+  /** The identity of a client whose own node has checked the login. It expires with the present password. */
+  static forwarded(access: RedisAccess | undefined, name: string | undefined): Login {
+    const login = new Login(access, name)
+    const credentials = name === undefined ? undefined : access?.control.user(name)?.credentials
+    if (name !== undefined && credentials !== undefined) login.#proved = { name, credentials }
+    return login
+  }
+
   /** Undefined without a login. A login expires when its user is deleted or gets another password. */
   get user(): string | undefined {
     const control = this.access?.control

@@ -155,9 +155,17 @@ export class Tracking {
       isException ||= command.name === 'CLIENT' && /^caching$/i.test(args[1] ?? '')
       if (command.access === 'write' || isException !== flags.has('optin')) continue
       if (command.kind === 'script' && hasAllKeys(client)) client.tracksScripts = true
+      else if (command.kind === 'script')
+        yield* eachInSteps(keys, (key) => this.#rememberIfAllowed(tracker, key))
       else yield* eachInSteps(keys, (key) => this.#rememberKey(tracker, key))
     }
     yield* this.evict()
+  }
+
+  /** A script needs no permission to name a key. */
+  #rememberIfAllowed(tracker: Tracker, key: string): void {
+    if (tracker.client.login.refusalOf(new Request(['EXISTS', key])) === undefined)
+      this.#rememberKey(tracker, key)
   }
 
   #rememberKey(tracker: Tracker, key: string): void {
@@ -193,7 +201,7 @@ export class Tracking {
     const tracker = this.#trackers.get(id)
     if (tracker === undefined) return false
     this.#isFlushed = false
-    for (const key of keys) this.#rememberKey(tracker, key)
+    for (const key of keys) this.#rememberIfAllowed(tracker, key)
     return true
   }
 
