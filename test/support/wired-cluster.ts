@@ -1,6 +1,6 @@
 // Whole nodes with real flags on simulated machines, for tests that tell one story in virtual time.
 import assert from 'node:assert/strict'
-import type { LogFields } from '../../src/base/io/index.ts'
+import type { LogFields, NodeBudget } from '../../src/base/io/index.ts'
 import { present, SeededRandom } from '../../src/base/util/index.ts'
 import { noCompression } from '../../src/kafka/compression/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
@@ -35,6 +35,8 @@ export class WiredCluster {
   readonly network: SimulatedNetwork
   readonly nodes: StoryNode[] = []
   logged: (node: StoryNode, event: string, fields: LogFields | undefined) => void = () => undefined
+  /** For the Redis clients of the nodes that start from now on. */
+  budget: NodeBudget | undefined
   readonly #random: SeededRandom
   readonly #clients: ReturnType<SimulatedNetwork['attach']>
 
@@ -78,7 +80,7 @@ export class WiredCluster {
       {
         ...{ ...world, logger, kafkaNetwork: world.network, compression: noCompression },
         arePeersChecked: true,
-        redis: { ...world, logger, sha1 },
+        redis: { ...world, logger, sha1, ...(this.budget && { budget: this.budget }) },
         failed: (error) => assert.fail(`${name} has failed: ${error}`),
         openBackend: (directory) => openStore({ data: node, seed: 1, world }, directory),
         createAuthenticator: ({ users }) => plainAuthenticator(users),

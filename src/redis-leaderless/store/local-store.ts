@@ -12,7 +12,7 @@ import {
   type Watch,
 } from '../../redis/commands/index.ts'
 import { CrdtMap, isChanged, slotOf, type Update } from '../../redis/crdt/index.ts'
-import { Request } from '../../redis/server/index.ts'
+import { holdsTooMuch, Request } from '../../redis/server/index.ts'
 import {
   commandBytesLimit,
   type Group,
@@ -33,7 +33,7 @@ import {
 } from './crdt-machine.ts'
 import { LogEntry } from './log-entry.ts'
 import { MeasuredReplica } from './measured-replica.ts'
-import { diskFull, holdsTooMuch, notSaved, wrongClock } from './refusals.ts'
+import { diskFull, notSaved, wrongClock } from './refusals.ts'
 import { Sweeper } from './sweeper.ts'
 import { UnsavedKeys } from './unsaved-keys.ts'
 import { Writer } from './writer.ts'

@@ -10,6 +10,3 @@ export const diskFull: Reply = {
 export const notSaved: Reply = {
   error: 'MISCONF The disk is full, and this would show a change that is not stored yet.',
 }
-export const holdsTooMuch: Reply = {
-  error: 'ERR The transaction has written all that it may, so this write is refused.',
-}

@@ -1,6 +1,6 @@
 import { type Logger, sleep, type Time } from '../../base/io/index.ts'
 import { emptyBytes, finish, isQuorateError, type Steps, stepsOf } from '../../base/util/index.ts'
-import type { Reply } from '../../redis/codec/index.ts'
+import { type Reply, sizeOfReply } from '../../redis/codec/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
 import {
   isReady,
@@ -38,6 +38,8 @@ type Conclude<Result> = (replies: readonly Reply[], hasEffects: boolean) => Resu
 const callMsMax = 20
 /** With larger replies, a forwarded write whose leader fails before it responds ends in OUTCOMEUNKNOWN. */
 const loggedRepliesBytesMax = 256 * 1024
+/** Replies up to this size are encoded at once, even if the log does not need them. */
+const earlyRepliesBytesMax = 16 * 1024
 const expiredCountMax = 200
 const replicasPollMs = 10
 const commandFailed: Reply = {
@@ -71,6 +73,7 @@ export class Leadership implements Speculation {
       databaseOf: replica.databases(),
       watch: () => replica.dataset.watch(nowMs),
       announce: (kind, strings) => writer.add({ notice: { kind, strings } }),
+      writtenBytes: () => writer.openBytes,
       peers: {
         isAlone: () => group.isOnlyVoter,
         isSharded: () => false,
@@ -92,15 +95,27 @@ export class Leadership implements Speculation {
     return this.#execute(call, standIn, (replies) => replies)
   }
 
-  /** Runs a call of another node. The result is its encoded replies. */
+  /**
+   * Runs a call of another node. The result is its encoded replies. Large ones are encoded when they may leave: until then, the
+   * replies of many calls can share one string.
+   */
   async executeForwarded(call: Call, standIn: StandIn, id: CallId): Promise<Outcome<Uint8Array>> {
     const writer = this.#writer
-    return await this.#execute(call, standIn, function* (replies, hasEffects) {
-      const bytes = yield* encodeReplies(replies, call)
-      const logged = bytes.length <= loggedRepliesBytesMax ? bytes : emptyBytes
-      if (hasEffects) writer.add({ result: { ...id, replies: logged } })
-      return bytes
-    })
+    const outcome = await this.#execute<Uint8Array | readonly Reply[]>(
+      call,
+      standIn,
+      function* (replies, hasEffects) {
+        // The estimate is too high for short items.
+        const sizeMax = hasEffects && !writer.isBehind ? 4 * loggedRepliesBytesMax : earlyRepliesBytesMax
+        const bytes =
+          sizeOfReply(replies, sizeMax) > sizeMax ? undefined : yield* encodeReplies(replies, call)
+        const logged = bytes !== undefined && bytes.length <= loggedRepliesBytesMax ? bytes : emptyBytes
+        if (hasEffects) writer.add({ result: { ...id, replies: logged } })
+        return logged === bytes ? bytes : replies
+      },
+    )
+    if (typeof outcome === 'string' || outcome instanceof Uint8Array) return outcome
+    return await this.server.turns.run(() => encodeReplies(outcome, call))
   }
 
   /** Changes the data for this node itself. Resolves with true when that is committed. */
@@ -158,9 +173,7 @@ export class Leadership implements Speculation {
     const counted = this.server.publisher.shared?.whenCounted()
     if (counted !== undefined && mayCountSubscribers(call))
       return counted.then(() => (this.isCurrent ? this.#execute(call, standIn, conclude) : 'retry'))
-    if (!this.#writer.isBehind)
-      return this.#inTask(this.#run(call, standIn, conclude)) as Outcome<Result> | Promise<Outcome<Result>>
-    return this.barrier().then((isDone) => (isDone ? this.#execute(call, standIn, conclude) : 'retry'))
+    return this.#inTask(this.#run(call, standIn, conclude)) as Outcome<Result> | Promise<Outcome<Result>>
   }
 
   /** A rollback may take the data from under a paused command. Its effects are in no log then. */
@@ -173,6 +186,11 @@ export class Leadership implements Speculation {
     standIn: StandIn,
     conclude: Conclude<Result>,
   ): Steps<Outcome<Result> | Promise<Outcome<Result>>> {
+    // Only in the task is it known what the calls before this one have written.
+    if (this.#writer.isBehind)
+      return Promise.resolve(this.#whenSafe(true, false)).then((outcome) =>
+        outcome === true ? this.#execute(call, standIn, conclude) : 'retry',
+      )
     const before = this.#writer.openBytes
     const replies = yield* this.#repliesOf(call, standIn)
     if (!isReady(replies)) {
@@ -186,8 +204,9 @@ export class Leadership implements Speculation {
   /** An exception must not stop the node: the call would be retried at each next leader, and stop them all. */
   *#repliesOf(call: Call, standIn: StandIn): Steps<Replies> {
     const startMs = this.#setTime()
+    const goesOn = (): boolean => !this.#writer.isBehind && Math.abs(this.#setTime() - startMs) < callMsMax
     try {
-      return yield* standIn.run(call, () => Math.abs(this.#setTime() - startMs) < callMsMax)
+      return yield* standIn.run(call, goesOn)
     } catch (error) {
       this.#options.logger.log('error', 'redis-command-failed', { remote: call.remote, error: String(error) })
       return call.batches.map(() => commandFailed)

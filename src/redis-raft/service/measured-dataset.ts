@@ -10,6 +10,7 @@ import { type Dataset, systemDatabase } from '../../redis/dataset/index.ts'
  */
 export class MeasuredDataset implements MeasuredData {
   readonly counts: KeyCounts = { hits: 0, misses: 0, expired: 0 }
+  readonly sharesStrings = true
   removed: MeasuredData['removed'] = () => undefined
   readonly #dataset: Dataset
   readonly #owner: { readonly isWritable: boolean; random(): number }

@@ -60,6 +60,8 @@ export interface Target {
 }
 
 const replyTooLarge: Reply = { error: 'ERR The request has run, but its reply is too large to be sent.' }
+/** The leader needs the name of a client only for its slow log. */
+const nameSizeMax = 1_024
 const header = requestOf(rpcKinds.redisCall, new Uint8Array(0))
 
 export function writeMessage({ type, node, run, term, number, call }: Message): Uint8Array {
@@ -99,7 +101,7 @@ function writeCall(writer: ByteWriter, call: Call): void {
   writer.varint(call.watchCount)
   writer.u53(call.clientId)
   writer.sizedLatin1(call.remote)
-  writer.sizedLatin1(call.name)
+  writer.sizedLatin1(call.name.slice(0, nameSizeMax))
   writeList(writer, (call.user ?? '').split(''), (unit) => writer.varint(unit.charCodeAt(0)))
   writeList(writer, call.batches, ({ isTransaction, requests }) => {
     writer.u8(Number(isTransaction))

@@ -1,4 +1,5 @@
 import type { Time } from '../../base/io/index.ts'
+import { bytesFromLatin1, latin1FromBytes } from '../../base/util/index.ts'
 import { CommandStatistics, RecentEntries, type Settings, Spikes, slowLogArguments } from '../admin/index.ts'
 
 interface SlowCommand {
@@ -23,6 +24,8 @@ export interface Denial {
   readonly clientInfo: string
 }
 
+/** The slow log copies so much of a name. A slice would keep all of it in memory. */
+const clientNameSizeMax = 1_024
 const denialGroupMs = 60_000
 const comparedDenialCount = 10
 
@@ -61,7 +64,8 @@ export class Activity {
 
   addSlow(command: Omit<SlowCommand, 'id' | 'endedMs'>): void {
     const args = slowLogArguments(command.args)
-    const entry = { ...command, args, id: this.slowLog.addedCount, endedMs: this.#time.wallMs() }
+    const clientName = latin1FromBytes(bytesFromLatin1(command.clientName.slice(0, clientNameSizeMax)))
+    const entry = { ...command, args, clientName, id: this.slowLog.addedCount, endedMs: this.#time.wallMs() }
     this.slowLog.add(entry, this.#settings.current.slowLogSizeMax)
   }
 

@@ -26,6 +26,8 @@ export interface MeasuredData extends EvictableData {
   readonly counts: KeyCounts
   /** It is called after each removal, and must not run requests. */
   removed: (database: number, key: string, why: Removal) => void
+  /** Keys can share a string on this node, so the data may take far more memory on another one, or after a restart. */
+  readonly sharesStrings?: true
   /** With `database`, only keys of that one. */
   sample(among: Among, count: number, database?: number): Steps<readonly Candidate[]>
   /** Those that have keys. */
@@ -36,6 +38,9 @@ export interface MeasuredData extends EvictableData {
 
 /** The tables of empty databases. As in Redis, they count, so a tiny `maxmemory` refuses every write. */
 export const emptyDataBytes: number = 128 * 1024
+
+/** The share of the memory budget from which writes are refused when it is measured. */
+const dataShareMax = 0.75
 
 /** Keeps the databases of one replication mode within `maxmemory`, and within the memory of the nodes. */
 export class MemoryLimit {
@@ -64,10 +69,10 @@ export class MemoryLimit {
     return among !== undefined && this.data.has(among)
   }
 
-  /** Whether the data exceeds `maxmemory`. */
+  /** Whether the data exceeds `maxmemory`, or what a node could load. */
   isExceeded(): boolean {
-    const { maxmemory } = this.#settings.current
-    return maxmemory > 0 && emptyDataBytes + this.data.usedBytes() > maxmemory
+    const bytesMax = this.#bytesMax()
+    return Number.isFinite(bytesMax) && this.data.usedBytes() > bytesMax
   }
 
   /** Tells it what the budget says. That reads the clock, so the calls of one task share a result. */
@@ -92,9 +97,12 @@ export class MemoryLimit {
   }
 
   #limitBytes(): number {
-    const { maxmemory } = this.#settings.current
-    return maxmemory === 0
-      ? this.#ofShortage.bytes
-      : Math.min(maxmemory - emptyDataBytes, this.#ofShortage.bytes)
+    return Math.min(this.#bytesMax(), this.#ofShortage.bytes)
+  }
+
+  #bytesMax(): number {
+    const never = Number.POSITIVE_INFINITY
+    const loadable = this.data.sharesStrings ? dataShareMax * this.#budget.memoryBytesMax : never
+    return Math.min(this.#settings.current.maxmemory || never, loadable) - emptyDataBytes
   }
 }

@@ -2,6 +2,7 @@ import type { Time } from '../../base/io/index.ts'
 import { finish, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { BlockingOperation } from './blocking-pops.ts'
+import { holdsTooMuch } from './errors.ts'
 import type { Login } from './login.ts'
 import { Request } from './request.ts'
 import { type Database, isError, type Replies } from './store.ts'
@@ -12,6 +13,7 @@ interface BlockingCall {
   readonly database: Database
   readonly isInTransaction: boolean
   readonly client: {
+    readonly server: { writtenBytes(): number; isTooMuch(bytes: number): boolean }
     readonly gone: AbortSignal
     readonly login: Login
     readonly databaseNumber: number
@@ -36,6 +38,8 @@ export class Blocking {
   readonly #clients = new Map<number, WaitingClients>()
   /** The databases in which a key with blocked clients has changed. */
   readonly #changed = new Set<number>()
+  /** What the clients have written that `serve` is serving now. */
+  #writtenBytes = 0
 
   constructor(time: Time, databaseOf: (number: number) => Database, waits: Waits) {
     this.#waits = waits
@@ -81,6 +85,7 @@ export class Blocking {
 
   /** Serves the clients whose keys have changed. */
   *serve(): Steps<void> {
+    this.#writtenBytes = 0
     for (const number of this.#changed) {
       yield* this.#clients.get(number)?.serve((key) => typeOf(this.#databaseOf(number), key)) ?? []
       this.#changed.delete(number)
@@ -95,7 +100,7 @@ export class Blocking {
 
   #block(
     operation: BlockingOperation,
-    { gone, login, databaseNumber, link }: BlockingCall['client'],
+    { server, gone, login, databaseNumber, link }: BlockingCall['client'],
   ): Promise<readonly Reply[]> {
     const clients = this.#clients.get(databaseNumber) ?? new WaitingClients()
     this.#clients.set(databaseNumber, clients)
@@ -115,6 +120,12 @@ export class Blocking {
     }
     const unblock = (reply: Reply | undefined): void => end(reply ?? operation.timeoutReply)
     const database = this.#databaseOf(databaseNumber)
+    // A chain of blocked moves writes one element again and again.
+    const isFull = ({ command }: Request): boolean =>
+      command.name === 'LMOVE' && server.isTooMuch(this.#writtenBytes)
+    const wrote = (bytes: number): void => {
+      this.#writtenBytes += bytes
+    }
     const client: WaitingClient = {
       ...operation,
       *serve(key) {
@@ -123,10 +134,13 @@ export class Blocking {
           return true
         }
         // The permission may have been revoked while the client was blocked.
-        const refusal = login.refusalOf(new Request(operation.take(key)))
+        const request = new Request(operation.take(key))
+        const refusal = login.refusalOf(request) ?? (isFull(request) ? holdsTooMuch : undefined)
+        const before = server.writtenBytes()
         isTaking = true
         const reply = refusal ?? (yield* take(database, operation, key))
         isTaking = false
+        wrote(server.writtenBytes() - before)
         const isEmpty = operation.probe !== undefined && isNullArray(reply)
         if (!isEmpty) link.served?.(reply)
         if (!isEmpty || hasLeft) end(reply)

@@ -45,6 +45,10 @@ export interface ServerState {
   readonly peers: Peers
   /** Undefined unless commands run on the consistent databases here. */
   readonly announce: ConsistentBackend['announce'] | undefined
+  /** What waits for the log of the consistent databases. It only rises during a task. */
+  writtenBytes(): number
+  /** Whether this is more than one transaction may write. */
+  isTooMuch(bytes: number): boolean
   /** Undefined: there is only the always-writable database 0. */
   readonly consistent: ConsistentDatabases | undefined
   readonly admin: Administration

@@ -1,6 +1,9 @@
 import type { Reply } from '../codec/index.ts'
 
 export const syntaxError: { readonly error: string } = { error: 'ERR syntax error' }
+export const holdsTooMuch: Reply = {
+  error: 'ERR The transaction has written all that it may, so this write is refused.',
+}
 
 export function notAllowed(command: string): { readonly error: string } {
   return { error: `NOPERM this user has no permissions to run the '${command}' command` }

@@ -4,6 +4,7 @@ import { replyTooLarge, type Watch } from '../commands/index.ts'
 import { runBlockingCommand, waitForReplicas } from './blocking-commands.ts'
 import { publish, pubsubSubcommands } from './channel-commands.ts'
 import type { Call, Client } from './client.ts'
+import { holdsTooMuch } from './errors.ts'
 import { beginning, ended, rejected, showToMonitors } from './observation.ts'
 import type { Request } from './request.ts'
 import { runScript } from './script-commands.ts'
@@ -165,10 +166,15 @@ function dispatch(call: Call, request: Request): Work {
 function* runTransaction(call: Call, requests: readonly Request[], watch: Watch | undefined): Steps<Replies> {
   if (watch?.isBroken === true) return [watchBroken]
   const all: Replies[] = []
+  const { server, login } = call.client
+  const writtenBefore = server.writtenBytes()
   let bytesLeft = replyBytesMax
   showToMonitors(call.client, ['multi'])
   for (const request of requests) {
-    const refusal = call.client.login.refusalOf(request)
+    // A short request such as RENAME can add a long string to the log.
+    const mayWrite = request.command.access !== 'read' && request.command.kind !== 'session'
+    const isFull = mayWrite && server.isTooMuch(server.writtenBytes() - writtenBefore)
+    const refusal = login.refusalOf(request) ?? (isFull ? holdsTooMuch : undefined)
     if (refusal !== undefined) rejected(call.client, request, refusal, 'multi')
     const replies = refusal === undefined ? yield* stepsOf(startRequest(call, request)) : [refusal]
     // Replies that are too large to be sent are not kept.

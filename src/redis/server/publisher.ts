@@ -1,6 +1,7 @@
 import { finish, type Steps } from '../../base/util/index.ts'
 import type { Removal } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
+import { changeBytes, tooMuchWritten } from '../commands/index.ts'
 import { EventClasses, type KeyEvent, runWithEvents } from '../notifications/index.ts'
 import type { Channels, Message } from './channels.ts'
 import { Request } from './request.ts'
@@ -31,6 +32,8 @@ interface PublisherOptions {
   readonly shared: SharedChannels | undefined
   /** The value of `notify-keyspace-events`. */
   eventSetting(): string
+  /** Whether this is more than one script may add to the log. */
+  isTooMuch(bytes: number): boolean
 }
 
 /** The notices in the log of the consistent databases. The numbers are stored, so they never change. */
@@ -64,6 +67,7 @@ export class Publisher {
   #classes = new EventClasses('')
   /** The messages of a script or a dry run. A subscriber must not hear of a change that is undone. */
   #withheld: Message[] | undefined
+  #withheldBytes = 0
 
   constructor(options: PublisherOptions) {
     this.#options = options
@@ -82,7 +86,7 @@ export class Publisher {
     return announce === undefined ? [channels] : [channels, ...(this.shared?.others() ?? [])]
   }
 
-  /** Returns the number of receivers in the `audience`. */
+  /** Returns the number of receivers in the `audience`. Errors: `TooLargeError`, only in a script. */
   *publish(message: Message): Steps<number> {
     const { channels, peers, announce } = this.#options
     if (this.#withheld === undefined && announce === undefined) {
@@ -91,10 +95,18 @@ export class Publisher {
     }
     let count = 0
     for (const one of this.audience()) count += yield* one.reach(message)
-    if (this.#withheld !== undefined) this.#withheld.push(message)
+    if (this.#withheld !== undefined) this.#keep(this.#withheld, message)
     else if (count > 0 || this.shared === undefined || (yield* this.shared.mayReach(message)))
       announce?.(noticeKinds[message.isSharded ? 'shardMessage' : 'message'], [message.channel, message.text])
     return count
+  }
+
+  /** Messages can share one string here, but the log has each of them in full. */
+  #keep(withheld: Message[], message: Message): void {
+    const { announce, isTooMuch } = this.#options
+    this.#withheldBytes += changeBytes + message.channel.length + message.text.length
+    if (announce !== undefined && isTooMuch(this.#withheldBytes)) throw tooMuchWritten()
+    withheld.push(message)
   }
 
   /** Returns the messages that `run` has published, instead of sending them. If it throws, they are dropped. */
@@ -106,6 +118,7 @@ export class Publisher {
       return { result: run(), messages }
     } finally {
       this.#withheld = outer
+      if (outer === undefined) this.#withheldBytes = 0
     }
   }
 

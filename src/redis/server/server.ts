@@ -20,6 +20,7 @@ import {
 import { ClientListener } from '../../net/listener/index.ts'
 import { Administration, type AdministrationOptions } from '../administration/index.ts'
 import { type Reply, writeReply } from '../codec/index.ts'
+import { isTooMuchWritten } from '../commands/index.ts'
 import { Scripts } from '../scripting/index.ts'
 import { respondToNode } from './admin-commands.ts'
 import { Blocking, type Waits } from './blocking.ts'
@@ -245,16 +246,28 @@ export class RedisServer {
 
   /** The identity of a client of another node, which has checked the login. A node itself may do everything. */
   loginOf(user: string | undefined, isInternal = false): Login {
-    return new Login(isInternal ? undefined : this.#options.access, user)
+    return Login.forwarded(isInternal ? undefined : this.#options.access, user)
   }
 
   /** The state for clients that execute on `backend`. The caller reports changed keys to its `blocking`. */
-  stateOn(backend: Omit<ConsistentBackend, 'announce'> & Partial<ConsistentBackend>): ServerState {
+  stateOn(
+    backend: Omit<ConsistentBackend, 'announce'> &
+      Partial<ConsistentBackend & Pick<ServerState, 'writtenBytes'>>,
+  ): ServerState {
     const { time, memory = () => noMemory } = this.#options
-    const { watch, peers, announce } = backend
+    const { watch, peers, announce, writtenBytes = () => 0 } = backend
     const { channels, tracking } = this
     const eventSetting = (): string => this.admin.settings.current.keyspaceEvents
-    const publisher = new Publisher({ channels, peers, announce, shared: this.#shared, eventSetting })
+    const isTooMuch = (bytes: number): boolean =>
+      isTooMuchWritten(bytes, (usual) => this.#budget.bufferBytesMax(usual))
+    const publisher = new Publisher({
+      channels,
+      peers,
+      announce,
+      shared: this.#shared,
+      eventSetting,
+      isTooMuch,
+    })
     if (announce !== undefined) this.#publishers.consistent = publisher
     const databases: Database[] = []
     const databaseOf = (number: number): Database => {
@@ -266,6 +279,8 @@ export class RedisServer {
       watch,
       peers,
       announce,
+      writtenBytes,
+      isTooMuch,
       consistent: this.#consistent,
       turns: this.#turns,
       budget: this.#budget,
