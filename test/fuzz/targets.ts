@@ -10,6 +10,7 @@ import { peerTargets } from './peer-targets.ts'
 import { raftTargets } from './raft-targets.ts'
 import { rdbTargets } from './rdb-targets.ts'
 import { redisPeerTargets } from './redis-peer-targets.ts'
+import { redisRaftTargets } from './redis-raft-targets.ts'
 import { redisTargets } from './redis-targets.ts'
 import type { FuzzTarget } from './target.ts'
 import { textTargets } from './text-targets.ts'
@@ -31,5 +32,6 @@ export async function allTargets(): Promise<readonly FuzzTarget[]> {
     ...luaTargets(),
     ...rdbTargets(),
     ...(await diskTargets()),
+    ...redisRaftTargets(),
   ]
 }

@@ -37,6 +37,27 @@ test('good clients are served during every attack', async (t) => {
   for (const [name, { connections }] of Object.entries(attacks)) assert.ok(connections > 0, name)
 })
 
+test('good clients are served while Redis clients attack the consistent databases', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await startServers(command, {
+    label: 'hostile',
+    size: 1,
+    host: '127.0.0.1',
+    redisMode: 'consistent',
+  })
+  t.after(async () => {
+    Generator.killAll()
+    await cluster.stop()
+  })
+  const [node] = cluster.nodes
+  assert.ok(node !== undefined)
+  const names = attackNames.filter((name) => name.startsWith('redis'))
+  const { problems, probe, attacks } = await measure(node, names, options)
+  assert.deepEqual(problems, [])
+  assert.ok((probe?.puts.count ?? 0) > 0)
+  for (const [name, { actions }] of Object.entries(attacks)) assert.ok(actions > 0, name)
+})
+
 test('if the second server does not start, the first is stopped and its data deleted', (t) => {
   if (isLeftOut(t)) return
   const [programs, data] = [temporaryDirectory(t), temporaryDirectory(t)]

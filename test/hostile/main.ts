@@ -27,6 +27,7 @@ const usage = `npm run hostile -- [options]
                     server and the good clients leave. 0: the same priority
   --loopback        keep the attackers on the host's network. Needs no root
   --nodes 1         1 or 3. With 3, the leader is attacked
+  --consistent      start the servers with --redis-mode consistent
   --server "..."    command to start instead of this tree's program
   --elsewhere       first run each attack against a second server, to measure what it costs other programs on the machine
 The attackers run in their own network namespace, with their own address and send buffers of 64 KiB, so that their sockets cost
@@ -53,6 +54,7 @@ const rounds = options.number('rounds', 1)
 const nodes = options.number('nodes', 1)
 const isElsewhere = options.flag('elsewhere')
 const isLoopback = options.flag('loopback')
+const redisMode = options.flag('consistent') ? 'consistent' : ''
 const server = options.text('server', `${process.execPath} src/cli/main.ts`)
 options.refuseUnknown()
 const missing = isLoopback ? [] : missingTools(['ip'])
@@ -111,7 +113,7 @@ console.log(failed.size === 0 ? 'all checks passed' : `failed attacks: ${[...fai
 process.exit(failed.size === 0 ? 0 : 1)
 
 async function start(label: string, size: number): Promise<ProcessCluster> {
-  return await startServers(server, { label, size, host: laboratory?.outside ?? '127.0.0.1' })
+  return await startServers(server, { label, size, redisMode, host: laboratory?.outside ?? '127.0.0.1' })
 }
 
 async function leaderOf(all: readonly ProcessNode[]): Promise<ProcessNode> {

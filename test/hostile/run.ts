@@ -78,12 +78,17 @@ const redisPlaceOf = (node: ProcessNode): RedisPlace =>
 /** Starts a cluster whose nodes also serve Redis clients. */
 export async function startServers(
   command: string,
-  { label, size, host }: { label: string; size: number; host: string },
+  { label, size, host, redisMode = '' }: { label: string; size: number; host: string; redisMode?: string },
 ): Promise<ProcessCluster> {
   const ports = await freePorts(size)
   const places = (await placesAt(host, size)).map((place, i) => ({
     ...place,
-    launcher: [...place.launcher, 'env', `QUORATE_LISTEN_REDIS_URLS=redis://${host}:${ports[i]}`],
+    launcher: [
+      ...place.launcher,
+      'env',
+      `QUORATE_LISTEN_REDIS_URLS=redis://${host}:${ports[i]}`,
+      `QUORATE_REDIS_MODE=${redisMode}`,
+    ],
   }))
   const cluster = await startCluster(command, { label, size, places })
   for (const [i, node] of cluster.nodes.entries()) redisPlaces.set(node, { host, redisPort: ports[i] ?? 0 })
