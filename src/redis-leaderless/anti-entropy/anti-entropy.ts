@@ -165,9 +165,9 @@ export class AntiEntropy {
     if (!all.includes(members.self)) this.#hintsThrough = own.mark()
   }
 
-  /** Forwards a Pub/Sub message to these peers, or to all. */
-  publish(message: Published, peers: Iterable<NodeId> = this.#links.keys()): void {
-    for (const peer of peers) this.#links.get(peer)?.publish(message)
+  /** Forwards a Pub/Sub message to all peers. */
+  publish(message: Published): void {
+    for (const link of this.#links.values()) link.publish(message)
   }
 
   /**

@@ -232,7 +232,7 @@ function backendOf(
       isAlone: () => antiEntropy.isAlone,
       isSharded: () => antiEntropy.isSharded,
       isLoading,
-      broadcast: (message, nodes) => antiEntropy.publish(message, nodes),
+      broadcast: (message) => antiEntropy.publish(message),
       waitForReplicas: async (count, timeoutMs) =>
         (await antiEntropy.waitForReplicas(count + 1, timeoutMs)) - 1,
     },

@@ -9,14 +9,7 @@ import {
   type Timer,
   unlimitedBudget,
 } from '../../base/io/index.ts'
-import {
-  bytesFromLatin1,
-  type NodeId,
-  present,
-  SeededRandom,
-  type Steps,
-  stepsOf,
-} from '../../base/util/index.ts'
+import { bytesFromLatin1, present, SeededRandom, type Steps, stepsOf } from '../../base/util/index.ts'
 import { ClientListener } from '../../net/listener/index.ts'
 import { Administration, type AdministrationOptions } from '../administration/index.ts'
 import { type Reply, writeReply } from '../codec/index.ts'
@@ -24,7 +17,7 @@ import { isTooMuchWritten } from '../commands/index.ts'
 import { Scripts } from '../scripting/index.ts'
 import { respondToNode } from './admin-commands.ts'
 import { Blocking, type Waits } from './blocking.ts'
-import { Channels, type Message } from './channels.ts'
+import { Channels } from './channels.ts'
 import { Client, type ConsistentDatabases, type ServerState } from './client.ts'
 import { ClientConnection } from './connection.ts'
 import { createCounts, KeyCount, type RedisCounts } from './counts.ts'
@@ -331,11 +324,6 @@ export class RedisServer {
   deliver(channel: string, text: string, isSharded = false): void {
     if (this.channels.hasSubscribers)
       void this.#turns.run(() => this.channels.publish({ channel, text, isSharded }))
-  }
-
-  /** Sends a committed message to nodes that have no replica of the consistent databases. */
-  passOn(message: Message, nodes: readonly NodeId[]): void {
-    this.#data?.server.peers.broadcast(message, nodes)
   }
 
   /** This node has missed messages. A lost connection is how clients of Redis learn that. */

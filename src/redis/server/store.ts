@@ -1,4 +1,4 @@
-import type { NodeId, Steps } from '../../base/util/index.ts'
+import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Watch } from '../commands/index.ts'
 import type { Message } from './channels.ts'
@@ -64,8 +64,8 @@ export interface Peers {
   isSharded(): boolean
   /** This node is new and still copies the data. */
   isLoading(): boolean
-  /** Sends a message to the subscribers on these nodes, or on all others. */
-  broadcast(message: Message, nodes?: readonly NodeId[]): void
+  /** Sends a message to the subscribers on other nodes. */
+  broadcast(message: Message): void
   /** The number of other nodes that have all writes so far, when it reaches `count` or after `timeoutMs`. */
   waitForReplicas(count: number, timeoutMs: number, gone: AbortSignal): number | Promise<number>
 }
