@@ -17,6 +17,7 @@ const cases: readonly (readonly [sent: string, written: string])[] = [
   ['RESTORE a 0 payload', 'RESTORE a 0 payload REPLACE ABSTTL'],
   ['RESTORE a 50 payload ABSTTL', 'RESTORE a @50 payload REPLACE ABSTTL'],
   ['HSETEX h FNX PXAT 9 FIELDS 2 f 1 g 2', 'HSET h f 1 g 2; HPEXPIREAT h @9 FIELDS 2 f g'],
+  ['HGETDEL h FIELDS 2 f g', 'HDEL h f g'],
   ['XADD s KEEPREF MAXLEN = 5 LIMIT 10 1-1 limit 2', 'XADD s MAXLEN 5 1-1 limit 2'],
   ['XTRIM s MINID = 5-0 LIMIT 10', 'XTRIM s MINID 5-0'],
 ]

@@ -67,6 +67,8 @@ export function translate(command: Command, ttls: HeldTtls, nowMs: number): read
       const expiry = expiryIn([...command.slice(2, start), ...command.slice(end)], 'field')
       return setFields(key, command.slice(start + 2, end), expiry)
     }
+    case 'HGETDEL':
+      return [['HDEL', key, ...command.slice(4)]]
     case 'XADD':
     case 'XTRIM':
       return [withoutReplicaOptions(command)]
