@@ -87,6 +87,8 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
   #failure: string | undefined
   #change: PromiseWithResolvers<undefined> | undefined
   #ticker: Timer | undefined
+  /** This replica was up to date at some time since the start. Before, it could show a cache as empty. */
+  #hasCaughtUp = false
   #lagMs = 0
   #fullDiskTicks = 0
   #isStopped = false
@@ -207,7 +209,7 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
   }
 
   followerReads(): FollowerReads | undefined {
-    return this.#running?.reads
+    return this.#hasCaughtUp || this.isStalled ? this.#running?.reads : undefined
   }
 
   async whenChanged(since: number): Promise<Reply | undefined> {
@@ -282,6 +284,7 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
       this.#failure = undefined
       this.#startTicker()
       this.#changed()
+      void this.#catchUp()
     } catch (error) {
       if (isQuorateError(error, 'stopped')) return
       this.#failure = String(error)
@@ -292,6 +295,11 @@ export class ConsistentRedis implements ConsistentDatabases, Routes {
         void this.start()
       })
     }
+  }
+
+  async #catchUp(): Promise<void> {
+    while (!this.#isStopped && !(await this.forwarder.catchUp())) await sleep(this.time, tickMs)
+    this.#hasCaughtUp = true
   }
 
   /** From now on this node forwards, like one without a replica. */

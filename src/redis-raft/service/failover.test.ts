@@ -212,6 +212,17 @@ test('after READONLY a follower reads its replica without the leader, and still 
   )
 })
 
+test('a follower that has not caught up since its start serves no READONLY reads', async () => {
+  const story = await Story.begin()
+  const [leader, follower] = story.roles
+  await story.pass(1_000)
+  story.cluster.crash(follower)
+  assert.equal(await story.run(leader, 'set a 1'), '+OK')
+  story.isolate(follower)
+  await story.cluster.startAll()
+  assert.match(await story.run(follower, 'READONLY', 'get a'), /^\+OK -CLUSTERDOWN/)
+})
+
 test('a new leader whose clock is ahead does not end a lock early', async () => {
   const story = await Story.begin()
   const [leader, follower, other] = story.roles
