@@ -28,14 +28,14 @@ async function runInThread(task: { password: string; hash?: string; cost?: numbe
   const { Worker } = process.getBuiltinModule('node:worker_threads')
   try {
     const library = createRequire(import.meta.filename).resolve('bcryptjs')
-    return await answerOf(new Worker(worker, { eval: true, execArgv: [], workerData: { library, ...task } }))
+    return await resultOf(new Worker(worker, { eval: true, execArgv: [], workerData: { library, ...task } }))
   } catch (cause) {
     const text = `a hash of etcd cannot be computed: ${cause instanceof Error ? cause.message : cause}`
     throw new QuorateError('overloaded', text, { cause })
   }
 }
 
-function answerOf(thread: Worker): Promise<unknown> {
+function resultOf(thread: Worker): Promise<unknown> {
   return new Promise((resolve, reject) => {
     thread.once('message', resolve)
     thread.once('error', reject)

@@ -17,7 +17,7 @@ export interface BrowserRules {
  * check, any page could write: a body of plain text needs no permission from the server. The check of `Host` stops a site whose
  * name resolves to this server (DNS rebinding).
  */
-export function answerForbidden(
+export function refuseForbidden(
   { origins, hosts }: BrowserRules,
   request: IncomingMessage,
   response: ServerResponse,

@@ -109,7 +109,7 @@ export class Gateway {
     call.send(message)
     call.halfClose()
     if (method.hasResponseStream) await this.#sendStream(method, call, response)
-    else await this.#sendAnswer(method, call, response)
+    else await this.#sendResponse(method, call, response)
   }
 
   /** The call ends with the response, also when the client disconnects. */
@@ -127,19 +127,19 @@ export class Gateway {
     return call
   }
 
-  async #sendAnswer(
+  async #sendResponse(
     { response: type }: KnownMethod,
     call: LocalCall,
     response: ServerResponse,
   ): Promise<void> {
-    const answer = await call.next()
-    if (answer === undefined) throw errorOf(call)
+    const message = await call.next()
+    if (message === undefined) throw errorOf(call)
     setHeaders(response, call.ending?.trailers ?? noMetadata)
-    this.#held.bytes += answer.length
+    this.#held.bytes += message.length
     try {
-      await sendPieces(response, jsonPieces(answer, type), { time: this.#options.time, isLast: true })
+      await sendPieces(response, jsonPieces(message, type), { time: this.#options.time, isLast: true })
     } finally {
-      this.#held.bytes -= answer.length
+      this.#held.bytes -= message.length
     }
   }
 
@@ -174,9 +174,9 @@ export class Gateway {
   ): Promise<void> {
     const { time } = this.#options
     const frame = { before: '{"result":', after: '}\n' }
-    for (let answer = await call.next(); answer !== undefined; answer = await call.next()) {
+    for (let message = await call.next(); message !== undefined; message = await call.next()) {
       if (!response.headersSent) setHeaders(response, noMetadata)
-      await sendPieces(response, jsonPieces(answer, type, frame), { time, isLast: false })
+      await sendPieces(response, jsonPieces(message, type, frame), { time, isLast: false })
     }
     if (call.ending?.status !== grpcStatus.ok) throw errorOf(call)
     if (!response.headersSent) setHeaders(response, noMetadata)

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { answerForbidden, type BrowserRules } from './browser-rules.ts'
+import { type BrowserRules, refuseForbidden } from './browser-rules.ts'
 import type { Gateway } from './gateway.ts'
 
 type HttpHandler = (request: IncomingMessage, response: ServerResponse) => void
@@ -11,7 +11,7 @@ export function createClientHandler(
   other: HttpHandler,
 ): HttpHandler {
   return (request, response) => {
-    if (answerForbidden(rules, request, response)) return
+    if (refuseForbidden(rules, request, response)) return
     // An endpoint that ends with a slash gives paths such as //v3/kv/put. etcd redirects them. `//` alone stays malformed.
     request.url = (request.url ?? '').replace(/^\/*[^/?][^?]*/, (path) => path.replaceAll(/\/{2,}/g, '/'))
     const [path = ''] = request.url.split('?', 1)

@@ -27,14 +27,14 @@ service grpc.health.v1.Health
 
 /** A request has one of these fields, and the response has the field for its response. */
 const questions = { fileName: 3, symbol: 4, extension: 5, extensionsOf: 6, services: 7 } as const
-const answers = { files: 4, extensionsOf: 5, services: 6, error: 7 } as const
+const responseFields = { files: 4, extensionsOf: 5, services: 6, error: 7 } as const
 
 /** The services that describe the etcd API and the health checks. */
 export function createReflectionServices(): GrpcServices {
   let catalog: Catalog | undefined
   const handle = (stream: GrpcStream): void => {
     catalog ??= new Catalog([...describeApi(), ...readSchema(healthSchema)])
-    answerQuestions(stream, catalog)
+    serveReflection(stream, catalog)
   }
   return new Map<string, GrpcMethod>(
     ['v1', 'v1alpha'].map((version) => [
@@ -44,10 +44,10 @@ export function createReflectionServices(): GrpcServices {
   )
 }
 
-function answerQuestions(stream: GrpcStream, catalog: Catalog): void {
+function serveReflection(stream: GrpcStream, catalog: Catalog): void {
   stream.setHandlers({
     onMessage(request) {
-      if (!stream.send(catalog.answer(request))) stream.pauseReading()
+      if (!stream.send(catalog.respond(request))) stream.pauseReading()
     },
     onHalfClose: () => stream.end(),
     onDrain: () => stream.resumeReading(),
@@ -69,16 +69,16 @@ class Catalog {
     this.#services = [...services].filter((service) => this.#filesBySymbol.has(service)).sort()
   }
 
-  answer(request: Uint8Array): Uint8Array {
+  respond(request: Uint8Array): Uint8Array {
     const { question, text } = readQuestion(request)
-    return encodeParts([[2, request], this.#answerTo(question, text)])
+    return encodeParts([[2, request], this.#responseTo(question, text)])
   }
 
-  #answerTo(question: number, text: string): Part {
+  #responseTo(question: number, text: string): Part {
     switch (question) {
       case questions.services: {
         const services = this.#services.map((name): Part => [1, encodeParts([[1, name]])])
-        return [answers.services, encodeParts(services)]
+        return [responseFields.services, encodeParts(services)]
       }
       case questions.fileName:
         return this.#fileWithImports(this.#files.get(text), text)
@@ -86,7 +86,7 @@ class Catalog {
         return this.#fileWithImports(this.#filesBySymbol.get(text), text)
       case questions.extensionsOf:
         if (!this.#filesBySymbol.has(text)) return notFound(text)
-        return [answers.extensionsOf, encodeParts([[1, text]])]
+        return [responseFields.extensionsOf, encodeParts([[1, text]])]
       default:
         return notFound('this')
     }
@@ -99,14 +99,14 @@ class Catalog {
     for (const { imports } of files) {
       for (const name of imports) files.add(this.#files.get(name) ?? file)
     }
-    return [answers.files, encodeParts([...files].map(({ bytes }): Part => [1, bytes]))]
+    return [responseFields.files, encodeParts([...files].map(({ bytes }): Part => [1, bytes]))]
   }
 }
 
 function notFound(wanted: string): Part {
   const text = `${wanted} is not part of the API`
   return [
-    answers.error,
+    responseFields.error,
     encodeParts([
       [1, grpcStatus.notFound],
       [2, text],

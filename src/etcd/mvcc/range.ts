@@ -77,7 +77,7 @@ export function* rangeOf(
 ): Generator<void, RangeResult, void> {
   const collector = collectorFor(view.keys, sink)
   const bounds = encodeBounds(operation.key, operation.rangeEnd)
-  if (bounds === undefined) return answerSingle(view, operation, collector)
+  if (bounds === undefined) return readSingle(view, operation, collector)
   if (operation.countOnly) return resultOf(collector, yield* countWithin(view, bounds), false)
   const limit = operation.limit > 0 ? operation.limit : Infinity
   const { sortOrder, sortTarget } = operation
@@ -118,7 +118,7 @@ function* cutThenSorted(
   return resultOf(collector, count, candidates.length > limit)
 }
 
-function answerSingle(view: View, operation: RangeOperation, collector: Collector): RangeResult {
+function readSingle(view: View, operation: RangeOperation, collector: Collector): RangeResult {
   const pair = collector.pairAt(operation.key, view.revision)
   if (pair === undefined) return resultOf(collector, 0, false)
   if (!operation.countOnly && passes(operation, pair)) {

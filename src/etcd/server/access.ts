@@ -79,7 +79,7 @@ export function checkWrite(
  * Throws unless the client may read all keys in the response to a request of a session. It can be the stored response to somebody
  * else, if the client uses a session that is not its own.
  */
-export function checkAnswer(node: EtcdNode, call: GrpcCall, result: Applied['result']): void {
+export function checkResult(node: EtcdNode, call: GrpcCall, result: Applied['result']): void {
   checkUser(node, call, (control, user) => {
     for (const { key } of pairsIn(result)) {
       control.checkInterval(user, 'read', { key, rangeEnd: emptyBytes })

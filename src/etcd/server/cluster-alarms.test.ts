@@ -39,7 +39,7 @@ class Cluster {
     const leader = (): NodeId => this.leader
     const askLeader = async (request: Uint8Array): Promise<Uint8Array> => {
       if (this.leader === 0n) throw new QuorateError('no-leader', '')
-      return this.at(this.leader).answer(request)
+      return this.at(this.leader).respond(request)
     }
     const group = {
       nodeId,
@@ -93,7 +93,7 @@ test('reports survive a change of the leader, but not a silent or removed member
 test('question and answer have the format of docs/internals/formats/peers.md', () => {
   const cluster = new Cluster()
   cluster.own.set(1n, ['noSpace', 'corrupt'])
-  const answer = cluster.at(1n).answer(bytesFromHex('0103020000000000000001'))
+  const answer = cluster.at(1n).respond(bytesFromHex('0103020000000000000001'))
   assert.equal(hexFromBytes(answer), '02010000000000000003020000000000000001')
-  assert.throws(() => cluster.at(1n).answer(bytesFromHex('0103')), { code: 'frame-malformed' })
+  assert.throws(() => cluster.at(1n).respond(bytesFromHex('0103')), { code: 'frame-malformed' })
 })

@@ -68,8 +68,8 @@ export class ClusterAlarms {
     const { group } = this.#options
     if (group.leader === noNode || group.leader === group.nodeId) return false
     try {
-      const answer = await group.askLeader(encodeRequest(group.nodeId, maskOf(this.#own())), { timeoutMs })
-      this.#storeAll(decodeResponse(answer))
+      const response = await group.askLeader(encodeRequest(group.nodeId, maskOf(this.#own())), { timeoutMs })
+      this.#storeAll(decodeResponse(response))
       return true
     } catch (error) {
       if (!isQuorateError(error)) throw error
@@ -78,7 +78,7 @@ export class ClusterAlarms {
   }
 
   /** Runs on the leader: stores the alarms of a member and returns those of all. */
-  answer(request: Uint8Array): Uint8Array {
+  respond(request: Uint8Array): Uint8Array {
     const { id, alarms } = decodeRequest(request)
     if (id !== this.#options.group.nodeId) this.#store(id, alarms)
     return encodeResponse(this.list())

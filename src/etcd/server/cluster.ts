@@ -16,14 +16,14 @@ import type { EtcdNode } from './node.ts'
 /** etcdserverpb.Cluster. As in etcd, the response headers have no revision. */
 export function clusterService(node: EtcdNode): [string, GrpcMethod][] {
   const { group } = node
-  const answer = (members: readonly Member[]): Uint8Array =>
+  const respond = (members: readonly Member[]): Uint8Array =>
     encodeMembersResponse({ header: headerAt(node, 0), members: membersOf(members) })
   return [
     [
       '/etcdserverpb.Cluster/MemberList',
       unary(node, readRules, async (bytes, call) => {
         if (decodeMemberListRequest(bytes).linearizable) await group.readBarrier(waitOptions(node, call))
-        return answer(group.members())
+        return respond(group.members())
       }),
     ],
     [
@@ -42,8 +42,8 @@ export function clusterService(node: EtcdNode): [string, GrpcMethod][] {
       unary(node, writeRules, async (bytes, call) => {
         const { id } = decodeMemberIdRequest(bytes)
         await node.drain?.(id)
-        if ((await node.dataMembers?.remove(id)) === true) return answer(group.members())
-        return answer(await group.removeMember(id, longWaitOptions(node, call)))
+        if ((await node.dataMembers?.remove(id)) === true) return respond(group.members())
+        return respond(await group.removeMember(id, longWaitOptions(node, call)))
       }),
     ],
     [
@@ -52,13 +52,13 @@ export function clusterService(node: EtcdNode): [string, GrpcMethod][] {
         const { id, peerUrls } = decodeMemberUpdateRequest(bytes)
         // For an unknown member, etcd reports "member not found" even if the URLs are invalid too.
         if (group.members().some((member) => member.id === id)) checkPeerUrls(peerUrls)
-        return answer(await group.updateMember(id, peerUrls, longWaitOptions(node, call)))
+        return respond(await group.updateMember(id, peerUrls, longWaitOptions(node, call)))
       }),
     ],
     [
       '/etcdserverpb.Cluster/MemberPromote',
       unary(node, writeRules, async (bytes, call) =>
-        answer(await group.promoteMember(decodeMemberIdRequest(bytes).id, longWaitOptions(node, call))),
+        respond(await group.promoteMember(decodeMemberIdRequest(bytes).id, longWaitOptions(node, call))),
       ),
     ],
   ]

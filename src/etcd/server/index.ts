@@ -100,7 +100,7 @@ function handleRpcs(node: EtcdNode): void {
   const handlers = new Map([
     [rpcKinds.renewLeases, leases],
     [rpcKinds.remainingLeases, leases],
-    [rpcKinds.alarms, node.maintenance.answerAlarms],
+    [rpcKinds.alarms, node.maintenance.serveAlarms],
   ])
   node.group.setRpcHandler((request) => dispatch(handlers, request))
 }

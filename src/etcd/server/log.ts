@@ -35,7 +35,7 @@ async function read(node: EtcdNode, bytes: Uint8Array, call: GrpcCall): Promise<
     // The client may have lost the role meanwhile.
     await requireRoot(node, call, true)
   }
-  return encodeLogResponse(await answerOf(node, log, request, call))
+  return encodeLogResponse(await responseTo(node, log, request, call))
 }
 
 /** Errors: `unimplemented`, `log-index-out-of-range`. */
@@ -55,7 +55,7 @@ async function waitForEntry({ group }: ShownLog, index: number, call: GrpcCall):
   })
 }
 
-async function answerOf(
+async function responseTo(
   node: EtcdNode,
   log: ShownLog,
   request: LogRequest,
@@ -87,7 +87,7 @@ async function readEntries(
   call: GrpcCall,
 ): Promise<readonly LogEntry[]> {
   const entries: LogEntry[] = []
-  let answerBytes = 0
+  let responseBytes = 0
   let readBytes = 0
   for (let next = first; next < end && readBytes < readBytesMax && !call.isCancelled; ) {
     let step: readonly LoggedEntry[]
@@ -104,8 +104,8 @@ async function readEntries(
     }
     for (const entry of step) {
       const described = describeEntry(entry, values, describe)
-      answerBytes += sizeOf(described)
-      if (answerBytes > responseBytesMax && entries.length > 0) return entries
+      responseBytes += sizeOf(described)
+      if (responseBytes > responseBytesMax && entries.length > 0) return entries
       entries.push(described)
       readBytes += entry.size
     }

@@ -26,7 +26,7 @@ import {
   type SessionStamp,
   type WriteCommand,
 } from '../mvcc/index.ts'
-import { checkAnswer, checkWrite } from './access.ts'
+import { checkResult, checkWrite } from './access.ts'
 import { toGrpcError } from './error-map.ts'
 import type { LeaderMonitor } from './leader-monitor.ts'
 import type { EtcdNode } from './node.ts'
@@ -96,8 +96,8 @@ export function unary(node: EtcdNode, rules: MethodRules, handle: UnaryHandler):
     handle(request, call) {
       try {
         checkRules(node, rules, call)
-        const answer = handle(request, call)
-        return answer instanceof Promise ? answer.catch(fail) : answer
+        const response = handle(request, call)
+        return response instanceof Promise ? response.catch(fail) : response
       } catch (error) {
         return fail(error)
       }
@@ -249,7 +249,7 @@ export function propose<Kind extends Outcome['kind']>(
       ({ result }) => {
         const isOld = result.result.kind === 'refused' && result.result.code === 'access-changed'
         if (isOld && number < attemptsMax) return attempt(number + 1)
-        if (session !== undefined) checkAnswer(node, call, result.result)
+        if (session !== undefined) checkResult(node, call, result.result)
         return outcomeOf(result, kind)
       },
       (error: unknown) => {
@@ -341,22 +341,22 @@ type Turns = Pick<Time, 'yieldTurn'>
  * The first slice runs synchronously, so a value that must match the read, like the revision of the header, has to be taken
  * before the call.
  */
-export function inSlices<Result extends object, Answer>(
+export function inSlices<Result extends object, Response>(
   turns: Turns,
   call: GrpcCall,
   work: Generator<void, Result | Refusal, void>,
-  then: (result: Result) => Answer,
-): Answer | Promise<Answer> {
+  then: (result: Result) => Response,
+): Response | Promise<Response> {
   const first = work.next()
   return first.done ? then(orThrow(first.value)) : remainingSlices(turns, call, work, then)
 }
 
-async function remainingSlices<Result extends object, Answer>(
+async function remainingSlices<Result extends object, Response>(
   turns: Turns,
   call: GrpcCall,
   work: Generator<void, Result | Refusal, void>,
-  then: (result: Result) => Answer,
-): Promise<Answer> {
+  then: (result: Result) => Response,
+): Promise<Response> {
   for (;;) {
     await turns.yieldTurn()
     if (call.isCancelled) work.throw(new QuorateError('cancelled', 'the client cancelled the call'))

@@ -148,8 +148,8 @@ export interface MaintenanceHooks {
   alarms(): readonly Alarm[]
   /** Resolves after this member had the time to clear the alarms whose cause is gone. Default: at once. */
   settleAlarms?(): Promise<void>
-  /** On the leader: see `ClusterAlarms.answer`. Default: the RPC is rejected. */
-  answerAlarms?(question: Uint8Array): Uint8Array
+  /** On the leader: see `ClusterAlarms.respond`. Default: the RPC is rejected. */
+  serveAlarms?(request: Uint8Array): Uint8Array
   /** Returns free space to the file system in the background. */
   defragment(): void
   /** Resolves when this member's store has deleted everything below the current compact revision. */

@@ -57,7 +57,7 @@ class WatchConnection implements GrpcStreamHandlers {
   #watchers = 0
   /** Creations that went to the state machine, and those of them that are acknowledged. */
   #creations = 0
-  #answeredCreations = 0
+  #settledCreations = 0
   /** Creations that this service refuses, each with the number of earlier ones. The responses keep the order of the requests. */
   readonly #rejections: { readonly after: number; readonly reason: string }[] = []
 
@@ -166,7 +166,7 @@ class WatchConnection implements GrpcStreamHandlers {
 
   #nextResponse(): WatchResponse | undefined {
     const [rejection] = this.#rejections
-    if (rejection?.after === this.#answeredCreations) {
+    if (rejection?.after === this.#settledCreations) {
       this.#rejections.shift()
       const { revision } = this.#node.core
       return responseOf(this.#node, {
@@ -178,7 +178,7 @@ class WatchConnection implements GrpcStreamHandlers {
     }
     const output = this.#nextOutput()
     if (output === undefined) return undefined
-    if (output.kind === 'created' || output.kind === 'createRefused') this.#answeredCreations++
+    if (output.kind === 'created' || output.kind === 'createRefused') this.#settledCreations++
     if (output.kind === 'createRefused' || output.kind === 'canceled' || output.kind === 'compacted') {
       this.#watchers--
     }
@@ -226,12 +226,12 @@ function responseOf(node: EtcdNode, output: WatchOutput): WatchResponse {
     case 'created':
       return { ...blank(node, watchId, output.revision), created: true }
     case 'createRefused': {
-      const answer = blank(node, watchId, output.revision)
-      return { ...answer, created: true, canceled: true, cancelReason: output.reason }
+      const empty = blank(node, watchId, output.revision)
+      return { ...empty, created: true, canceled: true, cancelReason: output.reason }
     }
     case 'events': {
-      const answer = blank(node, watchId, output.revision)
-      return { ...answer, fragment: output.fragment, events: output.events.map(eventOf) }
+      const empty = blank(node, watchId, output.revision)
+      return { ...empty, fragment: output.fragment, events: output.events.map(eventOf) }
     }
     case 'progress':
       return blank(node, watchId, output.revision)

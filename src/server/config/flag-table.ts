@@ -285,7 +285,7 @@ export const flagSpecs: readonly FlagSpec[] = [
     'one',
     'Member',
     'COUNT',
-    'Members that have a write of a Redis client on disk before its answer: one, quorum, all or a number.',
+    'Members that have a write of a Redis client on disk before its reply: one, quorum, all or a number.',
   ),
   flag(
     'redis-read-copies',

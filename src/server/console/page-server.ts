@@ -119,11 +119,11 @@ export function createPageHandler(
       }
     }
     const allowed = isReadOnly ? 'never' : hasUsers ? 'allowed' : 'no-users'
-    answer(options, allowed, url, request, response).catch((error: unknown) => sendError(response, error))
+    serve(options, allowed, url, request, response).catch((error: unknown) => sendError(response, error))
   }
 }
 
-async function answer(
+async function serve(
   { calls, gateway, locks, report, topics }: PageOptions,
   allowed: NonNullable<ClusterReport['changes']>,
   { pathname, searchParams }: URL,

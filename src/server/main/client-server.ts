@@ -51,7 +51,7 @@ export function createClientServer(
     cluster: { rpc },
   } = wired
   const reports = new MemberReports({ group: node.group, rpc, monitor, time, dataDirectory })
-  rpc.handle(rpcKinds.report, () => reports.answer())
+  rpc.handle(rpcKinds.report, () => reports.respond())
   const all = new Map([
     ...etcdServicesOf(wired, downloadsOf(wired)),
     ...createHealthServices(wired.health.grpc),

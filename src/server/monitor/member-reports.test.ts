@@ -33,7 +33,7 @@ test('members report about themselves, and one that is silent or old is named as
         asked.push(`${id} ${Buffer.from(request).toString('hex')}`)
         if (id === 3n) throw new QuorateError('timeout', 'late')
         if (id === 4n) throw new QuorateError('frame-malformed', 'an unknown question')
-        return reports.answer()
+        return reports.respond()
       },
     },
     monitor: { status: () => status, keyCount: () => undefined },

@@ -37,7 +37,7 @@ export class MemberReports {
   }
 
   /** Handles the RPC of another member. */
-  async answer(): Promise<Uint8Array> {
+  async respond(): Promise<Uint8Array> {
     return new TextEncoder().encode(JSON.stringify(await this.#own()))
   }
 
@@ -77,8 +77,8 @@ export class MemberReports {
   }
 
   async #ask(id: NodeId): Promise<MemberReport> {
-    const answer = await this.#options.rpc.call(id, reportRequest, { timeoutMs: responseMsMax })
-    return JSON.parse(new TextDecoder().decode(answer))
+    const response = await this.#options.rpc.call(id, reportRequest, { timeoutMs: responseMsMax })
+    return JSON.parse(new TextDecoder().decode(response))
   }
 
   async #own(): Promise<MemberReport> {

@@ -67,7 +67,7 @@ function clientFamilies(clients: ServedClients, databases: DatabasesStatus | und
       counts.connectionsOverfull,
     ),
     counter('commands_processed_total', 'Commands of Redis clients.', counts.commands),
-    counter('total_error_replies', 'Errors in answers to Redis clients.', counts.errors),
+    counter('total_error_replies', 'Error replies to Redis clients.', counts.errors),
     counter('net_input_bytes_total', 'Bytes from Redis clients.', counts.bytesReceived),
     counter('net_output_bytes_total', 'Bytes to Redis clients.', counts.bytesSent),
     {

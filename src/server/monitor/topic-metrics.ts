@@ -125,7 +125,7 @@ function requestFamilies({ kafka }: MeasuredTopics): readonly Family[] {
       connections,
     ),
     counter('kafka_network_requestmetrics_requests_total', 'Requests of Kafka clients.', requests),
-    counter('kafka_network_requestmetrics_errors_total', 'Errors in answers to Kafka clients.', errors),
+    counter('kafka_network_requestmetrics_errors_total', 'Errors in responses to Kafka clients.', errors),
   ]
 }
 
@@ -157,12 +157,12 @@ function shareFamilies({ lags, shareWork }: MeasuredTopics): readonly Family[] {
     ),
     counter(
       'kafka_server_sharegroupmetrics_recordacknowledgements_total',
-      'Answers of consumers of a share group for their records.',
+      'Acknowledgements of consumers of a share group for their records.',
       acknowledged,
     ),
     counter(
       'kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total',
-      'Records whose consumer did not answer in time.',
+      'Records whose consumer did not acknowledge in time.',
       samples(({ counts }) => counts.expired),
     ),
     counter(

@@ -65,7 +65,7 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
       },
       alarms: () => health.alarms.list(),
       settleAlarms: () => health.settleAlarms(),
-      answerAlarms: (request) => health.alarms.answer(request),
+      serveAlarms: (request) => health.alarms.respond(request),
       // Nothing to do: the store reuses its free pages. Returning them to the file system is not worth a pause.
       defragment: () => undefined,
       compacted: (timeoutMs) => {

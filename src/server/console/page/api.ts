@@ -51,8 +51,8 @@ export function mayChange(): boolean {
 
 export async function logIn(name: string, password: string): Promise<void> {
   forgetUser()
-  const answer = (await post('/page/v3/auth/authenticate', { name, password })) as { token: string }
-  token = answer.token
+  const reply = (await post('/page/v3/auth/authenticate', { name, password })) as { token: string }
+  token = reply.token
   user = name
   sessionStorage.setItem(tokenName, token)
   sessionStorage.setItem('quorate-user', name)
@@ -80,7 +80,7 @@ export async function readLocks(prefix: Uint8Array): Promise<LocksReport> {
   return (await get(`/page/locks?prefix=${toAddress(prefix)}`)) as LocksReport
 }
 
-interface RangeAnswer {
+interface RangeResponse {
   readonly kvs?: readonly {
     readonly key: string
     readonly value?: string
@@ -108,11 +108,11 @@ export const contendersMax = 20
  */
 export async function readContenders(name: Uint8Array): Promise<readonly Contender[]> {
   const prefix = new Uint8Array([...name, 0x2f])
-  const question = {
+  const query = {
     ...{ key: toBase64(prefix), range_end: toBase64(new Uint8Array([...name, 0x30])), serializable: true },
     ...{ sort_order: 'ASCEND', sort_target: 'CREATE', limit: contendersMax },
   }
-  const { kvs = [] } = (await post('/page/v3/kv/range', question)) as RangeAnswer
+  const { kvs = [] } = (await post('/page/v3/kv/range', query)) as RangeResponse
   return kvs.map(({ key, value = '', lease = '0' }) => ({
     key: fromBase64(key),
     value: fromBase64(value),
@@ -129,12 +129,12 @@ export async function readKey(
   revision: number,
   { isNewest = false }: { readonly isNewest?: boolean } = {},
 ): Promise<KeyVersion | undefined> {
-  const question = { key: toBase64(key), revision, serializable: !isNewest }
-  const answer = (await post('/page/v3/kv/range', question).catch((error: unknown) => {
+  const query = { key: toBase64(key), revision, serializable: !isNewest }
+  const reply = (await post('/page/v3/kv/range', query).catch((error: unknown) => {
     if (revision > 0 && error instanceof RequestError && error.message.includes('compacted')) return {}
     throw error
-  })) as RangeAnswer
-  const [pair] = answer.kvs ?? []
+  })) as RangeResponse
+  const [pair] = reply.kvs ?? []
   return (
     pair && {
       value: fromBase64(pair.value ?? ''),
@@ -147,11 +147,11 @@ export async function readKey(
 }
 
 export async function readLease(id: string): Promise<Lease> {
-  const answer = (await post('/page/v3/lease/timetolive', { ID: id })) as {
+  const reply = (await post('/page/v3/lease/timetolive', { ID: id })) as {
     TTL?: string
     grantedTTL?: string
   }
-  return { secondsLeft: Number(answer.TTL ?? 0), secondsGranted: Number(answer.grantedTTL ?? 0) }
+  return { secondsLeft: Number(reply.TTL ?? 0), secondsGranted: Number(reply.grantedTTL ?? 0) }
 }
 
 export async function readTopics(): Promise<TopicsReport> {

@@ -71,9 +71,11 @@ export class Confirmations {
     this.#set(typeof effect === 'string' ? { ...asked, effect } : asked)
     focusSoon('.question .quiet')
     if (typeof effect === 'string') return
-    const answer = await effect().catch(wordsOf)
+    const outcome = await effect().catch(wordsOf)
     if (this.#open !== asked) return
-    this.#set(typeof answer === 'string' ? { ...asked, effect: answer } : { ...asked, error: answer.message })
+    this.#set(
+      typeof outcome === 'string' ? { ...asked, effect: outcome } : { ...asked, error: outcome.message },
+    )
   }
 
   async #run({ id, run }: Action): Promise<void> {

@@ -126,7 +126,7 @@ export class LogBrowser {
 }
 
 /** 64-bit numbers are text, and fields with 0 or nothing are missing. */
-interface LogAnswer {
+interface LogResponse {
   readonly header: { readonly raft_term?: string }
   readonly entries?: readonly {
     readonly index: string
@@ -155,7 +155,7 @@ async function readLog(question: {
   readonly limit: number
   readonly values?: boolean
 }): Promise<{ readonly entries: readonly LogEntry[]; readonly marks: LogMarks }> {
-  const response = (await post('/page/v3/quorate/log', question)) as LogAnswer
+  const response = (await post('/page/v3/quorate/log', question)) as LogResponse
   return {
     entries: (response.entries ?? []).map((entry) => ({
       index: Number(entry.index),

@@ -39,7 +39,7 @@ const silentMs = 3_000
 const app = document.getElementById('app') as HTMLElement
 let samples: readonly Sample[] = []
 let occurrences: readonly Occurrence[] = []
-let answeredMs = performance.now()
+let respondedMs = performance.now()
 let history: KeyHistory | undefined
 let choice: KeyChoice = { revision: 0, mode: 'value' }
 let isRenderPlanned = false
@@ -105,7 +105,7 @@ function pageView(): ComponentChild[] {
   const screen = currentScreen()
   const cluster = samples.at(-1)?.cluster
   const here = cluster?.members.find(({ id }) => id === cluster.memberId)
-  const silentFor = performance.now() - answeredMs
+  const silentFor = performance.now() - respondedMs
   document.title = here === undefined ? 'Quorate' : `${nameOfMember(here)} – Quorate`
   const link = (href: string, text: string, isCurrent: boolean): ComponentChild =>
     h('a', { href, 'aria-current': isCurrent ? 'page' : undefined }, text)
@@ -255,8 +255,8 @@ async function watchCluster(): Promise<void> {
     const cluster = await readCluster()
     const before = samples.at(-1)?.cluster
     if (before !== undefined) note(before, cluster)
-    answeredMs = performance.now()
-    samples = withSample(samples, { atMs: answeredMs, cluster })
+    respondedMs = performance.now()
+    samples = withSample(samples, { atMs: respondedMs, cluster })
   } catch (error) {
     if (!(error instanceof RequestError)) throw error
   }
@@ -300,7 +300,7 @@ addEventListener('beforeunload', (event) => {
 addEventListener('hashchange', openAddress)
 document.addEventListener('visibilitychange', () => {
   // The server was not polled meanwhile.
-  answeredMs = performance.now()
+  respondedMs = performance.now()
   void watchCluster()
 })
 openAddress()
