@@ -44,9 +44,25 @@ test('the page shows the table of exact writes', () => {
 test('options and the type of the data decide whether a write is exact', () => {
   const expected = {
     decided: ['SET a b EX 5 NX'],
-    merged: ['SET a get', 'ZADD a 1 nx', 'EXPIRE a 5'],
-    inexact: ['INCR a', 'GETDEL a', 'SET a b GET', 'ZADD a CH GT 1 b', 'EXPIRE a 5 NX', 'BZPOPMIN a 0'],
-    undefined: ['GET a', 'LPUSH a b', 'BLPOP a 0', 'XADD a * b c', 'EVAL_RO a 0', 'PUBLISH a b'],
+    merged: ['GEOADD a 1 1 b', 'SET a get', 'ZADD a 1 nx', 'EXPIRE a 5'],
+    inexact: [
+      'GEOADD a NX 1 1 b',
+      'INCR a',
+      'GETDEL a',
+      'SET a b GET',
+      'ZADD a CH GT 1 b',
+      'EXPIRE a 5 NX',
+      'BZPOPMIN a 0',
+    ],
+    undefined: [
+      'GEORADIUS a 1 1 1 m',
+      'GET a',
+      'LPUSH a b',
+      'BLPOP a 0',
+      'XADD a * b c',
+      'EVAL_RO a 0',
+      'PUBLISH a b',
+    ],
   }
   for (const [exactness, lines] of Object.entries(expected))
     for (const line of lines) assert.equal(`${exactnessOf(new Request(line.split(' ')))}`, exactness, line)

@@ -15,7 +15,7 @@ export const exactWrites: Readonly<Record<Exclude<Exactness, 'inexact'>, readonl
   tried: ['EVAL', 'EVALSHA', 'FCALL', 'INCRBYFLOAT', 'HINCRBYFLOAT'],
   merged:
     `SET SETEX PSETEX MSET GETEX DEL UNLINK EXPIRE PEXPIRE EXPIREAT PEXPIREAT PERSIST HSET HMSET HDEL SADD SREM ZADD ZREM
-    ZREMRANGEBYSCORE ZREMRANGEBYLEX FLUSHDB FLUSHALL VSET VDEL`.split(/\s+/),
+    ZREMRANGEBYSCORE ZREMRANGEBYLEX GEOADD FLUSHDB FLUSHALL VSET VDEL`.split(/\s+/),
 }
 
 const byName: ReadonlyMap<string, Exactness> = new Map(
@@ -31,6 +31,7 @@ export function exactnessOf(request: Request): Exactness | undefined {
     if (hasCondition(request)) return 'inexact'
   }
   if (listed !== undefined) return listed
+  if (name.startsWith('GEORADIUS') && request.keys?.length === 1) return undefined
   if (kind === 'blocking' && data === undefined) return name.startsWith('BZ') ? 'inexact' : undefined
   const isRefused =
     data?.isConsistentOnly ||
@@ -44,7 +45,8 @@ export function exactnessOf(request: Request): Exactness | undefined {
 /** An option makes the effect or the reply depend on the old value. */
 function hasCondition({ command: { name }, args }: Request): boolean {
   if (name === 'SET') return args.slice(3).some((option) => /^get$/i.test(option))
-  if (name === 'ZADD') return /^(nx|xx|gt|lt|incr)$/i.test(args[/^ch$/i.test(args[2] ?? '') ? 3 : 2] ?? '')
+  if (name === 'ZADD' || name === 'GEOADD')
+    return /^(nx|xx|gt|lt|incr)$/i.test(args[/^ch$/i.test(args[2] ?? '') ? 3 : 2] ?? '')
   return name.includes('EXPIRE')
 }
 
