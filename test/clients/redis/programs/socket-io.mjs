@@ -20,6 +20,8 @@ async function startServer(key) {
     })
     socket.on('say', (room, text) => io.to(room).emit('said', text))
   })
+  // The reply follows those to the adapter's subscriptions.
+  await subscriber.ping()
   http.listen(0, '127.0.0.1')
   await once(http, 'listening')
   const close = async () => {
