@@ -268,3 +268,18 @@ test('an always-writable cluster notifies once of a write, also of one that a ma
   await story.run(one, 'SET a 1 NX', 'SET a 2 NX', 'APPEND a 3', 'DEL a')
   assert.deepEqual(await story.heard(subscriber), ['set', 'append', 'del'])
 })
+
+test('a data member subscribes through a restarted leader that has no address for clients', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = new WiredCluster(1, ['--redis-mode=consistent', '--listen-redis-urls='])
+  await cluster.startAll()
+  const member = cluster.plan('d1', [`--join=${peerUrlOf('n1')}`])
+  await cluster.startAll()
+  await cluster.run(member, 'set a 1')
+  cluster.crash(cluster.node(0))
+  await cluster.startAll()
+  const subscriber = await cluster.scheduler.complete(cluster.connect(member))
+  await cluster.scheduler.complete(subscriber.call(['SUBSCRIBE', 'news'], 30_000))
+  assert.deepEqual(await cluster.run(member, 'publish news a'), [1])
+  await cluster.until(() => subscriber.messages.includes('a'), 'the message arrives')
+})
