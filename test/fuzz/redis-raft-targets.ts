@@ -64,6 +64,7 @@ function callTargets(): FuzzTarget[] {
     } as const),
     ...{ user: 'ann', isInternal: false, isStructured: true, isNoLoop: true, tracksScripts: false },
     hasDatabaseZero: true,
+    accessCount: 5,
   }
   const head = { node: 2n, run: 7, term: 3, number: 4 }
   const replies = [null, 'text', [1, { double: 1.5 }], { error: 'ERR no' }]

@@ -6,6 +6,8 @@ export interface Call extends PipelineCall {
   readonly clientId: number
   readonly remote: string
   readonly user: string | undefined
+  /** See `Login.accessCount`. */
+  readonly accessCount: number
   /** It comes from the node itself, and needs no permission. */
   readonly isInternal: boolean
   /** The caller reads the replies. Otherwise they may come back as bytes for the client. */

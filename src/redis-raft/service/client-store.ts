@@ -90,6 +90,7 @@ export class ClientStore implements ConsistentStore {
       clientId: link.id,
       remote: link.remote,
       user: login.user,
+      accessCount: login.accessCount,
       isInternal,
       isNoLoop,
       tracksScripts,

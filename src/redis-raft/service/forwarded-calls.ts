@@ -61,7 +61,9 @@ export class ForwardedCalls {
       if (call === undefined) return this.#fence(run, number)
       // Until this node knows of the conversion too, it would refuse a SELECT, and FLUSHALL would spare database 0.
       const isEarly = call.hasDatabaseZero && !this.#options.hasDatabaseZero()
-      return isEarly || number <= (this.#options.fences.get(run) ?? 0)
+      // It also checks the commands of transactions and scripts, so it must not have older permissions.
+      const isAhead = call.accessCount > this.#options.server.loginOf(undefined).accessCount
+      return isEarly || isAhead || number <= (this.#options.fences.get(run) ?? 0)
         ? writeStatus('retry')
         : this.#begin(origin, call, { run, sequence: number })
     }

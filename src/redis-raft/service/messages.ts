@@ -2,9 +2,9 @@
  * The RPCs between a node and the leader. A request is `u8 version | u8 kind | u8 type | u64 node | u53 run | u53 term | u53
  * number | call?`. The number is the sequence of an attempt, or the id of a client for `unwatch`.
  *
- * - call: `u8 flags | u8 database | varint watchCount | u53 client | sized remote | sized name | user | list of (u8 isTransaction
- *   | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal call, 4 for structured replies, 8
- *   for NOLOOP, 16 if the reads of scripts are tracked, 32 if database 0 is consistent.
+ * - call: `u8 flags | u8 database | varint watchCount | u53 accessCount | u53 client | sized remote | sized name | user | list
+ *   of (u8 isTransaction | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal call, 4 for
+ *   structured replies, 8 for NOLOOP, 16 if the reads of scripts are tracked, 32 if database 0 is consistent.
  * - user: a list of code units of UTF-16, each a varint; empty for none
  *
  * A response is `u8 status`, and for status 0 a list of packed replies. That to `locate` is `u64 leader | u53 term`.
@@ -99,6 +99,7 @@ function writeCall(writer: ByteWriter, call: Call): void {
   writer.u8(flags.reduce((all, isSet, bit) => all | (Number(isSet) << bit), 0))
   writer.u8(call.databaseNumber)
   writer.varint(call.watchCount)
+  writer.u53(call.accessCount)
   writer.u53(call.clientId)
   writer.sizedLatin1(call.remote)
   writer.sizedLatin1(call.name.slice(0, nameSizeMax))
@@ -121,6 +122,7 @@ function readCall(reader: ByteReader): Call {
     hasDatabaseZero: (flags & 32) !== 0,
     databaseNumber: reader.u8(),
     watchCount: reader.varint(),
+    accessCount: reader.u53(),
     clientId: reader.u53(),
     remote: readString(),
     name: readString(),

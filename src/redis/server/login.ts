@@ -24,7 +24,7 @@ import type { Request } from './request.ts'
 export interface RedisAccess {
   readonly control: Pick<
     AccessControl,
-    'isEnabled' | 'user' | 'isRoot' | 'checkInterval' | 'userNames' | 'role'
+    'isEnabled' | 'revision' | 'user' | 'isRoot' | 'checkInterval' | 'userNames' | 'role'
   >
   readonly authenticator: Pick<Authenticator, 'verifyPassword'>
 }
@@ -72,6 +72,12 @@ export class Login {
     }
     const { name, credentials } = this.#proved
     return isSamePassword(control?.user(name)?.credentials, credentials) ? name : undefined
+  }
+
+  /** Rises with each change of users or permissions, and is the same on all nodes that have it. Enabling keeps the revision. */
+  get accessCount(): number {
+    const control = this.access?.control
+    return control === undefined ? 0 : 2 * control.revision + Number(control.isEnabled)
   }
 
   /** The name as Redis shows it. */

@@ -223,3 +223,15 @@ test('one entry for many blocked readers of a follower is not in the log once fo
   // Each entry has 1 MiB.
   assert.ok(group.status().lastIndex - lastIndex < 20)
 })
+
+test('a leader runs no call of a node that knows a later change of permissions', async (t) => {
+  const story = await Story.begin(2)
+  await story.enableAccessControl()
+  const alice = await story.client(story.follower, 'alice')
+  const { control } = present(story.leader.wired, 'the node runs').access
+  const lag = t.mock.getter(control, 'isEnabled', () => false)
+  const read = alice.call(['EVAL', "return redis.call('exists', 'secret')", '0'], 60_000)
+  await story.scheduler.run(500)
+  lag.mock.restore()
+  assert.match(errorIn(await story.scheduler.complete(read)), /^NOPERM/)
+})

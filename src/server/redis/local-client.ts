@@ -20,6 +20,9 @@ export function withProgramUser({ control, authenticator }: RedisAccess): RedisA
       get isEnabled() {
         return control.isEnabled
       },
+      get revision() {
+        return control.revision
+      },
       user: (name) => (name === programUser ? program : control.user(name)),
       userNames: () => control.userNames(),
       role: (name) => control.role(name),
