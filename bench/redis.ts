@@ -27,7 +27,7 @@ const usage = `npm run bench:redis -- [options] [NAME=COMMAND ...]
   --commands set,get,incr,hset
   --keys 100000     each request names one at random
   --sessions 0      then puts so many texts of 300 bytes with an expiry into new servers, and reports their memory
-  --jobs-seconds 0  instead, BullMQ for so long in each window: three nodes of each COMMAND beside one Redis with appendfsync always
+  --jobs-seconds 0  instead, windows of BullMQ: three nodes of each COMMAND beside one Redis with appendfsync always
 redis-server and redis-benchmark 7.0 must be in PATH. Prints medians, and the processor time of the server for each request, which
 is steadier than requests per second. Then a table, with the ratios of the last server to each Redis.`
 

@@ -30,7 +30,7 @@ export function readsOf(round: string): Command[] {
   ]
 }
 
-/** A client that uses a consistent database as job queues, counters and locks do, at any server and in any state of the cluster. */
+/** A client that uses a consistent database as job queues, counters and locks do, at any server and at any time. */
 export class ConsistentClient {
   readonly #setup: ConsistentClientSetup
   readonly #actions: readonly ((session: ConsistentSession, round: string) => Promise<unknown>)[]

@@ -1,4 +1,4 @@
-/** One Redis that executes one call after the other, for the few commands of `consistent-client.ts`. It shares no code with the server. */
+/** One Redis that executes one call after the other, for the commands of `consistent-client.ts`. It uses no server code. */
 import type { SequentialModel } from './check-linearizable.ts'
 import type { AtomicCall, Command, Value } from './consistent-history.ts'
 
