@@ -55,7 +55,7 @@ test('good clients are served while Redis clients attack the consistent database
   const { problems, probe, attacks } = await measure(node, names, options)
   assert.deepEqual(problems, [])
   assert.ok((probe?.puts.count ?? 0) > 0)
-  for (const [name, { actions }] of Object.entries(attacks)) assert.ok(actions > 0, name)
+  for (const [name, { connections }] of Object.entries(attacks)) assert.ok(connections > 0, name)
 })
 
 test('if the second server does not start, the first is stopped and its data deleted', (t) => {

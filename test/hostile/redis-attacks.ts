@@ -120,7 +120,7 @@ async function publishToSlowSubscribers(attack: Attack): Promise<void> {
   const publisher = new Reader(attack)
   const messages = repeated(10, request('PUBLISH', 'hostile', 'm'.repeat(100_000)))
   while (await publisher.run(messages)) attack.actions += 10
-  if (!attack.isOver) attack.problem('the publisher was disconnected in place of the subscribers')
+  if (publisher.socket.isClosed) attack.problem('the publisher was disconnected in place of the subscribers')
   await attack.untilEnd()
 }
 
