@@ -1,5 +1,5 @@
-// A large request or response travels in pieces, each an RPC of its own, so that the messages of Raft pass between them. The caller
-// drives both directions, and every step may be repeated. Format: docs/internals/formats/peers.md.
+// A large request or response travels in pieces, each an RPC of its own, so that the messages of Raft pass between them. The
+// caller drives both directions, and every step may be repeated. Format: docs/internals/formats/peers.md.
 import { ByteReader, ByteWriter, equalBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
 
 export const pieceBytes: number = 1024 * 1024

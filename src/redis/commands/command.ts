@@ -34,7 +34,8 @@ export const typeNames: Readonly<Record<TypeName, string>> = {
 }
 
 const whileAlone =
-  'while the cluster has one member, because they cannot merge in the always-writable database 0. Use a database from 1 to 15, or --redis-mode consistent'
+  'while the cluster has one member, because they cannot merge in the always-writable database 0. ' +
+  'Use a database from 1 to 15, or --redis-mode consistent'
 
 /** Errors that several commands share. They have Redis's wording, because clients compare them. */
 export const errors: Readonly<Record<ErrorName, Refusal>> = {

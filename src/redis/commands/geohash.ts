@@ -1,6 +1,6 @@
-// Positions on the Earth as scores of a sorted set. A grid halves the longitudes and the latitudes 26 times, and a score interleaves
-// the bits of a cell's column and row. So each cell of a coarser grid is one range of scores. The constants are those of Redis,
-// because clients compare scores and distances.
+// Positions on the Earth as scores of a sorted set. A grid halves the longitudes and the latitudes 26 times, and a score
+// interleaves the bits of a cell's column and row. So each cell of a coarser grid is one range of scores. The constants are those
+// of Redis, because clients compare scores and distances.
 
 const finestLevel = 26
 const longitudeMax = 180

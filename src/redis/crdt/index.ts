@@ -52,5 +52,5 @@ export {
   write,
 } from './register.ts'
 export { addToScore, scoreOf } from './score.ts'
-export { addToString, integerIn, type StringRegister, stringOf } from './string.ts'
+export { addToString, integerIn, stringOf } from './string.ts'
 export { readUpdate, writeUpdate } from './update-codec.ts'

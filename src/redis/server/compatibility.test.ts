@@ -35,10 +35,9 @@ test('the subcommands of the page are known, and those that it calls missing are
   const client = await (await serveRedis(t))()
   const refusal =
     /^-ERR (unknown subcommand|MODULE is refused|Users and permissions are|This instance has cluster support disabled)/
-  const ask = (name: string): Promise<string> =>
-    client.run(
-      `${name.replace('|', ' ')} ${name === 'CLIENT|SETINFO' ? 'lib-name x' : /^(ACL.WHOAMI|MODULE.LIST)$/.test(name) ? '' : 'x'}`,
-    )
+  const argumentsOf = (name: string): string =>
+    name === 'CLIENT|SETINFO' ? 'lib-name x' : /^(ACL.WHOAMI|MODULE.LIST)$/.test(name) ? '' : 'x'
+  const ask = (name: string): Promise<string> => client.run(`${name.replace('|', ' ')} ${argumentsOf(name)}`)
   for (const name of listed.subcommands) assert.doesNotMatch(await ask(name), refusal, name)
   for (const name of listed.missingSubcommands) assert.match(await ask(name), refusal, name)
   assert.ok(listed.subcommands.length > 30 && listed.missingSubcommands.length > 30)

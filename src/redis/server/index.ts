@@ -48,13 +48,11 @@ export { type PipelineCall, StandIn } from './stand-in.ts'
 export {
   type Backend,
   type Batch,
-  type ConsistentBackend,
   type ConsistentStore,
   type Database,
   isError,
   isReady,
   ok,
-  type Peers,
   type Replies,
   replyBytesMax,
   type Store,

@@ -21,7 +21,8 @@ type Handler = (client: Client, args: readonly string[]) => Work
 const databaseCount = 16
 const bothModes: Reply = {
   error:
-    'ERR A transaction or script cannot use both the always-writable database 0 and a consistent one. Start Quorate with --redis-mode consistent',
+    'ERR A transaction or script cannot use both the always-writable database 0 and a consistent one. ' +
+    'Start Quorate with --redis-mode consistent',
 }
 const noSave: Reply = {
   error:
