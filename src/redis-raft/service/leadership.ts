@@ -100,22 +100,23 @@ export class Leadership implements Speculation {
    * replies of many calls can share one string.
    */
   async executeForwarded(call: Call, standIn: StandIn, id: CallId): Promise<Outcome<Uint8Array>> {
-    const writer = this.#writer
-    const outcome = await this.#execute<Uint8Array | readonly Reply[]>(
-      call,
-      standIn,
-      function* (replies, hasEffects) {
-        // The estimate is too high for short items.
-        const sizeMax = hasEffects && !writer.isBehind ? 4 * loggedRepliesBytesMax : earlyRepliesBytesMax
-        const bytes =
-          sizeOfReply(replies, sizeMax) > sizeMax ? undefined : yield* encodeReplies(replies, call)
-        const logged = bytes !== undefined && bytes.length <= loggedRepliesBytesMax ? bytes : emptyBytes
-        if (hasEffects) writer.add({ result: { ...id, replies: logged } })
-        return logged === bytes ? bytes : replies
-      },
+    const outcome = await this.#execute(call, standIn, (replies, hasEffects) =>
+      this.#encode(replies, call, hasEffects ? id : undefined),
     )
     if (typeof outcome === 'string' || outcome instanceof Uint8Array) return outcome
     return await this.server.turns.run(() => encodeReplies(outcome, call))
+  }
+
+  /** Encodes short replies at once, and logs the result of a call with effects. */
+  *#encode(replies: readonly Reply[], call: Call, id?: CallId): Steps<Uint8Array | readonly Reply[]> {
+    // The estimate is too high for short items.
+    const sizeMax =
+      id !== undefined && !this.#writer.isBehind ? 4 * loggedRepliesBytesMax : earlyRepliesBytesMax
+    const bytes = sizeOfReply(replies, sizeMax) > sizeMax ? undefined : yield* encodeReplies(replies, call)
+    const logged = bytes !== undefined && bytes.length <= loggedRepliesBytesMax ? bytes : emptyBytes
+    if (id !== undefined)
+      this.#writer.add({ result: { run: id.run, sequence: id.sequence, replies: logged } })
+    return logged === bytes ? bytes : replies
   }
 
   /** Changes the data for this node itself. Resolves with true when that is committed. */
@@ -204,6 +205,9 @@ export class Leadership implements Speculation {
   /** An exception must not stop the node: the call would be retried at each next leader, and stop them all. */
   *#repliesOf(call: Call, standIn: StandIn): Steps<Replies> {
     const startMs = this.#setTime()
+    // Most requests name their key first.
+    const keys = call.batches.length > 1 ? call.batches.map(({ requests }) => requests[0]?.args[1] ?? '') : []
+    if (keys.length > 0) this.#options.replica.dataset.prefetch(call.databaseNumber, keys)
     const goesOn = (): boolean => !this.#writer.isBehind && Math.abs(this.#setTime() - startMs) < callMsMax
     try {
       return yield* standIn.run(call, goesOn)

@@ -27,8 +27,8 @@ export class MeasuredDataset implements MeasuredData {
   }
 
   usedBytes(): number {
-    const copyBytes = this.#hasDatabaseZero() ? 0 : this.#dataset.counts(0).bytes
-    return this.#dataset.usedBytes - this.#dataset.counts(systemDatabase).bytes - copyBytes
+    const copyBytes = this.#hasDatabaseZero() ? 0 : this.#dataset.bytesOf(0)
+    return this.#dataset.usedBytes - this.#dataset.bytesOf(systemDatabase) - copyBytes
   }
 
   has(among: Among): boolean {

@@ -178,10 +178,16 @@ export class Dataset {
 
   /** An estimate of the memory of all keys. It is equal on replicas with equal data. */
   get usedBytes(): number {
-    let bytes = 0
-    for (let number = 0; number <= systemDatabase; number++)
-      bytes += this.#shared.state.database(number)?.bytes ?? 0
-    return bytes
+    return this.#shared.state.bytes
+  }
+
+  bytesOf(database: number): number {
+    return this.#shared.state.database(database)?.bytes ?? 0
+  }
+
+  /** Brings keys into the CPU cache. Only the speed depends on it. */
+  prefetch(database: number, keys: readonly string[]): void {
+    this.#shared.state.database(database)?.table.prefetch(keys)
   }
 
   counts(database: number): DatabaseCounts {

@@ -47,6 +47,13 @@ export class State {
     return this.mapping.charCodeAt(logical)
   }
 
+  /** The memory of all databases. */
+  get bytes(): number {
+    let bytes = 0
+    for (const database of this.#databases) if (database !== undefined) bytes += database.bytes
+    return bytes
+  }
+
   /** Undefined if it was never written, or flushed. */
   database(logical: number): Database | undefined {
     return this.#databases[this.mapping.charCodeAt(logical)]

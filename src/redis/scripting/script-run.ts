@@ -85,13 +85,16 @@ export class ScriptRun {
     )
     const reply = caller.call(args)
     if (!isSteps(reply)) return reply
-    let result: Reply = null
-    const steps = function* (): Steps<void> {
-      result = yield* reply
+    try {
+      for (let step = reply.next(); ; step = reply.next()) {
+        if (step.done === true) return step.value
+        spend(stepsPerYield)
+      }
+    } catch (error) {
+      // The script is aborted, and the command may have to clean up.
+      reply.return(null)
+      throw error
     }
-    // If the script is aborted, the loop closes the command's generator.
-    for (const _ of steps()) spend(stepsPerYield)
-    return result
   }
 
   /** A number in [0, 1). After `seed`, the numbers are those that Redis has for that seed. */
