@@ -38,7 +38,7 @@ export class WriteFence {
 
   /** Call it for each request that runs on the replica. */
   refusalOf({ command }: Request): Reply | undefined {
-    this.#hasSeenQueue ||= !command.isQuick && queueCommands.has(command.name)
+    this.#hasSeenQueue ||= queueCommands.has(command.name)
     return this.#isFrozen && command.access === 'write' ? frozenReply : undefined
   }
 

@@ -135,6 +135,7 @@ export class Client implements Subscriber {
   hasLeft = false
   /** Made on first use: most stand-ins never block. */
   #gone: AbortController | undefined
+  #taskWithRoom = -1
 
   constructor(server: ServerState, link: Link, login: Login) {
     this.server = server
@@ -180,7 +181,10 @@ export class Client implements Subscriber {
 
   /** The error for a request that can add data while disk space is short, or memory that no eviction can free. */
   shortageFor(args: readonly string[]): { readonly error: string } | undefined {
-    const shortage = this.server.budget.shortage('redis')
+    const { budget, turns } = this.server
+    // The budget reads the clock, so the writes of one task share its verdict if that is good.
+    const shortage = turns.taskCount === this.#taskWithRoom ? undefined : budget.shortage('redis')
+    if (shortage === undefined) this.#taskWithRoom = turns.taskCount
     const limit = this.memoryLimit
     const resource = shortage?.isRefused === true ? shortage.resource : undefined
     if ((resource === undefined && limit?.isExceeded() !== true) || !mayGrow(args)) return undefined

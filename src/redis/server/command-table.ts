@@ -40,7 +40,7 @@ export interface CommandInfo {
   /** `any`: the name does not tell, as for a script. */
   readonly access: 'read' | 'write' | 'any'
   readonly flags: ReadonlySet<Flag>
-  /** Frequent and cheap. */
+  /** Frequent, and cheap if it has few arguments. */
   readonly isQuick: boolean
   /** The implementation on a keyspace. XREAD has one too, which never blocks. */
   readonly data: Command | undefined
@@ -120,6 +120,12 @@ const dataFlags: readonly (readonly [Flag, readonly string[]])[] = [
   ['takesCondition', ['SET']],
 ]
 
+const quickCommands: ReadonlySet<string> = new Set(
+  'GET SET SETEX INCR INCRBY DECR DECRBY EXISTS HGET HSET HINCRBY SADD SISMEMBER ZADD ZSCORE LPUSH RPUSH'.split(
+    ' ',
+  ),
+)
+
 /** No command has a longer name. */
 const nameSizeMax = 32
 
@@ -148,6 +154,6 @@ function describe(name: string): CommandInfo {
   for (const [flag, names] of dataFlags) if (names.includes(name)) flags.push(flag)
   const access = data?.isWrite ? 'write' : data !== undefined || flags.includes('readOnly') ? 'read' : 'any'
   const [lowerName, subcommands] = [name.toLowerCase(), subcommandsOf(name)]
-  const isQuick = name === 'GET' || name === 'SET'
+  const isQuick = quickCommands.has(name)
   return { name, lowerName, subcommands, arity, kind, access, flags: new Set(flags), isQuick, data }
 }

@@ -84,6 +84,8 @@ export class ClientConnection {
   #parsed: Request | undefined
   /** Pushes that wait for the replies of the running requests. Undefined while none need to. */
   #heldPushes: string | undefined
+  /** In the current task. A short pipeline is thus never split, which would cost a write for each part. */
+  #quickCount = 0
   /** The memory of the session. It changes only when a request runs. */
   #sessionBytes = 0
   /** Set while `#stream` waits until the client has read. */
@@ -220,6 +222,7 @@ export class ClientConnection {
   #run(): void {
     this.#reader.limits = this.client.login.isMissing ? limitsBeforeLogin : limits
     this.client.status.activeMs = this.#turns.beganMs
+    this.#quickCount = 0
     let text = ''
     this.#heldPushes ??= ''
     for (let request = this.#gather(); request !== undefined; request = this.#gather()) {
@@ -304,7 +307,7 @@ export class ClientConnection {
   #mustWait(request: Request | 'pipeline', unsentSize: number): boolean {
     if (this.#storage.isDiskBehind || unsentSize + this.#unsentBytes > unsentBytesMax) return true
     if (request === 'pipeline') return this.#turns.isOver
-    if (request.command.isQuick && this.#counts.commands % quickPerClockRead !== 0) return false
+    if (request.isQuick && ++this.#quickCount % quickPerClockRead !== 0) return false
     // The end of the task reads the clock anyway. An HTTP request must be closed before its first line gets a reply.
     return this.#reader.heldBytes > 0 && this.#turns.isOver && !isHttp(this.#reader.peek() ?? [])
   }

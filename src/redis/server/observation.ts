@@ -25,8 +25,7 @@ export function beginning(client: Client, request: Request, context: Context): n
   const { monitors, settings, options } = client.server.admin
   if (!isRecorded(client, request)) return untimed
   if (monitors.isOn && isMonitored(request)) showToMonitors(client, request.args, context)
-  const isSampled =
-    (request.command.isQuick || context === 'lua') && settings.current.slowMs >= sampledSlowMsMin
+  const isSampled = (request.isQuick || context === 'lua') && settings.current.slowMs >= sampledSlowMsMin
   return isSampled && statisticsOf(client, request).calls % callsPerTiming !== 0
     ? untimed
     : options.time.monotonicMs()

@@ -8,6 +8,7 @@ import { type CommandInfo, lookUpCommand } from './command-table.ts'
 export const argumentBytes = 32
 /** No subcommand has so long a name. */
 const subcommandSizeMax = 32
+const quickArgumentCountMax = 8
 
 /** A parsed request. Its keys are extracted on first use, because a node without peers and users never asks for them. */
 export class Request {
@@ -27,6 +28,11 @@ export class Request {
     const request = new Request(args)
     request.isProbe = true
     return request
+  }
+
+  /** It is so cheap that several such requests share one reading of the clock. */
+  get isQuick(): boolean {
+    return this.command.isQuick && this.args.length <= quickArgumentCountMax
   }
 
   /** The error for an unknown command or a wrong number of arguments. */

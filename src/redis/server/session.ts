@@ -39,8 +39,6 @@ export class Session {
   /** The modes of the databases in which keys are watched. */
   readonly #watches = { consistent: false, alwaysWritable: false }
   #transaction: Transaction | undefined
-  /** The last task in which the budget had room for a quick write. */
-  #taskWithRoom = -1
 
   constructor(client: Client, store: Store) {
     this.client = client
@@ -159,7 +157,7 @@ export class Session {
     if (tooLarge !== undefined) return this.#refuse(request, tooLarge)
     // The leader of the consistent databases checks its own memory.
     const shortage =
-      command.access === 'write' && !client.isConsistent ? this.#shortageFor(request) : undefined
+      command.access === 'write' && !client.isConsistent ? client.shortageFor(request.args) : undefined
     if (shortage !== undefined) {
       // Each transaction first deletes expired keys, and nothing else may free memory now.
       client.server.databaseOf(0).atOnce(() => undefined)
@@ -200,16 +198,6 @@ export class Session {
     if (!this.#isGathering) return this.pipeline.runAlone(batch)
     this.pipeline.add(batch)
     return noReplies
-  }
-
-  /** The budget reads the clock, so the quick writes of a pipeline ask it once for each task. */
-  #shortageFor({ command, args }: Request): Reply | undefined {
-    const { taskCount } = this.client.server.turns
-    if (command.isQuick && taskCount === this.#taskWithRoom && !this.client.memoryLimit?.isExceeded())
-      return undefined
-    const shortage = this.client.shortageFor(args)
-    if (command.isQuick && shortage === undefined) this.#taskWithRoom = taskCount
-    return shortage
   }
 
   #refuse(request: Request, refusal: Reply): Replies {

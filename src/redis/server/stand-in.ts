@@ -134,5 +134,5 @@ export class StandIn {
 }
 
 function isQuick({ requests, isTransaction }: Batch): boolean {
-  return !isTransaction && requests[0]?.command.isQuick === true
+  return !isTransaction && requests[0]?.isQuick === true
 }
