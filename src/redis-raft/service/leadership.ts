@@ -114,8 +114,7 @@ export class Leadership implements Speculation {
       id !== undefined && !this.#writer.isBehind ? 4 * loggedRepliesBytesMax : earlyRepliesBytesMax
     const bytes = sizeOfReply(replies, sizeMax) > sizeMax ? undefined : yield* encodeReplies(replies, call)
     const logged = bytes !== undefined && bytes.length <= loggedRepliesBytesMax ? bytes : emptyBytes
-    if (id !== undefined)
-      this.#writer.add({ result: { run: id.run, sequence: id.sequence, replies: logged } })
+    if (id !== undefined) this.#writer.add({ result: { ...id, replies: logged } })
     return logged === bytes ? bytes : replies
   }
 
