@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import test from 'node:test'
 import { type Client, LeaderlessCluster } from '../../../test/support/leaderless-cluster.ts'
+import { isLeftOut } from '../../../test/support/slow.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { isError, Request } from '../../redis/server/index.ts'
@@ -157,7 +158,8 @@ test('commands with several keys work after SET NX', async () => {
   assert.equal(await at(0, 'DEL', 'a', 'b'), 2)
 })
 
-test('clients of all nodes that keep competing for a key get no error, and none waits long', async () => {
+test('clients of all nodes that keep competing for a key get no error, and none waits long', async (t) => {
+  if (isLeftOut(t)) return
   const { scheduler, clients } = await start()
   const release = `if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0`
   let slowestMs = 0

@@ -4,6 +4,7 @@ import { Member } from '../../../test/support/redis-member.ts'
 import { contentsOf, Replica } from '../../../test/support/redis-replica.ts'
 import { SeededRandom } from '../../base/util/index.ts'
 import { type Reply, writeReply } from '../codec/index.ts'
+import type { Keyspace } from '../commands/index.ts'
 import type { Effects } from './index.ts'
 
 /** A lowercase letter stands for a random argument: see `requestOf`. */
@@ -60,6 +61,11 @@ function shown(name: string, reply: Reply): string {
   return unordered.test(name) ? text.split('\r\n').sort().join() : text
 }
 
+/** The two modes encode a HyperLogLog differently, so only its counts are compared. */
+function comparable(keyspace: Keyspace): unknown[] {
+  return contentsOf(keyspace).filter((row) => !`${row}`.startsWith('p'))
+}
+
 test('random commands have the same replies as in the always-writable database', () => {
   for (const seed of [1]) {
     const [random, member, replica] = [new SeededRandom(seed), new Member(), new Replica()]
@@ -71,7 +77,7 @@ test('random commands have the same replies as in the always-writable database',
       assert.equal(shown(name, replica.reply(...args)), shown(name, member.reply(...args)), where)
       if (step % 50 === 0) replica.dataset.expireSome(2)
       if (step % 1_000 === 999)
-        assert.deepEqual(contentsOf(replica.dataset.keyspace(0)), contentsOf(member.keyspace), where)
+        assert.deepEqual(comparable(replica.dataset.keyspace(0)), comparable(member.keyspace), where)
     }
   }
 })
