@@ -36,7 +36,7 @@ const fast: ReadonlySet<string> = new Set(
 )
 
 const administrative = [
-  /^(acl\|(dryrun|getuser|list|log|users)|client\|(kill|list|no-evict|pause|unblock|unpause))$/,
+  /^(acl\|(deluser|dryrun|getuser|list|log|setuser|users)|client\|(kill|list|no-evict|pause|unblock|unpause))$/,
   /^((config|latency|slowlog)\|(?!help).*|bgrewriteaof|bgsave|debug|failover|module|monitor|pfdebug|pfselftest)$/,
   /^(p?sync|replconf|replicaof|save|shutdown|slaveof)$/,
 ]

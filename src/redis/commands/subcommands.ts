@@ -17,11 +17,13 @@ const help: Row = [2, 'HELP', 'Shows this text.']
 const rows: Readonly<Record<string, readonly Row[]>> = {
   ACL: [
     [-2, 'CAT [<category>]', 'Lists the categories of commands, or the commands of one.'],
+    [-3, 'DELUSER <username> [<username> ...]', 'Deletes users of the cluster.'],
     [-4, 'DRYRUN <username> <command> [<arg> ...]', 'Tells whether a user may run a command.'],
     [-2, 'GENPASS [<bits>]', 'Returns a random password, by default of 256 bits.'],
     [3, 'GETUSER <username>', 'Describes the permissions of a user.'],
     [2, 'LIST', 'Describes each user in one line.'],
     [-2, 'LOG [<count> | RESET]', 'Lists or clears the latest refusals and failed logins on this node.'],
+    [-3, 'SETUSER <username> [<rule> ...]', 'Creates or changes a user of the cluster.'],
     [2, 'USERS', 'Lists the names of the users.'],
     [2, 'WHOAMI', 'Returns the user of this connection.'],
   ],

@@ -1,14 +1,13 @@
-// The subcommands of ACL that read. They show the users of the cluster in the terms of Redis.
+// The command ACL. It shows the users of the cluster in the terms of Redis.
 import { bytesFromLatin1, latin1FromBytes, utf8Decode, utf8Encode } from '../../base/util/index.ts'
-import type { Permission } from '../../cluster/auth/index.ts'
-import { categories } from '../admin/index.ts'
+import { categories, patternOf } from '../admin/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { parseIndex } from '../commands/index.ts'
+import { deleteUsers, setUser } from './acl-changes.ts'
 import type { Client } from './client.ts'
 import { namesIn } from './command-command.ts'
 import { notAllowed, syntaxError } from './errors.ts'
 import { Login, type RedisAccess } from './login.ts'
-import { prefixInterval } from './needs.ts'
 import { Request } from './request.ts'
 import { ok, type Work } from './store.ts'
 import { needsRoot, runSubcommand, type Subcommands } from './subcommands.ts'
@@ -33,11 +32,12 @@ const subcommands: Subcommands = {
   GENPASS: (client, args) => [createPassword(client, args)],
   DRYRUN: ({ login }, [name = '', ...args]) => [dryRun(login.access, name, new Request(args))],
   LOG: (client, args) => [readLog(client, args)],
+  SETUSER: setUser,
+  DELUSER: deleteUsers,
 }
 
 export function aclCommand(client: Client, request: Request): Work {
-  if (!/^(setuser|deluser|load|save)$/i.test(request.args[1] ?? ''))
-    return runSubcommand(subcommands, client, request)
+  if (!/^(load|save)$/i.test(request.args[1] ?? '')) return runSubcommand(subcommands, client, request)
   return [{ error: 'ERR Users and permissions are those of the cluster: see docs/operate/security.md' }]
 }
 
@@ -69,15 +69,6 @@ function rulesOf(access: RedisAccess | undefined, name: string): Rules | undefin
     keys: permissions.map((permission) => keyPrefixes[permission.type] + patternOf(permission)).join(' '),
     channels: permissions.map((permission) => `&${patternOf(permission)}`).join(' '),
   }
-}
-
-/** No pattern describes a range that is not a prefix. It shows as `FIRST..END`. */
-function patternOf({ key, rangeEnd }: Permission): string {
-  const [first, end] = [latin1FromBytes(key), latin1FromBytes(rangeEnd)]
-  const literal = first.replace(/[*?[\]\\]/g, '\\$&')
-  if (end === '') return literal
-  if (end === '\0') return first === '' || first === '\0' ? '*' : `${first}..`
-  return end === latin1FromBytes(prefixInterval(first).rangeEnd) ? `${literal}*` : `${first}..${end}`
 }
 
 function lineOf(access: RedisAccess | undefined, name: string): string {

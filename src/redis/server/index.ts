@@ -29,7 +29,8 @@
  * Scripts: `script-commands`, `script-cache-commands`, `function-commands`, `replicated-scripts`.
  * Pushes: `publisher`, `tracking` with `tracking-commands`.
  * Administration: `admin-commands`, `subcommands`, `everywhere`, `observation`, then `config-command`, `information`,
- * `diagnosis-commands`, `client-command` with `client-status` and `client-line`, `command-command`, `acl-command`.
+ * `diagnosis-commands`, `client-command` with `client-status` and `client-line`, `command-command`, `acl-command` with
+ * `acl-changes`.
  */
 export { waitMsMax } from './blocking-commands.ts'
 

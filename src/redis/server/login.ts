@@ -15,6 +15,7 @@ import {
   isSamePassword,
   memberUser,
 } from '../../cluster/auth/index.ts'
+import type { CatalogChange, CatalogReads } from '../../cluster/catalog/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { notAllowed } from './errors.ts'
 import { type Need, needsOf } from './needs.ts'
@@ -27,6 +28,14 @@ export interface RedisAccess {
     'isEnabled' | 'revision' | 'user' | 'isRoot' | 'checkInterval' | 'userNames' | 'role'
   >
   readonly authenticator: Pick<Authenticator, 'verifyPassword'>
+  /** Undefined on a data member, which has only a copy of the users. */
+  readonly writer?: AccessWriter | undefined
+}
+
+interface AccessWriter {
+  readonly authenticator: Pick<Authenticator, 'hashPassword'>
+  /** Changes users and roles at once. `plan` runs again after a concurrent change. Errors: those of `Catalog.update`. */
+  change(plan: (catalog: CatalogReads) => readonly CatalogChange[]): Promise<void>
 }
 
 type Refusal = { readonly error: string }

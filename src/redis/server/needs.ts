@@ -1,5 +1,6 @@
 import { bytesFromLatin1 } from '../../base/util/index.ts'
 import type { AccessKind } from '../../cluster/auth/index.ts'
+import { prefixInterval } from '../admin/index.ts'
 import type { Request } from './request.ts'
 
 /** A permission that a request needs. Channels count as keys of the same name. */
@@ -67,13 +68,4 @@ function patternOfScan([, ...options]: readonly string[]): string {
 /** A pattern needs its literal prefix: everything before the first special character. */
 function needOfPattern(of: Need['of'], pattern: string): Need {
   return { kind: 'read', of, interval: prefixInterval(/^[^*?[\\]*/.exec(pattern)?.[0] ?? '') }
-}
-
-export function prefixInterval(prefix: string): Need['interval'] {
-  const key = bytesFromLatin1(prefix)
-  const last = key.findLastIndex((byte) => byte < 0xff)
-  if (last < 0) return { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd: Uint8Array.of(0) }
-  const rangeEnd = key.slice(0, last + 1)
-  rangeEnd[last] = (rangeEnd[last] as number) + 1
-  return { key, rangeEnd }
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
+import { peerUrlOf, type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { type NodeBudget, unlimitedBudget } from '../../base/io/index.ts'
 import { present, utf8Encode } from '../../base/util/index.ts'
 import { type AccessRequest, type Credentials, planAccessChange } from '../../cluster/auth/index.ts'
@@ -234,4 +234,35 @@ test('a leader runs no call of a node that knows a later change of permissions',
   await story.scheduler.run(500)
   lag.mock.restore()
   assert.match(errorIn(await story.scheduler.complete(read)), /^NOPERM/)
+})
+
+test('ACL SETUSER and DELUSER reach all nodes through a follower, but not through a data member or a minority', async () => {
+  const story = await Story.begin(3)
+  const dataMember = story.plan('d1', [`--join=${peerUrlOf('n1')}`])
+  await story.startAll()
+  await story.enableAccessControl()
+  const { leader, follower } = story
+  story.crash(
+    present(
+      story.nodes.find((node) => node !== leader && node !== follower),
+      'there is a third voter',
+    ),
+  )
+  await story.scheduler.run(10_000)
+  const asRoot = async (node: StoryNode, command: string): Promise<Reply | undefined> =>
+    (await story.run(node, 'AUTH root root', 'SELECT 1', command))[2]
+  const setUser = 'ACL SETUSER bob on >pear ~b* &b* +@all'
+  assert.match(errorIn(await asRoot(dataMember, setUser)), /data member cannot change users/)
+  assert.deepEqual(await asRoot(follower, setUser), { status: 'OK' })
+  assert.match(errorIn(await asRoot(follower, setUser.replace('bob', 'b'.repeat(1_000)))), /^ERR the name of/)
+  await story.scheduler.run(5_000)
+  for (const node of [leader, follower, dataMember]) {
+    const [, , allowed, refused] = await story.run(node, 'AUTH bob pear', 'SELECT 1', 'STRLEN b', 'STRLEN c')
+    assert.deepEqual([allowed, errorIn(refused).slice(0, 6)], [0, 'NOPERM'], node.name)
+  }
+  assert.equal(await asRoot(follower, 'ACL DELUSER bob'), 1)
+  await story.scheduler.run(5_000)
+  assert.match(errorIn((await story.run(dataMember, 'AUTH bob pear'))[0]), /^WRONGPASS/)
+  story.crash(leader)
+  assert.match(errorIn(await asRoot(follower, setUser)), /needs a majority/)
 })

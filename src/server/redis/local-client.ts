@@ -12,10 +12,11 @@ const connectionCountMax = 64
 const waitingCountMax = 100_000
 
 /** `access` with one more user, who may do everything: the program that embeds this node. */
-export function withProgramUser({ control, authenticator }: RedisAccess): RedisAccess {
+export function withProgramUser({ control, authenticator, writer }: RedisAccess): RedisAccess {
   const program = { credentials: {}, roles: [] }
   return {
     authenticator,
+    writer,
     control: {
       get isEnabled() {
         return control.isEnabled

@@ -136,7 +136,8 @@ export class WiredNode implements GroupZero {
     const kafka = parts.add(await serveKafka(config, platform, topics))
     const redis = parts.add(
       await serveRedis(config, platform.redis, {
-        ...{ ...cluster, node, catalog, access },
+        ...{ ...cluster, node, catalog },
+        access: { ...access, writer: this.isDataMember ? undefined : topics.access },
         disk: platform.disk,
         isDataMember: this.isDataMember,
         partBytesMax: platform.overrides?.redisPartBytesMax,
