@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { isLeftOut } from '../../../test/support/slow.ts'
 import { peerUrlOf, type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present, QuorateError } from '../../base/util/index.ts'
 import { type AccessRequest, planAccessChange } from '../../cluster/auth/index.ts'
@@ -421,4 +422,12 @@ test('a read waits for the write that it shows, although a quorum has confirmed 
   assert.equal(await story.end(Promise.race([read, story.cluster.scheduler.wait(200)])), undefined)
   for (const { machine } of story.cluster.nodes) machine.disk.resume()
   assert.deepEqual(await story.end(Promise.all([written, read])), ['+OK', '1'])
+})
+
+test('a script that exceeds its limit gets its error from a leader that is deposed meanwhile, and is not retried', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.begin()
+  const [leader] = story.roles
+  story.isolate(leader)
+  assert.match(await story.run(leader, 'eval while(true)do\tend 0'), /^-ERR The script was ended/)
 })

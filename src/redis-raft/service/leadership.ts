@@ -197,6 +197,11 @@ export class Leadership implements Speculation {
       this.#writer.flush()
       return this.#whenUnblocked(standIn, replies, conclude)
     }
+    // A script that has run so long may have cost this node its leadership. A retry would do the same to the next leader.
+    if (replies.length === 1 && replies[0] === this.server.scripts.lastAbort) {
+      this.#writer.flush()
+      return yield* stepsOf(conclude(replies, false))
+    }
     const hasEffects = this.#writer.openBytes > before
     return this.#whenSafe(yield* stepsOf(conclude(replies, hasEffects)), hasEffects)
   }

@@ -49,6 +49,8 @@ const anyWrite = ['SET', '', '']
 
 /** Runs the scripts and functions of clients. The Lua machine is built for the first one. */
 export class Scripts {
+  /** The reply of the last script that has exceeded a limit, and was undone. A script can imitate only its text. */
+  lastAbort: Reply | undefined
   /** The hashes of scripts that clients have loaded in the always-writable database, and that the consistent ones lack. */
   readonly unshared: Set<string> = new Set()
   readonly libraryCopy: LibraryCopy = new LibraryCopy()
@@ -181,7 +183,10 @@ export class Scripts {
         this.#limit?.resume()
         return run()
       } catch (error) {
-        if (error instanceof LimitError || error instanceof TooLargeError) return { error: error.message }
+        if (error instanceof LimitError || error instanceof TooLargeError) {
+          this.lastAbort = { error: error.message }
+          return this.lastAbort
+        }
         // JavaScript has limits of its own, such as the size of a Map.
         if (error instanceof RangeError) return { error: aborted('it used too much memory').message }
         throw error
