@@ -65,6 +65,16 @@ export function addressProblem(text: string, allowed: readonly IpNetwork[]): str
   return kind && `${text} is ${kind} address, which --webhook-allow-networks of the servers does not allow`
 }
 
+/** Why MIGRATE of Redis may not connect to this address. It sends data without TLS, so public addresses need permission too. */
+export function migrateProblem(text: string, allowed: readonly IpNetwork[]): string | undefined {
+  const address = parseIpAddress(text)
+  if (address !== undefined && allowed.some((network) => isInNetwork(address, network))) return undefined
+  return (
+    addressProblem(text, allowed) ??
+    `${text} is a public address, which --webhook-allow-networks of the servers does not list`
+  )
+}
+
 function specialKind(address: IpAddress): string | undefined {
   const special = refused.find(({ network }) => isInNetwork(address, network))
   if (special !== undefined) return special.kind

@@ -18,7 +18,7 @@
  *
  * Sources: Standard Webhooks 1.0; RFC 6890 (special addresses); RFC 9110 (Retry-After).
  */
-export { addressProblem, urlProblem } from './endpoint-guard.ts'
+export { addressProblem, migrateProblem, urlProblem } from './endpoint-guard.ts'
 export {
   deadLetterFromEvent,
   eventFromDeadLetter,

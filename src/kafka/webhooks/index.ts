@@ -31,4 +31,5 @@ export type {
   WebhookCounts,
   WebhookDirectory,
 } from './contract.ts'
+export { acceptedAddresses } from './sender.ts'
 export { Webhooks } from './webhooks.ts'

@@ -53,12 +53,25 @@ export async function checkedAddresses(
   { endpoints, allowedNetworks }: Pick<WebhookEnvironment, 'endpoints' | 'allowedNetworks'>,
   url: string,
 ): Promise<readonly string[]> {
-  const host = hostOf(url)
-  const addresses = parseIpAddress(host) === undefined ? await endpoints.resolve(host) : [host]
-  const problems = addresses.map((address) => addressProblem(address, allowedNetworks))
-  const accepted = addresses.filter((_, i) => problems[i] === undefined)
-  if (accepted.length === 0) throw new Error(problems[0] ?? `${host} has no address`)
+  const accepted = await acceptedAddresses(
+    hostOf(url),
+    (name) => endpoints.resolve(name),
+    (address) => addressProblem(address, allowedNetworks),
+  )
+  if ('problem' in accepted) throw new Error(accepted.problem)
   return accepted
+}
+
+/** The addresses of a name or an IP address that have no problem, or why there are none. It rejects if `resolve` does. */
+export async function acceptedAddresses(
+  host: string,
+  resolve: (name: string) => Promise<readonly string[]>,
+  problemOf: (address: string) => string | undefined,
+): Promise<readonly string[] | { readonly problem: string }> {
+  const addresses = parseIpAddress(host) === undefined ? await resolve(host) : [host]
+  const problems = addresses.map(problemOf)
+  const accepted = addresses.filter((_, i) => problems[i] === undefined)
+  return accepted.length > 0 ? accepted : { problem: problems[0] ?? `${host} has no address` }
 }
 
 function hostOf(url: string): string {

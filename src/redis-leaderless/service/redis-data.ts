@@ -230,6 +230,7 @@ function backendOf(
     },
     peers: {
       isAlone: () => antiEntropy.isAlone,
+      usesPaxos: () => !store.acceptors.isEmpty,
       isSharded: () => antiEntropy.isSharded,
       isLoading,
       broadcast: (message) => antiEntropy.publish(message),

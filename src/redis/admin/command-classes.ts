@@ -42,7 +42,7 @@ const administrative = [
 ]
 const dangerous = /^(flushall|flushdb|info|keys|lastsave|migrate|restore.*|role|sort.*|swapdb)$/
 const movableKeys =
-  /^(b?[lz]mpop|eval.*|fcall.*|georadius(bymember)?|sort.*|xread.*|[sz]intercard|z(diff|inter|union)(store)?)$/
+  /^(b?[lz]mpop|eval.*|fcall.*|georadius(bymember)?|migrate|sort.*|xread.*|[sz]intercard|z(diff|inter|union)(store)?)$/
 
 /** How a command uses its first key, and its other keys if that differs. */
 const keyUses: readonly (readonly [names: string, first: string, others?: string])[] = [
@@ -58,7 +58,7 @@ const keyUses: readonly (readonly [names: string, first: string, others?: string
   ['zrangestore zunionstore', 'OW update', 'RO access'],
   ['blmove brpoplpush lmove rpoplpush smove', 'RW access delete', 'RW insert'],
   [
-    'blmpop blpop brpop bzmpop bzpopmax bzpopmin getdel lmpop lpop rpop spop zmpop zpopmax zpopmin',
+    'blmpop blpop brpop bzmpop bzpopmax bzpopmin getdel lmpop lpop migrate rpop spop zmpop zpopmax zpopmin',
     'RW access delete',
   ],
   ['copy georadius georadiusbymember sort', 'RO access', 'OW update'],

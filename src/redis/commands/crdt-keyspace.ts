@@ -369,6 +369,7 @@ export class CrdtKeyspace implements Keyspace {
 
   setStreamValue(key: string, field: string, value: string): void {
     if (isEntryField(field) || this.count(key, 'stream') === 0) this.watches.touch(key)
+    else this.watches.touchGroups(key)
     this.#set(key, 'stream', field, value)
   }
 
@@ -396,6 +397,7 @@ export class CrdtKeyspace implements Keyspace {
     const register = this.#register(key, part, field)
     if (crdtKey === undefined || !hasValue(register)) return false
     if (part !== 'stream' || isEntryField(field)) this.watches.touch(key)
+    else this.watches.touchGroups(key)
     this.#change(key, part, field, this.#tombstoneOf(register))
     // An empty collection is deleted, with its expiry and its hidden types.
     if (crdtKey.count(part) === 0) this.#removeParts(key, crdtKey, () => true)

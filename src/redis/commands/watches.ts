@@ -69,6 +69,11 @@ export class Watches {
     if (this.#byKey.size > 0) this.#break(idOf(key, database))
   }
 
+  /** For a change of a stream that is not about its entries. */
+  touchGroups(key: string, database = 0): void {
+    if (this.#byKey.size > 0) this.touch(groupsWatchName(key), database)
+  }
+
   touchWhere(database: number, hasChanged: (key: string) => boolean): void {
     for (const id of this.#byKey.keys())
       if (id.charCodeAt(0) === database && hasChanged(id.slice(1))) this.#break(id)
@@ -82,6 +87,11 @@ export class Watches {
     for (const watcher of this.#byKey.get(id) ?? []) watcher.brokenAtMs = Number.NEGATIVE_INFINITY
     this.#byKey.delete(id)
   }
+}
+
+/** As in Redis, the watch of a stream ignores its groups and its last id. A watch of this name notices them. */
+export function groupsWatchName(key: string): string {
+  return `\0groups\0${key}`
 }
 
 function idOf(key: string, database: number): string {

@@ -527,6 +527,7 @@ export class DatasetKeyspace implements Keyspace {
   }
 
   #writeUnwatched(kind: EffectKind, key: string, field: Scalar, value: Scalar | undefined): void {
+    if (kind === 'stream') this.#watches.touchGroups(key, this.#number)
     this.#perform(kind, key, field, value)
     this.#owner.changed(this.#number, key)
   }

@@ -10,7 +10,7 @@ import type { Replies } from './store.ts'
 
 const notRun: Reply = { error: 'ERR The connection has ended during CLIENT PAUSE. Nothing was changed.' }
 /** Besides the writes to keys. Redis counts PFCOUNT too, because it updates a cache. */
-const otherWrites = /^(pfcount|function\|(load|delete|flush|restore))$/
+const otherWrites = /^(pfcount|migrate|function\|(load|delete|flush|restore))$/
 const noWrites = /^#!lua[^\n]*[=,]no-writes/
 
 /** Whether CLIENT PAUSE WRITE holds it back. A script counts as a write unless it declares otherwise. */

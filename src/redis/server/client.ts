@@ -12,9 +12,10 @@ import { ClientStatus, type LinkDescription } from './client-status.ts'
 import type { CommandInfo } from './command-table.ts'
 import type { RedisCounts } from './counts.ts'
 import type { Login } from './login.ts'
+import type { TargetOptions } from './migrate-target.ts'
 import type { Publisher } from './publisher.ts'
 import { Request } from './request.ts'
-import type { ConsistentBackend, ConsistentStore, Database, Peers } from './store.ts'
+import type { ConsistentBackend, ConsistentStore, Database, Peers, SideSession } from './store.ts'
 import type { Tracking } from './tracking.ts'
 import type { Turns } from './turns.ts'
 
@@ -62,6 +63,9 @@ export interface ServerState {
   readonly clients: ReadonlySet<Client>
   readonly counts: RedisCounts
   readonly startedMs: number
+  /** For MIGRATE. */
+  readonly targets: TargetOptions
+  openSideSession(client: Client): SideSession
   nowMs(): number
   /** The first port at which clients connect, or 0. */
   port(): number
@@ -127,6 +131,8 @@ export class Client implements Subscriber {
   isNoLoop = false
   /** It tracks the keys that its scripts read. */
   tracksScripts = false
+  /** Its replies are read in this process, so they must not come `encoded`. */
+  isSideSession = false
   name = ''
   library = { name: '', version: '' }
   lastCommand: CommandInfo | undefined

@@ -5,6 +5,7 @@ import type { Reply } from '../codec/index.ts'
 import { Glob, listOf, mayGrow, type Subcommand } from '../commands/index.ts'
 import { type CommandInfo, commandTable } from './command-table.ts'
 import { syntaxError } from './errors.ts'
+import { readMigrateRequest } from './migrate-request.ts'
 import { Request } from './request.ts'
 import { inList } from './store.ts'
 import type { Subcommands } from './subcommands.ts'
@@ -81,7 +82,7 @@ function allFlagsOf({ name, command, subcommand }: Entry): readonly string[] {
   if (command.subcommands !== undefined && (subcommand === undefined || name.endsWith('|help'))) return []
   const isPop = kind === 'blocking' && data === undefined
   const own = {
-    write: access === 'write' || isPop,
+    write: access === 'write' || isPop || name === 'migrate',
     readonly: access === 'read' && (command.name !== 'MEMORY' || name === 'memory|usage'),
     denyoom: mayGrow(name === 'sort' ? [name, 'store'] : name.split('|')),
     noscript: data === undefined && !flags.has('inScripts'),
@@ -96,6 +97,7 @@ function keyPositionsOf(entry: Entry): readonly number[] {
   const { name, command } = entry
   if (/^(s(union|inter|diff)store|watch|ssubscribe|sunsubscribe)$/.test(name)) return [1, -1, 1]
   if (/^b(lpop|rpop|zpopmin|zpopmax)$/.test(name)) return [1, -2, 1]
+  if (name === 'migrate') return [3, 3, 1]
   if (/^(blmove|brpoplpush)$/.test(name)) return [1, 2, 1]
   if (/^(z(union|inter|diff)store|spublish)$/.test(name)) return [1, 1, 1]
   const hasKeys = allFlagsOf(entry).some((flag) => flag === 'write' || flag === 'readonly')
@@ -138,6 +140,10 @@ function* describeKeys(request: Request, toReply: (key: string, at: number) => R
 function keysOf(request: Request): readonly string[] {
   const { command, args } = request
   if (command.name === 'WATCH') return args.slice(1)
+  if (command.name === 'MIGRATE') {
+    const migrate = readMigrateRequest(args)
+    return 'keys' in migrate ? migrate.keys : []
+  }
   if (!command.name.startsWith('SORT')) return request.routingKeys
   // With a pattern, the request can read any key, so it has no `keys`.
   const store = args.findLastIndex((arg, at) => at > 1 && /^store$/i.test(arg))

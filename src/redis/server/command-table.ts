@@ -66,6 +66,7 @@ const serverCommands: Readonly<Record<string, readonly [arity: number, kind: Kin
   LATENCY: [-2, 'session'],
   REPLCONF: [-1, 'session'],
   SYNC: [1, 'session'],
+  MIGRATE: [-6, 'session'],
   MONITOR: [1, 'session'],
   CLUSTER: [-2, 'session', 'anyUser'],
   ROLE: [1, 'session', 'anyUser'],

@@ -12,7 +12,7 @@ const cases: readonly (readonly [request: string, answer: string | RegExp])[] = 
   ['LOLWUT', /Redis ver\. 7/],
   ['MODULE LIST', '*0'],
   ...[
-    'ASKING,BGREWRITEAOF,DEBUG SLEEP 1,FAILOVER,MIGRATE h 1 k 0 1',
+    'ASKING,BGREWRITEAOF,DEBUG SLEEP 1,FAILOVER',
     'MODULE LOAD x,PFDEBUG GETREG k,PFSELFTEST,PSYNC ? -1,REPLICAOF NO ONE,SLAVEOF h 1',
   ]
     .flatMap((requests) => requests.split(','))

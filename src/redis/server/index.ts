@@ -27,6 +27,7 @@
  * Permissions: `login`, `needs`. Commands: `session-commands`, `channel-commands` with
  * `channels`, `blocking-commands` with `blocking-pops`, `blocking` and `waiting-clients`.
  * Scripts: `script-commands`, `script-cache-commands`, `function-commands`, `replicated-scripts`.
+ * MIGRATE: `migrate-request`, `migration`, `migrate-target`.
  * Pushes: `publisher`, `tracking` with `tracking-commands`.
  * Administration: `admin-commands`, `subcommands`, `everywhere`, `observation`, then `config-command`, `information`,
  * `diagnosis-commands`, `client-command` with `client-status` and `client-line`, `command-command`, `acl-command` with
@@ -40,6 +41,7 @@ export { KeyCount } from './counts.ts'
 export { holdsTooMuch } from './errors.ts'
 export type { DryRun, Executor, StoreFactory } from './executor.ts'
 export type { RedisAccess } from './login.ts'
+export type { TargetRule } from './migrate-target.ts'
 export { Pipeline } from './pipeline.ts'
 export { noticeKinds, type SharedChannels } from './publisher.ts'
 export { commonSlot, Request } from './request.ts'

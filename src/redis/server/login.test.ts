@@ -205,3 +205,11 @@ test('ACL shows the users of the cluster and their refusals, and administration 
     /NOPERM|keys.count/,
   )
 })
+
+test('only root may run MIGRATE', async (t) => {
+  const { users: control, authenticator } = await usersWithAnn()
+  const client = await (await serveRedis(t, { access: { control, authenticator } }))()
+  const migrate = 'MIGRATE target.invalid 1 app/a 0 0'
+  assert.match(await client.run('AUTH ann pencil', migrate), /^\+OK -NOPERM /)
+  assert.match(await client.run('AUTH root secret', migrate), /^\+OK -ERR .* connects to no other/)
+})

@@ -58,7 +58,8 @@ export class Pipeline {
     const [first] = requests
     if (first?.command.name === 'WATCH')
       this.#watchedBytes += first.heldBytes + watchedKeyBytes * first.args.length
-    if (!isTransaction || !requests.some(usesConnection)) return this.#open().execute([batch])
+    const form = this.#client.isSideSession ? 'structured' : undefined
+    if (!isTransaction || !requests.some(usesConnection)) return this.#open().execute([batch], form)
     return this.#runMixed(requests)
   }
 

@@ -11,10 +11,6 @@ export const refusedCommands: Readonly<Record<string, readonly [arity: number, r
   BGREWRITEAOF: [1, 'is refused: there is no append-only file, and the log is compacted automatically'],
   DEBUG: [-2, internals],
   FAILOVER: [-1, 'is refused: the members elect a leader themselves, and every member accepts writes'],
-  MIGRATE: [
-    -6,
-    'is refused: Quorate opens no connection to an address that a client names. Use DUMP and RESTORE, or "redis-cli --rdb"',
-  ],
   MODULE: [-2, 'is refused: Quorate cannot load the modules of Redis'],
   PFDEBUG: [3, internals],
   PFSELFTEST: [1, internals],

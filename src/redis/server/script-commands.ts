@@ -4,6 +4,7 @@ import { slotOf } from '../crdt/index.ts'
 import type { Caller, Scripts } from '../scripting/index.ts'
 import { publish } from './channel-commands.ts'
 import type { Call } from './client.ts'
+import { migrateIsNotAtomic } from './migrate-request.ts'
 import { beginning, record, rejected } from './observation.ts'
 import { systemKeysOf } from './replicated-scripts.ts'
 import { Request } from './request.ts'
@@ -77,6 +78,7 @@ function runCommand(call: Call, request: Request): Reply | Steps<Reply> {
     return refusal
   }
   if (command.kind === 'unknown') return { error: 'ERR Unknown Redis command called from script' }
+  if (command.name === 'MIGRATE') return migrateIsNotAtomic
   if (command.data === undefined && !command.flags.has('inScripts'))
     return { error: 'ERR This Redis command is not allowed from script' }
   if (request.problem !== undefined)

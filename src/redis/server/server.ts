@@ -23,6 +23,7 @@ import { ClientConnection } from './connection.ts'
 import { createCounts, KeyCount, type RedisCounts } from './counts.ts'
 import { Executor, type StoreFactory } from './executor.ts'
 import { Login, type RedisAccess } from './login.ts'
+import type { TargetRule } from './migrate-target.ts'
 import { Publisher, type SharedChannels } from './publisher.ts'
 import { Request } from './request.ts'
 import { Session } from './session.ts'
@@ -33,6 +34,7 @@ import {
   type Database,
   isReady,
   type Replies,
+  type SideSession,
   type Storage,
   watchBroken,
 } from './store.ts'
@@ -56,6 +58,8 @@ export interface RedisServerOptions extends AdministrationOptions {
   readonly memory?: ServerState['memory']
   /** The limit for the buffers of all clients together. The budget can lower it. */
   readonly heldBytesMax?: number
+  /** Where MIGRATE may connect. Default: nowhere. */
+  readonly targetRule?: TargetRule
 }
 
 /** A batch for the client of any node. That node has checked the login. */
@@ -73,6 +77,7 @@ const countMsMax = 5
 const expiryMs = 100
 const stepsPerClockRead = 64
 const nothing = (): void => undefined
+const noTargets: TargetRule = async () => ({ problem: 'this server connects to no other' })
 const noMemory = { usedBytes: 0, residentBytes: 0 }
 
 /** Accepts the connections of clients, and holds the state that they share. */
@@ -247,7 +252,7 @@ export class RedisServer {
     backend: Omit<ConsistentBackend, 'announce'> &
       Partial<ConsistentBackend & Pick<ServerState, 'writtenBytes'>>,
   ): ServerState {
-    const { time, memory = () => noMemory } = this.#options
+    const { time, network, targetRule = noTargets, memory = () => noMemory } = this.#options
     const { watch, peers, announce, writtenBytes = () => 0 } = backend
     const { channels, tracking } = this
     const eventSetting = (): string => this.admin.settings.current.keyspaceEvents
@@ -285,6 +290,8 @@ export class RedisServer {
       clients: this.#clients,
       counts: this.counts,
       startedMs: this.#startedMs,
+      targets: { network, time, rule: targetRule },
+      openSideSession: (client) => this.#openSideSession(client),
       nowMs: () => time.wallMs(),
       admin: this.admin,
       port: () => this.#port,
@@ -295,6 +302,21 @@ export class RedisServer {
       },
       memory,
     }
+  }
+
+  /** It has an id of its own, because the leader keeps watches by id. */
+  #openSideSession({ link: { remote }, login, databaseNumber, name }: Client): SideSession {
+    const { server, storeFor } = present(this.#data, 'the data is open')
+    const id = this.admin.uniqueId(++this.#lastId)
+    const client = new Client(
+      server,
+      { id, remote, push: nothing, close: nothing, measure: () => true },
+      login,
+    )
+    client.databaseNumber = databaseNumber
+    client.name = name
+    client.isSideSession = true
+    return new Session(client, storeFor(new Executor(client)))
   }
 
   /** Runs a batch in a session of its own, with the permissions of its user. The reply may leave when it is durable. */

@@ -4,6 +4,8 @@ import type { Reply } from '../codec/index.ts'
 import type { Client } from './client.ts'
 import { isPausedWrite, waitForPause } from './client-pause.ts'
 import { stopMonitor } from './diagnosis-commands.ts'
+import { migrateIsNotAtomic } from './migrate-request.ts'
+import { Migration } from './migration.ts'
 import { observed, rejected } from './observation.ts'
 import { Pipeline, usesConnection } from './pipeline.ts'
 import { afterLibraries, callsFunction } from './replicated-scripts.ts'
@@ -41,6 +43,7 @@ export class Session {
   /** The modes of the databases in which keys are watched. */
   readonly #watches = { consistent: false, alwaysWritable: false }
   #transaction: Transaction | undefined
+  #migration: Migration | undefined
 
   constructor(client: Client, store: Store) {
     this.client = client
@@ -53,7 +56,9 @@ export class Session {
     const { name, library, subscriptions } = this.client
     const names = name.length + library.name.length + library.version.length
     const requests = this.pipeline.heldBytes + (this.#transaction?.heldBytes ?? 0)
-    return names + subscriptions.heldBytes + this.#store.heldBytes + requests
+    return (
+      names + subscriptions.heldBytes + this.#store.heldBytes + requests + (this.#migration?.heldBytes ?? 0)
+    )
   }
 
   /** Call it in a task of `Turns`, and only after the previous request has settled. It may reject with a QuorateError. */
@@ -140,6 +145,7 @@ export class Session {
   end(): void {
     const { subscriptions, server } = this.client
     this.client.leave()
+    this.#migration?.cancel()
     stopMonitor(this.client)
     server.tracking.end(this.client)
     if (subscriptions.count > 0) void server.turns.run(() => subscriptions.clear())
@@ -221,6 +227,7 @@ export class Session {
     if (crossing !== undefined) return this.#refuse(request, crossing)
     if (neverQueued.has(command.name) || neverQueuedSubcommands.has(request.subcommand?.name))
       return this.#refuse(request, notInTransaction)
+    if (command.name === 'MIGRATE') return this.#refuse(request, migrateIsNotAtomic)
     if (!transaction.isAborted) {
       transaction.usesConnection ||= usesConnection(request)
       transaction.requests.push(request)
@@ -252,10 +259,21 @@ export class Session {
         return [select(this.client, request.args[1] ?? '')]
       case 'SYNC':
         return sync(this.client, this.#store)
+      case 'MIGRATE':
+        return this.#migrate(request)
       case 'RESET':
         return this.#reset()
       default:
         return runSessionCommand(this.client, request)
+    }
+  }
+
+  async #migrate({ args }: Request): Promise<readonly Reply[]> {
+    this.#migration = new Migration(this.client)
+    try {
+      return [await this.#migration.run(args)]
+    } finally {
+      this.#migration = undefined
     }
   }
 

@@ -31,6 +31,12 @@ export interface Store {
   readonly heldBytes: number
 }
 
+/** A further session of a client, with its login and its database, and with a watch of its own. */
+export interface SideSession {
+  run(request: Request): Replies
+  end(): void
+}
+
 /** A keyspace on which data commands run. */
 export interface Database {
   /** The reply, or steps if the work is long. They must run inside `atOnce` or `Storage.hold`. */
@@ -60,6 +66,8 @@ export interface Storage {
 /** The other nodes, as far as commands show them. */
 export interface Peers {
   isAlone(): boolean
+  /** Paxos decides about some keys, even if this node is the last one. A watch can miss their changes. */
+  usesPaxos?(): boolean
   /** This node holds only some of the slots. */
   isSharded(): boolean
   /** This node is new and still copies the data. */

@@ -313,7 +313,7 @@ export const flagSpecs: readonly FlagSpec[] = [
     '',
     'Running',
     'NETWORKS',
-    'Networks that webhooks may reach besides public addresses, such as 10.1.0.0/16,127.0.0.1/32.',
+    'Networks that Redis MIGRATE may reach, and webhooks besides public addresses, such as 10.1.0.0/16,127.0.0.1/32.',
   ),
   flag('cert-file', '', 'Security', 'PATH', 'Certificate for client URLs that begin with https, in PEM.'),
   flag('key-file', '', 'Security', 'PATH', 'Key of that certificate, in PEM and not encrypted.'),

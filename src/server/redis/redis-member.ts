@@ -40,7 +40,10 @@ interface RedisConfig extends ReplicaConfig {
 }
 
 export interface RedisEnvironment
-  extends Pick<RedisServerOptions, 'memory' | 'freeBytes' | 'cpuMs' | 'budget' | 'sha1' | 'process'> {
+  extends Pick<
+    RedisServerOptions,
+    'memory' | 'freeBytes' | 'cpuMs' | 'budget' | 'sha1' | 'process' | 'targetRule'
+  > {
   readonly network: Network
   /** For addresses with TLS. */
   readonly secureNetwork?: Network | undefined

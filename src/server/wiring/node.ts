@@ -14,6 +14,7 @@ import type { NodeConfig, NodePlatform } from './contract.ts'
 import { type GroupZero, openGroupZero } from './group-zero.ts'
 import { kafkaAccess, type ServedKafka, serveKafka } from './kafka.ts'
 import { MemberHealth } from './member-health.ts'
+import { migrateTargets } from './migrate-targets.ts'
 import type { Parts } from './parts.ts'
 import { recordTransactions } from './record-transactions.ts'
 import { quotaOf, type StoreQuota } from './store-quota.ts'
@@ -134,8 +135,10 @@ export class WiredNode implements GroupZero {
     const parts = this.#parts
     const topics = { broker, access: kafkaAccess(access, catalog, config, platform) }
     const kafka = parts.add(await serveKafka(config, platform, topics))
+    const targetRule = migrateTargets(config.webhookNetworks, platform.webhooks?.openEndpoints)
+    const environment = { ...platform.redis, targetRule }
     const redis = parts.add(
-      await serveRedis(config, platform.redis, {
+      await serveRedis(config, environment, {
         ...{ ...cluster, node, catalog },
         access: { ...access, writer: this.isDataMember ? undefined : topics.access },
         disk: platform.disk,
