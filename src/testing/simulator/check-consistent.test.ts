@@ -83,7 +83,7 @@ test('a lock ends neither early nor late, never comes back, and the time of the 
   assert.deepEqual(check(take(50, 'b', ['a', 1_100]), take(90, 'b', [null, 1_200])), [])
   assert.deepEqual(check(call(10, 'RELEASE @owner a', [1]), take(20, 'b', [null, 1_120])), [])
   assert.deepEqual(check(take(80, 'b', [null, 1_200])), [locks])
-  assert.deepEqual(check(call(120, 'GET @owner', ['a'])), [locks])
+  assert.deepEqual(check(call(620, 'GET @owner', ['a'])), [locks])
   assert.deepEqual(check(call(90, 'GET @owner', [null]), call(100, 'GET @owner', ['a'])), [locks])
   assert.deepEqual(check(take(200, 'b', [null, 1_099])), [locks])
 })

@@ -90,6 +90,9 @@ function execute(data: Data, command: Command): Value {
   }
 }
 
+/** A new leader cannot tell a late entry from a clock that is behind its own, so its time may lag by this much. */
+const failoverLagMsMax = 500
+
 interface Lock {
   readonly owner: string | null
   /** The lock lasts at least until `endsFrom`, and at most until `endsBy`. */
@@ -127,7 +130,8 @@ export function lockModel(clockErrorMs: number): AtomicModel<Lock> {
       const ttlMs = Number(ttl)
       const takenAtMs = replies === undefined ? lock.takenAtMs : Number(expiresAtMs) - ttlMs
       if (takenAtMs < lock.takenAtMs) return undefined
-      const [endsFrom, endsBy] = [calledAt + ttlMs - clockErrorMs, returnedAt + ttlMs + clockErrorMs]
+      const endsFrom = calledAt + ttlMs - clockErrorMs
+      const endsBy = returnedAt + ttlMs + clockErrorMs + failoverLagMsMax
       return { owner, endsFrom, endsBy, takenAtMs }
     },
   }
