@@ -94,7 +94,8 @@ stage_redis_apps() {
 
 stage_redis_failover() {
   need_redis
-  TEST_PROGRAM=$program npm run redis:failover -- --systems quorate,sentinel,cluster
+  # After a first failover, one host of Redis Cluster can have two primaries, and may not survive a second.
+  TEST_PROGRAM=$program npm run redis:failover -- --systems quorate,sentinel,cluster --rounds 1
 }
 
 stage_tls() { suite test/clients/tls.ts; }
