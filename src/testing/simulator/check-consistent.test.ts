@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { checkConsistent, consistentPromises } from './check-consistent.ts'
-import type { AtomicCall, AtomicOutcome, Value } from './consistent-history.ts'
+import type { AtomicCall, AtomicOutcome, AtomicValue } from './consistent-history.ts'
 
-type Result = readonly Value[] | 'failed' | 'unknown'
+type Result = readonly AtomicValue[] | 'failed' | 'unknown'
 
 /** A call from `calledAt` until 5 ms later. Semicolons part its commands, and `@` stands for the round. */
 function call(calledAt: number, text: string, result: Result, more: Partial<AtomicCall> = {}): AtomicCall {
@@ -45,7 +45,7 @@ test('no read and no message shows a write that is gone in the end, and no messa
 
 test('only a read after READONLY may be stale, and it too sees all of a transaction or nothing', () => {
   const write = call(0, 'RPUSH @log a; INCR @count', [1, 1])
-  const check = (replies: Value[], mayBeStale: boolean) =>
+  const check = (replies: AtomicValue[], mayBeStale: boolean) =>
     broken([write, call(10, 'LRANGE @log; GET @count', replies, { mayBeStale })])
   assert.deepEqual([check([['a'], '1'], false), check([[], null], true)].flat(), [])
   assert.deepEqual([check([[], null], false), check([['a'], null], true)].flat(), [
@@ -77,7 +77,7 @@ test('WATCH has one winner, and a pipeline keeps its order', () => {
 })
 
 test('a lock ends neither early nor late, never comes back, and the time of the server does not go back', () => {
-  const take = (at: number, owner: string, replies: Value[]): AtomicCall =>
+  const take = (at: number, owner: string, replies: AtomicValue[]): AtomicCall =>
     call(at, `SET @owner ${owner} NX GET PX 100; PEXPIRETIME @owner`, replies)
   const check = (...later: AtomicCall[]) => broken([take(0, 'a', [null, 1_100]), ...later])
   assert.deepEqual(check(take(50, 'b', ['a', 1_100]), take(90, 'b', [null, 1_200])), [])

@@ -9,9 +9,9 @@
 import { partitionCalls, searchLinearization, type TimedCall } from './check-linearizable.ts'
 import {
   type AtomicCall,
+  type AtomicValue,
   type ConsistentHistory,
   describeAtomicCall,
-  type Value,
 } from './consistent-history.ts'
 import { type AtomicModel, dataModel, lockModel } from './consistent-model.ts'
 import type { Violation } from './history.ts'
@@ -47,14 +47,14 @@ function checkLog(calls: readonly AtomicCall[]): Violation[] | undefined {
   return undefined
 }
 
-function brokenBy(call: AtomicCall, log: readonly Value[]): string | undefined {
+function brokenBy(call: AtomicCall, log: readonly AtomicValue[]): string | undefined {
   for (const value of appendedBy(call)) {
     const count = log.filter((one) => one === value).length
     if (count > 1) return consistentPromises.once
     if (count === 1 && call.outcome.kind === 'failed') return consistentPromises.failed
     if (count === 0 && call.outcome.kind === 'answered') return consistentPromises.kept
   }
-  const isPrefix = (read: readonly Value[]): boolean => read.every((value, i) => value === log[i])
+  const isPrefix = (read: readonly AtomicValue[]): boolean => read.every((value, i) => value === log[i])
   return logsReadBy(call).every(isPrefix) ? undefined : consistentPromises.committed
 }
 
@@ -64,10 +64,10 @@ function appendedBy({ round, commands }: AtomicCall): string[] {
   )
 }
 
-function logsReadBy({ round, commands, outcome }: AtomicCall): (readonly Value[])[] {
+function logsReadBy({ round, commands, outcome }: AtomicCall): (readonly AtomicValue[])[] {
   if (outcome.kind !== 'answered') return []
   return commands.flatMap(([name, key], i) =>
-    name === 'LRANGE' && key === `${round}:log` ? [outcome.replies[i] as readonly Value[]] : [],
+    name === 'LRANGE' && key === `${round}:log` ? [outcome.replies[i] as readonly AtomicValue[]] : [],
   )
 }
 
@@ -107,7 +107,7 @@ function search<State>(
   return [{ promise, facts: facts.join('\n') }]
 }
 
-function timedOf(call: AtomicCall): TimedCall<AtomicCall, readonly Value[]> {
+function timedOf(call: AtomicCall): TimedCall<AtomicCall, readonly AtomicValue[]> {
   const { outcome, mayBeStale, calledAt } = call
   const answer =
     outcome.kind === 'answered' ? { output: outcome.replies, returnedAt: outcome.returnedAt } : undefined

@@ -1,5 +1,5 @@
 import type { SeededRandom } from '../../base/util/index.ts'
-import type { Command, Value } from './consistent-history.ts'
+import type { AtomicCommand, AtomicValue } from './consistent-history.ts'
 import type { ConsistentSession, Form } from './consistent-session.ts'
 import type { ClientTime } from './scheduler.ts'
 
@@ -22,7 +22,7 @@ const switchChance = 0.05
 const largeKeys = ['large1', 'large2', 'large3', 'large4']
 
 /** Reads all keys of a round. */
-export function readsOf(round: string): Command[] {
+export function readsOf(round: string): AtomicCommand[] {
   return [
     ...['log', 'jobs', 'active'].map((list) => ['LRANGE', `${round}:${list}`, '0', '-1']),
     ...['count', ...largeKeys].map((key) => ['GET', `${round}:${key}`]),
@@ -174,12 +174,16 @@ export class ConsistentClient {
   }
 
   /** Undefined unless the command succeeds. */
-  async #ask(session: ConsistentSession, round: string, command: Command): Promise<Value | undefined> {
+  async #ask(
+    session: ConsistentSession,
+    round: string,
+    command: AtomicCommand,
+  ): Promise<AtomicValue | undefined> {
     const outcome = await session.perform({ round, commands: [command] }, 'command')
     return outcome.kind === 'answered' ? outcome.replies[0] : undefined
   }
 
-  #drawCommand(round: string): Command {
+  #drawCommand(round: string): AtomicCommand {
     const name = this.#newName()
     return this.#setup.random.pick([
       ['RPUSH', `${round}:log`, name],
@@ -193,7 +197,7 @@ export class ConsistentClient {
     ])
   }
 
-  #drawBlocking(round: string): Command {
+  #drawBlocking(round: string): AtomicCommand {
     const { random } = this.#setup
     const seconds = random.pick(['0.05', '0.3'])
     return random.pick([

@@ -1,6 +1,6 @@
 /** A reply without what a model cannot foresee, such as the ids of a stream. */
-export type Value = string | number | null | readonly Value[]
-export type Command = readonly string[]
+export type AtomicValue = string | number | null | readonly AtomicValue[]
+export type AtomicCommand = readonly string[]
 
 /** What the clients of a consistent Redis database did and saw. Times are those of one clock. */
 export interface ConsistentHistory {
@@ -17,9 +17,9 @@ export interface AtomicCall {
   readonly round: string
   /** The client, its server and the form of the request. */
   readonly origin: string
-  readonly commands: readonly Command[]
+  readonly commands: readonly AtomicCommand[]
   /** It has an effect only while the key has this value. */
-  readonly watched?: { readonly key: string; readonly value: Value }
+  readonly watched?: { readonly key: string; readonly value: AtomicValue }
   /** Calls of one pipeline take effect in the order of their positions. */
   readonly pipeline?: { readonly name: string; readonly position: number }
   /** A read after READONLY may show any state that was committed before its reply. */
@@ -32,7 +32,7 @@ export interface AtomicCall {
 
 /** The kinds are those of `CallOutcome`. A transaction that WATCH has aborted has failed. */
 export type AtomicOutcome =
-  | { readonly kind: 'answered'; readonly returnedAt: number; readonly replies: readonly Value[] }
+  | { readonly kind: 'answered'; readonly returnedAt: number; readonly replies: readonly AtomicValue[] }
   | { readonly kind: 'failed'; readonly error: string }
   | { readonly kind: 'unknown' }
 

@@ -1,10 +1,10 @@
 /** One Redis that executes one call after the other, for the commands of `consistent-client.ts`. It uses no server code. */
 import type { SequentialModel } from './check-linearizable.ts'
-import type { AtomicCall, Command, Value } from './consistent-history.ts'
+import type { AtomicCall, AtomicCommand, AtomicValue } from './consistent-history.ts'
 
-export type AtomicModel<State> = SequentialModel<State, AtomicCall, readonly Value[]>
+export type AtomicModel<State> = SequentialModel<State, AtomicCall, readonly AtomicValue[]>
 
-type Data = Record<string, Value>
+type Data = Record<string, AtomicValue>
 
 const reads = new Set(['GET', 'LRANGE', 'XRANGE', 'XPENDING', 'PUBLISH'])
 
@@ -28,9 +28,9 @@ export const dataModel: AtomicModel<Readonly<Data>> = {
 }
 
 /** A blocking command is its last attempt: the one that succeeded, or one that found nothing. */
-function execute(data: Data, command: Command): Value {
+function execute(data: Data, command: AtomicCommand): AtomicValue {
   const [name, key = '', argument = ''] = command
-  const listAt = (at: string): readonly Value[] => (data[at] ?? []) as readonly Value[]
+  const listAt = (at: string): readonly AtomicValue[] => (data[at] ?? []) as readonly AtomicValue[]
   const append = (to: string, value: string): number => {
     data[to] = [...listAt(to), value]
     return listAt(to).length

@@ -1,6 +1,6 @@
 import { isQuorateError } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import type { AtomicCall, AtomicOutcome, Command, Value } from './consistent-history.ts'
+import type { AtomicCall, AtomicCommand, AtomicOutcome, AtomicValue } from './consistent-history.ts'
 import { errorOf, releaseScript } from './redis-client.ts'
 import type { RedisConnection } from './redis-connection.ts'
 import type { ClientTime } from './scheduler.ts'
@@ -47,7 +47,7 @@ export class ConsistentSession {
   }
 
   /** Sends a request that is not recorded. Closes the connection and returns false unless it succeeds. */
-  async prepare(command: Command): Promise<boolean> {
+  async prepare(command: AtomicCommand): Promise<boolean> {
     const [reply] = (await this.#send([command])) ?? []
     if (reply !== undefined && errorOf(reply) === undefined) return true
     this.connection.close('the connection is not as the client needs it')
@@ -55,7 +55,7 @@ export class ConsistentSession {
   }
 
   /** The reply to a read that is not recorded. Undefined if the connection ends. */
-  async read(command: Command): Promise<Value | undefined> {
+  async read(command: AtomicCommand): Promise<AtomicValue | undefined> {
     const [reply] = (await this.#send([command])) ?? []
     return reply === undefined ? undefined : this.#valueOf(command[0] ?? '', plainOf(reply))
   }
@@ -72,7 +72,7 @@ export class ConsistentSession {
     return call.outcome
   }
 
-  #outcomeOf(commands: readonly Command[], form: Form, all: readonly Reply[]): AtomicOutcome {
+  #outcomeOf(commands: readonly AtomicCommand[], form: Form, all: readonly Reply[]): AtomicOutcome {
     const isRefusal = (reply: Reply): boolean => errorOf(reply)?.startsWith('NOAUTH') === true
     let last = all.at(-1) ?? null
     // Access control was switched on between MULTI and EXEC.
@@ -86,7 +86,7 @@ export class ConsistentSession {
     return { kind: 'answered', returnedAt: this.#setup.scheduler.now, replies: values }
   }
 
-  #valueOf(name: string, reply: Value): Value {
+  #valueOf(name: string, reply: AtomicValue): AtomicValue {
     if (reply === null || (typeof reply === 'string' && reply.startsWith('-'))) return reply
     switch (name) {
       case 'GET':
@@ -97,7 +97,7 @@ export class ConsistentSession {
       case 'PUBLISH':
         return 'OK'
       case 'XRANGE':
-        return (reply as readonly Value[]).map((entry) => itemAt(entry, 1, 1))
+        return (reply as readonly AtomicValue[]).map((entry) => itemAt(entry, 1, 1))
       case 'XPENDING':
         return itemAt(reply, 0)
       case 'XREADGROUP':
@@ -109,7 +109,7 @@ export class ConsistentSession {
   }
 
   /** Undefined if the connection ends before the last reply. */
-  async #send(requests: readonly Command[]): Promise<Reply[] | undefined> {
+  async #send(requests: readonly AtomicCommand[]): Promise<Reply[] | undefined> {
     try {
       return await Promise.all(requests.map((args) => this.connection.call(args, this.#setup.patienceMs)))
     } catch (error) {
@@ -119,25 +119,25 @@ export class ConsistentSession {
   }
 }
 
-function requestsOf(commands: readonly Command[], form: Form): readonly Command[] {
+function requestsOf(commands: readonly AtomicCommand[], form: Form): readonly AtomicCommand[] {
   if (form === 'command') return commands
   if (form === 'transaction') return [['MULTI'], ...commands, ['EXEC']]
   return [['EVAL', script, '0', ...commands.flatMap((args) => [`${args.length}`, ...args])]]
 }
 
-function wireCommandOf(command: Command): Command {
+function wireCommandOf(command: AtomicCommand): AtomicCommand {
   const [name, key = '', value = ''] = command
   if (name === 'RELEASE') return ['EVAL', releaseScript, '1', key, value]
   return name === 'SET' && largeKey.test(key) ? [name, key, value.padEnd(largeBytes)] : command
 }
 
 /** An error inside a reply is its text after a minus sign. No model expects one. */
-function plainOf(reply: Reply): Value {
+function plainOf(reply: Reply): AtomicValue {
   if (Array.isArray(reply)) return reply.map(plainOf)
   if (typeof reply === 'string' || typeof reply === 'number' || reply === null) return reply
   return typeof reply === 'object' && 'status' in reply ? reply.status : `-${errorOf(reply)}`
 }
 
-function itemAt(value: Value, ...path: readonly number[]): Value {
+function itemAt(value: AtomicValue, ...path: readonly number[]): AtomicValue {
   return path.reduce((list, i) => (Array.isArray(list) ? (list[i] ?? null) : null), value)
 }

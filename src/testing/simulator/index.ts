@@ -88,6 +88,13 @@ export {
   type WatchMessage,
   type WatchRequest,
 } from './check-watch.ts'
+export type {
+  AtomicCall,
+  AtomicCommand,
+  AtomicOutcome,
+  AtomicValue,
+  ConsistentHistory,
+} from './consistent-history.ts'
 export {
   createSimulatedDisk,
   type DiskCopy,
@@ -100,7 +107,6 @@ export {
   type StrayKind,
 } from './disk.ts'
 export type { Survival } from './disk-nodes.ts'
-
 export type { CallOutcome, RecordedCall, Sighting, Violation } from './history.ts'
 export { type Happening, Journal, type Told } from './journal.ts'
 export {
