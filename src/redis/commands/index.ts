@@ -16,7 +16,7 @@
  *
  * Source: the command reference of Redis.
  */
-export { type Command, isMergeRefusal } from './command.ts'
+export { type Command, databaseCount, isMergeRefusal } from './command.ts'
 export { CrdtKeyspace, type KeyspaceOwner } from './crdt-keyspace.ts'
 export {
   commandNames,

@@ -1,7 +1,7 @@
 import { finish, type Steps } from '../../base/util/index.ts'
 import type { Removal } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { changeBytes, tooMuchWritten } from '../commands/index.ts'
+import { changeBytes, databaseCount, tooMuchWritten } from '../commands/index.ts'
 import { EventClasses, type KeyEvent, runWithEvents } from '../notifications/index.ts'
 import type { Channels, Message } from './channels.ts'
 import { Request } from './request.ts'
@@ -49,7 +49,6 @@ export const noticeKinds = {
   scriptReads: 5,
 } as const
 
-const databaseCount = 16
 const removals = {
   key: [{ class: 'x', name: 'expired' }],
   fields: [{ class: 'h', name: 'hexpired' }],

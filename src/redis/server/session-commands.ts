@@ -1,6 +1,6 @@
 import { present } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { parseIndex } from '../commands/index.ts'
+import { databaseCount, parseIndex } from '../commands/index.ts'
 import { adminCommands } from './admin-commands.ts'
 import { subscribe, unsubscribe } from './channel-commands.ts'
 import type { Client } from './client.ts'
@@ -18,7 +18,6 @@ import { configureSync } from './sync-command.ts'
 /** `args` are the arguments after the name. */
 type Handler = (client: Client, args: readonly string[]) => Work
 
-const databaseCount = 16
 const bothModes: Reply = {
   error:
     'ERR A transaction or script cannot use both the always-writable database 0 and a consistent one. ' +

@@ -1,6 +1,7 @@
 import { emptyBytes, type NodeId, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import { settingsName } from '../../redis/administration/index.ts'
+import { databaseCount } from '../../redis/commands/index.ts'
 import type { BackupPart, RedisSummary } from '../../redis-leaderless/backup/index.ts'
 import { restoredSnapshot } from '../../redis-raft/log/index.ts'
 import {
@@ -35,7 +36,6 @@ interface BackupSources {
 }
 
 const savedEntries = [modeRecordName, settingsName]
-const databaseCount = 16
 const nothing: BackupMessage = { updates: emptyBytes, image: emptyBytes, summary: '' }
 
 /**

@@ -11,6 +11,7 @@ import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { Cluster } from '../../cluster/nodes/index.ts'
 import { rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
+import { databaseCount } from '../../redis/commands/index.ts'
 import type { Client, ConsistentStore, RedisServer } from '../../redis/server/index.ts'
 import { LazyReplica, type ReplicaConfig } from '../../redis-leaderless/service/index.ts'
 import { ClusterChannels } from '../../redis-raft/pubsub/index.ts'
@@ -59,7 +60,6 @@ export interface DatabasesStatus {
   }
 }
 
-const databaseCount = 16
 const readyMsMax = 2_000
 
 /** The databases of one node in both modes, and the conversion between them. */
