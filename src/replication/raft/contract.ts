@@ -283,6 +283,8 @@ export interface RaftRestore {
    * The end of the log before a torn tail was cut at this start. Votes are restricted until the commit index passes it.
    */
   readonly endBeforeCut: number | undefined
+  /** The end of a log that this node dropped when the group left it. It never votes for a less complete log. */
+  readonly droppedEnd?: EntryId | undefined
 }
 
 export type ProposeResult =

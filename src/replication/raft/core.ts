@@ -41,6 +41,8 @@ export interface Core {
   votes: Map<NodeId, boolean>
   /** The last index before a torn tail was cut at the start; 0 when nothing was cut. */
   readonly endBeforeCut: number
+  /** See `RaftRestore`. */
+  readonly droppedEnd: EntryId | undefined
   /** Set while the node must not vote freely because a tail was cut at its start. */
   voteBlock: VoteBlock | undefined
 
@@ -165,6 +167,7 @@ export function createCore(options: RaftOptions, restore: RaftRestore): Core {
     isLeaderDisconnected: false,
     votes: new Map(),
     endBeforeCut: restore.endBeforeCut ?? 0,
+    droppedEnd: restore.droppedEnd,
     voteBlock: restore.endBeforeCut === undefined ? undefined : { logEnds: new Map(), ticks: 0 },
     commitIndex,
     deliveredIndex: restore.applied,

@@ -36,7 +36,8 @@
  *     Both only affect when an election starts; no guarantee depends on them.
  *  9. A node that cut a torn tail at its start votes, also for itself, only for a log as complete as every log end it
  *     has seen. It must first have seen enough of them to include any entry that it helped to commit. The restriction
- *     ends when its log has passed the old end, and after ten election timeouts at the latest.
+ *     ends when its log has passed the old end, and after ten election timeouts at the latest. A node that dropped
+ *     its log never votes for a less complete one.
  * 10. All queues are bounded: proposals by `uncommittedBytesMax`, appends by `inflightMax` and `appendBytesMax`, reads
  *     by a constant, and one log read and one snapshot for each peer. The window always keeps entries that are not yet
  *     durable, committed and applied.
@@ -84,3 +85,4 @@ export {
 export { checkSentMessage, InvariantChecker } from './invariants.ts'
 export { chainOf, createEntry } from './log.ts'
 export { createRaft } from './node.ts'
+export { isAsComplete } from './vote-block.ts'

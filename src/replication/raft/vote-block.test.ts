@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { emptyBytes, type NodeId } from '../../base/util/index.ts'
-import { createRaft, type RaftNode } from './index.ts'
+import { createRaft, type RaftNode, type RaftRestore } from './index.ts'
 
 const start = { index: 0, term: 0, chain: 0 }
 
 /** Node 4 of a group with these voters. It lost the end of its log, and nothing is left of the log. */
-function createNode(voters: readonly NodeId[]): RaftNode {
+function createNode(voters: readonly NodeId[], other: Partial<RaftRestore> = {}): RaftNode {
   const configuration = { voters, outgoing: [], learners: [], context: emptyBytes }
   return createRaft(
     {
@@ -28,6 +28,7 @@ function createNode(voters: readonly NodeId[]): RaftNode {
       configurations: [{ index: 0, configuration }],
       applied: 0,
       endBeforeCut: 2,
+      ...other,
     },
   )
 }
@@ -62,4 +63,18 @@ test('a node with a cut tail ends its campaign when it learns of a more complete
   node.step({ kind: 'voteResponse', from: 2n, to: 4n, term: 2, pre: true, granted: true })
   assert.equal(node.role, 'follower')
   assert.equal(node.term, 1, 'it has not started a term')
+})
+
+test('a node that dropped its log votes for no less complete one, not even for its own', () => {
+  const droppedEnd = { index: 9, term: 1, chain: 9 }
+  const node = createNode([1n, 2n, 4n], { endBeforeCut: undefined, droppedEnd })
+  for (let tick = 0; tick < 400; tick++) node.tick()
+  assert.equal(node.role, 'follower')
+  const ask = (term: number, index: number): NodeId => {
+    const end = { index, term: 1, chain: index }
+    node.step({ kind: 'voteRequest', from: 1n, to: 4n, term, pre: false, transfer: false, end })
+    return node.vote
+  }
+  assert.equal(ask(2, 8), 0n)
+  assert.equal(ask(3, 9), 1n)
 })

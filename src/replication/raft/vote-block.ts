@@ -19,7 +19,9 @@ const blockedElectionTimeoutsMax = 10
  * acknowledged.
  */
 export function mayVoteFor(core: Core, end: EntryId): boolean {
-  const { voteBlock, id } = core
+  const { voteBlock, id, droppedEnd } = core
+  // A node that missed the departure of this one still counts it as a voter, and may lack what this one helped to commit.
+  if (droppedEnd !== undefined && !isAsComplete(end, droppedEnd)) return false
   if (voteBlock === undefined) return true
   const { logEnds } = voteBlock
   const { current } = core.configurations

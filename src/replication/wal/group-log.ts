@@ -1,5 +1,6 @@
 import { assert, ByteReader, ByteWriter, present } from '../../base/util/index.ts'
 import type { EntryId, HardState } from '../raft/index.ts'
+import type { RecoveredGroup, Tombstone } from './log-contract.ts'
 
 /** A new extent starts after this many bytes. So a read skips at most about 64 KiB to find its first entry. */
 const extentBytesMax = 64 * 1024
@@ -14,7 +15,7 @@ export interface Extent {
   readonly isContinued: boolean
 }
 
-const logStart: EntryId = { index: 0, term: 0, chain: 0 }
+export const logStart: EntryId = { index: 0, term: 0, chain: 0 }
 const noHardState: HardState = { term: 0, vote: 0n, commit: 0 }
 
 /** The durable log of one group: base, end, and a sparse index of the entries on disk. Recovery rebuilds it from the segments. */
@@ -23,6 +24,7 @@ export class GroupLog {
   hardState: HardState = noHardState
   /** See `RecoveredGroup.endBeforeCut`. */
   endBeforeCut: number | undefined
+  tombstone: Tombstone | undefined
   #base: EntryId = logStart
   #end: EntryId = logStart
   /** By ascending index. An extent holds the entries before the next extent's first index; truncated ones may still lie there. */
@@ -44,6 +46,12 @@ export class GroupLog {
   /** Whether the group ever had an entry or a snapshot. */
   get hasLog(): boolean {
     return this.#end.index > 0
+  }
+
+  /** The state from which the group starts. */
+  recovered(configurations: RecoveredGroup['configurations']): RecoveredGroup {
+    const { group, hardState, base, end, endBeforeCut, tombstone } = this
+    return { group, hardState, base, end, endBeforeCut, configurations, ...(tombstone && { tombstone }) }
   }
 
   append(entry: EntryId, place: { sequence: number; start: number; size: number }): void {
@@ -92,6 +100,15 @@ export class GroupLog {
     this.#end = base
     this.#extents = []
     this.#isExtentOpen = false
+  }
+
+  /** The record that ends a drop is durable. */
+  dropped(): void {
+    this.tombstone = {
+      ...present(this.tombstone, 'only a drop resets a log to its start'),
+      isDropping: false,
+    }
+    this.endBeforeCut = undefined
   }
 
   /** Sets base and end from the group table of the oldest segment. */

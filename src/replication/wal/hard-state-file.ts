@@ -11,10 +11,13 @@ import {
 } from '../../base/util/index.ts'
 import type { HardState } from '../raft/index.ts'
 import { damaged } from './damage.ts'
+import type { Tombstone } from './log-contract.ts'
 
 /** "QRHS" in the file. */
 const magic = 0x5348_5251
 const formatVersion = 1
+/** Only a copy with a tombstone has this version, so a node that never dropped a group stays readable for older builds. */
+const tombstoneVersion = 2
 /** One sector: the disk writes it as a whole or not at all. */
 const copyBytes = 512
 const pairBytes = 2 * copyBytes
@@ -35,6 +38,7 @@ export interface SavedState {
   readonly syncedThrough: JournalPosition
   /** See `RecoveredGroup.endBeforeCut`. */
   readonly endBeforeCut: number | undefined
+  readonly tombstone?: Tombstone | undefined
 }
 
 interface Ids {
@@ -181,13 +185,13 @@ export class HardStateFile {
 
 /**
  * Shape: u32 magic | u32 version | u32 pair | u32 group | u64 cluster | u64 node | u53 write sequence | u53 term |
- *        u64 vote | u53 commit | u53 synced-through segment | u32 synced-through position | u53 cut end, 0: none | zeros |
- *        u32 crc32c
+ *        u64 vote | u53 commit | u53 synced-through segment | u32 synced-through position | u53 cut end, 0: none |
+ *        in version 2 (u53 index | u53 term | u32 chain | u8 is dropping) | zeros | u32 crc32c
  */
 function encodeCopy(state: SavedState, ids: Ids, pair: Pair): Uint8Array {
   const writer = new ByteWriter(copyBytes)
   writer.u32(magic)
-  writer.u32(formatVersion)
+  writer.u32(state.tombstone === undefined ? formatVersion : tombstoneVersion)
   writer.u32(pair.number)
   writer.u32(state.group)
   writer.u64(ids.clusterId)
@@ -199,6 +203,13 @@ function encodeCopy(state: SavedState, ids: Ids, pair: Pair): Uint8Array {
   writer.u53(state.syncedThrough.sequence)
   writer.u32(state.syncedThrough.position)
   writer.u53(state.endBeforeCut ?? 0)
+  if (state.tombstone !== undefined) {
+    const { end, isDropping } = state.tombstone
+    writer.u53(end.index)
+    writer.u53(end.term)
+    writer.u32(end.chain)
+    writer.u8(isDropping ? 1 : 0)
+  }
   writer.raw(new Uint8Array(checksumPosition - writer.size))
   writer.u32(crc32c(writer.view()))
   return writer.copy()
@@ -213,10 +224,10 @@ function decodeCopy(
   if (new ByteReader(bytes, checksumPosition).u32() !== crc32c(bytes, 0, 0, checksumPosition))
     return undefined
   const version = reader.u32()
-  if (version !== formatVersion) {
+  if (version !== formatVersion && version !== tombstoneVersion) {
     throw new QuorateError(
       'format-unsupported',
-      `hard-state format ${version} is unknown, this program reads ${formatVersion}`,
+      `hard-state format ${version} is unknown, this program reads up to ${tombstoneVersion}`,
     )
   }
   if (reader.u32() !== pairNumber) return undefined
@@ -231,6 +242,12 @@ function decodeCopy(
     hardState,
     syncedThrough,
     endBeforeCut: endBeforeCut === 0 ? undefined : endBeforeCut,
+    ...(version === tombstoneVersion && { tombstone: readTombstone(reader) }),
   }
   return { state, ids, writeSequence }
+}
+
+function readTombstone(reader: ByteReader): Tombstone {
+  const end = { index: reader.u53(), term: reader.u53(), chain: reader.u32() }
+  return { end, isDropping: reader.u8() !== 0 }
 }

@@ -29,6 +29,8 @@
  *    overwritten with zeros before the next batch. Any other error ends the log: a failed write or sync is never retried.
  * 7. Every read verifies the checksums of header and payload. Recovery also verifies the checksum chain of each group.
  * 8. A segment is removed only after every group has released all its entries in it, and the releases are durable.
+ * 9. A drop first saves a tombstone in the hard state, and ends with a `reset` to index 0. Between the two, the log is whole but
+ *    marked, so the caller can delete its snapshots in any order, also on a full disk. Term, vote and tombstone stay for ever.
  *
  * Synced through is a position in the journal and not an index of a group: one write holds records of many groups, and an index
  * says nothing about the other groups. An index would also have to be lowered before each truncation. Each record also carries
@@ -47,6 +49,6 @@
 export { type LiveKeysFile, readLiveKeys, writeLiveKeys } from './live-keys.ts'
 export type { LogGauges, LogWrite, RecoveredGroup, WriteAheadLog } from './log-contract.ts'
 export type { SnapshotFile, SnapshotReceiver, SnapshotStore } from './snapshot-contract.ts'
-export { openSnapshotStore } from './snapshot-store.ts'
+export { openSnapshotStore, removeSnapshots } from './snapshot-store.ts'
 export { openStoppedLog } from './stopped-log.ts'
 export { openWriteAheadLog } from './write-ahead-log.ts'

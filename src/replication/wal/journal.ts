@@ -1,7 +1,7 @@
 import type { Maybe } from '../../base/io/index.ts'
 import { assert, crc32c, isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { chainOf, type Entry, type EntryId, type HardState } from '../raft/index.ts'
-import { encodeGroupTable, GroupLog } from './group-log.ts'
+import { chainOf, type Entry, type EntryId, type HardState, isAsComplete } from '../raft/index.ts'
+import { encodeGroupTable, GroupLog, logStart } from './group-log.ts'
 import type { HardStateFile, SavedState } from './hard-state-file.ts'
 import type {
   LogGauges,
@@ -56,7 +56,7 @@ export interface JournalParts {
 
 /** The open write-ahead log. One loop merges the queued operations into durable writes, one at a time. */
 export class Journal implements WriteAheadLog {
-  readonly recovered: readonly RecoveredGroup[]
+  recovered: readonly RecoveredGroup[]
   readonly gauges: Gauges
   readonly #options: WriteAheadLogOptions
   readonly #maybe: Maybe | undefined
@@ -151,6 +151,28 @@ export class Journal implements WriteAheadLog {
       baseChange: { kind: recordKind.reset, base },
       bytes: recordHeaderBytes,
     })
+  }
+
+  async beginDrop(groupId: number): Promise<void> {
+    const nothing = { group: groupId, hardState: undefined, truncateAfter: undefined, entries: [] }
+    // The last writes of the group may still be queued.
+    await this.write(nothing)
+    const { log } = this.#queuedGroup(groupId)
+    const before = log.tombstone?.end ?? logStart
+    log.tombstone = { end: isAsComplete(log.end, before) ? log.end : before, isDropping: true }
+    this.#noteDrop(log)
+    await this.write({ ...nothing, hardState: log.hardState })
+  }
+
+  async finishDrop(groupId: number): Promise<void> {
+    const { log } = this.#queuedGroup(groupId)
+    assert(log.tombstone?.isDropping === true, 'a drop is finished after it has begun')
+    await this.reset(groupId, logStart, { ...log.hardState, commit: 0 })
+    this.#noteDrop(log)
+  }
+
+  #noteDrop(log: GroupLog): void {
+    this.recovered = [...this.recovered.filter(({ group }) => group !== log.group), log.recovered([])]
   }
 
   close(): Promise<void> {
@@ -298,7 +320,8 @@ export class Journal implements WriteAheadLog {
       if (hardState === undefined && !isReset) continue
       const { log } = group
       const { term, vote } = hardState ?? latest.get(group)?.hardState ?? log.hardState
-      if (!isReset && term === log.hardState.term && vote === log.hardState.vote) continue
+      const isDue = isReset || log.tombstone?.isDropping === true
+      if (!isDue && term === log.hardState.term && vote === log.hardState.vote) continue
       // Keep the old commit index: entries up to the new one may not be durable yet.
       latest.set(group, this.#savedState(log, { term, vote, commit: log.hardState.commit }))
     }
@@ -344,6 +367,7 @@ export class Journal implements WriteAheadLog {
       if (truncateAfter !== undefined && kept !== undefined) log.truncate(kept)
       if (baseChange?.kind === recordKind.release) log.release(baseChange.base)
       if (baseChange?.kind === recordKind.reset) log.reset(baseChange.base)
+      if (baseChange?.base.index === 0) log.dropped()
       if (truncateAfter !== undefined || baseChange !== undefined) {
         start += recordHeaderBytes
         this.gauges.recordsWritten++
@@ -392,10 +416,13 @@ export class Journal implements WriteAheadLog {
 
   #savedState(log: GroupLog, hardState: HardState): SavedState {
     const { sequence, end } = this.#segmentedLog.newest
+    const { tombstone } = log
+    // A saved commit index never exceeds the durable entries. A drop is about to remove them all.
+    const commit = tombstone?.isDropping === true ? 0 : Math.min(hardState.commit, log.end.index)
     return {
       group: log.group,
-      // A saved commit index never exceeds the durable entries.
-      hardState: { ...hardState, commit: Math.min(hardState.commit, log.end.index) },
+      hardState: { ...hardState, commit },
+      tombstone,
       syncedThrough: { sequence, position: end },
       endBeforeCut: log.endBeforeCut,
     }

@@ -17,7 +17,15 @@ export interface WriteAheadLogOptions {
   readonly entryBytesMax: number
 }
 
-/** The state of a group when the log was opened. All of it is durable. */
+/** What remains of a dropped replica beside its term and vote. It stays when the group returns to this node. */
+export interface Tombstone {
+  /** The end of the most complete log that this node has dropped. It may have acknowledged every entry up to there. */
+  readonly end: EntryId
+  /** The drop is not finished: the log, the snapshots and the files of the group are remains that must not be used. */
+  readonly isDropping: boolean
+}
+
+/** The state of a group when the log was opened, or when the group was last dropped. All of it is durable. */
 export interface RecoveredGroup {
   readonly group: number
   readonly hardState: HardState
@@ -26,6 +34,7 @@ export interface RecoveredGroup {
   readonly end: EntryId
   /** The highest index that a torn tail may have held. Set if such a tail was cut: its entries may have been acknowledged. */
   readonly endBeforeCut: number | undefined
+  readonly tombstone?: Tombstone
   /** Configuration entries above the base, oldest first. */
   readonly configurations: readonly { index: number; configuration: Configuration }[]
 }
@@ -70,6 +79,13 @@ export interface WriteAheadLog {
   release(group: number, base: EntryId): Promise<void>
   /** Replaces the log by an installed snapshot: it is empty, and the next entry follows `base`. Resolves when durable. */
   reset(group: number, base: EntryId, hardState: HardState | undefined): Promise<void>
+  /**
+   * Gives up the log of a group that has stopped. When this resolves, its tombstone is durable, and the caller may delete what
+   * belongs to the log. It needs no space if the group has a hard state. Error `disk-full`: call it again.
+   */
+  beginDrop(group: number): Promise<void>
+  /** Empties the log after `beginDrop`, so that it keeps no segment. The next entry has index 1. Error `disk-full`. */
+  finishDrop(group: number): Promise<void>
   /** For status and metrics. */
   readonly gauges: LogGauges
   close(): Promise<void>

@@ -48,6 +48,7 @@ export async function recover(sources: RecoverySources): Promise<Recovery> {
     const group = replay.groupOf(state.group)
     group.hardState = state.hardState
     group.endBeforeCut = state.endBeforeCut
+    group.tombstone = state.tombstone
   }
   for (const segment of segmentedLog.segments) {
     await replay.readPreamble(segmentedLog, segment)

@@ -66,6 +66,18 @@ export async function openSnapshotStore(options: SnapshotStoreOptions): Promise<
   return new FileSnapshotStore(options, files.sort(newestFirst))
 }
 
+/** Durably removes all snapshots of a group that does not run, also unfinished and damaged ones. */
+export async function removeSnapshots({
+  disk,
+  directory,
+  group,
+}: Pick<SnapshotStoreOptions, 'disk' | 'directory' | 'group'>): Promise<void> {
+  for (const name of await disk.list(directory)) {
+    if (parseName(name)?.group === group) await disk.remove(`${directory}/${name}`)
+  }
+  await disk.syncDirectory(directory)
+}
+
 /** Returns the snapshot with this name. If it is damaged, logs that and returns undefined. */
 async function examine(
   options: SnapshotStoreOptions,

@@ -66,10 +66,11 @@ async function makeDurable(
 ): Promise<void> {
   const { groups, places, cut } = recovery
   const stateOf = (position: number): SavedState[] =>
-    [...groups.values()].map(({ group, hardState, endBeforeCut }) => ({
+    [...groups.values()].map(({ group, hardState, endBeforeCut, tombstone }) => ({
       group,
       hardState,
       endBeforeCut,
+      tombstone,
       syncedThrough: { sequence: segmentedLog.newest.sequence, position },
     }))
   if (cut !== undefined) await hardStates.save(stateOf(places.durableEnd))
@@ -81,14 +82,9 @@ export function recoveredOf(recovery: Recovery): RecoveredGroup[] {
   const { groups, configurations } = recovery
   return [...groups.values()]
     .sort((left, right) => left.group - right.group)
-    .map(({ group, hardState, base, end, endBeforeCut }) => ({
-      group,
-      hardState,
-      base,
-      end,
-      endBeforeCut,
-      configurations: (configurations.get(group) ?? []).filter(({ index }) => index > base.index),
-    }))
+    .map((log) =>
+      log.recovered((configurations.get(log.group) ?? []).filter(({ index }) => index > log.base.index)),
+    )
 }
 
 function logRecovery(options: WriteAheadLogOptions, recovery: Recovery, segmentedLog: SegmentedLog): void {
