@@ -127,8 +127,13 @@ export class Outbox {
     if (name === undefined) return { decision, stored: [] }
     await this.#awaitDelivery(groups, name, revision, leftMs())
     for (const [number, appends] of plan.appends)
-      this.#options.traffic.appended(appends, this.#resultsOf(number, name))
-    return { decision, stored: plan.records.map((record) => this.#storedRecord(record, name)) }
+      this.#options.traffic.appended(appends, this.#resultsOf(number, name, appends))
+    return {
+      decision,
+      stored: plan.records.map((record) =>
+        this.#storedRecord(record, name, plan.appends.get(record.group) ?? []),
+      ),
+    }
   }
 
   async #leadGroups(numbers: readonly number[], timeoutMs: number): Promise<readonly OutboxGroup[]> {
@@ -157,14 +162,19 @@ export class Outbox {
     }
   }
 
-  #storedRecord({ topic, partition, group, batchAt, recordAt }: PlannedRecord, name: string): StoredRecord {
-    const batch = this.#resultsOf(group, name)[batchAt]
+  #storedRecord(
+    { topic, partition, group, batchAt, recordAt }: PlannedRecord,
+    name: string,
+    appends: readonly Append[],
+  ): StoredRecord {
+    const batch = this.#resultsOf(group, name, appends)[batchAt]
     const isStored = batch !== undefined && batch.baseOffset >= 0
     return { topic, partition, offset: isStored ? batch.baseOffset + recordAt : undefined }
   }
 
-  #resultsOf(number: number, name: string): readonly AppendResult[] {
-    return this.#options.partitionGroup(number)?.log.deliveries.get(name) ?? []
+  #resultsOf(number: number, name: string, appends: readonly Append[]): readonly AppendResult[] {
+    const deliveries = this.#options.partitionGroup(number)?.log.deliveries
+    return appends.flatMap(({ partition }) => deliveries?.get(name, partition) ?? [])
   }
 
   // ---- delivery ---------------------------------------------------------------------------------------------------

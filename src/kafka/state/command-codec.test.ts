@@ -56,6 +56,19 @@ const commands: readonly [EventCommand, string][] = [
   ],
   [{ kind: 'deleteOffsets', group: 'g', partitions: undefined }, '01 05 0167 00'],
   [{ kind: 'deleteOffsets', group: 'g', partitions: ['a-0'] }, '01 05 0167 01 01 03612d30'],
+  [{ kind: 'grantProducerIds', first: 9, count: 2 }, '01 12 09 02'],
+  [
+    { kind: 'stageOffsets', group: 'g', transactionalId: 't', transaction: 9, term: 2, offsets: [] },
+    '01 13 0167 0174 09 02 00',
+  ],
+  [
+    { kind: 'settleOffsets', group: 'g', transactionalId: 't', transaction: 9, isCommitted: true },
+    '01 14 0167 0174 09 01',
+  ],
+  [
+    { kind: 'completeTransaction', transactionalId: 't', transaction: 9, hasSettled: true },
+    '01 15 0174 00 09',
+  ],
   [{ kind: 'expireOffsets', group: 'g', unusedMs: 5 }, '01 11 0167 05'],
   [{ kind: 'saveGroup', group: 'g', state: batch }, '01 06 0167 01 05 6261746368'],
   [{ kind: 'saveGroup', group: 'g', state: undefined }, '01 06 0167 00'],

@@ -45,6 +45,10 @@ const kindCode = {
   saveShare: 15,
   deliver: 16,
   expireOffsets: 17,
+  grantProducerIds: 18,
+  stageOffsets: 19,
+  settleOffsets: 20,
+  completeSettled: 21,
 } as const
 
 /** Upper bound for the size of an append without its batch. */
@@ -58,7 +62,8 @@ export function encodeEventCommand(command: EventCommand, spaceBytes = 0): Uint8
   const writer = new ByteWriter(spaceBytes + expectedBytes(command))
   writer.skip(spaceBytes)
   writer.u8(commandVersion)
-  writer.u8(kindCode[command.kind])
+  const isSettled = command.kind === 'completeTransaction' && command.hasSettled === true
+  writer.u8(kindCode[isSettled ? 'completeSettled' : command.kind])
   switch (command.kind) {
     case 'append':
       writeAppends(writer, command.appends)
@@ -106,6 +111,14 @@ export function encodeEventCommand(command: EventCommand, spaceBytes = 0): Uint8
       break
     case 'reserveProducerIds':
       writer.varint(command.count)
+      break
+    case 'grantProducerIds':
+      writer.varint(command.first)
+      writer.varint(command.count)
+      break
+    case 'stageOffsets':
+    case 'settleOffsets':
+      writeStaging(writer, command)
       break
     case 'mark':
       writer.varint(command.marks.length)
@@ -177,6 +190,22 @@ function writeMark(writer: ByteWriter, mark: Mark): void {
   writer.u8(mark.isCommitted ? 1 : 0)
   writeProducer(writer, mark.producer)
   writer.varint(mark.coordinatorEpoch)
+}
+
+function writeStaging(
+  writer: ByteWriter,
+  command: Extract<EventCommand, { kind: 'stageOffsets' | 'settleOffsets' }>,
+): void {
+  writeText(writer, command.group)
+  writeText(writer, command.transactionalId)
+  writer.varint(command.transaction)
+  if (command.kind === 'settleOffsets') {
+    writer.u8(command.isCommitted ? 1 : 0)
+    return
+  }
+  writer.varint(command.term)
+  writer.varint(command.offsets.length)
+  for (const offset of command.offsets) writeOffset(writer, offset)
 }
 
 function writeTransactionCommand(writer: ByteWriter, command: TransactionCommand): void {
@@ -305,6 +334,20 @@ function decodeBody(reader: ByteReader, kind: number): EventCommand {
     }
     case kindCode.reserveProducerIds:
       return { kind: 'reserveProducerIds', count: reader.varint() }
+    case kindCode.grantProducerIds:
+      return { kind: 'grantProducerIds', first: reader.varint(), count: reader.varint() }
+    case kindCode.stageOffsets:
+    case kindCode.settleOffsets: {
+      const staged = {
+        group: readText(reader),
+        transactionalId: readText(reader),
+        transaction: reader.varint(),
+      }
+      if (kind === kindCode.settleOffsets)
+        return { kind: 'settleOffsets', ...staged, isCommitted: readFlag(reader) }
+      const term = reader.varint()
+      return { kind: 'stageOffsets', ...staged, term, offsets: readList(reader, () => readOffset(reader)) }
+    }
     case kindCode.mark:
       return { kind: 'mark', marks: readList(reader, () => readMark(reader)) }
     default:
@@ -313,7 +356,10 @@ function decodeBody(reader: ByteReader, kind: number): EventCommand {
 }
 
 function readTransactionCommand(reader: ByteReader, kind: number): TransactionCommand {
-  if (kind < kindCode.initProducer || kind > kindCode.completeTransaction)
+  if (
+    (kind < kindCode.initProducer || kind > kindCode.completeTransaction) &&
+    kind !== kindCode.completeSettled
+  )
     throw new QuorateError('format-unsupported', `an event command has the unknown kind ${kind}`)
   const transactionalId = readText(reader)
   const term = reader.varint()
@@ -353,8 +399,10 @@ function readTransactionBody(reader: ByteReader, kind: number, transactionalId: 
     }
     case kindCode.expireTransaction:
       return { kind: 'expireTransaction', transactionalId, transaction: reader.varint() }
-    default:
-      return { kind: 'completeTransaction', transactionalId, transaction: reader.varint() }
+    default: {
+      const command = { kind: 'completeTransaction', transactionalId, transaction: reader.varint() } as const
+      return kind === kindCode.completeSettled ? { ...command, hasSettled: true } : command
+    }
   }
 }
 

@@ -13,6 +13,13 @@ export type EventCommand =
    * are refused. So a partition cannot be created again under the same name.
    */
   | { readonly kind: 'drop'; readonly partitions: readonly PartitionName[] }
+  | ({ readonly kind: 'saveShare' } & SaveShare)
+  /** Ends transactions in partitions. Their coordinator has decided the outcome before. */
+  | { readonly kind: 'mark'; readonly marks: readonly Mark[] }
+  | CoordinatorCommand
+
+/** Commands for a group that coordinates consumer groups and transactions. */
+export type CoordinatorCommand =
   | { readonly kind: 'commitOffsets'; readonly group: string; readonly offsets: readonly CommittedOffset[] }
   /** `partitions` undefined: all. */
   | {
@@ -24,11 +31,25 @@ export type EventCommand =
   | { readonly kind: 'expireOffsets'; readonly group: string; readonly unusedMs: number }
   /** Keeps the state of a consumer group, whose bytes have no meaning here. `state` undefined: deletes it. */
   | { readonly kind: 'saveGroup'; readonly group: string; readonly state: Uint8Array | undefined }
-  | ({ readonly kind: 'saveShare' } & SaveShare)
+  /** Only for the first group. */
   | { readonly kind: 'reserveProducerIds'; readonly count: number }
+  /** Gives reserved ids to a group that has only some slots, for its transactional producers. */
+  | { readonly kind: 'grantProducerIds'; readonly first: number; readonly count: number }
+  /** Offsets that wait for the outcome of a transaction, which knows this consumer group. It has no effect in another term. */
+  | (StagedTransaction & {
+      readonly kind: 'stageOffsets'
+      readonly term: number
+      readonly offsets: readonly CommittedOffset[]
+    })
+  /** Commits or discards staged offsets. A retry changes nothing. */
+  | (StagedTransaction & { readonly kind: 'settleOffsets'; readonly isCommitted: boolean })
   | TransactionCommand
-  /** Ends transactions in partitions. The first partition group has decided their outcome before. */
-  | { readonly kind: 'mark'; readonly marks: readonly Mark[] }
+
+interface StagedTransaction {
+  readonly group: string
+  readonly transactionalId: string
+  readonly transaction: number
+}
 
 /**
  * Appends the records of a transaction on keys, which group 0 has committed. Names of deliveries sort in the order of its log.
@@ -59,13 +80,13 @@ export interface Append {
   readonly anySequence?: boolean | undefined
 }
 
-/** Ends one transaction in one partition, as the first partition group decided. A retry changes nothing. */
+/** Ends one transaction in one partition, as its coordinator decided. A retry changes nothing. */
 export interface Mark {
   readonly partition: PartitionName
   readonly transaction: number
   readonly isCommitted: boolean
   readonly producer: ProducerEpoch
-  /** Term of the first partition group. */
+  /** Term of the group that coordinates it. */
   readonly coordinatorEpoch: number
 }
 
@@ -75,7 +96,7 @@ export interface ProducerEpoch {
   readonly epoch: number
 }
 
-/** Changes a transactional producer. Only the first partition group has them. All of them can be retried. */
+/** Changes a transactional producer. The group with the slot of its id has it. All of them can be retried. */
 export type TransactionCommand = {
   readonly transactionalId: string
   /**
@@ -100,7 +121,7 @@ export type TransactionCommand = {
       readonly canBegin: boolean
     }
   | {
-      /** The offsets become visible when the transaction is committed. */
+      /** The offsets become visible when the transaction is committed. Once slots are spread, it only names the group. */
       readonly kind: 'addOffsets'
       readonly producer: ProducerEpoch
       readonly canBegin: boolean
@@ -117,8 +138,8 @@ export type TransactionCommand = {
     }
   /** Aborts a transaction that is open for too long, and excludes its producer. */
   | { readonly kind: 'expireTransaction'; readonly transaction: number }
-  /** All partitions of the transaction have its marker. */
-  | { readonly kind: 'completeTransaction'; readonly transaction: number }
+  /** All partitions of the transaction have its marker. `hasSettled`: its staged offsets have the outcome, too. */
+  | { readonly kind: 'completeTransaction'; readonly transaction: number; readonly hasSettled?: true }
 )
 
 export interface TransactionPartition {
@@ -192,6 +213,8 @@ export type EventResult =
   /** The version of the saved state. Undefined: it was refused, because another writer has changed the state. */
   | { readonly kind: 'shareSaved'; readonly version: number | undefined }
   | { readonly kind: 'done' }
+  /** The command has no effect, because a split has given away something that it names. */
+  | { readonly kind: 'moved' }
 
 export interface AppendResult {
   /** An error code of the Kafka protocol. 0: the batch is stored, now or by an earlier request that this one retries. */

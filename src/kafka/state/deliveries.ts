@@ -1,4 +1,4 @@
-import type { AppendResult, DeliverCommand } from './contract.ts'
+import type { AppendResult, DeliverCommand, PartitionName } from './contract.ts'
 
 /** A caller that waits for a delivery looks for its results as soon as it is applied. */
 const resultsMax = 4_096
@@ -8,15 +8,16 @@ const resultsMax = 4_096
  * a snapshot, does not have them.
  */
 export class Deliveries {
-  readonly #results = new Map<string, readonly AppendResult[]>()
+  readonly #results = new Map<string, ReadonlyMap<PartitionName, AppendResult | undefined>>()
 
   /** Undefined if this replica did not append the delivery itself, or long ago. */
-  get(name: string): readonly AppendResult[] | undefined {
-    return this.#results.get(name)
+  get(name: string, partition: PartitionName): AppendResult | undefined {
+    return this.#results.get(name)?.get(partition)
   }
 
-  add(name: string, results: readonly AppendResult[]): void {
-    this.#results.set(name, results)
+  /** A delivery has at most one batch for each partition. */
+  add({ name, appends }: DeliverCommand, results: readonly AppendResult[]): void {
+    this.#results.set(name, new Map(appends.map(({ partition }, i) => [partition, results[i]])))
     for (const oldest of this.#results.keys()) {
       if (this.#results.size <= resultsMax) return
       this.#results.delete(oldest)

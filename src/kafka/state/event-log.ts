@@ -26,11 +26,10 @@ import type {
   SavedShare,
   Segment,
   StoredOffset,
-  TransactionCommand,
-  TransactionResult,
   Trim,
   TrimResult,
 } from './contract.ts'
+import { CoordinatorState } from './coordinator-state.ts'
 import { Deliveries, isNextDelivery } from './deliveries.ts'
 import { PendingChanges } from './file-changes.ts'
 import { advanceClock, ClockTasks } from './group-clock.ts'
@@ -39,7 +38,7 @@ import { PartitionTransactions } from './partition-transactions.ts'
 import { Producers, producersPerPartition } from './producers.ts'
 import { RecentBatches } from './recent-batches.ts'
 import { type DroppedRow, newHead, type Row, SnapshotDecoder, SnapshotEncoder } from './snapshot.ts'
-import { type TransactionRow, Transactions } from './transactions.ts'
+import type { TransactionRow } from './transactions.ts'
 
 export interface EventLogOptions {
   /** Memory for recent batches. */
@@ -81,7 +80,7 @@ export class EventLog {
   /** Partitions that were dropped during the last day, oldest first. They are not created again. */
   #dropped = new Map<PartitionName, DroppedRow>()
   #groups: ConsumerGroups = this.#noGroups()
-  #transactions: Transactions = this.#noTransactions()
+  #coordinator: CoordinatorState = this.#noCoordinator(this.#groups)
   readonly deliveries: Deliveries = new Deliveries()
   #recent: RecentBatches
   #changes = new PendingChanges(new Map())
@@ -148,6 +147,10 @@ export class EventLog {
     return this.#groups
   }
 
+  get coordinator(): Pick<CoordinatorState, 'slots' | 'hasGivenAway' | 'needsProducerIds'> {
+    return this.#coordinator
+  }
+
   get clockMs(): number {
     return this.#head.clockMs
   }
@@ -200,22 +203,22 @@ export class EventLog {
   }
 
   transaction(transactionalId: string): TransactionRow | undefined {
-    return this.#transactions.get(transactionalId)
+    return this.#coordinator.transactions.get(transactionalId)
   }
 
   /** All transactional producers. */
   transactions(): Iterable<TransactionRow> {
-    return this.#transactions.rows()
+    return this.#coordinator.transactions.rows()
   }
 
   /** The producers whose transaction is open or ending. */
   unfinishedTransactions(): Iterable<TransactionRow> {
-    return this.#transactions.unfinished()
+    return this.#coordinator.transactions.unfinished()
   }
 
   /** Partitions whose committed offset can still be changed by a transaction. */
   pendingOffsets(group: string): ReadonlySet<PartitionName> {
-    return this.#transactions.pendingOffsets(group)
+    return this.#coordinator.pendingOffsets(group)
   }
 
   /** Name of the last delivery that was appended. Empty: there was none. */
@@ -247,7 +250,7 @@ export class EventLog {
     const { clockMs, lastTimeMs } = advanceClock(this.#head, entry.timeMs)
     // All replicas do this with the same command, so they expire the same producers.
     if (Math.floor(clockMs / sweepMs) !== Math.floor(this.#head.clockMs / sweepMs))
-      this.#transactions.expire(clockMs)
+      this.#coordinator.expire(clockMs)
     this.#head.clockMs = clockMs
     this.#head.lastTimeMs = lastTimeMs
     this.#head.digest = crc32c(entry.command, this.#head.digest, 0, headBytes)
@@ -280,7 +283,7 @@ export class EventLog {
         const results = command.appends.map((append) => this.#append(append, entry, appended))
         if (command.kind === 'deliver') {
           this.#head.lastDelivery = command.name
-          this.deliveries.add(command.name, results)
+          this.deliveries.add(command, results)
         }
         return { kind: 'appended', results }
       }
@@ -289,22 +292,6 @@ export class EventLog {
       case 'drop':
         this.#drop(command.partitions)
         return { kind: 'done' }
-      case 'commitOffsets': {
-        const stamp = { committedMs: this.#head.clockMs, snapshot: this.#snapshots }
-        for (const offset of command.offsets) this.#groups.commit(command.group, offset, stamp)
-        return { kind: 'done' }
-      }
-      case 'deleteOffsets':
-        this.#groups.deleteOffsets(command.group, command.partitions)
-        return { kind: 'done' }
-      case 'expireOffsets':
-        this.#groups.expire(command.group, this.#head.clockMs, command.unusedMs)
-        return { kind: 'done' }
-      case 'saveGroup': {
-        const stamp = { savedMs: this.#head.clockMs, snapshot: this.#snapshots }
-        this.#groups.save(command.group, command.state?.slice(), stamp)
-        return { kind: 'done' }
-      }
       case 'saveShare': {
         // No other state has the index of this entry as its version.
         const version = command.state === undefined ? 0 : entry.index
@@ -314,30 +301,12 @@ export class EventLog {
           this.#groups.saveShare(share, { version, snapshot: this.#snapshots })
         return { kind: 'shareSaved', version: isSaved ? version : undefined }
       }
-      case 'reserveProducerIds': {
-        const first = this.#head.nextProducerId
-        this.#head.nextProducerId += command.count
-        return { kind: 'producerIds', first }
-      }
       case 'mark':
         for (const mark of command.marks) this.#mark(mark, entry, appended)
         return { kind: 'done' }
       default:
-        return this.#changeTransaction(command, entry)
+        return this.#coordinator.apply(command, { entry, head: this.#head, snapshot: this.#snapshots })
     }
-  }
-
-  #changeTransaction(command: TransactionCommand, { index, term, timeMs }: Entry): TransactionResult {
-    const { nextProducerId: freeProducerId, clockMs } = this.#head
-    const snapshot = this.#snapshots
-    const moment = { number: index, timeMs, freeProducerId, term }
-    const { result, committed } = this.#transactions.apply(command, moment, { usedMs: clockMs, snapshot })
-    if (this.#transactions.get(command.transactionalId)?.producer.id === freeProducerId)
-      this.#head.nextProducerId++
-    for (const [group, offsets] of committed?.offsets ?? [])
-      for (const offset of offsets.values())
-        this.#groups.commit(group, offset, { committedMs: clockMs, snapshot })
-    return result
   }
 
   /** Appends the marker that ends a transaction in a partition, if it is not there yet. */
@@ -526,7 +495,7 @@ export class EventLog {
     yield* this.#partitions.values()
     yield* this.#dropped.values()
     yield* this.#groups.rows()
-    yield* this.#transactions.rows()
+    yield* this.#coordinator.rows()
   }
 
   /** Replaces the whole state. It is empty until `finish`, and stays so if that is not called. */
@@ -536,7 +505,7 @@ export class EventLog {
     const partitions = new Map<PartitionName, Partition>()
     const dropped = new Map<PartitionName, DroppedRow>()
     const groups = this.#noGroups()
-    const transactions = this.#noTransactions()
+    const coordinator = this.#noCoordinator(groups)
     const restore = new SnapshotDecoder({
       head: (head) => {
         restored = head
@@ -547,7 +516,7 @@ export class EventLog {
         groups.commit(group, offset, { committedMs: offset.committedMs, snapshot: 0 }),
       group: (group, savedMs, state) => groups.save(group, state, { savedMs, snapshot: 0 }),
       share: (row) => groups.saveShare({ ...row, version: 0 }, row),
-      transaction: (row) => transactions.put(row),
+      coordinator: (row) => coordinator.put(row),
     })
     this.#restore = restore
     return {
@@ -560,7 +529,7 @@ export class EventLog {
         this.#partitions = partitions
         this.#dropped = dropped
         this.#groups = groups
-        this.#transactions = transactions
+        this.#coordinator = coordinator
         const segments = [...partitions].map(([name, partition]): [string, readonly Segment[]] => [
           name,
           partition.stateAt(restored.clockMs).segments,
@@ -575,7 +544,7 @@ export class EventLog {
     this.#partitions = new Map()
     this.#dropped = new Map()
     this.#groups = this.#noGroups()
-    this.#transactions = this.#noTransactions()
+    this.#coordinator = this.#noCoordinator(this.#groups)
     this.#recent = new RecentBatches(this.#options.recentBytesMax)
     this.#changes = new PendingChanges(new Map())
     this.#taken = { index: -1, batches: 0 }
@@ -588,8 +557,8 @@ export class EventLog {
     return new ConsumerGroups((row: Row) => this.#snapshot?.include(row))
   }
 
-  #noTransactions(): Transactions {
-    return new Transactions((row: Row) => this.#snapshot?.include(row))
+  #noCoordinator(groups: ConsumerGroups): CoordinatorState {
+    return new CoordinatorState(groups, (row: Row) => this.#snapshot?.include(row))
   }
 }
 

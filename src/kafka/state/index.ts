@@ -10,9 +10,11 @@
  * - partition files: a second copy of the batches, from which clients read. The log already made each batch durable.
  * - recent batches: the last batches of all partitions, in memory.
  * - producer: a client that numbers its records, so that a retried batch is stored once.
- * - transaction: batches in several partitions, of which consumers of committed records see all or none. It has a number. The
- *   first partition group decides its outcome; then each partition gets a marker, a batch that clients do not show.
+ * - transaction: batches in several partitions, of which consumers of committed records see all or none. It has a number. Its
+ *   coordinator decides its outcome; then each partition gets a marker, a batch that clients do not show.
  * - transactional producer: a producer with transactions. Its epoch grows, so that requests of the past are recognised.
+ * - slot: a share of the ids of consumer groups and transactional producers. The group that has it is their coordinator.
+ * - staged offsets: offsets of a transaction that wait for its outcome at the coordinator of their consumer group.
  * - delivery: records of a transaction on keys. Group 0 has committed them, and they wait there for this group.
  * - group clock: for how long the group has been in use. It tells what is old, because wall clocks can jump.
  *
@@ -30,7 +32,8 @@
  *
  * Files in reading order: `contract` (commands, results, state), `event-log` (the state machine), `batch-check`, `partition`,
  * `producers`, `partition-transactions`, `deliveries`, `recent-batches`, `file-changes`, `consumer-groups`, `transaction-rules`,
- * `transactions`, `group-clock`, `retention`, `backlog`, `snapshot`, `restored-log` (a state from a backup), `command-codec`.
+ * `transactions`, `slots`, `staged-offsets`, `coordinator-state`, `group-clock`, `retention`, `backlog`, `snapshot`,
+ * `restored-log` (a state from a backup), `command-codec`.
  */
 export { startOfLast, unreadBytes } from './backlog.ts'
 export { decodeEventCommand, encodeEventCommand } from './command-codec.ts'
@@ -61,5 +64,6 @@ export type {
 export { EventLog } from './event-log.ts'
 export { RestoredLog, type UndecidedTransactions } from './restored-log.ts'
 export { expiredBefore, type Retention } from './retention.ts'
+export { slotCount, slotOf } from './slots.ts'
 export { isEnding } from './transaction-rules.ts'
 export type { TransactionRow } from './transactions.ts'

@@ -4,6 +4,7 @@ import { emptyBytes } from '../../base/util/index.ts'
 import { errorCodes, readBatchHeader, writeBatch } from '../codec/index.ts'
 import { refusalOf } from './batch-check.ts'
 import { PartitionTransactions } from './partition-transactions.ts'
+import { slottedNumber } from './slots.ts'
 
 const coordinatorEpoch = 1
 
@@ -18,6 +19,17 @@ test('an ended transaction stays ended when its producer is forgotten', () => {
   assert.deepEqual([...transactions.ended.keys()], [1_003, 1_004])
   for (const number of [1, 2, 3, 4]) assert.equal(transactions.accepts(1_000 + number, number), false)
   assert.equal(transactions.accepts(1_001, 5), true)
+})
+
+test('a coordinator whose log is far ahead does not end the transactions of another one', () => {
+  const transactions = new PartitionTransactions()
+  for (const id of [1, 2]) {
+    const transaction = slottedNumber(3, 1_000 + id)
+    const producer = { id, epoch: 0 }
+    transactions.end({ partition: 'a-0', transaction, isCommitted: true, producer, coordinatorEpoch }, id, 1)
+  }
+  assert.equal(transactions.accepts(1, slottedNumber(3, 1_001)), false)
+  assert.equal(transactions.accepts(9, slottedNumber(4, 5)), true)
 })
 
 test('aborted transactions are found by their records until these are deleted', () => {

@@ -1,5 +1,6 @@
 import { AbortedTransactions } from './aborted-transactions.ts'
 import type { AbortedTransaction, Mark } from './contract.ts'
+import { slotOfNumber } from './slots.ts'
 
 export interface OpenTransaction {
   readonly number: number
@@ -19,6 +20,8 @@ export class PartitionTransactions {
   readonly #ended = new Map<number, number>()
   /** Transactions of other producers have ended if their number is not larger. */
   #forgotten = 0
+  /** The same for each slot, once numbers name one. */
+  #forgottenInSlots: Map<number, number> | undefined
   readonly #aborted = new AbortedTransactions()
 
   get open(): ReadonlyMap<number, OpenTransaction> {
@@ -31,6 +34,11 @@ export class PartitionTransactions {
 
   get forgotten(): number {
     return this.#forgotten
+  }
+
+  /** The largest forgotten number of each slot that has one. */
+  get forgottenInSlots(): readonly number[] {
+    return [...(this.#forgottenInSlots?.values() ?? [])].sort((left, right) => left - right)
   }
 
   /** Number of aborted transactions. */
@@ -47,7 +55,19 @@ export class PartitionTransactions {
   accepts(producerId: number, transaction: number): boolean {
     const open = this.#open.get(producerId)
     if (open !== undefined) return open.number === transaction
-    return transaction > (this.#ended.get(producerId) ?? this.#forgotten)
+    return transaction > (this.#ended.get(producerId) ?? this.#forgottenBefore(transaction))
+  }
+
+  #forgottenBefore(transaction: number): number {
+    const slot = slotOfNumber(transaction)
+    return slot === undefined ? this.#forgotten : (this.#forgottenInSlots?.get(slot) ?? 0)
+  }
+
+  #forget(transaction: number): void {
+    const slot = slotOfNumber(transaction)
+    const largest = Math.max(this.#forgottenBefore(transaction), transaction)
+    if (slot === undefined) this.#forgotten = largest
+    else this.#forgottenInSlots = (this.#forgottenInSlots ?? new Map()).set(slot, largest)
   }
 
   /** A batch of the transaction was appended at `baseOffset`. */
@@ -73,7 +93,7 @@ export class PartitionTransactions {
     for (const [oldest, number] of this.#ended) {
       if (this.#ended.size <= countMax) return
       this.#ended.delete(oldest)
-      this.#forgotten = Math.max(this.#forgotten, number)
+      this.#forget(number)
     }
   }
 
@@ -99,11 +119,13 @@ export class PartitionTransactions {
   restore(
     saved: Pick<PartitionTransactions, 'open' | 'ended' | 'forgotten'> & {
       readonly aborted: Iterable<AbortedTransaction>
+      readonly forgottenInSlots?: readonly number[]
     },
   ): void {
     for (const [producerId, open] of saved.open) this.#open.set(producerId, open)
     for (const [producerId, number] of saved.ended) this.#ended.set(producerId, number)
     this.#forgotten = saved.forgotten
+    for (const number of saved.forgottenInSlots ?? []) this.#forget(number)
     for (const aborted of saved.aborted) this.#aborted.add(aborted)
   }
 }

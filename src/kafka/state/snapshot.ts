@@ -10,9 +10,11 @@ import {
 } from './command-codec.ts'
 import type { GroupRow, OffsetRow, ShareRow } from './consumer-groups.ts'
 import type { CommittedOffset, PartitionName, StoredOffset } from './contract.ts'
+import type { SlotsRow } from './coordinator-state.ts'
 import { Partition } from './partition.ts'
 import { type OpenTransaction, PartitionTransactions } from './partition-transactions.ts'
 import { type Producer, type ProducerBatch, Producers } from './producers.ts'
+import type { StagedRow } from './staged-offsets.ts'
 import { type Transaction, transactionPhases } from './transaction-rules.ts'
 import type { TransactionRow } from './transactions.ts'
 
@@ -36,6 +38,8 @@ const itemKind = {
   end: 6,
   transaction: 7,
   share: 8,
+  slots: 9,
+  staged: 10,
 } as const
 
 // The values for a partition that never had any.
@@ -75,7 +79,15 @@ export interface DroppedRow {
   snapshot: number
 }
 
-export type Row = Partition | OffsetRow | GroupRow | ShareRow | DroppedRow | TransactionRow
+export type Row =
+  | Partition
+  | OffsetRow
+  | GroupRow
+  | ShareRow
+  | DroppedRow
+  | TransactionRow
+  | StagedRow
+  | SlotsRow
 
 // ---- writing a snapshot -----------------------------------------------------------------------------------
 
@@ -182,9 +194,28 @@ function writeRow(writer: ByteWriter, row: Row): void {
     case 'transaction':
       writeTransactionRow(writer, row)
       return
+    case 'slots':
+      writeNumbers(writer, [...row.slots])
+      writer.varint(row.nextProducerId)
+      writer.varint(row.producerIdEnd)
+      return
+    case 'staged':
+      writeText(writer, row.group)
+      writeText(writer, row.transactionalId)
+      writer.varint(row.transaction)
+      writer.varint(row.usedMs)
+      if (row.offsets === undefined) return
+      writer.varint(row.offsets.size)
+      for (const offset of row.offsets.values()) writeOffset(writer, offset)
+      return
     default:
       unreachable(row, 'a row has a kind')
   }
+}
+
+function writeNumbers(writer: ByteWriter, numbers: readonly number[]): void {
+  writer.varint(numbers.length)
+  for (const number of numbers) writer.varint(number)
 }
 
 function writePartition(writer: ByteWriter, partition: Partition): void {
@@ -224,7 +255,7 @@ function writePartition(writer: ByteWriter, partition: Partition): void {
 }
 
 function writePartitionTransactions(writer: ByteWriter, transactions: PartitionTransactions): void {
-  const { open, ended, forgotten, abortedCount } = transactions
+  const { open, ended, forgotten, forgottenInSlots, abortedCount } = transactions
   writer.varint(open.size)
   for (const [producerId, { number, firstOffset }] of open) {
     writer.varint(producerId)
@@ -243,6 +274,7 @@ function writePartitionTransactions(writer: ByteWriter, transactions: PartitionT
     writer.varint(firstOffset)
     writer.varint(lastOffset)
   }
+  if (forgottenInSlots.length > 0) writeNumbers(writer, forgottenInSlots)
 }
 
 function writeTransactionRow(writer: ByteWriter, row: TransactionRow): void {
@@ -283,7 +315,7 @@ export interface SnapshotContent {
   offset(group: string, offset: StoredOffset): void
   group(group: string, savedMs: number, state: Uint8Array): void
   share(row: ShareRow): void
-  transaction(row: TransactionRow): void
+  coordinator(row: TransactionRow | StagedRow | SlotsRow): void
 }
 
 /** Joins chunks and decodes their items. Errors: `data-damaged`, `format-unsupported`, `frame-malformed`. */
@@ -364,7 +396,27 @@ export class SnapshotDecoder {
         this.#content.dropped(readText(reader), reader.varint())
         break
       case itemKind.transaction:
-        this.#content.transaction(readTransactionRow(reader))
+        this.#content.coordinator(readTransactionRow(reader))
+        break
+      case itemKind.slots:
+        this.#content.coordinator({
+          kind: 'slots',
+          slots: new Set(readList(reader, () => reader.varint())),
+          nextProducerId: reader.varint(),
+          producerIdEnd: reader.varint(),
+          snapshot: 0,
+        })
+        break
+      case itemKind.staged:
+        this.#content.coordinator({
+          kind: 'staged',
+          group: readText(reader),
+          transactionalId: readText(reader),
+          transaction: reader.varint(),
+          usedMs: reader.varint(),
+          offsets: reader.remaining === 0 ? undefined : readOffsets(reader),
+          snapshot: 0,
+        })
         break
       case itemKind.end: {
         const count = reader.varint()
@@ -438,9 +490,10 @@ function readPartitionTransactions(reader: ByteReader): PartitionTransactions | 
     firstOffset: reader.varint(),
     lastOffset: reader.varint(),
   }))
+  const forgottenInSlots = reader.remaining === 0 ? [] : readList(reader, () => reader.varint())
   if (open.length === 0 && ended.length === 0) return undefined
   const transactions = new PartitionTransactions()
-  transactions.restore({ open: new Map(open), ended: new Map(ended), forgotten, aborted })
+  transactions.restore({ open: new Map(open), ended: new Map(ended), forgotten, forgottenInSlots, aborted })
   return transactions
 }
 
@@ -464,11 +517,7 @@ function readTransaction(reader: ByteReader): Transaction {
   const startMs = reader.varint()
   const producer = readProducer(reader)
   const partitions = readList(reader, (): [PartitionName, number] => [readText(reader), reader.varint()])
-  const offsets = readList(reader, (): [string, Map<PartitionName, CommittedOffset>] => {
-    const group = readText(reader)
-    const ofGroup = readList(reader, () => readOffset(reader))
-    return [group, new Map(ofGroup.map((offset) => [offset.partition, offset]))]
-  })
+  const offsets = readList(reader, () => [readText(reader), readOffsets(reader)] as const)
   return {
     number,
     phase,
@@ -477,6 +526,10 @@ function readTransaction(reader: ByteReader): Transaction {
     partitions: new Map(partitions),
     offsets: new Map(offsets),
   }
+}
+
+function readOffsets(reader: ByteReader): ReadonlyMap<PartitionName, CommittedOffset> {
+  return new Map(readList(reader, () => readOffset(reader)).map((offset) => [offset.partition, offset]))
 }
 
 function readProducers(reader: ByteReader): Producers | undefined {

@@ -27,7 +27,7 @@ export interface TransactionalProducer {
 }
 
 export interface Transaction {
-  /** Grows from one transaction to the next, also of different producers. */
+  /** Grows from one transaction to the next, also of different producers with the same slot. */
   readonly number: number
   readonly phase: TransactionPhase
   /** Wall clock of the coordinator when it began. */
@@ -54,7 +54,7 @@ export interface Moment {
   /** Number for a transaction that begins now. */
   readonly number: number
   readonly timeMs: number
-  /** An id that no producer has. It is used up if the new state has it. */
+  /** An id that no producer has. It is used up if the new state has it. -1: there is none at the moment. */
   readonly freeProducerId: number
   /** The term of the log entry with the command. */
   readonly term: number

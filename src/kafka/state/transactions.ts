@@ -16,7 +16,7 @@ const defaultCountMax = 50_000
 /** They expire together, because the search for them takes a few milliseconds. */
 const surplusShare = 1 / 10
 
-/** A transactional producer in the state of the first partition group. */
+/** A transactional producer in the state of its coordinator. */
 export interface TransactionRow extends TransactionalProducer {
   readonly kind: 'transaction'
   readonly transactionalId: string
@@ -66,15 +66,20 @@ export class Transactions {
     command: TransactionCommand,
     moment: Moment,
     stamp: { readonly usedMs: number; readonly snapshot: number },
-  ): { readonly result: TransactionResult; readonly committed: Transaction | undefined } {
+  ): {
+    readonly result: TransactionResult
+    readonly committed: Transaction | undefined
+    readonly hasUsedId: boolean
+  } {
     const { transactionalId } = command
     const before = this.#rows.get(transactionalId)
-    if (before === undefined && command.kind === 'initProducer' && !this.#makeRoom()) {
-      const errorCode = errorCodes.coordinatorLoadInProgress
-      const result = { kind: 'transaction', errorCode, producer: undefined, transaction: 0 } as const
-      return { result, committed: undefined }
-    }
+    const hasRoom = before !== undefined || command.kind !== 'initProducer' || this.#makeRoom()
     const { errorCode, next } = changeTransaction(before, command, moment)
+    const hasUsedId = next?.producer.id === moment.freeProducerId
+    if (!hasRoom || (hasUsedId && moment.freeProducerId === -1)) {
+      const result = refusedTransaction(errorCodes.coordinatorLoadInProgress)
+      return { result, committed: undefined, hasUsedId: false }
+    }
     if (next !== undefined) this.put({ kind: 'transaction', transactionalId, ...next, ...stamp })
     const now = errorCode === errorCodes.none ? this.#rows.get(transactionalId) : undefined
     const result: TransactionResult = {
@@ -85,7 +90,7 @@ export class Transactions {
     }
     const isCommitted =
       next?.transaction?.phase === 'committed' && before?.transaction?.phase === 'committing'
-    return { result, committed: isCommitted ? before.transaction : undefined }
+    return { result, committed: isCommitted ? before.transaction : undefined, hasUsedId }
   }
 
   put(row: TransactionRow): void {
@@ -94,6 +99,12 @@ export class Transactions {
     this.#rows.set(row.transactionalId, row)
     if (isUnfinished(row)) this.#unfinished.set(row.transactionalId, row)
     else this.#unfinished.delete(row.transactionalId)
+  }
+
+  remove(row: TransactionRow): void {
+    this.#beforeRemoval(row)
+    this.#rows.delete(row.transactionalId)
+    this.#unfinished.delete(row.transactionalId)
   }
 
   /** Forgets the producers that were not used for a week. */
@@ -117,12 +128,12 @@ export class Transactions {
 
   /** Expires the producers that were last used at this time or earlier, and have no transaction that is unfinished. */
   #forget(usedMs: number): void {
-    for (const row of this.#rows.values()) {
-      if (row.usedMs > usedMs || isUnfinished(row)) continue
-      this.#beforeRemoval(row)
-      this.#rows.delete(row.transactionalId)
-    }
+    for (const row of this.#rows.values()) if (row.usedMs <= usedMs && !isUnfinished(row)) this.remove(row)
   }
+}
+
+export function refusedTransaction(errorCode: number): TransactionResult {
+  return { kind: 'transaction', errorCode, producer: undefined, transaction: 0 }
 }
 
 function isUnfinished({ transaction }: TransactionalProducer): boolean {
