@@ -111,6 +111,12 @@ export class TestGroup implements Group<Applied> {
   leader: NodeId = self.id
   isLearner = false
   readonly isOnlyVoter = false
+  readonly replicas: Group<Applied>['replicas'] = {
+    epoch: 0,
+    voters: [self.id],
+    learners: [],
+    isSettled: true,
+  }
   /** Methods of the group that fail, with their error code. */
   readonly failures: Map<string, ErrorCode> = new Map()
   readonly calls: string[] = []

@@ -92,6 +92,7 @@ export interface Group<Result> {
   readonly isOnlyVoter: boolean
   /** The APIs of a learner serve only requests that need no quorum. */
   readonly isLearner: boolean
+  readonly replicas: GroupReplicas
 
   /**
    * Replicates a command and resolves when this node has applied it. Without a leader, the command waits for one. If a leader is
@@ -142,6 +143,17 @@ export interface Group<Result> {
   status(): GroupStatus
   /** A live view for the simulator. Only a real group has it. */
   readonly raftView?: RaftView
+}
+
+/** The newest configuration in the log of a replica. */
+export interface GroupReplicas {
+  /** That of its placement. 0: the group follows the members of group 0. */
+  readonly epoch: number
+  /** During a joint change, the old ones too. */
+  readonly voters: readonly NodeId[]
+  readonly learners: readonly NodeId[]
+  /** It is committed, applied and not joint. */
+  readonly isSettled: boolean
 }
 
 /** Indices of a group that raft does not know. */

@@ -9,6 +9,7 @@ import type { GroupLimits } from './options.ts'
 import type { Participants } from './participants.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import type { Peers } from './peers.ts'
+import type { WantedVoters } from './placed.ts'
 import type { Incarnation } from './proposals.ts'
 import type { RpcEndpoint } from './rpc-endpoint.ts'
 import type { StateCondition } from './state-condition.ts'
@@ -49,6 +50,8 @@ export interface GroupDependencies<Result> extends GroupBasics {
   readonly isForced: boolean
   /** The participants that group 0 wants for this group. Undefined in group 0, whose members change by request. */
   readonly participants: (() => Participants | undefined) | undefined
+  /** The voters that the catalog wants instead. Undefined: it names none. */
+  readonly placement: () => WantedVoters | undefined
   /** The voter that should lead this group. Undefined: no preference. */
   readonly preferredLeader: () => NodeId | undefined
   /** In group 0: the other groups of this node. */

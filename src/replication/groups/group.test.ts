@@ -185,6 +185,7 @@ async function openGroup(
     isForced: false,
     applied,
     participants: undefined,
+    placement: () => undefined,
     preferredLeader: () => undefined,
     otherGroups: () => [],
     isStateLost: false,

@@ -20,6 +20,7 @@ import type {
   Group,
   GroupMarks,
   GroupQueues,
+  GroupReplicas,
   GroupStatus,
   Member,
   Proposed,
@@ -42,6 +43,7 @@ import type { PublishedFacts } from './membership.ts'
 import type { Audience } from './node-message-codec.ts'
 import { type Participants, participantsFor } from './participants.ts'
 import type { PeerMessage } from './peer-codec.ts'
+import { replicasOf } from './placed.ts'
 import { Proposals } from './proposals.ts'
 import { AppliedWaiters, ReaderQueue } from './readers.ts'
 import { notLeaderError, stateLostText, stoppedError } from './refusals.ts'
@@ -200,6 +202,10 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
 
   get isLearner(): boolean {
     return this.#raft.configuration.learners.includes(this.nodeId)
+  }
+
+  get replicas(): GroupReplicas {
+    return replicasOf(this.#raft, this.#state.members.index)
   }
 
   /** The participants that the other groups should have. Undefined during a change, which may remove one of them. */

@@ -8,7 +8,7 @@
  * Terms
  * - turn: one pass of a group over everything that waits. Calls, messages and finished writes only queue something for it.
  * - participants: the voters and learners of a group. Those of group 0 are the members of the cluster; the other groups follow
- *   them.
+ *   them, unless the catalog places them.
  * - proposal: a command with its waiting caller. Its origin in the log entry finds the caller when the entry is applied.
  * - local group: a group with one replica, which a node uses as a log of its own.
  * - low-water mark: the log on disk begins after this index.
@@ -37,7 +37,7 @@
  *   `snapshot-install` with `load-snapshot`, `replica-comparison`, and `state-condition`.
  * - Leadership: `leader-tasks`, `leadership-transfer`, `apply-pauses` (patience with peers after a heavy entry).
  * - Members: `members` (the list), `membership` (its changes), `member-changes`, `needed-majority`, `applied-members`,
- *   `participants` with `follow-participants`, `member-ids`, `publish-member`.
+ *   `participants` and `placed` with `follow-participants`, `member-ids`, `publish-member`.
  * - Peers: `peers`, `peer-channel` (sends), `peer-listener` (receives), `rpc-endpoint` with `waiting-list`, `peer-url`,
  *   `handshake`, `known-directories`, and the codecs `peer-frame`, `peer-codec`, `raft-message-codec`, `node-message-codec`,
  *   `wire-fields`.
@@ -66,6 +66,7 @@ export { commandBytesLimit, defaultGroupLimits, type GroupLimits } from './optio
 export { decodePeerMessage, type PeerMessage } from './peer-codec.ts'
 export { FrameReader } from './peer-frame.ts'
 export { normalizeUrl, parseAddress, urlOf } from './peer-url.ts'
+export type { WantedVoters } from './placed.ts'
 export { entryHeadBytes } from './proposals.ts'
 export { beginRestore, restoreDirectory } from './restore-directory.ts'
 export type {

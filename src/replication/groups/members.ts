@@ -9,6 +9,7 @@ import {
 } from '../../base/util/index.ts'
 import type { Configuration } from '../raft/index.ts'
 import type { Member } from './contract.ts'
+import { epochOf } from './placed.ts'
 import { readString, readStrings, writeString, writeStrings } from './wire-fields.ts'
 
 /**
@@ -56,7 +57,8 @@ export function encodeMemberList(list: MemberList): Uint8Array {
 }
 
 export function decodeMemberList(context: Uint8Array): MemberList {
-  if (context.length === 0) return { members: [], leaving: [], removed: [], clusterVersion: 1 }
+  if (context.length === 0 || epochOf(context) > 0)
+    return { members: [], leaving: [], removed: [], clusterVersion: 1 }
   const reader = new ByteReader(context)
   const version = reader.u8()
   if (version < oldestMemberListVersion || version > memberListVersion) {

@@ -4,6 +4,7 @@ import type { WriteAheadLog } from '../wal/index.ts'
 import type { CallOptions, Group, GroupMarks, GroupQueues, MemberIds, PeerRpc } from './contract.ts'
 import type { GroupLimits } from './options.ts'
 import type { Peers } from './peers.ts'
+import type { WantedVoters } from './placed.ts'
 import type { GroupFiles, SnapshotSource, StateMachine } from './state-machine.ts'
 
 /** From this number on, each member has groups of its own. They take no part in changes of the members. */
@@ -32,8 +33,8 @@ export interface QuorateNode<Result> {
   readonly log: WriteAheadLog
   readonly name: string
   /**
-   * Starts another group on this node. Its log is in the same files, and its state is in memory. Unless it is local, every
-   * member of the cluster must start it with the same definition. It stops with the node. Errors: the data codes, `stopped`.
+   * Starts another group on this node. Its log is in the same files, and its state is in memory. Unless it is local or
+   * placed, every member must start it with the same definition. It stops with the node. Errors: the data codes, `stopped`.
    */
   startGroup<GroupResult, Changes>(
     definition: GroupDefinition<GroupResult, Changes>,
@@ -62,12 +63,14 @@ export interface QuorateNode<Result> {
   stop(): Promise<void>
 }
 
-/** A group other than group 0. Its participants follow the members of group 0. */
+/** A group other than group 0. Its participants follow the members of group 0, unless it is placed. */
 export interface GroupDefinition<Result, Changes = never> {
   /** 1 or more. From `localGroupFirst` on, only this member has the group, whatever the membership. */
   readonly group: number
-  /** The voters of the new group. Later changes are in its log. */
+  /** The voters of the new group. Later changes are in its log. Empty: this replica waits for a leader. */
   readonly voters: readonly NodeId[]
+  /** The voters that the catalog wants. Once a group has had some, it never follows group 0 again. */
+  placement?(): WantedVoters | undefined
   /** Returns an empty state. */
   createMachine(): StateMachine<Result, Changes>
   /**

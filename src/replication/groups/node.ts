@@ -241,9 +241,12 @@ class RunningNode<Result> implements QuorateNode<Result> {
       isForced: forced !== undefined,
       applied,
       participants: undefined,
+      placement: () => undefined,
       preferredLeader: () => undefined,
       otherGroups: () => [
-        ...[...this.#others.values()].filter((other) => other.number < localGroupFirst),
+        ...[...this.#others.values()].filter(
+          (other) => other.number < localGroupFirst && other.replicas.epoch === 0,
+        ),
         ...(this.#awaited.size > 0 ? [unknownVotes] : []),
       ],
       isStateLost,
@@ -333,7 +336,8 @@ class RunningNode<Result> implements QuorateNode<Result> {
       restore: isForced ? await forceGroup({ log, group: number, restore }, nodeId) : restore,
       isForced,
       applied,
-      participants: () => (isLocal ? undefined : first.participants),
+      participants: () => (isLocal || this.#identity.isDataMember === true ? undefined : first.participants),
+      placement: () => definition.placement?.(),
       preferredLeader: () => definition.preferredLeader?.(),
       otherGroups: () => [],
       isStateLost,

@@ -2,10 +2,11 @@ import { emptyBytes, type NodeId } from '../../base/util/index.ts'
 import type { Configuration, ConfigurationChange } from '../raft/index.ts'
 import type { MemberList, MemberRecord } from './members.ts'
 import { isCaughtUp, type MembershipView } from './membership.ts'
+import { isSameSet } from './placed.ts'
 
 /**
- * The voters and learners of a group other than group 0. Every such group follows the members of group 0, whose member list
- * also has their names and addresses.
+ * The voters and learners of a group other than group 0. Unless the catalog places it, it follows the members of group 0, whose
+ * member list also has their names and addresses.
  */
 export interface Participants {
   readonly voters: readonly NodeId[]
@@ -30,10 +31,16 @@ export function nextChange(
   const voters = wanted.voters.filter(mayVote)
   const learners = [...wanted.learners, ...wanted.voters.filter((id) => !mayVote(id))]
   if (isSame(current, { voters, learners })) return undefined
-  const silentTicks = (id: NodeId): number => view.progress.get(id)?.silentTicks ?? Number.POSITIVE_INFINITY
-  const isResponsive = (id: NodeId): boolean => id === self || silentTicks(id) <= view.silentTicksMax
-  if (voters.filter(isResponsive).length <= voters.length / 2) return undefined
+  if (voters.filter((id) => isResponsive(id, self, view)).length <= voters.length / 2) return undefined
   return { voters, learners, context: emptyBytes }
+}
+
+export function isResponsive(
+  id: NodeId,
+  self: NodeId,
+  { progress, silentTicksMax }: MembershipView,
+): boolean {
+  return id === self || (progress.get(id)?.silentTicks ?? Number.POSITIVE_INFINITY) <= silentTicksMax
 }
 
 /**
@@ -54,8 +61,4 @@ export function hasParticipants(current: Configuration, wanted: Participants): b
 
 function isSame(left: Participants, right: Participants): boolean {
   return isSameSet(left.voters, right.voters) && isSameSet(left.learners, right.learners)
-}
-
-function isSameSet(left: readonly NodeId[], right: readonly NodeId[]): boolean {
-  return left.length === right.length && left.every((id) => right.includes(id))
 }

@@ -1,0 +1,74 @@
+import { ByteReader, ByteWriter, type NodeId } from '../../base/util/index.ts'
+import type { Configuration, ConfigurationChange, RaftNode } from '../raft/index.ts'
+import type { GroupReplicas } from './contract.ts'
+
+/**
+ * The rules for a group whose voters the catalog names. The context of its configuration is `u8 128 | varint epoch`, so a leader
+ * with an older catalog cannot undo a move.
+ */
+
+/** The voters that a group should have. Each change of them raises the epoch, which starts at 1. */
+export interface WantedVoters {
+  readonly epoch: number
+  readonly voters: readonly NodeId[]
+}
+
+/** The peers of a leader. */
+export interface PeerReadiness {
+  isCaughtUp(id: NodeId): boolean
+  isResponsive(id: NodeId): boolean
+}
+
+/** Above all versions of the member list, which is the context in group 0. */
+const placedMark = 128
+
+/** 0: the group follows the members of group 0. */
+export function epochOf(context: Uint8Array): number {
+  return context[0] === placedMark ? new ByteReader(context, 1).varint() : 0
+}
+
+export function contextOf(epoch: number): Uint8Array {
+  const writer = new ByteWriter()
+  writer.u8(placedMark)
+  writer.varint(epoch)
+  return writer.copy()
+}
+
+/**
+ * The next change towards `wanted`. Undefined: the group has these voters, or must wait.
+ *
+ * New replicas start as learners. When all have caught up, one joint change swaps them in, so the group never has fewer copies
+ * than before or after the move.
+ */
+export function nextMove(
+  current: Configuration,
+  wanted: WantedVoters,
+  peers: PeerReadiness,
+): ConfigurationChange | undefined {
+  const epoch = epochOf(current.context)
+  if (current.outgoing.length > 0 || wanted.epoch < epoch) return undefined
+  const added = wanted.voters.filter((id) => !current.voters.includes(id))
+  const isReady =
+    added.every((id) => current.learners.includes(id) && peers.isCaughtUp(id)) &&
+    2 * wanted.voters.filter((id) => peers.isResponsive(id)).length > wanted.voters.length
+  const { voters, learners } = isReady
+    ? { voters: wanted.voters, learners: [] }
+    : { voters: current.voters, learners: added }
+  const isSame = isSameSet(voters, current.voters) && isSameSet(learners, current.learners)
+  return isSame && epoch === wanted.epoch ? undefined : { voters, learners, context: contextOf(wanted.epoch) }
+}
+
+/** `appliedIndex` is that of the last applied configuration. */
+export function replicasOf({ configuration, configurations }: RaftNode, appliedIndex: number): GroupReplicas {
+  const { voters, outgoing, learners, context } = configuration
+  return {
+    epoch: epochOf(context),
+    voters: outgoing.length === 0 ? voters : [...new Set([...voters, ...outgoing])],
+    learners,
+    isSettled: outgoing.length === 0 && (configurations.at(-1)?.index ?? 0) <= appliedIndex,
+  }
+}
+
+export function isSameSet(left: readonly NodeId[], right: readonly NodeId[]): boolean {
+  return left.length === right.length && left.every((id) => right.includes(id))
+}
