@@ -3,6 +3,8 @@ import type { LogFields, Logger } from '../../src/base/io/index.ts'
 import { present, SeededRandom, utf8Encode } from '../../src/base/util/index.ts'
 import type { Catalog, CatalogChange } from '../../src/cluster/catalog/index.ts'
 import { Liveness } from '../../src/cluster/liveness/index.ts'
+import { openPlacement } from '../../src/cluster/placement/index.ts'
+import { NodeRpc } from '../../src/cluster/rpc/index.ts'
 import { type Applied, type ConsistentCore, createConsistentCore } from '../../src/etcd/mvcc/index.ts'
 import { catalogOf, type TransactRecords } from '../../src/etcd/server/index.ts'
 import { type Topic, TopicBroker } from '../../src/kafka/broker/index.ts'
@@ -26,6 +28,7 @@ interface Running {
   readonly core: ConsistentCore
   readonly catalog: Catalog
   readonly broker: TopicBroker
+  readonly placement: ReturnType<typeof openPlacement>
 }
 
 function urlOf(member: string): string {
@@ -139,8 +142,9 @@ export class TopicMachines {
   async stop(names: readonly string[] = [...this.#running.keys()]): Promise<void> {
     await this.run(async () => {
       for (const name of names) {
-        const { node, broker } = present(this.#running.get(name), `${name} runs`)
+        const { node, broker, placement } = present(this.#running.get(name), `${name} runs`)
         await broker.stop()
+        await placement.stop()
         await node.stop()
       }
     })
@@ -196,20 +200,24 @@ export class TopicMachines {
     })
     const opened = present(core, 'an open node has a state machine')
     const catalog = catalogOf(node.group, opened, environment.time)
+    const nodes = { list: () => node.memberIds }
+    const rpc = new NodeRpc(node.rpc)
+    const placement = openPlacement({ ...environment, node, catalog, nodes, rpc, isDataMember: false })
     const broker = new TopicBroker({
       ...environment,
+      ...placement,
       node,
       catalog,
       liveness: new Liveness({
         time: environment.time,
         node,
-        nodes: { list: () => node.memberIds },
+        nodes,
         rpc: { call: () => assert.fail('a broker sends no probes') },
       }),
       dataDirectory: '/data',
       partitionGroupsMax: this.#partitionGroupsMax,
     })
-    this.#running.set(name, { node, core: opened, catalog, broker })
+    this.#running.set(name, { node, core: opened, catalog, broker, placement })
     broker.register({ host: name, port: 9092 })
   }
 

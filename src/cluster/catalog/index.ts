@@ -8,3 +8,4 @@
  */
 export { Catalog } from './catalog.ts'
 export type { CatalogAddition, CatalogChange, CatalogEntry, CatalogReads } from './contract.ts'
+export { arrayOf, idsOf, objectOf, stringsOf } from './json.ts'

@@ -10,10 +10,10 @@ import {
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { accessName, rolePrefix, userPrefix } from '../auth/index.ts'
 import type { Catalog, CatalogChange } from '../catalog/index.ts'
+import { arrayOf, idsOf, objectOf, stringsOf } from '../catalog/index.ts'
 import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
 import { coreMembersName, encodeCoreMembers, isBefore, positionOfCoreMembers } from './core-members.ts'
 import { type DataMember, dataMembersName, decodeDataMembers } from './data-members.ts'
-import { arrayOf, idsOf, objectOf, stringsOf } from './json.ts'
 import type { NodeTable } from './node-table.ts'
 
 /**

@@ -10,11 +10,12 @@ import {
 import { formatId, QuorateError } from '../../base/util/index.ts'
 import { normalizeUrl, type QuorateNode } from '../../replication/groups/index.ts'
 import type { Catalog } from '../catalog/index.ts'
+import { idsOf } from '../catalog/index.ts'
 import { GossipMember, Liveness } from '../liveness/index.ts'
+import { openPlacement, type PlacementServices } from '../placement/index.ts'
 import { NodeRpc, PiecedRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
 import type { SplitRule } from '../swim/index.ts'
 import { CatalogFollower, type CopyOptions, serveCatalogCopies } from './catalog-copy.ts'
-import { idsOf } from './json.ts'
 import { NodeTable } from './node-table.ts'
 
 /** Gossip also remembers the nodes that have left or failed. */
@@ -40,7 +41,7 @@ export interface ClusterOptions extends Pick<CopyOptions, 'applied' | 'copiedEnt
 }
 
 /** The cluster, as one node sees and reaches it. */
-export interface Cluster {
+export interface Cluster extends PlacementServices {
   readonly rpc: NodeRpc
   readonly nodes: NodeTable
   readonly liveness: Liveness
@@ -61,8 +62,10 @@ export function openCluster(options: ClusterOptions): Cluster {
   const gossip = gossipOver(rpc, options, () => nodes.listed)
   const nodes: NodeTable = new NodeTable({ ...options, gossip })
   const liveness = new Liveness({ time, rpc, node, nodes, gossip })
+  const placement = openPlacement({ ...options, rpc, nodes })
   let follower: CatalogFollower | undefined
   return {
+    ...placement,
     rpc,
     nodes,
     liveness,
@@ -79,6 +82,7 @@ export function openCluster(options: ClusterOptions): Cluster {
     },
     async stop() {
       follower?.stop()
+      await placement.stop()
       liveness.stop()
       await gossip.stop()
       nodes.stop()

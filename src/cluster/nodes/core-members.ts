@@ -1,6 +1,6 @@
 import { formatId, type NodeId, utf8Encode } from '../../base/util/index.ts'
 import type { MemberIds } from '../../replication/groups/index.ts'
-import { arrayOf, idsOf, objectOf, stringsOf } from './json.ts'
+import { arrayOf, idsOf, objectOf, stringsOf } from '../catalog/index.ts'
 
 /** The members of group 0, as data members know them. */
 export interface CoreMembers extends MemberIds {

@@ -1,6 +1,6 @@
 import { formatId, type NodeId, utf8Encode } from '../../base/util/index.ts'
 import { normalizeUrl } from '../../replication/groups/index.ts'
-import { arrayOf, idsOf, objectOf, stringsOf } from './json.ts'
+import { arrayOf, idsOf, objectOf, stringsOf } from '../catalog/index.ts'
 
 /** A node without a replica of group 0. It stores Redis data. */
 export interface DataMember {

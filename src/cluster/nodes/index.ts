@@ -13,7 +13,7 @@
  * 2. A data member never replaces its copy of the catalog with an older one.
  *
  * Files in reading order: `cluster`, `node-table`, `catalog-copy`, `members-view`, and the catalog entries `data-members` and
- * `core-members` with `json`.
+ * `core-members`.
  */
 export { type Cluster, type ClusterOptions, openCluster } from './cluster.ts'
 export { membersViewOf } from './members-view.ts'

@@ -19,6 +19,8 @@ export const rpcKinds = {
   relayedMessages: 15,
   redisAdmin: 20,
   redisMode: 21,
+  leaders: 22,
+  groupCall: 23,
 } as const
 export type RpcKind = (typeof rpcKinds)[keyof typeof rpcKinds]
 

@@ -2,6 +2,7 @@ import type { Disk, Entropy, Logger, Time, Timer } from '../../base/io/index.ts'
 import { formatId, hexFromBytes, isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { Liveness } from '../../cluster/liveness/index.ts'
+import type { PlacementServices } from '../../cluster/placement/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { noCompression, type RecordCompression } from '../compression/index.ts'
 import type {
@@ -43,7 +44,7 @@ import { Traffic } from './traffic.ts'
 import { TransactionCoordinator } from './transaction-coordinator.ts'
 import { Waiters } from './waiters.ts'
 
-export interface BrokerOptions {
+export interface BrokerOptions extends PlacementServices {
   readonly node: QuorateNode<unknown>
   readonly catalog: Catalog
   readonly liveness: Pick<Liveness, 'offline'>
@@ -171,7 +172,7 @@ export class TopicBroker implements Broker {
     this.#ticker?.cancel()
     this.#registration?.cancel()
     this.#waiters.rejectAll(new QuorateError('stopped', 'this node is shutting down'))
-    await Promise.all([this.#partitionGroups.stop(), this.#housekeeping, this.#compacting])
+    await Promise.all([this.#housekeeping, this.#compacting])
   }
 
   // ---- brokers ----------------------------------------------------------------------------------------------------

@@ -1,5 +1,6 @@
 import { type Disk, type Logger, sleep, type Time } from '../../base/io/index.ts'
 import { assert, isQuorateError, type NodeId, noNode, present, QuorateError } from '../../base/util/index.ts'
+import type { LocalReplica, ReplicaShape } from '../../cluster/placement/index.ts'
 import {
   commandBytesLimit,
   entryHeadBytes,
@@ -27,10 +28,9 @@ import {
 } from '../state/index.ts'
 import type { SearchedPartition } from './batch-inspector.ts'
 import { SentEntries } from './sent-entries.ts'
-import type { PartitionGroupEntry } from './topic-table.ts'
 
 export interface PartitionGroupOptions {
-  readonly node: Pick<QuorateNode<unknown>, 'startGroup' | 'group'>
+  readonly node: Pick<QuorateNode<unknown>, 'startGroup'>
   readonly disk: Disk
   readonly time: Time
   readonly logger: Logger
@@ -41,9 +41,6 @@ export interface PartitionGroupOptions {
   /** Memory for the last batches of all partitions. */
   readonly recentBytesMax: number
   appended(partitions: readonly PartitionName[]): void
-  /** The member that should lead the group. */
-  preferredLeader(): NodeId | undefined
-  failed(error: unknown): void
 }
 
 /**
@@ -102,12 +99,8 @@ export class PartitionGroup {
   }
 
   /** Errors: those of `startGroup`. */
-  static async start(
-    { number, voters }: PartitionGroupEntry,
-    options: PartitionGroupOptions,
-  ): Promise<PartitionGroup> {
-    const { node, disk, logger, directory, threads, recentBytesMax, appended, preferredLeader, failed } =
-      options
+  static async start(shape: ReplicaShape, options: PartitionGroupOptions): Promise<PartitionGroup> {
+    const { node, disk, logger, directory, threads, recentBytesMax, appended } = options
     const replicas: FindReplicas = (...segment) =>
       started === undefined ? [] : started.#replicas(...segment)
     const files = new PartitionFiles({ disk, logger, directory, threads, replicas })
@@ -115,8 +108,7 @@ export class PartitionGroup {
     let log: EventLog | undefined
     let started: PartitionGroup | undefined
     const group = await node.startGroup<EventResult, FileChanges>({
-      group: number,
-      voters,
+      ...shape,
       limits,
       files: {
         commit: (changes) => {
@@ -133,12 +125,10 @@ export class PartitionGroup {
         log = new EventLog({ recentBytesMax, appended })
         return log
       },
-      preferredLeader,
-      failed,
     })
     started = new PartitionGroup(
       options,
-      number,
+      shape.group,
       group,
       present(log, 'an open group has a state machine'),
       files,
@@ -148,6 +138,22 @@ export class PartitionGroup {
 
   get log(): EventLog {
     return this.#log
+  }
+
+  get replica(): LocalReplica {
+    const log = this.#log
+    const firstIndex = log.appliedIndex
+    return {
+      group: this.#group,
+      measure: () => {
+        let [bytes, units] = [0, 0]
+        for (const name of log.partitions()) {
+          units++
+          for (const segment of this.compactedPartition(name).segments) bytes += segment.bytes
+        }
+        return { bytes, units, operations: log.appliedIndex - firstIndex }
+      },
+    }
   }
 
   /** Only for compaction and its measures. Records are read with `read`. */
@@ -287,9 +293,9 @@ export class PartitionGroup {
   }
 
   #replicas(...[partition, baseOffset]: Parameters<FindReplicas>): ReturnType<FindReplicas> {
-    const { group } = this.#options.node
-    const others = group.members().filter(({ id }) => id !== group.nodeId)
-    return others.map(({ id }) =>
+    const { replicas, nodeId } = this.#group
+    const others = [...replicas.voters, ...replicas.learners].filter((id) => id !== nodeId)
+    return others.map((id) =>
       replicaOf(
         (request) => this.#group.askReplica(id, request, { timeoutMs: copyTimeoutMs }),
         partition,

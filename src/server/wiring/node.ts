@@ -99,9 +99,9 @@ export class WiredNode implements GroupZero {
     )
     this.cluster.nodes.beforeGrowth = () => this.beforeGrowth()
     this.access = accessOf(catalog, platform)
-    // Every member has all partitions, even one that serves no Kafka clients.
+    // A node may hold partitions even if it serves no Kafka clients.
     this.broker = parts.add(
-      new TopicBroker({ ...common, liveness: this.cluster.liveness, ...platform.overrides?.broker?.(node) }),
+      new TopicBroker({ ...common, ...this.cluster, ...platform.overrides?.broker?.(node) }),
     )
     this.quota = quotaOf(groupZero, config.quotaBytes)
     this.health = parts.add(new MemberHealth({ ...common, quota: this.quota }))

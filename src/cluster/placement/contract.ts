@@ -1,0 +1,75 @@
+import type { NodeId } from '../../base/util/index.ts'
+import type { Group, GroupDefinition, WantedVoters } from '../../replication/groups/index.ts'
+
+/** The protocol that a group belongs to. Only nodes with that role hold its replicas. */
+export type GroupRole = 'kafka' | 'redis'
+
+/** Where a group should run: the catalog entry `replicas/N`. */
+export interface Placement extends WantedVoters {
+  readonly number: number
+  readonly role: GroupRole
+  /** During a move: the other nodes that may have a replica, and those voters that had one before. Undefined at rest. */
+  readonly former?: readonly NodeId[] | undefined
+  /** The voter that should lead. */
+  readonly leader?: NodeId | undefined
+  /** The number of voters. Default: that of the cluster. */
+  readonly copies?: number | undefined
+  /** An operator has chosen the voters, so only a repair or a drain changes them. */
+  readonly isPinned?: boolean | undefined
+  /** Why the last move began. */
+  readonly reason?: string | undefined
+  /** The group is giving a part of its data to a new one, and does not move meanwhile. */
+  readonly split?: { readonly child: number } | undefined
+}
+
+/** A group, as the catalog entries of its protocol name it. */
+export interface NamedGroup {
+  readonly number: number
+  /** The voters at its creation. Empty: every replica gets its state from elsewhere. */
+  readonly voters: readonly NodeId[]
+  /** The member that should lead it while it is not placed. */
+  readonly leader?: NodeId | undefined
+}
+
+/** The part of a group's definition that placement decides. */
+export type ReplicaShape = Required<
+  Pick<GroupDefinition<unknown>, 'group' | 'voters' | 'placement' | 'preferredLeader' | 'failed'>
+>
+
+/** A protocol with groups. */
+export interface GroupKind {
+  readonly role: GroupRole
+  /** Also those that this node does not hold. */
+  groups(): readonly NamedGroup[]
+  /** Errors: those of `startGroup`. The host tries again later. */
+  start(shape: ReplicaShape): Promise<LocalReplica>
+  /** The replica was dropped, perhaps without running since the start of this node. Forgets it and deletes its files. */
+  dropped(number: number): Promise<void>
+}
+
+/** A running replica on this node. */
+export interface LocalReplica {
+  readonly group: Group<unknown>
+  /** Called about once a second. */
+  measure(): ReplicaMeasures
+}
+
+export interface ReplicaMeasures {
+  /** What a move would copy. */
+  readonly bytes: number
+  /** Writes since this replica started. */
+  readonly operations: number
+  /** The parts that a split can separate, such as partitions or slots. */
+  readonly units: number
+}
+
+/** A group, as far as this node knows it. */
+export interface GroupLocation {
+  /** `noNode`: none is known. A leader that has died stays until the next one is known. */
+  readonly leader: NodeId
+  readonly term: number
+  readonly voters: readonly NodeId[]
+  readonly learners: readonly NodeId[]
+  /** The voters that have not kept up with the leader for some seconds. */
+  readonly lagging: readonly NodeId[]
+}

@@ -1,0 +1,28 @@
+/**
+ * placement: which nodes hold the replicas of each group, and how the other nodes reach it. All protocols share it.
+ *
+ * Terms
+ * - placed group: one with an entry `replicas/N` in the catalog. Any other group follows the members of group 0.
+ * - move: a change of the voters of a placed group. It lasts while the entry has `former`.
+ *
+ * Invariants
+ * 1. `former` is cleared only after the group has committed a configuration with the `voters` and the `epoch` of the entry.
+ * 2. A missing entry drops no replica.
+ * 3. The term that the directory reports for a group never falls while this node runs.
+ *
+ * Files in reading order: `contract`, `placement-table` (the catalog entries), `replica-host` (this node's replicas), `directory`
+ * with `announcements` (the leaders of all groups), `group-calls`, and `services`, which starts them.
+ */
+export type {
+  GroupKind,
+  GroupLocation,
+  LocalReplica,
+  NamedGroup,
+  Placement,
+  ReplicaShape,
+} from './contract.ts'
+export type { GroupDirectory } from './directory.ts'
+export { type GroupCalls, groupCallKinds } from './group-calls.ts'
+export { type PlacementTable, placementChange } from './placement-table.ts'
+export type { ReplicaHost } from './replica-host.ts'
+export { openPlacement, type PlacementServices } from './services.ts'

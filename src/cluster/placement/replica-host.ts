@@ -1,0 +1,131 @@
+import type { Logger, Time, Timer } from '../../base/io/index.ts'
+import { isQuorateError, type NodeId } from '../../base/util/index.ts'
+import type { GroupKind, GroupRole, LocalReplica, NamedGroup } from './contract.ts'
+import { isHolder, type PlacementTable } from './placement-table.ts'
+
+interface ReplicaHostOptions {
+  readonly self: NodeId
+  /** This node has no replica of group 0, and so none of the groups that follow it. */
+  readonly isDataMember: boolean
+  readonly placements: PlacementTable
+  readonly time: Time
+  readonly logger: Logger
+  /** A replica has started or ended. */
+  changed(): void
+}
+
+export interface HostedReplica extends LocalReplica {
+  readonly number: number
+  readonly role: GroupRole
+}
+
+/** Pause before another attempt to start a replica, for example because the disk was full. */
+const retryMs = 5_000
+const notStartedEvents = { kafka: 'event-group-not-started', redis: 'redis-group-not-started' } as const
+
+/** Runs the replicas that the catalog puts on this node, for all protocols. They start one at a time. */
+export class ReplicaHost {
+  readonly #options: ReplicaHostOptions
+  readonly #kinds: GroupKind[] = []
+  readonly #running = new Map<number, HostedReplica>()
+  /** Replicas that were started, also those that have failed since. */
+  readonly #started = new Set<number>()
+  /** Replicas that could not start, with the timer that allows the next attempt. */
+  readonly #retries = new Map<number, Timer>()
+  readonly #stopListening: () => void
+  #named = new Map<number, { readonly kind: GroupKind; readonly named: NamedGroup }>()
+  #working: Promise<void> | undefined
+  #isStopped = false
+
+  constructor(options: ReplicaHostOptions) {
+    this.#options = options
+    this.#stopListening = options.placements.onChange(() => void this.update())
+  }
+
+  get(number: number): HostedReplica | undefined {
+    return this.#running.get(number)
+  }
+
+  get all(): Iterable<HostedReplica> {
+    return this.#running.values()
+  }
+
+  /** The groups of all protocols that run on this node, whether it holds them or not. */
+  get named(): Iterable<{ readonly kind: GroupKind; readonly named: NamedGroup }> {
+    return this.#named.values()
+  }
+
+  /** Whether this node should have a replica of the group. */
+  holds(number: number): boolean {
+    const { placements, self, isDataMember } = this.#options
+    const placement = placements.get(number)
+    return placement === undefined ? !isDataMember : isHolder(placement, self)
+  }
+
+  /** The protocol calls `update` whenever its groups have changed. */
+  host(kind: GroupKind): void {
+    this.#kinds.push(kind)
+  }
+
+  /** Resolves when each replica that this node should have runs, or has failed to start. */
+  update(): Promise<void> {
+    this.#named = new Map(
+      this.#kinds.flatMap((kind) => kind.groups().map((named) => [named.number, { kind, named }])),
+    )
+    this.#options.changed()
+    if (this.#nextToStart() !== undefined) this.#working ??= this.#work()
+    return this.#working ?? Promise.resolve()
+  }
+
+  /** The replicas themselves stop with the node. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#stopListening()
+    for (const timer of this.#retries.values()) timer.cancel()
+    await this.#working
+  }
+
+  async #work(): Promise<void> {
+    for (let next = this.#nextToStart(); next !== undefined; next = this.#nextToStart())
+      await this.#start(next.kind, next.named)
+    this.#working = undefined
+  }
+
+  #nextToStart(): { readonly kind: GroupKind; readonly named: NamedGroup } | undefined {
+    if (this.#isStopped) return undefined
+    return [...this.#named.values()].find(
+      ({ named: { number } }) =>
+        !this.#started.has(number) && !this.#retries.has(number) && this.holds(number),
+    )
+  }
+
+  async #start(kind: GroupKind, { number, voters }: NamedGroup): Promise<void> {
+    const { self, placements, time, logger, changed } = this.#options
+    try {
+      const replica = await kind.start({
+        group: number,
+        // A later replica of a placed group must not take part in an election among the first voters.
+        voters: placements.get(number) === undefined || voters.includes(self) ? voters : [],
+        placement: () => placements.get(number),
+        preferredLeader: () => (placements.get(number) ?? this.#named.get(number)?.named)?.leader,
+        failed: () => {
+          this.#running.delete(number)
+          changed()
+        },
+      })
+      this.#started.add(number)
+      this.#running.set(number, { ...replica, number, role: kind.role })
+      changed()
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      this.#isStopped ||= error.code === 'stopped'
+      if (this.#isStopped) return
+      logger.log('error', notStartedEvents[kind.role], { group: number, cause: error.message })
+      const retry = (): void => {
+        this.#retries.delete(number)
+        void this.update()
+      }
+      this.#retries.set(number, time.startTimer(retryMs, retry))
+    }
+  }
+}

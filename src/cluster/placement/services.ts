@@ -1,0 +1,57 @@
+import { type Entropy, type Logger, randomU32, type Time } from '../../base/io/index.ts'
+import type { MemberIds, QuorateNode } from '../../replication/groups/index.ts'
+import type { CatalogReads } from '../catalog/index.ts'
+import type { NodeRpc } from '../rpc/index.ts'
+import { GroupDirectory } from './directory.ts'
+import { GroupCalls } from './group-calls.ts'
+import { PlacementTable } from './placement-table.ts'
+import { ReplicaHost } from './replica-host.ts'
+
+interface PlacementOptions {
+  readonly node: QuorateNode<unknown>
+  readonly isDataMember: boolean
+  readonly catalog: CatalogReads
+  readonly nodes: { list(): MemberIds }
+  readonly rpc: NodeRpc
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly logger: Logger
+}
+
+/** The groups of the cluster, as one node holds and reaches them. */
+export interface PlacementServices {
+  readonly placements: PlacementTable
+  readonly replicas: ReplicaHost
+  readonly directory: GroupDirectory
+  readonly calls: GroupCalls
+}
+
+export function openPlacement(options: PlacementOptions): PlacementServices & { stop(): Promise<void> } {
+  const common = { ...options, self: options.node.group.nodeId }
+  const placements = new PlacementTable(options.catalog)
+  const directory = new GroupDirectory({
+    ...common,
+    run: randomU32(options.entropy),
+    replicas: () => replicas,
+  })
+  const replicas: ReplicaHost = new ReplicaHost({
+    ...common,
+    placements,
+    changed: () => {
+      const [named] = replicas.named
+      if (named !== undefined) directory.start()
+    },
+  })
+  const calls = new GroupCalls({ ...common, directory, replicas })
+  return {
+    placements,
+    replicas,
+    directory,
+    calls,
+    stop() {
+      calls.stop()
+      directory.stop()
+      return replicas.stop()
+    },
+  }
+}
