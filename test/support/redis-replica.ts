@@ -10,6 +10,7 @@ export class Replica implements DatasetOwner {
   isWritable: boolean = true
   firstDatabase: number = 0
   readonly stringSizeMax: number = 64 * 1024 * 1024
+  readonly isShard: boolean = true
   readonly dataset: Dataset = new Dataset(this, 1)
   /** The database of `reply` and `run`. */
   selected: number = 0

@@ -1,6 +1,6 @@
 import { bytesFromLatin1, emptyBytes, StringMap } from '../../base/util/index.ts'
 import { EffectDecoder } from '../../redis/dataset/index.ts'
-import { headOf, recordsOf } from './entry.ts'
+import { headOf, recordsOf, splitIn } from './entry.ts'
 
 interface ChangedKey {
   readonly key: Uint8Array
@@ -17,6 +17,9 @@ export function describePart(part: Uint8Array): {
   readonly text: string
   readonly changes: readonly ChangedKey[]
 } {
+  const child = splitIn(part)
+  if (child !== undefined)
+    return { kind: 'split', text: `slots from ${child.first} go to group ${child.group}`, changes: [] }
   const { isFirst, isLast } = headOf(part)
   if (!isFirst || !isLast)
     return { kind: 'part', text: isLast ? 'ends a large write' : 'of a large write', changes: [] }

@@ -6,9 +6,12 @@
  * - 1, effects: a chunk for `Dataset.apply`
  * - 2, result of a call: `u53 run | varint sequence | replies`
  * - 3, notice: `varint kind | list of sized strings`
+ *
+ * The log of a shard also has splits: `u8 128 | varint child | varint first slot`.
  */
 import { ByteReader, ByteWriter, concatBytes, latin1FromBytes, QuorateError } from '../../base/util/index.ts'
 import { readList, writeList } from '../../redis/codec/index.ts'
+import type { ShardStart } from '../../redis/slots/index.ts'
 
 /** Something that every replica learns when a commit unit is applied, such as a published message. */
 export interface Notice {
@@ -46,6 +49,7 @@ export interface PartsOptions extends Omit<PartHead, 'isFirst' | 'isLast'> {
 }
 
 const version = 1
+const splitMark = 128
 const kinds = { continued: 0, effects: 1, result: 2, notice: 3 } as const
 /** The head of a part, and that of one piece. */
 const overheadBytes = 48
@@ -84,6 +88,22 @@ export function* partsOf(records: Iterable<LogRecord>, options: PartsOptions): I
     size += bytes.length
   }
   yield takePart(true)
+}
+
+/** The entry by which a shard gives its upper slots to a new one. */
+export function encodeSplit({ group, first }: ShardStart): Uint8Array {
+  const writer = new ByteWriter(16)
+  writer.u8(splitMark)
+  writer.varint(group)
+  writer.varint(first)
+  return writer.view()
+}
+
+/** Undefined for a part. Errors: `frame-malformed`. */
+export function splitIn(entry: Uint8Array): ShardStart | undefined {
+  if (entry[0] !== splitMark) return undefined
+  const reader = new ByteReader(entry, 1)
+  return { group: reader.varint(), first: reader.varint() }
 }
 
 /** Errors: `frame-malformed`, `format-unsupported`. */

@@ -16,11 +16,12 @@
  * 3. A speculation is rolled back before any entry of a later term is applied.
  * 4. A snapshot is saved only if all effects that it may contain are committed.
  * 5. The digest covers the checksum of each replica's own data.
+ * 6. For a speculation, the split of a shard is like a new term: no part that was computed before it counts after it.
  *
  * Files in reading order: `entry`, `machine`, `image`, `describe`, `leader-clock`. Format: docs/internals/formats/redis-log.md.
  */
 export { describePart } from './describe.ts'
-export { type CallResult, type LogRecord, partsOf } from './entry.ts'
+export { type CallResult, encodeSplit, type LogRecord, partsOf } from './entry.ts'
 export { imageOf } from './image.ts'
 export { LeaderClock, lagBehind } from './leader-clock.ts'
 export { type LogListener, RedisMachine, restoredSnapshot, type Speculation } from './machine.ts'

@@ -4,7 +4,7 @@ import { Replica } from '../../../test/support/redis-replica.ts'
 import { bytesFromHex, hexFromBytes, latin1FromBytes } from '../../base/util/index.ts'
 import type { Effects } from '../../redis/dataset/index.ts'
 import type { SnapshotSource } from '../../replication/groups/index.ts'
-import { type LogRecord, partsOf } from './entry.ts'
+import { encodeSplit, type LogRecord, partsOf } from './entry.ts'
 import { RedisMachine } from './machine.ts'
 
 /** A replica whose log the test writes. */
@@ -167,4 +167,61 @@ test('parts of version 1 keep their bytes, and their notices and results arrive 
 
 test('a part of a later version stops the replica', () => {
   assert.throws(() => new Node().apply(1, Uint8Array.of(2)), { code: 'format-unsupported' })
+})
+
+// The slots of the keys b, c and a are 3300, 7365 and 15495.
+const splitAt = (first: number, group = 9): Uint8Array => encodeSplit({ group, first })
+const childOf = ({ machine }: Node): Node =>
+  new Node().restore([...(machine.takeSplit()?.chunks({ index: 5, term: 1_001 }) ?? [])])
+
+test('a split moves the keys of the upper slots to the child, and both keep the system database and the time', () => {
+  const parent = new Node()
+  parent.data.selected = 16
+  parent.apply(1, ...parent.execute(1, ['set script source']))
+  parent.data.selected = 0
+  parent.apply(1, ...parent.execute(1, ['set b 1', 'rpush a x y', 'set {a}2 2 pxat 9000000']), splitAt(8_000))
+  const child = childOf(parent)
+  assert.deepEqual([parent.data.run('keys *'), child.data.run('dbsize')], ['*1 $1 b', ':2'])
+  assert.deepEqual(
+    [child.data.run('lrange a 0 -1'), child.data.run('pexpiretime {a}2')],
+    ['*2 $1 x $1 y', ':9000000'],
+  )
+  assert.deepEqual([parent.data.dataset.countIn(15_495), child.data.dataset.countIn(15_495)], [0, 2])
+  for (const { data, machine } of [parent, child]) {
+    data.selected = 16
+    assert.deepEqual([data.run('get script'), machine.timeMs], ['$6 source', 7])
+  }
+})
+
+test('a split rolls back what the leader has not committed, and those entries no longer count', () => {
+  const [leader, follower] = [new Node(), new Node()]
+  const early = leader.execute(1, ['set a 1', 'set b 1'])
+  follower.apply(1, ...early)
+  const late = leader.apply(1, ...early).execute(1, ['set a 2', 'set b 2'])
+  for (const node of [leader, follower]) node.apply(1, splitAt(8_000), ...late)
+  follower.apply(1, ...leader.execute(1, ['incr c']))
+  for (const node of [leader, follower])
+    assert.deepEqual(
+      [node.data.run('mget a b c'), childOf(node).data.run('get a')],
+      ['*3 $-1 $1 1 $1 1', '$1 1'],
+    )
+})
+
+test('snapshots keep the slots of a shard, so a split that is proposed again does nothing', () => {
+  const parent = new Node().apply(1, splitAt(8_000), splitAt(4_000, 10))
+  assert.deepEqual(childOf(parent).machine.slots, { end: 8_000, children: [] })
+  const { machine } = new Node().restore(chunksOf(parent.machine.openSnapshot())).apply(1, splitAt(4_000, 10))
+  const children = [
+    { group: 9, first: 8_000 },
+    { group: 10, first: 4_000 },
+  ]
+  assert.deepEqual([machine.slots, machine.takeSplit()], [{ end: 4_000, children }, undefined])
+})
+
+test('the middle of a shard parts its bytes, or else its slots', () => {
+  const { data } = new Node()
+  const middle = (): number => data.dataset.slotSizes.middleOf(0, 16_384)
+  assert.equal(middle(), 8_192)
+  for (const line of [`set b ${'x'.repeat(1_000)}`, 'set c 1', 'set a 1']) data.run(line)
+  assert.deepEqual([middle(), data.dataset.slotSizes.usedCount], [7_365, 3])
 })

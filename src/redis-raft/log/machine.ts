@@ -7,14 +7,17 @@ import {
   QuorateError,
   type Steps,
 } from '../../base/util/index.ts'
+import { readList, writeList } from '../../redis/codec/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
+import type { ShardStart } from '../../redis/slots/index.ts'
+import { slotCount } from '../../redis/structures/index.ts'
 import type {
   CommittedCommand,
   SnapshotSink,
   SnapshotSource,
   StateMachine,
 } from '../../replication/groups/index.ts'
-import { type CallResult, headOf, type Notice, type PartHead, recordsOf } from './entry.ts'
+import { type CallResult, headOf, type Notice, type PartHead, recordsOf, splitIn } from './entry.ts'
 
 /** The uncommitted effects in the dataset of a node that leads, or has led. */
 export interface Speculation {
@@ -37,6 +40,21 @@ export interface LogListener {
   result(result: CallResult): void
   /** A commit unit with this time is applied. */
   applied(timeMs: number): void
+  /** The shard has given slots to a child. */
+  hasSplit?(): void
+}
+
+/** What a shard knows of its slots. */
+interface ShardSlots {
+  /** It has none from here on. A shard that has never split and has no parent knows only the last of all slots. */
+  readonly end: number
+  readonly children: readonly ShardStart[]
+}
+
+type Position = Pick<SnapshotHead, 'index' | 'term'>
+interface Split {
+  readonly child: number
+  chunks(position: Position): Iterable<Uint8Array>
 }
 
 interface SnapshotHead {
@@ -46,10 +64,13 @@ interface SnapshotHead {
   readonly unitCount: number
   readonly timeMs: number
   readonly digest: number
+  readonly slots: ShardSlots
 }
 
 const snapshotVersion = 1
-const chunkKinds = { head: 1, effects: 2, part: 3, end: 4 } as const
+const chunkKinds = { head: 1, effects: 2, part: 3, end: 4, slots: 5 } as const
+const allSlots: ShardSlots = { end: slotCount, children: [] }
+const newHead = { sequence: 0, unitCount: 0, timeMs: 0, digest: 0, slots: allSlots }
 
 /**
  * The state machine of the group.
@@ -58,7 +79,8 @@ const chunkKinds = { head: 1, effects: 2, part: 3, end: 4 } as const
  * state as soon as the replay has passed the moment at which the snapshot ended.
  *
  * Each chunk begins with its kind. The head is `u8 version | u53 index | u53 term | varint sequence | u53 unitCount | u53 time |
- * u32 digest`. Effects and the parts of an incomplete commit unit follow. The end is `u53 exactFrom`.
+ * u32 digest`. A shard may add its slots, `varint end | list of (varint child | varint first)`. Effects and the parts of an
+ * incomplete commit unit follow. The end is `u53 exactFrom`.
  */
 export class RedisMachine implements StateMachine<void> {
   readonly commandVersion = 1
@@ -74,6 +96,7 @@ export class RedisMachine implements StateMachine<void> {
   /** Rises whenever the log changes the dataset. A read that has paused must not go on then. */
   changeCount = 0
   speculation: Speculation | undefined
+  slots: ShardSlots = allSlots
   /** Each gets the parts of every commit unit when it is applied. They are valid only during the call. */
   readonly followers: Set<(parts: readonly Uint8Array[]) => void> = new Set()
   readonly #dataset: Dataset
@@ -86,6 +109,7 @@ export class RedisMachine implements StateMachine<void> {
   #isApplying = false
   #isRestoring = false
   #rollBackCount = 0
+  #split: Split | undefined
 
   constructor(dataset: Dataset, listener: LogListener) {
     this.#dataset = dataset
@@ -112,6 +136,8 @@ export class RedisMachine implements StateMachine<void> {
 
   applyInSteps({ index, term, command }: CommittedCommand): undefined | Steps<void> {
     this.#enter(term)
+    const child = splitIn(command)
+    if (child !== undefined) return this.#applySplit(child, index)
     const head = headOf(command)
     if (head.term === term && head.sequence === this.sequence + 1) {
       if (head.isFirst) this.#parts = []
@@ -174,6 +200,37 @@ export class RedisMachine implements StateMachine<void> {
     this.#listener.applied(head.timeMs)
   }
 
+  /** A split that was proposed again finds its slots gone. */
+  *#applySplit(child: ShardStart, index: number): Steps<void> {
+    const { end, children } = this.slots
+    if (child.first < end) {
+      this.rollBack(true)
+      this.#voidReaders()
+      this.#isApplying = true
+      const data = yield* this.#dataset.detach(child.first)
+      this.#isApplying = false
+      // An image may have begun between the steps.
+      this.#voidReaders()
+      this.#parts = []
+      this.sequence++
+      this.slots = { end: child.first, children: [...children, child] }
+      this.digest = (Math.imul(this.digest, 31) + this.#dataset.checksum) >>> 0
+      const head = { ...newHead, timeMs: this.timeMs, digest: this.digest, slots: { end, children: [] } }
+      this.#split = {
+        child: child.group,
+        chunks: (position) => snapshotChunks({ ...head, ...position }, [], data(), () => 0),
+      }
+      this.#listener.hasSplit?.()
+    }
+    this.appliedIndex = index
+  }
+
+  takeSplit(): Split | undefined {
+    const split = this.#split
+    this.#split = undefined
+    return split
+  }
+
   takeBatch(): undefined {
     return undefined
   }
@@ -185,7 +242,7 @@ export class RedisMachine implements StateMachine<void> {
   }
 
   openSnapshot(): SnapshotSource {
-    const { appliedIndex, appliedTerm, sequence, timeMs, digest } = this
+    const { appliedIndex, appliedTerm, sequence, timeMs, digest, slots } = this
     const rollBackCount = this.#rollBackCount
     let exactFrom = Number.POSITIVE_INFINITY
     const head = {
@@ -195,6 +252,7 @@ export class RedisMachine implements StateMachine<void> {
       unitCount: this.#unitCount,
       timeMs,
       digest,
+      slots,
     }
     const chunks = snapshotChunks(head, [...this.#parts], this.#dataset.snapshot(), () => {
       const uncommitted = this.speculation?.unitCount ?? Number(this.#isApplying)
@@ -226,6 +284,7 @@ export class RedisMachine implements StateMachine<void> {
     this.#isApplying = false
     this.#isRestoring = true
     this.#parts = []
+    this.slots = allSlots
     this.#dataset.clear()
     this.#listener.skipped()
     return {
@@ -243,6 +302,11 @@ export class RedisMachine implements StateMachine<void> {
     if (kind === chunkKinds.effects) this.#dataset.apply(chunk.subarray(1))
     else if (kind === chunkKinds.part) this.#parts.push(copyBytes(chunk.subarray(1)))
     else if (kind === chunkKinds.end) this.#exactFrom = reader.u53()
+    else if (kind === chunkKinds.slots)
+      this.slots = {
+        end: reader.varint(),
+        children: readList(reader, () => ({ group: reader.varint(), first: reader.varint() })),
+      }
     else if (kind !== chunkKinds.head || reader.u8() !== snapshotVersion)
       throw new QuorateError('format-unsupported', 'this snapshot of Redis data needs a newer build')
     else {
@@ -257,11 +321,8 @@ export class RedisMachine implements StateMachine<void> {
 }
 
 /** The first snapshot of a new cluster, from the chunks of an image. */
-export function restoredSnapshot(
-  position: Pick<SnapshotHead, 'index' | 'term'>,
-  image: Iterable<Uint8Array>,
-): Iterable<Uint8Array> {
-  return snapshotChunks({ ...position, sequence: 0, unitCount: 0, timeMs: 0, digest: 0 }, [], image, () => 0)
+export function restoredSnapshot(position: Position, image: Iterable<Uint8Array>): Iterable<Uint8Array> {
+  return snapshotChunks({ ...newHead, ...position }, [], image, () => 0)
 }
 
 /** The effects in a chunk of a snapshot, if it has any. */
@@ -270,7 +331,7 @@ export function effectsIn(chunk: Uint8Array): Uint8Array | undefined {
 }
 
 function* snapshotChunks(
-  { index, term, sequence, unitCount, timeMs, digest }: SnapshotHead,
+  { index, term, sequence, unitCount, timeMs, digest, slots }: SnapshotHead,
   parts: readonly Uint8Array[],
   data: Iterable<Uint8Array>,
   exactFrom: () => number,
@@ -285,10 +346,22 @@ function* snapshotChunks(
   head.u53(timeMs)
   head.u32(digest)
   yield head.view()
+  if (slots !== allSlots) yield slotsChunk(slots)
   for (const part of parts) yield concatBytes([Uint8Array.of(chunkKinds.part), part])
   for (const effects of data) yield concatBytes([Uint8Array.of(chunkKinds.effects), effects])
   const end = new ByteWriter(16)
   end.u8(chunkKinds.end)
   end.u53(exactFrom())
   yield end.view()
+}
+
+function slotsChunk({ end, children }: ShardSlots): Uint8Array {
+  const writer = new ByteWriter(64)
+  writer.u8(chunkKinds.slots)
+  writer.varint(end)
+  writeList(writer, children, ({ group, first }) => {
+    writer.varint(group)
+    writer.varint(first)
+  })
+  return writer.view()
 }

@@ -2,6 +2,7 @@ import { StringMap } from '../../base/util/index.ts'
 import { hashOfString, orderByScore, type Scored, type ScoreOrder } from '../structures/index.ts'
 import { Collection } from './collection.ts'
 import { KeyTable, type Linked } from './key-table.ts'
+import type { SlotSizes } from './slot-sizes.ts'
 import { type PagedString, Siblings } from './strings.ts'
 import { mix, sumOfScalar, sumOfText } from './sums.ts'
 
@@ -34,10 +35,16 @@ export class Database {
   readonly expiringHashes: ScoreOrder = orderByScore([])
   readonly #hashExpiries = new StringMap<Scored>()
   readonly table: KeyTable<Entry> = new KeyTable()
+  /** Only in a shard. */
+  readonly slots: SlotSizes | undefined
   /** Caches the last lookup, even a miss: a command looks up the same key several times. */
   #lastKey: string | undefined
   #lastHash = 0
   #lastEntry: Entry | undefined
+
+  constructor(slots: SlotSizes | undefined) {
+    this.slots = slots
+  }
 
   entry(key: string): Entry | undefined {
     if (key !== this.#lastKey) {
@@ -60,6 +67,7 @@ export class Database {
     this.#lastHash = entry.hash
     this.#lastEntry = entry
     this.count++
+    this.slots?.add(entry.key, 1, 0)
     if (entry.expiry !== undefined) this.expiring.add(entry.expiry)
     entry.sum = 0
     entry.bytes = 0
@@ -77,6 +85,7 @@ export class Database {
     if (entry.expiry !== undefined) this.expiring.remove(entry.expiry)
     this.sum = (this.sum - entry.sum) | 0
     this.bytes -= entry.bytes
+    this.slots?.add(key, -1, -entry.bytes)
     this.listHash(key, '')
     return entry
   }
@@ -110,6 +119,7 @@ export class Database {
     sum = mix(entry.hash, sum)
     this.sum = (this.sum + sum - entry.sum) | 0
     this.bytes += bytes - entry.bytes
+    this.slots?.add(key, 0, bytes - entry.bytes)
     entry.sum = sum
     entry.bytes = bytes
   }

@@ -46,6 +46,8 @@ export interface DatasetOwner {
   readonly stringSizeMax: number
   /** 0 if database 0 is in the dataset, so that commands in other databases may reach it. The default is 1. */
   readonly firstDatabase?: number
+  /** It is a shard, which has keys only in database 0, and knows the sizes of their slots. */
+  readonly isShard?: boolean
   /** A number in [0, 1). */
   random(): number
   /** After each change by a command or by expiry. Without a key, the whole database has changed. */

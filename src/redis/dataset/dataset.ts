@@ -1,10 +1,13 @@
-import { assert, SeededRandom } from '../../base/util/index.ts'
+import { assert, eachInSteps, SeededRandom, type Steps, someInSteps } from '../../base/util/index.ts'
 import { type KeySample, type Keyspace, type Lfu, type Watch, Watches } from '../commands/index.ts'
+import { slotOf } from '../structures/index.ts'
 import { ChangeLog } from './change-log.ts'
+import type { Entry } from './database.ts'
 import { DatasetKeyspace, type DatasetOwner, type Shared } from './dataset-keyspace.ts'
 import { EffectDecoder, encodeEffects } from './effects.ts'
 import { FrozenDataset } from './frozen-dataset.ts'
-import { checkEffect, State, systemDatabase } from './state.ts'
+import { SlotSizes } from './slot-sizes.ts'
+import { checkEffect, effectsOfEach, State, systemDatabase } from './state.ts'
 import { mix } from './sums.ts'
 import { Usage } from './usage.ts'
 
@@ -27,6 +30,8 @@ export interface DatabaseCounts {
 /** What a frozen dataset may copy before its reader has taken it. */
 const frozenBytesMax = 256 * 1024 * 1024
 
+const noKeys = new SlotSizes()
+
 /** The consistent databases of one replica. */
 export class Dataset {
   /** Like `DatasetOwner.changed`, for each change by `apply`. */
@@ -45,7 +50,7 @@ export class Dataset {
     const random = new SeededRandom(seed)
     this.#random = () => random.unit()
     const usage = new Usage(owner, this.#random)
-    const state = new State(usage)
+    const state = new State(usage, owner.isShard)
     const watches = new Watches((key, database) => state.database(database)?.entry(key)?.expiry?.score)
     this.#shared = { owner, state, log: new ChangeLog(state), watches, usage }
   }
@@ -193,6 +198,49 @@ export class Dataset {
   counts(database: number): DatabaseCounts {
     const found = this.#shared.state.database(database)
     return { keys: found?.count ?? 0, expiring: found?.expiring.count ?? 0, bytes: found?.bytes ?? 0 }
+  }
+
+  /** Only for a shard. */
+  get slotSizes(): SlotSizes {
+    return this.#shared.state.database(0)?.slots ?? noKeys
+  }
+
+  countIn(slot: number): number {
+    return this.slotSizes.countIn(slot)
+  }
+
+  /** No index has the keys of a slot, so it looks at the whole shard until it has enough. */
+  *keysIn(slot: number, countMax: number): Steps<readonly string[]> {
+    const keys: string[] = []
+    const count = Math.min(countMax, this.countIn(slot))
+    const isLast = ({ key }: Entry): boolean => slotOf(key) === slot && keys.push(key) === count
+    if (count > 0) yield* someInSteps(this.#shared.state.entriesOf(0), isLast)
+    return keys
+  }
+
+  /**
+   * Takes the keys from this slot on out of a shard, without effects. The result makes chunks for `apply` with these keys and a
+   * copy of the system database. Nothing else may change the data during the steps.
+   */
+  *detach(firstSlot: number): Steps<() => Iterable<Uint8Array>> {
+    const { state } = this.#shared
+    const system: Uint8Array[] = []
+    for (const chunk of encodeEffects(effectsOfEach(systemDatabase, state.entriesOf(systemDatabase)))) {
+      system.push(chunk)
+      yield
+    }
+    const entries: Entry[] = []
+    yield* eachInSteps(state.entriesOf(0), (entry) => {
+      if (slotOf(entry.key) < firstSlot) return
+      state.database(0)?.delete(entry.key)
+      entries.push(entry)
+    })
+    this.#noteRollback()
+    this.applied(0, undefined)
+    return function* () {
+      yield* system
+      yield* encodeEffects(effectsOfEach(0, entries))
+    }
   }
 
   /** A random key, which may have expired. This is no access. */

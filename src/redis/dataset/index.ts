@@ -17,7 +17,7 @@
  * 4. Deleting a key, flushing a database, and their undo take constant time.
  *
  * Files in reading order: `effects`, `state`, `change-log`, `dataset-keyspace`, `dataset`, `frozen-dataset`. The data:
- * `database`, `key-table`, `collection`, `list`, `strings`. Bookkeeping: `sums`, `usage`.
+ * `database`, `key-table`, `collection`, `list`, `strings`. Bookkeeping: `sums`, `usage`, `slot-sizes`.
  */
 export { Dataset, type Effects } from './dataset.ts'
 export type { DatasetOwner } from './dataset-keyspace.ts'

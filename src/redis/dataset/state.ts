@@ -3,6 +3,7 @@ import { slotCount } from '../structures/index.ts'
 import { Collection, isFieldsName } from './collection.ts'
 import { Database, type Entry, type Value } from './database.ts'
 import { type Effect, type EffectKind, malformed, type Scalar } from './effects.ts'
+import { SlotSizes } from './slot-sizes.ts'
 import { PagedString, Siblings } from './strings.ts'
 import type { Usage } from './usage.ts'
 
@@ -30,9 +31,11 @@ export class State {
   readonly beforeChange: Set<(database: Database, key: string) => void> = new Set()
   #databases: (Database | undefined)[] = []
   readonly #usage: Usage
+  readonly #isShard: boolean
 
-  constructor(usage: Usage) {
+  constructor(usage: Usage, isShard = false) {
     this.#usage = usage
+    this.#isShard = isShard
   }
 
   /** A state with the same databases. It does not follow flushes and swaps. */
@@ -126,12 +129,14 @@ export class State {
   *effects(): Iterable<Effect> {
     yield { kind: 'reset', database: 0, key: '', field: '', value: undefined }
     yield { kind: 'mapping', database: 0, key: '', field: '', value: this.mapping }
-    for (let database = 0; database <= systemDatabase; database++) {
-      for (let slot = 0; slot < slotCount && this.#databases[database] !== undefined; slot++) {
-        for (const entry of this.#databases[database]?.table.slot(slot) ?? [])
-          yield* effectsOf(database, entry)
-      }
-    }
+    for (let database = 0; database <= systemDatabase; database++)
+      yield* effectsOfEach(database, this.entriesOf(database))
+  }
+
+  /** Those of a physical database, which may change meanwhile. */
+  *entriesOf(database: number): Iterable<Entry> {
+    for (let slot = 0; slot < slotCount && this.#databases[database] !== undefined; slot++)
+      yield* this.#databases[database]?.table.slot(slot) ?? []
   }
 
   #announce({ database: number, key }: Effect): void {
@@ -141,7 +146,7 @@ export class State {
 
   /** The key keeps its TTL. */
   #setValue({ database: number, key }: Effect, value: Value): Value | undefined {
-    this.#databases[number] ??= new Database()
+    this.#databases[number] ??= new Database(this.#isShard && number === 0 ? new SlotSizes() : undefined)
     const database = this.#databases[number]
     const entry = database.entry(key)
     if (entry === undefined) {
@@ -173,6 +178,10 @@ function changePart(database: Database, entry: Entry, { kind, key, field, value 
   text.write(offset, part)
   entry.value = text
   return before
+}
+
+export function* effectsOfEach(database: number, entries: Iterable<Entry>): Iterable<Effect> {
+  for (const entry of entries) yield* effectsOf(database, entry)
 }
 
 function* effectsOf(database: number, { key, value, expiry }: Entry): Iterable<Effect> {
