@@ -54,11 +54,12 @@ export class Settings {
   text(name: string): string {
     const own = aliases.get(name) ?? name
     const setting = settingsTable.get(own)
+    if (setting?.parse === undefined) return this.#flags[own] ?? setting?.initial ?? ''
     // A later release may have stored a value that this one does not know.
     const given = [this.stored.values[own], this.#flags[own]]
-      .map((text) => (text === undefined ? undefined : setting?.parse?.(text)))
+      .map((text) => (text === undefined ? undefined : setting.parse?.(text)))
       .find((parsed) => typeof parsed === 'string')
-    return given ?? setting?.initial ?? ''
+    return given ?? setting.initial
   }
 
   /** Takes the settings of the cluster, unless it has later ones. They arrive on several ways, in any order. */

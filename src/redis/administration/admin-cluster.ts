@@ -1,7 +1,7 @@
 import { isQuorateError, type NodeId, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
-import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
+import { type NodeRpc, type RpcKind, requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
 import {
   decodeSettings,
   encodeSettings,
@@ -34,6 +34,8 @@ interface AdminClusterOptions {
   readonly catalog: Catalog
   readonly nodes: Pick<NodeTable, 'list'>
   readonly rpc: NodeRpc
+  /** The servers of the sharded database reach only each other. Default: `redisAdmin`. */
+  readonly kind?: RpcKind
 }
 
 /** The entry in the catalog. */
@@ -59,9 +61,11 @@ export function noCluster(): AdminCluster {
 /** Stores the settings in the catalog, and reaches the other nodes by RPC. */
 export class CatalogCluster implements AdminCluster {
   readonly #options: AdminClusterOptions
+  readonly #kind: RpcKind
   #settings: Settings | undefined
 
   constructor(options: AdminClusterOptions) {
+    this.#kind = options.kind ?? rpcKinds.redisAdmin
     this.#options = options
   }
 
@@ -73,7 +77,7 @@ export class CatalogCluster implements AdminCluster {
     catalog.onChange((names) => {
       if (names === undefined || names.has(settingsName)) read()
     })
-    rpc.handle(rpcKinds.redisAdmin, async (bytes) => {
+    rpc.handle(this.#kind, async (bytes) => {
       const request = decode(bytes.subarray(rpcHeaderBytes))
       const [name, json = ''] = request
       if (name === 'settings') settings.adopt(decodeSettings(utf8Encode(json)))
@@ -136,7 +140,7 @@ export class CatalogCluster implements AdminCluster {
 
   async #ask(id: NodeId, request: Strings, timeoutMs: number): Promise<Strings | undefined> {
     try {
-      const bytes = requestOf(rpcKinds.redisAdmin, encode(request))
+      const bytes = requestOf(this.#kind, encode(request))
       return decode(await this.#options.rpc.call(id, bytes, { timeoutMs, isSentOnce: true }))
     } catch (error) {
       if (isQuorateError(error)) return undefined

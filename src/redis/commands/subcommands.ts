@@ -46,6 +46,18 @@ const rows: Readonly<Record<string, readonly Row[]>> = {
     [-3, 'UNBLOCK <id> [TIMEOUT|ERROR]', 'Ends the wait of a blocked client.'],
     [2, 'UNPAUSE', 'Ends a pause.'],
   ],
+  CLUSTER: [
+    [3, 'COUNTKEYSINSLOT <slot>', 'Counts the keys in a slot of this node.'],
+    [4, 'GETKEYSINSLOT <slot> <count>', 'Returns keys in a slot of this node.'],
+    [2, 'INFO', 'Sums up the state of the cluster.'],
+    [3, 'KEYSLOT <key>', 'Returns the slot of a key.'],
+    [2, 'MYID', 'Returns the id of this node.'],
+    [2, 'NODES', 'Describes each node in one line.'],
+    [3, 'REPLICAS <node-id>', 'Describes the replicas of a primary.'],
+    [2, 'SHARDS', 'Returns the slots and the replicas of each primary.'],
+    [3, 'SLAVES <node-id>', 'Is an older name of REPLICAS.'],
+    [2, 'SLOTS', 'Returns the primary and the replicas of each range of slots.'],
+  ],
   COMMAND: [
     [2, 'COUNT', 'Returns the number of commands.'],
     [-2, 'DOCS [<name> ...]', 'Returns the groups and subcommands of commands.'],

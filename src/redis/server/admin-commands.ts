@@ -3,6 +3,7 @@ import type { Strings } from '../administration/index.ts'
 import { aclCommand } from './acl-command.ts'
 import type { Client, ServerState } from './client.ts'
 import { clientRequests, clientSubcommands } from './client-command.ts'
+import { clusterCommand } from './cluster-command.ts'
 import { commandSubcommands, describeCommands } from './command-command.ts'
 import { readStatistics } from './command-statistics.ts'
 import { configSubcommands, resetStatistics } from './config-command.ts'
@@ -18,6 +19,7 @@ const nodeRequests = [...clientRequests, ...diagnosisRequests, readStatistics, r
 export const adminCommands: Readonly<Record<string, (client: Client, request: Request) => Work>> = {
   ACL: aclCommand,
   CLIENT: (client, request) => runSubcommand(clientSubcommands, client, request),
+  CLUSTER: clusterCommand,
   COMMAND: (client, request) =>
     request.args.length === 1
       ? inList(describeCommands([]))

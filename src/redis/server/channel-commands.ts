@@ -51,6 +51,20 @@ export function unsubscribe(client: Client, kind: SubscriptionKind, names: reado
   return thenRegister(client, remove(client, kind, names))
 }
 
+/** As in Redis, a client hears of it as if it had sent SUNSUBSCRIBE. */
+export function* endMovedSubscriptions(
+  clients: Iterable<Client>,
+  hasMoved: (channel: string) => boolean,
+): Steps<void> {
+  for (const client of clients) {
+    for (const channel of client.subscriptions.shardChannels.keys()) {
+      if (hasMoved(channel))
+        for (const reply of yield* remove(client, 'shardChannels', [channel])) client.link.push(reply)
+      yield
+    }
+  }
+}
+
 function* thenRegister({ server }: Client, steps: Steps<readonly Reply[]>): Steps<Replies> {
   const replies = yield* steps
   const { shared } = server.publisher

@@ -15,7 +15,8 @@ import type { Login } from './login.ts'
 import type { TargetOptions } from './migrate-target.ts'
 import type { Publisher } from './publisher.ts'
 import { Request } from './request.ts'
-import type { ConsistentBackend, ConsistentStore, Database, Peers, SideSession } from './store.ts'
+import type { Sharding } from './sharding.ts'
+import type { ConsistentBackend, ConsistentStore, Database, Peers, SideSession, SlotKeys } from './store.ts'
 import type { Tracking } from './tracking.ts'
 import type { Turns } from './turns.ts'
 
@@ -27,6 +28,8 @@ export interface Frozen {
 
 /** The consistent databases of a node. */
 export interface ConsistentDatabases {
+  /** Only for the server of the sharded database. */
+  readonly sharding?: Sharding
   isConsistent(databaseNumber: number): boolean
   storeFor(client: Client): ConsistentStore
   /** Undefined if no client has used them. The caller closes the keys. It may reject with a QuorateError. */
@@ -46,6 +49,8 @@ export interface ServerState {
   readonly peers: Peers
   /** Undefined unless commands run on the consistent databases here. */
   readonly announce: ConsistentBackend['announce'] | undefined
+  /** Undefined unless commands run on a shard here. */
+  readonly slotKeys: SlotKeys | undefined
   /** What waits for the log of the consistent databases. It only rises during a task. */
   writtenBytes(): number
   /** Whether this is more than one transaction may write. */
@@ -120,6 +125,8 @@ export class Client implements Subscriber {
   readonly server: ServerState
   readonly link: Link
   readonly login: Login
+  /** Undefined unless it is a client of the sharded database. */
+  readonly sharding: Sharding | undefined
   readonly connectedMs: number
   readonly subscriptions: Subscriptions
   readonly status: ClientStatus
@@ -147,6 +154,7 @@ export class Client implements Subscriber {
     this.server = server
     this.link = link
     this.login = login
+    this.sharding = server.consistent?.sharding
     this.status = new ClientStatus(server.admin.options.time.monotonicMs())
     this.connectedMs = server.nowMs()
     this.subscriptions = new Subscriptions(server.channels, this)

@@ -23,7 +23,7 @@
  * 10. A push never overtakes the reply to an earlier request, unless that is blocked.
  *
  * Files in reading order: `command-table`, `request`, `store`, `server`, `connection`, `client`, `session`, `executor`, `turns`.
- * Consistent databases: `pipeline`, `stand-in`.
+ * Consistent databases: `pipeline`, `stand-in`. The sharded one: `sharding`, `cluster-command`.
  * Permissions: `login`, `needs`. Commands: `session-commands`, `channel-commands` with
  * `channels`, `blocking-commands` with `blocking-pops`, `blocking` and `waiting-clients`.
  * Scripts: `script-commands`, `script-cache-commands`, `function-commands`, `replicated-scripts`.
@@ -39,7 +39,7 @@ export { Channels, type Message, type SubscriptionKind, subscriptionKinds } from
 export type { Client, ConsistentDatabases, Frozen, ServerState } from './client.ts'
 export { KeyCount } from './counts.ts'
 export { holdsTooMuch } from './errors.ts'
-export type { DryRun, Executor, StoreFactory } from './executor.ts'
+export { type DryRun, Executor, type StoreFactory } from './executor.ts'
 export type { RedisAccess } from './login.ts'
 export type { TargetRule } from './migrate-target.ts'
 export { Pipeline } from './pipeline.ts'
@@ -47,6 +47,7 @@ export { noticeKinds, type SharedChannels } from './publisher.ts'
 export { commonSlot, Request } from './request.ts'
 export { withScriptSource } from './script-commands.ts'
 export { type ForwardedRequests, RedisServer, type RedisServerOptions } from './server.ts'
+export { crossSlot, type Sharding, spansShards } from './sharding.ts'
 export { type PipelineCall, StandIn } from './stand-in.ts'
 export {
   type Backend,

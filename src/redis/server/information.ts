@@ -35,7 +35,7 @@ const sections: readonly { name: string; isExtra?: true; read(client: Client): F
   },
   { name: 'Errorstats', read: ({ server }) => errorFields(server) },
   { name: 'Latencystats', isExtra: true, read: ({ server }) => latencyFields(server) },
-  { name: 'Cluster', read: () => ({ cluster_enabled: 0 }) },
+  { name: 'Cluster', read: ({ sharding }) => ({ cluster_enabled: Number(sharding !== undefined) }) },
   { name: 'Keyspace', read: keyspaceFields },
 ]
 
@@ -77,11 +77,16 @@ function textOf(section: string, fields: Fields): string {
   return `# ${section}\r\n${known.map(([field, value]) => `${field}:${value}\r\n`).join('')}`
 }
 
-function serverFields({ admin, startedMs, nowMs, port }: ServerState): Fields {
+export function modeOf({ consistent }: ServerState): string {
+  return consistent?.sharding === undefined ? 'standalone' : 'cluster'
+}
+
+function serverFields(server: ServerState): Fields {
+  const { admin, startedMs, nowMs, port } = server
   const uptimeSeconds = Math.max(0, Math.floor((nowMs() - startedMs) / 1_000))
   return {
     redis_version: redisVersion,
-    redis_mode: 'standalone',
+    redis_mode: modeOf(server),
     arch_bits: 64,
     process_id: admin.options.process?.().id,
     run_id: admin.runId,

@@ -18,6 +18,7 @@ export class Request {
   /** The server itself reads, so a missing key is no miss. */
   isProbe = false
   #keys: readonly string[] | undefined | null = null
+  #slot: ReturnType<typeof commonSlot> | undefined
 
   constructor(args: readonly string[], command: CommandInfo = lookUpCommand(args[0] ?? '')) {
     this.args = args
@@ -68,6 +69,16 @@ export class Request {
   /** The keys that decide where the request runs: its own, or those of its `pops`. */
   get routingKeys(): readonly string[] {
     return this.pops?.flatMap(({ keys }) => keys ?? []) ?? this.keys ?? []
+  }
+
+  /** The slot in Redis Cluster, where shard channels count as keys. */
+  get slot(): ReturnType<typeof commonSlot> {
+    if (this.#slot !== undefined) return this.#slot
+    const { name } = this.command
+    const namesEnd =
+      name === 'SPUBLISH' ? 2 : name === 'WATCH' || name === 'SSUBSCRIBE' ? this.args.length : 0
+    this.#slot = commonSlot(namesEnd === 0 ? this.routingKeys : this.args.slice(1, namesEnd))
+    return this.#slot
   }
 
   /** How long it may block; 0 is for ever. Undefined if it never blocks. */

@@ -9,6 +9,7 @@ import { beginning, record, rejected } from './observation.ts'
 import { systemKeysOf } from './replicated-scripts.ts'
 import { Request } from './request.ts'
 import { runSessionCommand } from './session-commands.ts'
+import { refusalInScript } from './sharding.ts'
 import { isReady, type Replies } from './store.ts'
 
 const otherSlot: Reply = {
@@ -27,6 +28,7 @@ export function runScript(call: Call, { args, command }: Request): Reply {
     system: systemKeysOf(client),
     call: (called) => {
       const request = new Request(called)
+      if (client.sharding !== undefined) return refusalInScript(request, slot) ?? runCommand(call, request)
       return server.peers.isSharded() && isOutside(request, slot) ? otherSlot : runCommand(call, request)
     },
     refused: (called, refusal) => rejected(client, new Request(called), refusal, 'lua'),

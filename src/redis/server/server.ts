@@ -17,6 +17,7 @@ import { isTooMuchWritten } from '../commands/index.ts'
 import { Scripts } from '../scripting/index.ts'
 import { respondToNode } from './admin-commands.ts'
 import { Blocking, type Waits } from './blocking.ts'
+import { endMovedSubscriptions } from './channel-commands.ts'
 import { Channels } from './channels.ts'
 import { Client, type ConsistentDatabases, type ServerState } from './client.ts'
 import { ClientConnection } from './connection.ts'
@@ -250,10 +251,10 @@ export class RedisServer {
   /** The state for clients that execute on `backend`. The caller reports changed keys to its `blocking`. */
   stateOn(
     backend: Omit<ConsistentBackend, 'announce'> &
-      Partial<ConsistentBackend & Pick<ServerState, 'writtenBytes'>>,
+      Partial<ConsistentBackend & Pick<ServerState, 'writtenBytes' | 'slotKeys'>>,
   ): ServerState {
     const { time, network, targetRule = noTargets, memory = () => noMemory } = this.#options
-    const { watch, peers, announce, writtenBytes = () => 0 } = backend
+    const { watch, peers, announce, slotKeys, writtenBytes = () => 0 } = backend
     const { channels, tracking } = this
     const eventSetting = (): string => this.admin.settings.current.keyspaceEvents
     const isTooMuch = (bytes: number): boolean =>
@@ -277,6 +278,7 @@ export class RedisServer {
       watch,
       peers,
       announce,
+      slotKeys,
       writtenBytes,
       isTooMuch,
       consistent: this.#consistent,
@@ -346,6 +348,12 @@ export class RedisServer {
   deliver(channel: string, text: string, isSharded = false): void {
     if (this.channels.hasSubscribers)
       void this.#turns.run(() => this.channels.publish({ channel, text, isSharded }))
+  }
+
+  /** Ends the subscriptions to shard channels whose messages no longer come to this node. Clients then look for their slots. */
+  endShardSubscriptions(hasMoved: (channel: string) => boolean): void {
+    if (this.channels.nameCount('shardChannels') === 0) return
+    void this.#turns.run(() => endMovedSubscriptions(this.#clients, hasMoved))
   }
 
   /** This node has missed messages. A lost connection is how clients of Redis learn that. */

@@ -7,7 +7,7 @@ import type { Client } from './client.ts'
 import { clientNameError, isClientName } from './client-command.ts'
 import { syntaxError } from './errors.ts'
 import { functionSubcommands } from './function-commands.ts'
-import { redisVersion } from './information.ts'
+import { modeOf, redisVersion } from './information.ts'
 import { refusalOfCommand, refusedCommands } from './refused-commands.ts'
 import type { Request } from './request.ts'
 import { scriptSubcommands } from './script-cache-commands.ts'
@@ -39,7 +39,6 @@ const handlers: Readonly<Record<string, Handler>> = {
   READWRITE: (client) => allowStaleReads(client, false),
   REPLCONF: (client, args) => [configureSync(client, args)],
   QUIT: quit,
-  CLUSTER: () => [{ error: 'ERR This instance has cluster support disabled' }],
   ROLE: () => [['master', 0, []]],
   // Other nodes and the clients of other protocols need this process.
   SHUTDOWN: () => [{ error: 'ERR SHUTDOWN is refused: stop the process of the member' }],
@@ -66,6 +65,8 @@ export function runSessionCommand(client: Client, request: Request): Work {
   if (administer !== undefined) return administer(client, request)
   if (command.name === 'SCRIPT') return runSubcommand(scriptSubcommands, client, request)
   if (command.name === 'FUNCTION') return runSubcommand(functionSubcommands, client, request)
+  // No slot is ever being imported, so there is nothing to ask for.
+  if (command.name === 'ASKING' && client.sharding !== undefined) return [ok]
   if (command.name in refusedCommands) return [refusalOfCommand(command.name, args.slice(1))]
   return present(handlers[command.name], 'a client command has a handler')(client, args.slice(1))
 }
@@ -121,12 +122,14 @@ function greet(client: Client, version: 2 | 3, name = client.name): Reply {
   client.name = name
   client.version = version
   const facts = ['server', 'redis', 'version', redisVersion, 'proto', version, 'id', client.link.id]
-  return { map: [...facts, 'mode', 'standalone', 'role', 'master', 'modules', []] }
+  return { map: [...facts, 'mode', modeOf(client.server), 'role', 'master', 'modules', []] }
 }
 
 export function select(client: Client, index: string): Reply {
   const number = parseIndex(index)
   if (number === undefined) return { error: 'ERR value is not an integer or out of range' }
+  if (number !== 0 && client.sharding !== undefined)
+    return { error: 'ERR SELECT is not allowed in cluster mode' }
   if (!hasDatabase(client, number)) return { error: 'ERR DB index is out of range' }
   client.databaseNumber = number
   return ok

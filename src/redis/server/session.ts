@@ -11,6 +11,7 @@ import { Pipeline, usesConnection } from './pipeline.ts'
 import { afterLibraries, callsFunction } from './replicated-scripts.ts'
 import type { Request } from './request.ts'
 import { crossesModes, runSessionCommand, select } from './session-commands.ts'
+import { refusalAtNode } from './sharding.ts'
 import { alwaysWritableSizeRefusal, consistentSizeRefusal } from './size-limits.ts'
 import { type Batch, isReady, ok, type Replies, type Store, type Work, watchBroken } from './store.ts'
 import { sync } from './sync-command.ts'
@@ -174,6 +175,11 @@ export class Session {
     if (client.version === 2 && client.subscriptions.count > 0 && !command.flags.has('subscribed')) {
       const allowed = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context'
       return [{ error: `ERR Can't execute '${command.name.toLowerCase()}': only ${allowed}` }]
+    }
+    if (client.sharding !== undefined) {
+      const state = { isReadOnly: client.isReadOnly, isInTransaction: this.#transaction !== undefined }
+      const redirect = refusalAtNode(client.sharding, request, state)
+      if (redirect !== undefined) return this.#refuse(request, redirect)
     }
     if (this.#transaction !== undefined && !command.flags.has('unqueued'))
       return this.#queue(this.#transaction, request)

@@ -95,6 +95,12 @@ export interface ConsistentBackend {
   announce(kind: number, strings: readonly string[]): void
 }
 
+/** The keys of a shard by their slots, including expired ones that are not deleted yet. */
+export interface SlotKeys {
+  countIn(slot: number): number
+  keysIn(slot: number, countMax: number): Steps<readonly string[]>
+}
+
 /** The consistent databases, as the session of one client sees them. */
 export interface ConsistentStore {
   /**

@@ -2,9 +2,11 @@ import type { NodeBudget } from '../../base/io/index.ts'
 import { eachInSteps, finish, type Steps, StringSet, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Reader, TrackingTable } from '../notifications/index.ts'
+import { slotOf } from '../structures/index.ts'
 import type { Login } from './login.ts'
 import { noticeKinds, type Publisher } from './publisher.ts'
 import { Request } from './request.ts'
+import type { Sharding } from './sharding.ts'
 import type { Batch, ConsistentBackend, Database, Peers, Replies, Work } from './store.ts'
 import type { Turns } from './turns.ts'
 
@@ -19,6 +21,7 @@ interface Client {
     databaseOf(number: number): Database
   }
   readonly login: Login
+  readonly sharding: Sharding | undefined
   readonly subscriptions: { readonly count: number }
   readonly version: 2 | 3
   readonly isConsistent: boolean
@@ -278,6 +281,7 @@ export function hasAllKeys({ server, isConsistent }: Client): boolean {
 /** An always-writable cluster deletes a key long after its expiry, so one with a TTL must not be cached. */
 function isFollowed(client: Client, key: string): boolean {
   const { server, isConsistent } = client
+  if (client.sharding !== undefined) return client.sharding.hasReplicaOf(slotOf(key))
   if (!hasAllKeys(client)) return false
   if (isConsistent || server.peers.isAlone()) return true
   return Number(finish(server.databaseOf(0).start(Request.probe(['PTTL', key])))) < 0
