@@ -65,6 +65,9 @@ export const apiKeys = {
   shareAcknowledge: 79,
   describeClientQuotas: 48,
   alterClientQuotas: 49,
+  alterPartitionReassignments: 45,
+  listPartitionReassignments: 46,
+  electLeaders: 43,
 } as const
 
 const list: readonly Api[] = [
@@ -134,6 +137,9 @@ const list: readonly Api[] = [
   { key: 79, name: 'ShareAcknowledge', versionMin: 1, versionMax: 2, flexibleVersionMin: 0 },
   { key: 48, name: 'DescribeClientQuotas', versionMin: 0, versionMax: 1, flexibleVersionMin: 1 },
   { key: 49, name: 'AlterClientQuotas', versionMin: 0, versionMax: 1, flexibleVersionMin: 1 },
+  { key: 45, name: 'AlterPartitionReassignments', versionMin: 0, versionMax: 1, flexibleVersionMin: 0 },
+  { key: 46, name: 'ListPartitionReassignments', versionMin: 0, versionMax: 0, flexibleVersionMin: 0 },
+  { key: 43, name: 'ElectLeaders', versionMin: 0, versionMax: 2, flexibleVersionMin: 2 },
 ]
 
 /** All APIs of this module by key. */

@@ -225,6 +225,14 @@ export {
   writeConsumerGroupHeartbeatResponse,
 } from './consumer-group.ts'
 export {
+  type ElectLeadersRequest,
+  type ElectLeadersResponse,
+  readElectLeadersRequest,
+  readElectLeadersResponse,
+  writeElectLeadersRequest,
+  writeElectLeadersResponse,
+} from './elections.ts'
+export {
   type FetchRequest,
   type FetchResponse,
   readFetchRequest,
@@ -372,6 +380,20 @@ export {
   writeDescribeClientQuotasRequest,
   writeDescribeClientQuotasResponse,
 } from './quotas.ts'
+export {
+  type AlterPartitionReassignmentsRequest,
+  type AlterPartitionReassignmentsResponse,
+  type ListPartitionReassignmentsRequest,
+  type ListPartitionReassignmentsResponse,
+  readAlterPartitionReassignmentsRequest,
+  readAlterPartitionReassignmentsResponse,
+  readListPartitionReassignmentsRequest,
+  readListPartitionReassignmentsResponse,
+  writeAlterPartitionReassignmentsRequest,
+  writeAlterPartitionReassignmentsResponse,
+  writeListPartitionReassignmentsRequest,
+  writeListPartitionReassignmentsResponse,
+} from './reassignments.ts'
 export {
   readSaslAuthenticateRequest,
   readSaslAuthenticateResponse,
