@@ -42,8 +42,8 @@ export function currentAccessVersion(catalog: CatalogReads): number | undefined 
 export class Catalog implements CatalogReads {
   readonly #tables: Tables
   #entries = new Map<string, CatalogEntry>()
-  /** All entries in the order of their names. Undefined after a change. */
-  #sorted: readonly CatalogEntry[] | undefined
+  /** All entries in the order of their names. Undefined until somebody needs that order. */
+  #sorted: CatalogEntry[] | undefined
   #bytes = 0
   readonly #listeners = new Set<(names: ReadonlySet<string> | undefined) => void>()
   /** Names of the entries that have changed since the last `notify`. Undefined: all may have. */
@@ -61,7 +61,10 @@ export class Catalog implements CatalogReads {
 
   entries(prefix: string): readonly CatalogEntry[] {
     this.#sorted ??= [...this.#entries.values()].sort((left, right) => (left.name < right.name ? -1 : 1))
-    return this.#sorted.filter(({ name }) => name.startsWith(prefix))
+    const first = placeOf(this.#sorted, prefix)
+    let end = first
+    while (this.#sorted[end]?.name.startsWith(prefix)) end++
+    return this.#sorted.slice(first, end)
   }
 
   onChange(listener: (names: ReadonlySet<string> | undefined) => void): () => void {
@@ -145,9 +148,23 @@ export class Catalog implements CatalogReads {
   }
 
   #noteChange(name: string): void {
-    this.#sorted = undefined
     this.changed?.add(name)
+    if (this.#sorted === undefined) return
+    const entry = this.#entries.get(name)
+    const at = placeOf(this.#sorted, name)
+    this.#sorted.splice(at, this.#sorted[at]?.name === name ? 1 : 0, ...(entry === undefined ? [] : [entry]))
   }
+}
+
+/** The place of the first entry whose name is not before `name`. */
+function placeOf(sorted: readonly CatalogEntry[], name: string): number {
+  let [low, high] = [0, sorted.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if ((sorted[middle] as CatalogEntry).name < name) low = middle + 1
+    else high = middle
+  }
+  return low
 }
 
 /** The place of a command in the log. It grows from one command to the next, also after a new cluster was forced. */
