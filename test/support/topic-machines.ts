@@ -207,6 +207,7 @@ export class TopicMachines {
       ...environment,
       ...placement,
       node,
+      nodes,
       catalog,
       liveness: new Liveness({
         time: environment.time,

@@ -1,5 +1,12 @@
 import type { Disk, Entropy, Logger, Time, Timer } from '../../base/io/index.ts'
-import { formatId, hexFromBytes, isQuorateError, present, QuorateError } from '../../base/util/index.ts'
+import {
+  formatId,
+  hexFromBytes,
+  isQuorateError,
+  noNode,
+  present,
+  QuorateError,
+} from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { Liveness } from '../../cluster/liveness/index.ts'
 import type { PlacementServices } from '../../cluster/placement/index.ts'
@@ -16,6 +23,7 @@ import { commandsOf, segmentsOf } from './append-commands.ts'
 import { AppendListeners } from './append-listeners.ts'
 import { Backlogs } from './backlogs.ts'
 import { BatchInspector } from './batch-inspector.ts'
+import { BrokerView, type BrokerViewOptions } from './broker-view.ts'
 import { Compactor } from './compactor.ts'
 import { ConfigurationTable } from './configuration-table.ts'
 import {
@@ -24,7 +32,9 @@ import {
   type BrokerAddress,
   type Configuration,
   type FoundRecord,
+  type NewTopic,
   type PartitionLeader,
+  type PartitionReplicas,
   partitionName,
   type Topic,
   type TopicConfiguration,
@@ -39,13 +49,14 @@ import { ProducerIds } from './producer-ids.ts'
 import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-check.ts'
 import { PartitionShares } from './share-store.ts'
 import { TopicBackups } from './topic-backups.ts'
-import { brokersChange, deletesTopic, TopicTable, topicChange } from './topic-table.ts'
+import { deletesTopic, TopicTable, topicChange } from './topic-table.ts'
 import { Traffic } from './traffic.ts'
 import { TransactionCoordinator } from './transaction-coordinator.ts'
 import { Waiters } from './waiters.ts'
 
 export interface BrokerOptions extends PlacementServices {
   readonly node: QuorateNode<unknown>
+  readonly nodes: BrokerViewOptions['nodes']
   readonly catalog: Catalog
   readonly liveness: Pick<Liveness, 'offline'>
   readonly disk: Disk
@@ -64,8 +75,6 @@ export interface BrokerOptions extends PlacementServices {
 const defaultPartitionGroups = 32
 const tickMs = 100
 const housekeepingTicks = 100
-const registerTimeoutMs = 5_000
-const registerRetryMs = 1_000
 /** With twelve partition groups, batches of 256 KiB still fit into the memory that is used again. */
 const defaultRecentBytes = 48 * 1024 * 1024
 
@@ -84,6 +93,7 @@ export class TopicBroker implements Broker {
   readonly backups: TopicBackups
   readonly #options: BrokerOptions
   readonly #table: TopicTable
+  readonly #view: BrokerView
   readonly #groupConfigurations: ConfigurationTable
   readonly #clientQuotas: ConfigurationTable
   readonly #listeners = new AppendListeners()
@@ -94,8 +104,6 @@ export class TopicBroker implements Broker {
   readonly #producerIds: ProducerIds
   readonly #endWatch: () => void
   #ticker: Timer | undefined
-  /** Runs between two attempts to register. */
-  #registration: Timer | undefined
   #ticks = 0
   /** Partition groups that this node led at the last tick. */
   #led: readonly number[] = []
@@ -110,6 +118,7 @@ export class TopicBroker implements Broker {
     this.#options = options
     const { catalog, time, dataDirectory, recentBytesMax = defaultRecentBytes } = options
     this.#table = new TopicTable(catalog, options.logger)
+    this.#view = new BrokerView({ ...options, table: this.#table })
     this.#groupConfigurations = new ConfigurationTable('group-configuration/', catalog, options.logger)
     this.#clientQuotas = new ConfigurationTable('client-quota/', catalog, options.logger)
     this.#waiters = new Waiters(time)
@@ -119,7 +128,8 @@ export class TopicBroker implements Broker {
       recentBytesMax,
       directory: `${dataDirectory}/topics`,
       appended: (partitions) => this.#listeners.appended(partitions),
-      started: () => this.#groupStarted(),
+      started: () => this.#waiters.poll(),
+      servingLeader: (group, planned) => this.#view.servingLeader(group, planned),
     })
     this.#planner = new GroupPlanner({
       ...options,
@@ -157,6 +167,7 @@ export class TopicBroker implements Broker {
     })
     this.backups = new TopicBackups(options, this, () => this.#compacting)
     this.#endWatch = catalog.onChange((names) => {
+      this.#table.changed(names)
       if (!Outbox.owns(names)) this.#catalogChanged()
       this.outbox.changed(names)
       // A client that deletes a topic may need its disk space at once.
@@ -170,7 +181,7 @@ export class TopicBroker implements Broker {
     this.#isStopped = true
     this.#endWatch()
     this.#ticker?.cancel()
-    this.#registration?.cancel()
+    this.#view.stop()
     this.#waiters.rejectAll(new QuorateError('stopped', 'this node is shutting down'))
     await Promise.all([this.#housekeeping, this.#compacting])
   }
@@ -182,7 +193,7 @@ export class TopicBroker implements Broker {
   }
 
   get address(): BrokerAddress | undefined {
-    return this.#brokerOf(this.#options.node.group.nodeId)
+    return this.#view.brokerOf(this.#options.node.group.nodeId)
   }
 
   registered(timeoutMs: number): Promise<BrokerAddress> {
@@ -190,14 +201,11 @@ export class TopicBroker implements Broker {
   }
 
   brokers(): readonly BrokerAddress[] {
-    const members = new Set(this.#options.node.group.members().map(({ id }) => id))
-    return this.#table.brokers.filter(({ member }) => members.has(member))
+    return this.#view.brokers
   }
 
   offlineBrokers(): ReadonlySet<number> {
-    const { brokers } = this.#table
-    const offline = this.#options.liveness.offline(brokers.map(({ member }) => member))
-    return new Set(brokers.filter(({ member }) => offline.has(member)).map(({ id }) => id))
+    return this.#view.offlineBrokers()
   }
 
   confirmCatalog(timeoutMs: number): Promise<void> {
@@ -205,32 +213,8 @@ export class TopicBroker implements Broker {
   }
 
   /** Publishes where clients reach this node. Retries until the cluster knows it. */
-  register(address: { readonly host: string; readonly port: number }): void {
-    this.#register(address).catch((error: unknown) => {
-      if (!isQuorateError(error)) throw error
-      if (this.#isStopped) return
-      this.#options.logger.log('debug', 'broker-not-registered', { cause: error.message })
-      this.#registration = this.#options.time.startTimer(registerRetryMs, () => this.register(address))
-    })
-  }
-
-  async #register({ host, port }: { readonly host: string; readonly port: number }): Promise<void> {
-    const { node, logger } = this.#options
-    const member = node.group.nodeId
-    const id = await this.#options.catalog.update(registerTimeoutMs, () => {
-      const { brokers, brokersVersion } = this.#table
-      const known = brokers.find((broker) => broker.member === member)
-      if (known?.host === host && known.port === port) return { value: known.id, changes: [] }
-      const free = known?.id ?? 1 + Math.max(0, ...brokers.map((broker) => broker.id))
-      const others = brokers.filter((broker) => broker.member !== member)
-      const registered = [...others, { member, id: free, host, port }]
-      return { value: free, changes: [brokersChange(registered, brokersVersion)] }
-    })
-    logger.log('info', 'broker-registered', { id, host, port })
-  }
-
-  #brokerOf(member: bigint): BrokerAddress | undefined {
-    return this.#table.brokers.find((broker) => broker.member === member)
+  register(address: Omit<BrokerAddress, 'id'>): void {
+    this.#view.register(address)
   }
 
   // ---- topics -----------------------------------------------------------------------------------------------------
@@ -247,10 +231,7 @@ export class TopicBroker implements Broker {
     return this.#table.topicById(id)
   }
 
-  async createTopic(
-    { name, partitions, configuration }: Parameters<Broker['createTopic']>[0],
-    timeoutMs: number,
-  ): Promise<Topic> {
+  async createTopic({ name, partitions, ...settings }: NewTopic, timeoutMs: number): Promise<Topic> {
     const bytes = new Uint8Array(16)
     this.#options.entropy.fill(bytes)
     const id = hexFromBytes(bytes)
@@ -262,7 +243,7 @@ export class TopicBroker implements Broker {
         name,
         id,
         partitions: planned.partitions,
-        configuration,
+        ...settings,
         ...(isSuccessor && { isSuccessor }),
       }
       const change = topicChange(created, this.#table.versionOf(name))
@@ -347,11 +328,12 @@ export class TopicBroker implements Broker {
   }
 
   #catalogChanged(): void {
-    this.#table.changed()
     this.#groupConfigurations.changed()
     this.#clientQuotas.changed()
     this.#partitionGroups.update(this.#table.groups)
     this.#waiters.poll()
+    // A cluster without topics does no work for them.
+    if (this.#ticker === undefined && this.#table.groups.length > 0) this.#startTicker()
   }
 
   // ---- partition groups -----------------------------------------------------------------------------------------------
@@ -359,12 +341,6 @@ export class TopicBroker implements Broker {
   /** The groups that run on this node. */
   get partitionGroups(): Iterable<PartitionGroup> {
     return this.#partitionGroups.all
-  }
-
-  /** The first group starts the clock of this class, so that a node without topics does no work for them. */
-  #groupStarted(): void {
-    this.#waiters.poll()
-    if (this.#ticker === undefined && !this.#isStopped) this.#startTicker()
   }
 
   #startTicker(): void {
@@ -426,9 +402,21 @@ export class TopicBroker implements Broker {
     return this.#waiters.wait(find, timeoutMs, `the first leader of partition group ${number}`)
   }
 
+  /** The same for a group on any node. */
+  #awaitLeader(number: number, timeoutMs: number): Promise<PartitionLeader> {
+    const { node, directory } = this.#options
+    const find = (): PartitionLeader | undefined => {
+      const { leader } = directory.locate(number)
+      const isLed =
+        leader === node.group.nodeId ? this.#partitionGroups.get(number)?.isReady : leader !== noNode
+      return isLed === true ? this.#view.leaderOf(number) : undefined
+    }
+    return this.#waiters.wait(find, timeoutMs, `the first leader of partition group ${number}`)
+  }
+
   /** Clients use a new topic at once. If its leaders take longer, they ask again. */
   async #awaitLeaders({ partitions }: Topic, timeoutMs: number): Promise<void> {
-    const leaders = [...new Set(partitions)].map((number) => this.awaitGroup(number, timeoutMs))
+    const leaders = [...new Set(partitions)].map((number) => this.#awaitLeader(number, timeoutMs))
     await Promise.all(leaders).catch((error: unknown) => {
       if (!isQuorateError(error, 'timeout')) throw error
     })
@@ -443,19 +431,20 @@ export class TopicBroker implements Broker {
     return group
   }
 
-  #leaderOf(group: PartitionGroup | undefined): PartitionLeader {
-    if (group === undefined) return { broker: undefined, epoch: -1 }
-    return { broker: this.#brokerOf(group.leader), epoch: group.term }
-  }
-
   // ---- partitions -------------------------------------------------------------------------------------------------
 
   leaderOf({ partitions }: Topic, partition: number): PartitionLeader {
-    return this.#leaderOf(this.#partitionGroups.get(partitions[partition] ?? 0))
+    return this.#view.leaderOf(partitions[partition] ?? 0)
   }
 
-  replicasOf(_topic: Topic, _partition: number): readonly number[] {
-    return this.brokers().map(({ id }) => id)
+  replicasOf(topic: Topic, partition: number): PartitionReplicas {
+    return this.#view.replicasOf(topic, partition)
+  }
+
+  storedBytes(topic: Topic, partition: number): number | undefined {
+    const group = this.#partitionGroups.get(topic.partitions[partition] ?? 0)
+    const state = group?.compactedPartition(partitionName(topic, partition))
+    return state?.segments.reduce((sum, { bytes }) => sum + bytes, 0)
   }
 
   async append(appends: readonly Append[], timeoutMs: number): Promise<readonly AppendResult[]> {
@@ -543,7 +532,7 @@ export class TopicBroker implements Broker {
 
   async coordinator(timeoutMs: number): Promise<PartitionLeader> {
     await this.#createFirstGroup(timeoutMs)
-    return this.#leaderOf(await this.awaitGroup(firstGroupNumber, timeoutMs))
+    return await this.#awaitLeader(firstGroupNumber, timeoutMs)
   }
 
   async producerId(timeoutMs: number): Promise<number> {

@@ -20,6 +20,8 @@ export interface BrokerAddress {
   readonly id: number
   readonly host: string
   readonly port: number
+  /** The zone of the node, if it has one. */
+  readonly rack?: string | undefined
 }
 
 export interface Topic {
@@ -32,6 +34,22 @@ export interface Topic {
   readonly configuration: TopicConfiguration
   /** A topic of this name was deleted not long ago, and its producers may continue here. */
   readonly isSuccessor?: true
+  /** As its creator has asked for it. Its partitions may have more copies. Undefined: the default of the cluster. */
+  readonly replicationFactor?: number | undefined
+  /** The brokers that a client has chosen. */
+  readonly assignments?: Assignments | undefined
+  /** The partitions that are on their way to these brokers, with the replicas that they had before. Never empty. */
+  readonly reassigned?: Assignments | undefined
+}
+
+/** Ids of brokers by partition, the preferred leader first. */
+export type Assignments = Readonly<Record<number, readonly number[]>>
+
+/** The caller has checked all fields. */
+export interface NewTopic extends Pick<Topic, 'name' | 'configuration' | 'replicationFactor'> {
+  readonly partitions: number
+  /** For all partitions, or for none. */
+  readonly assignments?: Assignments | undefined
 }
 
 export type TopicConfiguration = Readonly<Record<string, string>>
@@ -43,6 +61,14 @@ export interface PartitionLeader {
   readonly broker: BrokerAddress | undefined
   /** Kafka's leader epoch: the Raft term of the partition group. */
   readonly epoch: number
+}
+
+/** By the ids of their brokers. */
+export interface PartitionReplicas {
+  /** The preferred leader comes first. */
+  readonly replicas: readonly number[]
+  /** Those that are online and keep up with the leader. */
+  readonly inSync: readonly number[]
 }
 
 export interface Append {
@@ -85,15 +111,8 @@ export interface Broker {
   topics(): readonly Topic[]
   topic(name: string): Topic | undefined
   topicById(id: string): Topic | undefined
-  /** The caller has checked the name and the configuration. Errors: `topic-exists`, those of `Group.propose`. */
-  createTopic(
-    topic: {
-      readonly name: string
-      readonly partitions: number
-      readonly configuration: TopicConfiguration
-    },
-    timeoutMs: number,
-  ): Promise<Topic>
+  /** Errors: `topic-exists`, those of `Group.propose`. */
+  createTopic(topic: NewTopic, timeoutMs: number): Promise<Topic>
   /** Error: `topic-not-found`. */
   deleteTopic(name: string, timeoutMs: number): Promise<void>
   /** `partitions` is the new number. Errors: `topic-not-found`; `invalid-argument` if it has as many already. */
@@ -128,8 +147,9 @@ export interface Broker {
   ): Promise<Configuration>
 
   leaderOf(topic: Topic, partition: number): PartitionLeader
-  /** Node ids of the brokers that have a copy. */
-  replicasOf(topic: Topic, partition: number): readonly number[]
+  replicasOf(topic: Topic, partition: number): PartitionReplicas
+  /** The size of this node's replica. Undefined: it has none. */
+  storedBytes(topic: Topic, partition: number): number | undefined
 
   /**
    * Resolves when the batches are durable on a majority and applied. All of them belong to the same partition group. Results

@@ -47,6 +47,7 @@ export {
   type FoundRecord,
   type GroupStore,
   type PartitionLeader,
+  type PartitionReplicas,
   partitionName,
   type ShareStore,
   type Topic,

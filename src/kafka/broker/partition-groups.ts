@@ -1,3 +1,4 @@
+import type { NodeId } from '../../base/util/index.ts'
 import type { GroupKind, LocalReplica, ReplicaHost, ReplicaShape } from '../../cluster/placement/index.ts'
 import { PartitionThreads } from '../segments/index.ts'
 import { PartitionGroup, type PartitionGroupOptions } from './partition-group.ts'
@@ -11,6 +12,8 @@ export interface PartitionGroupsOptions extends Omit<PartitionGroupOptions, 'dir
   readonly directory: string
   /** A group was started. */
   started(): void
+  /** The voter that should lead instead of the planned one, or that one. */
+  servingLeader(group: number, planned: NodeId | undefined): NodeId | undefined
 }
 
 /** The partition groups of this node. The replica host says which ones it runs. */
@@ -36,6 +39,7 @@ export class PartitionGroups implements GroupKind {
 
   /** `named` are all groups in the catalog. */
   update(named: readonly PartitionGroupEntry[]): void {
+    if (named === this.#named) return
     this.#named = named
     void this.#options.replicas.update()
   }
@@ -45,7 +49,7 @@ export class PartitionGroups implements GroupKind {
   }
 
   async start(shape: ReplicaShape): Promise<LocalReplica> {
-    const { replicas, recentBytesMax, directory, started } = this.#options
+    const { replicas, recentBytesMax, directory, started, servingLeader } = this.#options
     const { group: number } = shape
     const held = this.#named.filter((named) => replicas.holds(named.number))
     const failed = (error: unknown): void => {
@@ -53,7 +57,7 @@ export class PartitionGroups implements GroupKind {
       shape.failed(error)
     }
     const group = await PartitionGroup.start(
-      { ...shape, failed },
+      { ...shape, failed, preferredLeader: () => servingLeader(number, shape.preferredLeader()) },
       {
         ...this.#options,
         recentBytesMax: recentBytesMax / Math.max(1, held.length),

@@ -38,61 +38,84 @@ export interface RegisteredBroker extends BrokerAddress {
 export class TopicTable {
   readonly #catalog: CatalogReads
   readonly #logger: Logger
-  readonly #decoded = new Map<string, { readonly version: number; readonly topic: Topic }>()
-  #byId = new Map<string, Topic>()
-  #topics: readonly Topic[] = []
-  #groups: readonly PartitionGroupEntry[] = []
+  readonly #byName = new Map<string, Topic>()
+  readonly #byId = new Map<string, Topic>()
+  readonly #reassigning = new Set<Topic>()
+  readonly #partitionCounts = new Map<number, number>()
+  readonly #byNumber = new Map<number, PartitionGroupEntry>()
+  /** Both lists are made on demand. */
+  #topics: readonly Topic[] | undefined
+  #groups: readonly PartitionGroupEntry[] | undefined
   #brokers: readonly RegisteredBroker[] = []
   #deletedTopics: readonly string[] = []
   /** Names of the entries that this build cannot read. */
   readonly #unreadable = new Set<string>()
-  #isCurrent = false
 
   constructor(catalog: CatalogReads, logger: Logger) {
     this.#catalog = catalog
     this.#logger = logger
+    this.changed(undefined)
   }
 
-  /** The catalog has changed. */
-  changed(): void {
-    this.#isCurrent = false
+  /** These entries of the catalog have changed. Undefined: all may have. */
+  changed(names: Iterable<string> | undefined): void {
+    for (const name of names ?? this.#allNames()) {
+      this.#unreadable.delete(name)
+      if (name.startsWith(topicPrefix)) this.#readTopic(name)
+      else if (name.startsWith(groupPrefix)) this.#readGroup(name)
+      else if (name === brokersName) this.#brokers = this.#decode(name, decodeBrokers) ?? []
+      else if (name === deletedTopicsName) this.#deletedTopics = this.#decode(name, decode<string[]>) ?? []
+    }
   }
 
   /** False if there are entries that this build cannot read. Then a topic that is not in the table may exist. */
   get isWhole(): boolean {
-    this.#read()
     return this.#unreadable.size === 0
   }
 
+  /** Sorted by name. */
   get topics(): readonly Topic[] {
-    this.#read()
+    this.#topics ??= this.#catalog
+      .entries(topicPrefix)
+      .flatMap(({ name }) => this.topic(name.slice(topicPrefix.length)) ?? [])
     return this.#topics
   }
 
+  /** The topics with a reassignment that is not finished. */
+  get reassigning(): ReadonlySet<Topic> {
+    return this.#reassigning
+  }
+
+  /** The same object until a group changes. */
   get groups(): readonly PartitionGroupEntry[] {
-    this.#read()
+    this.#groups ??= [...this.#byNumber.values()].sort((left, right) => left.number - right.number)
     return this.#groups
   }
 
   get brokers(): readonly RegisteredBroker[] {
-    this.#read()
     return this.#brokers
   }
 
   /** The names of the topics that were deleted last. */
   get deletedTopics(): readonly string[] {
-    this.#read()
     return this.#deletedTopics
   }
 
   topic(name: string): Topic | undefined {
-    this.#read()
-    return this.#decoded.get(topicPrefix + name)?.topic
+    return this.#byName.get(name)
   }
 
   topicById(id: string): Topic | undefined {
-    this.#read()
     return this.#byId.get(id)
+  }
+
+  group(number: number): PartitionGroupEntry | undefined {
+    return this.#byNumber.get(number)
+  }
+
+  /** Of all topics. */
+  partitionsIn(group: number): number {
+    return this.#partitionCounts.get(group) ?? 0
   }
 
   /** Whether the catalog has this partition group, also in an entry that cannot be read. */
@@ -161,38 +184,53 @@ export class TopicTable {
 
   /** A change would overwrite what an entry has that cannot be read. */
   #versionOf(name: string): number {
-    this.#read()
     if (this.#unreadable.has(name)) {
       throw new QuorateError('format-unsupported', `this version cannot read the catalog entry ${name}`)
     }
     return this.#catalog.get(name)?.version ?? 0
   }
 
-  #read(): void {
-    if (this.#isCurrent) return
-    this.#unreadable.clear()
-    const entries = this.#catalog.entries(topicPrefix)
-    const names = new Set(entries.map(({ name }) => name))
-    for (const name of this.#decoded.keys()) if (!names.has(name)) this.#decoded.delete(name)
-    for (const entry of entries) {
-      if (this.#decoded.get(entry.name)?.version === entry.version) continue
-      const topic = this.#decode(entry, decodeTopic)
-      if (topic === undefined) this.#decoded.delete(entry.name)
-      else this.#decoded.set(entry.name, { version: entry.version, topic })
-    }
-    this.#topics = entries.flatMap(({ name }) => this.#decoded.get(name)?.topic ?? [])
-    this.#byId = new Map(this.#topics.map((topic) => [topic.id, topic]))
-    this.#groups = this.#catalog
-      .entries(groupPrefix)
-      .flatMap((entry) => this.#decode(entry, decodeGroup) ?? [])
-    const brokers = this.#catalog.get(brokersName)
-    this.#brokers = (brokers && this.#decode(brokers, decodeBrokers)) ?? []
-    const deleted = this.#catalog.get(deletedTopicsName)
-    this.#deletedTopics = (deleted && this.#decode(deleted, decode<string[]>)) ?? []
-    this.#isCurrent = true
+  /** Those that the table has, and those that it should have. */
+  #allNames(): ReadonlySet<string> {
+    const entries = [topicPrefix, groupPrefix].flatMap((prefix) => this.#catalog.entries(prefix))
+    return new Set([
+      ...Array.from(this.#byName.keys(), (name) => topicPrefix + name),
+      ...Array.from(this.#byNumber.keys(), (number) => groupPrefix + number),
+      ...this.#unreadable,
+      ...entries.map(({ name }) => name),
+      brokersName,
+      deletedTopicsName,
+    ])
   }
 
-  #decode<T>(entry: CatalogEntry, decodeEntry: (entry: CatalogEntry) => T): T | undefined {
+  #readTopic(entryName: string): void {
+    const old = this.topic(entryName.slice(topicPrefix.length))
+    const topic = this.#decode(entryName, decodeTopic)
+    this.#topics = undefined
+    if (old !== undefined) {
+      this.#byName.delete(old.name)
+      this.#byId.delete(old.id)
+      this.#reassigning.delete(old)
+      for (const group of old.partitions) this.#partitionCounts.set(group, this.partitionsIn(group) - 1)
+    }
+    if (topic === undefined) return
+    this.#byName.set(topic.name, topic)
+    this.#byId.set(topic.id, topic)
+    if (topic.reassigned !== undefined) this.#reassigning.add(topic)
+    for (const group of topic.partitions) this.#partitionCounts.set(group, this.partitionsIn(group) + 1)
+  }
+
+  #readGroup(entryName: string): void {
+    const group = this.#decode(entryName, decodeGroup)
+    this.#groups = undefined
+    if (group === undefined) this.#byNumber.delete(Number(entryName.slice(groupPrefix.length)))
+    else this.#byNumber.set(group.number, group)
+  }
+
+  /** Undefined: there is no such entry, or it cannot be read. */
+  #decode<T>(name: string, decodeEntry: (entry: CatalogEntry) => T): T | undefined {
+    const entry = this.#catalog.get(name)
+    if (entry === undefined) return undefined
     try {
       return decodeEntry(entry)
     } catch (error) {

@@ -7,8 +7,8 @@ type Replicas = Pick<MetadataResponsePartition, 'replicaNodes' | 'isrNodes' | 'o
 export class ClusterView {
   readonly #broker: Broker
   readonly #offline: ReadonlySet<number>
-  /** By partition group. */
-  readonly #replicas = new Map<number | undefined, Replicas>()
+  /** By partition group and replication factor. */
+  readonly #replicas = new Map<string, Replicas>()
 
   constructor(broker: Broker) {
     this.#broker = broker
@@ -33,17 +33,17 @@ export class ClusterView {
   }
 
   #replicasOf(topic: Topic, partition: number): Replicas {
-    const group = topic.partitions[partition]
-    const known = this.#replicas.get(group)
-    if (known !== undefined) return known
-    const replicaNodes = this.#broker.replicasOf(topic, partition)
-    const replicas = {
-      replicaNodes,
-      // Only the leader knows how far a replica is behind, and no acknowledgement depends on this list.
-      isrNodes: replicaNodes.filter((id) => !this.#offline.has(id)),
-      offlineReplicas: replicaNodes.filter((id) => this.#offline.has(id)),
-    }
-    this.#replicas.set(group, replicas)
+    const { partitions, replicationFactor, assignments } = topic
+    if (assignments !== undefined) return this.#describeReplicas(topic, partition)
+    const key = `${partitions[partition]}/${replicationFactor}`
+    const replicas = this.#replicas.get(key) ?? this.#describeReplicas(topic, partition)
+    this.#replicas.set(key, replicas)
     return replicas
+  }
+
+  #describeReplicas(topic: Topic, partition: number): Replicas {
+    const { replicas, inSync } = this.#broker.replicasOf(topic, partition)
+    const offlineReplicas = replicas.filter((id) => this.#offline.has(id))
+    return { replicaNodes: replicas, isrNodes: inSync, offlineReplicas }
   }
 }

@@ -67,7 +67,7 @@ function visibleTopics(call: Call): readonly Topic[] {
 function emptyResponse(call: Call, request: MetadataRequest, view: ClusterView): MetadataResponse {
   return {
     throttleTimeMs: 0,
-    brokers: view.onlineBrokers().map(({ id, host, port }) => ({ nodeId: id, host, port, rack: undefined })),
+    brokers: view.onlineBrokers().map(({ id, host, port, rack }) => ({ nodeId: id, host, port, rack })),
     clusterId: call.broker.clusterId,
     controllerId: controllerOf(call),
     topics: [],
@@ -176,13 +176,7 @@ export const describeCluster: Handler<DescribeClusterRequest, DescribeClusterRes
       ...describeClusterError(call, errorCodes.none, undefined),
       brokers: call.broker
         .brokers()
-        .map(({ id, host, port }) => ({
-          brokerId: id,
-          host,
-          port,
-          rack: undefined,
-          isFenced: offline.has(id),
-        }))
+        .map(({ id, host, port, rack }) => ({ brokerId: id, host, port, rack, isFenced: offline.has(id) }))
         .filter(({ isFenced }) => request.includeFencedBrokers || !isFenced),
       clusterAuthorizedOperations: clusterOperations(call, request),
     }

@@ -39,15 +39,12 @@ function describeTopic(
   topic: Topic,
   wanted: readonly number[] | undefined,
 ): DescribeLogDirsResponseTopic {
-  const own = broker.address?.id ?? -1
   const existing = wanted?.filter((partition) => partition >= 0 && partition < topic.partitions.length)
-  const partitions = [...new Set(existing ?? topic.partitions.keys())]
-    .filter((partition) => broker.replicasOf(topic, partition).includes(own))
-    .map((partitionIndex) => {
-      // Unlike `broker.partition`, this works on every node.
-      const { segments } = broker.shares.partition(topic, partitionIndex)
-      const partitionSize = segments.reduce((sum, { bytes }) => sum + bytes, 0)
-      return { partitionIndex, partitionSize, offsetLag: 0, isFutureKey: false }
-    })
+  const partitions = [...new Set(existing ?? topic.partitions.keys())].flatMap((partitionIndex) => {
+    const partitionSize = broker.storedBytes(topic, partitionIndex)
+    return partitionSize === undefined
+      ? []
+      : { partitionIndex, partitionSize, offsetLag: 0, isFutureKey: false }
+  })
   return { name: topic.name, partitions }
 }

@@ -39,6 +39,9 @@ export function partitionProblem(
     return refusal('unknownTopicOrPartition', `topic "${topic.name}" has no partition ${partition}`)
   const { epoch } = broker.leaderOf(topic, partition)
   if (leaderEpoch < 0 || leaderEpoch === epoch) return undefined
+  // After UNKNOWN_LEADER_EPOCH, clients ask the same node again.
+  if (leaderEpoch > epoch && broker.storedBytes(topic, partition) === undefined)
+    return refusal('notLeaderOrFollower', 'this node has no replica of the partition')
   return leaderEpoch < epoch
     ? refusal('fencedLeaderEpoch', `the leader epoch is ${epoch}, not ${leaderEpoch} any more`)
     : refusal('unknownLeaderEpoch', `the leader epoch is ${epoch}, and not yet ${leaderEpoch}`)
@@ -58,12 +61,12 @@ export function currentLeader({ broker }: Call, topic: Topic, partition: number)
 export function endpointsOf({ broker }: Call, leaders: Iterable<CurrentLeader | undefined>): NodeEndpoint[] {
   const ids = new Set<number>()
   for (const leader of leaders) if (leader !== undefined) ids.add(leader.leaderId)
-  // Nearly every response. The list of brokers is decoded from that of the members.
+  // Nearly every response.
   if (ids.size === 0) return []
   return broker
     .brokers()
     .filter(({ id }) => ids.has(id))
-    .map(({ id, host, port }) => ({ nodeId: id, host, port, rack: undefined }))
+    .map(({ id, host, port, rack }) => ({ nodeId: id, host, port, rack }))
 }
 
 // ---- ListOffsets --------------------------------------------------------------------------------------------

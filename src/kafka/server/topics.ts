@@ -70,16 +70,15 @@ async function createTopic(
   for (const config of wanted.configs)
     if (config.value !== undefined) configuration[config.name] = canonicalSetting(config.name, config.value)
   const partitions = partitionCountOf(call, wanted)
-  if (request.validateOnly)
-    return createdTopic(
-      call,
-      wanted,
-      { partitions, replicas: broker.brokers().length, id: zeroUuid },
-      configuration,
-    )
+  const replicationFactor = wanted.replicationFactor > 0 ? wanted.replicationFactor : undefined
+  if (request.validateOnly) {
+    const replicas = replicationFactor ?? broker.brokers().length
+    return createdTopic(call, wanted, { partitions, replicas, id: zeroUuid }, configuration)
+  }
   try {
-    const topic = await broker.createTopic({ name, partitions, configuration }, timeoutOf(request.timeoutMs))
-    const replicas = broker.replicasOf(topic, 0).length
+    const created = { name, partitions, configuration, replicationFactor }
+    const topic = await broker.createTopic(created, timeoutOf(request.timeoutMs))
+    const replicas = broker.replicasOf(topic, 0).replicas.length
     return createdTopic(call, wanted, { partitions, replicas, id: topic.id }, topic.configuration)
   } catch (error) {
     // The client retries it after a timeout, and then finds the topic.

@@ -56,7 +56,7 @@ export async function serveKafka(
   const [first] = addresses
   if (first === undefined) return { ...server, addresses, counts: undefined, own: undefined }
   const { host, port } = config.advertisedKafka ?? first
-  broker.register({ host, port: port === 0 ? first.port : port })
+  broker.register({ host, port: port === 0 ? first.port : port, rack: config.zone || undefined })
   return { ...server, addresses, own: ownBroker(config, network, broker, first) }
 }
 

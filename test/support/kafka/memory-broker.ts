@@ -13,6 +13,7 @@ import type {
   FoundRecord,
   GroupStore,
   PartitionLeader,
+  PartitionReplicas,
   RecordRules,
   ShareStore,
   Topic,
@@ -249,8 +250,13 @@ export class MemoryBroker implements Broker {
     return { broker: this.leader, epoch: this.epoch }
   }
 
-  replicasOf(): readonly number[] {
-    return this.brokers().map(({ id }) => id)
+  replicasOf(): PartitionReplicas {
+    const replicas = this.brokers().map(({ id }) => id)
+    return { replicas, inSync: replicas.filter((id) => !this.offline.has(id)) }
+  }
+
+  storedBytes(topic: Topic, partition: number): number {
+    return this.shares.partition(topic, partition).segments.reduce((sum, { bytes }) => sum + bytes, 0)
   }
 
   #checkLeader(): void {
