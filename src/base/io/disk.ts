@@ -19,7 +19,10 @@ export interface Disk {
   exists(path: string): Promise<boolean>
   /** Creates the directory and its missing parents with mode 0700, and syncs the parent of each one created. */
   makeDirectory(path: string): Promise<void>
-  /** Renames within one directory and replaces an existing target. */
+  /**
+   * Renames a file within its directory and replaces an existing target, or moves a directory to a free name in another one.
+   * After a power failure it has one of the two names.
+   */
   rename(from: string, to: string): Promise<void>
   /** Removes a file. A missing file is no error. */
   remove(path: string): Promise<void>

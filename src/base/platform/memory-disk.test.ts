@@ -44,6 +44,17 @@ test('a durable write needs no sync, but the name of its file does', async () =>
   assert.equal(await read(new MemoryDisk(disk.image()), 'data/votes'), 'ab')
 })
 
+test('a directory moves with its files', async () => {
+  const disk = new MemoryDisk()
+  for (const path of ['a', 'a/d', 'b']) await disk.makeDirectory(path)
+  const file = await disk.open('a/d/f', { create: true, durableWrites: true })
+  await file.write(0, [bytes('f')])
+  await disk.syncDirectory('a/d')
+  await disk.rename('a/d', 'b/d')
+  assert.deepEqual([await disk.list('a'), await disk.list('b')], [[], ['d']])
+  assert.equal(await read(new MemoryDisk(disk.image()), 'b/d/f'), 'f')
+})
+
 test('a rename and a removal are undone unless their directory was synced', async () => {
   const disk = new MemoryDisk()
   await disk.makeDirectory('data')

@@ -80,10 +80,26 @@ export class MemoryDisk implements Disk {
   }
 
   async rename(from: string, to: string): Promise<void> {
+    if (this.#directories.has(from)) return this.#moveDirectory(from, to)
     const content = this.#files.get(from)
     if (content === undefined) throw new QuorateError('file-not-found', `there is no file ${from}`)
     this.#files.delete(from)
     this.#files.set(to, content)
+  }
+
+  /** The names of directories are durable at once here. */
+  #moveDirectory(from: string, to: string): void {
+    const isMoved = (path: string): boolean => path === from || isWithin(path, from)
+    for (const path of [...this.#directories].filter(isMoved)) {
+      this.#directories.delete(path)
+      this.#directories.add(to + path.slice(from.length))
+    }
+    for (const files of [this.#files, this.#named]) {
+      for (const [path, content] of [...files].filter(([path]) => isMoved(path))) {
+        files.delete(path)
+        files.set(to + path.slice(from.length), content)
+      }
+    }
   }
 
   async remove(path: string): Promise<void> {

@@ -183,6 +183,14 @@ type NameChange =
   | { readonly kind: 'link'; readonly name: string; readonly node: DiskNode }
   | { readonly kind: 'unlink'; readonly name: string }
   | { readonly kind: 'rename'; readonly from: string; readonly to: string; readonly node: DiskNode }
+  /** From another directory. Both change together. */
+  | {
+      readonly kind: 'move'
+      readonly source: DirectoryNode
+      readonly from: string
+      readonly name: string
+      readonly node: DiskNode
+    }
 
 /** One directory: its names on the medium, its names in the cache, and the changes between the two, oldest first. */
 export class DirectoryNode {
@@ -205,12 +213,19 @@ export class DirectoryNode {
     if (from !== to) this.#change({ kind: 'rename', from, to, node })
   }
 
+  /** Moves a node of another directory here. */
+  adopt(source: DirectoryNode, from: string, name: string): void {
+    const node = present(source.cache.get(from), 'the moved directory exists')
+    source.cache.delete(from)
+    this.#change({ kind: 'move', source, from, name, node })
+  }
+
   get changeEnd(): number {
     return this.#pendingFirst + this.#pending.length
   }
 
   flush(end: number): void {
-    for (const change of this.#take(end)) applyName(this.durable, change)
+    for (const change of this.#take(end)) this.#persist(change)
   }
 
   /**
@@ -226,7 +241,7 @@ export class DirectoryNode {
       return isOrdered ? position < end : random.chance(0.5)
     }
     for (const [position, change] of changes.entries()) {
-      if (survives(position)) applyName(this.durable, change)
+      if (survives(position)) this.#persist(change)
     }
     this.cache = new Map(this.durable)
   }
@@ -246,6 +261,14 @@ export class DirectoryNode {
     this.#pending.push(change)
   }
 
+  #persist(change: NameChange): void {
+    applyName(this.durable, change)
+    if (change.kind !== 'move') return
+    // A power cut may have restored the cache of the source already.
+    for (const names of [change.source.durable, change.source.cache])
+      if (names.get(change.from) === change.node) names.delete(change.from)
+  }
+
   #take(end: number): NameChange[] {
     const taken = this.#pending.splice(0, Math.max(0, end - this.#pendingFirst))
     this.#pendingFirst += taken.length
@@ -254,7 +277,7 @@ export class DirectoryNode {
 }
 
 function applyName(names: Map<string, DiskNode>, change: NameChange): void {
-  if (change.kind === 'link') names.set(change.name, change.node)
+  if (change.kind === 'link' || change.kind === 'move') names.set(change.name, change.node)
   else if (change.kind === 'unlink') names.delete(change.name)
   else {
     // If the creation is not on the medium, `from` does not exist there, or it is the name of another file.

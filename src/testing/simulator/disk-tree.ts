@@ -46,11 +46,15 @@ export class DiskTree {
   rename(from: string, to: string): void {
     const source = this.#parent(from)
     const target = this.#parent(to)
-    assert(source.directory === target.directory, `${from} and ${to} are in one directory`)
-    if (!source.directory.cache.has(source.name)) {
-      throw new QuorateError('file-not-found', `no file ${from}`)
+    const node = source.directory.cache.get(source.name)
+    if (node === undefined) throw new QuorateError('file-not-found', `no file ${from}`)
+    if (source.directory === target.directory) {
+      source.directory.rename(source.name, target.name)
+      return
     }
-    source.directory.rename(source.name, target.name)
+    const isFree = !target.directory.cache.has(target.name)
+    assert(node.kind === 'directory' && isFree, `${from} is a directory, and ${to} does not exist`)
+    target.directory.adopt(source.directory, source.name, target.name)
   }
 
   remove(path: string): void {

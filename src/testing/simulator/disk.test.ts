@@ -128,6 +128,20 @@ test('after an unsynced rename the file has either name, and the replaced file m
   assert.deepEqual(await outcomes(act), ['new undefined', 'old new'])
 })
 
+test('a moved directory is in one of its two places, and stays in the new one when that is synced', async () => {
+  const act = (isSynced: boolean) => async (disk: SimulatedDisk) => {
+    for (const path of ['/a/d', '/b']) await disk.makeDirectory(path)
+    await createFile(disk, '/a/d/f', 'f')
+    await disk.syncDirectory('/a/d')
+    await disk.rename('/a/d', '/b/d')
+    if (isSynced) await disk.syncDirectory('/b')
+    disk.crash()
+    return disk.paths('cached').join()
+  }
+  assert.deepEqual(await outcomes(act(false)), ['/a/d/f', '/b/d/f'])
+  assert.deepEqual(await outcomes(act(true)), ['/b/d/f'])
+})
+
 test('a removed file or tree may return until the directory is synced', async () => {
   const act = async (disk: SimulatedDisk): Promise<string> => {
     await disk.makeDirectory('/d')
