@@ -9,7 +9,7 @@ import type { FlushLimits, GroupLimits } from './options.ts'
 import { decodeEnvelope, type Envelope, type Proposals } from './proposals.ts'
 import { stoppedError } from './refusals.ts'
 import { comparedEvery, type ReplicaComparison } from './replica-comparison.ts'
-import type { StateBackend, StateMachine } from './state-machine.ts'
+import type { Split, StateBackend, StateMachine } from './state-machine.ts'
 import type { StorageQueue } from './storage-queue.ts'
 
 export interface ApplierOptions<Result> {
@@ -19,7 +19,7 @@ export interface ApplierOptions<Result> {
   readonly maybe?: Maybe | undefined
   readonly machine: Pick<
     StateMachine<Result>,
-    'appliedIndex' | 'pending' | 'apply' | 'applyInSteps' | 'applyNothing'
+    'appliedIndex' | 'pending' | 'apply' | 'applyInSteps' | 'applyNothing' | 'takeSplit'
   >
   readonly members: Pick<AppliedMembers, 'apply'>
   readonly proposals: Pick<Proposals<Result>, 'applied'>
@@ -28,6 +28,8 @@ export interface ApplierOptions<Result> {
   readonly appliedEnd: EntryId
   readonly host: Pick<GroupHost, 'appliedBytes' | 'pauses'>
   readonly comparison: Pick<ReplicaComparison, 'applied'>
+  /** The entry has split the group. */
+  readonly split?: ((split: Split, entry: EntryId) => void) | undefined
 }
 
 /** A slice ends after this time, if it has enough entries to keep up with a busy event loop. */
@@ -170,6 +172,8 @@ export class Applier<Result> {
       if (entry.kind === entryKind.configuration) members.apply(entry)
     }
     this.#appliedEnd = { index: entry.index, term: entry.term, chain: entry.chain }
+    const split = machine.takeSplit?.()
+    if (split !== undefined) this.#options.split?.(split, this.#appliedEnd)
     this.#appliedBytes += entry.payload.length
     host.appliedBytes += entry.payload.length
     if (entry.index % comparedEvery === 0) comparison.applied(entry.index)

@@ -12,6 +12,7 @@ import type { Peers } from './peers.ts'
 import type { WantedVoters } from './placed.ts'
 import type { Incarnation } from './proposals.ts'
 import type { RpcEndpoint } from './rpc-endpoint.ts'
+import type { Seeds } from './seeding.ts'
 import type { StateCondition } from './state-condition.ts'
 import type { GroupFiles, StateBackend, StateMachine } from './state-machine.ts'
 
@@ -54,6 +55,11 @@ export interface GroupDependencies<Result> extends GroupBasics {
   readonly placement: () => WantedVoters | undefined
   /** The voter that should lead this group. Undefined: no preference. */
   readonly preferredLeader: () => NodeId | undefined
+  /** Undefined in group 0, which never splits. */
+  readonly seeds?: Seeds
+  /** This node has just seeded the group, as the leader of its parent. */
+  readonly isFavoured?: boolean
+  readonly childrenChanged?: (() => void) | undefined
   /** In group 0: the other groups of this node. */
   readonly otherGroups: () => readonly GroupVotes[]
   /** The state was found wrong before this start, so `machine` is empty. */

@@ -7,6 +7,7 @@ import type { GroupContext } from './group-context.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import type { Proposals } from './proposals.ts'
 import { ReplicaComparison } from './replica-comparison.ts'
+import { Seeding } from './seeding.ts'
 import { SnapshotInstall } from './snapshot-install.ts'
 import { SnapshotOffers } from './snapshot-offers.ts'
 import { SnapshotTransfer } from './snapshot-transfer.ts'
@@ -35,6 +36,7 @@ type StateMessage = Extract<
  *
  * - `applier` applies committed entries, `flusher` writes the result to the store, and `writer` saves snapshots.
  * - A replica that is too far behind gets a snapshot: `offers` announces it, `#transfer` moves the file, `#install` loads it.
+ * - `#seeding` writes the first snapshot of a child.
  * - `comparison` compares digests with the other replicas. A wrong state is discarded and replaced by a snapshot.
  *
  * Everything here runs in the group's turn, except for `install` and `stop`.
@@ -50,6 +52,7 @@ export class GroupState<Result> {
   readonly #options: GroupStateOptions<Result>
   readonly #transfer: SnapshotTransfer
   readonly #install: SnapshotInstall<Result>
+  readonly #seeding: Seeding | undefined
 
   constructor(options: GroupStateOptions<Result>) {
     this.#options = options
@@ -66,7 +69,11 @@ export class GroupState<Result> {
     this.flusher = flusher
     const comparison = new ReplicaComparison(options)
     this.comparison = comparison
-    const applier = new Applier({ ...options, members, comparison, appliedEnd: applied })
+    const { seeds } = options
+    const seeding = seeds && new Seeding({ ...options, seeds, members, flusher })
+    this.#seeding = seeding
+    const split = seeding?.applied.bind(seeding)
+    const applier = new Applier({ ...options, members, comparison, appliedEnd: applied, split })
     this.applier = applier
     const transfer = new SnapshotTransfer({
       ...options,
@@ -80,6 +87,7 @@ export class GroupState<Result> {
       members,
       applier,
       flusher,
+      seeding,
       needsLog: (index) => transfer.needsLog(index, (peer) => raft.progress().get(peer)?.match),
     })
     this.writer = writer
@@ -134,8 +142,12 @@ export class GroupState<Result> {
     if (this.condition.needsState) this.offers.requestState()
   }
 
-  install(operation: InstallOperation): Promise<void> {
-    return this.#install.install(operation)
+  async install(operation: InstallOperation): Promise<void> {
+    // An install discards the changes of the files that a child still waits for.
+    while (this.#seeding?.writing !== undefined && this.condition.phase === 'serving')
+      await this.#seeding.writing
+    await this.#install.install(operation)
+    this.#options.childrenChanged?.()
   }
 
   /** Discards the state if a majority of the voters has another one. Returns true if it did. */
@@ -158,6 +170,7 @@ export class GroupState<Result> {
     // A mark that a full disk refuses is no longer retried, so an installation that waits for it ends, too.
     const isMarked = this.condition.stop()
     await Promise.all([this.#options.storage.settle(), this.writer.settle(), this.#transfer.stop(), isMarked])
+    await this.#seeding?.writing
     await this.flusher.drain()
   }
 

@@ -48,6 +48,7 @@ import { Proposals } from './proposals.ts'
 import { AppliedWaiters, ReaderQueue } from './readers.ts'
 import { notLeaderError, stateLostText, stoppedError } from './refusals.ts'
 import { RpcEndpoint } from './rpc-endpoint.ts'
+import { campaignAtOnce } from './seeding.ts'
 import { StateCondition } from './state-condition.ts'
 import type { SnapshotSource } from './state-machine.ts'
 import { StorageQueue } from './storage-queue.ts'
@@ -141,6 +142,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#context.host.add(this)
     // The only voter becomes leader with its first tick. It has no one to wait for, so that tick comes at once.
     if (this.isOnlyVoter) this.#event(() => this.#raft.tick())
+    else if (this.#context.isFavoured === true) campaignAtOnce(this.#context)
     this.#schedule()
   }
 

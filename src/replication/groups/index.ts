@@ -13,6 +13,7 @@
  * - local group: a group with one replica, which a node uses as a log of its own.
  * - low-water mark: the log on disk begins after this index.
  * - cut: the state as of one index, read while further entries are applied. A snapshot is a cut in a file.
+ * - to seed a group: to write the first snapshot of a _child_, from the part that a split entry of its _parent_ gives away.
  * - lost state: a state that differed from that of a majority, and was discarded. A snapshot from the leader replaces it.
  *
  * Invariants
@@ -34,7 +35,7 @@
  *   for the applied state), `refusals` (errors), `group-status`.
  * - Disk: `storage-queue` (log), `log-reader`, `logged-entry` (for people), `disk-watch`.
  * - State: `group-state` connects `applier` (also `StoreFlusher`), `snapshot-writer`, `snapshot-offers`, `snapshot-transfer`,
- *   `snapshot-install` with `load-snapshot`, `replica-comparison`, and `state-condition`.
+ *   `snapshot-install` with `load-snapshot`, `replica-comparison`, `seeding`, and `state-condition`.
  * - Leadership: `leader-tasks`, `leadership-transfer`, `apply-pauses` (patience with peers after a heavy entry).
  * - Members: `members` (the list), `membership` (its changes), `member-changes`, `needed-majority`, `applied-members`,
  *   `participants` and `placed` with `follow-participants`, `member-ids`, `publish-member`.
@@ -73,6 +74,7 @@ export type {
   CommittedCommand,
   SnapshotSink,
   SnapshotSource,
+  Split,
   StateMachine,
 } from './state-machine.ts'
 export { isMemberDirectory, openMemberLog, type StoppedMemberLog } from './stopped-log.ts'

@@ -5,6 +5,7 @@ import type { CallOptions, Group, GroupMarks, GroupQueues, MemberIds, PeerRpc } 
 import type { GroupLimits } from './options.ts'
 import type { Peers } from './peers.ts'
 import type { WantedVoters } from './placed.ts'
+import type { Seeds } from './seeding.ts'
 import type { GroupFiles, SnapshotSource, StateMachine } from './state-machine.ts'
 
 /** From this number on, each member has groups of its own. They take no part in changes of the members. */
@@ -32,6 +33,8 @@ export interface QuorateNode<Result> {
   readonly queues: GroupQueues
   readonly log: WriteAheadLog
   readonly name: string
+  /** The child of a split must not start while it is being seeded. */
+  readonly seeds: Pick<Seeds, 'hasRun' | 'isSeeding'>
   /**
    * Starts another group on this node. Its log is in the same files, and its state is in memory. Unless it is local or
    * placed, every member must start it with the same definition. It stops with the node. Errors: the data codes, `stopped`.
@@ -82,6 +85,8 @@ export interface GroupDefinition<Result, Changes = never> {
   readonly files?: GroupFiles<Changes>
   /** Differences from the limits of the node. */
   readonly limits?: Partial<GroupLimits>
+  /** The state may have new children: one was seeded, or a snapshot was installed. */
+  childrenChanged?(): void
   /** The group has failed and does nothing any more. The node and its other groups continue. */
   failed(error: unknown): void
 }

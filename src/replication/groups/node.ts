@@ -40,6 +40,7 @@ import { Peers } from './peers.ts'
 import { publishMember } from './publish-member.ts'
 import { recoverGroup } from './recovery.ts'
 import { stoppedError } from './refusals.ts'
+import { Seeds } from './seeding.ts'
 import type { GroupFiles, SnapshotSource, StoredStateMachine } from './state-machine.ts'
 
 /** The group that replicates the member list. */
@@ -64,6 +65,10 @@ class RunningNode<Result> implements QuorateNode<Result> {
   readonly #random: SeededRandom
   readonly #host: GroupHost
   readonly peers: Peers
+  readonly seeds = new Seeds(
+    (number) => this.log.recovered.some(({ group }) => group === number),
+    (number) => this.#openSnapshots(number),
+  )
   #clientUrls: readonly string[]
   #log: WriteAheadLog | undefined
   #backend: StoreBackend | undefined
@@ -283,6 +288,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     const { nodeId } = this.#identity
     const { log, group: first } = this
     const isLocal = number >= localGroupFirst
+    const isFavoured = this.seeds.starting(number)
     const logger: Logger = {
       log: (level, event, fields) => nodeLogger.log(level, event, { group: number, ...fields }),
     }
@@ -339,6 +345,9 @@ class RunningNode<Result> implements QuorateNode<Result> {
       participants: () => (isLocal || this.#identity.isDataMember === true ? undefined : first.participants),
       placement: () => definition.placement?.(),
       preferredLeader: () => definition.preferredLeader?.(),
+      seeds: this.seeds,
+      isFavoured,
+      childrenChanged: definition.childrenChanged,
       otherGroups: () => [],
       isStateLost,
       markStateLost: () => setMark(disk, dataDirectory, mark),

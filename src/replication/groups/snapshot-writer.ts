@@ -7,6 +7,7 @@ import type { Applier, StoreFlusher } from './applier.ts'
 import type { GroupHost } from './group-host.ts'
 import type { GroupLimits } from './options.ts'
 import { stoppedError } from './refusals.ts'
+import type { Seeding } from './seeding.ts'
 import type { StateCondition } from './state-condition.ts'
 import type { SnapshotSource, StateMachine } from './state-machine.ts'
 import type { StorageQueue } from './storage-queue.ts'
@@ -30,6 +31,7 @@ export interface SnapshotWriterOptions<Result> {
   /** Undefined if snapshots contain the whole state. */
   readonly files: object | undefined
   readonly condition: Pick<StateCondition, 'phase' | 'lossCount'>
+  readonly seeding?: Pick<Seeding, 'lastIndex' | 'writing'> | undefined
   /** Whether a peer that was sent a snapshot, or is being sent one, still needs the log from `index` on. */
   needsLog(index: number): boolean
   /** Runs `action` in the next turn of the group. */
@@ -53,6 +55,8 @@ const logPollMs = 5
  * 3. If the state proves to be wrong while a snapshot is written, the snapshot is dropped.
  * 4. A snapshot that refers to files is saved when they have everything up to its index.
  * 5. A snapshot with changes after its index is saved when the log has them.
+ * 6. A snapshot after a split entry is saved when the child has its own. One that was open at that entry is dropped, because it
+ *    may lack the child's part. The next one follows at once: the files that earlier ones refer to have left the group.
  */
 export class SnapshotWriter<Result> {
   /** End of the last snapshot. */
@@ -100,6 +104,11 @@ export class SnapshotWriter<Result> {
     const isQuiet = raft.lastIndex === this.#options.applier.appliedEnd.index
     if (isPinning && entries === 0 && isQuiet && raft.isSettledLeader) raft.proposeNoop()
     if (this.#isWriting || entries === 0) return
+    const splitIndex = this.#options.seeding?.lastIndex ?? 0
+    if (this.lastIndex < splitIndex && splitIndex <= this.lastIndex + entries) {
+      this.start()
+      return
+    }
     if (entries < limits.snapshotCount && !isChosen && !isPinning) return
     // A peer that receives a snapshot needs the log after it. Releasing that log now would make it need snapshot after snapshot.
     const newest = snapshots.list()[0]
@@ -227,8 +236,8 @@ export class SnapshotWriter<Result> {
     this.#startCounting()
     try {
       if (files !== undefined) await flusher.reach(mark.end.index)
-      const { isLogged } = source
-      const file = await snapshots.save(mark, () => source.next(), isLogged && (() => this.#until(isLogged)))
+      const approve = (): Promise<void> => this.#approve(source)
+      const file = await snapshots.save(mark, () => source.next(), approve)
       this.lastIndex = Math.max(this.lastIndex, mark.end.index)
       if (lossCount !== this.#options.condition.lossCount) {
         snapshots.forget(file)
@@ -242,11 +251,18 @@ export class SnapshotWriter<Result> {
     await this.#release()
   }
 
-  async #until(isLogged: () => boolean): Promise<void> {
-    while (!isLogged()) {
-      if (this.#options.isStopped()) throw stoppedError()
-      await sleep(this.#options.time, logPollMs)
+  /** Resolves when the written snapshot may be listed. */
+  async #approve({ isLogged, appliedIndex }: SnapshotSource): Promise<void> {
+    const { time, seeding, isStopped } = this.#options
+    while (isLogged?.() === false) {
+      if (isStopped()) throw stoppedError()
+      await sleep(time, logPollMs)
     }
+    if (seeding === undefined) return
+    await seeding.writing
+    if (isStopped() && seeding.lastIndex > 0) throw stoppedError()
+    if (seeding.lastIndex > appliedIndex)
+      throw new QuorateError('leader-changed', 'the group has split since the snapshot began')
   }
 
   /**

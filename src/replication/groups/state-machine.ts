@@ -38,6 +38,8 @@ export interface StateMachine<Result, Changes = unknown> {
    * `beginRestore` abandons the command.
    */
   applyInSteps?(command: CommittedCommand): Result | Steps<Result>
+  /** Returns the split that the last command has made, once. It is asked after each command. */
+  takeSplit?(): Split | undefined
   /** Moves the applied index past an entry without a command, such as a configuration change. */
   applyNothing(entry: { index: number; term: number }): void
   /** Applied operations and bytes that are not yet durable in the backend. */
@@ -63,6 +65,18 @@ export interface StateMachine<Result, Changes = unknown> {
   readonly leaderTasks: LeaderTasks | undefined
   /** Does a slice of background work, such as the compaction of old revisions. Returns false if nothing is left to do. */
   maintain(): boolean
+}
+
+/** A part of the state that a command has given to a new group on the same nodes. The parent's state no longer has it. */
+export interface Split {
+  readonly child: number
+  /**
+   * Returns the child's first snapshot, which ends at `position`. It is read while the parent applies further commands, and again
+   * after a full disk.
+   */
+  chunks(position: { readonly index: number; readonly term: number }): Iterable<Uint8Array>
+  /** Called at once instead of `chunks` if this replica does not seed the child. The files of the part are then deleted. */
+  discard?(): void
 }
 
 /** A state machine that keeps its state in a store, and parts of it only in memory. */
