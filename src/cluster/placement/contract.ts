@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/util/index.ts'
 import type { Group, GroupDefinition, WantedVoters } from '../../replication/groups/index.ts'
+import type { CatalogChange } from '../catalog/index.ts'
 
 /** The protocol that a group belongs to. Only nodes with that role hold its replicas. */
 export type GroupRole = 'kafka' | 'redis'
@@ -19,7 +20,36 @@ export interface Placement extends WantedVoters {
   /** Why the last move began. */
   readonly reason?: string | undefined
   /** The group is giving a part of its data to a new one, and does not move meanwhile. */
-  readonly split?: { readonly child: number } | undefined
+  readonly split?: SplitOrder | undefined
+  /** The group that this one was split from. */
+  readonly parent?: number | undefined
+}
+
+/** A split that is asked for. The other fields are for the child's placement, which otherwise equals the parent's. */
+export interface SplitOrder extends Pick<Placement, 'copies' | 'isPinned' | 'reason'> {
+  /** If this number is taken, the child gets the next free one. */
+  readonly child: number
+  /** What the child gets, as JSON of the protocol. Default: about half. */
+  readonly part?: unknown
+  /** The child moves there afterwards. */
+  readonly voters?: readonly NodeId[] | undefined
+}
+
+/** A split that has begun, and will happen. The voters are those of the parent, and the first ones of the child. */
+export interface PendingSplit extends WantedVoters {
+  readonly parent: number
+  readonly child: number
+  readonly part: unknown
+}
+
+/** The protocol's steps of a split. They run on the parent's leader, and may be repeated. */
+export interface Splitter {
+  /** Returns the part that the child gets, as a value for JSON. Error: `not-leader`. */
+  choose(parent: number): unknown
+  /** Resolves when this node has applied the split entry. Errors: those of `Group.propose`. */
+  propose(split: PendingSplit): Promise<void>
+  /** The changes of the protocol's own catalog entries. They must name the child, without first voters. */
+  changesFor(split: PendingSplit): readonly CatalogChange[]
 }
 
 /** A group, as the catalog entries of its protocol name it. */
@@ -33,7 +63,10 @@ export interface NamedGroup {
 
 /** The part of a group's definition that placement decides. */
 export type ReplicaShape = Required<
-  Pick<GroupDefinition<unknown>, 'group' | 'voters' | 'placement' | 'preferredLeader' | 'failed'>
+  Pick<
+    GroupDefinition<unknown>,
+    'group' | 'voters' | 'placement' | 'preferredLeader' | 'childrenChanged' | 'failed'
+  >
 >
 
 /** A protocol with groups. */
@@ -45,6 +78,8 @@ export interface GroupKind {
   start(shape: ReplicaShape): Promise<LocalReplica>
   /** The replica was dropped, perhaps without running since the start of this node. Forgets it and deletes its files. */
   dropped(number: number): Promise<void>
+  /** Undefined: its groups do not split. */
+  readonly splitter?: Splitter
 }
 
 /** A running replica on this node. */
@@ -52,6 +87,8 @@ export interface LocalReplica {
   readonly group: Group<unknown>
   /** Called about once a second. */
   measure(): ReplicaMeasures
+  /** The groups that were split from this one, as its state has them. */
+  children?(): Iterable<number>
 }
 
 export interface ReplicaMeasures {

@@ -6,16 +6,19 @@ import {
   idsOf,
   objectOf,
 } from '../catalog/index.ts'
-import type { Placement } from './contract.ts'
+import type { PendingSplit, Placement, SplitOrder } from './contract.ts'
 
 /** While this entry exists, placement is active. */
 export const settingsName = 'placement'
 const prefix = 'replicas/'
 
-/** The entries `replicas/N` as values. Format: docs/internals/formats/catalog.md. */
+/**
+ * The entries `replicas/N` as values. During a split, the entry of the child reserves its number and is no placement yet. Format:
+ * docs/internals/formats/catalog.md.
+ */
 export class PlacementTable {
   readonly #catalog: CatalogReads
-  readonly #decoded = new WeakMap<CatalogEntry, Placement>()
+  readonly #decoded = new WeakMap<CatalogEntry, Placement | PendingSplit>()
 
   constructor(catalog: CatalogReads) {
     this.#catalog = catalog
@@ -28,12 +31,27 @@ export class PlacementTable {
 
   /** Undefined: the group follows the members of group 0, or this node has not heard of it. */
   get(number: number): Placement | undefined {
-    const entry = this.#catalog.get(prefix + number)
-    return entry && this.#placementOf(entry)
+    const value = this.#valueOf(this.#catalog.get(prefix + number))
+    return value && isPlacement(value) ? value : undefined
   }
 
   all(): readonly Placement[] {
-    return this.#catalog.entries(prefix).map((entry) => this.#placementOf(entry))
+    return this.#values().filter(isPlacement)
+  }
+
+  pendingSplits(): readonly PendingSplit[] {
+    return this.#values().filter((value): value is PendingSplit => !isPlacement(value))
+  }
+
+  pendingSplitOf(parent: number): PendingSplit | undefined {
+    const child = this.get(parent)?.split?.child
+    const value = child === undefined ? undefined : this.#valueOf(this.#catalog.get(prefix + child))
+    return value && !isPlacement(value) && value.parent === parent ? value : undefined
+  }
+
+  /** Whether a placed group or the child of a pending split has this number. */
+  isTaken(number: number): boolean {
+    return this.versionOf(number) > 0
   }
 
   /** For a change of the entry. 0: there is none. */
@@ -49,11 +67,20 @@ export class PlacementTable {
     })
   }
 
-  #placementOf(entry: CatalogEntry): Placement {
-    const placement = this.#decoded.get(entry) ?? decodePlacement(entry)
-    this.#decoded.set(entry, placement)
-    return placement
+  #values(): (Placement | PendingSplit)[] {
+    return this.#catalog.entries(prefix).flatMap((entry) => this.#valueOf(entry) ?? [])
   }
+
+  #valueOf(entry: CatalogEntry | undefined): Placement | PendingSplit | undefined {
+    if (entry === undefined) return undefined
+    const value = this.#decoded.get(entry) ?? decode(entry)
+    this.#decoded.set(entry, value)
+    return value
+  }
+}
+
+function isPlacement(value: Placement | PendingSplit): value is Placement {
+  return 'role' in value
 }
 
 /** Whether the node should have a replica of the group. */
@@ -63,15 +90,29 @@ export function isHolder({ voters, former }: Placement, id: NodeId): boolean {
 
 /** Fields that a later release has added stay as they are. */
 export function placementChange({ number, ...placement }: Placement, expected: number): CatalogChange {
-  const text = JSON.stringify(placement, (_, value) => (typeof value === 'bigint' ? formatId(value) : value))
-  return { name: prefix + number, value: utf8Encode(text), expected }
+  return { name: prefix + number, value: encode(placement), expected }
 }
 
-function decodePlacement({ name, value }: CatalogEntry): Placement {
+export function reservationChange({ child, ...split }: PendingSplit): CatalogChange {
+  return { name: prefix + child, value: encode({ ...split, isReserved: true }), expected: 0 }
+}
+
+function encode(json: object): Uint8Array {
+  return utf8Encode(JSON.stringify(json, (_, value) => (typeof value === 'bigint' ? formatId(value) : value)))
+}
+
+function decode({ name, value }: CatalogEntry): Placement | PendingSplit {
   const json = objectOf(value)
+  const number = Number(name.slice(prefix.length))
+  if (json.isReserved === true) {
+    const { parent, part, epoch, voters } = json
+    return { child: number, parent: Number(parent), part, epoch: Number(epoch), voters: idsOf(voters) }
+  }
+  const split = json.split as SplitOrder | undefined
   return {
     ...json,
-    number: Number(name.slice(prefix.length)),
+    number,
+    ...(split?.voters !== undefined && { split: { ...split, voters: idsOf(split.voters) } }),
     role: json.role === 'redis' ? 'redis' : 'kafka',
     epoch: Number(json.epoch ?? 1),
     voters: idsOf(json.voters),

@@ -1,10 +1,12 @@
 import type { Logger, Time, Timer } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId } from '../../base/util/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { GroupKind, GroupRole, LocalReplica, NamedGroup } from './contract.ts'
 import { isHolder, type PlacementTable } from './placement-table.ts'
 
 interface ReplicaHostOptions {
   readonly self: NodeId
+  readonly node: Pick<QuorateNode<unknown>, 'seeds'>
   /** This node has no replica of group 0, and so none of the groups that follow it. */
   readonly isDataMember: boolean
   readonly placements: PlacementTable
@@ -34,6 +36,11 @@ export class ReplicaHost {
   readonly #retries = new Map<number, Timer>()
   readonly #stopListening: () => void
   #named = new Map<number, { readonly kind: GroupKind; readonly named: NamedGroup }>()
+  /** The children of local replicas that the catalog does not name yet. */
+  #children = new Map<
+    number,
+    { readonly kind: GroupKind; readonly named: NamedGroup; parent: HostedReplica }
+  >()
   #working: Promise<void> | undefined
   #isStopped = false
 
@@ -59,7 +66,8 @@ export class ReplicaHost {
   holds(number: number): boolean {
     const { placements, self, isDataMember } = this.#options
     const placement = placements.get(number)
-    return placement === undefined ? !isDataMember : isHolder(placement, self)
+    if (placement !== undefined) return isHolder(placement, self)
+    return this.#children.get(number)?.parent.group.replicas.voters.includes(self) ?? !isDataMember
   }
 
   /** The protocol calls `update` whenever its groups have changed. */
@@ -72,6 +80,7 @@ export class ReplicaHost {
     this.#named = new Map(
       this.#kinds.flatMap((kind) => kind.groups().map((named) => [named.number, { kind, named }])),
     )
+    this.#findChildren()
     this.#options.changed()
     if (this.#nextToStart() !== undefined) this.#working ??= this.#work()
     return this.#working ?? Promise.resolve()
@@ -93,10 +102,36 @@ export class ReplicaHost {
 
   #nextToStart(): { readonly kind: GroupKind; readonly named: NamedGroup } | undefined {
     if (this.#isStopped) return undefined
-    return [...this.#named.values()].find(
+    return [...this.#named.values(), ...this.#children.values()].find(
       ({ named: { number } }) =>
-        !this.#started.has(number) && !this.#retries.has(number) && this.holds(number),
+        !this.#started.has(number) &&
+        !this.#retries.has(number) &&
+        this.holds(number) &&
+        !this.#awaitsSeed(number),
     )
+  }
+
+  #findChildren(): void {
+    this.#children = new Map()
+    for (const parent of this.#running.values()) {
+      const kind =
+        this.#named.get(parent.number)?.kind ?? this.#kinds.find(({ role }) => role === parent.role)
+      for (const number of parent.children?.() ?? [])
+        if (kind !== undefined && !this.#named.has(number))
+          this.#children.set(number, { kind, named: { number, voters: [] }, parent })
+    }
+  }
+
+  /** Whether the parent on this node may still seed the group. If the group started empty, all its data would be copied. */
+  #awaitsSeed(number: number): boolean {
+    const { node, placements, self } = this.#options
+    if (node.seeds.isSeeding(number)) return true
+    const parent = placements.get(number)?.parent
+    if (parent === undefined || node.seeds.hasRun(number)) return false
+    const replica = this.#running.get(parent)
+    if (replica === undefined)
+      return this.#named.has(parent) && this.holds(parent) && !this.#started.has(parent)
+    return replica.group.replicas.voters.includes(self) && !hasChild(replica, number)
   }
 
   async #start(kind: GroupKind, { number, voters }: NamedGroup): Promise<void> {
@@ -106,7 +141,8 @@ export class ReplicaHost {
         group: number,
         // A later replica of a placed group must not take part in an election among the first voters.
         voters: placements.get(number) === undefined || voters.includes(self) ? voters : [],
-        placement: () => placements.get(number),
+        placement: () => placements.pendingSplitOf(number) ?? placements.get(number),
+        childrenChanged: () => void this.update(),
         preferredLeader: () => (placements.get(number) ?? this.#named.get(number)?.named)?.leader,
         failed: () => {
           this.#running.delete(number)
@@ -115,6 +151,7 @@ export class ReplicaHost {
       })
       this.#started.add(number)
       this.#running.set(number, { ...replica, number, role: kind.role })
+      this.#findChildren()
       changed()
     } catch (error) {
       if (!isQuorateError(error)) throw error
@@ -128,4 +165,8 @@ export class ReplicaHost {
       this.#retries.set(number, time.startTimer(retryMs, retry))
     }
   }
+}
+
+export function hasChild(parent: LocalReplica | undefined, child: number): boolean {
+  return [...(parent?.children?.() ?? [])].includes(child)
 }

@@ -1,16 +1,17 @@
 import { type Entropy, type Logger, randomU32, type Time } from '../../base/io/index.ts'
 import type { MemberIds, QuorateNode } from '../../replication/groups/index.ts'
-import type { CatalogReads } from '../catalog/index.ts'
+import type { Catalog } from '../catalog/index.ts'
 import type { NodeRpc } from '../rpc/index.ts'
 import { GroupDirectory } from './directory.ts'
 import { GroupCalls } from './group-calls.ts'
 import { PlacementTable } from './placement-table.ts'
 import { ReplicaHost } from './replica-host.ts'
+import { GroupSplits } from './splits.ts'
 
 interface PlacementOptions {
   readonly node: QuorateNode<unknown>
   readonly isDataMember: boolean
-  readonly catalog: CatalogReads
+  readonly catalog: Catalog
   readonly nodes: { list(): MemberIds }
   readonly rpc: NodeRpc
   readonly time: Time
@@ -24,6 +25,7 @@ export interface PlacementServices {
   readonly replicas: ReplicaHost
   readonly directory: GroupDirectory
   readonly calls: GroupCalls
+  readonly splits: GroupSplits
 }
 
 export function openPlacement(options: PlacementOptions): PlacementServices & { stop(): Promise<void> } {
@@ -40,15 +42,19 @@ export function openPlacement(options: PlacementOptions): PlacementServices & { 
     changed: () => {
       const [named] = replicas.named
       if (named !== undefined) directory.start()
+      splits.changed()
     },
   })
   const calls = new GroupCalls({ ...common, directory, replicas })
+  const splits: GroupSplits = new GroupSplits({ ...common, placements, directory, replicas })
   return {
     placements,
     replicas,
     directory,
     calls,
+    splits,
     stop() {
+      splits.stop()
       calls.stop()
       directory.stop()
       return replicas.stop()
