@@ -285,7 +285,12 @@ export interface RaftRestore {
   readonly endBeforeCut: number | undefined
   /** The end of a log that this node dropped when the group left it. It never votes for a less complete log. */
   readonly droppedEnd?: EntryId | undefined
+  /** The end of the log before damage cost it entries. The node votes for no less complete log until it has them again. */
+  readonly lostEnd?: LostEnd | undefined
 }
+
+/** An upper bound for the end of a log. The index is `Number.MAX_SAFE_INTEGER` if only the term is known. */
+export type LostEnd = Pick<EntryId, 'term' | 'index'>
 
 export type ProposeResult =
   | { readonly ok: true; readonly index: number; readonly term: number }
@@ -321,6 +326,8 @@ export interface RaftView {
 export interface RaftNode extends RaftView {
   /** Whether this node is the leader and has committed an entry of its own term. It may then serve reads and leases. */
   readonly isSettledLeader: boolean
+  /** The durable log may still lack entries that this node has acknowledged. See `RaftRestore.lostEnd`. */
+  readonly hasLostEntries: boolean
 
   /**
    * `isPatient`: the peers are probably busy, so this tick does not count as their silence. A follower keeps its leader, and a

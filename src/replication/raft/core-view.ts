@@ -62,4 +62,8 @@ export class CoreView {
   get isSettledLeader(): boolean {
     return isSettled(this.#core)
   }
+
+  get hasLostEntries(): boolean {
+    return this.#core.lostEnd !== undefined
+  }
 }

@@ -6,6 +6,7 @@ import type {
   Entry,
   EntryId,
   LogRead,
+  LostEnd,
   Message,
   RaftOptions,
   RaftRestore,
@@ -43,6 +44,10 @@ export interface Core {
   readonly endBeforeCut: number
   /** See `RaftRestore`. */
   readonly droppedEnd: EntryId | undefined
+  /** See `RaftRestore`. Undefined once the durable log has reached it. */
+  lostEnd: LostEnd | undefined
+  /** Only with `lostEnd`: the last index of the log when the previous heartbeat arrived. */
+  lastIndexAtHeartbeat: number
   /** Set while the node must not vote freely because a tail was cut at its start. */
   voteBlock: VoteBlock | undefined
 
@@ -168,6 +173,8 @@ export function createCore(options: RaftOptions, restore: RaftRestore): Core {
     votes: new Map(),
     endBeforeCut: restore.endBeforeCut ?? 0,
     droppedEnd: restore.droppedEnd,
+    lostEnd: restore.lostEnd,
+    lastIndexAtHeartbeat: end.index,
     voteBlock: restore.endBeforeCut === undefined ? undefined : { logEnds: new Map(), ticks: 0 },
     commitIndex,
     deliveredIndex: restore.applied,

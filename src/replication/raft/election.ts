@@ -48,8 +48,11 @@ export function handleDown(core: Core, id: NodeId): void {
 
 /** Requests votes if this node may campaign, whatever its election timeout. */
 function startElection(core: Core, cause: string): void {
-  // The lost tail may contain the entry that made this node a voter, so it shows its log end even as a non-voter.
-  if (!mayVoteFor(core, core.log.end())) {
+  if (core.lostEnd !== undefined) {
+    // Its log end would tell a node with a cut tail that it has no later entries.
+    dropLeader(core, `${cause} and has lost entries`)
+  } else if (!mayVoteFor(core, core.log.end())) {
+    // The lost tail may contain the entry that made this node a voter, so it shows its log end even as a non-voter.
     showLogEnd(core, cause)
   } else if (!core.configurations.mayCampaign(core.id, core.commitIndex)) {
     if (core.leader !== noNode) dropLeader(core, cause)

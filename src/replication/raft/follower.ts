@@ -11,10 +11,12 @@ import {
 } from './contract.ts'
 import { type Core, reportCorruption, send } from './core.ts'
 import { chainOf } from './log.ts'
+import { needsLeaderEnd, noteLeaderEnd } from './lost-entries.ts'
 
 /** Handles an append from the leader of this term. A message is accepted completely or not at all. */
 export function handleAppend(core: Core, request: AppendRequest): void {
   if (!isContiguous(request)) return
+  noteLeaderEnd(core, request)
   if (!matchesPrevious(core, request)) return
   const firstNew = findFirstNew(core, request)
   if (firstNew === undefined) return
@@ -35,7 +37,7 @@ export function handleHeartbeat(core: Core, heartbeat: Heartbeat): void {
   // would ever correct that.
   if (heartbeat.commit > core.verifiedIndex) {
     sendRefusal(core, { index: heartbeat.commit, hint: core.log.end(), forget: true })
-  }
+  } else if (needsLeaderEnd(core)) sendRefusal(core, { index: 0, hint: core.log.end(), forget: true })
   send(core, { kind: 'heartbeatResponse', from: core.id, to, term: core.term, round, context })
 }
 
@@ -144,7 +146,8 @@ function refuse(core: Core, request: AppendRequest): void {
   const index = Math.max(within ?? 0, core.commitIndex)
   const hint = present(core.log.endAt(index), 'entries from the commit index on are in memory')
   assert(index < previous.index || hint.term !== previous.term, 'the hint is not the refused entry')
-  sendRefusal(core, { index: previous.index, hint, forget: core.log.lastIndex < core.endBeforeCut })
+  const forget = core.log.lastIndex < core.endBeforeCut || core.lostEnd !== undefined
+  sendRefusal(core, { index: previous.index, hint, forget })
 }
 
 function sendRefusal(core: Core, refusal: { index: number; hint: EntryId; forget: boolean }): void {

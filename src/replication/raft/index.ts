@@ -37,16 +37,16 @@
  *  9. A node that cut a torn tail at its start votes, also for itself, only for a log as complete as every log end it
  *     has seen. It must first have seen enough of them to include any entry that it helped to commit. The restriction
  *     ends when its log has passed the old end, and after ten election timeouts at the latest. A node that dropped
- *     its log never votes for a less complete one.
+ *     its log never votes for a less complete one. Nor does a node whose log was damaged, until it is whole again.
  * 10. All queues are bounded: proposals by `uncommittedBytesMax`, appends by `inflightMax` and `appendBytesMax`, reads
  *     by a constant, and one log read and one snapshot for each peer. The window always keeps entries that are not yet
  *     durable, committed and applied.
  *
  * Files, in reading order: `contract` defines messages, outputs and the interface. `node` dispatches every input
  * and collects the outputs.
- * `core` holds the state, and `core-view` shows it. `replication` (leader), `follower`, `election`, `vote-block`, `read-index`
- * and `membership` are functions on it, one subject each. `log` (with the storage operations), `progress` and `configuration`
- * are the data structures.
+ * `core` holds the state, and `core-view` shows it. `replication` (leader), `follower`, `election`, `vote-block`,
+ * `lost-entries`, `read-index` and `membership` are functions on it, one subject each. `log` (with the storage operations),
+ * `progress` and `configuration` are the data structures.
  * Tests: `invariants` has the safety rules. test/support/raft runs several nodes through the cases in `testdata/` and
  * through random schedules. `npm run explore` visits every state of small models (docs/internals/verification.md).
  *
@@ -71,6 +71,7 @@ export {
   type InstallOperation,
   type InstallSnapshot,
   type LogRead,
+  type LostEnd,
   type Message,
   type PeerProgress,
   type RaftNode,

@@ -38,6 +38,7 @@ import {
   handleStateLost,
 } from './follower.ts'
 import { logStart } from './log.ts'
+import { endLoss } from './lost-entries.ts'
 import {
   continueChange,
   continueTransfer,
@@ -79,6 +80,7 @@ export function createRaft(options: RaftOptions, restore: RaftRestore): RaftNode
 export function startCore(options: RaftOptions, restore: RaftRestore): Core {
   const core = createCore(options, restore)
   if (core.voteBlock !== undefined) liftVoteBlock(core, core.voteBlock)
+  endLoss(core)
   return core
 }
 
@@ -299,6 +301,7 @@ function released(core: Core, base: EntryId): void {
 function advance(core: Core): void {
   const { voteBlock, leadership } = core
   if (voteBlock !== undefined) liftVoteBlock(core, voteBlock)
+  endLoss(core)
   if (leadership === undefined) return
   while (core.leadership === leadership && leadership.isCommitDue) {
     leadership.isCommitDue = false

@@ -9,7 +9,7 @@
  */
 import type { NodeId } from '../../base/util/index.ts'
 import { hasQuorum, isOnlyVoter } from './configuration.ts'
-import type { EntryId } from './contract.ts'
+import type { EntryId, LostEnd } from './contract.ts'
 import { type Core, deliverableIndex, type VoteBlock } from './core.ts'
 
 const blockedElectionTimeoutsMax = 10
@@ -22,6 +22,7 @@ export function mayVoteFor(core: Core, end: EntryId): boolean {
   const { voteBlock, id, droppedEnd } = core
   // A node that missed the departure of this one still counts it as a voter, and may lack what this one helped to commit.
   if (droppedEnd !== undefined && !isAsComplete(end, droppedEnd)) return false
+  if (core.lostEnd !== undefined && !isAsComplete(end, core.lostEnd)) return false
   if (voteBlock === undefined) return true
   const { logEnds } = voteBlock
   const { current } = core.configurations
@@ -56,6 +57,6 @@ export function liftVoteBlock(core: Core, voteBlock: VoteBlock): void {
 }
 
 /** The log with the later last term is more complete. With equal terms it is the longer one. */
-export function isAsComplete(end: EntryId, other: EntryId): boolean {
+export function isAsComplete(end: LostEnd, other: LostEnd): boolean {
   return end.term > other.term || (end.term === other.term && end.index >= other.index)
 }

@@ -277,17 +277,17 @@ test('the open rejects a later format of a segment or hard state', async () => {
   const future = (bytes: Uint8Array, versionAt: number): Uint8Array => {
     const changed = bytes.slice()
     const view = new DataView(changed.buffer)
-    view.setUint32(versionAt, 3, true)
+    view.setUint32(versionAt, 9, true)
     view.setUint32(changed.length - 4, crc32c(changed, 0, 0, changed.length - 4), true)
     return changed
   }
   const header = (disk.durableBytes(newestSegment(disk)) ?? new Uint8Array(0)).slice(0, firstHeaderBytes)
   await overwrite(disk, newestSegment(disk), 0, future(header, 8))
-  await refusal(disk, 'format-unsupported', /segment format 3/)
+  await refusal(disk, 'format-unsupported', /segment format 9/)
   await overwrite(disk, newestSegment(disk), 0, header)
   const copy = (disk.durableBytes(hardStatePath) ?? new Uint8Array(0)).subarray(0, 512)
   await overwrite(disk, hardStatePath, 0, future(copy, 4))
-  await refusal(disk, 'format-unsupported', /hard-state format 3/)
+  await refusal(disk, 'format-unsupported', /hard-state format 9/)
 })
 
 test('a read reports damage that appeared after the open, and never returns altered bytes', async () => {

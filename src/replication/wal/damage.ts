@@ -8,3 +8,8 @@ const advice =
 export function damaged(path: string, range: { first: number; end: number }, what: string): QuorateError {
   return new QuorateError('data-damaged', `${path}, bytes [${range.first}, ${range.end}): ${what}. ${advice}`)
 }
+
+/** The text of an error, for a node that repairs the damage itself. */
+export function withoutAdvice({ message }: QuorateError): string {
+  return message.replace(`. ${advice}`, '')
+}

@@ -1,5 +1,5 @@
 import { assert, ByteReader, ByteWriter, present } from '../../base/util/index.ts'
-import type { EntryId, HardState } from '../raft/index.ts'
+import type { EntryId, HardState, LostEnd } from '../raft/index.ts'
 import type { RecoveredGroup, Tombstone } from './log-contract.ts'
 
 /** A new extent starts after this many bytes. So a read skips at most about 64 KiB to find its first entry. */
@@ -25,6 +25,7 @@ export class GroupLog {
   /** See `RecoveredGroup.endBeforeCut`. */
   endBeforeCut: number | undefined
   tombstone: Tombstone | undefined
+  lostEnd: LostEnd | undefined
   #base: EntryId = logStart
   #end: EntryId = logStart
   /** By ascending index. An extent holds the entries before the next extent's first index; truncated ones may still lie there. */
@@ -50,8 +51,9 @@ export class GroupLog {
 
   /** The state from which the group starts. */
   recovered(configurations: RecoveredGroup['configurations']): RecoveredGroup {
-    const { group, hardState, base, end, endBeforeCut, tombstone } = this
-    return { group, hardState, base, end, endBeforeCut, configurations, ...(tombstone && { tombstone }) }
+    const { group, hardState, base, end, endBeforeCut, tombstone, lostEnd } = this
+    const rare = { ...(tombstone && { tombstone }), ...(lostEnd && { lostEnd }) }
+    return { group, hardState, base, end, endBeforeCut, configurations, ...rare }
   }
 
   append(entry: EntryId, place: { sequence: number; start: number; size: number }): void {
@@ -125,6 +127,13 @@ export class GroupLog {
   /** The oldest segment with an entry after the base; undefined if there is none. */
   get firstSequence(): number | undefined {
     return this.#extents[0]?.sequence
+  }
+
+  /** The last index in the segments up to `sequence`; 0 if the log begins after them. */
+  endIn(sequence: number): number {
+    if ((this.firstSequence ?? Number.POSITIVE_INFINITY) > sequence) return 0
+    const next = this.#extents.find((extent) => extent.sequence > sequence)
+    return next === undefined ? this.#end.index : next.firstIndex - 1
   }
 
   /** The extents that hold the entries [first, end). */

@@ -9,15 +9,19 @@ import {
   type NodeId,
   QuorateError,
 } from '../../base/util/index.ts'
-import type { HardState } from '../raft/index.ts'
+import type { HardState, LostEnd } from '../raft/index.ts'
 import { damaged } from './damage.ts'
 import type { Tombstone } from './log-contract.ts'
+
+export const hardStateName = 'hard-state'
 
 /** "QRHS" in the file. */
 const magic = 0x5348_5251
 const formatVersion = 1
 /** Only a copy with a tombstone has this version, so a node that never dropped a group stays readable for older builds. */
 const tombstoneVersion = 2
+/** Likewise, a copy has this version only while the log lacks entries. An older build would vote without them. */
+const lostEndVersion = 3
 /** One sector: the disk writes it as a whole or not at all. */
 const copyBytes = 512
 const pairBytes = 2 * copyBytes
@@ -39,6 +43,7 @@ export interface SavedState {
   /** See `RecoveredGroup.endBeforeCut`. */
   readonly endBeforeCut: number | undefined
   readonly tombstone?: Tombstone | undefined
+  readonly lostEnd?: LostEnd | undefined
 }
 
 interface Ids {
@@ -51,6 +56,8 @@ interface Pair {
   writeSequence: number
   /** The copy to write next, 0 or 1. Never the one written last, because that may be the only whole one. */
   nextCopy: number
+  /** Equals `writeSequence` when both copies of that save are written. */
+  finishedSequence?: number
 }
 
 /**
@@ -100,6 +107,30 @@ export class HardStateFile {
         if (result.status === 'rejected') throw result.reason
       }
     }
+    for (const { pair } of copies) pair.finishedSequence = pair.writeSequence
+  }
+
+  get path(): string {
+    return this.#file.path
+  }
+
+  /** Reads the file, and returns the groups with a damaged copy. Those that are being saved are left out. */
+  async damagedGroups(): Promise<number[]> {
+    const before = Array.from(this.#pairs, ([group, pair]) => ({
+      group,
+      pair,
+      sequence: pair.finishedSequence,
+    }))
+    const bytes = new Uint8Array(this.#pairCount * pairBytes)
+    await this.#file.read(0, bytes)
+    const isDamaged = (number: number, copy: number): boolean => {
+      const at = number * pairBytes + copy * copyBytes
+      return decodeCopy(bytes.subarray(at, at + copyBytes), number) === undefined
+    }
+    return before
+      .filter(({ pair, sequence }) => sequence === pair.writeSequence)
+      .filter(({ pair }) => isDamaged(pair.number, 0) || isDamaged(pair.number, 1))
+      .map(({ group }) => group)
   }
 
   close(): Promise<void> {
@@ -186,12 +217,14 @@ export class HardStateFile {
 /**
  * Shape: u32 magic | u32 version | u32 pair | u32 group | u64 cluster | u64 node | u53 write sequence | u53 term |
  *        u64 vote | u53 commit | u53 synced-through segment | u32 synced-through position | u53 cut end, 0: none |
- *        in version 2 (u53 index | u53 term | u32 chain | u8 is dropping) | zeros | u32 crc32c
+ *        in version 3 (u53 lost index | u53 lost term | u8 has tombstone) |
+ *        with a tombstone (u53 index | u53 term | u32 chain | u8 is dropping) | zeros | u32 crc32c
  */
 function encodeCopy(state: SavedState, ids: Ids, pair: Pair): Uint8Array {
   const writer = new ByteWriter(copyBytes)
   writer.u32(magic)
-  writer.u32(state.tombstone === undefined ? formatVersion : tombstoneVersion)
+  const usualVersion = state.tombstone === undefined ? formatVersion : tombstoneVersion
+  writer.u32(state.lostEnd === undefined ? usualVersion : lostEndVersion)
   writer.u32(pair.number)
   writer.u32(state.group)
   writer.u64(ids.clusterId)
@@ -203,6 +236,11 @@ function encodeCopy(state: SavedState, ids: Ids, pair: Pair): Uint8Array {
   writer.u53(state.syncedThrough.sequence)
   writer.u32(state.syncedThrough.position)
   writer.u53(state.endBeforeCut ?? 0)
+  if (state.lostEnd !== undefined) {
+    writer.u53(state.lostEnd.index)
+    writer.u53(state.lostEnd.term)
+    writer.u8(state.tombstone === undefined ? 0 : 1)
+  }
   if (state.tombstone !== undefined) {
     const { end, isDropping } = state.tombstone
     writer.u53(end.index)
@@ -224,10 +262,10 @@ function decodeCopy(
   if (new ByteReader(bytes, checksumPosition).u32() !== crc32c(bytes, 0, 0, checksumPosition))
     return undefined
   const version = reader.u32()
-  if (version !== formatVersion && version !== tombstoneVersion) {
+  if (version < formatVersion || version > lostEndVersion) {
     throw new QuorateError(
       'format-unsupported',
-      `hard-state format ${version} is unknown, this program reads up to ${tombstoneVersion}`,
+      `hard-state format ${version} is unknown, this program reads up to ${lostEndVersion}`,
     )
   }
   if (reader.u32() !== pairNumber) return undefined
@@ -237,12 +275,15 @@ function decodeCopy(
   const hardState = { term: reader.u53(), vote: reader.u64(), commit: reader.u53() }
   const syncedThrough = { sequence: reader.u53(), position: reader.u32() }
   const endBeforeCut = reader.u53()
+  const lostEnd = version === lostEndVersion ? { index: reader.u53(), term: reader.u53() } : undefined
+  const hasTombstone = lostEnd === undefined ? version === tombstoneVersion : reader.u8() !== 0
   const state = {
     group,
     hardState,
     syncedThrough,
     endBeforeCut: endBeforeCut === 0 ? undefined : endBeforeCut,
-    ...(version === tombstoneVersion && { tombstone: readTombstone(reader) }),
+    ...(lostEnd && { lostEnd }),
+    ...(hasTombstone && { tombstone: readTombstone(reader) }),
   }
   return { state, ids, writeSequence }
 }

@@ -31,6 +31,10 @@
  * 8. A segment is removed only after every group has released all its entries in it, and the releases are durable.
  * 9. A drop first saves a tombstone in the hard state, and ends with a `reset` to index 0. Between the two, the log is whole but
  *    marked, so the caller can delete its snapshots in any order, also on a full disk. Term, vote and tombstone stay for ever.
+ * 10. `openRepairedLog` replaces a corrupt log by a new one, in which each group has the entries before its first missing one. A
+ *    group that may have lost entries keeps term and vote, and gets `lostEnd`, an upper bound of its old end. If no other node
+ *    has such a group, or the hard states are lost, nothing changes and the open fails. The old files stay until the entries
+ *    are back. Corruption that is found while the log is open costs no entry: snapshots replace the segment.
  *
  * Synced through is a position in the journal and not an index of a group: one write holds records of many groups, and an index
  * says nothing about the other groups. An index would also have to be lowered before each truncation. Each record also carries
@@ -38,16 +42,20 @@
  *
  * Files in reading order: `log-contract` (interface), `record` (format of records and batches), `segmented-log` (files),
  * `journal` (writes), `group-log` and `read-entries` (reads), `hard-state-file`, `write-ahead-log` and `log-recovery` (open),
- * `stopped-log` (opens only to read).
+ * `stopped-log` (opens only to read). For corruption at the open: `log-repair`, with `log-salvage`, `salvaged-group`,
+ * `salvaged-segments` and `log-swap`. Later: `log-damage` with `segment-check`.
  * Then `snapshot-contract`, `snapshot-store` and, for a faster start, `live-keys`. The formats are in docs/internals/formats.
  *
  * Sources: Joshi, Patterns of Distributed Systems (Write-Ahead Log, Segmented Log, Low-Water Mark); etcd's wal package;
  * Alagappan et al., Protocol-Aware Recovery for Consensus-Based Storage (FAST 2018); Rebello et al., Can Applications Recover
  * from fsync Failures? (ATC 2020).
- * Not included: repair of corrupt files from peers (the operator replaces the member), a background scrubber, compression.
+ * Not included: fetching single entries from any peer, as that paper does. It would also save a group in which every replica has
+ * lost other entries. Compression.
  */
 export { type LiveKeysFile, readLiveKeys, writeLiveKeys } from './live-keys.ts'
-export type { LogGauges, LogWrite, RecoveredGroup, WriteAheadLog } from './log-contract.ts'
+export type { LogGauges, LogWrite, Pace, RecoveredGroup, StoredPart, WriteAheadLog } from './log-contract.ts'
+export { type OtherCopies, openRepairedLog } from './log-repair.ts'
+export { removeDamagedLog } from './log-swap.ts'
 export type { SnapshotFile, SnapshotReceiver, SnapshotStore } from './snapshot-contract.ts'
 export { openSnapshotStore, removeSnapshots } from './snapshot-store.ts'
 export { openStoppedLog } from './stopped-log.ts'

@@ -3,13 +3,9 @@ import { assert, crc32c, isQuorateError, QuorateError } from '../../base/util/in
 import { chainOf, type Entry, type EntryId, type HardState, isAsComplete } from '../raft/index.ts'
 import { encodeGroupTable, GroupLog, logStart } from './group-log.ts'
 import type { HardStateFile, SavedState } from './hard-state-file.ts'
-import type {
-  LogGauges,
-  LogWrite,
-  RecoveredGroup,
-  WriteAheadLog,
-  WriteAheadLogOptions,
-} from './log-contract.ts'
+import type { LogWrite, RecoveredGroup, WriteAheadLog, WriteAheadLogOptions } from './log-contract.ts'
+import { OpenLogDamage } from './log-damage.ts'
+import { Gauges } from './log-gauges.ts'
 import type { Recovery } from './log-recovery.ts'
 import { readEntries } from './read-entries.ts'
 import { BatchEncoder, encodedBytes, type RecordKind, recordHeaderBytes, recordKind } from './record.ts'
@@ -24,12 +20,20 @@ interface Operation {
   readonly hardState: HardState | undefined
   readonly truncateAfter: number | undefined
   readonly entries: readonly Entry[]
-  /** Set by `release` and `reset`. */
+  /** Set by `release` and `reset`. `noteEnds` sets a truncation that removes nothing. */
   readonly baseChange: { readonly kind: RecordKind; readonly base: EntryId } | undefined
   /** Size of its records in the segment. */
   readonly bytes: number
   readonly resolve: () => void
   readonly reject: (error: Error) => void
+}
+
+const noChange = {
+  hardState: undefined,
+  truncateAfter: undefined,
+  entries: [],
+  baseChange: undefined,
+  bytes: 0,
 }
 
 /** The durable log of a group, and the values that it will have when all queued operations are durable. */
@@ -44,6 +48,8 @@ interface QueuedGroup {
   isRejecting: boolean
   /** The commit index in memory is newer than the one on disk. */
   isCommitUnsaved: boolean
+  /** The hard state is saved with the next operation. */
+  isSaveDue: boolean
 }
 
 export interface JournalParts {
@@ -58,6 +64,7 @@ export interface JournalParts {
 export class Journal implements WriteAheadLog {
   recovered: readonly RecoveredGroup[]
   readonly gauges: Gauges
+  readonly damage: OpenLogDamage
   readonly #options: WriteAheadLogOptions
   readonly #maybe: Maybe | undefined
   readonly #segmentedLog: SegmentedLog
@@ -79,6 +86,14 @@ export class Journal implements WriteAheadLog {
     this.#hardStates = parts.hardStates
     this.#groups = parts.recovery.groups
     this.gauges = new Gauges(parts.segmentedLog)
+    this.damage = new OpenLogDamage({
+      ...parts,
+      logger: parts.options.logger,
+      groups: this.#groups,
+      save: (groups) => this.#saveAgain(groups),
+      // The groups notice a failure with their own writes.
+      wake: () => void this.noteEnds(() => true).catch(() => undefined),
+    })
     this.#removeUnneeded()
   }
 
@@ -116,7 +131,12 @@ export class Journal implements WriteAheadLog {
     this.#checkUsable()
     const log = this.#groups.get(group) ?? new GroupLog(group)
     const bytes = this.#maybe?.('log-read-short') ? 0 : bytesMax
-    return readEntries(this.#segmentedLog, log, { first, end, bytesMax: bytes })
+    try {
+      return await readEntries(this.#segmentedLog, log, { first, end, bytesMax: bytes })
+    } catch (error) {
+      if (isQuorateError(error, 'data-damaged')) this.damage.readFailed(error)
+      throw error
+    }
   }
 
   async release(groupId: number, base: EntryId): Promise<void> {
@@ -171,6 +191,32 @@ export class Journal implements WriteAheadLog {
     this.#noteDrop(log)
   }
 
+  async endLoss(groupId: number): Promise<void> {
+    this.#queuedGroup(groupId).log.lostEnd = undefined
+    await this.#saveAgain([groupId])
+  }
+
+  async noteEnds(isChosen: (group: number) => boolean): Promise<void> {
+    this.#checkUsable()
+    const notes: Promise<void>[] = []
+    for (const { group: id, end, hardState } of this.#groups.values()) {
+      if (hardState.term === 0 || !isChosen(id)) continue
+      const group = this.#queuedGroup(id)
+      // A queued entry shows the end as well.
+      if (group.queuedEnd !== end.index || group.queuedChain !== end.chain) continue
+      const baseChange = { kind: recordKind.truncate, base: end }
+      notes.push(this.#enqueue({ ...noChange, group, baseChange, bytes: recordHeaderBytes }))
+    }
+    await Promise.all(notes)
+  }
+
+  async #saveAgain(ids: readonly number[]): Promise<void> {
+    this.#checkUsable()
+    const groups = ids.map((id) => this.#queuedGroup(id))
+    for (const group of groups) group.isSaveDue = true
+    await Promise.all(groups.map((group) => this.#enqueue({ ...noChange, group })))
+  }
+
   #noteDrop(log: GroupLog): void {
     this.recovered = [...this.recovered.filter(({ group }) => group !== log.group), log.recovered([])]
   }
@@ -204,6 +250,7 @@ export class Journal implements WriteAheadLog {
       queuedTerm: log.hardState.term,
       isRejecting: false,
       isCommitUnsaved: false,
+      isSaveDue: false,
     }
     this.#queuedGroups.set(id, state)
     return state
@@ -275,7 +322,8 @@ export class Journal implements WriteAheadLog {
     const first = this.#queue[0] as Operation
     const { newest, freeBytes } = this.#segmentedLog
     const isRolled = newest.end > newest.start && this.#maybe?.('log-roll')
-    if (first.bytes > freeBytes || isRolled) await this.#roll(first.bytes)
+    const isDamaged = newest.sequence === this.damage.lastSequence
+    if (first.bytes > freeBytes || isRolled || isDamaged) await this.#roll(first.bytes)
     const count = this.#countForBatch()
     for (const operation of this.#queue.splice(0, count)) batch.push(operation)
     await this.#saveTermsAndVotes(batch)
@@ -363,11 +411,11 @@ export class Journal implements WriteAheadLog {
         group.isCommitUnsaved = true
       }
       if (bytes === 0) continue
-      group.isRejecting = false
+      if (baseChange?.kind !== recordKind.truncate) group.isRejecting = false
       if (truncateAfter !== undefined && kept !== undefined) log.truncate(kept)
       if (baseChange?.kind === recordKind.release) log.release(baseChange.base)
       if (baseChange?.kind === recordKind.reset) log.reset(baseChange.base)
-      if (baseChange?.base.index === 0) log.dropped()
+      if (baseChange?.kind === recordKind.reset && baseChange.base.index === 0) log.dropped()
       if (truncateAfter !== undefined || baseChange !== undefined) {
         start += recordHeaderBytes
         this.gauges.recordsWritten++
@@ -382,7 +430,7 @@ export class Journal implements WriteAheadLog {
   }
 
   /**
-   * Saves the hard state of a group again in two cases:
+   * Saves the hard state of a group again on request, and in two cases:
    * - after a reset. It can move the end of the log by any distance, so recovery could not estimate `endBeforeCut` if the
    *   record of the reset were lost. With the new synced-through position recovery reports such a loss as corruption.
    * - when the commit index has reached `endBeforeCut`, which is then no longer needed.
@@ -397,6 +445,8 @@ export class Journal implements WriteAheadLog {
         groups.add(group)
       }
       if (baseChange?.kind === recordKind.reset || this.#maybe?.('log-mark')) groups.add(group)
+      if (group.isSaveDue) groups.add(group)
+      group.isSaveDue = false
     }
     try {
       await this.#save([...groups])
@@ -423,6 +473,7 @@ export class Journal implements WriteAheadLog {
       group: log.group,
       hardState: { ...hardState, commit },
       tombstone,
+      lostEnd: log.lostEnd,
       syncedThrough: { sequence, position: end },
       endBeforeCut: log.endBeforeCut,
     }
@@ -446,6 +497,7 @@ export class Journal implements WriteAheadLog {
       if (firstSequence !== undefined && firstSequence < needed) needed = firstSequence
     }
     this.#segmentedLog.removeBefore(needed)
+    this.damage.segmentsRemoved()
   }
 
   // ---- failure and end ----
@@ -490,41 +542,5 @@ export class Journal implements WriteAheadLog {
       await this.#segmentedLog.close()
       await this.#hardStates.close()
     }
-  }
-}
-
-/** Up to 1 ms, 2 ms, 4 ms and so on to 8 s, and longer. */
-const writeTimeCounts = 15
-
-class Gauges implements LogGauges {
-  durableWrites = 0
-  recordsWritten = 0
-  queuedBytes = 0
-  lastWriteMs = 0
-  readonly writeTimes: { readonly counts: number[]; sumMs: number } = {
-    counts: new Array(writeTimeCounts).fill(0),
-    sumMs: 0,
-  }
-  readonly #segmentedLog: SegmentedLog
-
-  constructor(segmentedLog: SegmentedLog) {
-    this.#segmentedLog = segmentedLog
-  }
-
-  written(durationMs: number): void {
-    this.durableWrites++
-    this.lastWriteMs = durationMs
-    this.writeTimes.sumMs += durationMs
-    let at = 0
-    while (at < writeTimeCounts - 1 && durationMs > 2 ** at) at++
-    this.writeTimes.counts[at] = (this.writeTimes.counts[at] as number) + 1
-  }
-
-  get segments(): number {
-    return this.#segmentedLog.segments.length
-  }
-
-  get bytes(): number {
-    return this.#segmentedLog.bytes
   }
 }

@@ -1,6 +1,6 @@
 import type { Disk, Logger, Maybe, Time } from '../../base/io/index.ts'
 import type { ClusterId, NodeId } from '../../base/util/index.ts'
-import type { Configuration, Entry, EntryId, HardState } from '../raft/index.ts'
+import type { Configuration, Entry, EntryId, HardState, LostEnd } from '../raft/index.ts'
 
 export interface WriteAheadLogOptions {
   readonly disk: Disk
@@ -35,6 +35,8 @@ export interface RecoveredGroup {
   /** The highest index that a torn tail may have held. Set if such a tail was cut: its entries may have been acknowledged. */
   readonly endBeforeCut: number | undefined
   readonly tombstone?: Tombstone
+  /** Set if damage has cost the log entries, or may have. They may have been acknowledged. */
+  readonly lostEnd?: LostEnd
   /** Configuration entries above the base, oldest first. */
   readonly configurations: readonly { index: number; configuration: Configuration }[]
 }
@@ -86,9 +88,38 @@ export interface WriteAheadLog {
   beginDrop(group: number): Promise<void>
   /** Empties the log after `beginDrop`, so that it keeps no segment. The next entry has index 1. Error `disk-full`. */
   finishDrop(group: number): Promise<void>
+  /** The log of the group has its lost entries again. Resolves when `lostEnd` is cleared on disk. */
+  endLoss(group: number): Promise<void>
+  /**
+   * Appends a record with the end of each chosen log. It proves that damage before it has cost that group no later entry. Error
+   * `disk-full`.
+   */
+  noteEnds(isChosen: (group: number) => boolean): Promise<void>
+  readonly damage: LogDamage
   /** For status and metrics. */
   readonly gauges: LogGauges
   close(): Promise<void>
+}
+
+/** Damage that is found while the log is open. A damaged segment is removed when all groups have released their entries in it. */
+export interface LogDamage {
+  /** The damaged segments that still exist. */
+  readonly paths: readonly string[]
+  /** The index up to which the group must release its log; 0 if it need not. */
+  endOf(group: number): number
+  /** The segments and the hard states. */
+  parts(): readonly StoredPart[]
+}
+
+/** Called after `bytes` were read. Resolves when the next read may start, or rejects to end the check. */
+export type Pace = (bytes: number) => Promise<void>
+
+/** A file that a scrub can check. */
+export interface StoredPart {
+  /** It stays the same across a restart. */
+  readonly name: string
+  /** Verifies all checksums, and starts a repair. `damaged`: that has not ended. A file that was removed is intact. */
+  check(pace: Pace): Promise<'intact' | 'repaired' | 'damaged'>
 }
 
 export interface LogGauges {

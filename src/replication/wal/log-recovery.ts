@@ -49,6 +49,7 @@ export async function recover(sources: RecoverySources): Promise<Recovery> {
     group.hardState = state.hardState
     group.endBeforeCut = state.endBeforeCut
     group.tombstone = state.tombstone
+    group.lostEnd = state.lostEnd
   }
   for (const segment of segmentedLog.segments) {
     await replay.readPreamble(segmentedLog, segment)
@@ -106,7 +107,7 @@ async function readNewest(
   }
 }
 
-function newestPosition(states: readonly SavedState[]): JournalPosition {
+export function newestPosition(states: readonly SavedState[]): JournalPosition {
   let newest: JournalPosition = { sequence: 0, position: 0 }
   for (const { syncedThrough } of states) {
     const { sequence, position } = syncedThrough
@@ -245,7 +246,7 @@ class Replay {
 }
 
 /** Whether the record can follow the ones before it. If not, files were mixed up, or this program wrote a wrong record. */
-function isConsistent(group: GroupLog, header: RecordHeader): boolean {
+export function isConsistent(group: GroupLog, header: RecordHeader): boolean {
   const { base, end } = group
   const { kind, index, term, payloadChecksum } = header
   if (isEntryKind(kind)) {
@@ -258,7 +259,7 @@ function isConsistent(group: GroupLog, header: RecordHeader): boolean {
 // ---- the tail of the newest segment -----------------------------------------------------------------------
 
 /** The content of the newest segment after `end`, the first position without a valid record. */
-interface Tail {
+export interface Tail {
   /** The highest synced-through position in the records after `end`; 0 if there are none. */
   readonly syncedThrough: number
   /** Start of the first valid record after `end`. */
@@ -274,7 +275,7 @@ interface Tail {
 }
 
 /** Searches for valid records after `end`. `batchEnd` is the end of the batch that the last valid record belongs to. */
-async function inspectTail(
+export async function inspectTail(
   file: DiskFile,
   segment: Segment,
   places: { end: number; batchEnd: number },

@@ -7,6 +7,8 @@ import { isEntryKind, recordHeaderBytes } from './record.ts'
 import { SegmentReader } from './segment-reader.ts'
 import type { Segment, SegmentedLog } from './segmented-log.ts'
 
+type SegmentFiles = Pick<SegmentedLog, 'segments' | 'openReader'>
+
 export interface EntryRange {
   readonly first: number
   readonly end: number
@@ -33,7 +35,7 @@ const chunkBytesMax = 1024 * 1024 + 64 * 1024
  * never change. Errors: `log-released`, `log-index-out-of-range`, `data-damaged`, and those of the disk.
  */
 export async function readEntries(
-  segmentedLog: SegmentedLog,
+  segmentedLog: SegmentFiles,
   group: GroupLog,
   range: EntryRange,
 ): Promise<{ previous: EntryId; entries: Entry[] }> {
@@ -79,7 +81,7 @@ function released(group: GroupLog, first: number): QuorateError {
 }
 
 function planSpans(
-  segmentedLog: SegmentedLog,
+  segmentedLog: SegmentFiles,
   group: GroupLog,
   range: { first: number; end: number },
 ): Span[] {
@@ -102,7 +104,7 @@ function planSpans(
 }
 
 async function openSegment(
-  segmentedLog: SegmentedLog,
+  segmentedLog: SegmentFiles,
   group: GroupLog,
   segment: Segment,
   first: number,

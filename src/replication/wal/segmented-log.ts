@@ -96,7 +96,7 @@ export interface SegmentedLog {
 
 /** The next segment has this name until its header is durable. */
 const unfinishedName = 'next-segment.tmp'
-const segmentName = /^([0-9a-f]{16})\.wal$/
+export const segmentName: RegExp = /^([0-9a-f]{16})\.wal$/
 /** Headers and records store positions in 32 bits. */
 const segmentSizeLimit = 2 ** 31
 const chunkBytes = 1024 * 1024
@@ -174,7 +174,7 @@ async function readSegment(
   }
 }
 
-async function readHeader(
+export async function readHeader(
   file: DiskFile,
   fileSize: number,
 ): Promise<{ header: SegmentHeader; checksum: number; start: number }> {
@@ -195,7 +195,7 @@ async function readHeader(
   )
 }
 
-function checkIdentity(options: SegmentedLogOptions, header: SegmentHeader, path: string): void {
+export function checkIdentity(options: SegmentedLogOptions, header: SegmentHeader, path: string): void {
   if (header.clusterId === options.clusterId && header.nodeId === options.nodeId) return
   throw new QuorateError(
     'data-wrong-cluster',
@@ -204,7 +204,7 @@ function checkIdentity(options: SegmentedLogOptions, header: SegmentHeader, path
   )
 }
 
-function nameOf(sequence: number): string {
+export function nameOf(sequence: number): string {
   return `${sequence.toString(16).padStart(16, '0')}.wal`
 }
 

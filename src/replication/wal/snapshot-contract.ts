@@ -1,5 +1,6 @@
 import type { Disk, Logger, Time } from '../../base/io/index.ts'
 import type { SnapshotMetadata } from '../raft/index.ts'
+import type { Pace } from './log-contract.ts'
 
 /** Options of the snapshots of one group. Groups may share a directory. */
 export interface SnapshotStoreOptions {
@@ -31,6 +32,8 @@ export interface SnapshotStore {
    * the byte range; the caller must then discard all chunks.
    */
   load(file: SnapshotFile, onChunk: (chunk: Uint8Array) => void | Promise<void>): Promise<void>
+  /** Returns false, and removes the snapshot from the list, if it is damaged. The check does not keep it from `prune`. */
+  verify(file: SnapshotFile, pace: Pace): Promise<boolean>
   /** Reads raw bytes of the file for a transfer, without verifying them. The same bytes make the same file on the other node. */
   readPart(file: SnapshotFile, position: number, bytesMax: number): Promise<Uint8Array>
   /** Receives the raw bytes of a file from a peer. Continues an earlier attempt, see `receivedBytes`. */

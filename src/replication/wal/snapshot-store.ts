@@ -22,6 +22,7 @@
 import type { DiskFile } from '../../base/io/index.ts'
 import { assert, formatId, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { SnapshotMetadata } from '../raft/index.ts'
+import type { Pace } from './log-contract.ts'
 import type {
   SnapshotFile,
   SnapshotReceiver,
@@ -176,6 +177,25 @@ class FileSnapshotStore implements SnapshotStore {
         await opened.close()
       }
     })
+  }
+
+  async verify(file: SnapshotFile, pace: Pace): Promise<boolean> {
+    const isListed = (): boolean => this.#files.includes(file)
+    const visit = (chunk: Uint8Array): Promise<void> =>
+      isListed() ? pace(chunk.length) : Promise.reject(new QuorateError('file-not-found', 'it was pruned'))
+    let damage: Damage | undefined
+    try {
+      const opened = await this.#options.disk.open(file.path, { create: false })
+      const header = encodeHeader(this.#headerOf(file.mark))
+      damage = (await scan(opened, header, visit).finally(() => opened.close())).damage
+    } catch (error) {
+      // A sector that cannot be read is damage too.
+      if (!isQuorateError(error, 'file-not-found', 'disk-failed')) throw error
+      damage = { first: 0, end: file.sizeBytes, reason: error.message }
+    }
+    if (damage === undefined || !isListed()) return true
+    this.#damaged(file, damage)
+    return false
   }
 
   async readPart(file: SnapshotFile, position: number, bytesMax: number): Promise<Uint8Array> {

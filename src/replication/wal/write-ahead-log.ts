@@ -3,13 +3,12 @@
  * The open log is a `Journal`. index.ts has the terms and the invariants.
  */
 import { damaged } from './damage.ts'
-import { HardStateFile, type SavedState } from './hard-state-file.ts'
+import { HardStateFile, hardStateName, type SavedState } from './hard-state-file.ts'
 import { Journal } from './journal.ts'
 import type { RecoveredGroup, WriteAheadLog, WriteAheadLogOptions } from './log-contract.ts'
 import { type Recovery, recover } from './log-recovery.ts'
+import { continueSwap } from './log-swap.ts'
 import { openSegmentedLog, type SegmentedLog } from './segmented-log.ts'
-
-const hardStateName = 'hard-state'
 
 /**
  * Opens the write-ahead log in `directory`, or creates one if the directory is empty. The caller must hold the directory lock.
@@ -19,6 +18,7 @@ const hardStateName = 'hard-state'
 export async function openWriteAheadLog(options: WriteAheadLogOptions): Promise<WriteAheadLog> {
   const { disk, directory, time } = options
   await disk.makeDirectory(directory)
+  await continueSwap(options)
   const names = await disk.list(directory)
   const hasSegments = names.some((name) => name.endsWith('.wal'))
   const hasHardState = names.includes(hardStateName)
@@ -66,11 +66,12 @@ async function makeDurable(
 ): Promise<void> {
   const { groups, places, cut } = recovery
   const stateOf = (position: number): SavedState[] =>
-    [...groups.values()].map(({ group, hardState, endBeforeCut, tombstone }) => ({
+    [...groups.values()].map(({ group, hardState, endBeforeCut, tombstone, lostEnd }) => ({
       group,
       hardState,
       endBeforeCut,
       tombstone,
+      lostEnd,
       syncedThrough: { sequence: segmentedLog.newest.sequence, position },
     }))
   if (cut !== undefined) await hardStates.save(stateOf(places.durableEnd))

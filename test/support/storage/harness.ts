@@ -33,7 +33,11 @@ export function createDisk(seed = 1): SimulatedDisk {
 }
 
 export function open(disk: Disk, options: Partial<WriteAheadLogOptions> = {}): Promise<WriteAheadLog> {
-  return openWriteAheadLog({
+  return openWriteAheadLog(logOptions(disk, options))
+}
+
+export function logOptions(disk: Disk, options: Partial<WriteAheadLogOptions> = {}): WriteAheadLogOptions {
+  return {
     disk,
     time: createTestTime(),
     logger: silentLogger,
@@ -43,7 +47,7 @@ export function open(disk: Disk, options: Partial<WriteAheadLogOptions> = {}): P
     segmentBytesMax: 64 * 1024,
     entryBytesMax: 1024 * 1024,
     ...options,
-  })
+  }
 }
 
 export interface EntryShape {
