@@ -1,0 +1,149 @@
+import { compareIds, type NodeId } from '../../base/util/index.ts'
+import { lowest } from './spread.ts'
+
+export interface LedGroup {
+  readonly number: number
+  /** The node that should lead the group. Undefined: none was chosen yet. */
+  readonly leader: NodeId | undefined
+  /** The nodes that may lead it. Default: all. */
+  readonly candidates?: readonly NodeId[]
+  /** Partitions or slots, as a measure of its work that has no noise. */
+  readonly units: number
+  /** Operations a second. Default: 0. */
+  readonly load?: number
+}
+
+interface Leader {
+  readonly id: NodeId
+  /** The groups that it may lead. */
+  readonly seats: Seat[]
+  count: number
+  units: number
+  load: number
+}
+
+interface Seat {
+  readonly group: LedGroup
+  readonly candidates: readonly Leader[]
+  holder: Leader | undefined
+}
+
+/** A node hands over busy groups when it leads this much more load than the mean, and only for a gain of this size. */
+const loadSlack = { share: 0.25, min: 1_000 } as const
+
+/**
+ * The groups that need another leader, with that leader. Afterwards the numbers of groups that two nodes lead differ by one at
+ * most, as far as the candidates allow. Among the smallest sets of changes that reach this, it evens out the units.
+ */
+export function placeLeaders(
+  groups: readonly LedGroup[],
+  nodes: readonly NodeId[],
+): ReadonlyMap<number, NodeId> {
+  const leaders = [...nodes]
+    .sort(compareIds)
+    .map((id): Leader => ({ id, seats: [], count: 0, units: 0, load: 0 }))
+  const byId = new Map(leaders.map((leader) => [leader.id, leader]))
+  const seats = groups.map((group) => {
+    const candidates = group.candidates?.flatMap((id) => byId.get(id) ?? []) ?? leaders
+    const seat: Seat = { group, candidates, holder: undefined }
+    for (const candidate of candidates) candidate.seats.push(seat)
+    give(
+      seat,
+      candidates.find(({ id }) => id === group.leader),
+    )
+    return seat
+  })
+  const vacant = seats.filter(({ holder }) => holder === undefined)
+  vacant.sort(({ group: left }, { group: right }) => right.units - left.units || left.number - right.number)
+  for (const seat of vacant)
+    give(
+      seat,
+      lowest(seat.candidates, ({ count, units }) => [count, units]),
+    )
+  while (evenOutCounts(leaders));
+  while (evenOutLoad(leaders));
+  return new Map(
+    seats.flatMap(({ group, holder }) =>
+      holder === undefined || holder.id === group.leader ? [] : [[group.number, holder.id]],
+    ),
+  )
+}
+
+function give(seat: Seat, to: Leader | undefined): void {
+  const count = (leader: Leader | undefined, sign: number): void => {
+    if (leader === undefined) return
+    leader.count += sign
+    leader.units += sign * seat.group.units
+    leader.load += sign * (seat.group.load ?? 0)
+  }
+  count(seat.holder, -1)
+  count(to, 1)
+  seat.holder = to
+}
+
+/**
+ * Takes one group from a node that leads at least two more than another. If the two share no group, the nodes between them each
+ * take one and give one. Returns false if there is no such chain.
+ */
+function evenOutCounts(leaders: readonly Leader[]): boolean {
+  const most = Math.max(...leaders.map(({ count }) => count))
+  /** For each node that a search has reached, the group that it would give, and to whom. */
+  const gifts = new Map<Leader, { readonly seat: Seat; readonly to: Leader } | undefined>()
+  for (const first of leaders.toSorted(
+    (left, right) => left.count - right.count || left.units - right.units,
+  )) {
+    if (most - first.count <= 1) return false
+    if (gifts.has(first)) continue
+    gifts.set(first, undefined)
+    const reached = [first]
+    for (const to of reached) {
+      const offers = to.seats.filter(({ holder }) => holder !== undefined && holder.count > first.count + 1)
+      const best = lowest(offers, (seat) => rankOfOffer(seat, to))
+      if (best !== undefined) {
+        give(best, to)
+        for (let gift = gifts.get(to); gift !== undefined; gift = gifts.get(gift.to)) give(gift.seat, gift.to)
+        return true
+      }
+      for (const seat of to.seats) {
+        if (seat.holder === undefined || gifts.has(seat.holder)) continue
+        gifts.set(seat.holder, { seat, to })
+        reached.push(seat.holder)
+      }
+    }
+  }
+  return false
+}
+
+/**
+ * The best offer leaves the smallest sum of squares of units. If that makes no difference, few units move, and not the first
+ * group, which has the most to take over.
+ */
+function rankOfOffer({ group: { units, number }, holder }: Seat, to: Leader): number[] {
+  return [-(holder?.count ?? 0), units * (units + to.units - (holder?.units ?? 0)), units, -number]
+}
+
+/** Relieves one node that leads too much load, by a gift or an exchange that leaves the counts as even as they are. */
+function evenOutLoad(leaders: readonly Leader[]): boolean {
+  const mean = leaders.reduce((sum, { load }) => sum + load, 0) / leaders.length
+  const slack = Math.max(loadSlack.share * mean, loadSlack.min)
+  for (const from of leaders.filter(({ load }) => load > mean + slack)) {
+    const options = from.seats
+      .filter(({ holder }) => holder === from)
+      .flatMap((seat) =>
+        seat.candidates.flatMap((to) => {
+          const returns =
+            to.count < from.count ? [undefined] : from.seats.filter(({ holder }) => holder === to)
+          return returns.map((back) => {
+            const moved = (seat.group.load ?? 0) - (back?.group.load ?? 0)
+            return { seat, to, back, gain: Math.min(moved, from.load - to.load - moved) }
+          })
+        }),
+      )
+    const best = lowest(options, ({ gain }) => [-gain])
+    if (best === undefined || best.gain <= slack) continue
+    give(best.seat, best.to)
+    if (best.back !== undefined) give(best.back, from)
+    return true
+  }
+  return false
+}

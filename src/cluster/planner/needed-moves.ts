@@ -1,0 +1,170 @@
+// The moves that a rule demands, in the order of their priority. Each adds its steps to the layout.
+import type { GroupRole, MoveReason, PlannerSettings } from './contract.ts'
+import {
+  type HeldGroup,
+  type Holder,
+  hasMajority,
+  hasRoom,
+  type Layout,
+  mayKeep,
+  mayShift,
+  replaced,
+  spaceLevels,
+} from './layout.ts'
+import { amountOf, Scale } from './scale.ts'
+import { crowding, lowest } from './spread.ts'
+
+const noMajority = 'the group has no majority, and only its missing nodes can bring it back'
+
+export class NeededMoves {
+  readonly #layout: Layout
+  readonly #settings: PlannerSettings
+  readonly #takers: Readonly<Record<GroupRole, readonly Holder[]>>
+  readonly #scales: Readonly<Record<GroupRole, Scale>>
+
+  constructor(layout: Layout, settings: PlannerSettings) {
+    const [kafka, redis] = [layout.takers('kafka'), layout.takers('redis')]
+    this.#layout = layout
+    this.#settings = settings
+    this.#takers = { kafka, redis }
+    this.#scales = { kafka: new Scale('kafka', kafka), redis: new Scale('redis', redis) }
+  }
+
+  plan(): void {
+    const { groups, nodes } = this.#layout
+    const liveIn = ({ holders }: HeldGroup): number => holders.filter(({ state }) => state === 'live').length
+    // Large groups go first, so that the small ones can even out the targets.
+    const bySize = groups.toSorted((left, right) => right.bytes - left.bytes)
+    const hurt = bySize.filter((group) => liveIn(group) < group.holders.length)
+    const silent = nodes.filter(({ state }) => state !== 'live').length
+    const pause = `repair pauses while over a third of the nodes are silent: ${silent} of ${nodes.length}`
+    for (const group of hurt.sort((left, right) => liveIn(left) - liveIn(right)))
+      this.#repair(group, 3 * silent > nodes.length ? pause : undefined)
+    for (const group of bySize) this.#keepCopies(group)
+    for (const group of bySize) this.#spread(group)
+    for (const group of bySize) this.#drain(group)
+    for (const node of nodes) this.#relieveDisk(node)
+  }
+
+  /** With so many silent nodes, the network is the likely cause, and copies would only overload the rest. */
+  #repair(group: HeldGroup, pause: string | undefined): void {
+    const seconds = Math.round(this.#settings.repairAfterMs / 1_000)
+    for (const from of group.holders.filter(({ state }) => state !== 'live')) {
+      const delay =
+        from.state === 'silent' ? `${from.name} is silent, and is repaired after ${seconds} s of that` : pause
+      // An operator's drain or removal says that the node need not be waited for.
+      const obstacle = mayKeep(from, group.role) ? delay : undefined
+      if (obstacle === undefined || !this.#hasMajority(group)) this.#replace(group, from, 'repair')
+      else this.#layout.take({ group, from, to: undefined, reason: 'repair', obstacle })
+    }
+  }
+
+  #keepCopies(group: HeldGroup): void {
+    for (let missing = group.copies - group.holders.length; missing > 0; missing--)
+      if (!this.#replace(group, undefined, 'copies')) break
+    while (group.holders.length > group.copiesMax && this.#hasMajority(group)) {
+      const from = lowest(group.holders, (holder) => [
+        Number(holder.state === 'live'),
+        Number(mayKeep(holder, group.role)),
+        -crowding(holder, replaced(group.holders, holder, undefined)),
+        -this.#scales[group.role].excessFor(holder, amountOf(group)),
+      ])
+      this.#layout.take({ group, from, to: undefined, reason: 'copies' })
+    }
+  }
+
+  /** A silent node may not have told its zone, so its groups wait. */
+  #spread(group: HeldGroup): void {
+    if (
+      group.isPinned ||
+      group.holders.some((holder) => holder.state !== 'live' || !mayKeep(holder, group.role))
+    )
+      return
+    const crowdingOf = (node: Holder, from: Holder): number =>
+      crowding(node, replaced(group.holders, from, undefined))
+    const scale = this.#scales[group.role]
+    const from = lowest(group.holders, (holder) => [-crowdingOf(holder, holder), -scale.excess(holder)])
+    if (from === undefined || crowdingOf(from, from) === 0) return
+    const [others, before] = [replaced(group.holders, from, undefined), crowdingOf(from, from)]
+    const to = this.#target(
+      group,
+      from,
+      (node) => crowding(node, others) < before && mayShift(group, from, node),
+    )
+    if (to !== undefined) this.#layout.take({ group, from, to, reason: 'spread' })
+  }
+
+  #drain(group: HeldGroup): void {
+    for (const from of group.holders)
+      if (from.state === 'live' && !mayKeep(from, group.role)) this.#replace(group, from, 'drain')
+  }
+
+  #relieveDisk(from: Holder): void {
+    const isFull = (): boolean =>
+      from.diskBytes !== undefined && from.levels.kafka.bytes > spaceLevels.full * from.diskBytes
+    if (from.state !== 'live' || !isFull()) return
+    const movable = [...from.groups].filter(
+      (group) => !group.isPinned && group.bytes > 0 && mayKeep(from, group.role),
+    )
+    for (const group of movable.sort((left, right) => right.bytes - left.bytes)) {
+      const to = this.#target(group, from, (node) => mayShift(group, from, node))
+      if (to !== undefined) this.#layout.take({ group, from, to, reason: 'disk' })
+      if (!isFull()) return
+    }
+    const group = movable.find((left) => from.groups.has(left))
+    const obstacle = 'no other node has room for it in a fitting zone'
+    if (group !== undefined) this.#layout.take({ group, from, to: undefined, reason: 'disk', obstacle })
+  }
+
+  /** Returns whether the step is possible. */
+  #replace(group: HeldGroup, from: Holder | undefined, reason: MoveReason): boolean {
+    const isSpare = from !== undefined && group.holders.length > group.copiesMax
+    const fits = (node: Holder): boolean => hasRoom(node, group.role, group.bytes, spaceLevels.urgent)
+    const to = isSpare || !this.#hasMajority(group) ? undefined : this.#target(group, from, fits)
+    const obstacle = this.#obstacle(group, from, to)
+    this.#layout.take({ group, from, to, reason, ...(obstacle !== undefined && { obstacle }) })
+    return obstacle === undefined
+  }
+
+  #obstacle(group: HeldGroup, from: Holder | undefined, to: Holder | undefined): string | undefined {
+    if (!this.#hasMajority(group)) return noMajority
+    if (to !== undefined) return undefined
+    const others = this.#layout.nodes.filter((node) => mayKeep(node, group.role) && !node.groups.has(group))
+    // A node that only lacks room or is silent may yet take the replica, so a live source keeps it until then.
+    const isLost =
+      from?.state === 'removed' ||
+      (from?.isLeaving === true && (from.state !== 'live' || others.length === 0))
+    const isSpare =
+      from !== undefined &&
+      group.holders.length > (mayKeep(from, group.role) ? group.copiesMax : group.copies)
+    if (isLost || isSpare)
+      return hasMajority(replaced(group.holders, from, undefined))
+        ? undefined
+        : 'the group would lose its majority'
+    if (others.length === 0) return `no other node has the role ${group.role}`
+    return others.some(({ state }) => state === 'live')
+      ? 'no other node has room for it'
+      : 'all other nodes are silent'
+  }
+
+  #target(
+    group: HeldGroup,
+    from: Holder | undefined,
+    isAllowed: (node: Holder) => boolean,
+  ): Holder | undefined {
+    const [others, amount] = [replaced(group.holders, from, undefined), amountOf(group)]
+    return lowest(
+      this.#takers[group.role].filter((node) => !node.groups.has(group) && isAllowed(node)),
+      (node) => [
+        crowding(node, others),
+        Number(!hasRoom(node, group.role, group.bytes, spaceLevels.roomy)),
+        this.#scales[group.role].excessFor(node, amount),
+      ],
+    )
+  }
+
+  /** As it is now, before any step. */
+  #hasMajority(group: HeldGroup): boolean {
+    return hasMajority(group.voters.map((id) => this.#layout.holder(id)))
+  }
+}

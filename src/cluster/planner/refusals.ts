@@ -1,0 +1,39 @@
+// What an operator must not ask for. Each function returns the reason, or undefined if the request is safe.
+import type { NodeId } from '../../base/util/index.ts'
+import type { PlannerInput } from './contract.ts'
+import { hasMajority, Layout, mayKeep, replaced } from './layout.ts'
+import { tooFewNodes } from './new-groups.ts'
+
+type Cluster = Pick<PlannerInput, 'nodes' | 'groups' | 'settings'>
+
+/** `copies` for all groups that have no number of their own. */
+export function refusalOfCopies({ nodes, groups }: Cluster, copies: number): string | undefined {
+  const roles = new Set(groups.map(({ role }) => role))
+  for (const role of roles.size > 0 ? roles : new Set(nodes.flatMap((node) => node.roles))) {
+    const able = nodes.filter((node) => mayKeep(node, role)).length
+    if (able < copies) return tooFewNodes(copies, able, role)
+  }
+  return undefined
+}
+
+/**
+ * `isRemoval`: the node then leaves the cluster. If it is silent, its groups may be left with too few copies, because they have
+ * lost this one already, and its replacement may need its address.
+ */
+export function refusalOfDrain(cluster: Cluster, id: NodeId, isRemoval: boolean): string | undefined {
+  const layout = new Layout(cluster)
+  const node = layout.holder(id)
+  for (const { number, role, holders, copies } of node.groups) {
+    const able = layout.nodes.filter((other) => other !== node && mayKeep(other, role))
+    const rest = replaced(holders, node, undefined)
+    if (rest.length === 0 && (node.state !== 'live' || able.length === 0))
+      return `${node.name} has the last copy of group ${number}`
+    if (!hasMajority(holders)) return `group ${number} has no majority, so its replicas cannot move`
+    if (able.length < copies && !(isRemoval && node.state !== 'live'))
+      return `without ${node.name}, group ${number} has too few nodes: ${tooFewNodes(copies, able.length, role)}`
+    const hasTarget = able.some((other) => other.state === 'live' && !holders.includes(other))
+    if (!hasTarget && !hasMajority(rest))
+      return `without ${node.name}, group ${number} would lose its majority`
+  }
+  return undefined
+}

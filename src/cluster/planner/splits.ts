@@ -1,0 +1,39 @@
+import type { GroupRole, PlannerSettings, Split } from './contract.ts'
+import type { HeldGroup, Layout } from './layout.ts'
+import { amountOf, Scale } from './scale.ts'
+
+/** With fewer groups than this for each node, the leaders cannot be spread. More cost a request more log entries. */
+const groupsPerNodeMin = 2
+/** Groups never merge, and each replica costs memory and heartbeats. */
+const replicasPerNodeMax = 100
+
+/** The groups of one role that should split, the most urgent first. `coarse` are those that keep the nodes uneven. */
+export function wantedSplits(
+  layout: Layout,
+  role: GroupRole,
+  coarse: ReadonlySet<HeldGroup>,
+  { splitBytes, splitLoad }: PlannerSettings,
+): Map<HeldGroup, Split['reason']> {
+  const nodes = layout.takers(role)
+  const scale = new Scale(role, nodes)
+  const groups = layout.groups.filter((group) => group.role === role)
+  const running = groups.filter(({ isSplitting }) => isSplitting).length
+  const splittable = groups
+    .filter(({ units, isPinned, isSplitting }) => units > 1 && !isPinned && !isSplitting)
+    .filter(({ holders }) => holders.every(({ groups: held }) => held.size < replicasPerNodeMax))
+    .map((group) => ({ group, size: scale.size(amountOf(group)) }))
+    .sort((left, right) => right.size - left.size || right.group.units - left.group.units)
+    .map(({ group }) => group)
+  const splits = new Map<HeldGroup, Split['reason']>()
+  for (const group of splittable) {
+    if (group.bytes > splitBytes) splits.set(group, 'large')
+    else if (group.load > splitLoad) splits.set(group, 'busy')
+  }
+  for (const group of splittable) {
+    if (splits.has(group)) continue
+    if (groups.length + running + splits.size < groupsPerNodeMin * nodes.length) splits.set(group, 'few')
+  }
+  // Any other split may already make the groups fine enough.
+  if (splits.size + running > 0) return splits
+  return new Map(splittable.filter((group) => coarse.has(group)).map((group) => [group, 'uneven']))
+}
