@@ -72,7 +72,12 @@ export function redisPeerTargets(): FuzzTarget[] {
       name: 'redis.core-members',
       seeds: [
         encodeCoreMembers(
-          { ids: [5n], removed: [6n], members: [{ id: 5n, peerUrls }] },
+          {
+            ids: [5n],
+            removed: [6n],
+            clusterVersion: 4,
+            members: [{ id: 5n, peerUrls, name: 'a', clientUrls: [], isLearner: false, directoryId: 0n }],
+          },
           { term: 3, index: 812 },
         ),
       ],

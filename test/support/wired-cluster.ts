@@ -35,6 +35,10 @@ export class WiredCluster {
   readonly network: SimulatedNetwork
   readonly nodes: StoryNode[] = []
   logged: (node: StoryNode, event: string, fields: LogFields | undefined) => void = () => undefined
+  failed: (node: StoryNode, error: unknown) => void = ({ name }, error) =>
+    assert.fail(`${name} has failed: ${error}`)
+  /** False: a node needs a token or an operator's permission to join. */
+  arePeersChecked = true
   /** For the Redis clients of the nodes that start from now on. */
   budget: NodeBudget | undefined
   readonly #random: SeededRandom
@@ -62,6 +66,18 @@ export class WiredCluster {
     return node
   }
 
+  /** A data node that joins at the first node. Without `--roles` among `flags`, it has both. */
+  planDataNode(name: string, flags: readonly string[] = []): StoryNode {
+    return this.plan(name, [`--join=${peerUrlOf(this.node(0).name)}`, '--roles=kafka,redis'], flags)
+  }
+
+  /** Starts data nodes together, and resolves when they serve. */
+  async addDataNodes(names: readonly string[], flags: readonly string[] = []): Promise<StoryNode[]> {
+    const nodes = names.map((name) => this.planDataNode(name, flags))
+    await this.scheduler.complete(Promise.all(nodes.map((node) => this.start(node))))
+    return nodes
+  }
+
   /** Resolves when the node serves. Time passes only while the test lets it. */
   async start(node: StoryNode): Promise<void> {
     const { name, machine } = node
@@ -79,9 +95,9 @@ export class WiredCluster {
       config,
       {
         ...{ ...world, logger, kafkaNetwork: world.network, compression: noCompression },
-        arePeersChecked: true,
+        arePeersChecked: this.arePeersChecked,
         redis: { ...world, logger, sha1, ...(this.budget && { budget: this.budget }) },
-        failed: (error) => assert.fail(`${name} has failed: ${error}`),
+        failed: (error) => this.failed(node, error),
         openBackend: (directory) => openStore({ data: node, seed: 1, world }, directory),
         createAuthenticator: ({ users }) => plainAuthenticator(users),
       },

@@ -47,6 +47,14 @@ export class Catalog implements CatalogReads {
   }
 
   /**
+   * Resolves when the reads show every change that was committed before the call. On a data node, it asks the core. On a data
+   * member, it says nothing about the cluster. Errors: those of a read barrier.
+   */
+  async confirm(timeoutMs: number): Promise<void> {
+    await this.#log.readBarrier({ timeoutMs })
+  }
+
+  /**
    * Read, modify, write: `plan` sees every change that was committed before the call, and runs again if another change gets in
    * between. Resolves with the value of the plan that took effect. Errors: those of `plan`, a read barrier and `commit`.
    */

@@ -6,6 +6,6 @@
  *
  * Files: `contract`, `catalog`. Format: docs/internals/formats/catalog.md.
  */
-export { Catalog } from './catalog.ts'
+export { Catalog, type CommitOptions } from './catalog.ts'
 export type { CatalogAddition, CatalogChange, CatalogEntry, CatalogReads } from './contract.ts'
 export { arrayOf, idsOf, objectOf, stringsOf } from './json.ts'

@@ -7,7 +7,11 @@ export interface LivenessOptions {
   readonly time: Time
   readonly rpc: Pick<NodeRpc, 'call'>
   readonly node: Pick<QuorateNode<unknown>, 'lastingVoters' | 'unreachableMs' | 'fail'>
-  readonly nodes: { list(): MemberIds }
+  readonly nodes: {
+    list(): MemberIds
+    /** The voters of the core, if this node has data nodes among its peers. */
+    readonly votersBesideDataNodes?: readonly NodeId[] | undefined
+  }
   readonly gossip?: { readonly goesOn: boolean }
 }
 
@@ -38,14 +42,17 @@ export class Liveness {
   }
 
   /**
-   * Returns the core nodes among `ids` to which this node has had no connection for some seconds. Without a connection to a
-   * majority it returns none: this node is probably the isolated one, and its clients would drop the nodes that work.
+   * Returns the core nodes and data nodes among `ids` to which this node has had no connection for some seconds. Without a
+   * connection to a majority it returns none: this node is probably the isolated one, and its clients would drop the nodes that
+   * work. Data nodes serve without the core, so with them a majority of `ids` is enough too.
    */
   offline(ids: readonly NodeId[]): ReadonlySet<NodeId> {
-    const { node } = this.#options
-    const voters = node.lastingVoters ?? ids
-    const connected = voters.filter((id) => node.unreachableMs(id) === 0)
-    if (2 * connected.length <= voters.length) return new Set()
+    const { node, nodes } = this.#options
+    const voters = nodes.votersBesideDataNodes
+    const reachesMost = (some: readonly NodeId[]): boolean =>
+      2 * some.filter((id) => node.unreachableMs(id) === 0).length > some.length
+    if (!(voters === undefined ? [node.lastingVoters ?? ids] : [voters, ids]).some(reachesMost))
+      return new Set()
     return new Set(ids.filter((id) => node.unreachableMs(id) >= offlineMsMin))
   }
 

@@ -11,9 +11,16 @@ import type { QuorateNode } from '../../replication/groups/index.ts'
 import { accessName, rolePrefix, userPrefix } from '../auth/index.ts'
 import type { Catalog, CatalogChange } from '../catalog/index.ts'
 import { arrayOf, idsOf, objectOf, stringsOf } from '../catalog/index.ts'
+import { type CoreCalls, isBefore, membersEntryName } from '../feed/index.ts'
 import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
-import { coreMembersName, encodeCoreMembers, isBefore, positionOfCoreMembers } from './core-members.ts'
-import { type DataMember, dataMembersName, decodeDataMembers } from './data-members.ts'
+import { encodeCoreMembers, positionOfCoreMembers } from './core-members.ts'
+import {
+  type DataMember,
+  dataMembersName,
+  decodeDataMembers,
+  forgottenError,
+  removedError,
+} from './data-members.ts'
 import type { NodeTable } from './node-table.ts'
 
 /**
@@ -27,8 +34,6 @@ const pollMs = 1_000
 const pollTimeoutMs = 2_000
 /** A start with an older copy waits this long for a new one. */
 const refreshMsMax = 3_000
-/** After this time without a copy, all known members of group 0 may have been replaced. */
-const lostMs = 5_000
 const firstCopyMsMax = 30_000
 /** Limit of one catalog command. */
 const changesMax = 1_000
@@ -53,6 +58,7 @@ interface SourceOptions extends CopyOptions {
 
 interface FollowerOptions extends CopyOptions {
   readonly time: Time
+  readonly core: CoreCalls
   readonly self: DataMember
 }
 
@@ -72,8 +78,8 @@ export function serveCatalogCopies(options: SourceOptions): void {
     if (known === tag) return utf8Encode(JSON.stringify({ tag }))
     const position = { term: applied.appliedTerm, index: applied.appliedIndex }
     const core = {
-      name: coreMembersName,
-      value: encodeCoreMembers({ ...list, members: node.group.members() }, position),
+      name: membersEntryName,
+      value: encodeCoreMembers(options.nodes.core, position),
     }
     const copied = catalog.entries('').filter(({ name }) => isCopied(name, options))
     const entries = [core, ...copied].map(({ name, value }) => [name, utf8Decode(value)])
@@ -104,16 +110,12 @@ export class CatalogFollower {
   readonly #options: FollowerOptions
   readonly #isCopied = Promise.withResolvers<void>()
   #tag = ''
-  /** When the copy was last found to be up to date, or the start. */
-  #copiedMs: number
   #isStopped = false
 
   constructor(options: FollowerOptions) {
     this.#options = options
     this.#isCopied.promise.catch(() => undefined)
-    this.#copiedMs = options.time.monotonicMs()
     void this.#run()
-    void this.#seekWhileLost()
   }
 
   /**
@@ -122,7 +124,7 @@ export class CatalogFollower {
    */
   async ready(): Promise<void> {
     const { time, catalog } = this.#options
-    const hasCopy = catalog.get(coreMembersName) !== undefined
+    const hasCopy = catalog.get(membersEntryName) !== undefined
     const timer = time.startTimer(hasCopy ? refreshMsMax : firstCopyMsMax, () => {
       if (hasCopy) this.#isCopied.resolve()
       else
@@ -135,21 +137,16 @@ export class CatalogFollower {
 
   stop(): void {
     this.#isStopped = true
+    this.#options.core.stop()
     this.#isCopied.reject(new QuorateError('stopped', 'this member has stopped'))
   }
 
   async #run(): Promise<void> {
-    const { node, time, logger } = this.#options
-    for (let turn = 0; !this.#isStopped; ) {
-      const core = node.peers.outside.members.filter(({ isInCore }) => isInCore).map(({ id }) => id)
-      // Data members among the reported peers refuse the request.
-      const sources = this.#isLost ? [...core, ...node.peers.reportedPeers] : core
-      const source = sources[turn % sources.length]
+    const { core, time, logger } = this.#options
+    while (!this.#isStopped) {
       try {
-        if (source !== undefined && (await this.#copyFrom(source))) {
-          this.#copiedMs = time.monotonicMs()
-          this.#isCopied.resolve()
-        } else turn++
+        if (await this.#copy()) this.#isCopied.resolve()
+        else core.skip()
       } catch (error) {
         if (!isQuorateError(error)) throw error
         if (error.code === 'stopped') {
@@ -157,32 +154,18 @@ export class CatalogFollower {
           return
         }
         logger.log('debug', 'cluster-not-copied', { cause: error.message })
-        turn++
       }
       await sleep(time, this.#tag === '' ? pollMs / 10 : pollMs)
     }
   }
 
-  get #isLost(): boolean {
-    return this.#options.time.monotonicMs() - this.#copiedMs >= lostMs
-  }
-
-  /** Runs beside `#run`, so that a dead address does not delay the polls of known nodes. */
-  async #seekWhileLost(): Promise<void> {
-    const { node, time } = this.#options
-    while (!this.#isStopped) {
-      if (this.#isLost) await node.peers.seekMembers()
-      await sleep(time, pollMs)
-    }
-  }
-
   /** Returns false if the source is behind this node. */
-  async #copyFrom(source: bigint): Promise<boolean> {
-    const { node, catalog, rpc, self } = this.#options
+  async #copy(): Promise<boolean> {
+    const { node, catalog, core, self } = this.#options
     const { id, name, peerUrls } = self
     const body = utf8Encode(JSON.stringify({ known: this.#tag, id: formatId(id), name, peerUrls }))
     const request = requestOf(rpcKinds.clusterCopy, body)
-    const response = objectOf(await rpc.call(source, request, { timeoutMs: pollTimeoutMs }))
+    const response = objectOf(await core.once(request, pollTimeoutMs))
     if (response.tag === this.#tag) return true
     const entries = new Map(
       arrayOf(response.entries).map((entry) => {
@@ -192,12 +175,11 @@ export class CatalogFollower {
     )
     const { members, removed } = decodeDataMembers(entries.get(dataMembersName))
     if (removed.includes(id)) {
-      const text = 'this member was removed from the cluster. You can delete its data.'
-      node.fail(new QuorateError('member-not-found', text))
+      node.fail(removedError())
       return false
     }
-    const position = positionOfCoreMembers(entries.get(coreMembersName))
-    const own = catalog.get(coreMembersName)
+    const position = positionOfCoreMembers(entries.get(membersEntryName))
+    const own = catalog.get(membersEntryName)
     if (isBefore(position, positionOfCoreMembers(own?.value))) return false
     if (members.every((other) => other.id !== id)) {
       // Every stored copy lists this node. Before the first one, the source may merely be behind.
@@ -222,7 +204,7 @@ export class CatalogFollower {
     ]
     // The log position goes last: after a crash before it, this copy counts as incomplete.
     changes.sort(
-      (one, other) => Number(one.name === coreMembersName) - Number(other.name === coreMembersName),
+      (one, other) => Number(one.name === membersEntryName) - Number(other.name === membersEntryName),
     )
     for (let i = 0; i < changes.length; i += changesMax) {
       await catalog.commit(changes.slice(i, i + changesMax), {
@@ -230,12 +212,4 @@ export class CatalogFollower {
       })
     }
   }
-}
-
-/** The survivor of a forced new cluster never saw this node join, so no node would replicate its clients' writes. */
-function forgottenError(): QuorateError {
-  const text =
-    'the cluster does not know this member any more: --force-new-cluster was used on a member that had not heard of it. ' +
-    'Add it again with an empty data directory.'
-  return new QuorateError('member-not-found', text)
 }

@@ -7,19 +7,27 @@ import {
   type Time,
   withoutRepeats,
 } from '../../base/io/index.ts'
-import { formatId, QuorateError } from '../../base/util/index.ts'
+import { formatId, noNode, QuorateError } from '../../base/util/index.ts'
 import { normalizeUrl, type QuorateNode } from '../../replication/groups/index.ts'
-import type { Catalog } from '../catalog/index.ts'
+import type { Catalog, CatalogChange } from '../catalog/index.ts'
 import { idsOf } from '../catalog/index.ts'
+import { type CatalogCopy, CoreCalls, FeedSource } from '../feed/index.ts'
 import { GossipMember, Liveness } from '../liveness/index.ts'
 import { openPlacement, type PlacementServices } from '../placement/index.ts'
 import { NodeRpc, PiecedRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
 import type { SplitRule } from '../swim/index.ts'
 import { CatalogFollower, type CopyOptions, serveCatalogCopies } from './catalog-copy.ts'
+import { encodeCoreMembers } from './core-members.ts'
+import { DataNode, serveDescriptions } from './data-node.ts'
+import { type NodeDescription, type NodeRole, recordChanges } from './node-records.ts'
 import { NodeTable } from './node-table.ts'
+import { OwnRecord } from './own-record.ts'
 
 /** Gossip also remembers the nodes that have left or failed. */
 const gossipMembersMax = 1_000
+const publishTimeoutMs = 5_000
+/** Records on their way from group 0 to a topic. They are many, and only the core handles them. */
+const unfedPrefix = 'outbox/'
 
 export interface ClusterOptions extends Pick<CopyOptions, 'applied' | 'copiedEntries'> {
   readonly disk: Disk
@@ -27,61 +35,108 @@ export interface ClusterOptions extends Pick<CopyOptions, 'applied' | 'copiedEnt
   readonly entropy: Entropy
   readonly logger: Logger
   readonly node: QuorateNode<unknown>
+  /** That of this node's group 0. */
   readonly catalog: Catalog
+  /** Only a data node has one. */
+  readonly copy?: CatalogCopy | undefined
   readonly dataDirectory: string
   readonly name: string
   readonly peerUrls: readonly string[]
   /** Empty: none. */
   readonly zone: string
+  readonly host?: string
+  readonly roles?: readonly NodeRole[] | undefined
+  readonly advertisedClientUrls?: readonly string[]
+  readonly joinToken?: string | undefined
   /** The release of this build. */
   readonly version: string
   /** Which side of a network partition is not `Liveness.isCutOff`. */
   readonly splitRule: SplitRule
+  /** The node has joined, with or without roles. */
   readonly isDataMember: boolean
 }
 
 /** The cluster, as one node sees and reaches it. */
 export interface Cluster extends PlacementServices {
   readonly rpc: NodeRpc
+  /** On a data node, the fed copy. */
+  readonly catalog: Catalog
+  /** Only a data node has it. */
+  readonly coreCalls: CoreCalls | undefined
   readonly nodes: NodeTable
   readonly liveness: Liveness
   /** The caller starts it when the node serves its clients. */
   readonly gossip: GossipMember
   /**
-   * A core node begins to serve copies of the catalog. A data member waits for its copy, and must serve no client before: it may
-   * have been removed. Call it once. Errors: `no-leader`, `stopped`.
+   * A core node begins to serve copies of the catalog. Any other node waits for its copy, and must serve no client before: it may
+   * have been removed. Call it once. Errors: `no-leader`, `stopped`; on a data node `data-wrong-cluster`, `handshake-refused`.
    */
   ready(): Promise<void>
+  /** Publishes other client URLs than those in the options. */
+  advertise(clientUrls: readonly string[]): void
   stop(): Promise<void>
 }
 
-export function openCluster(options: ClusterOptions): Cluster {
-  const { node, time, logger, entropy, name, peerUrls, isDataMember } = options
+export function openCluster(given: ClusterOptions): Cluster {
+  const { node, time, logger, entropy, name, peerUrls, isDataMember, copy, roles, zone, host = '' } = given
+  const self = node.group.nodeId
   const pieced = new PiecedRpc(node.rpc, time, () => randomU64(entropy))
   const rpc = new NodeRpc(pieced)
+  let clientUrls = given.advertisedClientUrls ?? []
+  const description = (): NodeDescription => ({
+    roles,
+    zone,
+    host,
+    clientUrls: isDataMember ? clientUrls : [],
+  })
+  const dataNode = copy && new DataNode({ ...given, rpc, copy, description, seed: Number(self % 1_000n) })
+  const { catalog } = dataNode ?? given
+  const options = { ...given, catalog }
   const gossip = gossipOver(rpc, options, () => nodes.listed)
-  const nodes: NodeTable = new NodeTable({ ...options, gossip })
+  const nodes: NodeTable = new NodeTable(options)
   const liveness = new Liveness({ time, rpc, node, nodes, gossip })
   const placement = openPlacement({ ...options, rpc, nodes })
+  const changes = (): CatalogChange[] => recordChanges(catalog, self, description())
+  const record = new OwnRecord({
+    time,
+    logger: withoutRepeats(logger, time),
+    isPublished: () => dataNode?.isPublished() ?? (isDataMember || changes().length === 0),
+    publish: () =>
+      dataNode?.publish() ??
+      catalog.update(publishTimeoutMs, () => ({ changes: changes(), value: undefined })),
+  })
+  let source: FeedSource | undefined
   let follower: CatalogFollower | undefined
   return {
     ...placement,
     rpc,
+    catalog,
+    coreCalls: dataNode?.core,
     nodes,
     liveness,
     gossip,
     async ready() {
-      if (isDataMember) {
-        const self = { id: node.group.nodeId, name, peerUrls: peerUrls.map(normalizeUrl) }
-        follower = new CatalogFollower({ ...options, rpc, self })
-        return follower.ready()
-      }
-      // A data member with the address of another one would cause the same warning every second.
-      const quiet = withoutRepeats(logger, time)
-      serveCatalogCopies({ ...options, rpc, nodes, logger: quiet, run: randomU32(entropy) })
+      if (dataNode !== undefined) await dataNode.ready()
+      else if (isDataMember) {
+        const member = { id: self, name, peerUrls: peerUrls.map(normalizeUrl) }
+        const core = new CoreCalls({ ...options, rpc, seed: 0 })
+        follower = new CatalogFollower({ ...options, rpc, core, self: member })
+        await follower.ready()
+      } else source = serveJoinedNodes(options, rpc, nodes)
+      // The catalog of this node may have been behind.
+      nodes.onChange(() => record.check())
+      record.check()
+    },
+    advertise(urls) {
+      clientUrls = urls
+      node.advertise(urls)
+      record.check()
     },
     async stop() {
       follower?.stop()
+      record.stop()
+      source?.stop()
+      await dataNode?.stop()
       await placement.stop()
       liveness.stop()
       await gossip.stop()
@@ -89,6 +144,23 @@ export function openCluster(options: ClusterOptions): Cluster {
       pieced.stop()
     },
   }
+}
+
+function serveJoinedNodes(options: ClusterOptions, rpc: NodeRpc, nodes: NodeTable): FeedSource {
+  const { node, time, logger, entropy } = options
+  // A data member with the address of another one would cause the same warning every second.
+  const quiet = withoutRepeats(logger, time)
+  serveCatalogCopies({ ...options, rpc, nodes, logger: quiet, run: randomU32(entropy) })
+  serveDescriptions(rpc, nodes)
+  const source = new FeedSource({
+    ...options,
+    rpc,
+    unfedPrefix,
+    hasLeader: () => node.group.leader !== noNode,
+    members: () => encodeCoreMembers(nodes.core),
+  })
+  nodes.onChange(() => source.wake())
+  return source
 }
 
 /**

@@ -1,48 +1,69 @@
 import { formatId, type NodeId, utf8Encode } from '../../base/util/index.ts'
-import type { MemberIds } from '../../replication/groups/index.ts'
+import type { MemberIds, QuorateNode } from '../../replication/groups/index.ts'
 import { arrayOf, idsOf, objectOf, stringsOf } from '../catalog/index.ts'
+import type { LogPosition } from '../feed/index.ts'
 
-/** The members of group 0, as data members know them. */
+/** The members of group 0. Nodes that have joined get them as JSON; a released core sends only ids and peer URLs. */
 export interface CoreMembers extends MemberIds {
-  /** Undefined on the members themselves, which reach each other anyway. */
-  readonly members?: readonly { readonly id: NodeId; readonly peerUrls: readonly string[] }[]
+  readonly members: readonly CoreMember[]
+  readonly clusterVersion: number
 }
 
-/** A position in the log of group 0. Even after a forced new cluster, a later position has a higher term or index. */
-export interface LogPosition {
-  readonly term: number
-  readonly index: number
+interface CoreMember {
+  readonly id: NodeId
+  readonly name: string
+  readonly peerUrls: readonly string[]
+  readonly clientUrls: readonly string[]
+  readonly isLearner: boolean
+  /** 0n until the member has published it. */
+  readonly directoryId: bigint
 }
 
-export const coreMembersName = 'core-members'
-
-export function encodeCoreMembers(
-  { ids, removed, members = [] }: CoreMembers,
-  position: LogPosition,
-): Uint8Array {
-  const reachable = members.map(({ id, peerUrls }) => ({ id: formatId(id), peerUrls }))
-  const text = JSON.stringify({
-    ...{ term: position.term, index: position.index },
-    ...{ ids: ids.map(formatId), removed: removed.map(formatId), members: reachable },
+/** On a core node. */
+export function coreMembersOf({
+  group,
+  memberIds,
+  peers,
+}: Pick<QuorateNode<unknown>, 'group' | 'memberIds' | 'peers'>): CoreMembers {
+  const members = group.members().map(({ id, name, peerUrls, clientUrls, isLearner }) => {
+    return { id, name, peerUrls, clientUrls, isLearner, directoryId: peers.directoryOf(id) }
   })
-  return utf8Encode(text)
+  const { ids, removed } = memberIds
+  return { ids, removed, members, clusterVersion: group.status().clusterVersion }
+}
+
+/** Only a data member needs the position. */
+export function encodeCoreMembers(core: CoreMembers, position?: LogPosition): Uint8Array {
+  return utf8Encode(
+    JSON.stringify({ ...position, ...core }, (_, value) =>
+      typeof value === 'bigint' ? formatId(value) : value,
+    ),
+  )
 }
 
 export function decodeCoreMembers(value: Uint8Array): CoreMembers {
   const json = objectOf(value)
   const members = arrayOf(json.members).flatMap((member) => {
-    const { id, peerUrls } = Object(member)
-    return idsOf([id]).map((known) => ({ id: known, peerUrls: stringsOf(peerUrls) }))
+    const { id, name = '', peerUrls, clientUrls, isLearner, directoryId } = Object(member)
+    return idsOf([id]).map((known) => ({
+      id: known,
+      name: String(name),
+      peerUrls: stringsOf(peerUrls),
+      clientUrls: stringsOf(clientUrls),
+      isLearner: isLearner === true,
+      directoryId: idsOf([directoryId])[0] ?? 0n,
+    }))
   })
-  return { ids: idsOf(json.ids), removed: idsOf(json.removed), members }
+  return {
+    ids: idsOf(json.ids),
+    removed: idsOf(json.removed),
+    members,
+    clusterVersion: Number(json.clusterVersion) || 0,
+  }
 }
 
 /** The position at which the entry was made. A missing entry is before all others. */
 export function positionOfCoreMembers(value: Uint8Array | undefined): LogPosition {
   const { term, index } = objectOf(value)
   return { term: Number(term ?? 0), index: Number(index ?? 0) }
-}
-
-export function isBefore(one: LogPosition, other: LogPosition): boolean {
-  return one.term < other.term || (one.term === other.term && one.index < other.index)
 }

@@ -1,8 +1,8 @@
-import { formatId, type NodeId, utf8Encode } from '../../base/util/index.ts'
+import { formatId, type NodeId, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { normalizeUrl } from '../../replication/groups/index.ts'
 import { arrayOf, idsOf, objectOf, stringsOf } from '../catalog/index.ts'
 
-/** A node without a replica of group 0. It stores Redis data. */
+/** A node without a replica of group 0. With roles it is a data node, else a data member. */
 export interface DataMember {
   readonly id: NodeId
   readonly name: string
@@ -68,7 +68,7 @@ export function withDataMember(
     return `member ${ownerId} has the peer URL ${urls}; if its data is lost, run "quorate members remove ${ownerId}"`
   }
   if (isNew && !isChecked && !list.expected.some(hasOwn)) {
-    return `the members check no certificates, so an operator must allow this first: run "quorate members add ${urls}"`
+    return `the members check no certificates, so an operator must allow this first: run "quorate members add ${urls}", or give this node and the voters the same --join-token`
   }
   if (isNew && others.length >= membersMax) return `there are ${membersMax} data members already`
   const members = [...others, { id, name, peerUrls }].sort((one, other) => (one.id < other.id ? -1 : 1))
@@ -86,4 +86,27 @@ export function withoutDataMember(list: DataMemberList, id: NodeId): DataMemberL
 export function withExpected(list: DataMemberList, peerUrl: string): DataMemberList {
   const url = normalizeUrl(peerUrl)
   return { ...list, expected: [...list.expected.filter((other) => other !== url), url].slice(-membersMax) }
+}
+
+/** The time of the comparison does not depend on how much of `given` is right. */
+export function isSameToken(given: string | undefined, wanted: string | undefined): boolean {
+  if (given === undefined || wanted === undefined) return false
+  let difference = given.length ^ wanted.length
+  for (let i = 0; i < wanted.length; i++) difference |= wanted.charCodeAt(i) ^ given.charCodeAt(i)
+  return difference === 0
+}
+
+export function removedError(): QuorateError {
+  return new QuorateError(
+    'member-not-found',
+    'this member was removed from the cluster. You can delete its data.',
+  )
+}
+
+/** The survivor of a forced new cluster never saw this node join, so no node would replicate its clients' writes. */
+export function forgottenError(): QuorateError {
+  const text =
+    'the cluster does not know this member any more: --force-new-cluster was used on a member that had not heard of it. ' +
+    'Add it again with an empty data directory.'
+  return new QuorateError('member-not-found', text)
 }

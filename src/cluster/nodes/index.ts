@@ -3,18 +3,21 @@
  *
  * Terms
  * - core: the voters and learners of group 0.
- * - data member: a node without a replica of group 0. It polls the core for a copy of the catalog entries that it needs.
+ * - data node: a node that has joined with roles. It has no replica of group 0, follows the `feed` of the catalog, and holds
+ *   replicas of other groups.
+ * - data member: a node that has joined without roles. It polls the core for the few catalog entries that Redis needs.
  *
- * The table joins three sources, each with one writer: the Raft configuration of group 0 (the core), one catalog entry (the data
- * members), and gossip (each node's own zone).
+ * The table joins three sources, each with one writer: the Raft configuration of group 0 (the core), one catalog entry (the nodes
+ * that have joined), and each node's own record in the catalog (roles, zone, host). So all nodes have the same table.
  *
  * Invariants
  * 1. The id of a removed node is never used again.
  * 2. A data member never replaces its copy of the catalog with an older one.
  *
- * Files in reading order: `cluster`, `node-table`, `catalog-copy`, `members-view`, and the catalog entries `data-members` and
- * `core-members`.
+ * Files in reading order: `cluster`, `node-table`, `own-record`, `data-node`, `catalog-copy` (data members), `members-view`, and the
+ * catalog entries `data-members`, `node-records` and `core-members`.
  */
 export { type Cluster, type ClusterOptions, openCluster } from './cluster.ts'
 export { membersViewOf } from './members-view.ts'
-export type { NodeTable } from './node-table.ts'
+export { encodeDescription, type NodeRole, nodeRoles } from './node-records.ts'
+export type { ClusterNode, NodeTable } from './node-table.ts'

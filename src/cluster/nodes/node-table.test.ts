@@ -200,7 +200,7 @@ test('a data member whose voters were all replaced finds the new ones where it i
   await machines.until('its new address is known', isAtNewAddress)
 })
 
-test('the table has the role and zone of every node, and gossip reports a killed node as failed', async (t) => {
+test('the table has the role and zone of every node from the catalog, and gossip reports a killed node as failed', async (t) => {
   const machines = new Machines()
   const core = await machines.start('core')
   await machines.done(core.nodes.expect(urlOf('one')))
@@ -212,12 +212,12 @@ test('the table has the role and zone of every node, and gossip reports a killed
       .map(({ name, role, zone }) => `${name} ${role} ${zone}`)
       .sort()
   const states = (): string[] => membersViewOf(core.gossip, core.nodes).members.map(({ state }) => state)
+  await machines.until('the zone is published', () => rows().includes('core voter core-zone'))
   assert.deepEqual(rows(), [' learner ', 'core voter core-zone', 'one data '])
   assert.deepEqual(states(), ['alive', 'unknown'])
   const calls = t.mock.method(core.rpc, 'call').mock
   for (const { gossip } of [core, one]) gossip.start()
-  await machines.until('the zone has spread', () => rows().includes('one data one-zone'))
-  assert.deepEqual(states(), ['alive', 'alive'])
+  await machines.until('both are alive', () => states().join() === 'alive,alive')
   machines.kill('one')
   await machines.until('it has failed', () => states()[1] === 'failed')
   const sentOnce = new Set(calls.calls.map((call) => call.arguments[2]?.isSentOnce))

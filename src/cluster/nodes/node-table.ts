@@ -1,24 +1,42 @@
-import { type NodeId, QuorateError } from '../../base/util/index.ts'
-import type { JoinRequest, MemberIds, QuorateNode } from '../../replication/groups/index.ts'
-import type { Catalog, CatalogEntry } from '../catalog/index.ts'
-import type { GossipMember } from '../liveness/index.ts'
-import { type CoreMembers, coreMembersName, decodeCoreMembers } from './core-members.ts'
+import type { Time, Timer } from '../../base/io/index.ts'
+import { formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
+import {
+  type JoinRequest,
+  type MemberIds,
+  parseAddress,
+  type QuorateNode,
+} from '../../replication/groups/index.ts'
+import type { Catalog, CatalogChange, CatalogEntry } from '../catalog/index.ts'
+import { membersEntryName } from '../feed/index.ts'
+import { activatePlacement } from '../placement/index.ts'
+import { type CoreMembers, coreMembersOf, decodeCoreMembers } from './core-members.ts'
 import {
   type DataMember,
   type DataMemberList,
   dataMembersName,
   decodeDataMembers,
   encodeDataMembers,
+  isSameToken,
   withDataMember,
   withExpected,
   withoutDataMember,
 } from './data-members.ts'
+import {
+  decodeRecord,
+  type NodeRole,
+  nodeRoles,
+  recordChanges,
+  recordName,
+  recordPrefix,
+} from './node-records.ts'
 
 const changeTimeoutMs = 5_000
-/** The core of a data member before its first copy of the catalog. */
-const unknownCore: CoreMembers = { ids: [], removed: [] }
+const descriptionBytesMax = 4_096
+/** A change of the members of group 0 has no event. */
+const watchMs = 250
+/** The core of a node that has joined, before its first copy of the catalog. */
+const unknownCore: CoreMembers = { ids: [], removed: [], members: [], clusterVersion: 0 }
 
-/** A data member knows only the ids and peer URLs of the core, and lists all core nodes as voters. */
 export interface ClusterNode {
   readonly id: NodeId
   /** Empty until the node has started for the first time. */
@@ -26,25 +44,36 @@ export interface ClusterNode {
   readonly peerUrls: readonly string[]
   /** Empty for a data member. */
   readonly clientUrls: readonly string[]
+  /** Its place in group 0. `data`: none, as for a data node or a data member. */
   readonly role: 'voter' | 'learner' | 'data'
-  /** Empty if the node has none, or gossip has not delivered it yet. */
+  /** The groups that it may hold. None for a learner or a data member. */
+  readonly roles: readonly NodeRole[]
+  /** Empty if the node has none, or is a data member. */
   readonly zone: string
+  /** Its machine: from `--host`, else from its first peer URL. */
+  readonly host: string
+  /** An operator wants its replicas to move elsewhere. */
+  readonly isDraining: boolean
 }
 
 interface NodeTableOptions {
-  readonly node: Pick<QuorateNode<unknown>, 'group' | 'memberIds' | 'peers'>
-  /** On a data member, the local copy. */
+  readonly node: Pick<QuorateNode<unknown>, 'group' | 'memberIds' | 'peers' | 'raiseClusterVersion'>
+  /** On a node that has joined, the local copy. */
   readonly catalog: Catalog
-  readonly gossip: Pick<GossipMember, 'report'>
+  readonly time: Time
+  /** This node has joined, with or without roles. */
   readonly isDataMember: boolean
+  readonly joinToken?: string | undefined
 }
 
-/** Derived from `core` and `entry`, and valid until one of them is replaced. */
+/** Valid until `source` is replaced or an entry about nodes changes. */
 interface Derived {
+  readonly source: MemberIds | CatalogEntry | undefined
   readonly core: CoreMembers
-  readonly entry: CatalogEntry | undefined
   readonly dataMembers: readonly DataMember[]
   readonly ids: MemberIds
+  readonly all: readonly ClusterNode[]
+  readonly byId: ReadonlyMap<NodeId, ClusterNode>
 }
 
 /** All nodes of the cluster. The table also tells the peer connections which nodes to reach and which to refuse. */
@@ -53,126 +82,234 @@ export class NodeTable {
   beforeGrowth: () => Promise<void> = () => Promise.resolve()
   readonly #options: NodeTableOptions
   readonly #stopListening: () => void
+  readonly #listeners = new Set<() => void>()
   #derived: Derived
-  #copiedCore: { readonly entry: CatalogEntry; readonly core: CoreMembers } | undefined
+  /** What the listeners know. */
+  #told: Derived
+  #watcher: Timer | undefined
+  #isStopped = false
 
   constructor(options: NodeTableOptions) {
     this.#options = options
-    this.#derived = this.#derive()
+    this.#derived = this.#derive(undefined)
+    this.#told = this.#derived
+    const isAboutNodes = (name: string): boolean =>
+      name === dataMembersName || name === membersEntryName || name.startsWith(recordPrefix)
     this.#stopListening = options.catalog.onChange((names) => {
-      if (names === undefined || names.has(dataMembersName) || names.has(coreMembersName)) this.#current()
+      if (names !== undefined && ![...names].some(isAboutNodes)) return
+      this.#derived = this.#derive(this.#derived)
+      this.#tell()
     })
     if (!options.isDataMember) options.node.peers.admitWith((request) => this.admit(request))
   }
 
-  /** The core, then the data members. */
+  /** The core, then the nodes that have joined. Like all reads, it is cheap, and returns the same object until a change. */
   all(): readonly ClusterNode[] {
-    const { members } = this.#options.gossip.report()
-    const zones = new Map(members.map(({ id, entries }) => [id, entries.get('zone')]))
-    return this.#stored().map((node) => ({ ...node, zone: zones.get(node.id) ?? '' }))
+    return this.#current().all
+  }
+
+  get(id: NodeId): ClusterNode | undefined {
+    return this.#current().byId.get(id)
   }
 
   /** The ids of `all`. A node that disappears from them was removed. */
   get listed(): readonly NodeId[] {
-    return this.#stored().map(({ id }) => id)
+    return [...this.#current().byId.keys()]
   }
 
   /**
    * The nodes that may hold data: unlike `listed`, with those whose addition or removal is not committed yet, and without
-   * learners that never started. It is cheap, and returns the same object until something changes.
+   * learners that never started.
    */
   list(): MemberIds {
     return this.#current().ids
   }
 
+  get core(): CoreMembers {
+    return this.#current().core
+  }
+
+  /** That of the core, also on a node that has joined. 0 until that node has heard it. */
+  get clusterVersion(): number {
+    return this.core.clusterVersion
+  }
+
+  /** Undefined if the cluster has no data nodes. */
+  get votersBesideDataNodes(): readonly NodeId[] | undefined {
+    const all = this.all()
+    return all.some(isDataNode) ? all.filter(({ role }) => role === 'voter').map(({ id }) => id) : undefined
+  }
+
+  /** A node that has joined, with or without roles. */
   dataMember(id: NodeId | undefined): DataMember | undefined {
     return this.#derived.dataMembers.find((member) => member.id === id)
   }
 
-  /** Lets a node with this peer URL join as a data member. Errors: `address-invalid`, and those of `Catalog.update`. */
+  /** `listener` must not throw or take long. It may be called without a difference. Returns a function that ends the calls. */
+  onChange(listener: () => void): () => void {
+    const call = (): void => listener()
+    this.#listeners.add(call)
+    if (this.#watcher === undefined && !this.#options.isDataMember) this.#watch()
+    return () => void this.#listeners.delete(call)
+  }
+
+  /** Lets a node with this peer URL join. Errors: `address-invalid`, and those of `Catalog.update`. */
   async expect(peerUrl: string): Promise<void> {
     await this.#change((list) => withExpected(list, peerUrl))
   }
 
-  /** Adds a data member, or changes its name and URLs. Errors: `handshake-refused`, and those of `Catalog.update`. */
+  /**
+   * On a core node: adds a data member or a data node, or changes what it says about itself. A data node activates placement.
+   * Errors: `handshake-refused`, and those of `Catalog.update`.
+   */
   async admit(request: JoinRequest): Promise<void> {
-    const coreUrls = this.#options.node.group.members().flatMap(({ peerUrls }) => peerUrls)
-    const known = decodeDataMembers(this.#options.catalog.get(dataMembersName)?.value)
-    // A request that will be refused must have no effect.
-    if (typeof withDataMember(known, request, coreUrls) !== 'string') await this.beforeGrowth()
-    await this.#change((list) => {
-      const changed = withDataMember(list, request, coreUrls)
+    const { node, catalog, joinToken } = this.#options
+    const { id, token, description } = request
+    const joining = { ...request, isChecked: request.isChecked || isSameToken(token, joinToken) }
+    const coreUrls = node.group.members().flatMap(({ peerUrls }) => peerUrls)
+    const withNode = (list: DataMemberList): DataMemberList => {
+      const changed = withDataMember(list, joining, coreUrls)
       if (typeof changed === 'string') throw new QuorateError('handshake-refused', changed)
       return changed
+    }
+    const { isDraining: _, ...fields } = decodeRecord(description)
+    if (description !== undefined && (description.length > descriptionBytesMax || !fields.roles?.length))
+      throw new QuorateError(
+        'handshake-refused',
+        `a data node needs roles, and at most ${descriptionBytesMax} bytes for its URLs`,
+      )
+    // A request that will be refused must have no effect.
+    await catalog.confirm(changeTimeoutMs)
+    withNode(decodeDataMembers(catalog.get(dataMembersName)?.value))
+    await this.beforeGrowth()
+    if (description === undefined) return await this.#change(withNode)
+    await activatePlacement(this.#options, changeTimeoutMs).catch((error: unknown) => {
+      if (!isQuorateError(error, 'cluster-version-too-low')) throw error
+      throw new QuorateError('handshake-refused', `a data node cannot join yet, because ${error.message}`)
+    })
+    await this.#change(withNode, () => recordChanges(catalog, id, fields))
+  }
+
+  /** Errors: `member-not-found`, and those of `Catalog.update`. */
+  async setDraining(id: NodeId, isDraining: boolean): Promise<void> {
+    const { catalog } = this.#options
+    await catalog.update(changeTimeoutMs, () => {
+      if (this.get(id) === undefined)
+        throw new QuorateError('member-not-found', `there is no member ${formatId(id)}`)
+      return { changes: recordChanges(catalog, id, { isDraining }), value: undefined }
     })
   }
 
-  /** Resolves with false if there is no such data member. Errors: those of `Catalog.update`. */
+  /** Resolves with false if no such node has joined. Errors: those of `Catalog.update`. */
   async remove(id: NodeId): Promise<boolean> {
     if (this.dataMember(id) === undefined) return false
-    await this.#change((list) => withoutDataMember(list, id) ?? list)
+    await this.#change(
+      (list) => withoutDataMember(list, id) ?? list,
+      () => [{ name: recordName(id), value: undefined, expected: undefined }],
+    )
     return true
   }
 
   stop(): void {
+    this.#isStopped = true
     this.#stopListening()
+    this.#watcher?.cancel()
   }
 
-  async #change(change: (list: DataMemberList) => DataMemberList): Promise<void> {
+  async #change(
+    change: (list: DataMemberList) => DataMemberList,
+    others: () => CatalogChange[] = () => [],
+  ): Promise<void> {
     const { catalog } = this.#options
     await catalog.update(changeTimeoutMs, () => {
       const before = catalog.get(dataMembersName)
       const value = encodeDataMembers(change(decodeDataMembers(before?.value)), before?.value)
-      return { changes: [{ name: dataMembersName, value, expected: before?.version ?? 0 }], value: undefined }
+      return {
+        changes: [{ name: dataMembersName, value, expected: before?.version ?? 0 }, ...others()],
+        value: undefined,
+      }
     })
   }
 
-  #stored(): Omit<ClusterNode, 'zone'>[] {
-    const { node, isDataMember } = this.#options
-    const core = isDataMember
-      ? (this.#core().members ?? []).map((member) => ({
-          ...member,
-          name: '',
-          clientUrls: [],
-          isLearner: false,
-        }))
-      : node.group.members()
-    return [
-      ...core.map(({ id, name, peerUrls, clientUrls, isLearner }) => {
-        return { id, name, peerUrls, clientUrls, role: isLearner ? 'learner' : 'voter' } as const
-      }),
-      ...this.#derived.dataMembers.map((member) => ({ ...member, clientUrls: [], role: 'data' }) as const),
-    ]
+  #watch(): void {
+    if (this.#isStopped) return
+    this.#watcher = this.#options.time.startTimer(watchMs, () => {
+      this.#watch()
+      this.#tell()
+    })
   }
 
-  #core(): CoreMembers {
-    const { node, catalog, isDataMember } = this.#options
-    if (!isDataMember) return node.memberIds
-    const entry = catalog.get(coreMembersName)
-    if (entry === undefined) return unknownCore
-    if (this.#copiedCore?.entry !== entry) this.#copiedCore = { entry, core: decodeCoreMembers(entry.value) }
-    return this.#copiedCore.core
+  #tell(): void {
+    if (this.#told === this.#current()) return
+    this.#told = this.#derived
+    for (const listener of this.#listeners) listener()
   }
 
   #current(): Derived {
-    const { core, entry } = this.#derived
-    if (core !== this.#core() || entry !== this.#options.catalog.get(dataMembersName))
-      this.#derived = this.#derive()
+    if (this.#derived.source !== this.#source()) this.#derived = this.#derive(this.#derived)
     return this.#derived
   }
 
-  #derive(): Derived {
+  #source(): Derived['source'] {
     const { node, catalog, isDataMember } = this.#options
-    const [core, entry] = [this.#core(), catalog.get(dataMembersName)]
-    const data = decodeDataMembers(entry?.value)
+    return isDataMember ? catalog.get(membersEntryName) : node.memberIds
+  }
+
+  #derive(before: Derived | undefined): Derived {
+    const { node, catalog, isDataMember } = this.#options
+    const copied = catalog.get(membersEntryName)
+    const core = isDataMember
+      ? copied === undefined
+        ? unknownCore
+        : decodeCoreMembers(copied.value)
+      : coreMembersOf(node)
+    const data = decodeDataMembers(catalog.get(dataMembersName)?.value)
+    const all = [
+      ...core.members.map((member) => nodeOf(catalog, member, member.isLearner ? 'learner' : 'voter')),
+      ...data.members.map((member) => nodeOf(catalog, member, 'data')),
+    ]
+    const byId = new Map(all.map((one) => [one.id, one]))
     const removed = [...core.removed, ...data.removed]
+    const self = byId.get(node.group.nodeId)
+    // Any two nodes with groups may share one, or call each other's leaders. Data members connect when they need to.
+    const isStanding = !isDataMember || (self !== undefined && isDataNode(self))
     const members = [
-      ...(core.members ?? []).map((member) => ({ ...member, isInCore: true })),
-      ...data.members.map(({ id, peerUrls }) => ({ id, peerUrls, isInCore: false })),
+      ...(isDataMember ? core.members : []).map((member) => ({ ...member, isInCore: true, isStanding })),
+      ...all
+        .filter(({ role }) => role === 'data')
+        .map((one) => ({ ...one, isInCore: false, isStanding: isStanding && isDataNode(one) })),
     ]
     // On a core node, group 0 refuses its own removed members.
     if (core !== unknownCore) node.peers.reach({ members, removed: isDataMember ? removed : data.removed })
-    const ids = [...core.ids, ...data.members.map(({ id }) => id)]
-    return { core, entry, dataMembers: data.members, ids: { ids, removed } }
+    const ids = { ids: [...core.ids, ...data.members.map(({ id }) => id)], removed }
+    const isSame = before?.ids.ids.join() === ids.ids.join() && before.ids.removed.join() === removed.join()
+    return {
+      source: this.#source(),
+      core,
+      dataMembers: data.members,
+      ids: isSame ? before.ids : ids,
+      all,
+      byId,
+    }
+  }
+}
+
+function isDataNode({ role, roles }: ClusterNode): boolean {
+  return role === 'data' && roles.length > 0
+}
+
+function nodeOf(
+  catalog: Catalog,
+  { id, name, peerUrls, clientUrls }: DataMember & { readonly clientUrls?: readonly string[] },
+  role: ClusterNode['role'],
+): ClusterNode {
+  const record = decodeRecord(catalog.get(recordName(id))?.value)
+  const [firstUrl] = peerUrls
+  return {
+    ...{ id, name, peerUrls, role },
+    ...record,
+    clientUrls: clientUrls ?? record.clientUrls,
+    roles: role === 'learner' ? [] : (record.roles ?? (role === 'voter' ? nodeRoles : [])),
+    host: record.host || (firstUrl === undefined ? formatId(id) : parseAddress(firstUrl).host),
   }
 }

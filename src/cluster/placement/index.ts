@@ -10,9 +10,10 @@
  * 2. A missing entry drops no replica.
  * 3. The term that the directory reports for a group never falls while this node runs.
  *
- * Files in reading order: `contract`, `placement-table` (the catalog entries), `replica-host` (this node's replicas), `directory`
+ * Files in reading order: `contract`, `placement-table` (the catalog entries), `activation`, `replica-host` (this node's replicas), `directory`
  * with `announcements` (the leaders of all groups), `group-calls`, and `services`, which starts them.
  */
+export { activatePlacement } from './activation.ts'
 export type {
   GroupKind,
   GroupLocation,

@@ -21,6 +21,9 @@ export const rpcKinds = {
   redisMode: 21,
   leaders: 22,
   groupCall: 23,
+  feed: 24,
+  describeNode: 25,
+  etcdCall: 26,
 } as const
 export type RpcKind = (typeof rpcKinds)[keyof typeof rpcKinds]
 

@@ -209,7 +209,7 @@ export class TopicBroker implements Broker {
   }
 
   confirmCatalog(timeoutMs: number): Promise<void> {
-    return this.#options.node.group.readBarrier({ timeoutMs })
+    return this.#options.catalog.confirm(timeoutMs)
   }
 
   /** Publishes where clients reach this node. Retries until the cluster knows it. */

@@ -68,6 +68,10 @@ export interface OutsideMember {
   readonly peerUrls: readonly string[]
   /** It belongs to group 0 of the cluster, which this node has joined without a vote. */
   readonly isInCore: boolean
+  /** The connection stays open, so that a group notices the end of this peer at once. Default: it opens when it is needed. */
+  readonly isStanding?: boolean
+  /** The peer is refused with another data directory. Default: 0n, for any. */
+  readonly directoryId?: bigint
 }
 
 /** A node that wants to become a data member. */
@@ -77,6 +81,9 @@ export interface JoinRequest {
   readonly peerUrls: readonly string[]
   /** It has shown a certificate from an authority that the members accept. */
   readonly isChecked: boolean
+  readonly token?: string
+  /** Only a data node has one. */
+  readonly description?: Uint8Array
 }
 
 /** A replicated group on this node, as the APIs see it. Every node accepts every call, unless the method says otherwise. */

@@ -1,5 +1,5 @@
 import { type Address, randomU64 } from '../../base/io/index.ts'
-import { compareIds, formatId, QuorateError } from '../../base/util/index.ts'
+import { compareIds, formatId, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { hasMark } from './directory-marks.ts'
 import { type Identity, readIdentity, writeIdentity } from './identity.ts'
 import { askWhoIAm } from './join.ts'
@@ -15,6 +15,8 @@ import type { NodeOptions } from './node-options.ts'
 import { dialledAddresses } from './peer-url.ts'
 
 const joinTimeoutMs = 30_000
+/** What released builds say to a data node, because they find no peer URL in its request. */
+const olderRefusal = /a data member needs a peer URL$|no member was added with the peer URLs $/
 
 /**
  * The identity in the data directory. A new directory gets one, either from the flags or from a running cluster that the
@@ -108,14 +110,32 @@ async function joinCluster<Result>(options: NodeOptions<Result>): Promise<Identi
 
 /** Asks a running cluster to admit this node as a data member. Its id is that of its data directory. */
 async function joinAsDataMember<Result>(
-  { network, time, entropy, logger, peerUrls, name }: NodeOptions<Result>,
+  { network, time, entropy, logger, peerUrls, name, joinToken, joinDescription }: NodeOptions<Result>,
   addresses: readonly Address[],
 ): Promise<Identity> {
   const id = randomU64(entropy) || 1n
   const asked = addresses.map(({ host, port }) => `${host}:${port}`).join()
   logger.log('info', 'joining', { asked, peerUrls: peerUrls.join(), forAtMostMs: joinTimeoutMs })
-  const request = { peerUrls, joining: { id, name, isChecked: true } }
-  const response = await askWhoIAm({ network, time, addresses, request, timeoutMs: joinTimeoutMs })
+  const request = {
+    peerUrls,
+    joining: {
+      id,
+      name,
+      isChecked: true,
+      ...(joinToken && { token: joinToken }),
+      ...(joinDescription && { description: joinDescription }),
+    },
+  }
+  const response = await askWhoIAm({ network, time, addresses, request, timeoutMs: joinTimeoutMs }).catch(
+    (error: unknown) => {
+      if (joinDescription === undefined || !isQuorateError(error) || !olderRefusal.test(error.message))
+        throw error
+      throw new QuorateError(
+        'handshake-refused',
+        `the release at ${asked} has no data nodes: upgrade all members first`,
+      )
+    },
+  )
   if (response.nodeId !== id) {
     const other = `an older version runs there, and takes this node for member ${formatId(response.nodeId)}`
     const advice = 'upgrade all members first, and start this one with a peer URL of its own'

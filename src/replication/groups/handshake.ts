@@ -49,6 +49,10 @@ export interface Joining {
   readonly name: string
   /** Every member on the way of this request has checked the certificate of its sender. */
   readonly isChecked: boolean
+  /** A secret that permits the join instead of a certificate. */
+  readonly token?: string
+  /** Only a data node has one. Its meaning is up to the members that admit it. */
+  readonly description?: Uint8Array
 }
 export interface YouAre {
   readonly clusterId: ClusterId
@@ -131,12 +135,18 @@ export function encodeWhoAmI(request: WhoAmI): Uint8Array {
   const writer = new ByteWriter(64)
   writer.u8(typeWhoAmI)
   writer.u16(peerProtocolVersion)
-  writeStrings(writer, request.peerUrls)
-  if (request.joining !== undefined) {
-    const { id, name, isChecked } = request.joining
-    writer.u64(id)
-    writer.u8(isChecked ? 1 : 0)
-    writeString(writer, name)
+  const { peerUrls, joining } = request
+  // An older build would admit a data node as a data member. It refuses a request without URLs.
+  writeStrings(writer, joining?.description === undefined ? peerUrls : [])
+  if (joining === undefined) return writer.copy()
+  const { id, name, isChecked, token, description } = joining
+  writer.u64(id)
+  writer.u8(isChecked ? 1 : 0)
+  writeString(writer, name)
+  if (token !== undefined || description !== undefined) writeString(writer, token ?? '')
+  if (description !== undefined) {
+    writer.sized(description)
+    writeStrings(writer, peerUrls)
   }
   return writer.copy()
 }
@@ -149,7 +159,12 @@ export function decodeWhoAmI(payload: Uint8Array): WhoAmI | undefined {
   const peerUrls = readStrings(reader)
   if (reader.remaining === 0) return { peerUrls }
   const [id, isChecked] = [reader.u64(), reader.u8() === 1]
-  return { peerUrls, joining: { id, isChecked, name: readString(reader) } }
+  const name = readString(reader)
+  const token = reader.remaining === 0 ? '' : readString(reader)
+  const joining = { id, isChecked, name, ...(token !== '' && { token }) }
+  if (reader.remaining === 0) return { peerUrls, joining }
+  const description = reader.sized().slice()
+  return { peerUrls: readStrings(reader), joining: { ...joining, description } }
 }
 
 export function encodeYouAre(response: YouAre): Uint8Array {

@@ -17,7 +17,10 @@ export interface QuorateNode<Result> {
   readonly group: Group<Result>
   readonly rpc: PeerRpc
   /** For the connections to nodes outside group 0. */
-  readonly peers: Pick<Peers, 'outside' | 'reach' | 'reportedPeers' | 'seekMembers' | 'admitWith'>
+  readonly peers: Pick<
+    Peers,
+    'outside' | 'reach' | 'reportedPeers' | 'seekMembers' | 'admitWith' | 'directoryOf'
+  >
   /** The live state of raft in group 0, for metrics and tests. */
   readonly raft: RaftView
   /**
@@ -50,7 +53,7 @@ export interface QuorateNode<Result> {
    * Errors: `revision-wait-timeout`, `stopped`.
    */
   published(options: CallOptions): Promise<void>
-  /** How long this node has had no connection to a member of group 0. 0 while it has one, and for itself. */
+  /** How long this node has had no connection to a member of group 0 or a data node. 0 while it has one, and for itself. */
   unreachableMs(member: NodeId): number
   /** Publishes other client URLs than those in the options. */
   advertise(clientUrls: readonly string[]): void

@@ -35,6 +35,10 @@ export interface NodeOptions<Result> {
    * local. Default: none.
    */
   readonly joinAddresses?: readonly Address[]
+  /** Sent with the request to join. Default: none. */
+  readonly joinToken?: string | undefined
+  /** Makes that request one of a data node. */
+  readonly joinDescription?: Uint8Array | undefined
   /** Called before a new data member asks to join. If it rejects, the start ends and the cluster learns nothing of this node. */
   beforeJoining?(): Promise<void>
   /** Only nodes with a certificate from known authorities can connect to the peer addresses. Default: false. */

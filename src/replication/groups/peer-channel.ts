@@ -29,6 +29,8 @@ export interface PeerChannelOptions {
   readonly queueBytesMax: number
   /** A channel on which nothing was sent for so long, except pings, is no longer needed. Default: it is always needed. */
   readonly unusedMsMax?: number | undefined
+  /** Whether pings may be rarer while the channel carries nothing else. Default: false. */
+  mayRest?(): boolean
   /** Whether the peer may use this data directory. */
   admits(directoryId: bigint): boolean
   /** The peer accepted the handshake, so messages can be sent. */
@@ -48,6 +50,8 @@ const queueFramesMax = 65_536
 const freedBytesMin = 16 * 1024
 /** Control frames are joined into writes of about this size. */
 const joinedBytesMax = 8 * 1024
+/** A resting channel waits this many ping intervals after a pong. The listener of the peer allows twenty. */
+const restingIntervals = 5
 const backoffMsMin = 50
 const backoffMsMax = 2_000
 const helloResponseBytesMax = 64 * 1024
@@ -250,11 +254,14 @@ export class PeerChannel {
     return concatBytes(frames)
   }
 
-  #schedulePing(): void {
-    const { time, pingIntervalMs } = this.#options
+  #schedulePing(intervals = 1): void {
+    const { time, pingIntervalMs, mayRest } = this.#options
     this.#pinger?.cancel()
-    this.#pinger = time.startTimer(pingIntervalMs, () => {
+    this.#pinger = time.startTimer(intervals * pingIntervalMs, () => {
+      const isQuiet =
+        this.#isOpen && mayRest?.() === true && time.monotonicMs() - this.#lastUsedMs > pingIntervalMs
       if (this.#isUnused) this.#options.onUnused?.()
+      else if (isQuiet && intervals === 1 && this.#silentIntervals === 0) this.#schedulePing(restingIntervals)
       else if (++this.#silentIntervals > 4) this.#lost('the peer sends nothing')
       else {
         this.send(0, { kind: 'ping' })

@@ -19,7 +19,7 @@ import type { NodeOptions } from './node-options.ts'
 import { PeerChannel } from './peer-channel.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import { listenForPeers, type PeerListener } from './peer-listener.ts'
-import { dialledAddresses, urlOf } from './peer-url.ts'
+import { dialledAddresses, normalizeUrl, urlOf } from './peer-url.ts'
 import { RpcEndpoint } from './rpc-endpoint.ts'
 
 /** Node-to-node RPCs carry this group number in their frames, as all releases expect. They never enter that group. */
@@ -90,6 +90,11 @@ export class Peers {
   #isClosed = false
   /** The members of the last `reach`. Before that, those that a data member knew when it joined. */
   outside: OutsideMembers = { members: [], removed: [] }
+  #outsideById = new Map<NodeId, OutsideMember>()
+  /** The peer URLs in the last hello of each outside member. They are news if it has moved while group 0 is down. */
+  readonly #outsideUrls = new Map<NodeId, readonly string[]>()
+  /** The channels that close when they are not used. */
+  readonly #temporary = new WeakSet<PeerChannel>()
   #admit: ((request: JoinRequest) => Promise<void>) | undefined
   /** When other members first called this one removed while it had no leader. */
   #refusedSinceMs: number | undefined
@@ -143,9 +148,12 @@ export class Peers {
     this.#keepChannels()
   }
 
-  /** Connects to these members outside group 0 when there is something to send, and refuses the removed ones. */
+  /** Connects to these members outside group 0, at once or when there is something to send, and refuses the removed ones. */
   reach(outside: OutsideMembers): void {
     this.outside = outside
+    const reachable = outside.members.filter(({ peerUrls }) => peerUrls.length > 0)
+    this.#outsideById = new Map(reachable.map((member) => [member.id, member]))
+    for (const id of this.#outsideUrls.keys()) if (!this.#outsideById.has(id)) this.#outsideUrls.delete(id)
     for (const id of [...outside.removed, ...outside.members.map((member) => member.id)])
       this.#reportedAddresses.delete(id)
     this.#keepChannels()
@@ -156,10 +164,19 @@ export class Peers {
     return [...this.#reportedAddresses.keys()]
   }
 
-  /** Asks once at each of `joinAddresses` for the members of group 0, and connects to them if they are of this cluster. */
-  async seekMembers(): Promise<void> {
+  /** The data directory of a member of this node's group 0. 0n until that member has published it. */
+  directoryOf(id: NodeId): bigint {
+    return findPeer(this.#members, id)?.directoryId ?? 0n
+  }
+
+  /**
+   * Asks once at each of `joinAddresses` for the members of group 0, and connects to them if they are of this cluster. Resolves
+   * with the addresses of other clusters.
+   */
+  async seekMembers(): Promise<readonly string[]> {
     const { node, identity } = this.#options
     const { network, time, joinAddresses = [] } = node
+    const foreign: string[] = []
     for (const address of joinAddresses) {
       const asked = urlOf(address)
       try {
@@ -172,23 +189,30 @@ export class Peers {
           request,
           timeoutMs: oneAttemptMs,
         })
-        if (this.#isClosed) return
-        if (response.clusterId !== identity.clusterId) {
+        if (this.#isClosed) break
+        const { members } = decodeMemberList(response.members)
+        // A cluster that was created again with the same flags has the same ids.
+        const isCreatedAgain = members.some(
+          ({ id, directoryId }) => directoryId !== 0n && !this.#admitsOutside(id, directoryId),
+        )
+        if (response.clusterId !== identity.clusterId || isCreatedAgain) {
+          foreign.push(asked)
           this.#quietLogger.log('warn', 'join-address-of-other-cluster', {
             asked,
             cluster: formatId(response.clusterId),
           })
           continue
         }
-        for (const { id, peerUrls } of decodeMemberList(response.members).members) {
+        for (const { id, peerUrls } of members) {
           if (!this.outside.removed.includes(id)) this.#report(id, peerUrls)
         }
       } catch (error) {
         if (!isQuorateError(error)) throw error
-        if (this.#isClosed) return
+        if (this.#isClosed) break
         this.#quietLogger.log('info', 'join-address-failed', { asked, cause: error.message })
       }
     }
+    return foreign
   }
 
   /** `admit` decides about nodes that want to join as data members. Its error `handshake-refused` is sent to them. */
@@ -202,13 +226,19 @@ export class Peers {
   }
 
   #outsideMember(id: NodeId): OutsideMember | undefined {
-    return this.outside.members.find((member) => member.id === id && member.peerUrls.length > 0)
+    return this.#outsideById.get(id)
+  }
+
+  #admitsOutside(id: NodeId, directoryId: bigint): boolean {
+    const known = this.#outsideMember(id)?.directoryId ?? 0n
+    return known === 0n || known === directoryId
   }
 
   #openOutside(id: NodeId): PeerChannel | undefined {
     if (this.#isClosed || id === this.#options.identity.nodeId || this.#outsideMember(id) === undefined)
       return undefined
     const channel = this.#dial(id, unusedMsMax)
+    this.#temporary.add(channel)
     this.#channels.set(id, channel)
     return channel
   }
@@ -247,17 +277,21 @@ export class Peers {
 
   // ---- outgoing connections ---------------------------------------------------------------------------------------
 
-  /** Keeps one channel to each member, to each leaving member, and to each peer that connected to this node. */
+  /** Keeps one channel to each member, to each leaving or standing member, and to each peer that connected to this node. */
   #keepChannels(): void {
+    if (this.#isClosed) return
     const { members, leaving } = this.#members
     const wanted = new Set([
       ...members.map(({ id }) => id),
       ...leaving.map(({ id }) => id),
       ...this.#reportedAddresses.keys(),
+      ...[...this.#outsideById.values()].flatMap(({ id, isStanding }) => (isStanding === true ? [id] : [])),
     ])
     wanted.delete(this.#options.identity.nodeId)
     for (const [id, channel] of this.#channels) {
-      if (wanted.has(id) || this.#outsideMember(id) !== undefined) continue
+      const outside = this.#outsideMember(id)
+      const isTooWeak = outside?.isStanding === true && this.#temporary.has(channel)
+      if (!isTooWeak && (wanted.has(id) || outside !== undefined)) continue
       channel.close()
       this.#channels.delete(id)
     }
@@ -282,11 +316,13 @@ export class Peers {
       pingIntervalMs: this.#electionMs / 2,
       queueBytesMax,
       unusedMsMax,
+      mayRest: () => this.#outsideMember(id)?.isStanding === true,
       onUnused: () => {
         this.#channels.get(id)?.close()
         this.#channels.delete(id)
       },
-      admits: (directoryId) => this.#knownDirectories.admits(this.#members, id, directoryId),
+      admits: (directoryId) =>
+        this.#knownDirectories.admits(this.#members, id, directoryId) && this.#admitsOutside(id, directoryId),
       onOpen: () => logger.log('info', 'peer-connected', { peer }),
       onLost: (reason) => {
         logger.log('info', 'peer-lost', { peer, cause: reason })
@@ -311,7 +347,10 @@ export class Peers {
       const member = findPeer(members, id)
       return member === undefined ? [] : this.#addressesIn(member)
     })
-    const outside = dialledAddresses(this.#outsideMember(id)?.peerUrls ?? [], undefined)
+    const outside = dialledAddresses(
+      [...(this.#outsideMember(id)?.peerUrls ?? []), ...(this.#outsideUrls.get(id) ?? [])],
+      undefined,
+    )
     const all = [...listed, ...outside, ...(this.#reportedAddresses.get(id) ?? [])]
     return [...new Map(all.map((address) => [urlOf(address), address])).values()]
   }
@@ -384,6 +423,9 @@ export class Peers {
     if (!this.#knownDirectories.admits(this.#members, hello.from, hello.directoryId)) {
       return { reason: 'wiped', text: `member ${peer} had another data directory before` }
     }
+    // Not `wiped`, which would end the peer: it may belong to a newer cluster with the same ids, and this node to the old one.
+    if (!this.#admitsOutside(hello.from, hello.directoryId))
+      return { reason: 'identity', text: `this data node knows member ${peer} with another data directory` }
     return undefined
   }
 
@@ -395,6 +437,8 @@ export class Peers {
     this.#channels.get(from)?.dialNow()
     if (peerUrls.length === 0) return
     if (this.#outsideMember(from) !== undefined) {
+      // An address that cannot be parsed must end this connection, not a later attempt to dial.
+      this.#outsideUrls.set(from, peerUrls.map(normalizeUrl))
       // Responses need a connection in the other direction.
       if (!this.#channels.has(from)) this.#openOutside(from)
       return
@@ -447,13 +491,13 @@ export class Peers {
     const { node, identity } = this.#options
     const isChecked = request.isChecked && node.arePeersChecked === true
     if (identity.isDataMember === true) {
-      const { id, name, peerUrls } = request
+      const { peerUrls, ...joining } = request
       const core = this.outside.members.filter(({ isInCore }) => isInCore)
       return askWhoIAm({
         network: node.network,
         time: node.time,
         addresses: core.flatMap((member) => dialledAddresses(member.peerUrls, undefined)),
-        request: { peerUrls, joining: { id, name, isChecked } },
+        request: { peerUrls, joining: { ...joining, isChecked } },
         timeoutMs: forwardTimeoutMs,
       })
     }

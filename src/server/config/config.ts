@@ -1,6 +1,5 @@
 import { networkInterfaces } from 'node:os'
 import type { Address, LogLevel } from '../../base/io/index.ts'
-import { utf8Encode } from '../../base/util/index.ts'
 import type { BrowserRules } from '../../etcd/gateway/index.ts'
 import type { BrokerSettings } from '../../kafka/server/index.ts'
 import { type IpNetwork, parseIpNetwork } from '../../kafka/webhook-rules/index.ts'
@@ -20,6 +19,7 @@ import { type BudgetConfig, budgetConfigOf } from './budget-config.ts'
 import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
 import { readDurationMs, readWhole } from './go-values.ts'
 import { redisSettingsOf } from './redis-settings.ts'
+import { nodeDescriptionOf, withoutOtherRoles } from './roles.ts'
 import { peerTlsConfigOf, type TlsConfig, tlsConfigOf } from './tls-config.ts'
 
 /** The configuration of one server: checked, and with all defaults filled in. */
@@ -54,11 +54,10 @@ const progressNotifyMsMin = 100
 /** The longest delay of a timer in Node. */
 const timerMsMax = 2 ** 31 - 1
 
-/** So that it fits into the messages between members. */
-const zoneBytesMax = 64
-
 /** Checks the flags and fills in defaults. Error `flag-invalid` names the flag and the values that it accepts. */
-export function configFromFlags(values: FlagValues): ServerConfig {
+export function configFromFlags(flags: FlagValues): ServerConfig {
+  const values = withoutOtherRoles(flags)
+  const description = nodeDescriptionOf(values)
   const clientAddresses = clientUrls(values, 'listen-client-urls')
   if (clientAddresses.length === 0) throw invalid(values, 'listen-client-urls', 'at least one URL is needed')
   const members = initialCluster(values)
@@ -74,8 +73,11 @@ export function configFromFlags(values: FlagValues): ServerConfig {
     peerUrls.map(parseAddress),
     networkInterfaces(),
   )
-  const joinAddresses = joinedMembers(values, peerUrls)
-  const kafkaListen = joinAddresses.length > 0 ? [] : kafkaAddresses(values, 'listen-kafka-urls')
+  const joinAddresses = joinedMembers(values, peerUrls, description.roles !== undefined)
+  const kafkaListen =
+    joinAddresses.length > 0 && description.roles === undefined
+      ? []
+      : kafkaAddresses(values, 'listen-kafka-urls')
   const kafka = advertisedClientUrls(
     [...kafkaAddresses(values, 'advertise-kafka-urls'), ...kafkaListen].slice(0, 1),
     peerUrls.map(parseAddress),
@@ -98,7 +100,7 @@ export function configFromFlags(values: FlagValues): ServerConfig {
   return {
     name: values.name,
     dataDirectory: values['data-dir'],
-    zone: zoneOf(values),
+    ...description,
     clientAddresses,
     advertisedClientUrls: advertised.urls,
     peerAddresses,
@@ -185,12 +187,6 @@ function raftTimesOf(values: FlagValues): Pick<ServerConfig, 'heartbeatMs' | 'el
     )
   }
   return { heartbeatMs, electionMs }
-}
-
-function zoneOf(values: FlagValues): string {
-  const { zone } = values
-  if (utf8Encode(zone).length > zoneBytesMax) throw invalid(values, 'zone', `at most ${zoneBytesMax} bytes`)
-  return zone
 }
 
 /** Every member must be able to store a write, so the size limit of writes is not a flag of one member. */
@@ -298,7 +294,11 @@ function initialCluster(values: FlagValues): readonly InitialMember[] {
 }
 
 /** Refuses the flags for services that a data member lacks, so that no client waits for them. */
-function joinedMembers(values: FlagValues, peerUrls: readonly string[]): readonly Address[] {
+function joinedMembers(
+  values: FlagValues,
+  peerUrls: readonly string[],
+  hasRoles: boolean,
+): readonly Address[] {
   const addresses = urls(values, 'join').map(parseAddress)
   if (addresses.length === 0) return []
   // Its id is not derived from its URLs, so a wildcard has no use, and the members could not respond to it.
@@ -309,15 +309,13 @@ function joinedMembers(values: FlagValues, peerUrls: readonly string[]): readonl
   }
   const refused = [
     ...(['initial-cluster', 'initial-cluster-state', 'force-new-cluster'] as const),
-    ...(['listen-kafka-urls', 'advertise-kafka-urls', 'listen-web-urls', 'listen-client-http-urls'] as const),
+    'listen-web-urls' as const,
+    ...(hasRoles ? [] : (['listen-kafka-urls', 'advertise-kafka-urls', 'listen-client-http-urls'] as const)),
   ]
   const set = refused.find((name) => values.given.has(name) && !['', 'new', 'false'].includes(values[name]))
   if (set === undefined) return addresses
-  throw invalid(
-    values,
-    set,
-    'has no meaning with --join: that member has no vote, and serves only Redis clients',
-  )
+  const without = hasRoles ? '' : ', and serves only Redis clients'
+  throw invalid(values, set, `has no meaning with --join: that member has no vote${without}`)
 }
 
 function dialAddresses(values: FlagValues): ReadonlyMap<string, Address> {

@@ -2,88 +2,9 @@
  * The flags of the executable. They have etcd's names and meaning. Arguments, environment variables and `--help` all use the
  * table `flagSpecs`. `etcd-flags.ts` lists the flags that only etcd has.
  */
-export type FlagName =
-  | 'config-file'
-  | 'name'
-  | 'data-dir'
-  | 'zone'
-  | 'listen-client-urls'
-  | 'advertise-client-urls'
-  | 'listen-peer-urls'
-  | 'initial-advertise-peer-urls'
-  | 'initial-cluster'
-  | 'initial-cluster-token'
-  | 'initial-cluster-state'
-  | 'force-new-cluster'
-  | 'join'
-  | 'peer-dial'
-  | 'listen-metrics-urls'
-  | 'listen-client-http-urls'
-  | 'listen-web-urls'
-  | 'listen-kafka-urls'
-  | 'advertise-kafka-urls'
-  | 'kafka-num-partitions'
-  | 'kafka-auto-create-topics'
-  | 'kafka-delete-topics'
-  | 'kafka-transaction-max-timeout'
-  | 'listen-redis-urls'
-  | 'redis-mode'
-  | 'redis-maxmemory'
-  | 'redis-maxmemory-policy'
-  | 'redis-copies'
-  | 'redis-write-copies'
-  | 'redis-read-copies'
-  | 'redis-split-rule'
-  | 'clock-error'
-  | 'webhook-allow-networks'
-  | 'cert-file'
-  | 'key-file'
-  | 'trusted-ca-file'
-  | 'client-cert-auth'
-  | 'client-crl-file'
-  | 'client-cert-allowed-hostname'
-  | 'auto-tls'
-  | 'peer-cert-file'
-  | 'peer-key-file'
-  | 'peer-trusted-ca-file'
-  | 'peer-client-cert-auth'
-  | 'peer-client-cert-file'
-  | 'peer-client-key-file'
-  | 'peer-crl-file'
-  | 'peer-cert-allowed-cn'
-  | 'peer-cert-allowed-hostname'
-  | 'peer-skip-client-san-verification'
-  | 'peer-auto-tls'
-  | 'self-signed-cert-validity'
-  | 'cipher-suites'
-  | 'tls-min-version'
-  | 'tls-max-version'
-  | 'auth-token'
-  | 'auth-token-ttl'
-  | 'bcrypt-cost'
-  | 'enable-grpc-gateway'
-  | 'cors'
-  | 'host-whitelist'
-  | 'log-level'
-  | 'log-outputs'
-  | 'auto-compaction-mode'
-  | 'auto-compaction-retention'
-  | 'snapshot-count'
-  | 'heartbeat-interval'
-  | 'election-timeout'
-  | 'memory-budget'
-  | 'disk-budget'
-  | 'quota-backend-bytes'
-  | 'max-request-bytes'
-  | 'max-txn-ops'
-  | 'max-concurrent-streams'
-  | 'warning-unary-request-duration'
-  | 'max-learners'
-  | 'watch-progress-notify-interval'
-  | 'wal-segment-bytes'
-  | 'snapshot-log-bytes'
-  | 'http2-library'
-  | 'unsafe-no-fsync'
+import type { FlagName } from './flag-names.ts'
+
+export type { FlagName }
 
 export interface FlagSpec {
   readonly name: FlagName
@@ -111,6 +32,20 @@ export const flagSpecs: readonly FlagSpec[] = [
     'Member',
     'NAME',
     'Where this member runs: a name for what fails together, such as a data center.',
+  ),
+  flag(
+    'host',
+    '',
+    'Member',
+    'NAME',
+    'The machine of this member, to keep replicas apart; default: the host of its peer URL.',
+  ),
+  flag(
+    'roles',
+    '',
+    'Member',
+    'ROLES',
+    'What this member holds and serves: etcd, kafka, redis. Default: all. With --join: kafka, redis or both.',
   ),
   flag(
     'listen-client-urls',
@@ -173,7 +108,14 @@ export const flagSpecs: readonly FlagSpec[] = [
     '',
     'Cluster',
     'URLS',
-    'Belong to a running cluster without a vote, for Redis clients only. URLS: peer URLs of some of its members.',
+    'Belong to a running cluster without a vote; without --roles, for Redis clients only. URLS: peer URLs of some members.',
+  ),
+  flag(
+    'join-token',
+    '',
+    'Cluster',
+    'TEXT',
+    'A secret that lets a node use --join without a certificate. That node and the voters need the same.',
   ),
   flag(
     'peer-dial',

@@ -138,7 +138,7 @@ async function open(
   const { kafka, redis } = await wired.serve()
   if (kafka.own !== undefined) clients.showTopics(topicsForConsole(kafka.own, time, wired.access))
   const urls = withChosenPorts(config.advertisedClientUrls, clientAddresses)
-  if (urls !== config.advertisedClientUrls) node.advertise(urls)
+  if (urls !== config.advertisedClientUrls) wired.cluster.advertise(urls)
   return {
     clientAddresses,
     kafkaAddresses: kafka.addresses,

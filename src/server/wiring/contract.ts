@@ -1,6 +1,6 @@
 import type { Address, Disk, Entropy, Logger, Maybe, Network, NodeBudget, Time } from '../../base/io/index.ts'
 import type { AccessControl, Authenticator, Credentials } from '../../cluster/auth/index.ts'
-import type { ClusterOptions } from '../../cluster/nodes/index.ts'
+import type { ClusterOptions, NodeRole } from '../../cluster/nodes/index.ts'
 import type { ConsistentCore } from '../../etcd/mvcc/index.ts'
 import type { BrokerOptions } from '../../kafka/broker/index.ts'
 import type { BrokerSettings, KafkaServerOptions } from '../../kafka/server/index.ts'
@@ -26,6 +26,8 @@ export interface GroupZeroConfig {
   readonly forceNewCluster?: boolean
   /** Members of the cluster that this node joins as a data member. Empty: it has a replica of group 0. */
   readonly joinAddresses?: readonly Address[]
+  /** Makes it a data node. */
+  readonly joinDescription?: Uint8Array | undefined
   readonly dialAddresses: ReadonlyMap<string, Address>
   readonly snapshotCount: number
   readonly snapshotLogBytesMin: number
@@ -36,9 +38,15 @@ export interface GroupZeroConfig {
 }
 
 /** The settings of a node that do not depend on its platform. */
-export interface NodeConfig extends Required<GroupZeroConfig> {
+export interface NodeConfig extends Required<Omit<GroupZeroConfig, 'joinDescription'>> {
   /** A failure domain, such as a data center. '' if unknown. */
   readonly zone: string
+  /** The machine, a smaller failure domain. Default: the host of the first peer URL. */
+  readonly host?: string
+  /** With `joinAddresses`, they make this node a data node. Default: all for a voter, none for a node that joins. */
+  readonly roles?: readonly NodeRole[] | undefined
+  /** Lets a node join without a certificate. */
+  readonly joinToken?: string | undefined
   readonly compaction: CompactionPolicy
   /** 0: no quota. */
   readonly quotaBytes: number

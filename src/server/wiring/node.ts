@@ -1,7 +1,8 @@
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { AccessControl, verifierChanges } from '../../cluster/auth/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
-import { type Cluster, openCluster } from '../../cluster/nodes/index.ts'
+import { CatalogCopy } from '../../cluster/feed/index.ts'
+import { type Cluster, encodeDescription, openCluster } from '../../cluster/nodes/index.ts'
 import { catalogOf, type NodeAccess, type TransactRecords } from '../../etcd/server/index.ts'
 import { TopicBroker } from '../../kafka/broker/index.ts'
 import { settingsName } from '../../redis/administration/index.ts'
@@ -58,7 +59,10 @@ export class WiredNode implements GroupZero {
   readonly health: MemberHealth
   /** Changes keys and appends records to topics: both or neither. The caller has checked the operations. */
   readonly transact: TransactRecords
+  /** It has joined, with or without roles, so its group 0 is private. */
   readonly isDataMember: boolean
+  /** It has joined with roles. */
+  readonly isDataNode: boolean
   /** Undefined until `serve` resolves. */
   served: ServedProtocols | undefined
   /** Undefined until `serve` has begun. */
@@ -69,27 +73,40 @@ export class WiredNode implements GroupZero {
 
   /** Recovers the node, which then takes part in its Raft groups. Errors: those of `openNode`. */
   static async open(config: NodeConfig, platform: NodePlatform, parts: Parts): Promise<WiredNode> {
-    const groupZero = await openGroupZero(config, platform)
+    const { roles, zone, host = '', advertisedClientUrls: clientUrls, dataDirectory, joinAddresses } = config
+    const isDataNode = joinAddresses.length > 0 && roles !== undefined
+    if (joinAddresses.length > 0 && !isDataNode && (await CatalogCopy.exists({ ...platform, dataDirectory })))
+      throw new QuorateError(
+        'data-wrong-cluster',
+        `${dataDirectory} belongs to a data node: start it with --roles`,
+      )
+    const joinDescription = isDataNode ? encodeDescription({ roles, zone, host, clientUrls }) : undefined
+    const groupZero = await openGroupZero({ ...config, joinDescription }, platform)
     parts.add(groupZero.node)
-    return new WiredNode(config, platform, groupZero, parts)
+    const copy = isDataNode ? await CatalogCopy.open({ ...platform, dataDirectory }) : undefined
+    return new WiredNode(config, platform, { ...groupZero, copy }, parts)
   }
 
-  private constructor(config: NodeConfig, platform: NodePlatform, groupZero: GroupZero, parts: Parts) {
-    const { node, core, backend } = groupZero
+  private constructor(
+    config: NodeConfig,
+    platform: NodePlatform,
+    groupZero: GroupZero & { readonly copy: CatalogCopy | undefined },
+    parts: Parts,
+  ) {
+    const { node, core, backend, copy } = groupZero
     const { group } = node
-    const catalog = catalogOf(group, core, platform.time)
-    const common = { ...config, ...platform, node, group, core, catalog }
     this.config = config
     this.platform = platform
     this.node = node
     this.core = core
     this.backend = backend
-    this.catalog = catalog
     this.isDataMember = config.joinAddresses.length > 0
+    this.isDataNode = copy !== undefined
     this.#parts = parts
     this.cluster = parts.add(
       openCluster({
-        ...common,
+        ...{ ...config, ...platform, node, copy },
+        catalog: catalogOf(group, core, platform.time),
         applied: core,
         version: quorateVersion,
         splitRule: config.redisSplitRule,
@@ -97,6 +114,9 @@ export class WiredNode implements GroupZero {
         copiedEntries: [placementName, settingsName, modeRecordName, groupEntryName],
       }),
     )
+    const { catalog } = this.cluster
+    const common = { ...config, ...platform, node, group, core, catalog }
+    this.catalog = catalog
     this.cluster.nodes.beforeGrowth = () => this.beforeGrowth()
     this.access = accessOf(catalog, platform)
     // A node may hold partitions even if it serves no Kafka clients.
@@ -140,7 +160,7 @@ export class WiredNode implements GroupZero {
     const redis = parts.add(
       await serveRedis(config, environment, {
         ...{ ...cluster, node, catalog },
-        access: { ...access, writer: this.isDataMember ? undefined : topics.access },
+        access: { ...access, writer: this.isDataMember && !this.isDataNode ? undefined : topics.access },
         disk: platform.disk,
         isDataMember: this.isDataMember,
         partBytesMax: platform.overrides?.redisPartBytesMax,

@@ -1,0 +1,169 @@
+import type { Disk, Logger } from '../../base/io/index.ts'
+import { ByteReader, ByteWriter, crc32c, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import type { CatalogEntry, CatalogReads } from '../catalog/index.ts'
+import { EntrySet } from './entry-set.ts'
+import { decodeUpdate, encodeUpdate, isBefore, type Stamp, type Update } from './messages.ts'
+
+/**
+ * The catalog of a data node. Its file has a full copy and the updates since, and is written anew when these outweigh the copy.
+ *
+ * file   := u8 version (1) | record...
+ * record := u32 size | u32 checksum of the update | update
+ */
+
+interface CopyOptions {
+  readonly disk: Disk
+  readonly logger: Logger
+  readonly dataDirectory: string
+}
+
+type Listener = (names: ReadonlySet<string> | undefined) => void
+
+const fileName = 'catalog-copy'
+const formatVersion = 1
+const recordHeadBytes = 8
+const rewriteBytesMin = 1024 * 1024
+
+export class CatalogCopy implements CatalogReads {
+  /** Index 0: there is no copy yet. */
+  stamp: Stamp = { term: 0, index: 0, digest: 0n }
+  readonly #options: CopyOptions
+  readonly #listeners = new Set<Listener>()
+  #entries = new EntrySet()
+  /** The end of the file. Undefined: it must be written anew. */
+  #fileBytes: number | undefined
+
+  /** Damage is no error, because the core has everything. Errors: those of the disk, `format-unsupported`. */
+  static async open(options: CopyOptions): Promise<CatalogCopy> {
+    const copy = new CatalogCopy(options)
+    if (await CatalogCopy.exists(options)) await copy.#load()
+    return copy
+  }
+
+  static exists({ disk, dataDirectory }: Omit<CopyOptions, 'logger'>): Promise<boolean> {
+    return disk.exists(`${dataDirectory}/${fileName}`)
+  }
+
+  private constructor(options: CopyOptions) {
+    this.#options = options
+  }
+
+  get(name: string): CatalogEntry | undefined {
+    return this.#entries.get(name)
+  }
+
+  entries(prefix: string): readonly CatalogEntry[] {
+    return this.#entries.all.filter(({ name }) => name.startsWith(prefix))
+  }
+
+  onChange(listener: Listener): () => void {
+    const call: Listener = (names) => listener(names)
+    this.#listeners.add(call)
+    return () => void this.#listeners.delete(call)
+  }
+
+  /** Whether the copy has everything up to `stamp`. Most log entries leave the catalog as it is, so an equal digest is enough. */
+  hasReached(stamp: Stamp): boolean {
+    return this.stamp.index > 0 && (this.stamp.digest === stamp.digest || !isBefore(this.stamp, stamp))
+  }
+
+  /** Stores the update and then shows it, one commit at a time. One call at a time. Errors: those of the disk, except a full one. */
+  async accept(update: Update): Promise<void> {
+    try {
+      if (update.commits.length > 0) await this.#store(update)
+    } catch (error) {
+      // This node must still learn of what frees its disk, such as a deleted topic.
+      if (!isQuorateError(error, 'disk-full')) throw error
+      this.#options.logger.log('warn', 'catalog-copy-not-stored', { cause: error.message })
+    }
+    this.#apply(update)
+  }
+
+  #apply({ stamp, isWhole, commits }: Update): void {
+    if (isWhole) this.#entries = new EntrySet()
+    for (const changes of commits) {
+      this.#entries.apply(changes)
+      const names = isWhole ? undefined : new Set(changes.map(({ name }) => name))
+      for (const listener of this.#listeners) listener(names)
+    }
+    this.stamp = { ...stamp, digest: this.#entries.digest }
+  }
+
+  async #store(update: Update): Promise<void> {
+    const { disk, dataDirectory } = this.#options
+    const path = `${dataDirectory}/${fileName}`
+    const end = this.#fileBytes
+    this.#fileBytes = undefined
+    if (end !== undefined && !update.isWhole && end < 2 * this.#entries.bytes + rewriteBytesMin) {
+      this.#fileBytes = await writeAt(disk, path, end, recordOf(update))
+      return
+    }
+    const before = update.isWhole
+      ? []
+      : recordOf({ stamp: this.stamp, isWhole: true, commits: [this.#entries.all] })
+    await disk.remove(`${path}.new`)
+    const size = await writeAt(disk, `${path}.new`, 0, [
+      Uint8Array.of(formatVersion),
+      ...before,
+      ...recordOf(update),
+    ])
+    await disk.rename(`${path}.new`, path)
+    await disk.syncDirectory(dataDirectory)
+    this.#fileBytes = size
+  }
+
+  async #load(): Promise<void> {
+    const { disk, logger, dataDirectory } = this.#options
+    const file = await disk.open(`${dataDirectory}/${fileName}`, { create: false })
+    const bytes = new Uint8Array(await file.size())
+    await file.read(0, bytes).finally(() => file.close())
+    const [version = formatVersion] = bytes
+    if (version !== formatVersion && recordAt(bytes, 1) !== undefined) {
+      const text = `${file.path} has version ${version}, but this build knows only ${formatVersion}: start a newer build, or delete that file`
+      throw new QuorateError('format-unsupported', text)
+    }
+    let end = 1
+    for (let record = recordAt(bytes, end); record !== undefined; record = recordAt(bytes, end)) {
+      this.#apply(decodeUpdate(record))
+      end += recordHeadBytes + record.length
+    }
+    // Each prefix of the records is a state that the core had, so a torn or damaged record only makes the copy older.
+    if (end === bytes.length) this.#fileBytes = end
+    else logger.log('warn', 'catalog-copy-incomplete', { path: file.path, readBytes: end })
+  }
+}
+
+function recordOf(update: Update): Uint8Array[] {
+  const body = encodeUpdate(update)
+  const head = new ByteWriter(recordHeadBytes)
+  head.u32(body.length)
+  head.u32(crc32c(body))
+  return [head.view(), body]
+}
+
+/** The update in the record at `position`. Undefined if there is no intact one. */
+function recordAt(bytes: Uint8Array, position: number): Uint8Array | undefined {
+  if (bytes.length - position < recordHeadBytes) return undefined
+  const reader = new ByteReader(bytes, position)
+  const [size, checksum] = [reader.u32(), reader.u32()]
+  if (size === 0 || size > reader.remaining) return undefined
+  const body = reader.raw(size)
+  return crc32c(body) === checksum ? body : undefined
+}
+
+/** Writes durably, at position 0 into a new file. Resolves with the end. */
+async function writeAt(
+  disk: Disk,
+  path: string,
+  position: number,
+  parts: readonly Uint8Array[],
+): Promise<number> {
+  const file = await disk.open(path, { create: position === 0 })
+  try {
+    await file.write(position, parts)
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+  return parts.reduce((end, { length }) => end + length, position)
+}

@@ -1,0 +1,162 @@
+import { type Logger, sleep, type Time } from '../../base/io/index.ts'
+import { crc32c, emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { Catalog, type CatalogChange, type CommitOptions } from '../catalog/index.ts'
+import { requestOf, rpcKinds } from '../rpc/index.ts'
+import type { CatalogCopy } from './copy.ts'
+import type { CoreCalls } from './core-calls.ts'
+import {
+  decodeReceipt,
+  decodeUpdate,
+  encodeRequest,
+  type FeedRequest,
+  membersEntryName,
+  pollWaitMs,
+  type Stamp,
+} from './messages.ts'
+
+interface FeedFollowerOptions {
+  readonly time: Time
+  readonly logger: Logger
+  readonly copy: CatalogCopy
+  readonly core: CoreCalls
+  /** Runs before an update is stored. `entryAfter` gives the value that an entry will have. An error ends the node. */
+  beforeUpdate(entryAfter: (name: string) => Uint8Array | undefined): Promise<void>
+  failed(error: unknown): void
+}
+
+interface Waiter {
+  readonly stamp: Stamp
+  end(error?: QuorateError): void
+}
+
+const pollTimeoutMs = pollWaitMs + 1_000
+const retryMs = 100
+
+/** On a data node: keeps the copy up to date, and makes a `Catalog` of it. */
+export class FeedFollower {
+  readonly catalog: Catalog
+  readonly #options: FeedFollowerOptions
+  readonly #waiters = new Set<Waiter>()
+  #running: Promise<void> | undefined
+  #storing: Promise<void> | undefined
+  #isStopped = false
+
+  constructor(options: FeedFollowerOptions) {
+    this.#options = options
+    this.catalog = new Catalog(
+      {
+        applied: options.copy,
+        readBarrier: ({ timeoutMs }) => this.#confirm(timeoutMs),
+        commit: (changes, commitOptions) => this.#commit(changes, commitOptions),
+      },
+      options.time,
+    )
+  }
+
+  start(): void {
+    this.#running ??= this.#run().catch((error: unknown) => {
+      if (!this.#isStopped) this.#options.failed(error)
+      this.#end()
+    })
+  }
+
+  /** Resolves when the file is no longer written. */
+  async stop(): Promise<void> {
+    this.#end()
+    await this.#storing?.catch(() => undefined)
+  }
+
+  #end(): void {
+    this.#isStopped = true
+    this.#options.core.stop()
+    for (const waiter of this.#waiters) waiter.end(stoppedError())
+  }
+
+  async #run(): Promise<void> {
+    const { time, logger, copy, core } = this.#options
+    while (!this.#isStopped) {
+      const membersChecksum = crc32c(copy.get(membersEntryName)?.value ?? emptyBytes)
+      let response: Uint8Array
+      try {
+        response = await core.once(
+          bytesOf({ kind: 'poll', stamp: copy.stamp, membersChecksum }),
+          pollTimeoutMs,
+        )
+      } catch (error) {
+        if (!isQuorateError(error)) throw error
+        logger.log('debug', 'catalog-not-fed', { cause: error.message })
+        await sleep(time, retryMs)
+        continue
+      }
+      if (this.#isStopped) return
+      this.#storing = this.#accept(response)
+      await this.#storing
+    }
+  }
+
+  async #accept(response: Uint8Array): Promise<void> {
+    const { copy, beforeUpdate } = this.#options
+    const update = decodeUpdate(response)
+    const changes = update.commits.flat()
+    if (changes.length > 0) {
+      await beforeUpdate((name) => {
+        const last = changes.findLast((change) => change.name === name)
+        return (last ?? (update.isWhole ? undefined : copy.get(name)))?.value
+      })
+    }
+    await copy.accept(update)
+    for (const waiter of this.#waiters) if (copy.hasReached(waiter.stamp)) waiter.end()
+  }
+
+  async #confirm(timeoutMs: number): Promise<void> {
+    const { core, time } = this.#options
+    const endMs = time.monotonicMs() + timeoutMs
+    const response = await core.read((limitMs) => bytesOf({ kind: 'confirm', timeoutMs: limitMs }), timeoutMs)
+    await this.#reach(decodeReceipt(response).stamp, endMs)
+  }
+
+  async #commit(
+    changes: readonly CatalogChange[],
+    { timeoutMs, accessVersion }: CommitOptions,
+  ): Promise<number> {
+    const { core, time } = this.#options
+    const endMs = time.monotonicMs() + timeoutMs
+    const requestFor = (limitMs: number): Uint8Array =>
+      bytesOf({ kind: 'commit', timeoutMs: limitMs, accessVersion, changes })
+    const { stamp, version } = decodeReceipt(await core.write(requestFor, timeoutMs))
+    await this.#reach(stamp, endMs).catch((cause: unknown) => {
+      throw new QuorateError('outcome-unknown', 'the change has not reached this node in time', { cause })
+    })
+    return version
+  }
+
+  /** Errors: `timeout`, `stopped`. The limit of pending RPCs slows down those who could add more waiters. */
+  async #reach(stamp: Stamp, endMs: number): Promise<void> {
+    const { copy, time } = this.#options
+    if (this.#isStopped) throw stoppedError()
+    if (copy.hasReached(stamp)) return
+    await new Promise<void>((resolve, reject) => {
+      const waiter: Waiter = {
+        stamp,
+        end: (error) => {
+          timer.cancel()
+          this.#waiters.delete(waiter)
+          if (error === undefined) resolve()
+          else reject(error)
+        },
+      }
+      const timer = time.startTimer(Math.max(1, endMs - time.monotonicMs()), () =>
+        waiter.end(new QuorateError('timeout', 'the copy of the catalog on this node is behind')),
+      )
+      this.#waiters.add(waiter)
+    })
+  }
+}
+
+function bytesOf(request: FeedRequest): Uint8Array {
+  return requestOf(rpcKinds.feed, encodeRequest(request))
+}
+
+function stoppedError(): QuorateError {
+  return new QuorateError('stopped', 'this node has stopped')
+}

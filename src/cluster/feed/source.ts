@@ -1,0 +1,169 @@
+import type { Time } from '../../base/io/index.ts'
+import { crc32c, QuorateError } from '../../base/util/index.ts'
+import type { Catalog } from '../catalog/index.ts'
+import { type NodeRpc, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
+import { EntrySet } from './entry-set.ts'
+import {
+  decodeRequest,
+  encodeReceipt,
+  encodeUpdate,
+  type FedChange,
+  type FeedRequest,
+  isBefore,
+  membersEntryName,
+  pollWaitMs,
+  type Stamp,
+  type Update,
+} from './messages.ts'
+
+export interface FeedSourceOptions {
+  readonly time: Time
+  readonly rpc: Pick<NodeRpc, 'handle'>
+  readonly catalog: Catalog
+  /** The state machine of group 0. */
+  readonly applied: { readonly appliedTerm: number; readonly appliedIndex: number }
+  /** Entries whose names begin with this stay in the core. */
+  readonly unfedPrefix: string
+  hasLeader(): boolean
+  /** The value of `membersEntryName`. */
+  members(): Uint8Array
+}
+
+type Poll = Extract<FeedRequest, { kind: 'poll' }>
+
+interface PastCommit {
+  readonly digestBefore: bigint
+  readonly changes: readonly FedChange[]
+  readonly bytes: number
+}
+
+/** A data node that is further behind gets a full copy. */
+const historyCommitsMax = 4_096
+const historyBytesMax = 8 * 1024 * 1024
+/** Each data node has one poll, and perhaps an abandoned one. */
+const pollsMax = 1_000
+const callMsMax = 60_000
+
+/** On a core node: serves the requests of data nodes. It does nothing before the first one. */
+export class FeedSource {
+  readonly #options: FeedSourceOptions
+  readonly #stopListening: () => void
+  readonly #polls = new Set<() => void>()
+  #entries: EntrySet | undefined
+  #history: PastCommit[] = []
+  #historyBytes = 0
+
+  constructor(options: FeedSourceOptions) {
+    this.#options = options
+    this.#stopListening = options.catalog.onChange((names) => this.#changed(names))
+    options.rpc.handle(rpcKinds.feed, (bytes) => this.#respond(decodeRequest(bytes.subarray(rpcHeaderBytes))))
+  }
+
+  /** Ends the wait of all polls. */
+  wake(): void {
+    for (const end of this.#polls) end()
+  }
+
+  stop(): void {
+    this.#stopListening()
+    this.wake()
+  }
+
+  async #respond(request: FeedRequest): Promise<Uint8Array> {
+    if (request.kind === 'poll') return encodeUpdate(await this.#poll(request))
+    const { catalog, hasLeader } = this.#options
+    // Another core node may have one.
+    if (!hasLeader()) throw noLeaderError()
+    const timeoutMs = Math.min(request.timeoutMs, callMsMax)
+    let version = 0
+    if (request.kind === 'confirm') await catalog.confirm(timeoutMs)
+    else version = await catalog.commit(request.changes, { timeoutMs, accessVersion: request.accessVersion })
+    return encodeReceipt({ stamp: this.#stamp, version })
+  }
+
+  async #poll(poll: Poll): Promise<Update> {
+    const { hasLeader } = this.#options
+    const news = this.#newsFor(poll)
+    if (news !== undefined) return news
+    if (hasLeader()) await this.#nextChange()
+    const later = this.#newsFor(poll)
+    if (later !== undefined) return later
+    // Without a leader, this node cannot know that there is nothing new.
+    if (!hasLeader() || isBefore(this.#stamp, poll.stamp)) throw noLeaderError()
+    return { stamp: this.#stamp, isWhole: false, commits: [] }
+  }
+
+  /** Undefined if the caller knows at least as much as this node. */
+  #newsFor({ stamp: known, membersChecksum }: Poll): Update | undefined {
+    const stamp = this.#stamp
+    if (isBefore(stamp, known)) return undefined
+    const members = { name: membersEntryName, version: 0, value: this.#options.members() }
+    const memberCommits = crc32c(members.value) === membersChecksum ? [] : [[members]]
+    if (stamp.digest === known.digest && known.index > 0)
+      return memberCommits.length === 0 ? undefined : { stamp, isWhole: false, commits: memberCommits }
+    const first = this.#history.findLastIndex(({ digestBefore }) => digestBefore === known.digest)
+    if (first < 0 || known.index === 0)
+      return { stamp, isWhole: true, commits: [[members, ...this.#fed.all]] }
+    const commits = this.#history.slice(first).map(({ changes }) => changes)
+    return { stamp, isWhole: false, commits: [...memberCommits, ...commits] }
+  }
+
+  #nextChange(): Promise<void> {
+    if (this.#polls.size >= pollsMax)
+      throw new QuorateError('overloaded', 'too many data nodes wait for the feed')
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel()
+        this.#polls.delete(end)
+        resolve()
+      }
+      const timer = this.#options.time.startTimer(pollWaitMs, end)
+      this.#polls.add(end)
+    })
+  }
+
+  get #stamp(): Stamp {
+    const { appliedTerm: term, appliedIndex: index } = this.#options.applied
+    return { term, index, digest: this.#fed.digest }
+  }
+
+  get #fed(): EntrySet {
+    if (this.#entries === undefined) {
+      const { catalog, unfedPrefix } = this.#options
+      this.#entries = new EntrySet()
+      this.#entries.apply(catalog.entries('').filter(({ name }) => !name.startsWith(unfedPrefix)))
+    }
+    return this.#entries
+  }
+
+  #changed(names: ReadonlySet<string> | undefined): void {
+    const { catalog, unfedPrefix } = this.#options
+    const entries = this.#entries
+    if (entries === undefined) return
+    if (names === undefined) {
+      this.#entries = undefined
+      this.#history = []
+      this.#historyBytes = 0
+    } else {
+      const changes = [...names]
+        .filter((name) => !name.startsWith(unfedPrefix))
+        .map((name): FedChange => catalog.get(name) ?? { name, version: 0, value: undefined })
+      if (changes.length === 0) return
+      const bytes = changes.reduce((sum, { name, value }) => sum + name.length + (value?.length ?? 0), 0)
+      this.#remember({ digestBefore: entries.digest, changes, bytes })
+      entries.apply(changes)
+    }
+    this.wake()
+  }
+
+  #remember(commit: PastCommit): void {
+    this.#history.push(commit)
+    this.#historyBytes += commit.bytes
+    while (this.#history.length > historyCommitsMax || this.#historyBytes > historyBytesMax)
+      this.#historyBytes -= this.#history.shift()?.bytes ?? 0
+  }
+}
+
+function noLeaderError(): QuorateError {
+  return new QuorateError('no-leader', 'the core of the cluster has no leader')
+}

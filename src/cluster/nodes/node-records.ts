@@ -1,0 +1,53 @@
+import { formatId, type NodeId, utf8Encode } from '../../base/util/index.ts'
+import { type CatalogChange, type CatalogReads, objectOf, stringsOf } from '../catalog/index.ts'
+
+export const nodeRoles = ['etcd', 'kafka', 'redis'] as const
+export type NodeRole = (typeof nodeRoles)[number]
+
+/** What a node says about itself. */
+export interface NodeDescription {
+  /** Undefined: all for a voter, none for a node that has joined. */
+  readonly roles: readonly NodeRole[] | undefined
+  readonly zone: string
+  readonly host: string
+  /** Empty for a core node, whose URLs are in the member list. */
+  readonly clientUrls: readonly string[]
+}
+
+/** The catalog entry `node/ID`. A node with the default description has none, until it is drained. */
+export interface NodeRecord extends NodeDescription {
+  readonly isDraining: boolean
+}
+
+export const recordPrefix = 'node/'
+
+export function recordName(id: NodeId): string {
+  return recordPrefix + formatId(id)
+}
+
+/** Missing fields have their defaults. */
+export function decodeRecord(value: Uint8Array | undefined): NodeRecord {
+  const json = objectOf(value)
+  const [zone = '', host = ''] = [json.zone, json.host].map((text) => stringsOf([text])[0])
+  const roles =
+    json.roles === undefined ? undefined : nodeRoles.filter((role) => stringsOf(json.roles).includes(role))
+  return { roles, zone, host, clientUrls: stringsOf(json.clientUrls), isDraining: json.isDraining === true }
+}
+
+export function encodeDescription({ roles, zone, host, clientUrls }: NodeDescription): Uint8Array {
+  return utf8Encode(JSON.stringify({ roles, zone, host, clientUrls }))
+}
+
+/** The changes that set these fields and keep all others. None if the entry has them already. */
+export function recordChanges(
+  catalog: CatalogReads,
+  id: NodeId,
+  fields: Partial<NodeRecord>,
+): CatalogChange[] {
+  const name = recordName(id)
+  const before = catalog.get(name)
+  const old = decodeRecord(before?.value)
+  if (JSON.stringify({ ...old, ...fields }) === JSON.stringify(old)) return []
+  const value = utf8Encode(JSON.stringify({ ...objectOf(before?.value), ...fields }))
+  return [{ name, value, expected: before?.version ?? 0 }]
+}
