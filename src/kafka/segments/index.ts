@@ -14,7 +14,8 @@
  *
  * Files in reading order:
  * - `partition-files`: writes and reads. `partition-restore` prepares them at a start, and `partition-transfer` fetches what a
- *   member lacks. `partition-paths`, `partition-open-files` and `partition-parallel` are its tools.
+ *   member lacks. `partition-moves` gives files to the child of a split.
+ *   `partition-paths`, `partition-open-files` and `partition-parallel` are its tools.
  * - `partition-reads`: reads while their files are replaced. `segment-repair`: damaged batches come from other members,
  *   and with `compacted-repair` the files of compacted segments.
  * - `segment-batches`, `segment-reads`: batches in one file. `segment-index`, `segment-indexes`: where a batch is in its file

@@ -33,6 +33,7 @@ import { CompactedFiles } from './compacted-files.ts'
 import { replaceCompacted } from './compacted-repair.ts'
 import { compactionBytes, type StoredSegment } from './compacted-segment.ts'
 import { type CompactedFile, CompactedWriter } from './compacted-writer.ts'
+import { movePartitions } from './partition-moves.ts'
 import { PartitionOpenFiles } from './partition-open-files.ts'
 import { PartitionGate, PartitionThreads } from './partition-parallel.ts'
 import { compactedPath, indexPath, partitionPath, segmentPath, unfinishedPath } from './partition-paths.ts'
@@ -105,6 +106,8 @@ export class PartitionFiles {
   readonly #threads: PartitionThreads
   readonly #reads: PartitionReads
   #committing: Promise<void> | undefined
+  /** These changes are written, and their partitions may have left. A retry must not append to them again. */
+  #moving: FileChanges | undefined
   #isRestored = false
   #restores = 0
   /** Callers of `ready`. */
@@ -389,11 +392,24 @@ export class PartitionFiles {
 
   // ---- commits ----
 
-  async #commit({ restored, removed, appends }: FileChanges): Promise<void> {
-    if (restored !== undefined) await this.#restore(restored)
-    await this.#remove(removed)
-    await this.#append(appends)
-    await this.#indexes.save()
+  async #commit(changes: FileChanges): Promise<void> {
+    const { restored, removed, appends, given = [] } = changes
+    if (this.#moving !== changes) {
+      if (restored !== undefined) await this.#restore(restored)
+      await this.#remove(removed)
+      await this.#append(appends)
+      await this.#indexes.save()
+    }
+    this.#moving = changes
+    for (const part of given) {
+      for (const partition of part.partitions) this.#reads.lostSegments(partition)
+      await movePartitions(
+        { disk: this.#disk, directory: this.#directory, writes: this.#threads.writes },
+        part,
+      )
+      await this.#remove(part.partitions.map((partition) => ({ partition, segments: undefined })))
+    }
+    this.#moving = undefined
   }
 
   async #restore(restored: ReadonlyMap<PartitionName, readonly Segment[]>): Promise<void> {

@@ -49,7 +49,13 @@ const kindCode = {
   stageOffsets: 19,
   settleOffsets: 20,
   completeSettled: 21,
+  split: 22,
 } as const
+
+/** The first split needs cluster version 4. The commands for spread slots only follow one. */
+export function clusterVersionOf(encoded: Uint8Array): number {
+  return encoded[1] === kindCode.split ? 4 : 1
+}
 
 /** Upper bound for the size of an append without its batch. */
 const appendHeadBytes = 80
@@ -120,6 +126,12 @@ export function encodeEventCommand(command: EventCommand, spaceBytes = 0): Uint8
     case 'settleOffsets':
       writeStaging(writer, command)
       break
+    case 'split':
+      writer.varint(command.child)
+      writeTexts(writer, command.partitions)
+      writer.varint(command.slots.length)
+      for (const slot of command.slots) writer.varint(slot)
+      break
     case 'mark':
       writer.varint(command.marks.length)
       for (const mark of command.marks) writeMark(writer, mark)
@@ -167,7 +179,7 @@ function isShortAscii(text: string): boolean {
   return true
 }
 
-function writeTexts(writer: ByteWriter, texts: readonly string[]): void {
+export function writeTexts(writer: ByteWriter, texts: readonly string[]): void {
   writer.varint(texts.length)
   for (const text of texts) writeText(writer, text)
 }
@@ -347,6 +359,11 @@ function decodeBody(reader: ByteReader, kind: number): EventCommand {
         return { kind: 'settleOffsets', ...staged, isCommitted: readFlag(reader) }
       const term = reader.varint()
       return { kind: 'stageOffsets', ...staged, term, offsets: readList(reader, () => readOffset(reader)) }
+    }
+    case kindCode.split: {
+      const child = reader.varint()
+      const partitions = readList(reader, () => readText(reader))
+      return { kind: 'split', child, partitions, slots: readList(reader, () => reader.varint()) }
     }
     case kindCode.mark:
       return { kind: 'mark', marks: readList(reader, () => readMark(reader)) }

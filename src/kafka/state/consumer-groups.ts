@@ -123,14 +123,22 @@ export class ConsumerGroups {
 
   /** Deletes what all groups have of these partitions. */
   drop(partitions: ReadonlySet<PartitionName>): void {
-    for (const partition of partitions)
-      for (const row of this.#shares.get(partition)?.values() ?? []) this.#beforeRemoval(row)
-    for (const partition of partitions) this.#shares.delete(partition)
+    this.removeShares(partitions)
     for (const [group, offsets] of this.#offsets) {
       const isFewer = offsets.size < partitions.size
       const found = isFewer ? [...offsets.keys()].filter((name) => partitions.has(name)) : [...partitions]
       this.deleteOffsets(group, found)
     }
+  }
+
+  /** Returns the rows that it has removed. */
+  removeShares(partitions: Iterable<PartitionName>): readonly ShareRow[] {
+    const rows = [...partitions].flatMap((partition) => [...this.sharesIn(partition)])
+    for (const row of rows) {
+      this.#beforeRemoval(row)
+      this.#shares.delete(row.partition)
+    }
+    return rows
   }
 
   /** How many share groups have begun in a partition. */

@@ -16,7 +16,17 @@ export type EventCommand =
   | ({ readonly kind: 'saveShare' } & SaveShare)
   /** Ends transactions in partitions. Their coordinator has decided the outcome before. */
   | { readonly kind: 'mark'; readonly marks: readonly Mark[] }
+  | SplitCommand
   | CoordinatorCommand
+
+/** Gives partitions and slots to a new group. A second command for the same child changes nothing. */
+export interface SplitCommand {
+  readonly kind: 'split'
+  readonly child: number
+  /** Also those without records. */
+  readonly partitions: readonly PartitionName[]
+  readonly slots: readonly number[]
+}
 
 /** Commands for a group that coordinates consumer groups and transactions. */
 export type CoordinatorCommand =
@@ -278,7 +288,7 @@ export interface EpochStart {
   readonly startOffset: number
 }
 
-/** The changes to the partition files, in this order: restored, removed, appends. Doing it twice is the same as once. */
+/** The changes to the partition files, in this order: restored, removed, appends, given. Doing it twice is the same as once. */
 export interface FileChanges {
   /**
    * After a start or a restore: the files contain exactly these segments with these lengths. Longer ones are cut, all others
@@ -292,6 +302,13 @@ export interface FileChanges {
     readonly segments: readonly number[] | undefined
   }[]
   readonly appends: readonly SegmentAppend[]
+  readonly given?: readonly GivenPartitions[]
+}
+
+/** The files of these partitions leave the group with a split. */
+export interface GivenPartitions {
+  readonly child: number
+  readonly partitions: readonly PartitionName[]
 }
 
 export interface SegmentAppend {

@@ -9,7 +9,7 @@ import {
   writeMarker,
 } from '../codec/index.ts'
 import { refusalOf } from './batch-check.ts'
-import { commandVersion, decodeEventCommand } from './command-codec.ts'
+import { clusterVersionOf, commandVersion, decodeEventCommand } from './command-codec.ts'
 import { ConsumerGroups } from './consumer-groups.ts'
 import type {
   AbortedTransaction,
@@ -18,6 +18,7 @@ import type {
   EventCommand,
   EventResult,
   FileChanges,
+  GivenPartitions,
   Mark,
   PartitionName,
   PartitionProducer,
@@ -25,6 +26,7 @@ import type {
   PlacedShare,
   SavedShare,
   Segment,
+  SplitCommand,
   StoredOffset,
   Trim,
   TrimResult,
@@ -38,6 +40,7 @@ import { PartitionTransactions } from './partition-transactions.ts'
 import { Producers, producersPerPartition } from './producers.ts'
 import { RecentBatches } from './recent-batches.ts'
 import { type DroppedRow, newHead, type Row, SnapshotDecoder, SnapshotEncoder } from './snapshot.ts'
+import { type AppliedSplit, childChunks, Splits } from './splits.ts'
 import type { TransactionRow } from './transactions.ts'
 
 export interface EventLogOptions {
@@ -79,6 +82,9 @@ export class EventLog {
   #partitions = new Map<PartitionName, Partition>()
   /** Partitions that were dropped during the last day, oldest first. They are not created again. */
   #dropped = new Map<PartitionName, DroppedRow>()
+  #splits = new Splits()
+  /** The split of the last command, until it is taken. */
+  #split: { readonly child: number; readonly rows: readonly Row[] } | undefined
   #groups: ConsumerGroups = this.#noGroups()
   #coordinator: CoordinatorState = this.#noCoordinator(this.#groups)
   readonly deliveries: Deliveries = new Deliveries()
@@ -104,9 +110,8 @@ export class EventLog {
     this.#recent = new RecentBatches(options.recentBytesMax)
   }
 
-  /** Each build that has partition groups understands all their commands. */
-  clusterVersionFor(): number {
-    return 1
+  clusterVersionFor(command: Uint8Array): number {
+    return clusterVersionOf(command)
   }
 
   // ---- reads ----------------------------------------------------------------------------------------------
@@ -118,6 +123,21 @@ export class EventLog {
 
   partitions(): Iterable<PartitionName> {
     return this.#partitions.keys()
+  }
+
+  /** Whether a split has given the partition to another group. All other reads treat it as empty. */
+  hasGivenAway(name: PartitionName): boolean {
+    return this.#splits.hasGivenAway(name)
+  }
+
+  /** By child. */
+  get splits(): ReadonlyMap<number, GivenPartitions> {
+    return this.#splits.rows
+  }
+
+  /** The partition's share of the last batches of the group. */
+  recentBytes(name: PartitionName): number {
+    return this.#partitions.get(name)?.tail.bytes ?? 0
   }
 
   /**
@@ -199,6 +219,7 @@ export class EventLog {
 
   /** Whether the partition can still get batches of this transaction. */
   acceptsTransaction(name: PartitionName, producerId: number, transaction: number): boolean {
+    if (this.hasGivenAway(name)) return false
     return this.#partitions.get(name)?.transactions?.accepts(producerId, transaction) !== false
   }
 
@@ -275,6 +296,7 @@ export class EventLog {
   }
 
   #execute(command: EventCommand, entry: Entry, appended: Set<PartitionName>): EventResult {
+    if (this.#splits.refuses(command)) return { kind: 'moved' }
     switch (command.kind) {
       case 'append':
       case 'deliver': {
@@ -291,6 +313,9 @@ export class EventLog {
         return { kind: 'trimmed', results: command.trims.map((trim) => this.#trim(trim)) }
       case 'drop':
         this.#drop(command.partitions)
+        return { kind: 'done' }
+      case 'split':
+        if (!this.splits.has(command.child)) this.#giveAway(command)
         return { kind: 'done' }
       case 'saveShare': {
         // No other state has the index of this entry as its version.
@@ -328,6 +353,8 @@ export class EventLog {
   #append(append: Append, entry: Entry, appended: Set<PartitionName>): AppendResult {
     const partition = this.#partitions.get(append.partition)
     const startOffset = partition?.startOffset ?? 0
+    if (partition === undefined && this.hasGivenAway(append.partition))
+      return refused(errorCodes.notLeaderOrFollower, startOffset)
     if (partition === undefined && this.#dropped.has(append.partition))
       return refused(errorCodes.unknownTopicOrPartition, startOffset)
     if (append.batch.length < batchHeaderBytes || batchSize(append.batch) !== append.batch.length)
@@ -420,6 +447,36 @@ export class EventLog {
     this.#groups.drop(new Set(names))
   }
 
+  #giveAway({ child, partitions: names, slots }: SplitCommand): void {
+    // An open snapshot would refer to files that leave.
+    this.#snapshot = undefined
+    const given = new Set(names.filter((name) => !this.hasGivenAway(name)))
+    const partitions = [...this.#partitions.values()].filter(({ name }) => given.has(name))
+    const dropped = [...this.#dropped.values()].filter(({ name }) => given.has(name))
+    for (const { name } of partitions) this.#partitions.delete(name)
+    for (const { name } of dropped) this.#dropped.delete(name)
+    const coordinated = this.#coordinator.split(slots, { head: this.#head, snapshot: this.#snapshots })
+    this.#split = {
+      child,
+      rows: [...partitions, ...dropped, ...this.#groups.removeShares(given), ...coordinated],
+    }
+    this.#splits.add({ kind: 'split', child, partitions: [...given], snapshot: this.#snapshots })
+    this.#changes.give({ child, partitions: partitions.map(({ name }) => name) })
+  }
+
+  /** The child continues the log index, the digest, the group clock and the deliveries of this group. */
+  takeSplit(): AppliedSplit | undefined {
+    if (this.#split === undefined) return undefined
+    const { child, rows } = this.#split
+    const head = { ...this.#head }
+    this.#split = undefined
+    return {
+      child,
+      chunks: ({ index, term }) => childChunks({ ...head, appliedIndex: index, appliedTerm: term }, rows),
+      discard: () => this.#changes.discardGiven(),
+    }
+  }
+
   // ---- partition files ------------------------------------------------------------------------------------
 
   /** The work that is applied and not yet durable in the partition files. */
@@ -494,6 +551,7 @@ export class EventLog {
   *#rows(): Generator<Row, void, void> {
     yield* this.#partitions.values()
     yield* this.#dropped.values()
+    yield* this.#splits.rows.values()
     yield* this.#groups.rows()
     yield* this.#coordinator.rows()
   }
@@ -504,6 +562,7 @@ export class EventLog {
     let restored = newHead()
     const partitions = new Map<PartitionName, Partition>()
     const dropped = new Map<PartitionName, DroppedRow>()
+    const splits = new Splits()
     const groups = this.#noGroups()
     const coordinator = this.#noCoordinator(groups)
     const restore = new SnapshotDecoder({
@@ -516,6 +575,7 @@ export class EventLog {
         groups.commit(group, offset, { committedMs: offset.committedMs, snapshot: 0 }),
       group: (group, savedMs, state) => groups.save(group, state, { savedMs, snapshot: 0 }),
       share: (row) => groups.saveShare({ ...row, version: 0 }, row),
+      split: (row) => splits.add(row),
       coordinator: (row) => coordinator.put(row),
     })
     this.#restore = restore
@@ -528,6 +588,7 @@ export class EventLog {
         this.#head = { ...restored }
         this.#partitions = partitions
         this.#dropped = dropped
+        this.#splits = splits
         this.#groups = groups
         this.#coordinator = coordinator
         const segments = [...partitions].map(([name, partition]): [string, readonly Segment[]] => [
@@ -543,6 +604,7 @@ export class EventLog {
     this.#head = newHead()
     this.#partitions = new Map()
     this.#dropped = new Map()
+    this.#splits = new Splits()
     this.#groups = this.#noGroups()
     this.#coordinator = this.#noCoordinator(this.#groups)
     this.#recent = new RecentBatches(this.#options.recentBytesMax)

@@ -1,5 +1,5 @@
 import { assert } from '../../base/util/index.ts'
-import type { FileChanges, PartitionName, Segment } from './contract.ts'
+import type { FileChanges, GivenPartitions, PartitionName, Segment } from './contract.ts'
 
 interface PartitionChanges {
   /** The whole partition was deleted before the other changes. */
@@ -18,6 +18,7 @@ interface PartitionChanges {
 export class PendingChanges {
   #restored: ReadonlyMap<PartitionName, readonly Segment[]> | undefined
   #partitions = new Map<PartitionName, PartitionChanges>()
+  #given: GivenPartitions[] = []
   #operations = 0
   #bytes = 0
   /** Size of the changes that are under way. */
@@ -62,6 +63,15 @@ export class PendingChanges {
     this.#changesOf(partition).isRemoved = true
   }
 
+  give(given: GivenPartitions): void {
+    this.#given.push(given)
+  }
+
+  /** The partitions that were given last are deleted instead. */
+  discardGiven(): void {
+    for (const partition of this.#given.pop()?.partitions ?? []) this.removePartition(partition)
+  }
+
   /** Undefined while earlier changes are under way. */
   take(): FileChanges | undefined {
     if (this.#taken !== undefined) return undefined
@@ -73,10 +83,16 @@ export class PendingChanges {
         removed.push({ partition, segments: changes.removedSegments })
       for (const [segment, append] of changes.appends) appends.push({ partition, segment, ...append })
     }
-    const taken = { restored: this.#restored, removed, appends }
+    const taken = {
+      restored: this.#restored,
+      removed,
+      appends,
+      ...(this.#given.length > 0 && { given: this.#given }),
+    }
     this.#taken = { operations: this.#operations, bytes: this.#bytes }
     this.#restored = undefined
     this.#partitions = new Map()
+    this.#given = []
     this.#operations = 0
     this.#bytes = 0
     return taken

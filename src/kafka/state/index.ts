@@ -25,6 +25,7 @@
  * 4. A refused or duplicate batch changes nothing. Neither does a duplicate marker.
  * 5. A delivery is appended once, and in the order of the log of group 0.
  * 6. After the marker of a transaction, its partition accepts no more batches of it.
+ * 7. A split gives a partition away with all its state. No later command of this group changes it or creates it again.
  *
  * For callers
  * - `trim` has a result for each partition, because an offset after the end is refused.
@@ -32,7 +33,7 @@
  *
  * Files in reading order: `contract` (commands, results, state), `event-log` (the state machine), `batch-check`, `partition`,
  * `producers`, `partition-transactions`, `deliveries`, `recent-batches`, `file-changes`, `consumer-groups`, `transaction-rules`,
- * `transactions`, `slots`, `staged-offsets`, `coordinator-state`, `group-clock`, `retention`, `backlog`, `snapshot`,
+ * `transactions`, `slots`, `staged-offsets`, `coordinator-state`, `splits`, `group-clock`, `retention`, `backlog`, `snapshot`,
  * `restored-log` (a state from a backup), `command-codec`.
  */
 export { startOfLast, unreadBytes } from './backlog.ts'
@@ -46,6 +47,7 @@ export type {
   EventCommand,
   EventResult,
   FileChanges,
+  GivenPartitions,
   Mark,
   PartitionName,
   PartitionProducer,

@@ -35,6 +35,10 @@ export class PartitionTail {
     this.#batches.push(batch)
   }
 
+  get bytes(): number {
+    return this.#batches.reduce((sum, { bytes }) => sum + bytes.length, 0)
+  }
+
   dropFirst(): void {
     this.#batches[this.#first] = { tail: this, baseOffset: -1, endOffset: -1, bytes: emptyBytes }
     this.#first++

@@ -7,9 +7,10 @@ import {
   writeOffset,
   writeProducer,
   writeText,
+  writeTexts,
 } from './command-codec.ts'
 import type { GroupRow, OffsetRow, ShareRow } from './consumer-groups.ts'
-import type { CommittedOffset, PartitionName, StoredOffset } from './contract.ts'
+import type { CommittedOffset, GivenPartitions, PartitionName, StoredOffset } from './contract.ts'
 import type { SlotsRow } from './coordinator-state.ts'
 import { Partition } from './partition.ts'
 import { type OpenTransaction, PartitionTransactions } from './partition-transactions.ts'
@@ -40,6 +41,7 @@ const itemKind = {
   share: 8,
   slots: 9,
   staged: 10,
+  split: 11,
 } as const
 
 // The values for a partition that never had any.
@@ -79,7 +81,14 @@ export interface DroppedRow {
   snapshot: number
 }
 
+/** The partitions that a split has given to a child. */
+export interface SplitRow extends GivenPartitions {
+  readonly kind: 'split'
+  snapshot: number
+}
+
 export type Row =
+  | SplitRow
   | Partition
   | OffsetRow
   | GroupRow
@@ -193,6 +202,10 @@ function writeRow(writer: ByteWriter, row: Row): void {
       return
     case 'transaction':
       writeTransactionRow(writer, row)
+      return
+    case 'split':
+      writer.varint(row.child)
+      writeTexts(writer, row.partitions)
       return
     case 'slots':
       writeNumbers(writer, [...row.slots])
@@ -315,6 +328,7 @@ export interface SnapshotContent {
   offset(group: string, offset: StoredOffset): void
   group(group: string, savedMs: number, state: Uint8Array): void
   share(row: ShareRow): void
+  split(row: SplitRow): void
   coordinator(row: TransactionRow | StagedRow | SlotsRow): void
 }
 
@@ -398,6 +412,12 @@ export class SnapshotDecoder {
       case itemKind.transaction:
         this.#content.coordinator(readTransactionRow(reader))
         break
+      case itemKind.split: {
+        const child = reader.varint()
+        const partitions = readList(reader, () => readText(reader))
+        this.#content.split({ kind: 'split', child, partitions, snapshot: 0 })
+        break
+      }
       case itemKind.slots:
         this.#content.coordinator({
           kind: 'slots',

@@ -1,0 +1,24 @@
+import type { Disk } from '../../base/io/index.ts'
+import type { GivenPartitions } from '../state/index.ts'
+import type { PartitionGate } from './partition-parallel.ts'
+import { partitionPath } from './partition-paths.ts'
+
+/**
+ * Moves the directories of partitions to that of a child, which lies beside `directory`. Resolves when they are durable there.
+ *
+ * A partition that is there already was moved before a crash. The parent has replayed its log since, into files with holes, so
+ * these stay behind for the caller to delete.
+ */
+export async function movePartitions(
+  { disk, directory, writes }: { disk: Disk; directory: string; writes: PartitionGate },
+  { child, partitions }: GivenPartitions,
+): Promise<void> {
+  const target = `${directory.slice(0, directory.lastIndexOf('/'))}/${child}`
+  await disk.makeDirectory(target)
+  const [own, moved] = [new Set(await disk.list(directory)), new Set(await disk.list(target))]
+  await writes.forEach(
+    partitions.filter((name) => own.has(name) && !moved.has(name)),
+    (name) => disk.rename(partitionPath(directory, name), partitionPath(target, name)),
+  )
+  await disk.syncDirectory(target)
+}

@@ -1,0 +1,57 @@
+import type { EventCommand, PartitionName } from './contract.ts'
+import { type Row, SnapshotEncoder, type SnapshotHead, type SplitRow } from './snapshot.ts'
+
+/** A split that was just applied. It has the members of `Split` in `replication`. */
+export interface AppliedSplit {
+  readonly child: number
+  chunks(position: { readonly index: number; readonly term: number }): Iterable<Uint8Array>
+  discard(): void
+}
+
+/**
+ * The partitions that a group has given away. It remembers them for ever, because a partition without a state counts as empty,
+ * and a late command would begin it again.
+ */
+export class Splits {
+  readonly #rows = new Map<number, SplitRow>()
+  readonly #givenAway = new Set<PartitionName>()
+
+  get rows(): ReadonlyMap<number, SplitRow> {
+    return this.#rows
+  }
+
+  add(row: SplitRow): void {
+    this.#rows.set(row.child, row)
+    for (const name of row.partitions) this.#givenAway.add(name)
+  }
+
+  hasGivenAway(name: PartitionName): boolean {
+    return this.#givenAway.size > 0 && this.#givenAway.has(name)
+  }
+
+  /** Whether the command must have no effect as a whole. An append is refused by partition, and a drop also concerns offsets. */
+  refuses(command: EventCommand): boolean {
+    if (this.#givenAway.size === 0) return false
+    const isGone = ({ partition }: { readonly partition: PartitionName }): boolean =>
+      this.#givenAway.has(partition)
+    switch (command.kind) {
+      case 'deliver':
+        return command.appends.some(isGone)
+      case 'trim':
+        return command.trims.some(isGone)
+      case 'mark':
+        return command.marks.some(isGone)
+      case 'saveShare':
+        return isGone(command)
+      default:
+        return false
+    }
+  }
+}
+
+/** The first snapshot of a child. `rows` belong to no other state. */
+export function* childChunks(head: SnapshotHead, rows: readonly Row[]): Generator<Uint8Array, void, void> {
+  for (const row of rows) row.snapshot = 0
+  const encoder = new SnapshotEncoder(1, head, rows.values())
+  for (let chunk = encoder.next(); chunk !== undefined; chunk = encoder.next()) yield chunk
+}
