@@ -47,6 +47,7 @@ import type { PartitionGroup } from './partition-group.ts'
 import { PartitionGroups } from './partition-groups.ts'
 import { ProducerIds } from './producer-ids.ts'
 import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-check.ts'
+import { LocalReads } from './replica-reads.ts'
 import { PartitionShares } from './share-store.ts'
 import { TopicBackups } from './topic-backups.ts'
 import { deletesTopic, TopicTable, topicChange } from './topic-table.ts'
@@ -86,6 +87,7 @@ export class TopicBroker implements Broker {
   readonly groups: CoordinatorStore
   readonly transactions: TransactionCoordinator
   readonly shares: PartitionShares
+  readonly replicaReads: LocalReads
   readonly traffic: Traffic = new Traffic()
   readonly backlogs: Backlogs
   /** Transactions that change keys and append records. */
@@ -130,6 +132,12 @@ export class TopicBroker implements Broker {
       appended: (partitions) => this.#listeners.appended(partitions),
       started: () => this.#waiters.poll(),
       servingLeader: (group, planned) => this.#view.servingLeader(group, planned),
+    })
+    this.replicaReads = new LocalReads({
+      ...options,
+      self: options.node.group.nodeId,
+      groups: this.#partitionGroups,
+      traffic: this.traffic,
     })
     this.#planner = new GroupPlanner({
       ...options,

@@ -197,8 +197,15 @@ export interface Broker {
   readonly transactions: TransactionStore
   readonly backlogs: BacklogStore
   readonly shares: ShareStore
+  readonly replicaReads: ReplicaReads
   /** A new producer id, unique in the cluster. */
   producerId(timeoutMs: number): Promise<number>
+}
+
+/** Reads that a follower serves too, unless it lags or has lost its leader. Otherwise they fail with `not-leader`. */
+export interface ReplicaReads extends Pick<Broker, 'partition' | 'read' | 'abortedTransactions'> {
+  /** Resolves when the replica has everything that was acknowledged before the call. Errors: those of `Group.readBarrier`. */
+  catchUp(topic: Topic, partition: number, timeoutMs: number): Promise<void>
 }
 
 /** The records that consumer groups have not read. Calls fail with `not-leader` unless this node leads the partition. */

@@ -11,7 +11,7 @@
  * Invariants
  * 1. An append is acknowledged when it is durable in the logs of a majority and applied here.
  * 2. A partition is served only by the leader of its partition group, and only when that has applied everything that earlier
- *    leaders acknowledged.
+ *    leaders acknowledged. `replica-reads` is the exception: it shows a prefix of that.
  * 3. A transaction has the same outcome in all partitions, whatever fails while it ends.
  * 4. Members may have compacted a partition differently far. Each has the newest record of every key.
  * 5. Records of a transaction on keys are appended if and only if the keys were changed, and in the order of their revisions.
@@ -20,6 +20,7 @@
  * Files in reading order:
  * - `contract`: the interface. `broker` implements it.
  * - `topic-table`: the entries of the catalog
+ * - `broker-view`: brokers, leaders and replicas as clients see them, with the rules of `shown-replicas`
  * - `configuration-table`: the configurations of consumer groups and the quotas of clients, also in the catalog
  * - `placement`: the rules that spread partitions over partition groups, and these over the members. `group-planner` applies
  *   them.
@@ -49,6 +50,7 @@ export {
   type PartitionLeader,
   type PartitionReplicas,
   partitionName,
+  type ReplicaReads,
   type ShareStore,
   type Topic,
   type TopicConfiguration,

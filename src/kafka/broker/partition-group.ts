@@ -77,6 +77,8 @@ export class PartitionGroup {
   readonly #log: EventLog
   readonly #files: PartitionFiles
   readonly #sentEntries = new SentEntries((index) => this.#group.holdsEntry(index))
+  /** Index of the last snapshot whose files were fetched. Below it, the files may differ from the state. */
+  #fetchedIndex = 0
 
   private constructor(
     options: PartitionGroupOptions,
@@ -176,6 +178,15 @@ export class PartitionGroup {
    */
   get isReady(): boolean {
     return this.#group.isSettledLeader && this.#log.appliedTerm === this.#group.term
+  }
+
+  /** Another node leads, and this one has applied everything before that term. Its state is not being replaced. */
+  get isFollowing(): boolean {
+    const { leader, nodeId, term } = this.#group
+    const { appliedTerm, appliedIndex } = this.#log
+    return (
+      leader !== noNode && leader !== nodeId && appliedTerm === term && appliedIndex >= this.#fetchedIndex
+    )
   }
 
   /** Error `not-leader`. */
@@ -315,6 +326,7 @@ export class PartitionGroup {
     const restore = received.beginRestore()
     await read((chunk) => restore.write(chunk))
     restore.finish()
+    this.#fetchedIndex = received.appliedIndex
     const wanted = new Map(
       Array.from(received.partitions(), (name) => [name, received.partition(name)?.segments ?? []]),
     )

@@ -14,6 +14,7 @@ import { currentPermissions } from './access.ts'
 import type { Call, Handler } from './call.ts'
 import { hostOf } from './client-address.ts'
 import { type Failure, failureOf, refusal } from './error-map.ts'
+import { NearestReplica } from './nearest-replica.ts'
 import { currentLeader, endpointsOf, partitionProblem, readCommitted } from './partitions.ts'
 import { forbidden } from './permissions.ts'
 import { itemsPerTurn, mapPartitions } from './turns.ts'
@@ -39,6 +40,8 @@ interface Position {
   topic: Topic | undefined
   /** As of the last read. */
   state: PartitionState | undefined
+  /** The broker from which the client should fetch instead. */
+  readReplica: number | undefined
   failure: Failure | undefined
 }
 
@@ -127,6 +130,7 @@ function unread({ partition, partitionMaxBytes, fetchOffset }: FetchRequestParti
     next: fetchOffset,
     aborted: [],
     state: undefined,
+    readReplica: undefined,
   }
 }
 
@@ -138,6 +142,9 @@ class BatchReader {
   readonly #bytesMax: number
   readonly #waitMs: number
   readonly #isCommittedOnly: boolean
+  /** Undefined: the client names no rack. */
+  readonly #nearest: NearestReplica | undefined
+  readonly #reads: NearestReplica['reads']
   #bytes = 0
   /** Memory of all reads, also of the batches that did not fit. It is freed after the response. */
   #heldBytes = 0
@@ -145,8 +152,10 @@ class BatchReader {
   #isFull = false
 
   constructor(call: Call, request: FetchRequest, positions: readonly Position[]) {
-    const { maxBytes, minBytes, maxWaitMs, isolationLevel } = request
+    const { maxBytes, minBytes, maxWaitMs, isolationLevel, rackId } = request
     this.#call = call
+    this.#nearest = rackId === '' ? undefined : new NearestReplica(call.broker, rackId)
+    this.#reads = this.#nearest?.reads ?? call.broker
     this.#positions = positions
     this.#isCommittedOnly = isolationLevel === readCommitted
     this.#bytesMax = Math.min(maxBytes, call.limits.fetchBytesMax)
@@ -154,13 +163,13 @@ class BatchReader {
     this.#waitMs = Math.min(Math.max(maxWaitMs, 0), call.limits.fetchWaitMsMax)
   }
 
-  /** The client has enough bytes, or there is no space for more, or it must learn of an error. */
+  /** The client has enough bytes, or there is no space for more, or it must learn of an error or of a nearer replica. */
   get isDone(): boolean {
     return (
       this.#isFull ||
       this.#bytes >= this.#bytesMin ||
       (this.#heldBytes > 0 && !this.#call.fetchMemory.hasRoomToWait) ||
-      this.#positions.some(({ failure }) => failure !== undefined)
+      this.#positions.some(({ failure, readReplica }) => failure !== undefined || readReplica !== undefined)
     )
   }
 
@@ -189,9 +198,15 @@ class BatchReader {
   }
 
   async #readPartition(position: Position, topic: Topic): Promise<void> {
-    const { broker, fetchMemory, limits } = this.#call
+    const { fetchMemory, limits } = this.#call
     const { partition, next } = position
-    const state = broker.partition(topic, partition)
+    const isFirstRead = position.state === undefined
+    let state = this.#reads.partition(topic, partition)
+    if (next > state.endOffset && this.#nearest !== undefined) {
+      position.failure = await this.#nearest.catchUp(topic, partition)
+      if (position.failure !== undefined) return
+      state = this.#reads.partition(topic, partition)
+    }
     position.state = state
     if (next < state.startOffset || next > state.endOffset) {
       const range = `${state.startOffset} to ${state.endOffset}`
@@ -201,6 +216,8 @@ class BatchReader {
       )
       return
     }
+    if (isFirstRead) position.readReplica = this.#nearest?.nearerReplica(topic, partition)
+    if (position.readReplica !== undefined) return
     const bytesLeft = Math.min(this.#bytesMax - this.#bytes, position.bytesMax - position.bytes)
     const endOffset = this.#isCommittedOnly ? state.stableOffset : state.endOffset
     if (next >= endOffset || this.#isFull || (bytesLeft <= 0 && this.#bytes > 0)) return
@@ -225,7 +242,7 @@ class BatchReader {
       this.#bytes += batch.length
     }
     if (this.#isCommittedOnly)
-      position.aborted = broker.abortedTransactions(topic, partition, position.first, position.next)
+      position.aborted = this.#reads.abortedTransactions(topic, partition, position.first, position.next)
   }
 
   /** The memory is reserved first, because many requests can start their reads before one has a result. */
@@ -234,10 +251,10 @@ class BatchReader {
     { partition, next }: Position,
     bytesMax: number,
   ): Promise<readonly Uint8Array[]> {
-    const { broker, fetchMemory, freeAfterResponse } = this.#call
+    const { fetchMemory, freeAfterResponse } = this.#call
     fetchMemory.usedBytes += bytesMax
     try {
-      const batches = await broker.read(topic, partition, next, bytesMax)
+      const batches = await this.#reads.read(topic, partition, next, bytesMax)
       for (const memory of new Set(batches.map(({ buffer }) => buffer))) {
         this.#heldBytes += memory.byteLength
         fetchMemory.usedBytes += memory.byteLength
@@ -333,7 +350,7 @@ function partitionResponse(call: Call, request: FetchRequest, position: Position
     currentLeader: isElsewhere && topic !== undefined ? currentLeader(call, topic, partition) : undefined,
     snapshotId: undefined,
     abortedTransactions: request.isolationLevel === readCommitted ? position.aborted : undefined,
-    preferredReadReplica: -1,
+    preferredReadReplica: position.readReplica ?? -1,
     records: failure === undefined ? batches : [],
   }
 }

@@ -27,8 +27,8 @@
  *   `delegation` has the permissions of what the servers do on behalf of a user, `group-guards` those of groups.
  * - Connections: `connection-server`, `client-connection`, `request-reader`, `request-buffers`, `request-memory`, `limits`,
  *   `response-parts`, `foreign-protocol`, `counts`.
- * - Records: `produce` with `produce-check` and `produce-shortage`, `fetch` with `fetch-memory`, `partitions` (offsets),
- *   `transactions`, `transaction-admin`.
+ * - Records: `produce` with `produce-check` and `produce-shortage`, `fetch` with `fetch-memory` and `nearest-replica`,
+ *   `partitions` (offsets), `transactions`, `transaction-admin`.
  * - Large requests: `turns` divides their work, `changes` orders what they change in the catalog.
  * - Topics: `cluster` (metadata) with `cluster-view`, `topics`, `topic-name`, `topic-assignments`, `configurations` with
  *   `topic-configuration` and `broker-settings`.
@@ -39,7 +39,8 @@
  *   accepts, and `share-measures` is for the metrics. The rules are in `share-groups`.
  *
  * Sources: the message definitions and the protocol guide of Apache Kafka 4.2; KIP-511 (ApiVersions), KIP-74 (size of a Fetch
- * response), KIP-951 (new leaders in responses), KIP-890 (transactions), KIP-932 (share groups).
+ * response), KIP-392 (the nearest replica), KIP-951 (new leaders in responses), KIP-890 (transactions),
+ * KIP-932 (share groups).
  */
 export type { KafkaAccess } from './access.ts'
 export type { BrokerSettings } from './broker-settings.ts'

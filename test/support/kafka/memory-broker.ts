@@ -15,6 +15,7 @@ import type {
   PartitionLeader,
   PartitionReplicas,
   RecordRules,
+  ReplicaReads,
   ShareStore,
   Topic,
   TransactionStore,
@@ -68,6 +69,13 @@ export class MemoryBroker implements Broker {
   readonly transactions: TransactionStore
   readonly backlogs: BacklogStore
   readonly shares: ShareStore
+  /** This node never follows. */
+  readonly replicaReads: ReplicaReads = {
+    partition: this.partition.bind(this),
+    read: this.read.bind(this),
+    abortedTransactions: this.abortedTransactions.bind(this),
+    catchUp: async () => undefined,
+  }
   readonly #inspector = new BatchInspector(recordCompression, { yieldTurn: async () => undefined })
   readonly #topics = new Map<string, Topic>()
   readonly #deletedTopics = new Set<string>()
