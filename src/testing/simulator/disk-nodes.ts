@@ -183,14 +183,18 @@ type NameChange =
   | { readonly kind: 'link'; readonly name: string; readonly node: DiskNode }
   | { readonly kind: 'unlink'; readonly name: string }
   | { readonly kind: 'rename'; readonly from: string; readonly to: string; readonly node: DiskNode }
-  /** From another directory. Both change together. */
-  | {
-      readonly kind: 'move'
-      readonly source: DirectoryNode
-      readonly from: string
-      readonly name: string
-      readonly node: DiskNode
-    }
+  | Move
+
+/** A change of two directories. It waits in both, and reaches the medium as a whole with the first of them. */
+interface Move {
+  readonly kind: 'move'
+  readonly source: DirectoryNode
+  readonly from: string
+  readonly target: DirectoryNode
+  readonly to: string
+  readonly node: DiskNode
+  isDurable: boolean
+}
 
 /** One directory: its names on the medium, its names in the cache, and the changes between the two, oldest first. */
 export class DirectoryNode {
@@ -214,10 +218,11 @@ export class DirectoryNode {
   }
 
   /** Moves a node of another directory here. */
-  adopt(source: DirectoryNode, from: string, name: string): void {
+  adopt(source: DirectoryNode, from: string, to: string): void {
     const node = present(source.cache.get(from), 'the moved directory exists')
-    source.cache.delete(from)
-    this.#change({ kind: 'move', source, from, name, node })
+    const move: Move = { kind: 'move', source, from, target: this, to, node, isDurable: false }
+    applyMove('cache', move)
+    for (const directory of [source, this]) directory.#pending.push(move)
   }
 
   get changeEnd(): number {
@@ -241,7 +246,10 @@ export class DirectoryNode {
       return isOrdered ? position < end : random.chance(0.5)
     }
     for (const [position, change] of changes.entries()) {
-      if (survives(position)) this.#persist(change)
+      if (!survives(position)) continue
+      // The power cut may have restored the cache of the other directory already.
+      if (change.kind === 'move' && !change.isDurable) applyMove('cache', change)
+      this.#persist(change)
     }
     this.cache = new Map(this.durable)
   }
@@ -256,17 +264,17 @@ export class DirectoryNode {
     return copy
   }
 
-  #change(change: NameChange): void {
+  #change(change: Exclude<NameChange, Move>): void {
     applyName(this.cache, change)
     this.#pending.push(change)
   }
 
   #persist(change: NameChange): void {
-    applyName(this.durable, change)
-    if (change.kind !== 'move') return
-    // A power cut may have restored the cache of the source already.
-    for (const names of [change.source.durable, change.source.cache])
-      if (names.get(change.from) === change.node) names.delete(change.from)
+    if (change.kind !== 'move') applyName(this.durable, change)
+    else if (!change.isDurable) {
+      change.isDurable = true
+      applyMove('durable', change)
+    }
   }
 
   #take(end: number): NameChange[] {
@@ -276,8 +284,13 @@ export class DirectoryNode {
   }
 }
 
-function applyName(names: Map<string, DiskNode>, change: NameChange): void {
-  if (change.kind === 'link' || change.kind === 'move') names.set(change.name, change.node)
+function applyMove(layer: 'cache' | 'durable', { source, from, target, to, node }: Move): void {
+  source[layer].delete(from)
+  target[layer].set(to, node)
+}
+
+function applyName(names: Map<string, DiskNode>, change: Exclude<NameChange, Move>): void {
+  if (change.kind === 'link') names.set(change.name, change.node)
   else if (change.kind === 'unlink') names.delete(change.name)
   else {
     // If the creation is not on the medium, `from` does not exist there, or it is the name of another file.
