@@ -129,6 +129,7 @@ export class TopicBroker implements Broker {
       ...options,
       recentBytesMax,
       directory: `${dataDirectory}/topics`,
+      table: this.#table,
       appended: (partitions) => this.#listeners.appended(partitions),
       started: () => this.#waiters.poll(),
       servingLeader: (group, planned) => this.#view.servingLeader(group, planned),
@@ -430,12 +431,14 @@ export class TopicBroker implements Broker {
     })
   }
 
-  #groupOf({ name, partitions }: Topic, partition: number): PartitionGroup {
+  #groupOf(topic: Topic, partition: number): PartitionGroup {
+    const { name, partitions } = topic
     const group = this.#partitionGroups.get(partitions[partition] ?? 0)
     if (group === undefined) {
       throw new QuorateError('not-leader', `this node does not have partition ${partition} of ${name}`)
     }
     group.requireReady()
+    if (group.log.splits.size > 0) group.requireOwn(partitionName(topic, partition))
     return group
   }
 
@@ -451,8 +454,9 @@ export class TopicBroker implements Broker {
 
   storedBytes(topic: Topic, partition: number): number | undefined {
     const group = this.#partitionGroups.get(topic.partitions[partition] ?? 0)
-    const state = group?.compactedPartition(partitionName(topic, partition))
-    return state?.segments.reduce((sum, { bytes }) => sum + bytes, 0)
+    const name = partitionName(topic, partition)
+    if (group === undefined || group.log.hasGivenAway(name)) return undefined
+    return group.compactedPartition(name).segments.reduce((sum, { bytes }) => sum + bytes, 0)
   }
 
   async append(appends: readonly Append[], timeoutMs: number): Promise<readonly AppendResult[]> {

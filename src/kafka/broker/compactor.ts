@@ -7,7 +7,7 @@ import {
   PartitionCompaction,
   planCompaction,
 } from '../segments/index.ts'
-import type { PartitionName } from '../state/index.ts'
+import type { EventLog, PartitionName } from '../state/index.ts'
 import type { Topic } from './contract.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import { compactionSettingsOf, hasPolicy } from './topic-cleanup.ts'
@@ -66,8 +66,8 @@ export class Compactor {
         while (await this.#compact(candidate));
       } catch (error) {
         if (!isQuorateError(error)) throw error
-        // The partition or a segment was deleted, or the node stops.
-        if (error.code === 'offset-out-of-range' || error.code === 'stopped') continue
+        // The partition or a segment was deleted or given away, or the node stops.
+        if (['offset-out-of-range', 'not-leader', 'stopped'].includes(error.code)) continue
         this.#postpone(candidate.partition, { cause: error.message })
       }
     }
@@ -84,7 +84,7 @@ export class Compactor {
         if (++count % partitionsPerTurn === 0) await time.yieldBulkTurn()
         const topic = this.#options.topicById(partition.slice(0, partition.indexOf('-')))
         if (topic === undefined || !hasPolicy(topic.configuration, 'compact')) continue
-        if (this.#waiting.has(partition)) continue
+        if (this.#waiting.has(partition) || group.log.hasGivenAway(partition)) continue
         const { isDue, dirtyRatio } = this.#plan({ group, partition, topic })
         if (isDue) due.push({ group, partition, topic, dirtyRatio })
       }
@@ -105,7 +105,11 @@ export class Compactor {
   async #compact(candidate: Candidate): Promise<boolean> {
     const { disk, time, logger, dataDirectory } = this.#options
     const { group, partition, topic } = candidate
-    const { log, files } = group
+    // After a split this group knows no aborted transactions of the partition, while the files are still here.
+    const log = (): EventLog => {
+      group.requireOwn(partition)
+      return group.log
+    }
     const plan = this.#plan(candidate)
     if (!plan.isDue) return false
     const needed = freeShareMin * Math.max(...plan.segments.map(({ bytes }) => bytes), 0)
@@ -116,10 +120,10 @@ export class Compactor {
     const startMs = time.monotonicMs()
     const tools = {
       ...this.#options,
-      files,
+      files: group.files,
       keysMax,
-      startOffset: () => log.partition(partition)?.startOffset ?? Number.POSITIVE_INFINITY,
-      abortedTransactions: (offset: number, end: number) => log.abortedTransactions(partition, offset, end),
+      startOffset: () => log().partition(partition)?.startOffset ?? Number.POSITIVE_INFINITY,
+      abortedTransactions: (offset: number, end: number) => log().abortedTransactions(partition, offset, end),
       pace: this.#pace,
     }
     const clockMs = group.partition(partition).clockMs ?? 0

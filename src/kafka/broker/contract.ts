@@ -297,6 +297,6 @@ export interface TransactionStore {
   pendingOffsets(group: string): ReadonlySet<PartitionName>
 }
 
-export function partitionName(topic: Topic, partition: number): PartitionName {
+export function partitionName(topic: Pick<Topic, 'id'>, partition: number): PartitionName {
   return `${topic.id}-${partition}`
 }

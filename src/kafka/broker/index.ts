@@ -25,6 +25,7 @@
  * - `placement`: the rules that spread partitions over partition groups, and these over the members. `group-planner` applies
  *   them.
  * - `partition-groups` starts the groups. `partition-group` is one of them: its log, its state and its files.
+ * - `split-part`: what the child of a split gets. `partition-splitter` proposes the split and records it in the catalog.
  * - `batch-inspector` reads inside batches, for searches by time and for `record-check`. `append-commands` packs batches.
  * - `coordinator-store`, `producer-ids`: the state that the first group keeps for all
  * - `share-store`: how far share groups are in partitions

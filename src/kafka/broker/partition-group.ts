@@ -147,6 +147,7 @@ export class PartitionGroup {
     const firstIndex = log.appliedIndex
     return {
       group: this.#group,
+      children: () => log.splits.keys(),
       measure: () => {
         let [bytes, units] = [0, 0]
         for (const name of log.partitions()) {
@@ -220,6 +221,7 @@ export class PartitionGroup {
     const hasHeadSpace = encoded.length >= ownBufferBytesMin
     const { result, index } = await this.#group.propose(encoded, { timeoutMs, hasHeadSpace })
     if (hasHeadSpace) this.#sentEntries.applied(index, encoded)
+    if (result.kind === 'moved') throw new QuorateError('not-leader', `group ${this.number} has split`)
     assert(result.kind === kind, 'a command has the result of its kind')
     return result as Extract<EventResult, { kind: Kind }>
   }
@@ -229,7 +231,15 @@ export class PartitionGroup {
     await this.#group.waitApplied(isReached, { timeoutMs })
   }
 
+  /** Error `not-leader` if a split has given the partition away. */
+  requireOwn(name: PartitionName): void {
+    if (this.#log.hasGivenAway(name))
+      throw new QuorateError('not-leader', `${name} has left group ${this.number}`)
+  }
+
+  /** Error: that of `requireOwn`. */
   partition(name: PartitionName): PartitionState {
+    this.requireOwn(name)
     return this.#log.partition(name) ?? emptyPartition
   }
 
@@ -246,7 +256,7 @@ export class PartitionGroup {
     return { ...state, segments }
   }
 
-  /** Error `offset-out-of-range`. */
+  /** Errors: `offset-out-of-range`, and that of `requireOwn`, also if the files leave during the read. */
   async read(name: PartitionName, offset: number, bytesMax: number): Promise<readonly Uint8Array[]> {
     const { startOffset, endOffset, segments } = this.partition(name)
     if (offset < startOffset || offset > endOffset) {
@@ -255,7 +265,7 @@ export class PartitionGroup {
     }
     const isCompacted = offset < this.#files.compactedEnd(name)
     const recent = isCompacted ? undefined : this.#log.readRecent(name, offset, bytesMax)
-    return recent ?? this.#files.read(name, segments, offset, bytesMax)
+    return recent ?? this.#files.read(name, segments, offset, bytesMax).finally(() => this.requireOwn(name))
   }
 
   searched(name: PartitionName): SearchedPartition {
@@ -271,7 +281,8 @@ export class PartitionGroup {
     const first = Math.max(offset, startOffset)
     // First the batches in memory, because they may be written to the files meanwhile.
     const recent = this.#findRecent(name, timestamp, first)
-    const found = (await this.#files.find(name, segments, timestamp, first)) ?? recent
+    const inFiles = this.#files.find(name, segments, timestamp, first).finally(() => this.requireOwn(name))
+    const found = (await inFiles) ?? recent
     if (found === undefined) return undefined
     const [batch] = await this.read(name, Math.max(found.baseOffset, this.partition(name).startOffset), 1)
     return batch

@@ -2,9 +2,12 @@ import type { NodeId } from '../../base/util/index.ts'
 import type { GroupKind, LocalReplica, ReplicaHost, ReplicaShape } from '../../cluster/placement/index.ts'
 import { PartitionThreads } from '../segments/index.ts'
 import { PartitionGroup, type PartitionGroupOptions } from './partition-group.ts'
+import { PartitionSplitter, type PartitionSplitterOptions } from './partition-splitter.ts'
 import type { PartitionGroupEntry } from './topic-table.ts'
 
-export interface PartitionGroupsOptions extends Omit<PartitionGroupOptions, 'directory' | 'threads'> {
+export interface PartitionGroupsOptions
+  extends Omit<PartitionGroupOptions, 'directory' | 'threads'>,
+    Omit<PartitionSplitterOptions, 'groups'> {
   readonly replicas: Pick<ReplicaHost, 'host' | 'update' | 'holds'>
   /** For all groups together. */
   readonly recentBytesMax: number
@@ -19,6 +22,7 @@ export interface PartitionGroupsOptions extends Omit<PartitionGroupOptions, 'dir
 /** The partition groups of this node. The replica host says which ones it runs. */
 export class PartitionGroups implements GroupKind {
   readonly role = 'kafka'
+  readonly splitter: PartitionSplitter
   readonly #options: PartitionGroupsOptions
   readonly #running = new Map<number, PartitionGroup>()
   readonly #threads = new PartitionThreads()
@@ -26,6 +30,9 @@ export class PartitionGroups implements GroupKind {
 
   constructor(options: PartitionGroupsOptions) {
     this.#options = options
+    this.splitter = new PartitionSplitter({ ...options, groups: this })
+    options.splits.onChange(() => this.splitter.updateRoutes())
+    this.splitter.updateRoutes()
     options.replicas.host(this)
   }
 
@@ -41,6 +48,7 @@ export class PartitionGroups implements GroupKind {
   update(named: readonly PartitionGroupEntry[]): void {
     if (named === this.#named) return
     this.#named = named
+    this.splitter.updateRoutes()
     void this.#options.replicas.update()
   }
 
@@ -66,6 +74,7 @@ export class PartitionGroups implements GroupKind {
       },
     )
     this.#running.set(number, group)
+    this.splitter.updateRoutes()
     started()
     return group.replica
   }

@@ -2,6 +2,7 @@ import type { Logger } from '../../base/io/index.ts'
 import { type NodeId, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { CatalogChange, CatalogEntry, CatalogReads } from '../../cluster/catalog/index.ts'
 import type { BrokerAddress, Topic } from './contract.ts'
+import { groupsAfter, type TopicSplit } from './split-part.ts'
 
 /**
  * The topics, the partition groups and the brokers of the cluster, as the catalog of group 0 has them. Values are JSON, so
@@ -46,6 +47,7 @@ export class TopicTable {
   /** Both lists are made on demand. */
   #topics: readonly Topic[] | undefined
   #groups: readonly PartitionGroupEntry[] | undefined
+  #splits: readonly TopicSplit[] = []
   #brokers: readonly RegisteredBroker[] = []
   #deletedTopics: readonly string[] = []
   /** Names of the entries that this build cannot read. */
@@ -66,6 +68,15 @@ export class TopicTable {
       else if (name === brokersName) this.#brokers = this.#decode(name, decodeBrokers) ?? []
       else if (name === deletedTopicsName) this.#deletedTopics = this.#decode(name, decode<string[]>) ?? []
     }
+  }
+
+  /** The topics show these splits, although their entries do not have them yet. Parents come before their children. */
+  showSplits(splits: readonly TopicSplit[]): void {
+    const names = [...this.#splits, ...splits].flatMap(({ topics }) =>
+      topics.map(({ name }) => topicPrefix + name),
+    )
+    this.#splits = splits
+    this.changed(new Set(names))
   }
 
   /** False if there are entries that this build cannot read. Then a topic that is not in the table may exist. */
@@ -177,7 +188,7 @@ export class TopicTable {
       })
       .slice(-formerLimits.removals)
     return [
-      { name, value: encode({ partitions }), expected: undefined },
+      formerChange(topic.name, partitions),
       ...forgotten.map((entry) => ({ name: entry.name, value: undefined, expected: undefined })),
     ]
   }
@@ -205,7 +216,7 @@ export class TopicTable {
 
   #readTopic(entryName: string): void {
     const old = this.topic(entryName.slice(topicPrefix.length))
-    const topic = this.#decode(entryName, decodeTopic)
+    const topic = this.#decode(entryName, (entry) => this.#splits.reduce(afterSplit, decodeTopic(entry)))
     this.#topics = undefined
     if (old !== undefined) {
       this.#byName.delete(old.name)
@@ -241,6 +252,11 @@ export class TopicTable {
   }
 }
 
+function afterSplit(topic: Topic, split: TopicSplit): Topic {
+  const given = split.topics.find(({ id }) => id === topic.id)?.partitions
+  return given === undefined ? topic : { ...topic, partitions: groupsAfter(topic.partitions, split, given) }
+}
+
 /** Whether a change of these entries may have deleted a topic. Undefined: all entries were replaced. */
 export function deletesTopic(names: ReadonlySet<string> | undefined): boolean {
   return names?.has(deletedTopicsName) !== false
@@ -252,6 +268,10 @@ export function topicChange(topic: Topic, expected: number): CatalogChange {
   // Fields that a later release has added stay as they are.
   const { name, ...value } = topic
   return { name: topicPrefix + name, value: encode(value), expected }
+}
+
+export function formerChange(topicName: string, partitions: readonly number[]): CatalogChange {
+  return { name: formerPrefix + topicName, value: encode({ partitions }), expected: undefined }
 }
 
 export function groupChange(

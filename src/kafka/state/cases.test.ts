@@ -21,6 +21,7 @@ const errorNames = new Map([
   [1, 'OFFSET_OUT_OF_RANGE'],
   [2, 'CORRUPT_MESSAGE'],
   [3, 'UNKNOWN_TOPIC_OR_PARTITION'],
+  [6, 'NOT_LEADER_OR_FOLLOWER'],
   [16, 'NOT_COORDINATOR'],
   [45, 'OUT_OF_ORDER_SEQUENCE_NUMBER'],
   [47, 'INVALID_PRODUCER_EPOCH'],
@@ -40,7 +41,8 @@ function createHandler(): CaseHandler {
   const create = (): EventLog =>
     new EventLog({ recentBytesMax: 1_500, appended: (partitions) => (woken = partitions) })
   let log = create()
-  const files = new MemoryFiles()
+  let files = new MemoryFiles()
+  let split: ReturnType<EventLog['takeSplit']>
   let snapshot: ReturnType<EventLog['openSnapshot']> | undefined
   let term = 1
   let timeMs = 0
@@ -96,6 +98,7 @@ function createHandler(): CaseHandler {
         segmentBytesMax: 1_000,
       }))
       const result = apply({ kind: 'deliver', previous, name, appends })
+      if (result.kind === 'moved') return 'moved'
       assert.equal(result.kind, 'appended')
       const offsets = result.results.map(({ errorCode, baseOffset }) =>
         errorCode === 0 ? `offset ${baseOffset}` : describeError(errorCode),
@@ -130,6 +133,7 @@ function createHandler(): CaseHandler {
     },
     trim: ([partition = '', startOffset]) => {
       const result = apply({ kind: 'trim', trims: [{ partition, startOffset: Number(startOffset) }] })
+      if (result.kind === 'moved') return 'moved'
       assert.equal(result.kind, 'trimmed')
       const [trimmed = assert.fail('one result')] = result.results
       return trimmed.errorCode === 0 ? `start ${trimmed.startOffset}` : describeError(trimmed.errorCode)
@@ -166,6 +170,7 @@ function createHandler(): CaseHandler {
       const state = text === undefined ? undefined : bytesFromLatin1(text)
       const version = options.number('version', 0)
       const result = apply({ kind: 'saveShare', partition, group, version, state })
+      if (result.kind === 'moved') return 'moved'
       assert.equal(result.kind, 'shareSaved')
       return result.version === undefined ? 'refused' : `version ${result.version}`
     },
@@ -244,7 +249,7 @@ function createHandler(): CaseHandler {
         coordinatorEpoch: term,
       }))
       woken = []
-      apply({ kind: 'mark', marks })
+      if (apply({ kind: 'mark', marks }).kind === 'moved') return 'moved'
       return woken.length === 0 ? 'nothing new' : `markers in ${woken.join(' ')}`
     },
     stable: ([name = '']) => {
@@ -266,6 +271,28 @@ function createHandler(): CaseHandler {
         [...segments].map(([segment, bytes]) => `${name}/${segment}: ${bytes.length} bytes`),
       )
       return lines.join('\n') || 'no files'
+    },
+    /** `discard=1`: this replica does not seed the child. */
+    split: ([child, ...partitions], options) => {
+      apply({ kind: 'split', child: Number(child), partitions, slots: [] })
+      const taken = log.takeSplit()
+      if (options.has('discard')) taken?.discard()
+      split = taken ?? split
+      return taken === undefined ? 'nothing new' : `child ${taken.child}`
+    },
+    /** Continues with the child of the last split, whose snapshot ends at `index`. */
+    child: (_, options) => {
+      assert.ok(split)
+      term += 1_000
+      const position = { index: options.number('index', 0), term }
+      // As after a full disk.
+      Array.from(split.chunks(position))
+      log = create()
+      const sink = log.beginRestore()
+      for (const chunk of split.chunks(position)) sink.write(chunk)
+      sink.finish()
+      files = files.children.get(split.child) ?? new MemoryFiles()
+      return `at index ${log.appliedIndex}, hour ${log.clockMs / hourMs}`
     },
     duplicates: () => String(log.duplicateBatches),
     maintain: () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { bytesFromHex, bytesFromLatin1, hexFromBytes, isQuorateError } from '../../base/util/index.ts'
-import { decodeEventCommand, encodeEventCommand } from './command-codec.ts'
+import { clusterVersionOf, decodeEventCommand, encodeEventCommand } from './command-codec.ts'
 import type { EventCommand } from './contract.ts'
 
 const batch = bytesFromLatin1('batch')
@@ -69,6 +69,7 @@ const commands: readonly [EventCommand, string][] = [
     { kind: 'completeTransaction', transactionalId: 't', transaction: 9, hasSettled: true },
     '01 15 0174 00 09',
   ],
+  [{ kind: 'split', child: 300, partitions: ['a-0'], slots: [1, 2] }, '01 16 ac02 01 03612d30 02 01 02'],
   [{ kind: 'expireOffsets', group: 'g', unusedMs: 5 }, '01 11 0167 05'],
   [{ kind: 'saveGroup', group: 'g', state: batch }, '01 06 0167 01 05 6261746368'],
   [{ kind: 'saveGroup', group: 'g', state: undefined }, '01 06 0167 00'],
@@ -135,6 +136,11 @@ test('commands have the bytes of version 1', () => {
     assert.equal(hexFromBytes(encodeEventCommand(command)), bytes)
     assert.deepEqual(decodeEventCommand(bytesFromHex(bytes)).command, command)
   }
+})
+
+test('of all commands, only a split needs cluster version 4', () => {
+  for (const [command] of commands)
+    assert.equal(clusterVersionOf(encodeEventCommand(command)), command.kind === 'split' ? 4 : 1)
 })
 
 test('batches are views of the command', () => {

@@ -46,7 +46,7 @@ import type { TransactionRow } from './transactions.ts'
 export interface EventLogOptions {
   /** Memory for recent batches. */
   readonly recentBytesMax: number
-  /** Called once for each applied entry that appended to partitions, with their names. */
+  /** Called once for each applied entry that appended to partitions or gave them away, with their names. */
   appended(partitions: readonly PartitionName[]): void
 }
 
@@ -316,6 +316,7 @@ export class EventLog {
         return { kind: 'done' }
       case 'split':
         if (!this.splits.has(command.child)) this.#giveAway(command)
+        for (const name of command.partitions) appended.add(name)
         return { kind: 'done' }
       case 'saveShare': {
         // No other state has the index of this entry as its version.

@@ -4,8 +4,10 @@ import type { FileChanges, PartitionName } from '../../../src/kafka/state/index.
 export class MemoryFiles {
   /** Segments by base offset. */
   readonly partitions: Map<PartitionName, Map<number, Uint8Array>> = new Map()
+  /** The files that splits have taken. */
+  readonly children: Map<number, MemoryFiles> = new Map()
 
-  commit({ restored, removed, appends }: FileChanges): void {
+  commit({ restored, removed, appends, given = [] }: FileChanges): void {
     if (restored !== undefined) this.#restore(restored)
     for (const { partition, segments } of removed) {
       if (segments === undefined) this.partitions.delete(partition)
@@ -16,6 +18,14 @@ export class MemoryFiles {
       for (const batch of batches) {
         this.#resize(partition, segment, end + batch.length).set(batch, end)
         end += batch.length
+      }
+    }
+    for (const { child, partitions } of given) {
+      const files = new MemoryFiles()
+      this.children.set(child, files)
+      for (const name of partitions) {
+        files.partitions.set(name, this.partitions.get(name) ?? new Map())
+        this.partitions.delete(name)
       }
     }
   }

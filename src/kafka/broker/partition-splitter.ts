@@ -1,0 +1,105 @@
+import { QuorateError } from '../../base/util/index.ts'
+import type { CatalogChange } from '../../cluster/catalog/index.ts'
+import type { GroupKind, PlacementServices } from '../../cluster/placement/index.ts'
+import type { GivenPartitions } from '../state/index.ts'
+import { partitionName } from './contract.ts'
+import type { PartitionGroup } from './partition-group.ts'
+import {
+  chooseHalf,
+  groupsAfter,
+  type MeasuredPartition,
+  type SplitPart,
+  type TopicSplit,
+} from './split-part.ts'
+import { formerChange, groupChange, type TopicTable, topicChange } from './topic-table.ts'
+
+export interface PartitionSplitterOptions extends Pick<PlacementServices, 'splits'> {
+  readonly table: TopicTable
+  readonly groups: { get(number: number): PartitionGroup | undefined; readonly all: Iterable<PartitionGroup> }
+}
+
+type Splitter = NonNullable<GroupKind['splitter']>
+type PendingSplit = Parameters<Splitter['propose']>[0]
+
+const timeoutMs = 5_000
+
+/** The steps of a split that belong to partition groups. `cluster/placement` runs them. */
+export class PartitionSplitter implements Splitter {
+  readonly #options: PartitionSplitterOptions
+
+  constructor(options: PartitionSplitterOptions) {
+    this.#options = options
+  }
+
+  choose(parent: number): SplitPart {
+    const group = this.#led(parent)
+    const partitions: MeasuredPartition[] = []
+    for (const topic of this.#options.table.topics) {
+      for (const [partition, number] of topic.partitions.entries()) {
+        if (number !== parent) continue
+        const name = partitionName(topic, partition)
+        const bytes = group.compactedPartition(name).segments.reduce((sum, { bytes }) => sum + bytes, 0)
+        partitions.push({ topic, partition, bytes, recentBytes: group.log.recentBytes(name) })
+      }
+    }
+    return { topics: chooseHalf(partitions) }
+  }
+
+  async propose({ parent, child, part }: PendingSplit): Promise<void> {
+    const { topics, slots = [] } = part as SplitPart
+    const partitions = topics.flatMap((topic) =>
+      topic.partitions.map((number) => partitionName(topic, number)),
+    )
+    await this.#led(parent).propose({ kind: 'split', child, partitions, slots }, 'done', timeoutMs)
+  }
+
+  changesFor(split: PendingSplit): readonly CatalogChange[] {
+    const { table } = this.#options
+    const changes = (split.part as SplitPart).topics.flatMap(({ id, name, partitions: given }) => {
+      const topic = table.topicById(id)
+      const version = table.versionOf(name)
+      if (topic !== undefined)
+        return topicChange({ ...topic, partitions: groupsAfter(topic.partitions, split, given) }, version)
+      // It was deleted during the split. Clients may know the child's higher term for its name.
+      const former = table.formerPartitions(name)
+      return former.length === 0 ? [] : formerChange(name, groupsAfter(former, split, given))
+    })
+    return [groupChange({ number: split.child, voters: [] }, 0), ...changes]
+  }
+
+  /** Lets the topic table show the splits that have happened and that the catalog lacks, perhaps because the core is down. */
+  updateRoutes(): void {
+    const { splits, table, groups } = this.#options
+    const unrecorded = new Map<number, TopicSplit>()
+    for (const { parent, child, part } of splits.unrecorded('kafka'))
+      unrecorded.set(child, { parent, child, topics: (part as SplitPart).topics })
+    // This node's catalog may even lack the beginning of a split.
+    for (const { number: parent, log } of groups.all) {
+      for (const [child, given] of log.splits)
+        if (!table.hasGroup(child) && !unrecorded.has(child))
+          unrecorded.set(child, { parent, child, topics: this.#topicsOf(given) })
+    }
+    table.showSplits([...unrecorded.values()])
+  }
+
+  #topicsOf({ partitions }: GivenPartitions): TopicSplit['topics'] {
+    const numbers = new Map<string, number[]>()
+    for (const name of partitions) {
+      const [id = '', number] = name.split('-')
+      const ofTopic = numbers.get(id) ?? []
+      ofTopic.push(Number(number))
+      numbers.set(id, ofTopic)
+    }
+    return [...numbers].flatMap(([id, partitions]) => {
+      const topic = this.#options.table.topicById(id)
+      return topic === undefined ? [] : { id, name: topic.name, partitions }
+    })
+  }
+
+  #led(number: number): PartitionGroup {
+    const group = this.#options.groups.get(number)
+    if (group === undefined) throw new QuorateError('not-leader', `this node does not have group ${number}`)
+    group.requireReady()
+    return group
+  }
+}
