@@ -66,7 +66,7 @@ function callTargets(): FuzzTarget[] {
     hasDatabaseZero: true,
     accessCount: 5,
   }
-  const head = { node: 2n, run: 7, term: 3, number: 4 }
+  const head = { group: 1, node: 2n, run: 7, term: 3, number: 4 }
   const replies = [null, 'text', [1, { double: 1.5 }], { error: 'ERR no' }]
   return [
     {
@@ -74,6 +74,7 @@ function callTargets(): FuzzTarget[] {
       seeds: [
         messages.writeMessage({ ...head, type: 'call', call }),
         messages.writeMessage({ ...head, type: 'poll' }),
+        messages.writeMessage({ ...head, type: 'tail', tail: { after: 8, open: new Set([4]) } }),
       ],
       read: messages.readMessage,
       refusals,

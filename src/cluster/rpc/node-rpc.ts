@@ -16,7 +16,6 @@ export const rpcKinds = {
   redisBackup: 11,
   redisCall: 13,
   subscriptions: 14,
-  relayedMessages: 15,
   redisAdmin: 20,
   redisMode: 21,
   leaders: 22,

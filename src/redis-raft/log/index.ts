@@ -21,7 +21,7 @@
  * Files in reading order: `entry`, `machine`, `image`, `describe`, `leader-clock`. Format: docs/internals/formats/redis-log.md.
  */
 export { describePart } from './describe.ts'
-export { type CallResult, encodeSplit, type LogRecord, partsOf } from './entry.ts'
+export { type CallResult, encodeSplit, type LogRecord, type Notice, partsOf } from './entry.ts'
 export { imageOf } from './image.ts'
 export { LeaderClock, lagBehind } from './leader-clock.ts'
 export { type LogListener, RedisMachine, restoredSnapshot, type Speculation } from './machine.ts'

@@ -162,6 +162,12 @@ export class RedisMachine implements StateMachine<void> {
     this.#voidReaders()
   }
 
+  /** The replica has ended, so the reads and images that have paused must not go on. */
+  abandon(): void {
+    this.rollBack(false)
+    this.#voidReaders()
+  }
+
   #voidReaders(): void {
     this.#rollBackCount++
     this.changeCount++

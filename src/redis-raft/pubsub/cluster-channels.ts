@@ -1,6 +1,7 @@
 import { sleep, type Time, type Timer } from '../../base/io/index.ts'
-import { isQuorateError, type NodeId, noNode, type Steps } from '../../base/util/index.ts'
+import { type NodeId, noNode, type Steps } from '../../base/util/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
+import type { GroupDirectory } from '../../cluster/placement/index.ts'
 import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import {
@@ -16,22 +17,21 @@ import type { ConsistentRedis } from '../service/index.ts'
 import { Registrar } from './registrar.ts'
 import { readRegistration } from './registration.ts'
 import { Registry } from './registry.ts'
-import { Relay } from './relay.ts'
 
 interface ClusterChannelsOptions {
   readonly consistent: ConsistentRedis
   readonly server: RedisServer
   readonly node: Pick<QuorateNode<unknown>, 'unreachableMs'>
-  readonly nodes: Pick<NodeTable, 'list' | 'dataMember'>
+  readonly nodes: Pick<NodeTable, 'list'>
   readonly rpc: NodeRpc
   readonly time: Time
-  readonly isDataMember: boolean
+  readonly directory: Pick<GroupDirectory, 'onChange'>
   /** A number in [0, 1). */
   readonly random: () => number
 }
 
 const tickMs = 100
-/** So often, a node without a leader repeats that caches are void, and a data member asks for the leader. */
+/** So often, a node without a leader repeats that caches are void. */
 const ticksPerReminder = 10
 /** The subscribers of a node that has been out of reach for so long no longer count. */
 const goneMs = 1_000
@@ -43,7 +43,6 @@ const noMajority: Reply = { error: 'CLUSTERDOWN No majority of the nodes is reac
 export class ClusterChannels implements SharedChannels {
   readonly #options: ClusterChannelsOptions
   readonly #registrar: Registrar
-  readonly #relay: Relay
   #registry = new Registry(0)
   /** The term of the entries that are being applied. */
   #appliedTerm = 0
@@ -52,21 +51,31 @@ export class ClusterChannels implements SharedChannels {
   #ticker: Timer | undefined
   #tickCount = 0
   #hadLeader = false
+  /** Its clients may track keys that only a replica can follow. */
+  #hadReplica = false
   #isStopped = false
 
   constructor(options: ClusterChannelsOptions) {
-    const { consistent, server, rpc, time, random } = options
+    const { consistent, server, rpc, time, random, directory } = options
     const run = Math.floor(random() * Number.MAX_SAFE_INTEGER)
     this.#options = options
-    this.#registrar = new Registrar({ self: consistent.self, run, channels: server.channels, rpc, time })
-    this.#relay = new Relay(rpc, ({ channel, text, isSharded }) => server.deliver(channel, text, isSharded))
+    this.#registrar = new Registrar({
+      self: consistent.routes.self,
+      run,
+      channels: server.channels,
+      rpc,
+      time,
+    })
     server.channels.changed = (kind, name) => this.#registrar.changed(kind, name)
     rpc.handle(rpcKinds.subscriptions, (request) => {
       const registration = readRegistration(request)
-      const isLeader = consistent.group?.leader === consistent.self
+      const isLeader = consistent.group?.leader === consistent.routes.self
       return Uint8Array.of(Number(isLeader && this.#currentRegistry().accept(registration)))
     })
-    consistent.listeners.add({
+    directory.onChange(() => {
+      if (consistent.routes.location.term > 0) this.#follow()
+    })
+    consistent.routes.listeners.add({
       termBegan: (term) => {
         this.#appliedTerm = term
         server.tracking.writer = undefined
@@ -94,12 +103,13 @@ export class ClusterChannels implements SharedChannels {
   }
 
   get hasReplica(): boolean {
-    return !this.#options.isDataMember && this.#options.consistent.problems.length === 0
+    return this.#options.consistent.hasReplica
   }
 
   get hasLeader(): boolean {
-    const { group, forwarder, self } = this.#options.consistent
-    return group?.leader === self || forwarder.target() !== undefined
+    const { consistent, node } = this.#options
+    const { leader } = consistent.routes.location
+    return leader !== noNode && node.unreachableMs(leader) === 0
   }
 
   others(): readonly Channels[] {
@@ -116,11 +126,9 @@ export class ClusterChannels implements SharedChannels {
     return registry.isSettled ? undefined : registry.settling
   }
 
-  /** A data member registers only while it has subscribers. */
   async #settle(registry: Registry): Promise<void> {
-    const { node, nodes, time } = this.#options
-    const isAwaited = (id: NodeId): boolean =>
-      !registry.isComplete(id) && node.unreachableMs(id) === 0 && nodes.dataMember(id) === undefined
+    const { node, time } = this.#options
+    const isAwaited = (id: NodeId): boolean => !registry.isComplete(id) && node.unreachableMs(id) === 0
     const endMs = time.monotonicMs() + settleMsMax
     while (this.#otherNodes().some(isAwaited) && time.monotonicMs() < endMs) await sleep(time, settleLookMs)
     registry.isSettled = true
@@ -137,16 +145,14 @@ export class ClusterChannels implements SharedChannels {
   }
 
   async catchUp(waitMs: number): Promise<Reply | undefined> {
-    const { consistent, isDataMember } = this.#options
-    // The first use creates the group, and shows a data member the leader. A read is retried in any case.
-    const [reply = null] = consistent.group === undefined ? await consistent.run(1, [['DBSIZE']]) : []
+    const { consistent, time } = this.#options
+    // The first use creates the group. A read is retried in any case.
+    const [reply = null] = consistent.routes.hasReplica ? [] : await consistent.run(1, [['DBSIZE']])
     if (isError(reply)) return reply
-    if (!isDataMember && !this.hasReplica) return { error: `ERR On this node, ${consistent.problems[0]}` }
-    try {
-      await consistent.group?.readBarrier({ timeoutMs: waitMs })
-    } catch (error) {
-      if (!isQuorateError(error)) throw error
-      return noMajority
+    const endMs = time.monotonicMs() + waitMs
+    while (!(await consistent.routes.catchUp(endMs - time.monotonicMs()))) {
+      if (time.monotonicMs() + tickMs >= endMs) return noMajority
+      await sleep(time, tickMs)
     }
     this.#isReplaying = false
     this.#follow()
@@ -154,24 +160,22 @@ export class ClusterChannels implements SharedChannels {
   }
 
   async whenRegistered(waitMs: number): Promise<boolean> {
-    if (this.#isReplaying) await this.catchUp(waitMs)
+    if (this.#isReplaying || !this.#options.consistent.routes.listen()) await this.catchUp(waitMs)
     this.#follow()
     return this.#registrar.whenRegistered(waitMs)
   }
 
   #apply(kind: number, strings: readonly string[]): void {
-    const { consistent, server, nodes } = this.#options
-    const { group, self } = consistent
+    const { consistent, server } = this.#options
+    const { group, self, hasReplica } = consistent.routes
     const isOwn = group?.leader === self && group.term === this.#appliedTerm
     const [first = '', second = ''] = strings
     if (kind === noticeKinds.message || kind === noticeKinds.shardMessage) {
-      const message = { channel: first, text: second, isSharded: kind === noticeKinds.shardMessage }
-      if (!this.#isReplaying) server.deliver(first, second, message.isSharded)
-      for (const id of isOwn ? nodes.list().ids : [])
-        if (nodes.dataMember(id) !== undefined) this.#relay.send(id, message)
+      // The tail begins at the end of the log.
+      if (!this.#isReplaying || !hasReplica) server.deliver(first, second, kind === noticeKinds.shardMessage)
     }
     // The leader has told its own clients when it ran the commands.
-    if (isOwn) return
+    if (isOwn || !hasReplica) return
     if (kind === noticeKinds.writerBegins)
       server.tracking.writer = { id: Number(first), isConsistent: true, removed: [] }
     else if (kind === noticeKinds.writerEnds) server.tracking.endWriter(strings, true)
@@ -180,7 +184,7 @@ export class ClusterChannels implements SharedChannels {
 
   #otherNodes(): readonly NodeId[] {
     const { nodes, consistent } = this.#options
-    return nodes.list().ids.filter((id) => id !== consistent.self)
+    return nodes.list().ids.filter((id) => id !== consistent.routes.self)
   }
 
   #currentRegistry(): Registry {
@@ -193,8 +197,7 @@ export class ClusterChannels implements SharedChannels {
   #follow(): void {
     if (this.#isStopped) return
     const { consistent, time } = this.#options
-    const { leader = noNode, term = 0 } = consistent.group ?? consistent.forwarder.target() ?? {}
-    this.#registrar.follow({ leader, term })
+    this.#registrar.follow(consistent.routes.location)
     this.#ticker ??= time.startTimer(tickMs, () => {
       this.#ticker = undefined
       this.#tick()
@@ -204,23 +207,16 @@ export class ClusterChannels implements SharedChannels {
 
   #tick(): void {
     if (this.#isStopped) return
-    const { consistent, server, isDataMember } = this.#options
+    const { consistent, server } = this.#options
     const isReminder = ++this.#tickCount % ticksPerReminder === 0
-    const { hasLeader } = this
+    const { hasLeader, hasReplica } = this
     // It frees the registry of a term that is over.
     this.#currentRegistry()
-    if (isDataMember) {
-      if (isReminder && server.channels.hasSubscribers) consistent.forwarder.locate().catch(ignoreRefusal)
-      return
-    }
-    if (!this.hasReplica) server.dropConsistentSubscribers()
-    if (!hasLeader || !this.hasReplica) {
-      if (this.#hadLeader || isReminder) server.tracking.loseTouch()
-    } else if (this.#isReplaying) void this.catchUp(tickMs)
-    this.#hadLeader = hasLeader && this.hasReplica
+    if (server.channels.hasSubscribers) consistent.routes.listen()
+    this.#hadReplica ||= hasReplica
+    if (hasLeader && hasReplica) {
+      if (this.#isReplaying) void this.catchUp(tickMs)
+    } else if (this.#hadReplica && (this.#hadLeader || isReminder)) server.tracking.loseTouch()
+    this.#hadLeader = hasLeader && hasReplica
   }
-}
-
-function ignoreRefusal(error: unknown): void {
-  if (!isQuorateError(error)) throw error
 }

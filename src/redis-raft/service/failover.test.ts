@@ -24,7 +24,7 @@ class Story {
   /** The leader first. */
   get roles(): readonly [StoryNode, StoryNode, StoryNode] {
     const leads = ({ wired }: StoryNode): number =>
-      Number(wired?.redis?.consistent.leadership() !== undefined)
+      Number(wired?.redis?.consistent.routes.leadership() !== undefined)
     return this.cluster.nodes.slice(0, 3).toSorted((one, other) => leads(other) - leads(one)) as never
   }
 
@@ -64,7 +64,7 @@ function lineOf(replies: readonly Reply[]): string {
 test('a follower forwards a pipeline with a transaction and a script as one call', async () => {
   const story = await Story.begin()
   const [, follower] = story.roles
-  const { forwarder } = present(follower.wired?.redis, 'it serves').consistent
+  const { forwarder } = present(follower.wired?.redis, 'it serves').consistent.routes
   const before = forwarder.count
   const send = await story.clientAt(follower)
   // The requests behind a blocked one arrive before it ends.
@@ -310,7 +310,7 @@ test('a reply that is too large for a follower is not built, and its error says 
 test('an exception in a forwarded command stops no node, and the call is not repeated', async (t) => {
   const story = await Story.begin()
   const [leader, follower] = story.roles
-  const { scripts } = present(leader.wired?.redis?.consistent.leadership(), 'it leads').server
+  const { scripts } = present(leader.wired?.redis?.consistent.routes.leadership(), 'it leads').server
   t.mock.method(scripts, 'evaluate', () => assert.fail('a bug'))
   const events: string[] = []
   story.cluster.logged = (_, event) => events.push(event)
@@ -356,10 +356,10 @@ test('a leader runs no call of a node that has learnt of the conversion before i
   for (const node of cluster.nodes) await cluster.run(node, 'select 1', 'exists a')
   const all = cluster.nodes.map(({ wired }) => present(wired?.redis, 'it serves').consistent)
   const follower = present(
-    all.find((one) => one.leadership() === undefined),
+    all.find((one) => one.routes.leadership() === undefined),
     'one follows',
   )
-  t.mock.method(follower, 'isConsistent', () => true)
+  t.mock.method(follower.routes, 'isConsistent', () => true)
   const replies = follower.run(
     0,
     [
@@ -388,14 +388,34 @@ test('a pipeline whose call fails ends its connection, and does not run again', 
   await cluster.startAll()
   const node = cluster.node(0)
   const { consistent } = present(node.wired?.redis, 'it serves')
-  t.mock.method(consistent, 'whenChanged', () => Promise.reject(new QuorateError('stopped', '')), {
+  t.mock.method(consistent.routes, 'whenChanged', () => Promise.reject(new QuorateError('stopped', '')), {
     times: 1,
   })
   await assert.rejects(cluster.run(node, 'select 1', 'incr a'))
   assert.equal(lineOf(await cluster.run(node, 'select 1', 'exists a')), '+OK :0')
 })
 
-test('a data member does not repeat a write whose response was lost with the leader', async () => {
+test('a data member gets the reply to a write whose response was lost with the leader', async () => {
+  const { story, member, reply } = await loseResponse()
+  story.cluster.crash(story.roles[0])
+  assert.equal(await story.end(reply), ':2')
+  assert.equal(await story.run(member, 'get count'), '2')
+})
+
+test('a data member does not repeat a write if it has missed a part of the log', async (t) => {
+  if (isLeftOut(t)) return
+  const { story, member, reply } = await loseResponse()
+  const [leader] = story.roles
+  const send = await story.clientAt(leader)
+  const subscriber = await story.clientAt(story.roles[1])
+  await story.end(subscriber('subscribe news'))
+  await story.end(send(`publish news ${'x'.repeat(17 * 1024 * 1024)}`))
+  story.cluster.crash(leader)
+  assert.match(await story.end(reply), /^-OUTCOMEUNKNOWN /)
+  assert.equal(await story.run(member, 'get count'), '2')
+})
+
+async function loseResponse(): Promise<{ story: Story; member: StoryNode; reply: Promise<string> }> {
   const story = await Story.begin()
   const { cluster } = story
   const [leader, follower] = story.roles
@@ -406,10 +426,8 @@ test('a data member does not repeat a write whose response was lost with the lea
   cluster.network.partition([leader.name], [member.name], 'one-way')
   const reply = send('incr count')
   await story.pass(100)
-  cluster.crash(leader)
-  assert.match(await story.end(reply), /^-OUTCOMEUNKNOWN /)
-  assert.equal(await story.run(member, 'get count'), '2')
-})
+  return { story, member, reply }
+}
 
 test('a read waits for the write that it shows, although a quorum has confirmed the leader', async () => {
   const story = await Story.begin()

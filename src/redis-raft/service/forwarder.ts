@@ -2,28 +2,28 @@ import { sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId, noNode } from '../../base/util/index.ts'
 import type { NodeRpc } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import type { Group } from '../../replication/groups/index.ts'
 import type { CallResult } from '../log/index.ts'
 import { type Call, type Outcome, waitMsMax } from './call.ts'
 import { pollMs } from './forwarded-calls.ts'
-import { type Message, readResponse, readTarget, type Status, type Target, writeMessage } from './messages.ts'
+import { type Message, readResponse, type Status, type Target, writeMessage } from './messages.ts'
 
 export interface ForwarderOptions {
   readonly self: NodeId
+  readonly group: number
   /** A random id of this process. */
   readonly run: number
   readonly rpc: Pick<NodeRpc, 'call'>
   readonly time: Time
-  /** Undefined while this node has no replica. */
-  group(): Pick<Group<void>, 'leader' | 'term' | 'readBarrier'> | undefined
-  /** The nodes that have one. */
-  replicas(): readonly NodeId[]
+  /** Undefined while this node does not hear the events of the log. */
+  leader(): Target | undefined
+  /** Resolves with true when it has heard those of all entries that are committed now. */
+  catchUp(): Promise<boolean>
   isReachable(node: NodeId): boolean
 }
 
 interface Attempt extends Target {
   readonly sequence: number
-  /** This node applies every entry that can name it. */
+  /** This node hears of every entry that can name it. */
   isTraced: boolean
   /** The log has named it, without its replies. */
   hasRun: boolean
@@ -43,8 +43,6 @@ export class Forwarder {
   readonly #options: ForwarderOptions
   /** By sequence. */
   readonly #attempts = new Map<number, Attempt>()
-  /** The leader as another node has named it, for a node without a replica. */
-  #located: Target | undefined
 
   constructor(options: ForwarderOptions) {
     this.#options = options
@@ -52,34 +50,21 @@ export class Forwarder {
 
   /** The leader, if it is another node and within reach. */
   target(): Target | undefined {
-    const { self, group, isReachable } = this.#options
-    const { leader = noNode, term = 0 } = group() ?? this.#located ?? {}
+    const { self, isReachable } = this.#options
+    const { leader = noNode, term = 0 } = this.#options.leader() ?? {}
     return leader === noNode || leader === self || !isReachable(leader) ? undefined : { leader, term }
   }
 
-  /** Asks the replicas for the leader. Errors: `cluster-version-too-low`. */
-  async locate(): Promise<void> {
-    const { rpc, replicas, isReachable } = this.#options
-    for (const replica of replicas().filter(isReachable)) {
-      try {
-        const options = { timeoutMs: responseMsMax + pollMs, isSentOnce: true }
-        const target = readTarget(await rpc.call(replica, this.#message('locate', 0, 0), options))
-        if (target.leader === noNode || target.term < (this.#located?.term ?? 0)) continue
-        this.#located = target
-        for (const attempt of this.#attempts.values()) if (attempt.term < target.term) this.#conclude(attempt)
-        return
-      } catch (error) {
-        if (!isQuorateError(error) || error.code === 'cluster-version-too-low') throw error
-      }
-    }
+  /** The sequences of the attempts without an outcome. */
+  get open(): ReadonlySet<number> {
+    return new Set(this.#attempts.keys())
   }
 
   /** One attempt. `gone` cancels it if it is blocked. */
   send(call: Call, target: Target, gone?: AbortSignal): Promise<Outcome<readonly Reply[]>> {
     const { promise, resolve, reject } = Promise.withResolvers<Outcome<readonly Reply[]>>()
     const { leader, term } = target
-    const isTraced = this.#options.group() !== undefined
-    const attempt = { leader, term, sequence: ++this.count, isTraced, hasRun: false, resolve }
+    const attempt = { leader, term, sequence: ++this.count, isTraced: true, hasRun: false, resolve }
     this.#attempts.set(attempt.sequence, attempt)
     this.#exchange(attempt, call, gone).catch(reject)
     if (gone === undefined) return promise
@@ -118,7 +103,7 @@ export class Forwarder {
   }
 
   async #exchange(attempt: Attempt, call: Call, gone: AbortSignal | undefined): Promise<void> {
-    const { time, group } = this.#options
+    const { time } = this.#options
     const { term, sequence } = attempt
     const isOpen = (): boolean => this.#attempts.has(sequence)
     let response = await this.#ask(attempt, this.#message('call', term, sequence, call))
@@ -128,23 +113,15 @@ export class Forwarder {
       if (response === 'fenced' && (await this.catchUp())) return this.#conclude(attempt)
       if (response === 'pending') endMs = time.monotonicMs() + waitMsMax
       else if (time.monotonicMs() >= endMs) return this.#end(attempt, 'unknown')
-      else
-        await (group() === undefined ? this.locate().then(() => sleep(time, retryMs)) : sleep(time, retryMs))
+      else await sleep(time, retryMs)
       if (!isOpen()) return
       if (gone?.aborted === true) void this.#ask(attempt, this.#message('cancel', term, sequence))
       response = await this.#ask(attempt, this.#message('poll', term, sequence))
     }
   }
 
-  /** Resolves with true when this node has applied all that is committed now, or has no replica. */
-  async catchUp(): Promise<boolean> {
-    try {
-      await this.#options.group()?.readBarrier({ timeoutMs: responseMsMax })
-      return true
-    } catch (error) {
-      if (isQuorateError(error)) return false
-      throw error
-    }
+  catchUp(): Promise<boolean> {
+    return this.#options.catchUp()
   }
 
   async #ask({ leader }: Target, message: Uint8Array): Promise<readonly Reply[] | Status> {
@@ -158,8 +135,8 @@ export class Forwarder {
   }
 
   #message(type: Message['type'], term: number, number: number, call?: Call): Uint8Array {
-    const { self: node, run } = this.#options
-    return writeMessage({ type, node, run, term, number, ...(call && { call }) })
+    const { self: node, group, run } = this.#options
+    return writeMessage({ type, group, node, run, term, number, ...(call && { call }) })
   }
 
   /** No further entry will name the attempt. */

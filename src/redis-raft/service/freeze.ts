@@ -1,4 +1,4 @@
-import { sleep, type Time } from '../../base/io/index.ts'
+import { type NodeBudget, sleep, type Time } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { execute } from '../../redis/commands/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
@@ -8,6 +8,7 @@ import type { Group } from '../../replication/groups/index.ts'
 import type { RedisMachine } from '../log/index.ts'
 import { waitMsMax } from './call.ts'
 import type { Leadership } from './leadership.ts'
+import { Replica } from './replica.ts'
 
 interface FreezeOptions {
   readonly group: Group<void>
@@ -24,10 +25,7 @@ const pollMs = 5
  * Errors: `timeout`, and those of a read barrier.
  */
 export async function freeze({ group, machine, dataset, leadership, time }: FreezeOptions): Promise<Frozen> {
-  const now = (): Frozen => {
-    const { keys, system } = dataset.freeze()
-    return { keys, libraries: libraryCodes((...args) => execute(system, args)) }
-  }
+  const now = (): Frozen => frozenOf(dataset)
   await group.readBarrier({ timeoutMs: waitMsMax })
   for (const endMs = time.monotonicMs() + waitMsMax; time.monotonicMs() < endMs; await sleep(time, pollMs)) {
     if (machine.isExact) return now()
@@ -38,4 +36,26 @@ export async function freeze({ group, machine, dataset, leadership, time }: Free
     frozen?.keys.close()
   }
   throw new QuorateError('timeout', 'the last writes of Redis clients are not committed')
+}
+
+/** The same on a node without a replica, which holds a copy of all data meanwhile. Errors: `overloaded`, those of the image. */
+export async function freezeImage(
+  image: AsyncIterable<Uint8Array>,
+  options: { readonly budget?: NodeBudget | undefined; readonly time: Time; readonly random: () => number },
+): Promise<Frozen> {
+  const unseen = (): void => undefined
+  const server = { tracking: { changed: unseen } }
+  const copy = new Replica({ ...options, server, changed: unseen, hasDatabaseZero: () => true })
+  for await (const chunk of image) {
+    if (options.budget?.shortage('redis')?.resource === 'memory')
+      throw new QuorateError('overloaded', 'this node has no replica of the data, and no memory for a copy')
+    copy.dataset.apply(chunk)
+  }
+  copy.begin(options.time.wallMs(), false)
+  return frozenOf(copy.dataset)
+}
+
+function frozenOf(dataset: Dataset): Frozen {
+  const { keys, system } = dataset.freeze()
+  return { keys, libraries: libraryCodes((...args) => execute(system, args)) }
 }

@@ -11,9 +11,11 @@
  *    commit unit of its effects, with its replies.
  * 4. Blocked clients and watches live at the leader. The next leader gets the blocked calls again, and aborts the transactions.
  * 5. A follower read shows a prefix of the committed log.
+ * 6. A node hears each result and notice of the log once and in order, with or without a replica, or is told of the gap.
  *
- * Files in reading order: `call`, `consistent-redis`, `client-store`, `stream-ends`, `replica`, `leadership`, `unit-writer`,
- * `forwarder`, `messages`, `forwarded-calls`, `follower-reads`, `group-entry`, `read-image`, `freeze`.
+ * Files in reading order: `call`, `consistent-redis`, `redis-group`, `client-store`, `stream-ends`, `replica`, `leadership`,
+ * `unit-writer`, `forwarder`, `messages`, `forwarded-calls`, `follower-reads`, `group-entry`, `read-image`, `freeze`. For nodes
+ * without a replica: `log-events`, `log-tail`, `recent-events`, `image-transfer`.
  */
 export { ConsistentRedis } from './consistent-redis.ts'
 export { encodeGroupEntry, groupEntryName, redisGroupNumber } from './group-entry.ts'

@@ -1,13 +1,15 @@
 /**
- * The RPCs between a node and the leader. A request is `u8 version | u8 kind | u8 type | u64 node | u53 run | u53 term | u53
- * number | call?`. The number is the sequence of an attempt, or the id of a client for `unwatch`.
+ * The RPCs between a node and the leader. A request is `u8 version | u8 kind | u8 type | u32 group | u64 node | u53 run | u53
+ * term | u53 number | call? | tail?`. The number is the sequence of an attempt, the id of a client for `unwatch`, or that of an
+ * image.
  *
  * - call: `u8 flags | u8 database | varint watchCount | u53 accessCount | u53 client | sized remote | sized name | user | list
  *   of (u8 isTransaction | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal call, 4 for
  *   structured replies, 8 for NOLOOP, 16 if the reads of scripts are tracked, 32 if database 0 is consistent.
+ * - tail, for `tail` and `catchUp`: `varint (after + 1, or 0) | list of varint open`
  * - user: a list of code units of UTF-16, each a varint; empty for none
  *
- * A response is `u8 status`, and for status 0 a list of packed replies. That to `locate` is `u64 leader | u53 term`.
+ * A response is `u8 status`, and for status 0 a list of packed replies. Tails and images have their own.
  */
 import {
   ByteReader,
@@ -31,17 +33,20 @@ import {
 } from '../../redis/codec/index.ts'
 import { isError, Request, replyBytesMax } from '../../redis/server/index.ts'
 import type { Call } from './call.ts'
+import type { TailRequest } from './recent-events.ts'
 
-const types = ['call', 'poll', 'cancel', 'unwatch', 'locate'] as const
+const types = ['call', 'poll', 'cancel', 'unwatch', 'open', 'tail', 'catchUp', 'image', 'moreImage'] as const
 
 export interface Message {
   readonly type: (typeof types)[number]
+  readonly group: number
   readonly node: NodeId
   /** A random id of the sender's process. */
   readonly run: number
   readonly term: number
   readonly number: number
   readonly call?: Call
+  readonly tail?: Pick<TailRequest, 'after' | 'open'>
 }
 
 /**
@@ -64,15 +69,20 @@ const replyTooLarge: Reply = { error: 'ERR The request has run, but its reply is
 const nameSizeMax = 1_024
 const header = requestOf(rpcKinds.redisCall, new Uint8Array(0))
 
-export function writeMessage({ type, node, run, term, number, call }: Message): Uint8Array {
+export function writeMessage({ type, group, node, run, term, number, call, tail }: Message): Uint8Array {
   const writer = new ByteWriter(256)
   writer.raw(header)
   writer.u8(types.indexOf(type))
+  writer.u32(group)
   writer.u64(node)
   writer.u53(run)
   writer.u53(term)
   writer.u53(number)
   if (call !== undefined) writeCall(writer, call)
+  if (tail !== undefined) {
+    writer.varint((tail.after ?? -1) + 1)
+    writeList(writer, [...tail.open], (sequence) => writer.varint(sequence))
+  }
   return writer.view()
 }
 
@@ -81,10 +91,21 @@ export function readMessage(bytes: Uint8Array): Message {
   const reader = new ByteReader(bytes, rpcHeaderBytes)
   const type = types[reader.u8()]
   if (type === undefined) throw new QuorateError('format-unsupported', 'a later build knows this Redis call')
-  const [node, run, term, number] = [reader.u64(), reader.u53(), reader.u53(), reader.u53()]
-  return type === 'call'
-    ? { type, node, run, term, number, call: readCall(reader) }
-    : { type, node, run, term, number }
+  const [group, node, run, term, number] = [
+    reader.u32(),
+    reader.u64(),
+    reader.u53(),
+    reader.u53(),
+    reader.u53(),
+  ]
+  if (type === 'call') return { type, group, node, run, term, number, call: readCall(reader) }
+  if (type !== 'tail' && type !== 'catchUp') return { type, group, node, run, term, number }
+  const after = reader.varint() - 1
+  const tail = {
+    after: after < 0 ? undefined : after,
+    open: new Set(readList(reader, () => reader.varint())),
+  }
+  return { type, group, node, run, term, number, tail }
 }
 
 function writeCall(writer: ByteWriter, call: Call): void {
@@ -163,16 +184,4 @@ export function readResponse(bytes: Uint8Array): readonly Reply[] | Status {
   const reader = new ByteReader(bytes)
   const status = reader.u8()
   return status === 0 ? readList(reader, () => unpackReply(reader)) : (statuses[status - 1] ?? 'elsewhere')
-}
-
-export function writeTarget({ leader, term }: Target): Uint8Array {
-  const writer = new ByteWriter(16)
-  writer.u64(leader)
-  writer.u53(term)
-  return writer.view()
-}
-
-export function readTarget(bytes: Uint8Array): Target {
-  const reader = new ByteReader(bytes)
-  return { leader: reader.u64(), term: reader.u53() }
 }

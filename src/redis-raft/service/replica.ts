@@ -6,7 +6,7 @@ import type { Database, RedisServer, Request } from '../../redis/server/index.ts
 import { MeasuredDataset } from './measured-dataset.ts'
 
 interface ReplicaOptions extends Pick<DatasetOwner, 'random' | 'changed'> {
-  readonly server: Pick<RedisServer, 'tracking'>
+  readonly server: { readonly tracking: Pick<RedisServer['tracking'], 'changed'> }
   hasDatabaseZero(): boolean
   readonly budget?: NodeBudget | undefined
 }

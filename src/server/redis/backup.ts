@@ -1,7 +1,6 @@
 import { emptyBytes, type NodeId, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import { settingsName } from '../../redis/administration/index.ts'
-import { databaseCount } from '../../redis/commands/index.ts'
 import type { BackupPart, RedisSummary } from '../../redis-leaderless/backup/index.ts'
 import { restoredSnapshot } from '../../redis-raft/log/index.ts'
 import {
@@ -67,10 +66,13 @@ export async function* backUpRedis(
     catalog: Object.fromEntries(entries.map(({ name, value }) => [name, utf8Decode(value) ?? ''])),
   }
   if (hasImage) {
-    for await (const image of consistent.image()) yield { ...nothing, image }
+    await consistent.start()
     let keyCount = 0
-    for (let number = record.mode === 'consistent' ? 0 : 1; number < databaseCount; number++)
-      keyCount += consistent.dataset?.counts(number).keys ?? 0
+    const image = async function* (): AsyncGenerator<Uint8Array, void, void> {
+      const counts = yield* consistent.routes.image()
+      for (const count of counts.slice(record.mode === 'consistent' ? 0 : 1)) keyCount += count
+    }
+    for await (const chunk of image()) yield { ...nothing, image: chunk }
     summary = { ...summary, image: { keyCount } }
   }
   yield { ...nothing, summary: JSON.stringify(summary) }

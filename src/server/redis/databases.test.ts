@@ -36,13 +36,13 @@ test('eviction leaves the copy of a conversion alone, since it could take half o
   const node = cluster.node(0)
   await cluster.run(node, 'SELECT 1', 'SET a 1')
   const { consistent } = databasesOf(node)
-  const copied = present(consistent.leadership(), 'it leads').change((dataset) => {
+  const copied = present(consistent.routes.leadership(), 'it leads').change((dataset) => {
     dataset.keyspace(0).pushElement('jobs', 'RIGHT', 'x'.repeat(2_000_000))
     return undefined
   })
   await cluster.scheduler.complete(copied)
   assert.deepEqual(await cluster.run(node, 'SELECT 1', 'SET b 1', 'DBSIZE'), [ok, ok, 2])
-  assert.equal(consistent.dataset?.counts(0).keys, 1)
+  assert.equal(consistent.routes.dataset?.counts(0).keys, 1)
 })
 
 test('a backup has the consistent databases at one moment, while transactions go on and a node is down', async () => {

@@ -15,7 +15,7 @@ import { databaseCount } from '../../redis/commands/index.ts'
 import type { Client, ConsistentStore, RedisServer } from '../../redis/server/index.ts'
 import { LazyReplica, type ReplicaConfig } from '../../redis-leaderless/service/index.ts'
 import { ClusterChannels } from '../../redis-raft/pubsub/index.ts'
-import { ConsistentRedis, groupEntryName } from '../../redis-raft/service/index.ts'
+import { ConsistentRedis } from '../../redis-raft/service/index.ts'
 import { type GroupStatus, groupProblems, type QuorateNode } from '../../replication/groups/index.ts'
 import type { RedisMode } from '../redis-mode/index.ts'
 import { type BackupMessage, backUpRedis } from './backup.ts'
@@ -25,7 +25,7 @@ import { withFlushAll } from './flush-all.ts'
 import { askNode, recordMsMax } from './mode-calls.ts'
 import { ModeKeeper, readMarks, type StartMarks } from './mode-keeper.ts'
 
-interface DatabasesOptions extends ReplicaConfig, Pick<Cluster, 'nodes' | 'liveness' | 'rpc'> {
+interface DatabasesOptions extends ReplicaConfig, Omit<Cluster, 'ready' | 'stop'> {
   /** This node's `--redis-mode`. */
   readonly flag: RedisMode | undefined
   readonly node: QuorateNode<unknown>
@@ -135,11 +135,11 @@ export class Databases {
     this.#channels.start()
   }
 
-  async stop(): Promise<void> {
+  stop(): void {
     this.#keeper.stop()
     this.#channels.stop()
     this.replica.stop()
-    await this.consistent.stop()
+    this.consistent.stop()
   }
 
   /** This node is new, and replies to the clients of database 0 with `LOADING`. */
@@ -175,7 +175,7 @@ export class Databases {
   }
 
   status(): DatabasesStatus {
-    const { group, dataset, forwarder } = this.consistent
+    const { group, dataset, forwarder } = this.consistent.routes
     const mode = this.#keeper.isConsistent ? 'consistent' : 'always-writable'
     const status = { mode, conversion: this.#keeper.conversion, forwardedCalls: forwarder.count } as const
     if (group === undefined || dataset === undefined) return status
@@ -189,7 +189,7 @@ export class Databases {
   get problems(): readonly string[] {
     const { contradiction, isConsistent } = this.#keeper
     // Group 0 reports those of the disk.
-    const ofGroup = this.consistent.group
+    const ofGroup = (this.consistent.hasReplica ? this.consistent.group : undefined)
       ?.status()
       .problems.filter(
         (text) => text === groupProblems.noLeader || text.startsWith(groupProblems.corruptPrefix),
@@ -211,7 +211,7 @@ export class Databases {
 
   async #catchUp(timeoutMs: number): Promise<void> {
     await this.consistent.start()
-    await this.consistent.group?.readBarrier({ timeoutMs })
+    if (this.consistent.hasReplica) await this.consistent.group?.readBarrier({ timeoutMs })
   }
 
   #storeFor(client: Client): ConsistentStore {
@@ -224,11 +224,7 @@ export class Databases {
   /** Undefined if no client has used the consistent databases. */
   #flushConsistent(): Promise<Reply> | undefined {
     const { consistent } = this
-    if (
-      this.#options.catalog.get(groupEntryName) === undefined &&
-      consistent.forwarder.target() === undefined
-    )
-      return undefined
+    if (!consistent.exists) return undefined
     return consistent.run(1, [['FLUSHALL']]).then(([reply = null]) => reply)
   }
 
@@ -236,10 +232,10 @@ export class Databases {
   async #convert(mayPassOn: boolean): Promise<string> {
     const { consistent } = this
     await consistent.open()
-    const leadership = consistent.leadership()
+    const leadership = consistent.routes.leadership()
     if (leadership !== undefined) return this.#converter.request(leadership)
-    const leader = consistent.group?.leader ?? noNode
-    if (!mayPassOn || leader === noNode || leader === consistent.self)
+    const { leader } = consistent.routes.location
+    if (!mayPassOn || leader === noNode || leader === consistent.routes.self)
       return 'waits for a leader of the consistent databases'
     return (await askNode(this.#options.rpc, leader, 'attempt', recordMsMax)).progress ?? ''
   }

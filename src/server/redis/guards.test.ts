@@ -182,7 +182,7 @@ test('short requests that copy a long string cannot build a commit unit of any s
   assert.match(errorIn(fourth), /has written all that it may/)
 
   let unitCount = 0
-  consistent.listeners.add({ applied: () => unitCount++ })
+  consistent.routes.listeners.add({ applied: () => unitCount++ })
   const copies = [...'cdef'].map((key) => ['COPY', 'b', key])
   assert.deepEqual(await story.scheduler.complete(consistent.run(1, copies)), [1, 1, 1, 1])
   assert.equal(unitCount, 2)

@@ -199,7 +199,7 @@ test('a client of a follower is told of changes across a failover, and when its 
     const healed = story.scheduler.wait(200).then(() => one.machine.disk.resume())
     await story.call(writer, `SET d ${i}`)
     assert.equal(
-      one.wired?.redis?.consistent.dataset?.keyspace(1).string('d'),
+      one.wired?.redis?.consistent.routes.dataset?.keyspace(1).string('d'),
       `${i}`,
       'the node has invalidated it',
     )

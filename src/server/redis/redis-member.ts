@@ -52,7 +52,7 @@ export interface RedisEnvironment
   readonly logger: Logger
 }
 
-interface RedisParts extends Pick<Cluster, 'nodes' | 'liveness' | 'rpc'> {
+interface RedisParts extends Omit<Cluster, 'ready' | 'stop'> {
   readonly node: QuorateNode<unknown>
   readonly catalog: Catalog
   readonly disk: Disk
@@ -102,7 +102,9 @@ export async function serveRedis(
   const local = new LocalClient(openLoaded)
   const addresses: Address[] = []
   const stop = async (): Promise<void> => {
-    await Promise.all([server.stop(), databases.stop()])
+    const stopped = server.stop()
+    databases.stop()
+    await stopped
   }
   parts.created(databases)
   try {

@@ -1,0 +1,458 @@
+import { type Logger, type NodeBudget, sleep, type Time, type Timer } from '../../base/io/index.ts'
+import { isQuorateError, type NodeId, noNode, QuorateError } from '../../base/util/index.ts'
+import type { NodeTable } from '../../cluster/nodes/index.ts'
+import type { LocalReplica, PlacementServices, ReplicaShape } from '../../cluster/placement/index.ts'
+import type { NodeRpc } from '../../cluster/rpc/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import { databaseCount } from '../../redis/commands/index.ts'
+import type { Dataset } from '../../redis/dataset/index.ts'
+import type { Frozen, RedisServer } from '../../redis/server/index.ts'
+import { type Group, groupProblems, type QuorateNode } from '../../replication/groups/index.ts'
+import { type LogListener, lagBehind, RedisMachine } from '../log/index.ts'
+import { waitMsMax } from './call.ts'
+import type { Routes } from './client-store.ts'
+import { FollowerReads } from './follower-reads.ts'
+import { ForwardedCalls } from './forwarded-calls.ts'
+import { Forwarder } from './forwarder.ts'
+import { freeze, freezeImage } from './freeze.ts'
+import { type Image, ImageTransfers, receiveImage } from './image-transfer.ts'
+import { Leadership } from './leadership.ts'
+import { LogEvents } from './log-events.ts'
+import { LogTail } from './log-tail.ts'
+import { type Message, type Target, writeMessage, writeStatus } from './messages.ts'
+import { readImage } from './read-image.ts'
+import { writeTailResponse } from './recent-events.ts'
+import { Replica } from './replica.ts'
+
+export interface RedisGroupOptions extends Pick<PlacementServices, 'placements' | 'directory'> {
+  readonly number: number
+  readonly node: Pick<QuorateNode<unknown>, 'group' | 'startGroup' | 'unreachableMs'>
+  readonly nodes: Pick<NodeTable, 'list'>
+  readonly rpc: Pick<NodeRpc, 'call'>
+  readonly server: RedisServer
+  /** Database 0 is consistent too. */
+  hasDatabaseZero(): boolean
+  /** Creates the group if it does not exist. Errors: `cluster-version-too-low`, and those of `Catalog.update`. */
+  open(): Promise<void>
+  readonly budget?: NodeBudget | undefined
+  readonly time: Time
+  readonly logger: Logger
+  /** A number in [0, 1). */
+  readonly random: () => number
+  /** The size of a log entry, without its head. */
+  readonly partBytesMax?: number | undefined
+}
+
+/** This node's replica of the group. */
+interface Running {
+  readonly group: Group<void>
+  readonly machine: RedisMachine
+  readonly replica: Replica
+  readonly reads: FollowerReads
+}
+
+/** Small enough that its checksum and copies do not hold up the event loop. */
+const partBytesDefault = 1024 * 1024
+/** Entries are large, so the size of the log decides when a snapshot replaces it. */
+const snapshotCount = 16
+const tickMs = 100
+const stallTicks = 25
+const catchUpMsMax = 3_000
+
+/** One Raft group with Redis data, whether this node leads it, follows it, or has no replica. */
+export class RedisGroup implements Routes {
+  readonly self: NodeId
+  readonly time: Time
+  readonly forwarder: Forwarder
+  /** They hear the events of the log. `applied` comes only from a replica. */
+  readonly listeners: Set<Partial<LogListener>> = new Set()
+  changeCount = 0
+  isStalled = false
+  /** Why this node's replica does not run, although it should. */
+  failure: string | undefined
+  readonly #options: RedisGroupOptions
+  readonly #run: number
+  readonly #tail: LogTail
+  readonly #events: LogEvents
+  readonly #images: ImageTransfers
+  readonly #fences = new Map<number, number>()
+  readonly #stopListening: () => void
+  #replica: Replica | undefined
+  #running: Running | undefined
+  #leading: { readonly leadership: Leadership; readonly calls: ForwardedCalls } | undefined
+  #change: PromiseWithResolvers<undefined> | undefined
+  #ticker: Timer | undefined
+  /** This replica was up to date at some time since its start. Before, it could show a cache as empty. */
+  #hasCaughtUp = false
+  #lagMs = 0
+  #fullDiskTicks = 0
+  #imageCount = 0
+  #isStopped = false
+
+  constructor(options: RedisGroupOptions) {
+    const { number: group, node, directory, time, random } = options
+    this.#options = options
+    this.self = node.group.nodeId
+    this.time = time
+    const run = Math.floor(random() * Number.MAX_SAFE_INTEGER)
+    this.#run = run
+    const common = { ...options, self: this.self, group, run }
+    const listener = this.#listener()
+    const open = (): ReadonlySet<number> => this.forwarder.open
+    this.#tail = new LogTail({ ...common, listener, open, leader: () => this.location.leader })
+    this.#events = new LogEvents({
+      time,
+      tail: this.#tail,
+      listener,
+      own: () => ({ run, open: open(), term: 0 }),
+    })
+    this.#images = new ImageTransfers(time)
+    this.forwarder = new Forwarder({
+      ...common,
+      leader: () => (this.listen() ? this.location : undefined),
+      catchUp: () => this.catchUp(catchUpMsMax),
+      isReachable: (id) => node.unreachableMs(id) === 0,
+    })
+    this.#stopListening = directory.onChange(() => {
+      if (this.#events.isLocal) return
+      if (this.#tail.position !== undefined && this.forwarder.open.size > 0) this.#tail.need()
+      this.#wake()
+    })
+  }
+
+  /** Undefined while this node has no replica. */
+  get group(): Group<void> | undefined {
+    return this.#running?.group
+  }
+
+  /** The data of that replica. On a leader it has uncommitted changes, and on a follower it may be behind. */
+  get dataset(): Dataset | undefined {
+    return this.#running?.replica.dataset
+  }
+
+  /** The data of this node, which is empty without a replica. */
+  get replica(): Replica {
+    this.#replica ??= new Replica({
+      ...this.#options,
+      changed: (database, key) => this.#leading?.leadership.server.blocking.changed(database, key),
+    })
+    return this.#replica
+  }
+
+  /** This node applies every change. A replica that is being moved here or away does not count. */
+  get hasReplica(): boolean {
+    return this.#events.isLocal
+  }
+
+  get location(): Target {
+    const { directory, number } = this.#options
+    return (this.#events.isLocal ? this.group : undefined) ?? directory.locate(number)
+  }
+
+  isConsistent(databaseNumber: number): boolean {
+    return databaseNumber !== 0 || this.#options.hasDatabaseZero()
+  }
+
+  /** Returns whether this node hears the events of the log. Without a replica, it does so only for a while after this call. */
+  listen(): boolean {
+    if (this.#events.isLocal) return true
+    if (!this.#isStopped) this.#tail.need()
+    return this.#tail.position !== undefined
+  }
+
+  /** Resolves with true when this node has heard the events of all entries that are committed now. */
+  async catchUp(timeoutMs: number): Promise<boolean> {
+    try {
+      if (!this.#events.isLocal) return !this.#isStopped && (await this.#tail.catchUp())
+      await this.group?.readBarrier({ timeoutMs })
+      return this.#events.isLocal
+    } catch (error) {
+      if (isQuorateError(error)) return false
+      throw error
+    }
+  }
+
+  /** The data at one committed moment: see `readImage`. Errors: its own, those of an RPC, and `no-leader`. */
+  async *image(): Image {
+    const running = this.#events.isLocal ? this.#running : undefined
+    if (running === undefined) return yield* this.#remoteImage()
+    yield* readImage(running, this.time)
+    return Array.from({ length: databaseCount }, (_, number) => running.replica.dataset.counts(number).keys)
+  }
+
+  /** See `freeze`. A node without a replica loads a copy. Errors: those of `freeze` and `freezeImage`. */
+  freeze(): Promise<Frozen> {
+    const running = this.#events.isLocal ? this.#running : undefined
+    if (running === undefined) return freezeImage(this.image(), this.#options)
+    const { dataset } = running.replica
+    return freeze({ ...running, dataset, leadership: () => this.leadership(), time: this.time })
+  }
+
+  leadership(): Leadership | undefined {
+    if (this.#leading?.leadership.isCurrent === true) return this.#leading.leadership
+    if (this.#running === undefined || this.#isStopped || this.isStalled) return undefined
+    const { group, machine } = this.#running
+    if (!group.isSettledLeader || machine.appliedTerm !== group.term || !machine.isAtRest) return undefined
+    this.#events.useReplica(machine, true)
+    return this.#events.isLocal ? this.#lead(this.#running) : undefined
+  }
+
+  followerReads(): FollowerReads | undefined {
+    return (this.#hasCaughtUp && this.#events.isLocal) || this.isStalled ? this.#running?.reads : undefined
+  }
+
+  async whenChanged(since: number): Promise<Reply | undefined> {
+    if (this.#isStopped) return { error: 'CLUSTERDOWN This node is shutting down. Nothing was changed.' }
+    if (since !== this.changeCount) return undefined
+    if (this.#running === undefined) {
+      const refusal = await this.#options.open().catch(refusalOf)
+      if (refusal !== undefined || since !== this.changeCount) return refusal ?? undefined
+    }
+    this.#change ??= Promise.withResolvers()
+    this.#startTicker()
+    return this.#change.promise
+  }
+
+  /** An RPC for this group. */
+  handle(message: Message): Uint8Array | Promise<Uint8Array> {
+    const { type, run, term, number } = message
+    if (type === 'tail' || type === 'catchUp') return this.#respondToTail(message)
+    if (type === 'image' || type === 'moreImage') {
+      if (!this.#events.isLocal) throw noReplicaError()
+      return this.#images.next(`${run} ${number}`, type === 'image' ? () => this.image() : undefined)
+    }
+    const calls = this.leadership()?.term === term ? this.#leading?.calls : undefined
+    return calls?.handle(message) ?? writeStatus(type === 'call' ? 'retry' : 'elsewhere')
+  }
+
+  /** Starts this node's replica. Errors: those of `startGroup`. */
+  async start(shape: ReplicaShape): Promise<LocalReplica> {
+    const { node, server, time } = this.#options
+    const { replica } = this
+    const listener = this.#replicaListener(() => machine)
+    let machine = new RedisMachine(replica.dataset, listener)
+    try {
+      const group = await node.startGroup<void, never>({
+        ...shape,
+        createMachine: () => {
+          replica.dataset.clear()
+          machine = new RedisMachine(replica.dataset, listener)
+          return machine
+        },
+        // A new group needs no election timeout. Later, the leader stays where it is unless the planner moves it.
+        preferredLeader: () =>
+          shape.preferredLeader() ?? (this.group?.term === 0 ? shape.voters[0] : undefined),
+        limits: { snapshotCount },
+        failed: (error) => {
+          this.failure = String(error)
+          this.#replicaEnded()
+          shape.failed(error)
+        },
+      })
+      const running = {
+        group,
+        machine,
+        replica,
+        reads: new FollowerReads({ replica, machine, server, time }),
+      }
+      this.#running = running
+      this.failure = undefined
+      this.#chooseEvents(running)
+      this.#startTicker()
+      this.#changed()
+      void this.#catchUpReplica(running)
+      const firstIndex = machine.appliedIndex
+      const measure = () => ({
+        bytes: replica.dataset.usedBytes,
+        operations: machine.appliedIndex - firstIndex,
+        units: 1,
+      })
+      return { group, measure }
+    } catch (error) {
+      if (!isQuorateError(error, 'stopped')) this.failure = String(error)
+      throw error
+    }
+  }
+
+  /** The replica was moved away. */
+  dropped(): void {
+    this.#replicaEnded()
+    this.#replica?.dataset.clear()
+  }
+
+  /** The Raft group itself stops with the node. */
+  stop(): void {
+    this.#isStopped = true
+    this.#stopListening()
+    this.#ticker?.cancel()
+    this.#leading?.leadership.end()
+    this.#tail.end()
+    this.#images.closeAll()
+    this.forwarder.stop()
+    this.#changed()
+  }
+
+  #replicaEnded(): void {
+    if (this.#running === undefined) return
+    const { machine } = this.#running
+    this.#leading?.leadership.end()
+    this.#leading?.calls.end()
+    this.#leading = undefined
+    machine.abandon()
+    this.#images.closeAll()
+    this.#running = undefined
+    this.#hasCaughtUp = false
+    this.isStalled = false
+    if (!this.#isStopped) this.#events.useTail(machine, true)
+    this.#events.forget()
+  }
+
+  async #catchUpReplica(running: Running): Promise<void> {
+    const isCurrent = (): boolean => this.#running === running && !this.#isStopped
+    while (isCurrent() && !(this.#events.isLocal && (await this.catchUp(catchUpMsMax))))
+      await sleep(this.time, tickMs)
+    this.#hasCaughtUp = isCurrent()
+  }
+
+  /** A learner of a placed group is far behind, and a replica that has left it hears nothing. */
+  #chooseEvents({ group, machine }: Running): void {
+    const { number, placements, directory, nodes } = this.#options
+    const isPlaced = placements.get(number) !== undefined || group.replicas.epoch > 0
+    const { voters, learners } = group.replicas
+    if (!isPlaced || directory.locate(number).voters.includes(this.self))
+      this.#events.useReplica(machine, false)
+    else this.#events.useTail(machine, false)
+    this.#events.keep(isPlaced || nodes.list().ids.length > voters.length + learners.length, machine)
+  }
+
+  async #respondToTail({ type, run, term, tail }: Message): Promise<Uint8Array> {
+    const running = this.#running
+    if (running === undefined || tail === undefined || this.leadership() === undefined) throw noReplicaError()
+    if (type === 'catchUp') await running.group.confirmLeadership({ timeoutMs: catchUpMsMax })
+    return writeTailResponse(
+      await this.#events.respond({ ...tail, run, term }, running.machine, type === 'tail'),
+    )
+  }
+
+  #remoteImage(): Image {
+    const { number: group, rpc } = this.#options
+    const message = { group, node: this.self, run: this.#run, term: 0, number: ++this.#imageCount }
+    let source = noNode
+    return receiveImage(async (isFirst) => {
+      // The directory may name a leader that has died.
+      for (const endMs = this.time.monotonicMs() + waitMsMax; isFirst; await sleep(this.time, tickMs)) {
+        source = this.location.leader
+        if (await this.catchUp(catchUpMsMax)) break
+        if (this.time.monotonicMs() >= endMs)
+          throw new QuorateError('no-leader', 'the Redis data has no leader')
+      }
+      const request = writeMessage({ ...message, type: isFirst ? 'image' : 'moreImage' })
+      return rpc.call(source, request, { timeoutMs: 2 * waitMsMax, isSentOnce: true })
+    })
+  }
+
+  /** Hears the events of the log, wherever they come from. */
+  #listener(): Omit<LogListener, 'applied'> {
+    const { listeners } = this
+    return {
+      termBegan: (term) => {
+        this.forwarder.termBegan(term)
+        this.#changed()
+        for (const listener of listeners) listener.termBegan?.(term)
+      },
+      skipped: () => {
+        this.forwarder.skipped()
+        for (const listener of listeners) listener.skipped?.()
+      },
+      notice: (notice) => {
+        for (const listener of listeners) listener.notice?.(notice)
+      },
+      result: (result) => this.forwarder.logged(result),
+    }
+  }
+
+  #replicaListener(machine: () => RedisMachine): LogListener {
+    const { listeners, time } = this
+    const events = this.#events.listenerOf(machine)
+    return {
+      ...events,
+      applied: (timeMs) => {
+        this.#lagMs = lagBehind(time.wallMs(), timeMs)
+        if (this.#running?.machine.isAtRest === true) this.#running.replica.begin(timeMs, false)
+        events.applied()
+        for (const listener of listeners) listener.applied?.(timeMs)
+      },
+    }
+  }
+
+  #lead(running: Running): Leadership {
+    const { node, partBytesMax = partBytesDefault } = this.#options
+    const lagMs = running.group.isOnlyVoter ? 0 : this.#lagMs
+    const leadership = new Leadership({ ...this.#options, ...running, partBytesMax, lagMs })
+    const isReachable = (id: NodeId): boolean => node.unreachableMs(id) === 0
+    this.#leading?.calls.end()
+    this.#leading = {
+      leadership,
+      calls: new ForwardedCalls({ ...this.#options, leadership, isReachable, fences: this.#fences }),
+    }
+    running.machine.speculation = leadership
+    return leadership
+  }
+
+  /** An only voter cannot hand over when its disk is full. It drops its uncommitted effects, so that reads need not wait. */
+  #watchDisk({ group, machine }: Running): void {
+    if (!this.isStalled && !(group.isOnlyVoter && (machine.speculation?.unitCount ?? 0) > 0)) {
+      this.#fullDiskTicks = 0
+      return
+    }
+    const { problems, lastIndex, queues } = group.status()
+    const isFull = problems.includes(groupProblems.diskFull)
+    this.#fullDiskTicks = isFull ? this.#fullDiskTicks + 1 : 0
+    // The next leadership of this term must see the fate of all that the last one has proposed.
+    if (this.isStalled)
+      this.isStalled = isFull || machine.appliedIndex < lastIndex || queues.waiting?.size !== 0
+    else if (this.#fullDiskTicks >= stallTicks) {
+      this.isStalled = true
+      machine.rollBack(false)
+    }
+  }
+
+  #changed(): void {
+    this.changeCount++
+    this.#wake()
+  }
+
+  #wake(): void {
+    this.#change?.resolve(undefined)
+    this.#change = undefined
+  }
+
+  #startTicker(): void {
+    if (this.#ticker !== undefined || this.#isStopped) return
+    this.#ticker = this.time.startTimer(tickMs, () => {
+      this.#ticker = undefined
+      if (this.#running !== undefined) {
+        this.#startTicker()
+        this.#watchDisk(this.#running)
+        this.#chooseEvents(this.#running)
+      }
+      this.leadership()
+      this.#leading?.leadership.tick()
+      this.#leading?.calls.tick()
+      if (this.#leading?.leadership.isEnded === true) this.#leading.calls.end()
+      this.#wake()
+    })
+  }
+}
+
+function noReplicaError(): QuorateError {
+  return new QuorateError('not-leader', 'this node does not lead that Redis data')
+}
+
+/** Undefined if a later attempt may succeed. */
+function refusalOf(error: unknown): Reply | undefined {
+  if (!isQuorateError(error)) throw error
+  if (error.code === 'disk-full') return { error: `MISCONF ${error.message}` }
+  if (error.code !== 'cluster-version-too-low') return undefined
+  return { error: `ERR Consistent databases need this release on all members: ${error.message}` }
+}
