@@ -86,6 +86,14 @@ export class TopicMachines {
     return present(this.#running.get(name), `${name} runs`).broker
   }
 
+  placementOf(name: string): Running['placement'] {
+    return present(this.#running.get(name), `${name} runs`).placement
+  }
+
+  diskOf(name: string): SimulatedMachine['disk'] {
+    return present(this.#machines.get(name), 'the machine exists').disk
+  }
+
   /** The keys and the catalog on this node. */
   coreOf(name: string): ConsistentCore {
     return present(this.#running.get(name), `${name} runs`).core
@@ -153,6 +161,12 @@ export class TopicMachines {
 
   kill(name: string): void {
     present(this.#machines.get(name), 'the machine exists').kill()
+    this.#running.delete(name)
+  }
+
+  /** Cuts the power. */
+  crash(name: string): void {
+    present(this.#machines.get(name), 'the machine exists').crash()
     this.#running.delete(name)
   }
 
