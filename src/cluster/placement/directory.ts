@@ -73,11 +73,11 @@ export class GroupDirectory {
     const group = this.#options.replicas().get(number)?.group
     if (group === undefined || group.term < announced.term) return announced
     const { leader, term } = group
+    // A voter notices the loss of its leader first. A replica that was removed does not learn that from its own log.
+    if (term === announced.term && term > 0)
+      return announced.voters.includes(this.#options.self) ? { ...announced, leader } : announced
     const { voters, learners } = group.replicas
-    if (term > announced.term) return { leader, term, voters, learners, lagging: [] }
-    // A voter notices the loss of its leader first. Any other replica may merely hear from it no more.
-    if (!voters.includes(this.#options.self)) return announced
-    return { leader, term, voters, learners, lagging: announced.lagging }
+    return { leader, term, voters, learners, lagging: [] }
   }
 
   /** `listener` is called after an announcement with news. It must not throw. Returns a function that ends the calls. */
