@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
+import { finish, present } from '../../base/util/index.ts'
+import { placementChange } from '../../cluster/placement/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import { redisGroupNumber } from './group-entry.ts'
+import type { RedisGroup } from './redis-group.ts'
+
+const routesOf = ({ wired }: StoryNode): RedisGroup => present(wired?.redis, 'it serves').consistent.routes
+
+/** Three voters and three data nodes. The group is on the voters. */
+async function sixNodes(): Promise<WiredCluster> {
+  const cluster = new WiredCluster(3, ['--redis-mode=consistent'])
+  await cluster.startAll()
+  await cluster.run(cluster.node(0), 'set count 0', 'select 2', 'mset a 1 b 2')
+  await cluster.addDataNodes(['d1', 'd2', 'd3'])
+  await moveTo(cluster, cluster.nodes.slice(0, 3))
+  return cluster
+}
+
+async function moveTo(cluster: WiredCluster, nodes: readonly StoryNode[]): Promise<void> {
+  const { catalog, cluster: services } = present(cluster.node(0).wired, 'it runs')
+  const { placements } = services
+  const voters = nodes.map((node) => routesOf(node).self)
+  const number = redisGroupNumber
+  const plan = () => {
+    const before = placements.get(number)
+    const former = [...new Set([...(before?.voters ?? voters), ...(before?.former ?? [])])]
+    const epoch = (before?.epoch ?? 0) + 1
+    const placement = { number, role: 'redis', epoch, voters, former, isPinned: true } as const
+    return { changes: [placementChange(placement, placements.versionOf(number))], value: undefined }
+  }
+  await cluster.scheduler.complete(catalog.update(5_000, plan))
+  const isMoved = (node: StoryNode): boolean => routesOf(node).hasReplica === nodes.includes(node)
+  await cluster.until(() => cluster.nodes.every(isMoved), 'the group has moved')
+}
+
+test('clients and subscribers of every node notice nothing while the group moves, or when it loses its leader', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await sixNodes()
+  const { scheduler, nodes } = cluster
+  const subscribers = await scheduler.complete(Promise.all(nodes.map((node) => cluster.connect(node))))
+  await scheduler.complete(Promise.all(subscribers.map((one) => one.call(['SUBSCRIBE', 'counts'], 30_000))))
+  const script = "local n = redis.call('INCR', KEYS[1]) redis.call('PUBLISH', 'counts', n) return n"
+  const replies: Reply[] = []
+  let isDone = false
+  const writers = nodes.slice(3).concat(cluster.node(0), cluster.node(1))
+  const write = async (node: StoryNode): Promise<void> => {
+    const connection = await cluster.connect(node)
+    while (!isDone) {
+      replies.push(await connection.call(['EVAL', script, '1', 'count'], 30_000))
+      await scheduler.wait(20)
+    }
+  }
+  const writing = Promise.all(writers.map(write))
+  await moveTo(cluster, nodes.slice(3))
+  await moveTo(cluster, nodes.slice(1, 4))
+  // The only node without a writer leads, and dies with responses that it could not send.
+  const doomed = cluster.node(2)
+  const leader = present(
+    nodes.find((node) => routesOf(node).leadership() !== undefined),
+    'one node leads',
+  )
+  await scheduler.complete(
+    present(routesOf(leader).group, 'it runs').transferLeadership(routesOf(doomed).self, {
+      timeoutMs: 5_000,
+    }),
+  )
+  await scheduler.complete(scheduler.wait(1_000))
+  cluster.network.partition([doomed.name], ['n1', 'd2', 'd3'], 'one-way')
+  await scheduler.complete(scheduler.wait(100))
+  cluster.crash(doomed)
+  await scheduler.complete(scheduler.wait(5_000))
+  isDone = true
+  await scheduler.complete(writing)
+  const counts = Array.from(replies, (_, at) => at + 1)
+  assert.deepEqual(
+    replies.toSorted((one, other) => Number(one) - Number(other)),
+    counts,
+  )
+  const living = subscribers.filter((_, at) => at !== 2)
+  await cluster.until(
+    () => living.every(({ messages }) => messages.length >= counts.length),
+    'all have heard',
+  )
+  for (const { messages } of living) assert.deepEqual(messages, counts.map(String))
+})
+
+test('a node without a replica backs up the databases, and copies them for SYNC', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await sixNodes()
+  await moveTo(cluster, cluster.nodes.slice(3))
+  const wired = present(cluster.node(0).wired, 'it runs')
+  const backUp = async (): Promise<string> => {
+    let last = ''
+    for await (const { summary } of wired.backUpRedis(true)) last = summary
+    return last
+  }
+  assert.deepEqual(JSON.parse(await cluster.scheduler.complete(backUp())).image, { keyCount: 3 })
+  const { keys } = await cluster.scheduler.complete(routesOf(cluster.node(0)).freeze())
+  const next = () => finish(keys.next())?.key
+  assert.deepEqual([next(), next(), next()].sort(), ['a', 'b', 'count'])
+})
