@@ -53,7 +53,7 @@ export class CatalogCopy implements CatalogReads {
   }
 
   entries(prefix: string): readonly CatalogEntry[] {
-    return this.#entries.all.filter(({ name }) => name.startsWith(prefix))
+    return this.#entries.entries(prefix)
   }
 
   onChange(listener: Listener): () => void {
@@ -100,7 +100,7 @@ export class CatalogCopy implements CatalogReads {
     }
     const before = update.isWhole
       ? []
-      : recordOf({ stamp: this.stamp, isWhole: true, commits: [this.#entries.all] })
+      : recordOf({ stamp: this.stamp, isWhole: true, commits: [this.entries('')] })
     await disk.remove(`${path}.new`)
     const size = await writeAt(disk, `${path}.new`, 0, [
       Uint8Array.of(formatVersion),

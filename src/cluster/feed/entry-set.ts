@@ -2,26 +2,37 @@ import { crc32c, utf8Encode } from '../../base/util/index.ts'
 import type { CatalogEntry } from '../catalog/index.ts'
 import { type FedChange, membersEntryName } from './messages.ts'
 
+/** Results of `entries` that are kept until one of their entries changes. */
+const prefixesMax = 64
+
 /** Catalog entries with a digest that does not depend on the order of the changes. Both ends of the feed have one. */
 export class EntrySet {
   digest = 0n
   /** Of all names and values. */
   bytes = 0
   readonly #entries = new Map<string, CatalogEntry>()
-  #sorted: readonly CatalogEntry[] | undefined
+  readonly #byPrefix = new Map<string, readonly CatalogEntry[]>()
 
   get(name: string): CatalogEntry | undefined {
     return this.#entries.get(name)
   }
 
   /** In the order of their names. */
-  get all(): readonly CatalogEntry[] {
-    this.#sorted ??= [...this.#entries.values()].sort((left, right) => (left.name < right.name ? -1 : 1))
-    return this.#sorted
+  entries(prefix: string): readonly CatalogEntry[] {
+    let found = this.#byPrefix.get(prefix)
+    if (found === undefined) {
+      found = [...this.#entries.values()]
+        .filter(({ name }) => name.startsWith(prefix))
+        .sort((left, right) => (left.name < right.name ? -1 : 1))
+      if (this.#byPrefix.size >= prefixesMax) this.#byPrefix.clear()
+      this.#byPrefix.set(prefix, found)
+    }
+    return found
   }
 
   apply(changes: readonly FedChange[]): void {
-    this.#sorted = undefined
+    for (const prefix of this.#byPrefix.keys())
+      if (changes.some(({ name }) => name.startsWith(prefix))) this.#byPrefix.delete(prefix)
     for (const { name, version, value } of changes) {
       const old = this.#entries.get(name)
       if (old !== undefined) this.#count(old, -1)

@@ -103,7 +103,7 @@ export class FeedSource {
       return memberCommits.length === 0 ? undefined : { stamp, isWhole: false, commits: memberCommits }
     const first = this.#history.findLastIndex(({ digestBefore }) => digestBefore === known.digest)
     if (first < 0 || known.index === 0)
-      return { stamp, isWhole: true, commits: [[members, ...this.#fed.all]] }
+      return { stamp, isWhole: true, commits: [[members, ...this.#fed.entries('')]] }
     const commits = this.#history.slice(first).map(({ changes }) => changes)
     return { stamp, isWhole: false, commits: [...memberCommits, ...commits] }
   }

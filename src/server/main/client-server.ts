@@ -76,7 +76,7 @@ export function createClientServer(
     onHttp1Request: (request, response) => http(request, response),
   })
   const gateway =
-    config.hasGateway && !isDataMember
+    config.hasGateway && (!isDataMember || wired.isDataNode)
       ? new Gateway({
           calls: grpc.calls,
           budget: environment.budget,

@@ -18,6 +18,9 @@ import type { StatusSource } from './status-http.ts'
 import { TopicMeasures } from './topic-measures.ts'
 import { topicFamilies, webhookFamilies } from './topic-metrics.ts'
 
+const coreLostWarning =
+  'the core of the cluster is not available: etcd calls and changes of topics, users and placement fail'
+
 export interface MonitoredParts {
   readonly wired: WiredNode
   readonly instruments: Instruments
@@ -71,7 +74,7 @@ export class ServerMonitor implements StatusSource {
         redis: { connections: redis.counts.connections, keys: keyCountsOf(redis, databases)[0] ?? 0 },
       }),
       ...(databases && { redisDatabases: databases }),
-      warnings: wired.redis?.warnings ?? [],
+      warnings: [...(wired.redis?.warnings ?? []), ...(cluster.coreCalls?.isLost ? [coreLostWarning] : [])],
       loopLagMs: this.#lag.read(),
       memory: { residentBytes: rss, heapUsedBytes: heapUsed },
       budget: this.#parts.budget.status(),

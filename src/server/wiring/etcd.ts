@@ -1,5 +1,6 @@
 import { QuorateError } from '../../base/util/index.ts'
 import { membersViewOf } from '../../cluster/nodes/index.ts'
+import { CallHost, forwardedServices } from '../../etcd/forwarding/index.ts'
 import {
   createEtcdServices,
   defaultEtcdOptions,
@@ -18,10 +19,16 @@ import { etcdVersion, storageVersion } from './version.ts'
 /** The platform's part of `etcdctl snapshot save`. */
 export type SnapshotDownloads = Pick<MaintenanceHooks, 'openSnapshot' | 'createSha256'>
 
-/** The gRPC services of the etcd API, without a transport. Call it once. A data member has no keys, and refuses every call. */
+/** The gRPC services of the etcd API, without a transport. Call it once. A data node forwards every call, and a data member refuses it. */
 export function etcdServicesOf(wired: WiredNode, downloads: SnapshotDownloads): GrpcServices {
   const services = createEtcdServices(etcdNodeOf(wired, downloads))
-  if (!wired.isDataMember) return services
+  const { platform, node, cluster } = wired
+  if (!wired.isDataMember) {
+    wired.parts.add(new CallHost({ ...platform, services, group: node.group, rpc: cluster.rpc }))
+    return services
+  }
+  if (cluster.coreCalls !== undefined)
+    return forwardedServices(services, { ...platform, core: cluster.coreCalls })
   return new Map([...services].map(([path, method]) => [path, refused(method)]))
 }
 

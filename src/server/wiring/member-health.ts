@@ -33,6 +33,8 @@ export interface MemberHealthOptions {
   readonly core: Pick<ConsistentCore, 'range'>
   readonly time: Time
   readonly quota: StoreQuota
+  /** On a data node, whose group 0 is private: why it cannot serve. */
+  isolation?(): string | undefined
   /** Records the time in which the leader responded. */
   roundTrip?(leader: NodeId, seconds: number): void
 }
@@ -117,7 +119,7 @@ export class MemberHealth implements ProbedMember {
   }
 
   async #readLinearizable(): Promise<string | undefined> {
-    const failure = this.checkSerializableRead()
+    const failure = this.checkSerializableRead() ?? this.#options.isolation?.()
     if (failure !== undefined) return failure
     return this.#options.group.readBarrier({ timeoutMs: readTimeoutMs }).then(
       () => undefined,

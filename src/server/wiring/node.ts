@@ -69,7 +69,7 @@ export class WiredNode implements GroupZero {
   redis: Databases | undefined
   /** Commands of etcd clients that were not confirmed, since the start. */
   failedProposals = 0
-  readonly #parts: Parts
+  readonly parts: Parts
 
   /** Recovers the node, which then takes part in its Raft groups. Errors: those of `openNode`. */
   static async open(config: NodeConfig, platform: NodePlatform, parts: Parts): Promise<WiredNode> {
@@ -102,7 +102,7 @@ export class WiredNode implements GroupZero {
     this.backend = backend
     this.isDataMember = config.joinAddresses.length > 0
     this.isDataNode = copy !== undefined
-    this.#parts = parts
+    this.parts = parts
     this.cluster = parts.add(
       openCluster({
         ...{ ...config, ...platform, node, copy },
@@ -124,7 +124,9 @@ export class WiredNode implements GroupZero {
       new TopicBroker({ ...common, ...this.cluster, ...platform.overrides?.broker?.(node) }),
     )
     this.quota = quotaOf(groupZero, config.quotaBytes)
-    this.health = parts.add(new MemberHealth({ ...common, quota: this.quota }))
+    this.health = parts.add(
+      new MemberHealth({ ...common, quota: this.quota, isolation: () => isolationOf(this) }),
+    )
     this.transact = recordTransactions({ ...common, outbox: this.broker.outbox, quota: this.quota })
     parts.add(compactAutomatically(config.compaction, groupZero, platform))
     parts.add(new TokenKeyCreation(common))
@@ -152,7 +154,7 @@ export class WiredNode implements GroupZero {
   /** Listens for Kafka and Redis clients, and starts webhooks and gossip. Errors: `address-in-use`, `address-invalid`. */
   async serve(): Promise<ServedProtocols> {
     const { config, platform, node, catalog, cluster, access, broker, health } = this
-    const parts = this.#parts
+    const { parts } = this
     const topics = { broker, access: kafkaAccess(access, catalog, config, platform) }
     const kafka = parts.add(await serveKafka(config, platform, topics))
     const targetRule = migrateTargets(config.webhookNetworks, platform.webhooks?.openEndpoints)
@@ -194,6 +196,15 @@ export class WiredNode implements GroupZero {
     if (this.redis === undefined) throw startingError()
     return this.redis.backUp(acceptsImage)
   }
+}
+
+/** Why a data node is of no use to clients. It needs no core, as long as it reaches the other replicas of its groups. */
+function isolationOf({ node, cluster }: WiredNode): string | undefined {
+  if (cluster.coreCalls?.isLost !== true) return undefined
+  const others = cluster.nodes.all().filter(({ id, roles }) => id !== node.group.nodeId && roles.length > 0)
+  return others.some(({ id }) => node.unreachableMs(id) === 0)
+    ? undefined
+    : 'this data node reaches no other node'
 }
 
 function startingError(): QuorateError {
