@@ -32,6 +32,9 @@ To start three nodes on three machines, run this on each one with its own name a
   quorate --name n1 --listen-client-urls http://10.0.0.1:2379 --listen-peer-urls http://10.0.0.1:2380 \\
     --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380
 
+To add capacity for topics and Redis data, start these with --join-token SECRET, and run this on each further machine:
+  quorate --join 10.0.0.1:2380 --roles kafka,redis --join-token SECRET
+
 Flags have etcd's names and meaning. Each can also be set by an environment variable: QUORATE_DATA_DIR or ETCD_DATA_DIR
 for --data-dir. The command line takes precedence. Other flags of etcd are accepted if Quorate already behaves that way,
 and are an error otherwise.
@@ -50,6 +53,10 @@ Usage:
 
   --data-dir PATH
         Data directories are PATH/n1 to PATH/n3, log files are PATH/n1.log to PATH/n3.log (default: ./quorate.data)
+  --data-nodes COUNT
+        Also run the data nodes d1, d2 and so on, which hold topics and Redis data and have no vote (default: those in PATH).
+        d1 has the ports 23010 (clients), 23011 (peers), 23012 (Kafka) and 23013 (Redis), d2 those from 23020 on.
+        The lists below may continue with one URL for each of them.
   --listen-client-urls URL,URL,URL
         URLs to listen on for clients, one for each node (default: ports 2379, 22379 and 32379 of 127.0.0.1)
   --listen-peer-urls URL,URL,URL
@@ -61,7 +68,7 @@ Usage:
   --listen-metrics-urls URL,URL,URL
         URLs to listen on for /status, /metrics and /health, one for each node
 
-All other flags of quorate --help apply to all three nodes. Flags that name a node or its cluster are not allowed.
+All other flags of quorate --help apply to all nodes, and --roles to the three voters. Flags that name a node or its cluster are not allowed.
 `
 }
 

@@ -1,4 +1,5 @@
 import type { ChildProcess } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { closeSync, existsSync, mkdirSync, openSync, renameSync, statSync, writeSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
@@ -7,6 +8,7 @@ import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { configFromFlags, type FlagName, type FlagValues, parseFlags } from '../../server/main/index.ts'
 import { exitCode, isRestartable } from '../exit-codes.ts'
 import { onStopRequest } from '../shared/stop-requests.ts'
+import { type DataNodes, dataNodeUrl, readDataNodes } from './data-nodes.ts'
 
 /** One node of the cluster. */
 interface NodePlan {
@@ -18,6 +20,7 @@ interface NodePlan {
   readonly redisUrl: string
   /** The arguments of its process. */
   readonly args: readonly string[]
+  readonly isVoter: boolean
 }
 
 const names: readonly string[] = ['n1', 'n2', 'n3']
@@ -63,11 +66,12 @@ const logBytesMax = 16 * 1024 * 1024
 const stopTimeoutMs = 10_000
 
 /**
- * Runs three nodes on this machine, each in its own process (`quorate cluster`, `npm start`). Restarts a node that dies, with
+ * Runs three voters and any data nodes on this machine, each in its own process (`quorate cluster`, `npm start`). Restarts a node that dies, with
  * back-off. A node that cannot start is not restarted, and its error is printed: damaged data, a wrong cluster, a wrong flag, or
  * an address in use.
  */
-export async function runCluster(args: readonly string[]): Promise<void> {
+export async function runCluster(clusterArgs: readonly string[]): Promise<void> {
+  const { args, dataNodes } = readDataNodes(clusterArgs, process.env)
   const values = parseFlags(args, process.env)
   const dataDirectory = values['data-dir']
   const given = parseFlags(args, {})
@@ -79,7 +83,9 @@ export async function runCluster(args: readonly string[]): Promise<void> {
   defaults.set('listen-redis-urls', redisUrls)
   const freeRedisPorts = await freePorts(redisPorts)
   const silentUrls = redisUrls.filter((_, i) => !freeRedisPorts.includes(redisPorts[i] as number))
-  const plans = planNodes(given, dataDirectory, defaults)
+  const plans = planNodes(given, dataDirectory, defaults, dataNodes)
+  // Not an argument, which every user of the machine could read.
+  if (dataNodes.length > 0) process.env.QUORATE_JOIN_TOKEN ||= randomUUID()
   // Check all flags before any node starts, so that an error appears once and not three times.
   for (const plan of plans) configFromFlags(parseFlags(plan.args, process.env))
   mkdirSync(dataDirectory, { recursive: true, mode: 0o700 })
@@ -98,18 +104,23 @@ export async function runCluster(args: readonly string[]): Promise<void> {
       () => process.exit(exitCode.failed),
     )
   })
-  print(`starting three nodes, data in ${dataDirectory}, logs in ${join(dataDirectory, '*.log')}`)
-  for (const node of nodes) node.start()
-  await Promise.all(nodes.map((node) => node.ready))
-  if (isStopping) return
+  const more =
+    dataNodes.length === 0 ? '' : ` and the data nodes ${dataNodes.map(({ name }) => name).join(', ')}`
+  print(`starting three nodes${more}, data in ${dataDirectory}, logs in ${join(dataDirectory, '*.log')}`)
+  // A new data node needs the voters.
+  for (const step of [nodes.slice(0, names.length), nodes.slice(names.length)]) {
+    for (const node of step) node.start()
+    await Promise.all(step.map((node) => node.ready))
+    if (isStopping) return
+  }
   const serving = plans.filter((_, i) => !nodes[i]?.hasFailed)
-  print(welcome(serving, silentUrls))
+  print(welcome(serving, plans, silentUrls))
 }
 
 /** The arguments of each node of `quorate cluster` with these arguments. Error `flag-invalid`. */
 export function nodeArguments(args: readonly string[]): readonly (readonly string[])[] {
   const dataDirectory = parseFlags(args, process.env)['data-dir']
-  return planNodes(parseFlags(args, {}), dataDirectory, urlFlags).map((plan) => plan.args)
+  return planNodes(parseFlags(args, {}), dataDirectory, urlFlags, []).map((plan) => plan.args)
 }
 
 /** Another program may use some, such as a real Kafka. That must not keep the cluster from starting. */
@@ -131,39 +142,61 @@ function planNodes(
   values: FlagValues,
   dataDirectory: string,
   defaults: ReadonlyMap<FlagName, readonly string[]>,
+  dataNodes: DataNodes,
 ): readonly NodePlan[] {
   for (const flag of reservedFlags) {
     if (!values.given.has(flag)) continue
     throw new QuorateError('flag-invalid', `--${flag} is not allowed: quorate cluster sets it for each node`)
   }
-  const urls = new Map(
-    [...defaults].map(([flag, fallback]) => [flag, values.given.has(flag) ? urlsOf(values, flag) : fallback]),
-  )
+  const count = names.length + dataNodes.length
+  const roles = values.roles.toLowerCase()
+  const urlOf = (flag: FlagName, i: number): string => {
+    const given = values.given.has(flag) ? urlsOf(values, flag, count)[i] : undefined
+    const [, role] = /^listen-(kafka|redis)-/.exec(flag) ?? []
+    const fallbacks = defaults.get(flag) ?? []
+    const dataNode = dataNodes[i - names.length]
+    if (given !== undefined) return given
+    if (dataNode === undefined)
+      return role === undefined || roles === '' || roles.includes(role) ? (fallbacks[i] ?? '') : ''
+    return dataNodeUrl(dataNode, flag)
+  }
   const common = [...values.given.keys()]
     .filter((flag) => !urlFlags.has(flag) && flag !== 'data-dir')
     .map((flag) => `--${flag}=${values[flag]}`)
   // The nodes share this machine.
   if (!values.given.has('memory-budget') && !process.env.QUORATE_MEMORY_BUDGET)
-    common.push('--memory-budget=25%')
-  const urlOf = (flag: FlagName, i: number): string => urls.get(flag)?.[i] ?? ''
-  const initialCluster = names.map((name, i) => `${name}=${urlOf('listen-peer-urls', i)}`).join()
-  return names.map((name, i) => {
+    common.push(`--memory-budget=${Math.floor(75 / count)}%`)
+  const peerUrls = names.map((_, i) => urlOf('listen-peer-urls', i))
+  const initialCluster = names.map((name, i) => `${name}=${peerUrls[i]}`).join()
+  const joining = ['--initial-cluster=', `--join=${peerUrls.join()}`, '--roles=kafka,redis']
+  return [...names, ...dataNodes.map(({ name }) => name)].map((name, i) => {
+    const isVoter = i < names.length
     const own: [FlagName, string][] = [
       ['name', name],
       ['data-dir', join(dataDirectory, name)],
-      ...[...urls.keys()].map((flag): [FlagName, string] => [flag, urlOf(flag, i)]),
+      ...[...urlFlags.keys()].map((flag): [FlagName, string] => [flag, urlOf(flag, i)]),
       ['initial-cluster', initialCluster],
     ]
-    const args = [...own.flatMap(([flag, value]) => [`--${flag}`, value]), ...overrides, ...common]
+    const args = [
+      ...own.flatMap(([flag, value]) => [`--${flag}`, value]),
+      ...overrides,
+      ...common,
+      ...(isVoter ? [] : joining),
+    ]
     const [kafkaUrl, redisUrl] = [urlOf('listen-kafka-urls', i), urlOf('listen-redis-urls', i)]
-    return { name, clientUrl: urlOf('listen-client-urls', i), kafkaUrl, redisUrl, args }
+    return { name, clientUrl: urlOf('listen-client-urls', i), kafkaUrl, redisUrl, args, isVoter }
   })
 }
 
-function urlsOf(values: FlagValues, flag: FlagName): readonly string[] {
+/** The URLs of the voters, or of all `count` nodes. */
+function urlsOf(values: FlagValues, flag: FlagName, count: number): readonly string[] {
   const urls = values[flag].split(',').map((url) => url.trim())
-  if (urls.length === names.length) return urls
-  throw new QuorateError('flag-invalid', `--${flag}: quorate cluster needs three URLs, one for each node`)
+  if (urls.length === names.length || urls.length === count) return urls
+  const orAll = count === names.length ? '' : ` with a vote, or ${count}`
+  throw new QuorateError(
+    'flag-invalid',
+    `--${flag}: quorate cluster needs three URLs, one for each node${orAll}`,
+  )
 }
 
 function localUrls(...ports: readonly number[]): string[] {
@@ -176,9 +209,16 @@ function placesOf(urls: readonly string[]): string {
 }
 
 /** `plans`: the nodes that serve. At `silentUrls`, another program listens. */
-function welcome(plans: readonly NodePlan[], silentUrls: readonly string[]): string {
-  const endpoints = plans.map((plan) => plan.clientUrl.replace(/^http:\/\/|\/$/gi, '')).join(',')
-  const brokers = placesOf(plans.map((plan) => plan.kafkaUrl))
+function welcome(
+  plans: readonly NodePlan[],
+  all: readonly NodePlan[],
+  silentUrls: readonly string[],
+): string {
+  const endpoints = plans
+    .filter(({ isVoter }) => isVoter)
+    .map((plan) => plan.clientUrl.replace(/^http:\/\/|\/$/gi, ''))
+    .join(',')
+  const brokers = placesOf(plans.map((plan) => plan.kafkaUrl).filter((url) => url !== ''))
   const redis = placesOf(
     plans.map((plan) => plan.redisUrl).filter((url) => url !== '' && !silentUrls.includes(url)),
   )
@@ -203,16 +243,16 @@ function welcome(plans: readonly NodePlan[], silentUrls: readonly string[]): str
 
 `
     : ''
-  const failed = names.filter((name) => !plans.some((plan) => plan.name === name))
+  const failed = all.filter((plan) => !plans.includes(plan)).map(({ name }) => name)
   // Scripts wait for these words.
   const ready = 'ready to serve client requests'
   const state =
     failed.length === 0
       ? ready
-      : `only ${plans.length} of ${names.length} nodes are ${ready}: ${failed.join(' and ')} could not start, see above`
+      : `only ${plans.length} of ${all.length} nodes are ${ready}: ${failed.join(' and ')} could not start, see above`
   const advice =
     failed.length === 0
-      ? 'Kill a node (kill -9) and keep writing: it restarts and catches up. Ctrl-C stops all three.'
+      ? `Kill a node (kill -9) and keep writing: it restarts and catches up. Ctrl-C stops all${all.length === names.length ? ' three' : ''}.`
       : 'The cluster cannot lose another node. Stop it with Ctrl-C, remove the cause, and start it again.'
   return `${state}
 

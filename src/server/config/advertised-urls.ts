@@ -3,7 +3,7 @@ import type { Address } from '../../base/io/index.ts'
 import { parseAddress, urlOf } from '../../replication/groups/index.ts'
 import { isWildcard } from '../wiring/index.ts'
 
-type Interfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[] | undefined>>
+export type Interfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[] | undefined>>
 
 /** An address at which a member serves clients. */
 export type ClientAddress = Address
@@ -59,7 +59,7 @@ export function wantsFreePort({ port, socketPath }: Address): boolean {
  * The host at which others most likely reach this machine: its peer URL's host, else its first external address (IPv4 before
  * IPv6), else the loopback address.
  */
-function reachableHost(peers: readonly Address[], interfaces: Interfaces): string {
+export function reachableHost(peers: readonly Address[], interfaces: Interfaces): string {
   const known = peers.find((peer) => !isWildcard(peer) && !isLoopback(peer))
   if (known !== undefined) return known.host
   const external = Object.values(interfaces)
@@ -69,6 +69,6 @@ function reachableHost(peers: readonly Address[], interfaces: Interfaces): strin
   return first?.address ?? '127.0.0.1'
 }
 
-function isLoopback({ host }: Address): boolean {
+export function isLoopback({ host }: Address): boolean {
   return host === 'localhost' || host === '::1' || host.startsWith('127.')
 }

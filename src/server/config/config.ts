@@ -18,6 +18,7 @@ import { type AuthenticationConfig, authenticationConfigOf } from './authenticat
 import { type BudgetConfig, budgetConfigOf } from './budget-config.ts'
 import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
 import { readDurationMs, readWhole } from './go-values.ts'
+import { withJoinDefaults } from './join-defaults.ts'
 import { redisSettingsOf } from './redis-settings.ts'
 import { nodeDescriptionOf, withoutOtherRoles } from './roles.ts'
 import { peerTlsConfigOf, type TlsConfig, tlsConfigOf } from './tls-config.ts'
@@ -56,7 +57,7 @@ const timerMsMax = 2 ** 31 - 1
 
 /** Checks the flags and fills in defaults. Error `flag-invalid` names the flag and the values that it accepts. */
 export function configFromFlags(flags: FlagValues): ServerConfig {
-  const values = withoutOtherRoles(flags)
+  const values = withoutOtherRoles(withJoinDefaults(flags, networkInterfaces()))
   const description = nodeDescriptionOf(values)
   const clientAddresses = clientUrls(values, 'listen-client-urls')
   if (clientAddresses.length === 0) throw invalid(values, 'listen-client-urls', 'at least one URL is needed')

@@ -4,11 +4,22 @@ import type { ServerConfig } from '../config/index.ts'
 import { placeOf } from '../config/index.ts'
 
 /** The flags with which a data member listens. */
-type ListenFlag = 'listen-peer-urls' | 'listen-metrics-urls' | 'listen-client-urls' | 'listen-redis-urls'
+type ListenFlag =
+  | 'listen-peer-urls'
+  | 'listen-metrics-urls'
+  | 'listen-client-urls'
+  | 'listen-redis-urls'
+  | 'listen-kafka-urls'
 
 type ListenConfig = Pick<
   ServerConfig,
-  'peerAddresses' | 'metricsAddresses' | 'clientAddresses' | 'redisAddresses' | 'isRedisRequired'
+  | 'peerAddresses'
+  | 'metricsAddresses'
+  | 'clientAddresses'
+  | 'redisAddresses'
+  | 'isRedisRequired'
+  | 'kafkaAddresses'
+  | 'isKafkaRequired'
 >
 
 /**
@@ -32,6 +43,8 @@ export class ReservedPorts {
     for (const address of config.peerAddresses) await this.#hold('listen-peer-urls', address)
     for (const address of config.metricsAddresses) await this.#hold('listen-metrics-urls', address)
     for (const address of clientPlaces.values()) await this.#hold('listen-client-urls', address)
+    for (const address of config.isKafkaRequired ? config.kafkaAddresses : [])
+      await this.#hold('listen-kafka-urls', address)
     for (const address of config.redisAddresses) {
       await this.#hold('listen-redis-urls', address).catch((error: unknown) => {
         if (config.isRedisRequired || !isQuorateError(error, 'address-in-use')) throw error

@@ -1,0 +1,85 @@
+import { BlockList, isIP } from 'node:net'
+import { resolve } from 'node:path'
+import type { Address } from '../../base/io/index.ts'
+import { crc32c, isQuorateError, utf8Encode } from '../../base/util/index.ts'
+import { parseAddress, urlOf } from '../../replication/groups/index.ts'
+import { isWildcard } from '../wiring/index.ts'
+import { type Interfaces, isLoopback, reachableHost } from './advertised-urls.ts'
+import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
+
+const usualPorts = { peer: 2380, client: 2379, kafka: 9092, redis: 6379 }
+/** Below the ports that Linux gives to outgoing connections, and apart from those of `quorate cluster`. */
+const [portFirst, blockCount, blockSize] = [10_000, 1_000, 6]
+
+/**
+ * Returns the flags with the defaults of a data node, so that `--join` and `--roles` are enough.
+ *
+ * - Beside a member on the same machine, the usual ports are taken. The path of the data directory selects others, so they are the
+ *   same at each start.
+ * - On a machine of its own, the node listens at the address by which it reaches the cluster: Kafka's clients must reach every
+ *   broker. If the members use TLS, the network is not trusted, and no port for clients opens there by default.
+ */
+export function withJoinDefaults(flags: FlagValues, interfaces: Interfaces): FlagValues {
+  const joined = listOf(flags, 'join').map((url) => (url.includes('://') ? url : `http://${url}`))
+  const values = { ...flags, join: joined.join() }
+  const member = addressIn(joined[0])
+  const roles = listOf(values, 'roles').map((role) => role.toLowerCase())
+  if (member === undefined || roles.length === 0) return values
+  const cards = Object.values(interfaces).flatMap((list) => list ?? [])
+  const isBeside = isLoopback(member) || cards.some(({ address }) => address === member.host)
+  const first = portFirst + blockSize * (crc32c(utf8Encode(resolve(values['data-dir']))) % blockCount)
+  const ports = isBeside ? { peer: first, client: first + 1, kafka: first + 2, redis: first + 3 } : usualPorts
+  const [given] = (['initial-advertise-peer-urls', 'listen-peer-urls'] as const)
+    .flatMap((name) => (values.given.has(name) ? (addressIn(listOf(values, name)[0]) ?? []) : []))
+    .filter((address) => !isWildcard(address))
+  const near = cards.find(({ cidr }) => isInNetwork(member.host, cidr))?.address
+  const ownHost = isBeside ? member.host : (near ?? reachableHost([], interfaces))
+  const peer = given ?? { ...member, host: ownHost, port: ports.peer }
+  // An advertised address may be that of a proxy, or of the machine around a container.
+  const isOwn =
+    given === undefined || isLoopback(given) || cards.some(({ address }) => address === given.host)
+  const listenHost = isOwn ? peer.host : '0.0.0.0'
+  const isExposed = !isLoopback(peer) && member.isSecure !== true
+  if (!isLoopback(peer) && !isExposed && roles.includes('kafka') && !values.given.has('listen-kafka-urls'))
+    throw invalid(
+      values,
+      'roles',
+      'the members use TLS, so set --listen-kafka-urls: clients must reach every node with the role kafka',
+    )
+  const placeAt = (port: number): string =>
+    urlOf({ host: isExposed ? listenHost : '127.0.0.1', port }).slice('http://'.length)
+  const defaults: [FlagName, string][] = [
+    ['name', urlOf({ host: peer.host, port: peer.port }).slice('http://'.length)],
+    ['listen-peer-urls', urlOf({ ...peer, host: listenHost })],
+    ['listen-client-urls', `http://127.0.0.1:${ports.client}`],
+    ['listen-kafka-urls', placeAt(ports.kafka)],
+    ['listen-redis-urls', placeAt(ports.redis)],
+  ]
+  const opened = roles.filter((role) => !values.given.has(`listen-${role}-urls` as FlagName))
+  const notes = isExposed
+    ? opened.map(
+        (role) => `clients on the network can connect without TLS; set --listen-${role}-urls to change this`,
+      )
+    : []
+  const unset = defaults.filter(([name]) => !values.given.has(name))
+  return { ...values, ...Object.fromEntries(unset), notes: [...values.notes, ...notes] }
+}
+
+/** Undefined if there is none. The check of its flag reports an invalid one. */
+function addressIn(url: string | undefined): Address | undefined {
+  try {
+    return url === undefined ? undefined : parseAddress(url)
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return undefined
+  }
+}
+
+function isInNetwork(host: string, cidr: string | null): boolean {
+  const [address = '', bits] = cidr?.split('/') ?? []
+  if (isIP(host) === 0 || isIP(host) !== isIP(address)) return false
+  const family = isIP(host) === 4 ? 'ipv4' : 'ipv6'
+  const network = new BlockList()
+  network.addSubnet(address, Number(bits), family)
+  return network.check(host, family)
+}
