@@ -1,6 +1,7 @@
 import type { Logger } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { Catalog, CatalogChange } from '../../cluster/catalog/index.ts'
+import type { PlacementTable } from '../../cluster/placement/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { Topic } from './contract.ts'
 import { type PlacedGroup, placeLeaders, placePartitions } from './placement.ts'
@@ -9,6 +10,7 @@ import { groupChange, type PartitionGroupEntry, type TopicTable } from './topic-
 export interface GroupPlannerOptions {
   readonly node: Pick<QuorateNode<unknown>, 'group' | 'raft' | 'lastingVoters'>
   readonly table: TopicTable
+  readonly placements: Pick<PlacementTable, 'isActive'>
   readonly logger: Logger
   readonly groupsMax: number
   readonly catalog: Pick<Catalog, 'update'>
@@ -83,9 +85,10 @@ export class GroupPlanner {
     }
   }
 
-  /** The groups that need another leader. While the voters change, there are none. */
+  /** The groups that need another leader. While the voters change, or the planner places them, there are none. */
   #plannedLeaders(): ReadonlyMap<number, NodeId> {
-    const { node, table } = this.#options
+    const { node, table, placements } = this.#options
+    if (placements.isActive) return new Map()
     const { groups } = table
     const voters = node.lastingVoters ?? []
     // Whether a leader must change does not depend on the partitions, which take longer to count.

@@ -8,6 +8,7 @@
  * groups back, and members never disagree about who should lead.
  */
 import type { NodeId } from '../../base/util/index.ts'
+import { placeLeaders as spreadLeaders } from '../../cluster/planner/index.ts'
 
 /** A partition group, as the rules see it. */
 export interface PlacedGroup {
@@ -18,66 +19,15 @@ export interface PlacedGroup {
   readonly partitions: number
 }
 
-interface Load {
-  readonly id: NodeId
-  readonly groups: PlacedGroup[]
-  partitions: number
-}
-
-/**
- * The groups that need another leader, with that leader. Afterwards the numbers of groups that two voters lead differ by one at
- * most, and no smaller set of changes reaches that. Among such sets, this one evens out the partitions.
- */
+/** The groups that need another leader while every voter holds all groups, with that leader. */
 export function placeLeaders(
   groups: readonly PlacedGroup[],
   voters: readonly NodeId[],
 ): ReadonlyMap<number, NodeId> {
-  const moved = new Map<number, NodeId>()
-  const loads = [...voters].sort(compare).map((id): Load => {
-    const led = groups.filter(({ leader }) => leader === id)
-    return { id, groups: led, partitions: sum(led) }
-  })
-  if (loads.length === 0) return moved
-  const give = (group: PlacedGroup, to: Load): void => {
-    to.groups.push(group)
-    to.partitions += group.partitions
-    moved.set(group.number, to.id)
-  }
-  const leaderless = groups.filter(({ leader }) => leader === undefined || !voters.includes(leader))
-  leaderless.sort((left, right) => right.partitions - left.partitions || left.number - right.number)
-  for (const group of leaderless) give(group, leastLoaded(loads))
-  for (;;) {
-    const to = leastLoaded(loads)
-    const most = Math.max(...loads.map((load) => load.groups.length))
-    if (most - to.groups.length <= 1) return moved
-    const from = loads.filter((load) => load.groups.length === most)
-    const { load, group } = bestMove(from, to)
-    load.groups.splice(load.groups.indexOf(group), 1)
-    load.partitions -= group.partitions
-    give(group, to)
-  }
-}
-
-function leastLoaded(loads: readonly Load[]): Load {
-  return loads.reduce((least, load) => {
-    const difference = load.groups.length - least.groups.length || load.partitions - least.partitions
-    return difference < 0 ? load : least
-  })
-}
-
-/** The group whose move leaves the smallest sum of squares of partitions. If it makes no difference, few partitions move. */
-function bestMove(from: readonly Load[], to: Load): { readonly load: Load; readonly group: PlacedGroup } {
-  const moves = from.flatMap((load) => load.groups.map((group) => ({ load, group })))
-  const costOf = ({ load, group: { partitions } }: (typeof moves)[number]): number =>
-    partitions * (partitions + to.partitions - load.partitions)
-  return moves.reduce((best, move) => {
-    const difference =
-      costOf(move) - costOf(best) ||
-      move.group.partitions - best.group.partitions ||
-      // The first group has the most to take over, because it is also the coordinator.
-      best.group.number - move.group.number
-    return difference < 0 ? move : best
-  })
+  return spreadLeaders(
+    groups.map((group) => ({ ...group, units: group.partitions })),
+    voters,
+  )
 }
 
 /**
@@ -105,12 +55,4 @@ export function placePartitions(
     next.partitions++
     return next.number
   })
-}
-
-function sum(groups: readonly PlacedGroup[]): number {
-  return groups.reduce((total, { partitions }) => total + partitions, 0)
-}
-
-function compare(left: NodeId, right: NodeId): number {
-  return left < right ? -1 : 1
 }
