@@ -22,6 +22,8 @@ export interface NodeBudget {
   bufferBytesMax(usualBytes: number): number
   /** The memory limit of the whole node. */
   readonly memoryBytesMax: number
+  /** What may be used before producers or Redis clients are refused. Undefined: the disk does not tell. */
+  spare?(): { readonly diskBytes: number | undefined; readonly memoryBytes: number }
 }
 
 export const unlimitedBudget: NodeBudget = {

@@ -66,6 +66,8 @@ export const codes = {
   'transferee-invalid': { retry: false, deterministic: false },
   'learner-unsupported': { retry: false, deterministic: false },
   'change-in-progress': { retry: true, deterministic: false },
+  /** The nodes cannot hold the replicas as asked, or the request would endanger some. */
+  'placement-refused': { retry: false, deterministic: false },
   // Leadership, and outcomes that may be unknown.
   'not-leader': { retry: true, deterministic: false },
   'no-leader': { retry: true, deterministic: false },

@@ -23,6 +23,8 @@ export const rpcKinds = {
   feed: 24,
   describeNode: 25,
   etcdCall: 26,
+  replicaReport: 30,
+  controller: 31,
 } as const
 export type RpcKind = (typeof rpcKinds)[keyof typeof rpcKinds]
 

@@ -97,6 +97,7 @@ const grpcForms = {
   'transferee-invalid': notApplied('failedPrecondition', 'etcdserver: bad leader transferee'),
   'learner-unsupported': notApplied('failedPrecondition', 'etcdserver: rpc not supported for learner'),
   'change-in-progress': notApplied('unavailable', 'quorate: another membership change is in progress'),
+  'placement-refused': notApplied('failedPrecondition'),
 
   // In etcd only MoveLeader fails with "not leader". Other requests fail because the leader changed while they ran.
   'not-leader': notApplied('unavailable', 'etcdserver: leader changed'),

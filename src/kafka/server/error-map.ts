@@ -115,6 +115,7 @@ const mappings = {
   'not-enough-started-members': unexpected,
   'cluster-unhealthy': unexpected,
   'transferee-invalid': unexpected,
+  'placement-refused': unexpected,
   'learner-unsupported': unexpected,
   'file-not-found': unexpected,
   'file-exists': unexpected,

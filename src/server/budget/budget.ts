@@ -9,6 +9,7 @@ import {
   diskReserveBytesMax,
   diskShortages,
   encodeRefusals,
+  memoryLevels,
   memoryShortages,
   peerShortages,
   type Shortages,
@@ -93,6 +94,15 @@ export class MeasuredBudget implements NodeBudget {
   bufferBytesMax(usualBytes: number): number {
     this.#measureMemory()
     return bufferBytesMax(usualBytes, { bytesMax: this.memoryBytesMax, share: this.#memory.share })
+  }
+
+  spare(): { readonly diskBytes: number | undefined; readonly memoryBytes: number } {
+    const { memory, disk } = this.status()
+    const memoryBytes = memoryLevels.redisRefused * memory.bytesMax - memory.usedBytes
+    return {
+      diskBytes: disk && disk.freeBytes - diskLevels.producersRefused * disk.reserveBytes,
+      memoryBytes,
+    }
   }
 
   status(): BudgetStatus {

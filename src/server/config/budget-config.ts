@@ -1,5 +1,6 @@
 import { machineMemoryBytes } from '../budget/index.ts'
 import { type FlagName, type FlagValues, invalid } from './flags.ts'
+import { readSize } from './go-values.ts'
 
 export interface BudgetConfig {
   readonly memoryBudgetBytes: number
@@ -26,12 +27,8 @@ export function budgetConfigOf(
   }
 }
 
-/** Units are those of Kubernetes, in any case and with an optional B: G has 1000³ bytes, and Gi 1024³. */
 function size(values: FlagValues, name: FlagName, examples: string): number {
-  const [, amount, unit = '', binary] =
-    /^\s*(\d+(?:\.\d+)?)\s*(?:([kmgt])(i)?)?b?\s*$/i.exec(values[name]) ?? []
-  const exponent = ['', 'k', 'm', 'g', 't'].indexOf(unit.toLowerCase())
-  const bytes = Math.floor(Number(amount) * (binary === undefined ? 1000 : 1024) ** exponent)
+  const bytes = readSize(values[name]) ?? 0
   if (bytes >= budgetBytesMin) return bytes
   throw invalid(values, name, `must be a size of at least 128MiB, such as ${examples}, not "${values[name]}"`)
 }

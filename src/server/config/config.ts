@@ -19,6 +19,7 @@ import { type BudgetConfig, budgetConfigOf } from './budget-config.ts'
 import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
 import { readDurationMs, readWhole } from './go-values.ts'
 import { withJoinDefaults } from './join-defaults.ts'
+import { placementSettingsOf } from './placement-flags.ts'
 import { redisSettingsOf } from './redis-settings.ts'
 import { nodeDescriptionOf, withoutOtherRoles } from './roles.ts'
 import { peerTlsConfigOf, type TlsConfig, tlsConfigOf } from './tls-config.ts'
@@ -151,6 +152,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
       hosts: new Set(listOf(values, 'host-whitelist')),
     },
     ...budgetConfigOf(values),
+    placement: placementSettingsOf(values),
     quotaBytes: values['quota-backend-bytes'].startsWith('-')
       ? 0
       : number(values, 'quota-backend-bytes', 0, 1e15),

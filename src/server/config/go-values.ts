@@ -36,3 +36,12 @@ export function readDurationMs(text: string): number | undefined {
   }
   return sign === '-' ? -totalMs : totalMs
 }
+
+/** Units are those of Kubernetes, in any case and with an optional B: G has 1000³ bytes, and Gi 1024³. */
+export function readSize(text: string): number | undefined {
+  const [, amount, unit = '', binary] = /^\s*(\d+(?:\.\d+)?)\s*(?:([kmgt])(i)?)?b?\s*$/i.exec(text) ?? []
+  const exponent = ['', 'k', 'm', 'g', 't'].indexOf(unit.toLowerCase())
+  return amount === undefined
+    ? undefined
+    : Math.floor(Number(amount) * (binary === undefined ? 1000 : 1024) ** exponent)
+}

@@ -1,5 +1,6 @@
 import type { Address, Disk, Entropy, Logger, Maybe, Network, NodeBudget, Time } from '../../base/io/index.ts'
 import type { AccessControl, Authenticator, Credentials } from '../../cluster/auth/index.ts'
+import type { SettingChanges } from '../../cluster/controller/index.ts'
 import type { ClusterOptions, NodeRole } from '../../cluster/nodes/index.ts'
 import type { ConsistentCore } from '../../etcd/mvcc/index.ts'
 import type { BrokerOptions } from '../../kafka/broker/index.ts'
@@ -47,6 +48,8 @@ export interface NodeConfig extends Required<Omit<GroupZeroConfig, 'joinDescript
   readonly roles?: readonly NodeRole[] | undefined
   /** Lets a node join without a certificate. */
   readonly joinToken?: string | undefined
+  /** The settings of placement that this node's flags give. Default: none. */
+  readonly placement?: SettingChanges
   readonly compaction: CompactionPolicy
   /** 0: no quota. */
   readonly quotaBytes: number

@@ -1,6 +1,7 @@
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { AccessControl, verifierChanges } from '../../cluster/auth/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { PlacementControl } from '../../cluster/controller/index.ts'
 import { CatalogCopy } from '../../cluster/feed/index.ts'
 import { type Cluster, encodeDescription, openCluster } from '../../cluster/nodes/index.ts'
 import { catalogOf, type NodeAccess, type TransactRecords } from '../../etcd/server/index.ts'
@@ -17,6 +18,7 @@ import { kafkaAccess, type ServedKafka, serveKafka } from './kafka.ts'
 import { MemberHealth } from './member-health.ts'
 import { migrateTargets } from './migrate-targets.ts'
 import type { Parts } from './parts.ts'
+import { openPlacementControl } from './placement.ts'
 import { recordTransactions } from './record-transactions.ts'
 import { quotaOf, type StoreQuota } from './store-quota.ts'
 import { TokenKeyCreation } from './token-key.ts'
@@ -53,6 +55,7 @@ export class WiredNode implements GroupZero {
   readonly backend: GroupZero['backend']
   readonly catalog: Catalog
   readonly cluster: Cluster
+  readonly controller: PlacementControl
   readonly access: NodeAccess
   readonly broker: TopicBroker
   readonly quota: StoreQuota
@@ -119,9 +122,16 @@ export class WiredNode implements GroupZero {
     this.catalog = catalog
     this.cluster.nodes.beforeGrowth = () => this.beforeGrowth()
     this.access = accessOf(catalog, platform)
+    const controller = parts.add(openPlacementControl(config, platform, this))
+    this.controller = controller
     // A node may hold partitions even if it serves no Kafka clients.
     this.broker = parts.add(
-      new TopicBroker({ ...common, ...this.cluster, ...platform.overrides?.broker?.(node) }),
+      new TopicBroker({
+        ...common,
+        ...this.cluster,
+        ...{ controller },
+        ...platform.overrides?.broker?.(node),
+      }),
     )
     this.quota = quotaOf(groupZero, config.quotaBytes)
     this.health = parts.add(
@@ -177,6 +187,7 @@ export class WiredNode implements GroupZero {
     this.served = { kafka, webhooks, redis }
     health.serve()
     cluster.gossip.start()
+    this.controller.start()
     // The health also stops first, to notify the clients that watch it while they are connected.
     parts.add(health)
     return this.served

@@ -1,0 +1,106 @@
+// What an operator can ask of the controller. Each may be repeated, and checks the request against what the controller has heard.
+import { type NodeId, QuorateError } from '../../base/util/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
+import type { Catalog } from '../catalog/index.ts'
+import type { NodeTable } from '../nodes/index.ts'
+import { activatePlacement, type PlacementTable, placementChange } from '../placement/index.ts'
+import { quietMsMax, refusalOfCopies, refusalOfDrain } from '../planner/index.ts'
+import type { Controller } from './controller.ts'
+import { cancelledReason, joiningOf, movedTo } from './entries.ts'
+import { checkedSettings, type SettingChanges, settingChanges, settingsIn } from './settings.ts'
+import type { Situation } from './situation.ts'
+
+export interface OperationOptions {
+  readonly node: Pick<QuorateNode<unknown>, 'raiseClusterVersion'>
+  readonly nodes: Pick<NodeTable, 'get' | 'setDraining'>
+  readonly catalog: Catalog
+  readonly placements: PlacementTable
+}
+
+const timeoutMs = 5_000
+
+/** Also activates placement. Errors: `invalid-argument`, `placement-refused`, `cluster-version-too-low`. */
+export async function configure(
+  { node, catalog }: OperationOptions,
+  situation: Situation,
+  source: 'flags' | 'set',
+  given: SettingChanges,
+): Promise<void> {
+  const changes = checkedSettings(given)
+  const { replicas = 0 } = changes
+  if (replicas > 0 && replicas !== settingsIn(catalog).replicas) refuse(refusalOfCopies(situation, replicas))
+  await activatePlacement({ node, catalog }, timeoutMs)
+  await catalog.update(timeoutMs, () => ({
+    changes: settingChanges(catalog, source, changes),
+    value: undefined,
+  }))
+}
+
+/** Errors: `member-not-found`, `placement-refused`. */
+export async function setDraining(
+  { nodes }: OperationOptions,
+  controller: Controller,
+  id: NodeId,
+  isDraining: boolean,
+): Promise<void> {
+  if (isDraining) refuse(refusalOfDrain(controller.situation(), id, false))
+  await nodes.setDraining(id, isDraining)
+}
+
+/**
+ * Resolves with the replicas that must move before the node is removed, and begins their drain. Those of a silent node need
+ * not: they are repaired as soon as it is gone. Error `placement-refused`.
+ */
+export async function prepareRemoval(
+  { nodes }: OperationOptions,
+  controller: Controller,
+  id: NodeId,
+): Promise<number> {
+  const situation = controller.situation()
+  const node = situation.nodes.find((other) => other.id === id)
+  const held = situation.groups.filter(
+    ({ voters, move }) => voters.includes(id) || move?.former.includes(id),
+  ).length
+  if (node === undefined || held === 0) return 0
+  const isLive = node.silentMs <= quietMsMax
+  const reason = refusalOfDrain(situation, id, true)
+  if (reason !== undefined && nodes.get(id)?.role === 'voter') {
+    // The default number of copies falls with the voters. The removal itself then takes the replicas away.
+    refuse(refusalOfDrain(controller.situation(id), id, true))
+    return 0
+  }
+  refuse(reason)
+  if (isLive && !node.isDraining) await nodes.setDraining(id, true)
+  return isLive ? held : 0
+}
+
+/** Error `placement-refused`. */
+export async function cancelMove(
+  { catalog, placements }: OperationOptions,
+  controller: Controller,
+  number: number,
+): Promise<void> {
+  await catalog.update(timeoutMs, () => {
+    const placement = placements.get(number)
+    if (placement?.reason === cancelledReason) return { changes: [], value: undefined }
+    if (placement?.former === undefined) throw refusal(`group ${number} is not moving`)
+    const led = controller.observations.group(number)
+    if (led === undefined) throw refusal(`group ${number} has no leader that could say how far its move is`)
+    if (!led.isSettled || joiningOf(placement, led).length === 0)
+      throw refusal(`the move of group ${number} is about to end`)
+    return {
+      changes: [
+        placementChange(movedTo(placement, led.voters, cancelledReason), placements.versionOf(number)),
+      ],
+      value: undefined,
+    }
+  })
+}
+
+export function refusal(reason: string): QuorateError {
+  return new QuorateError('placement-refused', reason)
+}
+
+function refuse(reason: string | undefined): void {
+  if (reason !== undefined) throw refusal(reason)
+}

@@ -1,0 +1,339 @@
+import { type Logger, sleep, type Time, type Timer } from '../../base/io/index.ts'
+import {
+  ByteReader,
+  ByteWriter,
+  formatId,
+  isQuorateError,
+  type NodeId,
+  noNode,
+  QuorateError,
+  utf8Encode,
+} from '../../base/util/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
+import { type Catalog, idsOf, objectOf } from '../catalog/index.ts'
+import type { Cluster } from '../nodes/index.ts'
+import {
+  type GroupRole,
+  type NewGroup,
+  placeNewGroups,
+  quietMsMax,
+  type WantedGroups,
+} from '../planner/index.ts'
+import { requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
+import { Controller } from './controller.ts'
+import { cancelMove, configure, prepareRemoval, refusal, setDraining } from './operations.ts'
+import {
+  decodeReport,
+  encodeReport,
+  type NodeReport,
+  type ReplicaReport,
+  type SpareSpace,
+} from './reports.ts'
+import { type SettingChanges, settingChanges } from './settings.ts'
+import { type Situation, situationOf } from './situation.ts'
+import { type PlacementView, viewOf } from './view.ts'
+
+export interface PlacementControlOptions
+  extends Pick<Cluster, 'rpc' | 'nodes' | 'liveness' | 'placements' | 'replicas' | 'directory'> {
+  readonly node: Pick<QuorateNode<unknown>, 'group' | 'lastingVoters' | 'raiseClusterVersion' | 'fail'>
+  readonly catalog: Catalog
+  readonly time: Time
+  readonly logger: Logger
+  /** This node has joined, so its group 0 is not the core. */
+  readonly isDataMember: boolean
+  /** Those of this node. `replicas` activates placement; the others wait until it is active. */
+  readonly flags: SettingChanges
+  /** Undefined until the node serves. */
+  hasKafkaListener(): boolean | undefined
+  spareSpace(): Promise<SpareSpace>
+}
+
+/** As JSON. The response is JSON too. */
+type Request =
+  | { readonly kind: 'view' }
+  | { readonly kind: 'configure'; readonly source: 'flags' | 'set'; readonly changes: SettingChanges }
+  | { readonly kind: 'drain'; readonly id: string; readonly isDraining: boolean }
+  | { readonly kind: 'remove'; readonly id: string }
+  | { readonly kind: 'cancel'; readonly group: number }
+
+const roundMs = 1_000
+const reportTimeoutMs = 3_000
+/** A new controller needs up to five seconds to know which nodes are silent. */
+const callTimeoutMs = 10_000
+const viewTimeoutMs = 1_500
+const retryMs = 100
+const flagsRetryMs = 2_000
+const retriedCodes = [
+  'not-leader',
+  'no-leader',
+  'leader-changed',
+  'timeout',
+  'stopped',
+  'overloaded',
+  'outcome-unknown',
+] as const
+
+/** Placement as every node takes part in it: it reports, passes requests to the controller, and runs that while it leads. */
+export class PlacementControl {
+  readonly #options: PlacementControlOptions
+  readonly #stopListening: () => void
+  #own: { readonly term: number; readonly controller: Controller } | undefined
+  /** The last node that asked for a report, with its term. */
+  #asker: { readonly id: NodeId; readonly term: number } = { id: noNode, term: 0 }
+  #ticker: Timer | undefined
+  #flagsTimer: Timer | undefined
+  #flags: 'waiting' | 'due' | 'sent' = 'waiting'
+  #isStopped = false
+
+  constructor(options: PlacementControlOptions) {
+    this.#options = options
+    options.rpc.handle(rpcKinds.replicaReport, (request) =>
+      this.#report(new ByteReader(request, rpcHeaderBytes)),
+    )
+    options.rpc.handle(rpcKinds.controller, async (request) =>
+      utf8Encode(JSON.stringify(await this.#serve(objectOf(request.subarray(rpcHeaderBytes)) as Request))),
+    )
+    this.#stopListening = options.placements.onChange(() => this.#follow())
+    this.#follow()
+  }
+
+  /** The node has an up-to-date catalog, and may tell its flags. */
+  start(): void {
+    this.#flags = 'due'
+    this.#follow()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#stopListening()
+    this.#ticker?.cancel()
+    this.#flagsTimer?.cancel()
+  }
+
+  /** The copies that a group gets if it has no number of its own. */
+  defaultCopies(role: GroupRole): number {
+    return this.#situation().copies[role].copies
+  }
+
+  /** Chooses voters and leaders. Default of `copies`: the cluster's, as far as there are nodes. Error `placement-refused`. */
+  newGroups(
+    wanted: Omit<WantedGroups, 'copies'> & { readonly copies?: number | undefined },
+  ): readonly NewGroup[] {
+    const { nodes, groups, copies } = this.#situation()
+    const able = nodes.filter(
+      ({ roles, isDraining, isLeaving }) => roles.includes(wanted.role) && !isDraining && !isLeaving,
+    )
+    const usual = Math.max(1, Math.min(copies[wanted.role].copies, able.length))
+    const placed = placeNewGroups(nodes, groups, { ...wanted, copies: wanted.copies ?? usual })
+    if (typeof placed === 'string') throw refusal(placed)
+    return placed
+  }
+
+  /** Resolves when this node sees that placement is active. Errors: those of `configure`. */
+  async activate(): Promise<void> {
+    const { placements, catalog } = this.#options
+    if (placements.isActive) return
+    await this.configure({})
+    await catalog.confirm(callTimeoutMs)
+  }
+
+  /** It never fails: without the controller, it has what this node knows. */
+  async view(): Promise<PlacementView> {
+    if (!this.#options.placements.isActive) return this.#view(undefined)
+    try {
+      return (await this.#ask({ kind: 'view' }, viewTimeoutMs)) as unknown as PlacementView
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      return this.#view(undefined)
+    }
+  }
+
+  /**
+   * Also activates placement. Errors, like those of the next methods: `placement-refused`, `invalid-argument`,
+   * `cluster-version-too-low`, `outcome-unknown`.
+   */
+  async configure(changes: SettingChanges): Promise<void> {
+    await this.#ask({ kind: 'configure', source: 'set', changes })
+  }
+
+  /** Begins or undoes a drain. The view shows its progress. */
+  async drain(id: NodeId, isDraining: boolean): Promise<void> {
+    await this.#ask({ kind: 'drain', id: formatId(id), isDraining })
+  }
+
+  /** Moves a group back to the voters that it has. */
+  async cancel(group: number): Promise<void> {
+    await this.#ask({ kind: 'cancel', group })
+  }
+
+  /** Resolves when the node may be removed. If its drain takes longer, it goes on after the error `placement-refused`. */
+  async beforeRemoval(id: NodeId, timeoutMs: number): Promise<void> {
+    const { placements, time } = this.#options
+    const endMs = time.monotonicMs() + timeoutMs
+    while (placements.isActive) {
+      const { replicas } = await this.#ask({ kind: 'remove', id: formatId(id) })
+      if (replicas === 0) return
+      if (time.monotonicMs() + roundMs / 2 > endMs)
+        throw refusal(
+          `the member is being drained, and has ${replicas} replicas left: try again, or use "quorate members remove", which waits`,
+        )
+      await sleep(time, roundMs / 2)
+    }
+  }
+
+  #follow(): void {
+    const { placements, catalog, flags, isDataMember } = this.#options
+    if (this.#flags === 'due' && (placements.isActive || flags.replicas !== undefined)) {
+      this.#flags = 'sent'
+      if (Object.keys(flags).length > 0 && settingChanges(catalog, 'flags', flags).length > 0)
+        this.#sendFlags('')
+    }
+    if (!placements.isActive) return
+    if (this.#ticker === undefined && !isDataMember) this.#schedule(0)
+  }
+
+  /** A refusal may end, as when more nodes have joined, so it tries until the flags are stored. */
+  #sendFlags(lastCause: string): void {
+    const { flags, time, logger, node } = this.#options
+    this.#ask({ kind: 'configure', source: 'flags', changes: flags }).catch((error: unknown) => {
+      if (!isQuorateError(error)) return node.fail(error)
+      if (this.#isStopped) return
+      if (error.message !== lastCause) logger.log('warn', 'placement-flags-waiting', { cause: error.message })
+      this.#flagsTimer = time.startTimer(flagsRetryMs, () => this.#sendFlags(error.message))
+    })
+  }
+
+  #schedule(delayMs: number): void {
+    const { time, node } = this.#options
+    if (this.#isStopped) return
+    this.#ticker = time.startTimer(delayMs, () => {
+      const nextMs = time.monotonicMs() + roundMs
+      const controller = this.#controller()
+      const round = controller?.round(() => this.#controller() === controller) ?? Promise.resolve()
+      round.then(
+        () => this.#schedule(Math.max(retryMs, nextMs - time.monotonicMs())),
+        (error: unknown) => node.fail(error),
+      )
+    })
+  }
+
+  /** Undefined unless this node leads the core, and placement is active. */
+  #controller(): Controller | undefined {
+    const { node, placements, rpc } = this.#options
+    const { term, nodeId } = node.group
+    if (!this.#leads() || !placements.isActive) this.#own = undefined
+    else if (this.#own?.term !== term) {
+      const writer = new ByteWriter()
+      writer.u64(nodeId)
+      writer.varint(term)
+      const request = requestOf(rpcKinds.replicaReport, writer.view())
+      const askForReport = async (id: NodeId): Promise<NodeReport> =>
+        decodeReport(await rpc.call(id, request, { timeoutMs: reportTimeoutMs, isSentOnce: true }))
+      this.#own = { term, controller: new Controller({ ...this.#options, askForReport }) }
+    }
+    return this.#own?.controller
+  }
+
+  #leads(): boolean {
+    return !this.#isStopped && !this.#options.isDataMember && this.#options.node.group.isSettledLeader
+  }
+
+  /** The request is `u64 controller | varint term`. A node that does not serve yet counts as silent. */
+  async #report(request: ByteReader): Promise<Uint8Array> {
+    const { replicas, spareSpace } = this.#options
+    const asker = { id: request.u64(), term: request.varint() }
+    // After a forced new cluster, the terms may be lower.
+    if (asker.term >= this.#asker.term || this.#options.nodes.get(this.#asker.id) === undefined)
+      this.#asker = asker
+    const hasKafkaListener = this.#options.hasKafkaListener()
+    if (hasKafkaListener === undefined || this.#isStopped)
+      throw new QuorateError('no-leader', 'this node does not serve')
+    const space = await spareSpace()
+    const splittable = new Set(
+      [...replicas.named].flatMap(({ kind, named }) => (kind.splitter ? [named.number] : [])),
+    )
+    const reports = [...replicas.all].map((replica): ReplicaReport => {
+      const { number, group } = replica
+      const { bytes, operations, units } = replica.measure()
+      const led = {
+        ...group.replicas,
+        term: group.term,
+        operations,
+        units: splittable.has(number) ? units : 1,
+      }
+      return { number, bytes, copiedBytes: 0, led: group.isSettledLeader ? led : undefined }
+    })
+    return encodeReport({ ...space, hasKafkaListener, replicas: reports })
+  }
+
+  /** Every request may be repeated, so it is sent until a controller responds. */
+  async #ask(request: Request, timeoutMs = callTimeoutMs): Promise<Readonly<Record<string, unknown>>> {
+    const { rpc, time, node, isDataMember } = this.#options
+    const bytes = requestOf(rpcKinds.controller, utf8Encode(JSON.stringify(request)))
+    const endMs = time.monotonicMs() + timeoutMs
+    for (let leftMs = timeoutMs; leftMs > 0 && !this.#isStopped; leftMs = endMs - time.monotonicMs()) {
+      try {
+        const to = isDataMember ? this.#asker.id : node.group.leader
+        return objectOf(
+          await rpc.call(to, bytes, { timeoutMs: Math.min(leftMs, callTimeoutMs / 2), isSentOnce: true }),
+        )
+      } catch (error) {
+        if (!isQuorateError(error, ...retriedCodes)) throw error
+      }
+      await sleep(time, retryMs)
+    }
+    throw new QuorateError('outcome-unknown', 'the leader of the voters did not respond in time')
+  }
+
+  async #serve(request: Request): Promise<object> {
+    const options = this.#options
+    const controller = this.#controller()
+    if (!this.#leads() || controller?.isReady === false)
+      throw new QuorateError('not-leader', 'this node does not plan')
+    if (request.kind === 'view') return this.#view(controller)
+    if (request.kind === 'configure') {
+      await configure(
+        options,
+        this.#situation(),
+        request.source === 'flags' ? 'flags' : 'set',
+        Object(request.changes),
+      )
+      return {}
+    }
+    if (controller === undefined)
+      throw refusal('every voter holds every group until a data node joins, or the number of replicas is set')
+    const [id = noNode] = 'id' in request ? idsOf([request.id]) : []
+    if (request.kind === 'remove') return { replicas: await prepareRemoval(options, controller, id) }
+    if (request.kind === 'drain') await setDraining(options, controller, id, request.isDraining === true)
+    else if (request.kind === 'cancel') await cancelMove(options, controller, Number(request.group))
+    else throw new QuorateError('unimplemented', 'the leader of the voters does not know this request')
+    return {}
+  }
+
+  #view(controller: Controller | undefined): PlacementView {
+    const { placements, directory } = this.#options
+    return viewOf(controller?.situation() ?? this.#localSituation(), {
+      isActive: placements.isActive,
+      observations: controller?.observations,
+      waiting: controller?.waiting ?? [],
+      leaderOf: (group) => directory.locate(group).leader,
+      reasonOf: (group) => placements.get(group)?.reason ?? '',
+    })
+  }
+
+  #situation(): Situation {
+    const controller = this.#controller()
+    return controller?.isReady === true ? controller.situation() : this.#localSituation()
+  }
+
+  /** Without reports, a node is silent if this one has no connection to it. */
+  #localSituation(): Situation {
+    const { liveness, nodes, node, isDataMember } = this.#options
+    const offline = liveness.offline(nodes.listed)
+    const lasting = isDataMember ? undefined : node.lastingVoters
+    return situationOf(this.#options, {
+      silentMs: (id) => (offline.has(id) ? quietMsMax + 1 : 0),
+      isLeaving: (id) => nodes.get(id)?.role === 'voter' && lasting?.includes(id) === false,
+    })
+  }
+}

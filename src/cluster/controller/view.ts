@@ -1,0 +1,160 @@
+import { formatId, type NodeId, noNode } from '../../base/util/index.ts'
+import { type GroupRole, type PlannedGroup, quietMsMax, type WaitingMove } from '../planner/index.ts'
+import type { Observations } from './observations.ts'
+import type { PlacementSettings } from './settings.ts'
+import type { Situation } from './situation.ts'
+
+/** What each node holds, and what moves. It is plain JSON. Groups and moves refer to nodes by their names. */
+export interface PlacementView {
+  /** False: every voter holds every group, and the lists of groups and moves are empty. */
+  readonly isActive: boolean
+  /** False: the controller did not respond, so bytes, load and progress are 0, and waiting moves are missing. */
+  readonly isMeasured: boolean
+  /** `replicas` is 0 for the default. */
+  readonly settings: PlacementSettings
+  readonly nodes: readonly NodeView[]
+  readonly groups: readonly GroupView[]
+  /** The running ones first. */
+  readonly moves: readonly MoveView[]
+}
+
+export interface NodeView {
+  /** Sixteen hexadecimal digits. */
+  readonly id: string
+  readonly name: string
+  readonly roles: readonly GroupRole[]
+  readonly zone: string
+  readonly host: string
+  readonly isDraining: boolean
+  /** 0 while it reports. */
+  readonly silentSeconds: number
+  /** With those that a move brings or takes. A drain has ended at 0. */
+  readonly replicas: number
+  readonly leaders: number
+  readonly bytes: number
+  /** Writes a second to its replicas. */
+  readonly load: number
+  /** What it may still write to its disk. -1: unknown. */
+  readonly freeBytes: number
+}
+
+export interface GroupView {
+  readonly number: number
+  readonly role: GroupRole
+  /** During a move, those that it will have. */
+  readonly voters: readonly string[]
+  /** Empty: none is known. */
+  readonly leader: string
+  /** The voters that it should have, and those that vote and run now. */
+  readonly copies: number
+  readonly liveCopies: number
+  readonly bytes: number
+  readonly load: number
+  readonly units: number
+  readonly isPinned: boolean
+  readonly isSplitting: boolean
+}
+
+export interface MoveView {
+  readonly group: number
+  readonly from: readonly string[]
+  /** Empty if the group only loses a replica, or no target is found. */
+  readonly to: readonly string[]
+  /** Such as repair, copies, spread, drain, disk, balance or cancelled. */
+  readonly reason: string
+  readonly isRunning: boolean
+  readonly bytes: number
+  readonly copiedBytes: number
+  /** Why it does not begin or go on. Empty if nothing hinders it. */
+  readonly obstacle: string
+}
+
+export interface ViewSources {
+  readonly isActive: boolean
+  readonly observations: Observations | undefined
+  readonly waiting: readonly WaitingMove[]
+  leaderOf(group: number): NodeId
+  reasonOf(group: number): string
+}
+
+export function viewOf({ nodes, groups, settings }: Situation, sources: ViewSources): PlacementView {
+  const { isActive, observations, waiting } = sources
+  const byId = new Map(nodes.map((node) => [node.id, node]))
+  const nameOf = (id: NodeId): string => byId.get(id)?.name || formatId(id)
+  const isLive = (id: NodeId): boolean => (byId.get(id)?.silentMs ?? Number.POSITIVE_INFINITY) <= quietMsMax
+  const replicaOn = (id: NodeId, number: number) =>
+    observations?.reportOf(id)?.replicas.find((one) => one.number === number)
+  const runs = (id: NodeId, number: number): boolean =>
+    isLive(id) && (observations === undefined || replicaOn(id, number) !== undefined)
+  const bytesOf = (number: number): number => {
+    const observed = observations?.group(number)
+    return Math.round((observed && replicaOn(observed.leader, number)?.bytes) ?? observed?.bytes ?? 0)
+  }
+  const leaders = new Map(groups.map(({ number }) => [number, sources.leaderOf(number)]))
+  const runningMove = ({ number, voters, move }: PlannedGroup): MoveView[] => {
+    if (move === undefined) return []
+    const to = voters.filter((id) => !move.former.includes(id) || move.joining.includes(id))
+    const silent = move.joining.find((id) => !isLive(id))
+    const bytes = bytesOf(number)
+    const copied = move.joining.map((id) =>
+      Math.max(replicaOn(id, number)?.bytes ?? 0, replicaOn(id, number)?.copiedBytes ?? 0),
+    )
+    const leaderless = isLive(leaders.get(number) ?? noNode) ? '' : 'the group has no leader'
+    return [
+      {
+        ...{
+          group: number,
+          from: move.former.filter((id) => !voters.includes(id)).map(nameOf),
+          to: to.map(nameOf),
+        },
+        ...{
+          reason: sources.reasonOf(number),
+          isRunning: true,
+          bytes,
+          copiedBytes: Math.min(bytes, ...copied),
+        },
+        obstacle: silent === undefined ? leaderless : `${nameOf(silent)} is silent`,
+      },
+    ]
+  }
+  const listOf = (id: NodeId | undefined): string[] => (id === undefined ? [] : [nameOf(id)])
+  return {
+    ...{ isActive, isMeasured: observations !== undefined, settings },
+    nodes: nodes.map(({ id, name, roles, zone, host, isDraining, isLeaving, silentMs }) => {
+      const held = groups.filter(({ voters, move }) => voters.includes(id) || move?.former.includes(id))
+      const report = observations?.reportOf(id)
+      return {
+        ...{ id: formatId(id), name, roles, zone, host, isDraining: isDraining || isLeaving },
+        silentSeconds: isLive(id) ? 0 : Math.floor(silentMs / 1_000),
+        replicas: held.length,
+        leaders: isLive(id) ? held.filter(({ number }) => leaders.get(number) === id).length : 0,
+        bytes: report?.replicas.reduce((sum, { bytes }) => sum + bytes, 0) ?? 0,
+        load: Math.round(held.reduce((sum, { load }) => sum + load, 0)),
+        freeBytes: report?.diskBytes ?? -1,
+      }
+    }),
+    groups: groups
+      .map(({ number, role, voters, copies, load, units, isPinned, isSplitting }) => {
+        const leader = leaders.get(number) ?? noNode
+        return {
+          ...{
+            number,
+            role,
+            voters: voters.map(nameOf),
+            leader: isLive(leader) ? nameOf(leader) : '',
+            copies,
+          },
+          liveCopies: (observations?.group(number)?.voters ?? voters).filter((id) => runs(id, number)).length,
+          ...{ bytes: bytesOf(number), load: Math.round(load), units, isPinned, isSplitting },
+        }
+      })
+      .sort((left, right) => left.number - right.number),
+    moves: [
+      ...groups.flatMap(runningMove),
+      ...waiting.map(({ group, from, to, reason, obstacle }) => ({
+        ...{ group, from: listOf(from), to: listOf(to), reason, isRunning: false },
+        ...{ bytes: bytesOf(group), copiedBytes: 0, obstacle },
+      })),
+    ],
+  }
+}
