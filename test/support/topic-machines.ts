@@ -220,6 +220,7 @@ export class TopicMachines {
     const broker = new TopicBroker({
       ...environment,
       ...placement,
+      rpc,
       node,
       nodes,
       catalog,

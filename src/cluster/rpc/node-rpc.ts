@@ -25,6 +25,7 @@ export const rpcKinds = {
   etcdCall: 26,
   replicaReport: 30,
   controller: 31,
+  topicBackup: 42,
 } as const
 export type RpcKind = (typeof rpcKinds)[keyof typeof rpcKinds]
 

@@ -14,7 +14,7 @@ export interface RestoredGroup {
   readonly chunks: Iterable<Uint8Array>
 }
 
-/** It has the consumer groups and the transactions. */
+/** It gets all consumer groups and transactions, wherever they were. */
 const firstGroup = 1
 /** Kafka's default for `segment.bytes`. */
 const segmentBytesDefault = 1024 * 1024 * 1024
@@ -48,7 +48,7 @@ export async function* restoreTopics(
   const [head] = backup.rows
   if (head?.kind !== 'head') throw new QuorateError('data-damaged', 'the backup of topics has no head')
   const groups = backup.rows.filter((row): row is PartitionGroupRow => row.kind === 'eventGroup')
-  // A transaction has the index of the entry that began it, in the log of the first group.
+  // A transaction has the index of the entry that began it, in the log of the first group. Other numbers are not restored.
   const lastTransaction = groups.find(({ number }) => number === firstGroup)?.index ?? 0
   for (const { number: group, index, term } of groups) {
     const log = await restoreGroup(disk, backup, { group, directory: `${directory}/${group}` }, advance)
@@ -112,7 +112,7 @@ async function restoreGroup(
 }
 
 function undecidedIn({ undecided }: HeadRow): UndecidedTransactions {
-  return { after: undecided.after, open: new Set(undecided.open) }
+  return { ...undecided, open: new Set(undecided.open) }
 }
 
 /** By topic id. */

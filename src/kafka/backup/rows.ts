@@ -34,7 +34,8 @@ export type BackupRow =
 
 export interface HeadRow {
   readonly kind: 'head'
-  readonly format: 1
+  /** 2 if it has `afterInSlots`, without which a restore would abort committed transactions. */
+  readonly format: 1 | 2
   readonly cluster: string
   /** The id of the data directory of each member that has started, by the id of the member. All are in hex. */
   readonly directories?: Readonly<Record<string, string>>
@@ -43,7 +44,12 @@ export interface HeadRow {
   /** Producers have ids of this size. */
   readonly producerId: number
   /** Transactions whose outcome was open, and the largest number of one that had begun. */
-  readonly undecided: { readonly after: number; readonly open: readonly number[] }
+  readonly undecided: {
+    readonly after: number
+    readonly open: readonly number[]
+    /** If the slots were spread: for each, the last index in the log of its coordinator. */
+    readonly afterInSlots?: readonly number[]
+  }
 }
 
 export interface CatalogRow {
@@ -130,7 +136,7 @@ export class RowReader {
     const row = parse(line)
     if (this.isComplete || row === undefined || (this.rows.length === 0) !== (row.kind === 'head'))
       throw damaged()
-    if (row.kind === 'head' && row.format !== 1)
+    if (row.kind === 'head' && row.format !== 1 && row.format !== 2)
       throw new QuorateError('format-unsupported', `a backup of topics has the unknown format ${row.format}`)
     if (row.kind === 'end') {
       if (row.rows !== this.rows.length || row.checksum !== this.checksum) throw damaged()

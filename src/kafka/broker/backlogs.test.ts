@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { SharePartition } from '../share-groups/index.ts'
-import type { OffsetRow } from '../state/consumer-groups.ts'
 import type { PlacedShare } from '../state/index.ts'
 import { Backlogs } from './backlogs.ts'
+import type { Place } from './committed-offsets.ts'
 import { Traffic } from './traffic.ts'
 
 const minuteMs = 60_000
@@ -15,15 +15,14 @@ class Setup {
   nowMs = 0
   startOffset = 0
   stableOffset = 100
-  readonly clockMs = 60 * minuteMs
-  readonly offsets: OffsetRow[] = []
+  readonly offsets: Place[] = []
   readonly shares: PlacedShare[] = []
   readonly traffic = new Traffic()
   readonly backlogs = this.restart()
 
   /** A new leader knows only what is in the log. */
   restart(): Backlogs {
-    const { clockMs, offsets, traffic } = this
+    const { offsets, traffic } = this
     const state = () => ({
       startOffset: this.startOffset,
       endOffset: 100,
@@ -31,11 +30,10 @@ class Setup {
       segments: [segment],
       epochs: [],
     })
-    const consumerGroups = { unusedOffsets: () => [], offsetsIn: () => offsets.values() }
     return new Backlogs({
       time: { monotonicMs: () => this.nowMs },
       traffic,
-      coordinator: () => ({ clockMs, consumerGroups }),
+      committed: { placesIn: () => offsets, confirm: async () => undefined },
       leaderOf: () => ({
         partition: state,
         log: { sharesIn: () => this.shares },
@@ -48,17 +46,12 @@ class Setup {
   }
 
   commit(group: string, offset: number, minutesAgo = 0): void {
-    const committedMs = this.clockMs - minutesAgo * minuteMs
     const others = this.offsets.splice(0).filter((each) => each.group !== group)
     this.offsets.push(...others, {
-      kind: 'offset',
-      snapshot: 0,
       group,
-      partition: 'a-0',
       offset,
-      leaderEpoch: 0,
-      metadata: '',
-      committedMs,
+      commit: {},
+      ageMs: minutesAgo * minuteMs,
     })
   }
 

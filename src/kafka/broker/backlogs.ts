@@ -1,6 +1,7 @@
 import type { Time } from '../../base/io/index.ts'
 import { startOfShare } from '../share-groups/index.ts'
 import { type EventLog, type PartitionState, startOfLast, unreadBytes } from '../state/index.ts'
+import type { CommittedOffsets, Place } from './committed-offsets.ts'
 import { type BacklogStore, partitionName, type Topic } from './contract.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import type { Traffic } from './traffic.ts'
@@ -8,8 +9,7 @@ import type { Traffic } from './traffic.ts'
 export interface BacklogsOptions {
   readonly time: Pick<Time, 'monotonicMs'>
   readonly traffic: Traffic
-  /** The partition group with the committed offsets. */
-  coordinator(): Pick<EventLog, 'consumerGroups' | 'clockMs'> | undefined
+  readonly committed: Pick<CommittedOffsets, 'placesIn' | 'confirm'>
   /** Error: `not-leader`. */
   leaderOf(topic: Topic, partition: number): LeadingGroup
 }
@@ -27,16 +27,6 @@ const silentMsMax = 10 * 60 * 1_000
 /** The committed offsets are read again after this time. */
 const checkMs = 100
 const partitionsMax = 10_000
-
-/** Up to where a consumer group or a share group has read a partition. */
-interface Place {
-  readonly group: string
-  readonly offset: number
-  /** Another value after each commit. */
-  readonly commit: unknown
-  /** How old the commit is, as far as a node knows that has not seen it happen. */
-  readonly ageMs: number
-}
 
 /** A group as it was when it was last looked at. */
 interface Reader {
@@ -60,6 +50,10 @@ export class Backlogs implements BacklogStore {
 
   constructor(options: BacklogsOptions) {
     this.#options = options
+  }
+
+  confirm(topic: Topic, partition: number): Promise<void> {
+    return this.#options.committed.confirm(partitionName(topic, partition))
   }
 
   bytes(topic: Topic, partition: number): number {
@@ -94,11 +88,12 @@ export class Backlogs implements BacklogStore {
     bytesMax: number,
     timeoutMs: number,
   ): Promise<void> {
-    const { leaderOf, traffic } = this.#options
+    const { leaderOf, traffic, committed } = this.#options
+    // Records that were committed a moment ago must not count as dropped.
+    await committed.confirm(name, 0)
     const group = leaderOf(topic, partition)
     const state = group.partition(name)
     const startOffset = startOfLast(bytesMax, state)
-    // Records that were committed a moment ago must not count as dropped.
     const slowest = this.#slowest(name, group, state, 0)
     const first = Math.max(state.startOffset, slowest ?? startOffset)
     if (startOffset <= first) return
@@ -133,11 +128,7 @@ export class Backlogs implements BacklogStore {
   }
 
   *#places(name: string, { log }: LeadingGroup): Generator<Place, void, void> {
-    const { consumerGroups, clockMs = 0 } = this.#options.coordinator() ?? {}
-    for (const commit of consumerGroups?.offsetsIn(name) ?? []) {
-      const { group, offset, committedMs } = commit
-      yield { group, offset, commit, ageMs: clockMs - committedMs }
-    }
+    yield* this.#options.committed.placesIn(name)
     for (const { group, state, version } of log.sharesIn(name))
       yield { group, offset: startOfShare(state), commit: version, ageMs: 0 }
   }

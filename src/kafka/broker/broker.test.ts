@@ -215,7 +215,7 @@ test('old records expire, and a deleted topic takes the committed offsets of its
   const offset = { partition: partitionName(topic, 2), offset: 5, leaderEpoch: -1, metadata: '' }
   await machines.run(() => broker.groups.commit('readers', [offset], timeoutMs))
   await machines.run(() => broker.deleteTopic('orders', timeoutMs))
-  await machines.until(() => broker.groups.names().length === 0, 'the offsets are deleted')
+  await machines.until(() => broker.groups.names(1).length === 0, 'the offsets are deleted')
   await machines.stop()
 })
 

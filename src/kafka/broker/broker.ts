@@ -10,6 +10,7 @@ import {
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { Liveness } from '../../cluster/liveness/index.ts'
 import type { PlacementServices } from '../../cluster/placement/index.ts'
+import type { NodeRpc } from '../../cluster/rpc/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { noCompression, type RecordCompression } from '../compression/index.ts'
 import type {
@@ -21,7 +22,6 @@ import type {
 } from '../state/index.ts'
 import { commandsOf, segmentsOf } from './append-commands.ts'
 import { AppendListeners } from './append-listeners.ts'
-import { Backlogs } from './backlogs.ts'
 import { BatchInspector } from './batch-inspector.ts'
 import { BrokerView, type BrokerViewOptions } from './broker-view.ts'
 import { Compactor } from './compactor.ts'
@@ -38,27 +38,27 @@ import {
   partitionName,
   type Topic,
   type TopicConfiguration,
+  topicIdOf,
 } from './contract.ts'
-import { CoordinatorStore } from './coordinator-store.ts'
-import { firstGroupNumber, GroupPlanner } from './group-planner.ts'
+import { type Coordination, openCoordination } from './coordination.ts'
+import { Coordinators } from './coordinators.ts'
+import { GroupPlanner } from './group-planner.ts'
 import { runHousekeeping } from './housekeeping.ts'
 import { Outbox } from './outbox.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import { PartitionGroups } from './partition-groups.ts'
-import { ProducerIds } from './producer-ids.ts'
 import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-check.ts'
 import { LocalReads } from './replica-reads.ts'
-import { PartitionShares } from './share-store.ts'
 import { TopicBackups } from './topic-backups.ts'
 import { deletesTopic, TopicTable, topicChange } from './topic-table.ts'
 import { Traffic } from './traffic.ts'
-import { TransactionCoordinator } from './transaction-coordinator.ts'
 import { Waiters } from './waiters.ts'
 
 export interface BrokerOptions extends PlacementServices {
   readonly node: QuorateNode<unknown>
   readonly nodes: BrokerViewOptions['nodes']
   readonly catalog: Catalog
+  readonly rpc: NodeRpc
   readonly liveness: Pick<Liveness, 'offline'>
   readonly disk: Disk
   readonly time: Time
@@ -84,12 +84,14 @@ const defaultRecentBytes = 48 * 1024 * 1024
  * Raft groups, which every member runs.
  */
 export class TopicBroker implements Broker {
-  readonly groups: CoordinatorStore
-  readonly transactions: TransactionCoordinator
-  readonly shares: PartitionShares
+  readonly coordinators: Coordinators
+  readonly groups: Coordination['groups']
+  readonly transactions: Coordination['transactions']
+  readonly shares: Coordination['shares']
   readonly replicaReads: LocalReads
   readonly traffic: Traffic = new Traffic()
-  readonly backlogs: Backlogs
+  readonly backlogs: Coordination['backlogs']
+  readonly endOffsets: Coordination['endOffsets']
   /** Transactions that change keys and append records. */
   readonly outbox: Outbox
   readonly backups: TopicBackups
@@ -103,7 +105,7 @@ export class TopicBroker implements Broker {
   readonly #inspector: BatchInspector
   readonly #partitionGroups: PartitionGroups
   readonly #planner: GroupPlanner
-  readonly #producerIds: ProducerIds
+  readonly #coordination: Coordination
   readonly #endWatch: () => void
   #ticker: Timer | undefined
   #ticks = 0
@@ -125,8 +127,12 @@ export class TopicBroker implements Broker {
     this.#clientQuotas = new ConfigurationTable('client-quota/', catalog, options.logger)
     this.#waiters = new Waiters(time)
     this.#inspector = new BatchInspector(options.compression ?? noCompression, time)
+    const local = (number: number): PartitionGroup | undefined => this.#partitionGroups.get(number)
+    const coordinators = new Coordinators(catalog, local)
+    this.coordinators = coordinators
     this.#partitionGroups = new PartitionGroups({
       ...options,
+      coordinators,
       recentBytesMax,
       directory: `${dataDirectory}/topics`,
       table: this.#table,
@@ -152,29 +158,42 @@ export class TopicBroker implements Broker {
       topicById: (id) => this.topicById(id),
       isStopped: () => this.#isStopped || this.backups.areOpen,
     })
-    const firstGroup = (): PartitionGroup | undefined => this.#partitionGroups.get(firstGroupNumber)
-    this.groups = new CoordinatorStore(firstGroup)
-    this.backlogs = new Backlogs({
-      time,
-      traffic: this.traffic,
-      coordinator: () => firstGroup()?.log,
+    const awaitLeader = (number: number, timeoutMs: number) => this.awaitLeader(number, timeoutMs)
+    const shared = { ...options, awaitLeader, replicas: () => this.partitionGroups, traffic: this.traffic }
+    const coordination = openCoordination({
+      ...shared,
+      local,
+      coordinators,
+      isEverywhere: (number) => !options.placements.isTaken(number) && options.replicas.holds(number),
+      groupOf: (name) =>
+        this.topicById(topicIdOf(name))?.partitions[Number(name.slice(name.indexOf('-') + 1))],
       leaderOf: (topic, partition) => this.#groupOf(topic, partition),
+      confirmTopics: (timeoutMs) => this.confirmCatalog(timeoutMs).then(() => this.#table.isWhole),
     })
-    this.transactions = new TransactionCoordinator({
-      ...options,
-      group: (number) => this.#partitionGroups.get(number),
-    })
-    this.shares = new PartitionShares(this.#partitionGroups)
-    this.#producerIds = new ProducerIds((timeoutMs) => this.awaitGroup(firstGroupNumber, timeoutMs))
+    this.#coordination = coordination
+    this.groups = coordination.groups
+    this.transactions = coordination.transactions
+    this.shares = coordination.shares
+    this.backlogs = coordination.backlogs
+    this.endOffsets = coordination.endOffsets
+    const across = { ...shared, groups: coordination.access, table: this.#table }
     this.outbox = new Outbox({
-      ...options,
-      traffic: this.traffic,
+      ...across,
       topic: (name) => this.topic(name),
       segmentsOf,
-      partitionGroup: (number) => this.#partitionGroups.get(number),
-      awaitGroup: (number, timeoutMs) => this.awaitGroup(number, timeoutMs),
+      standsIn: (number) => {
+        const { group } = options.node
+        const { leader } = options.directory.locate(number)
+        return group.isSettledLeader && leader !== noNode && !group.members().some(({ id }) => id === leader)
+      },
     })
-    this.backups = new TopicBackups(options, this, () => this.#compacting)
+    this.backups = new TopicBackups({
+      ...across,
+      moments: coordination.moments,
+      compaction: () => this.#compacting,
+      drainOutbox: (timeoutMs) => this.outbox.drained(timeoutMs),
+      producerId: (timeoutMs) => this.producerId(timeoutMs),
+    })
     this.#endWatch = catalog.onChange((names) => {
       this.#table.changed(names)
       if (!Outbox.owns(names)) this.#catalogChanged()
@@ -401,18 +420,8 @@ export class TopicBroker implements Broker {
     })
   }
 
-  /** Resolves when this node runs the group and knows its leader. If it leads the group itself, it is ready to serve. */
-  awaitGroup(number: number, timeoutMs: number): Promise<PartitionGroup> {
-    const find = (): PartitionGroup | undefined => {
-      const group = this.#partitionGroups.get(number)
-      const isLed = group?.leader === this.#options.node.group.nodeId ? group.isReady : group?.hasLeader
-      return isLed === true ? group : undefined
-    }
-    return this.#waiters.wait(find, timeoutMs, `the first leader of partition group ${number}`)
-  }
-
-  /** The same for a group on any node. */
-  #awaitLeader(number: number, timeoutMs: number): Promise<PartitionLeader> {
+  /** Resolves when this node knows the leader of a group. If it leads the group itself, it is ready to serve. */
+  awaitLeader(number: number, timeoutMs: number): Promise<PartitionLeader> {
     const { node, directory } = this.#options
     const find = (): PartitionLeader | undefined => {
       const { leader } = directory.locate(number)
@@ -425,7 +434,7 @@ export class TopicBroker implements Broker {
 
   /** Clients use a new topic at once. If its leaders take longer, they ask again. */
   async #awaitLeaders({ partitions }: Topic, timeoutMs: number): Promise<void> {
-    const leaders = [...new Set(partitions)].map((number) => this.#awaitLeader(number, timeoutMs))
+    const leaders = [...new Set(partitions)].map((number) => this.awaitLeader(number, timeoutMs))
     await Promise.all(leaders).catch((error: unknown) => {
       if (!isQuorateError(error, 'timeout')) throw error
     })
@@ -477,9 +486,10 @@ export class TopicBroker implements Broker {
 
   async appendAnywhere(append: Append, timeoutMs: number): Promise<AppendResult> {
     const { topic, partition } = append
-    const group = await this.awaitGroup(topic.partitions[partition] ?? 0, timeoutMs)
+    const number = topic.partitions[partition] ?? 0
+    await this.awaitLeader(number, timeoutMs)
     const command = { kind: 'append', appends: commandsOf([append]).flat() } as const
-    const { results } = await group.propose(command, 'appended', timeoutMs)
+    const { results } = await this.#coordination.access.propose(number, command, 'appended', timeoutMs)
     return present(results[0], 'each batch has a result')
   }
 
@@ -542,14 +552,14 @@ export class TopicBroker implements Broker {
 
   // ---- coordinator ------------------------------------------------------------------------------------------------
 
-  async coordinator(timeoutMs: number): Promise<PartitionLeader> {
+  async coordinator(number: number, timeoutMs: number): Promise<PartitionLeader> {
     await this.#createFirstGroup(timeoutMs)
-    return await this.#awaitLeader(firstGroupNumber, timeoutMs)
+    return await this.awaitLeader(number, timeoutMs)
   }
 
   async producerId(timeoutMs: number): Promise<number> {
     await this.#createFirstGroup(timeoutMs)
-    return await this.#producerIds.next(timeoutMs)
+    return await this.#coordination.producerIds.next(timeoutMs)
   }
 
   async #createFirstGroup(timeoutMs: number): Promise<void> {

@@ -191,8 +191,9 @@ export interface Broker {
    */
   onAppended(partitions: readonly PartitionName[], listener: () => void): () => void
 
-  /** The coordinator of all consumer groups. Creates the first partition group if there is none. */
-  coordinator(timeoutMs: number): Promise<PartitionLeader>
+  readonly coordinators: CoordinatorMap
+  /** The leader of one of the `coordinators`. Creates the first partition group if there is none. */
+  coordinator(number: number, timeoutMs: number): Promise<PartitionLeader>
   readonly groups: GroupStore
   readonly transactions: TransactionStore
   readonly backlogs: BacklogStore
@@ -208,21 +209,34 @@ export interface ReplicaReads extends Pick<Broker, 'partition' | 'read' | 'abort
   catchUp(topic: Topic, partition: number, timeoutMs: number): Promise<void>
 }
 
+/** The partition groups that coordinate consumer groups and transactions, as far as this node knows. */
+export interface CoordinatorMap {
+  readonly numbers: readonly number[]
+  /** `id` is that of a consumer group, or a transactional id. */
+  numberOf(id: string): number
+}
+
 /** The records that consumer groups have not read. Calls fail with `not-leader` unless this node leads the partition. */
 export interface BacklogStore {
+  /** Resolves when `bytes` counts all groups. Error: `no-leader` if a coordinator has never told this node its offsets. */
+  confirm(topic: Topic, partition: number): Promise<void>
   /** About as much as the slowest group has not read. 0 without a group. Groups that stopped reading do not count. */
   bytes(topic: Topic, partition: number): number
   /** Deletes the oldest records, so that at most `bytesMax` bytes are unread. Errors: those of `Group.propose`. */
   drop(topic: Topic, partition: number, bytesMax: number, timeoutMs: number): Promise<void>
 }
 
-/** The replicated state of consumer groups. Only the coordinator may call it; otherwise calls fail with `not-leader`. */
+/** The replicated state of consumer groups. Only the leader of their coordinator may call it; otherwise calls fail with `not-leader`. */
 export interface GroupStore {
   /**
-   * Calls `listener` with the saved groups when this node has become the coordinator and knows everything that was acknowledged
-   * before, and with undefined when it no longer is.
+   * Calls `listener` with the saved groups when this node has begun to lead a coordinator and knows everything that was
+   * acknowledged before, and with undefined when that has ended. A split ends it and begins it again.
    */
-  onCoordinating(listener: (saved: ReadonlyMap<string, Uint8Array> | undefined) => void): void
+  onCoordinating(
+    listener: (coordinator: number, saved: ReadonlyMap<string, Uint8Array> | undefined) => void,
+  ): void
+  coordinatorOf(group: string): number
+  hasOffsets(group: string): boolean
   commit(group: string, offsets: readonly CommittedOffset[], timeoutMs: number): Promise<void>
   /** Nothing acknowledged is missing. */
   offsets(group: string, timeoutMs: number): Promise<readonly StoredOffset[]>
@@ -237,20 +251,20 @@ export interface GroupStore {
    * none left.
    */
   expireOffsets(
+    coordinator: number,
     hasMembers: (group: string) => boolean,
     unusedMs: number,
     timeoutMs: number,
   ): Promise<readonly string[]>
   /** Groups with offsets. */
-  names(): readonly string[]
+  names(coordinator: number): readonly string[]
   /** `state` undefined: deletes it. */
   save(group: string, state: Uint8Array | undefined, timeoutMs: number): Promise<void>
 }
 
-/**
- * How far share groups are in partitions. Every node can call it. The leader of a partition knows everything about it, any other
- * node what it knew when `catchUp` was called.
- */
+export interface ShareProgress extends SavedShare, Pick<PartitionState, 'startOffset' | 'endOffset'> {}
+
+/** How far share groups are in partitions. `read`, `groupsIn` and `save` work on every node; the others are for the leader. */
 export interface ShareStore {
   /** Undefined: the group has not begun. */
   find(topic: Topic, partition: number, group: string): SavedShare | undefined
@@ -264,8 +278,14 @@ export interface ShareStore {
    */
   onLeading(listener: (shares: Iterable<PlacedShare>) => void): void
   partition(topic: Topic, partition: number): PartitionState
-  /** Resolves when this node knows everything that was acknowledged before the call. Errors: those of `Group.readBarrier`. */
-  catchUp(timeoutMs: number): Promise<void>
+  /** Where the group has begun. Nothing acknowledged is missing. Errors: those of `Group.readBarrier` and `GroupCalls.call`. */
+  read(
+    group: string,
+    partitions: readonly PartitionName[],
+    timeoutMs: number,
+  ): Promise<ReadonlyMap<PartitionName, ShareProgress>>
+  /** The same for the groups that have begun in any of them. */
+  groupsIn(partitions: readonly PartitionName[], timeoutMs: number): Promise<ReadonlySet<string>>
   /**
    * Replaces the state whose version is `version`; 0 means that there is none. Returns the new version, or undefined if somebody
    * else has replaced it before. `state` undefined: deletes it. Errors: those of `Group.propose`.
@@ -279,8 +299,9 @@ export interface ShareStore {
 }
 
 export type JoinTransaction = Omit<Extract<TransactionCommand, { kind: 'joinTransaction' }>, 'kind'>
+export type AddOffsets = Omit<Extract<TransactionCommand, { kind: 'addOffsets' }>, 'kind' | 'term'>
 
-/** Transactional producers. Calls fail with `not-leader` unless this node is the coordinator, except `join`. */
+/** Transactional producers. Calls fail with `not-leader` unless this node leads their coordinator, except `join`. */
 export interface TransactionStore {
   /**
    * Applies a command. While the last transaction of the producer is still ending, it waits. Then the result has the error
@@ -289,14 +310,23 @@ export interface TransactionStore {
    * Errors: those of `Group.propose`.
    */
   change(command: TransactionCommand, timeoutMs: number): Promise<TransactionResult>
+  /**
+   * For the coordinator of the consumer group. Returns an error code, and so does `checkMember`, which is called if the member may
+   * have lost its partitions meanwhile.
+   */
+  addOffsets(request: AddOffsets, checkMember: () => number, timeoutMs: number): Promise<number>
   /** Before a batch is appended: finds its transaction, or begins it. Every node can call it. */
   join(request: JoinTransaction, timeoutMs: number): Promise<TransactionResult>
   find(transactionalId: string): TransactionRow | undefined
-  all(): Iterable<TransactionRow>
+  all(coordinator: number): Iterable<TransactionRow>
   /** Partitions whose committed offset an unfinished transaction is about to change. */
   pendingOffsets(group: string): ReadonlySet<PartitionName>
 }
 
 export function partitionName(topic: Pick<Topic, 'id'>, partition: number): PartitionName {
   return `${topic.id}-${partition}`
+}
+
+export function topicIdOf(partition: PartitionName): string {
+  return partition.slice(0, partition.indexOf('-'))
 }

@@ -1,91 +1,100 @@
-import { QuorateError } from '../../base/util/index.ts'
-import type { CommittedOffset, PartitionName, StoredOffset } from '../state/index.ts'
+import type { CommittedOffset, EventCommand, PartitionName, StoredOffset } from '../state/index.ts'
 import type { GroupStore } from './contract.ts'
-import type { PartitionGroup } from './partition-group.ts'
+import type { Coordinators } from './coordinators.ts'
+import type { Replica } from './group-access.ts'
 
-/** The part of a partition group that is used here. */
-type Coordinating = Pick<PartitionGroup, 'log' | 'term' | 'isReady' | 'requireReady' | 'confirm' | 'propose'>
+type Listener = Parameters<GroupStore['onCoordinating']>[0]
 
-type Listener = (saved: ReadonlyMap<string, Uint8Array> | undefined) => void
+/** A time in which this node leads a coordinator, and that has the same slots. */
+interface Tenure {
+  readonly replica: Replica
+  readonly term: number
+  readonly slots: ReadonlySet<number> | undefined
+}
 
-/**
- * Consumer groups in the state of the first partition group. Its leader is the coordinator of all consumer groups, so that a
- * group keeps its coordinator when partition groups are added.
- */
+/** Consumer groups in the state of the partition groups that have their slots. */
 export class CoordinatorStore implements GroupStore {
-  readonly #firstGroup: () => Coordinating | undefined
+  readonly #coordinators: Coordinators
   readonly #listeners: Listener[] = []
-  /** The term in which this node is the coordinator. */
-  #term: number | undefined
+  readonly #tenures = new Map<number, Tenure>()
 
-  constructor(firstGroup: () => Coordinating | undefined) {
-    this.#firstGroup = firstGroup
+  constructor(coordinators: Coordinators) {
+    this.#coordinators = coordinators
   }
 
   onCoordinating(listener: Listener): void {
     this.#listeners.push(listener)
-    const group = this.#firstGroup()
-    if (this.#term !== undefined && group !== undefined) listener(new Map(group.log.savedGroups()))
+    for (const [number, { replica }] of this.#tenures) listener(number, new Map(replica.log.savedGroups()))
   }
 
-  /** Notices that this node has become the coordinator, or no longer is. */
+  /** Notices that this node has become a coordinator, or no longer is one. */
   poll(): void {
-    const group = this.#firstGroup()
-    const term = group?.isReady === true ? group.term : undefined
-    if (term === this.#term) return
-    // Another leader may have changed the groups between two terms of this one.
-    if (this.#term !== undefined) for (const listener of this.#listeners) listener(undefined)
-    this.#term = term
-    if (group === undefined || term === undefined) return
-    for (const listener of this.#listeners) listener(new Map(group.log.savedGroups()))
+    const led = [...this.#coordinators.led()]
+    for (const [number, { replica, term, slots }] of this.#tenures) {
+      // Another leader may have changed the groups between two terms of this one.
+      if (led.includes(replica) && replica.term === term && replica.log.coordinator.slots === slots) continue
+      this.#tenures.delete(number)
+      for (const listener of this.#listeners) listener(number, undefined)
+    }
+    for (const replica of led) {
+      const { number, term, log } = replica
+      if (this.#tenures.has(number)) continue
+      this.#tenures.set(number, { replica, term, slots: log.coordinator.slots })
+      for (const listener of this.#listeners) listener(number, new Map(log.savedGroups()))
+    }
   }
 
-  async commit(group: string, offsets: readonly CommittedOffset[], timeoutMs: number): Promise<void> {
-    await this.#coordinated().propose({ kind: 'commitOffsets', group, offsets }, 'done', timeoutMs)
+  coordinatorOf(group: string): number {
+    return this.#coordinators.requireLed(group).number
+  }
+
+  commit(group: string, offsets: readonly CommittedOffset[], timeoutMs: number): Promise<void> {
+    return this.#propose({ kind: 'commitOffsets', group, offsets }, timeoutMs)
   }
 
   async offsets(group: string, timeoutMs: number): Promise<readonly StoredOffset[]> {
-    const first = this.#coordinated()
-    await first.confirm(timeoutMs)
-    return [...first.log.committedOffsets(group)]
+    await this.#coordinators.requireLed(group).confirm(timeoutMs)
+    // A split may have taken the group meanwhile.
+    return [...this.#coordinators.requireLed(group).log.committedOffsets(group)]
   }
 
-  async deleteOffsets(
+  hasOffsets(group: string): boolean {
+    const [first] = this.#coordinators.requireLed(group).log.committedOffsets(group)
+    return first !== undefined
+  }
+
+  deleteOffsets(
     group: string,
     partitions: readonly PartitionName[] | undefined,
     timeoutMs: number,
   ): Promise<void> {
-    await this.#coordinated().propose({ kind: 'deleteOffsets', group, partitions }, 'done', timeoutMs)
+    return this.#propose({ kind: 'deleteOffsets', group, partitions }, timeoutMs)
   }
 
   async expireOffsets(
+    coordinator: number,
     hasMembers: (group: string) => boolean,
     unusedMs: number,
     timeoutMs: number,
   ): Promise<readonly string[]> {
-    const { log } = this.#coordinated()
+    const { log } = this.#coordinators.requireWhole(coordinator)
     const hasUnused = (group: string): boolean =>
       log.consumerGroups.unusedOffsets(group, log.clockMs, unusedMs).length > 0
     const expired = [...log.groupsWithOffsets()].filter((group) => !hasMembers(group) && hasUnused(group))
     // A group that joins or commits meanwhile keeps its offsets: the command checks it again.
-    for (const group of expired)
-      await this.#coordinated().propose({ kind: 'expireOffsets', group, unusedMs }, 'done', timeoutMs)
-    const left = new Set(log.groupsWithOffsets())
-    return expired.filter((group) => !left.has(group))
+    for (const group of expired) await this.#propose({ kind: 'expireOffsets', group, unusedMs }, timeoutMs)
+    return expired.filter((group) => !this.hasOffsets(group))
   }
 
-  names(): readonly string[] {
-    return [...this.#coordinated().log.groupsWithOffsets()]
+  names(coordinator: number): readonly string[] {
+    return [...this.#coordinators.requireWhole(coordinator).log.groupsWithOffsets()]
   }
 
-  async save(group: string, state: Uint8Array | undefined, timeoutMs: number): Promise<void> {
-    await this.#coordinated().propose({ kind: 'saveGroup', group, state }, 'done', timeoutMs)
+  save(group: string, state: Uint8Array | undefined, timeoutMs: number): Promise<void> {
+    return this.#propose({ kind: 'saveGroup', group, state }, timeoutMs)
   }
 
-  #coordinated(): Coordinating {
-    const group = this.#firstGroup()
-    if (group === undefined) throw new QuorateError('not-leader', 'there is no partition group yet')
-    group.requireReady()
-    return group
+  async #propose(command: EventCommand & { readonly group: string }, timeoutMs: number): Promise<void> {
+    await this.#coordinators.requireLed(command.group).propose(command, 'done', timeoutMs)
   }
 }

@@ -1,7 +1,7 @@
 import type { Logger, Time } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import { type EventCommand, expiredBefore, type PartitionName, type Trim } from '../state/index.ts'
-import type { Topic } from './contract.ts'
+import { type Topic, topicIdOf } from './contract.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import { retentionOf } from './topic-cleanup.ts'
 
@@ -12,7 +12,7 @@ export interface HousekeepingOptions {
   topicById(id: string): Topic | undefined
   /** False if there may be topics that `topicById` does not find. */
   knowsAllTopics(): boolean
-  /** Resolves when this node knows every topic that was created before the call. */
+  /** Resolves when this node knows every change of topics that the core has acknowledged. */
   confirmTopics(timeoutMs: number): Promise<void>
   isStopped(): boolean
 }
@@ -39,6 +39,18 @@ export async function runHousekeeping(options: HousekeepingOptions): Promise<voi
 }
 
 async function expire(group: PartitionGroup, options: HousekeepingOptions): Promise<void> {
+  if (dueTrims(group, options).length === 0) return
+  // A node that is behind may not know yet that a topic keeps its records for longer now.
+  await options.confirmTopics(timeoutMs)
+  await proposeInParts(dueTrims(group, options), async (part) => {
+    await group.propose({ kind: 'trim', trims: part }, 'trimmed', timeoutMs)
+    for (const { partition, startOffset } of part) {
+      options.logger.log('info', 'records-expired', { partition, startOffset })
+    }
+  })
+}
+
+function dueTrims(group: PartitionGroup, options: HousekeepingOptions): readonly Trim[] {
   const nowMs = options.time.wallMs()
   const trims: Trim[] = []
   for (const partition of group.log.partitions()) {
@@ -48,12 +60,7 @@ async function expire(group: PartitionGroup, options: HousekeepingOptions): Prom
     const startOffset = expiredBefore(state, retentionOf(topic.configuration), nowMs)
     if (startOffset > state.startOffset) trims.push({ partition, startOffset })
   }
-  await proposeInParts(trims, async (part) => {
-    await group.propose({ kind: 'trim', trims: part }, 'trimmed', timeoutMs)
-    for (const { partition, startOffset } of part) {
-      options.logger.log('info', 'records-expired', { partition, startOffset })
-    }
-  })
+  return trims
 }
 
 /** Deletes partitions without a topic, and what consumer groups have committed for them. */
@@ -90,8 +97,4 @@ async function partitionsOf({ log }: PartitionGroup, time: Time): Promise<Partit
 
 async function proposeInParts<T>(all: readonly T[], propose: (part: T[]) => Promise<void>): Promise<void> {
   for (let i = 0; i < all.length; i += partitionsMax) await propose(all.slice(i, i + partitionsMax))
-}
-
-function topicIdOf(partition: PartitionName): string {
-  return partition.slice(0, partition.indexOf('-'))
 }

@@ -6,7 +6,7 @@
  * - partition group (`PartitionGroup`): a Raft group that holds many partitions. Formats, metrics and log events call it an
  *   partition group. Every member of the cluster runs all partition groups.
  * - topic table: the topics, partition groups and brokers in the catalog of group 0.
- * - coordinator: the leader of the first partition group. It also has the consumer groups and the transactions.
+ * - coordinator: a partition group with slots of consumer groups and transactions. The first one has all until it splits.
  *
  * Invariants
  * 1. An append is acknowledged when it is durable in the logs of a majority and applied here.
@@ -27,11 +27,13 @@
  * - `partition-groups` starts the groups. `partition-group` is one of them: its log, its state and its files.
  * - `split-part`: what the child of a split gets. `partition-splitter` proposes the split and records it in the catalog.
  * - `batch-inspector` reads inside batches, for searches by time and for `record-check`. `append-commands` packs batches.
- * - `coordinator-store`, `producer-ids`: the state that the first group keeps for all
+ * - `group-access`: a partition group, here or elsewhere. `coordination` builds the following parts on it.
+ * - `coordinators`, `group-slots`: which group has which slots. `coordinator-store`: their consumer groups. `producer-ids`: the one counter
  * - `share-store`: how far share groups are in partitions
- * - `transaction-coordinator`: ends transactions across partition groups
- * - `backlogs`: the records that consumer groups have not read
- * - `outbox`: appends the records of transactions on keys; `topic-records` makes batches of them
+ * - `transaction-coordinator`: ends transactions across partition groups; `joined-partitions` saves it calls
+ * - `backlogs`: the records that consumer groups have not read, by their `committed-offsets`. `end-offsets`: for their lag
+ * - `outbox`: appends the records of transactions on keys; `topic-records` makes batches of them, `outbox-queues` sorts them
+ * - `topic-backups`: the topics for a backup, with `backup-moment` (the coordinators) and `backup-source` (the replicas)
  * - `housekeeping`: deletes expired records and the partitions of deleted topics
  * - `waiters`, `append-listeners`: calls that wait. `traffic`: counters for the metrics
  * - `compactor`: compacts the partitions of all partition groups. `topic-cleanup`: the retention settings of a topic
@@ -52,6 +54,7 @@ export {
   type PartitionReplicas,
   partitionName,
   type ReplicaReads,
+  type ShareProgress,
   type ShareStore,
   type Topic,
   type TopicConfiguration,

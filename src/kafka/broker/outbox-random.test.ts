@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { setImmediate as otherWork } from 'node:timers/promises'
+import { localOutbox, replicaOf } from '../../../test/support/broker/local-groups.ts'
 import { openTestCore } from '../../../test/support/etcd-core.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { createNodeTime } from '../../base/platform/index.ts'
@@ -14,7 +15,8 @@ import { recordTransactions } from '../../server/wiring/index.ts'
 import { readRecords } from '../codec/index.ts'
 import { type EventCommand, EventLog, type EventResult, encodeEventCommand } from '../state/index.ts'
 import { partitionName, type Topic } from './contract.ts'
-import { Outbox, type OutboxGroup } from './outbox.ts'
+import type { Replica } from './group-access.ts'
+import { Outbox } from './outbox.ts'
 import { Traffic } from './traffic.ts'
 
 const topic: Topic = { name: 'orders', id: 'orders', partitions: [1, 2, 1], configuration: {} }
@@ -119,29 +121,27 @@ class Node {
   }
 
   #createOutbox(): Outbox {
-    const partitionGroup = (number: number): OutboxGroup => ({
-      log: this.#log(number),
-      isReady: this.isLeader,
-      propose: async <Kind extends EventResult['kind']>(command: EventCommand) =>
-        (await this.#propose(number, encodeEventCommand(command))).result as Extract<
-          EventResult,
-          { kind: Kind }
-        >,
-      waitApplied: (isReached) =>
-        new Promise((resolve) => {
-          if (isReached()) resolve()
-          else this.#waiters.push({ isReached, resolve })
-        }),
-    })
+    const partitionGroup = (number: number): Replica =>
+      replicaOf(number, this.#log(number), {
+        isReady: this.isLeader,
+        propose: async <Kind extends EventResult['kind']>(command: EventCommand) =>
+          (await this.#propose(number, encodeEventCommand(command))).result as Extract<
+            EventResult,
+            { kind: Kind }
+          >,
+        waitApplied: (isReached) =>
+          new Promise((resolve) => {
+            if (isReached()) resolve()
+            else this.#waiters.push({ isReached, resolve })
+          }),
+      })
     return new Outbox({
       catalog: catalogOf(this.#group, this.core, createNodeTime()),
       time: { monotonicMs: () => this.#logs.timeMs, wallMs: () => 0 },
       logger: silentLogger,
       traffic: new Traffic(),
-      topic: () => topic,
+      ...localOutbox(topic, partitionGroup),
       segmentsOf: () => ({ segmentBytesMax: 1_000_000 }),
-      partitionGroup,
-      awaitGroup: async (number) => partitionGroup(number),
     })
   }
 }

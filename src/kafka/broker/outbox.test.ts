@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { localOutbox, replicaOf } from '../../../test/support/broker/local-groups.ts'
 import { groupOfOne, openTestCore } from '../../../test/support/etcd-core.ts'
 import { isThorough } from '../../../test/support/slow.ts'
 import { partitions, TransactionMachines } from '../../../test/support/transaction-machines.ts'
@@ -170,12 +171,11 @@ test('an error says whether the transaction has happened', async () => {
   const topic = { name: 'orders', id: 'orders', partitions: [1], configuration: {} }
   const core = openTestCore()
   let hasLeader = false
-  const partitionGroup = {
-    log: new EventLog({ recentBytesMax: 1_000, appended: () => undefined }),
+  const partitionGroup = replicaOf(1, new EventLog({ recentBytesMax: 1_000, appended: () => undefined }), {
     isReady: false,
     propose: () => Promise.reject(new QuorateError('not-leader', '')),
     waitApplied: () => Promise.reject(new QuorateError('revision-wait-timeout', '')),
-  }
+  })
   const group = groupOfOne(core)
   const catalog = catalogOf(group, core, createNodeTime())
   const outbox = new Outbox({
@@ -183,12 +183,10 @@ test('an error says whether the transaction has happened', async () => {
     time: { monotonicMs: () => 0, wallMs: () => 0 },
     logger: silentLogger,
     traffic: new Traffic(),
-    topic: () => topic,
+    ...localOutbox(topic, () => partitionGroup),
     segmentsOf: () => ({ segmentBytesMax: 1_000 }),
-    partitionGroup: () => partitionGroup,
-    awaitGroup: async () => {
-      if (hasLeader) return partitionGroup
-      throw new QuorateError('timeout', '')
+    awaitLeader: async () => {
+      if (!hasLeader) throw new QuorateError('timeout', '')
     },
   })
   core.catalog.onChange((names) => outbox.changed(names))

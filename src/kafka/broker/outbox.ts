@@ -1,30 +1,35 @@
 import type { Logger, Time } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import type { Catalog, CatalogAddition, CatalogEntry } from '../../cluster/catalog/index.ts'
+import type { Catalog, CatalogAddition } from '../../cluster/catalog/index.ts'
+import { errorCodes } from '../codec/index.ts'
 import {
-  type Append,
   type AppendResult,
   type DeliverCommand,
-  decodeEventCommand,
   encodeEventCommand,
+  type PartitionName,
 } from '../state/index.ts'
-import { type PlannedRecord, type PlanOptions, planRecords, type TopicRecord } from './topic-records.ts'
+import type { Topic } from './contract.ts'
+import { type Ask, type AskPartitions, type GroupAccess, requirePartitions } from './group-access.ts'
+import { OutboxQueues, type Part, partitionsOf, outboxPrefix as prefix, type Queue } from './outbox-queues.ts'
+import { type PlanOptions, planRecords, type TopicRecord } from './topic-records.ts'
 import type { Traffic } from './traffic.ts'
-import type { TransactionGroup } from './transaction-coordinator.ts'
-
-/** The part of a partition group that the outbox uses. */
-export type OutboxGroup = Pick<TransactionGroup, 'log' | 'isReady' | 'propose' | 'waitApplied'>
 
 export interface OutboxOptions extends Pick<PlanOptions, 'topic' | 'segmentsOf'> {
   readonly catalog: Catalog
   readonly time: Pick<Time, 'monotonicMs' | 'wallMs'>
   readonly logger: Logger
   readonly traffic: Pick<Traffic, 'appended'>
-  /** Undefined: this node does not run it yet. */
-  partitionGroup(number: number): OutboxGroup | undefined
-  /** Resolves when this node runs the partition group and knows its leader. Error: `timeout`. */
-  awaitGroup(number: number, timeoutMs: number): Promise<OutboxGroup>
+  readonly groups: GroupAccess
+  /** `topics` is another value after each change. Unless it `isWhole`, a topic that it lacks may exist. */
+  readonly table: { readonly topics: readonly Topic[]; readonly isWhole: boolean }
+  /** Whether this node leads group 0, and the leader of the partition group has no outbox. */
+  standsIn(number: number): boolean
+  /** Resolves when the partition group has a leader. Error: `timeout`. */
+  awaitLeader(number: number, timeoutMs: number): Promise<unknown>
 }
+
+/** The name of a delivery for each partition. */
+type Deliveries = { readonly names: Readonly<Record<PartitionName, string>> }
 
 /** The outcome of the command of group 0 that decides a transaction. */
 interface Decision {
@@ -36,12 +41,10 @@ interface Decision {
 export interface StoredRecord {
   readonly topic: string
   readonly partition: number
-  /** Undefined: the topic was deleted meanwhile, or this node received a snapshot instead of the record. */
+  /** Undefined: the topic was deleted meanwhile, or the replica that was asked got the record by a snapshot or a split. */
   readonly offset: number | undefined
 }
 
-/** Entries have the name `outbox/EVENT-GROUP/PLACE-IN-THE-LOG`. */
-const prefix = 'outbox/'
 /** An entry of the catalog can have this size. */
 const entryBytesMax = 1024 * 1024
 /** The limit for records that wait for their partition groups: about half of the catalog. More than that is refused. */
@@ -51,8 +54,15 @@ const deliverTimeoutMs = 5_000
 const deliveriesMax = 100
 const deliveryBytesMax = 2 * 1024 * 1024
 const removalsMax = 1_000
+/** A group without a leader delays the removal of other entries for this time. */
+const progressTimeoutMs = 1_000
 /** If an entry is in the catalog for this time, every node does the work of the leader. */
 const patienceMs = 1_000
+const notStored: AppendResult = {
+  errorCode: errorCodes.unknownTopicOrPartition,
+  baseOffset: -1,
+  startOffset: -1,
+}
 
 /**
  * Transactions that change keys and append records to topics: both or neither.
@@ -65,12 +75,15 @@ const patienceMs = 1_000
  * group 0, the other nodes do its work. The partition group knows the name of the last delivery, so a step that is done
  * twice changes nothing. And no delivery is left out: a node that is behind lacks the last entries, and has all before them that
  * were not delivered.
+ *
+ * Only members of group 0 have the entries. So its leader does the work for the groups that data nodes lead.
  */
 export class Outbox {
   readonly #options: OutboxOptions
-  /** The entries of the catalog for each partition group, in log order, by log position. */
-  readonly #waiting = new Map<number, Map<string, CatalogEntry>>()
-  #waitingBytes = 0
+  /** Error: `not-leader` if the group no longer has all these partitions. */
+  readonly #askLast: Ask<readonly PartitionName[], string>
+  readonly #askResults: AskPartitions<Deliveries, [PartitionName, AppendResult][]>
+  #routed: { readonly topics: readonly Topic[]; readonly queues: OutboxQueues } | undefined
   /** The bytes of transactions that this node has proposed and that are not yet applied. */
   #proposedBytes = 0
   /** Partition groups to which this node is delivering. */
@@ -82,7 +95,23 @@ export class Outbox {
 
   constructor(options: OutboxOptions) {
     this.#options = options
-    this.changed(undefined)
+    this.#askLast = options.groups.define('lastDelivery', (replica, partitions: readonly PartitionName[]) => {
+      requirePartitions(replica, partitions)
+      return replica.log.lastDelivery
+    })
+    this.#askResults = options.groups.defineForPartitions<Deliveries, [PartitionName, AppendResult][]>(
+      'delivery',
+      async (replica, { partitions, names }, timeoutMs) => {
+        const { log } = replica
+        const isOver = (partition: PartitionName): boolean =>
+          log.lastDelivery >= (names[partition] ?? '') || log.hasGivenAway(partition)
+        await replica.waitApplied(() => partitions.every(isOver), timeoutMs)
+        return partitions.flatMap((partition) => {
+          const result = log.deliveries.get(names[partition] ?? '', partition)
+          return result === undefined ? [] : [[partition, result]]
+        })
+      },
+    )
   }
 
   /** Whether a change of the catalog is of interest only here. */
@@ -116,8 +145,8 @@ export class Outbox {
       throw new QuorateError('request-too-large', text)
     }
     // A partition without a leader would let the caller wait after the decision.
-    const groups = await this.#leadGroups([...plan.appends.keys()], leftMs())
-    if (this.#waitingBytes + this.#proposedBytes + bytes > waitingBytesMax)
+    await this.#awaitLeaders([...plan.appends.keys()], leftMs())
+    if (this.#queues.bytes + this.#proposedBytes + bytes > waitingBytesMax)
       throw new QuorateError('overloaded', 'too many records wait for the leaders of their partitions')
     this.#proposedBytes += bytes
     const decision = await decide(additions, leftMs()).finally(() => {
@@ -125,20 +154,37 @@ export class Outbox {
     })
     const { revision, suffix: name } = decision
     if (name === undefined) return { decision, stored: [] }
-    await this.#awaitDelivery(groups, name, revision, leftMs())
-    for (const [number, appends] of plan.appends)
-      this.#options.traffic.appended(appends, this.#resultsOf(number, name, appends))
-    return {
-      decision,
-      stored: plan.records.map((record) =>
-        this.#storedRecord(record, name, plan.appends.get(record.group) ?? []),
-      ),
-    }
+    const appends = [...plan.appends.values()].flat()
+    const results = await this.#awaitDelivery(
+      appends.map(({ partition }) => partition),
+      name,
+      revision,
+      leftMs(),
+    )
+    this.#options.traffic.appended(
+      appends,
+      appends.map(({ partition }) => results.get(partition) ?? notStored),
+    )
+    const stored = plan.records.map(({ topic, partition, group, batchAt, recordAt }) => {
+      const { baseOffset } = results.get(plan.appends.get(group)?.[batchAt]?.partition ?? '') ?? notStored
+      return { topic, partition, offset: baseOffset >= 0 ? baseOffset + recordAt : undefined }
+    })
+    return { decision, stored }
   }
 
-  async #leadGroups(numbers: readonly number[], timeoutMs: number): Promise<readonly OutboxGroup[]> {
+  /** Resolves when the records that wait now are in their partitions. Errors: those of `AskPartitions`. */
+  async drained(timeoutMs: number): Promise<void> {
+    const waits = Array.from(this.#queues.all.values(), (queue) => {
+      const names: Record<PartitionName, string> = {}
+      for (const [name, parts] of queue) for (const partition of partitionsOf(parts)) names[partition] = name
+      return this.#askResults(Object.keys(names), { names }, timeoutMs)
+    })
+    await Promise.all(waits)
+  }
+
+  async #awaitLeaders(numbers: readonly number[], timeoutMs: number): Promise<void> {
     try {
-      return await Promise.all(numbers.map((number) => this.#options.awaitGroup(number, timeoutMs)))
+      await Promise.all(numbers.map((number) => this.#options.awaitLeader(number, timeoutMs)))
     } catch (error) {
       if (!isQuorateError(error, 'timeout')) throw error
       throw new QuorateError('leader-wait-timeout', `a partition has no leader: ${error.message}`)
@@ -146,15 +192,14 @@ export class Outbox {
   }
 
   async #awaitDelivery(
-    groups: readonly OutboxGroup[],
+    partitions: readonly PartitionName[],
     name: string,
     revision: number,
     timeoutMs: number,
-  ): Promise<void> {
+  ): Promise<ReadonlyMap<PartitionName, AppendResult>> {
     try {
-      await Promise.all(
-        groups.map((group) => group.waitApplied(() => group.log.lastDelivery >= name, timeoutMs)),
-      )
+      const names = Object.fromEntries(partitions.map((partition) => [partition, name]))
+      return new Map((await this.#askResults(partitions, { names }, timeoutMs)).flat())
     } catch (error) {
       if (!isQuorateError(error)) throw error
       const text = `the transaction was committed at revision ${revision}; its records will be appended`
@@ -162,62 +207,54 @@ export class Outbox {
     }
   }
 
-  #storedRecord(
-    { topic, partition, group, batchAt, recordAt }: PlannedRecord,
-    name: string,
-    appends: readonly Append[],
-  ): StoredRecord {
-    const batch = this.#resultsOf(group, name, appends)[batchAt]
-    const isStored = batch !== undefined && batch.baseOffset >= 0
-    return { topic, partition, offset: isStored ? batch.baseOffset + recordAt : undefined }
-  }
-
-  #resultsOf(number: number, name: string, appends: readonly Append[]): readonly AppendResult[] {
-    const deliveries = this.#options.partitionGroup(number)?.log.deliveries
-    return appends.flatMap(({ partition }) => deliveries?.get(name, partition) ?? [])
-  }
-
   // ---- delivery ---------------------------------------------------------------------------------------------------
 
   /** The catalog has changed. Undefined: all entries may have. */
   changed(names: ReadonlySet<string> | undefined): void {
-    const { catalog } = this.#options
-    if (names === undefined) {
-      this.#waiting.clear()
-      this.#waitingBytes = 0
+    if (names === undefined) this.#routed = undefined
+    for (const name of names ?? []) {
+      if (!name.startsWith(prefix)) continue
+      const entry = this.#options.catalog.get(name)
+      if (entry === undefined) this.#queues.remove(name)
+      else this.#queues.add(entry)
     }
-    for (const name of names ?? catalog.entries(prefix).map((entry) => entry.name))
-      if (name.startsWith(prefix)) this.#update(name)
-    this.#deliverAll()
+    if (this.#routed?.queues.all.size !== 0) this.#deliverAll()
   }
 
-  #update(entryName: string): void {
-    const [, number, place = ''] = entryName.split('/')
-    const group = Number(number)
-    const waiting = this.#waiting.get(group) ?? new Map<string, CatalogEntry>()
-    this.#waiting.set(group, waiting)
-    this.#waitingBytes -= waiting.get(place)?.value.length ?? 0
-    const entry = this.#options.catalog.get(entryName)
-    if (entry === undefined) waiting.delete(place)
-    else waiting.set(place, entry)
-    this.#waitingBytes += entry?.value.length ?? 0
+  get #queues(): OutboxQueues {
+    const { catalog, table, groups } = this.#options
+    const { topics } = table
+    if (this.#routed?.topics !== topics) {
+      const queues = new OutboxQueues(
+        catalog.entries(prefix),
+        (partition, named) => groups.groupOf(partition) ?? (table.isWhole ? undefined : named),
+      )
+      this.#routed = { topics, queues }
+    }
+    return this.#routed.queues
   }
 
   /** Continues what this or an earlier leader has begun. */
   poll(): void {
+    if (this.#routed?.queues.all.size === 0 && this.#oldest.size === 0) return
     const nowMs = this.#options.time.monotonicMs()
-    for (const [number, waiting] of this.#waiting) {
-      const [place] = waiting.keys()
-      if (place === undefined) this.#oldest.delete(number)
-      else if (this.#oldest.get(number)?.place !== place) this.#oldest.set(number, { place, sinceMs: nowMs })
-    }
+    const { all } = this.#queues
+    for (const number of this.#oldest.keys()) if (!all.has(number)) this.#oldest.delete(number)
+    for (const [number, [[place = ''] = []]] of all)
+      if (this.#oldest.get(number)?.place !== place) this.#oldest.set(number, { place, sinceMs: nowMs })
     this.#deliverAll()
-    if (!this.#isRemoving) this.#attempt(() => this.#removeDelivered())
+    if (this.#isRemoving || all.size === 0) return
+    this.#isRemoving = true
+    this.#attempt(() =>
+      this.#removeDelivered().finally(() => {
+        this.#isRemoving = false
+      }),
+    )
   }
 
   #deliverAll(): void {
-    for (const [number, waiting] of this.#waiting)
-      if (waiting.size > 0 && !this.#delivering.has(number)) this.#attempt(() => this.#deliver(number))
+    for (const number of this.#queues.all.keys())
+      if (!this.#delivering.has(number) && this.#serves(number)) this.#attempt(() => this.#deliver(number))
   }
 
   /** After a failure, `poll` tries again, here or on the next leader. */
@@ -228,22 +265,28 @@ export class Outbox {
     })
   }
 
-  /** The partition group if this node does the work for it. */
-  #servedGroup(number: number): OutboxGroup | undefined {
-    const group = this.#options.partitionGroup(number)
+  #leads(number: number): boolean {
+    return this.#options.groups.local(number)?.isReady === true || this.#options.standsIn(number)
+  }
+
+  /** Whether this node does the work for the partition group. */
+  #serves(number: number): boolean {
     const { sinceMs = Infinity } = this.#oldest.get(number) ?? {}
-    const isLate = this.#options.time.monotonicMs() - sinceMs >= patienceMs
-    return group?.isReady === true || isLate ? group : undefined
+    return this.#leads(number) || this.#options.time.monotonicMs() - sinceMs >= patienceMs
   }
 
   async #deliver(number: number): Promise<void> {
+    const { groups } = this.#options
     this.#delivering.add(number)
     try {
-      for (;;) {
-        const group = this.#servedGroup(number)
-        const commands = group === undefined ? [] : this.#nextDeliveries(number, group)
-        if (group === undefined || commands.length === 0) return
-        await Promise.all(commands.map((command) => group.propose(command, 'appended', deliverTimeoutMs)))
+      while (this.#serves(number)) {
+        const last =
+          groups.near(number)?.log.lastDelivery ?? (await this.#askLast(number, [], deliverTimeoutMs))
+        const commands = this.#nextDeliveries(number, last)
+        if (commands.length === 0) return
+        await Promise.all(
+          commands.map((command) => groups.propose(number, command, 'appended', deliverTimeoutMs)),
+        )
       }
     } finally {
       this.#delivering.delete(number)
@@ -254,45 +297,44 @@ export class Outbox {
    * Each command names the one before it, so they can be proposed together. A node that does not lead proposes one at a time, so
    * that it adds little to the work of a leader that is only slow.
    */
-  #nextDeliveries(number: number, { log, isReady }: OutboxGroup): DeliverCommand[] {
-    const countMax = isReady ? deliveriesMax : 1
-    const last = log.lastDelivery
+  #nextDeliveries(number: number, last: string): DeliverCommand[] {
+    const countMax = this.#leads(number) ? deliveriesMax : 1
     const commands: DeliverCommand[] = []
     let previous = last
     let bytes = 0
-    for (const [name, { value }] of this.#waiting.get(number) ?? []) {
+    for (const [name, parts] of this.#queues.all.get(number) ?? []) {
       if (name <= last) continue
-      bytes += value.length
+      const appends = parts.flatMap((part) => part.appends)
+      for (const { batch } of appends) bytes += batch.length
       if (commands.length === countMax || (commands.length > 0 && bytes > deliveryBytesMax)) break
-      commands.push({ kind: 'deliver', previous, name, appends: appendsOf(value) })
+      commands.push({ kind: 'deliver', previous, name, appends })
       previous = name
     }
     return commands
   }
 
   async #removeDelivered(): Promise<void> {
-    const names: string[] = []
-    for (const [number, waiting] of this.#waiting) {
-      const group = this.#servedGroup(number)
-      if (group === undefined) continue
-      for (const [name, entry] of waiting) {
-        if (name > group.log.lastDelivery || names.length === removalsMax) break
-        names.push(entry.name)
-      }
-    }
+    const served = [...this.#queues.all].filter(([number]) => this.#serves(number))
+    const delivered = await Promise.all(served.map(([number, queue]) => this.#deliveredParts(number, queue)))
+    const names = [...Map.groupBy(delivered.flat(), ({ entry }) => entry)]
+      .filter(([, parts]) => parts.length === parts[0]?.count)
+      .slice(0, removalsMax)
     if (names.length === 0) return
-    this.#isRemoving = true
+    const changes = names.map(([name]) => ({ name, value: undefined, expected: undefined }))
+    await this.#options.catalog.commit(changes, { timeoutMs: deliverTimeoutMs })
+  }
+
+  /** A group that has given away a partition goes on without its records, so it says nothing about them. */
+  async #deliveredParts(number: number, queue: Queue): Promise<readonly Part[]> {
+    const first: [string, readonly Part[]][] = []
+    for (const delivery of queue) if (first.push(delivery) === removalsMax) break
+    const partitions = new Set(first.flatMap(([, parts]) => partitionsOf(parts)))
     try {
-      const changes = names.map((name) => ({ name, value: undefined, expected: undefined }))
-      await this.#options.catalog.commit(changes, { timeoutMs: deliverTimeoutMs })
-    } finally {
-      this.#isRemoving = false
+      const last = await this.#askLast(number, [...partitions], progressTimeoutMs)
+      return first.flatMap(([name, parts]) => (name <= last ? parts : []))
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      return []
     }
   }
-}
-
-function appendsOf(value: Uint8Array): readonly Append[] {
-  const { command } = decodeEventCommand(value)
-  if (command.kind === 'append') return command.appends
-  throw new QuorateError('data-damaged', `the outbox has a command of the kind ${command.kind}`)
 }

@@ -27,6 +27,7 @@ import {
   type PartitionState,
 } from '../state/index.ts'
 import type { SearchedPartition } from './batch-inspector.ts'
+import { slotsOf } from './group-slots.ts'
 import { SentEntries } from './sent-entries.ts'
 
 export interface PartitionGroupOptions {
@@ -149,7 +150,7 @@ export class PartitionGroup {
       group: this.#group,
       children: () => log.splits.keys(),
       measure: () => {
-        let [bytes, units] = [0, 0]
+        let [bytes, units] = [0, slotsOf(this).length]
         for (const name of log.partitions()) {
           units++
           for (const segment of this.compactedPartition(name).segments) bytes += segment.bytes

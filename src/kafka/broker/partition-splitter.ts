@@ -3,6 +3,7 @@ import type { CatalogChange } from '../../cluster/catalog/index.ts'
 import type { GroupKind, PlacementServices } from '../../cluster/placement/index.ts'
 import type { GivenPartitions } from '../state/index.ts'
 import { partitionName } from './contract.ts'
+import type { Coordinators } from './coordinators.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import {
   chooseHalf,
@@ -15,6 +16,7 @@ import { formerChange, groupChange, type TopicTable, topicChange } from './topic
 
 export interface PartitionSplitterOptions extends Pick<PlacementServices, 'splits'> {
   readonly table: TopicTable
+  readonly coordinators: Pick<Coordinators, 'slotsToGive' | 'changesFor' | 'showSplits'>
   readonly groups: { get(number: number): PartitionGroup | undefined; readonly all: Iterable<PartitionGroup> }
 }
 
@@ -42,7 +44,7 @@ export class PartitionSplitter implements Splitter {
         partitions.push({ topic, partition, bytes, recentBytes: group.log.recentBytes(name) })
       }
     }
-    return { topics: chooseHalf(partitions) }
+    return { topics: chooseHalf(partitions), slots: this.#options.coordinators.slotsToGive(parent) }
   }
 
   async propose({ parent, child, part }: PendingSplit): Promise<void> {
@@ -64,22 +66,29 @@ export class PartitionSplitter implements Splitter {
       const former = table.formerPartitions(name)
       return former.length === 0 ? [] : formerChange(name, groupsAfter(former, split, given))
     })
-    return [groupChange({ number: split.child, voters: [] }, 0), ...changes]
+    const slots = this.#options.coordinators.changesFor(split.child, (split.part as SplitPart).slots ?? [])
+    return [groupChange({ number: split.child, voters: [] }, 0), ...changes, ...slots]
   }
 
   /** Lets the topic table show the splits that have happened and that the catalog lacks, perhaps because the core is down. */
   updateRoutes(): void {
-    const { splits, table, groups } = this.#options
-    const unrecorded = new Map<number, TopicSplit>()
+    const { splits, table, groups, coordinators } = this.#options
+    const unrecorded = new Map<number, TopicSplit & SplitPart>()
     for (const { parent, child, part } of splits.unrecorded('kafka'))
-      unrecorded.set(child, { parent, child, topics: (part as SplitPart).topics })
+      unrecorded.set(child, { parent, child, ...(part as SplitPart) })
     // This node's catalog may even lack the beginning of a split.
     for (const { number: parent, log } of groups.all) {
       for (const [child, given] of log.splits)
         if (!table.hasGroup(child) && !unrecorded.has(child))
-          unrecorded.set(child, { parent, child, topics: this.#topicsOf(given) })
+          unrecorded.set(child, {
+            parent,
+            child,
+            topics: this.#topicsOf(given),
+            slots: [...(groups.get(child)?.log.coordinator.slots ?? [])],
+          })
     }
     table.showSplits([...unrecorded.values()])
+    coordinators.showSplits([...unrecorded.values()])
   }
 
   #topicsOf({ partitions }: GivenPartitions): TopicSplit['topics'] {

@@ -3,6 +3,7 @@ import test from 'node:test'
 import { TopicMachines, timeoutMs } from '../../../test/support/topic-machines.ts'
 import { bytesFromLatin1, latin1FromBytes, present, utf8Encode } from '../../base/util/index.ts'
 import { writeBatch } from '../codec/index.ts'
+import { partitionName } from './contract.ts'
 
 test('every node can change the place of a share group and append a record, and the next leader knows it', async () => {
   const cluster = new TopicMachines(['n1', 'n2', 'n3'])
@@ -28,15 +29,17 @@ test('every node can change the place of a share group and append a record, and 
   assert.equal(await save(leader, first, 'too late'), undefined, 'the leader has to read it again')
   assert.equal(placeAt(leader), 'by another node')
   assert.notEqual(await save(leader, second, 'by the leader again'), undefined)
-  await cluster.run(() => cluster.brokerOf(other).shares.catchUp(timeoutMs))
-  assert.equal(placeAt(other), 'by the leader again')
+  const name = partitionName(topic, 0)
+  const read = (node: string) =>
+    cluster.run(() => cluster.brokerOf(node).shares.read('work', [name], timeoutMs))
+  assert.deepEqual((await read(other)).get(name)?.state, bytesFromLatin1('by the leader again'))
 
   const batch = writeBatch([{ value: utf8Encode('letter') }], { timestamp: 1 })
   const append = { topic, partition: 0, batch }
   const { errorCode } = await cluster.run(() => cluster.brokerOf(other).appendAnywhere(append, timeoutMs))
   assert.equal(errorCode, 0)
   // The two others may store a record before the leader has.
-  await cluster.run(() => cluster.brokerOf(leader).shares.catchUp(timeoutMs))
+  await read(leader)
   assert.deepEqual(await cluster.valuesOf(topic, 0), ['letter'])
 
   const learned: string[] = []

@@ -1,18 +1,52 @@
-import { QuorateError } from '../../base/util/index.ts'
-import type { PartitionState, PlacedShare, SavedShare } from '../state/index.ts'
-import { partitionName, type ShareStore, type Topic } from './contract.ts'
-import type { PartitionGroup } from './partition-group.ts'
-import type { PartitionGroups } from './partition-groups.ts'
+import { bytesFromHex, hexFromBytes, QuorateError } from '../../base/util/index.ts'
+import type { PartitionName, PartitionState, PlacedShare, SavedShare } from '../state/index.ts'
+import { partitionName, type ShareProgress, type ShareStore, type Topic } from './contract.ts'
+import type { AskPartitions, GroupAccess, Replica } from './group-access.ts'
+
+/** Its state is in hex. */
+type SentProgress = Omit<ShareProgress, 'state'> & {
+  readonly partition: PartitionName
+  readonly state: string
+}
 
 /** Each share group's place in a partition, kept in the partition's group. */
 export class PartitionShares implements ShareStore {
-  readonly #groups: Pick<PartitionGroups, 'get' | 'all'>
+  readonly #groups: GroupAccess
+  readonly #replicas: () => Iterable<Replica>
+  readonly #askProgress: AskPartitions<{ readonly group: string }, SentProgress[]>
+  readonly #askGroups: AskPartitions<object, string[]>
   readonly #listeners: ((shares: Iterable<PlacedShare>) => void)[] = []
   /** Terms of the partition groups that this node leads. */
   readonly #terms = new Map<number, number>()
 
-  constructor(groups: Pick<PartitionGroups, 'get' | 'all'>) {
+  /** `replicas` returns those of this node. */
+  constructor(groups: GroupAccess, replicas: () => Iterable<Replica>) {
     this.#groups = groups
+    this.#replicas = replicas
+    this.#askProgress = groups.defineForPartitions<{ readonly group: string }, SentProgress[]>(
+      'shares',
+      async (replica, { partitions, group }, timeoutMs) => {
+        await replica.catchUp(timeoutMs)
+        return partitions.flatMap((partition) => {
+          const saved = replica.log.share(partition, group)
+          if (saved === undefined) return []
+          const { startOffset, endOffset } = replica.partition(partition)
+          return [
+            { partition, version: saved.version, state: hexFromBytes(saved.state), startOffset, endOffset },
+          ]
+        })
+      },
+    )
+    this.#askGroups = groups.defineForPartitions(
+      'shareGroups',
+      async (replica, { partitions }, timeoutMs) => {
+        await replica.catchUp(timeoutMs)
+        const names = new Set<string>()
+        for (const partition of partitions)
+          for (const { group } of replica.log.sharesIn(partition)) names.add(group)
+        return [...names]
+      },
+    )
   }
 
   find(topic: Topic, partition: number, group: string): SavedShare | undefined {
@@ -24,17 +58,17 @@ export class PartitionShares implements ShareStore {
   }
 
   *led(): Generator<PlacedShare, void, void> {
-    for (const group of this.#groups.all) if (group.isReady) yield* group.log.shares()
+    for (const group of this.#replicas()) if (group.isReady) yield* group.log.shares()
   }
 
   onLeading(listener: (shares: Iterable<PlacedShare>) => void): void {
     this.#listeners.push(listener)
-    for (const group of this.#groups.all) if (this.#terms.has(group.number)) listener(group.log.shares())
+    for (const group of this.#replicas()) if (this.#terms.has(group.number)) listener(group.log.shares())
   }
 
   /** Notices that this node has begun to lead a partition group. */
   poll(): void {
-    for (const { number, isReady, term, log } of this.#groups.all) {
+    for (const { number, isReady, term, log } of this.#replicas()) {
       if (!isReady) this.#terms.delete(number)
       else if (this.#terms.get(number) !== term) {
         this.#terms.set(number, term)
@@ -47,8 +81,17 @@ export class PartitionShares implements ShareStore {
     return this.#require(topic, partition).partition(partitionName(topic, partition))
   }
 
-  async catchUp(timeoutMs: number): Promise<void> {
-    await Promise.all(Array.from(this.#groups.all, (group) => group.catchUp(timeoutMs)))
+  async read(
+    group: string,
+    partitions: readonly PartitionName[],
+    timeoutMs: number,
+  ): Promise<ReadonlyMap<PartitionName, ShareProgress>> {
+    const sent = (await this.#askProgress(partitions, { group }, timeoutMs)).flat()
+    return new Map(sent.map((each) => [each.partition, { ...each, state: bytesFromHex(each.state) }]))
+  }
+
+  async groupsIn(partitions: readonly PartitionName[], timeoutMs: number): Promise<ReadonlySet<string>> {
+    return new Set((await this.#askGroups(partitions, {}, timeoutMs)).flat())
   }
 
   async save(
@@ -58,12 +101,17 @@ export class PartitionShares implements ShareStore {
     timeoutMs: number,
   ): Promise<number | undefined> {
     const command = { kind: 'saveShare', partition: partitionName(topic, partition), ...share } as const
-    const { version } = await this.#require(topic, partition).propose(command, 'shareSaved', timeoutMs)
+    const { version } = await this.#groups.propose(
+      topic.partitions[partition] ?? 0,
+      command,
+      'shareSaved',
+      timeoutMs,
+    )
     return version
   }
 
-  #require(topic: Topic, partition: number): PartitionGroup {
-    const group = this.#groups.get(topic.partitions[partition] ?? 0)
+  #require(topic: Topic, partition: number): Replica {
+    const group = this.#groups.local(topic.partitions[partition] ?? 0)
     if (group === undefined)
       throw new QuorateError('not-leader', `this node does not have partition ${partition} of ${topic.name}`)
     return group

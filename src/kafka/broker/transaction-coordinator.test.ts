@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { silentLogger } from '../../base/io/index.ts'
+import { localCoordination, replicaOf } from '../../../test/support/broker/local-groups.ts'
 import { errorCodes } from '../codec/index.ts'
 import { type EventCommand, EventLog, type EventResult, encodeEventCommand } from '../state/index.ts'
-import { TransactionCoordinator, type TransactionGroup } from './transaction-coordinator.ts'
+import type { TransactionStore } from './contract.ts'
 
 const transactionalId = 'transfer'
 const partitions = [{ partition: 'orders-0', group: 2 }]
@@ -32,12 +32,9 @@ class Replica {
     this.#awaited.push(command)
   }
 
-  get group(): TransactionGroup {
-    return {
-      log: this.log,
-      term: 1,
+  groupOf(number: number): ReturnType<typeof replicaOf> {
+    return replicaOf(number, this.log, {
       isReady: false,
-      requireReady: () => undefined,
       propose: async <Kind extends EventResult['kind']>(command: EventCommand) => {
         this.proposals++
         for (const missing of this.#missing.splice(0)) this.apply(missing)
@@ -47,14 +44,13 @@ class Replica {
         for (const awaited of this.#awaited.splice(0)) this.apply(awaited)
         assert.ok(isReached())
       },
-    }
+    })
   }
 }
 
-function coordinatorOf(...replicas: readonly Replica[]): TransactionCoordinator {
-  const groups = new Map(replicas.map((replica, i) => [i + 1, replica.group]))
-  const time = { monotonicMs: () => 0 }
-  return new TransactionCoordinator({ time, logger: silentLogger, group: (number) => groups.get(number) })
+function coordinatorOf(...replicas: readonly Replica[]): TransactionStore {
+  const groups = replicas.map((replica, i) => replica.groupOf(i + 1))
+  return localCoordination((number) => groups[number - 1]).transactions
 }
 
 const producer = { id: 1_000, epoch: 0 }

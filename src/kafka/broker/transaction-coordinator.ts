@@ -1,42 +1,33 @@
 import type { Logger, Time } from '../../base/io/index.ts'
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
 import { errorCodes } from '../codec/index.ts'
 import {
-  type EventCommand,
-  type EventLog,
-  type EventResult,
   isEnding,
   type Mark,
   type PartitionName,
+  refusedTransaction,
   type TransactionCommand,
   type TransactionResult,
   type TransactionRow,
 } from '../state/index.ts'
-import type { JoinTransaction, TransactionStore } from './contract.ts'
-
-/** The part of a partition group that the coordinator uses. */
-export interface TransactionGroup {
-  readonly log: EventLog
-  readonly term: number
-  readonly isReady: boolean
-  requireReady(): void
-  propose<Kind extends EventResult['kind']>(
-    command: EventCommand,
-    kind: Kind,
-    timeoutMs: number,
-  ): Promise<Extract<EventResult, { kind: Kind }>>
-  /** Resolves when `isReached` returns true. It is called after entries were applied. Error: `revision-wait-timeout`. */
-  waitApplied(isReached: () => boolean, timeoutMs: number): Promise<void>
-}
+import type { AddOffsets, JoinTransaction, TransactionStore } from './contract.ts'
+import type { Coordinators } from './coordinators.ts'
+import type { Ask, GroupAccess, Replica } from './group-access.ts'
+import { JoinedPartitions } from './joined-partitions.ts'
+import type { ProducerIds } from './producer-ids.ts'
 
 export interface TransactionCoordinatorOptions {
   readonly time: Pick<Time, 'monotonicMs'>
   readonly logger: Logger
-  /** Undefined: this node does not run it yet. Group 1 has the transactions. */
-  group(number: number): TransactionGroup | undefined
+  readonly groups: GroupAccess
+  readonly coordinators: Coordinators
+  readonly producerIds: Pick<ProducerIds, 'grant'>
+  /** Whether the outcome of a transaction must stay invisible for a moment. */
+  isHeld(coordinator: number, transaction: number): boolean
+  /** Resolves with whether `GroupAccess.groupOf` knows every topic that was created before the call. */
+  confirmTopics(timeoutMs: number): Promise<boolean>
 }
 
-const firstGroupNumber = 1
 const markTimeoutMs = 5_000
 /** Partitions in one command. */
 const marksMax = 1_000
@@ -46,15 +37,18 @@ const endWaitMs = 1_000
 /**
  * Ends transactions with a two-phase commit across partition groups.
  *
- * 1. The first partition group stores the outcome. From then on, it is decided.
+ * 1. The group with the slot of the transactional id stores the outcome. From then on, it is decided.
  * 2. Each partition of the transaction gets a marker with the outcome, through a command in its partition group.
- * 3. The first partition group stores that this is done, and the offsets of the transaction become visible.
+ * 3. If the slots are spread, the coordinator of each consumer group with staged offsets gets the outcome.
+ * 4. The first of these groups stores that this is done. If it has all slots, the offsets become visible now.
  *
- * The leader of the first partition group does 2 and 3 for all transactions that are decided. So after a failure between any
- * two steps, the next leader continues. Steps that are done twice change nothing.
+ * Its leader does 2 to 4 for all transactions that are decided. So after a failure between any two steps, the next leader
+ * continues. Steps that are done twice change nothing.
  */
 export class TransactionCoordinator implements TransactionStore {
   readonly #options: TransactionCoordinatorOptions
+  readonly #askCoordinator: Ask<TransactionCommand, TransactionResult>
+  readonly #joined = new JoinedPartitions()
   /** Numbers of the transactions that are being ended. */
   readonly #busy = new Set<number>()
   /** Since when this node, as the leader, knows each open transaction. A new leader gives each its full time again. */
@@ -62,10 +56,14 @@ export class TransactionCoordinator implements TransactionStore {
 
   constructor(options: TransactionCoordinatorOptions) {
     this.#options = options
+    this.#askCoordinator = options.groups.define(
+      'transaction',
+      (group, command: TransactionCommand, timeoutMs) => this.#propose(group, command, timeoutMs),
+    )
   }
 
   async change(command: TransactionCommand, timeoutMs: number): Promise<TransactionResult> {
-    const group = this.#coordinated()
+    const group = this.#options.coordinators.requireLed(command.transactionalId)
     const result = await this.#propose(group, { ...command, term: group.term }, timeoutMs)
     if (command.kind === 'endTransaction' && result.errorCode === errorCodes.none) {
       this.#endDecided(group)
@@ -74,95 +72,111 @@ export class TransactionCoordinator implements TransactionStore {
     return result
   }
 
+  async addOffsets(request: AddOffsets, checkMember: () => number, timeoutMs: number): Promise<number> {
+    const { coordinators } = this.#options
+    const { transactionalId, group: consumers, offsets } = request
+    const group = coordinators.requireLed(consumers)
+    const { term } = group
+    if (group.log.coordinator.slots === undefined)
+      return (await this.change({ kind: 'addOffsets', ...request }, timeoutMs)).errorCode
+    // The transaction learns first whom it must tell its outcome.
+    const naming = { kind: 'addOffsets', ...request, offsets: [] } as const
+    const { errorCode, transaction } = await this.#askCoordinator(
+      coordinators.numberOf(transactionalId),
+      naming,
+      timeoutMs,
+    )
+    const refused = errorCode === errorCodes.none ? checkMember() : errorCode
+    if (refused !== errorCodes.none) return refused
+    const stage = {
+      kind: 'stageOffsets',
+      group: consumers,
+      transactionalId,
+      transaction,
+      term,
+      offsets,
+    } as const
+    return (await group.propose(stage, 'transaction', timeoutMs)).errorCode
+  }
+
   async join(request: JoinTransaction, timeoutMs: number): Promise<TransactionResult> {
-    const group = this.#firstGroup()
-    const known = group.log.transaction(request.transactionalId)
-    if (known !== undefined && this.#hasJoined(known, request))
-      return {
-        kind: 'transaction',
-        errorCode: errorCodes.none,
-        producer: known.producer,
-        transaction: known.transaction?.number ?? 0,
-      }
-    return await this.#propose(group, { kind: 'joinTransaction', ...request }, timeoutMs)
+    const { groups, coordinators } = this.#options
+    const { transactionalId, producer } = request
+    const number = coordinators.numberOf(transactionalId)
+    const row = groups.local(number)?.log.transaction(transactionalId)
+    const transaction =
+      this.#joinedIn(row, request) ?? this.#joinedIn(this.#joined.get(transactionalId), request)
+    if (transaction !== undefined) return { ...refusedTransaction(errorCodes.none), producer, transaction }
+    const result = await this.#askCoordinator(number, { kind: 'joinTransaction', ...request }, timeoutMs)
+    if (result.errorCode === errorCodes.none && groups.near(number) === undefined)
+      this.#joined.add(request, result.transaction)
+    return result
   }
 
   find(transactionalId: string): TransactionRow | undefined {
-    return this.#coordinated().log.transaction(transactionalId)
+    return this.#options.coordinators.requireLed(transactionalId).log.transaction(transactionalId)
   }
 
-  all(): Iterable<TransactionRow> {
-    return this.#coordinated().log.transactions()
+  all(coordinator: number): Iterable<TransactionRow> {
+    return this.#options.coordinators.requireWhole(coordinator).log.transactions()
   }
 
   pendingOffsets(group: string): ReadonlySet<PartitionName> {
-    return this.#coordinated().log.pendingOffsets(group)
+    return this.#options.coordinators.requireLed(group).log.pendingOffsets(group)
   }
 
   /** Continues what an earlier coordinator began, and aborts transactions that are open for too long. */
   poll(): void {
-    const group = this.#options.group(firstGroupNumber)
-    if (group?.isReady !== true) {
-      this.#openSinceMs.clear()
-      return
-    }
-    this.#endDecided(group)
     const nowMs = this.#options.time.monotonicMs()
     const open = new Map<number, number>()
-    for (const row of group.log.unfinishedTransactions()) {
-      const { transaction, timeoutMs } = row
-      if (transaction?.phase !== 'open') continue
-      const sinceMs = this.#openSinceMs.get(transaction.number) ?? nowMs
-      open.set(transaction.number, sinceMs)
-      if (nowMs - sinceMs > timeoutMs) this.#once(row, () => this.#expire(group, row))
+    for (const group of this.#options.coordinators.led()) {
+      this.#endDecided(group)
+      for (const row of group.log.unfinishedTransactions()) {
+        const { transaction, timeoutMs } = row
+        if (transaction?.phase !== 'open') continue
+        const sinceMs = this.#openSinceMs.get(transaction.number) ?? nowMs
+        open.set(transaction.number, sinceMs)
+        if (nowMs - sinceMs > timeoutMs) this.#once(row, () => this.#expire(group, row))
+      }
     }
     this.#openSinceMs = open
   }
 
   /**
-   * Whether this node knows that the partitions have joined the open transaction, so that no command is needed. It may be behind:
+   * The open transaction, if this node knows that the partitions have joined it, so that no command is needed. It may be behind:
    * the transaction may have ended, and the producer may have begun another one. But it leads the partitions, and the next
    * transaction begins only when they have the marker of the last one.
    */
-  #hasJoined({ producer, transaction }: TransactionRow, request: JoinTransaction): boolean {
+  #joinedIn(known: ReturnType<JoinedPartitions['get']>, request: JoinTransaction): number | undefined {
     const { id, epoch } = request.producer
-    if (transaction?.phase !== 'open' || producer.id !== id || producer.epoch !== epoch) return false
-    return request.partitions.every(
+    const { producer, transaction } = known ?? {}
+    if (transaction?.phase !== 'open' || producer?.id !== id || producer.epoch !== epoch) return undefined
+    const hasJoined = request.partitions.every(
       ({ partition, group }) =>
         transaction.partitions.has(partition) &&
-        this.#options.group(group)?.log.acceptsTransaction(partition, id, transaction.number) === true,
+        this.#options.groups.local(group)?.log.acceptsTransaction(partition, id, transaction.number) === true,
     )
-  }
-
-  #firstGroup(): TransactionGroup {
-    const group = this.#options.group(firstGroupNumber)
-    if (group === undefined) throw new QuorateError('not-leader', 'there is no partition group yet')
-    return group
-  }
-
-  #coordinated(): TransactionGroup {
-    const group = this.#firstGroup()
-    group.requireReady()
-    return group
+    return hasJoined ? transaction.number : undefined
   }
 
   /**
    * While the last transaction of the producer is ending, the command waits. Only a client that wants a new epoch must ask again.
    * It may have abandoned this request and got its epoch with another one. A second attempt here would take that away.
    */
-  async #propose(
-    group: TransactionGroup,
-    command: TransactionCommand,
-    timeoutMs: number,
-  ): Promise<TransactionResult> {
-    const { time } = this.#options
+  async #propose(group: Replica, command: TransactionCommand, timeoutMs: number): Promise<TransactionResult> {
+    const { time, producerIds } = this.#options
     const untilMs = time.monotonicMs() + timeoutMs
     const leftMs = (): number => Math.max(1, untilMs - time.monotonicMs())
+    const isNewEpoch = command.kind === 'initProducer'
+    // Any other command needs an id only after 32,766 epochs.
+    const isNewId = isNewEpoch && group.log.transaction(command.transactionalId) === undefined
+    if (isNewId && group.log.coordinator.needsProducerIds) await producerIds.grant(group, leftMs())
     for (;;) {
       const result = await group.propose(command, 'transaction', leftMs())
+      if (result.errorCode === errorCodes.coordinatorLoadInProgress && group.log.coordinator.needsProducerIds)
+        await producerIds.grant(group, leftMs())
       if (result.errorCode !== errorCodes.concurrentTransactions) return result
       this.#endDecided(group)
-      const isNewEpoch = command.kind === 'initProducer'
       const waitMs = isNewEpoch ? Math.min(leftMs(), endWaitMs) : leftMs()
       const hasEnded = await this.#waitEnded(group, command.transactionalId, waitMs)
       if (isNewEpoch || !hasEnded) return result
@@ -170,7 +184,7 @@ export class TransactionCoordinator implements TransactionStore {
   }
 
   /** Returns whether the transaction has ended in time. */
-  async #waitEnded(group: TransactionGroup, transactionalId: string, timeoutMs: number): Promise<boolean> {
+  async #waitEnded(group: Replica, transactionalId: string, timeoutMs: number): Promise<boolean> {
     try {
       await group.waitApplied(() => !isEnding(group.log.transaction(transactionalId)?.transaction), timeoutMs)
       return true
@@ -180,45 +194,75 @@ export class TransactionCoordinator implements TransactionStore {
     }
   }
 
-  #endDecided(group: TransactionGroup): void {
+  #endDecided(group: Replica): void {
     if (!group.isReady) return
-    for (const row of group.log.unfinishedTransactions())
-      if (isEnding(row.transaction)) this.#once(row, () => this.#end(group, row))
+    for (const row of group.log.unfinishedTransactions()) {
+      const { transaction } = row
+      if (isEnding(transaction) && !this.#options.isHeld(group.number, transaction?.number ?? 0))
+        this.#once(row, () => this.#end(group, row))
+    }
   }
 
-  async #end(group: TransactionGroup, { transactionalId, transaction }: TransactionRow): Promise<void> {
+  async #end(group: Replica, { transactionalId, transaction }: TransactionRow): Promise<void> {
     if (transaction === undefined) return
+    const { groups, coordinators } = this.#options
     const { number, phase, producer } = transaction
+    const staging = group.log.coordinator.slots === undefined ? [] : [...transaction.offsets.keys()]
     const byGroup = new Map<number, Mark[]>()
-    for (const [partition, groupNumber] of transaction.partitions) {
+    for (const [partition, joinedIn] of transaction.partitions) {
       const isCommitted = phase === 'committing'
       const mark = { partition, transaction: number, isCommitted, producer, coordinatorEpoch: group.term }
+      const groupNumber = groups.groupOf(partition) ?? joinedIn
       const marks = byGroup.get(groupNumber)
       if (marks === undefined) byGroup.set(groupNumber, [mark])
       else marks.push(mark)
     }
     await Promise.all(Array.from(byGroup, ([groupNumber, marks]) => this.#mark(groupNumber, marks)))
+    const ended = { transactionalId, transaction: number }
+    for (const consumers of staging) {
+      const settle = {
+        kind: 'settleOffsets',
+        ...ended,
+        group: consumers,
+        isCommitted: phase === 'committing',
+      } as const
+      await groups.propose(coordinators.numberOf(consumers), settle, 'done', markTimeoutMs)
+    }
+    const complete = { kind: 'completeTransaction', ...ended } as const
     await group.propose(
-      { kind: 'completeTransaction', transactionalId, transaction: number },
+      staging.length > 0 ? { ...complete, hasSettled: true } : complete,
       'transaction',
       markTimeoutMs,
     )
   }
 
   async #mark(groupNumber: number, marks: readonly Mark[]): Promise<void> {
-    const group = this.#options.group(groupNumber)
-    if (group === undefined)
-      throw new QuorateError('not-leader', `this node does not run partition group ${groupNumber}`)
-    for (let i = 0; i < marks.length; i += marksMax)
-      await group.propose({ kind: 'mark', marks: marks.slice(i, i + marksMax) }, 'done', markTimeoutMs)
+    const { groups, confirmTopics } = this.#options
+    try {
+      for (let i = 0; i < marks.length; i += marksMax)
+        await groups.propose(
+          groupNumber,
+          { kind: 'mark', marks: marks.slice(i, i + marksMax) },
+          'done',
+          markTimeoutMs,
+        )
+    } catch (error) {
+      // Nobody can tell where a split has put the partition of a deleted topic, and it needs no marker.
+      const isKnown = ({ partition }: Mark): boolean => groups.groupOf(partition) !== undefined
+      const unknown = marks.filter((mark) => !isKnown(mark))
+      if (!isQuorateError(error, 'not-leader') || unknown.length === 0) throw error
+      if (!(await confirmTopics(markTimeoutMs)) || unknown.some(isKnown)) throw error
+      await this.#mark(groupNumber, marks.filter(isKnown))
+    }
   }
 
-  async #expire(group: TransactionGroup, row: TransactionRow): Promise<void> {
+  async #expire(group: Replica, row: TransactionRow): Promise<void> {
     const { transactionalId, transaction, timeoutMs } = row
     if (transaction === undefined) return
     const command = { kind: 'expireTransaction', transactionalId, transaction: transaction.number } as const
-    await group.propose(command, 'transaction', markTimeoutMs)
-    this.#options.logger.log('info', 'transaction-expired', { transactionalId, timeoutMs })
+    const { errorCode } = await this.#propose(group, command, markTimeoutMs)
+    if (errorCode === errorCodes.none)
+      this.#options.logger.log('info', 'transaction-expired', { transactionalId, timeoutMs })
   }
 
   /** Does one thing at a time for a transaction. After a failure, `poll` tries again, here or on the next leader. */

@@ -49,6 +49,7 @@ export class BacklogGate {
     const isFull = (): boolean => call.broker.backlogs.bytes(topic, partition) > limit
     const text = `partition ${partition} of topic "${topic.name}" has more than ${limit} bytes that a consumer group has not read`
     try {
+      await call.broker.backlogs.confirm(topic, partition)
       if (!isFull()) return undefined
       switch (settingOf(topic.configuration, policySetting)) {
         case 'drop':
@@ -64,6 +65,9 @@ export class BacklogGate {
             : refusal('requestTimedOut', text)
       }
     } catch (error) {
+      // Without the offsets of all groups, the limit would not hold.
+      const isLimited = settingOf(topic.configuration, policySetting) !== 'drop'
+      if (isQuorateError(error, 'no-leader') && isLimited) return refusal('requestTimedOut', error.message)
       // The append tells the client who leads the partition now.
       if (isQuorateError(error)) return undefined
       throw error

@@ -17,6 +17,7 @@ import type { EpochHeartbeatResult, TopicPartitions } from '../consumer-groups/i
 import type { Call, Handler } from './call.ts'
 import { hostOf } from './client-address.ts'
 import type { Failure } from './error-map.ts'
+import { orRefused } from './group-host.ts'
 import { allowedOperations, forbidden, operationsUnknown } from './permissions.ts'
 import { mapInTurns } from './turns.ts'
 
@@ -30,12 +31,16 @@ type HeartbeatHandler<Request> = Handler<Request, ConsumerGroupHeartbeatResponse
 
 export const consumerGroupHeartbeat: HeartbeatHandler<ConsumerGroupHeartbeatRequest> = heartbeatHandler(
   ({ groups, version }, request, response) =>
-    groups.use((coordinators, nowMs) => coordinators.heartbeat({ ...request, version }, nowMs, response)),
+    groups.use(request.groupId, (coordinators, nowMs) =>
+      coordinators.heartbeat({ ...request, version }, nowMs, response),
+    ),
 )
 
 export const shareGroupHeartbeat: HeartbeatHandler<ShareGroupHeartbeatRequest> = heartbeatHandler(
   ({ groups }, request, response) =>
-    groups.use((coordinators, nowMs) => coordinators.heartbeatShare(request, nowMs, response)),
+    groups.use(request.groupId, (coordinators, nowMs) =>
+      coordinators.heartbeatShare(request, nowMs, response),
+    ),
 )
 
 function heartbeatHandler<Request extends { readonly subscribedTopicNames: readonly string[] | undefined }>(
@@ -81,7 +86,7 @@ const memberType = 1
 export const consumerGroupDescribe: DescribeHandler<ConsumerGroupDescribeResponse> = describeHandler(
   'consumer group',
   (call, groupId) => {
-    const group = call.groups.use(({ epochs }) => epochs.describe(groupId))
+    const group = call.groups.use(groupId, ({ epochs }) => epochs.describe(groupId))
     const members = group?.members.map((member) => ({
       ...member,
       assignment: withNames(call, member.assignment),
@@ -95,7 +100,7 @@ export const consumerGroupDescribe: DescribeHandler<ConsumerGroupDescribeRespons
 export const shareGroupDescribe: DescribeHandler<ShareGroupDescribeResponse> = describeHandler(
   'share group',
   (call, groupId) => {
-    const group = call.groups.use(({ shares }) => shares.describe(groupId))
+    const group = call.groups.use(groupId, ({ shares }) => shares.describe(groupId))
     const members = group?.members.map((member) => {
       return { ...member, assignment: withNames(call, member.assignment) }
     })
@@ -141,7 +146,7 @@ function describeHandler<Member extends DescribedMember>(
   }
   return {
     async handle(call, { groupIds, includeAuthorizedOperations }) {
-      const groups = await mapInTurns(call.time, groupIds, (groupId) => {
+      const describeOne = (groupId: string): DescriptionResult<Member> => {
         const group = find(call, groupId)
         // Tools then ask for a group of the classic protocol.
         if (group === undefined)
@@ -154,7 +159,13 @@ function describeHandler<Member extends DescribedMember>(
           ...group,
           authorizedOperations: allowedOperations(call, includeAuthorizedOperations, 'group', groupId),
         }
-      })
+      }
+      const groups = await mapInTurns(call.time, groupIds, (groupId) =>
+        orRefused(
+          () => describeOne(groupId),
+          ({ errorCode, text }) => refused(groupId, errorCode, text),
+        ),
+      )
       return { throttleTimeMs: 0, groups }
     },
     fail: ({ groupIds }, { errorCode, text }) => ({

@@ -11,8 +11,9 @@ import {
 } from '../codec/index.ts'
 import type { DescribedGroup } from '../consumer-groups/index.ts'
 import type { Call, Handler } from './call.ts'
-import { coordinatorFailure } from './group-host.ts'
-import { isCoordinator } from './groups.ts'
+import type { Failure } from './error-map.ts'
+import { orRefused } from './group-host.ts'
+import { ledCoordinators } from './groups.ts'
 import { allowedOperations, forbidden, operationsUnknown } from './permissions.ts'
 import { SharePlaces } from './share-offsets.ts'
 import { mapInTurns, parallelItemsMax } from './turns.ts'
@@ -25,11 +26,12 @@ const emptyGroup = { protocolType: '', groupState: 'Empty' }
 export const listGroups: Handler<ListGroupsRequest, ListGroupsResponse> = {
   async handle(call, { statesFilter, typesFilter }) {
     const { broker, groups } = call
-    if (!(await isCoordinator(call))) return noGroups(errorCodes.none)
     const all = new Map<string, ListGroupsResponseGroup>()
-    for (const groupId of broker.groups.names())
-      all.set(groupId, { groupId, ...emptyGroup, groupType: 'classic' })
-    for (const group of groups.use((coordinators) => coordinators.list())) all.set(group.groupId, group)
+    for (const coordinator of await ledCoordinators(call)) {
+      for (const groupId of broker.groups.names(coordinator))
+        all.set(groupId, { groupId, ...emptyGroup, groupType: 'classic' })
+      for (const group of groups.list(coordinator)) all.set(group.groupId, group)
+    }
     const [states, types] = [new Set<string>(), new Set<string>()]
     await mapInTurns(call.time, statesFilter, (state) => states.add(state.toLowerCase()))
     await mapInTurns(call.time, typesFilter, (type) => types.add(type.toLowerCase()))
@@ -51,26 +53,31 @@ function noGroups(errorCode: number): ListGroupsResponse {
 
 export const describeGroups: Handler<DescribeGroupsRequest, DescribeGroupsResponse> = {
   async handle(call, request) {
-    const withOffsets = new Set(call.broker.groups.names())
-    const groups = await mapInTurns(call.time, request.groups, (groupId) => {
-      const { found, isOther } = call.groups.use(({ classic, epochs }) => {
+    const describeOne = (groupId: string): DescribeGroupsResponseGroup => {
+      const { found, isOther } = call.groups.use(groupId, ({ classic, epochs }) => {
         return { found: classic.describe(groupId), isOther: epochs.has(groupId) }
       })
       return {
-        ...describe(call, groupId, found, withOffsets.has(groupId) && !isOther),
+        ...describe(call, groupId, found, call.broker.groups.hasOffsets(groupId) && !isOther),
         authorizedOperations: allowedOperations(call, request.includeAuthorizedOperations, 'group', groupId),
       }
-    })
+    }
+    const groups = await mapInTurns(call.time, request.groups, (groupId) =>
+      orRefused(
+        () => describeOne(groupId),
+        (failure) => refusedGroup(groupId, failure),
+      ),
+    )
     return { throttleTimeMs: 0, groups }
   },
   fail: (request, failure) => ({
     throttleTimeMs: 0,
-    groups: request.groups.map((groupId) => ({
-      ...noGroup(groupId),
-      errorCode: failure.errorCode,
-      errorMessage: failure.text,
-    })),
+    groups: request.groups.map((groupId) => refusedGroup(groupId, failure)),
   }),
+}
+
+function refusedGroup(groupId: string, { errorCode, text }: Failure): DescribeGroupsResponseGroup {
+  return { ...noGroup(groupId), errorCode, errorMessage: text }
 }
 
 function describe(
@@ -105,13 +112,16 @@ function noGroup(groupId: string): DescribeGroupsResponseGroup {
 
 export const deleteGroups: Handler<DeleteGroupsRequest, DeleteGroupsResponse> = {
   async handle(call, { groupsNames }) {
-    const known = { withOffsets: new Set(call.broker.groups.names()), places: new SharePlaces(call) }
+    const places = new SharePlaces(call)
     const results = await mapInTurns(
       call.time,
       groupsNames,
       async (groupId) => ({
         groupId,
-        errorCode: await deleteGroup(call, groupId, known),
+        errorCode: await orRefused(
+          () => deleteGroup(call, groupId, places),
+          ({ errorCode }) => errorCode,
+        ),
       }),
       parallelItemsMax,
     )
@@ -123,24 +133,16 @@ export const deleteGroups: Handler<DeleteGroupsRequest, DeleteGroupsResponse> = 
   }),
 }
 
-async function deleteGroup(
-  { broker, groups }: Call,
-  groupId: string,
-  { withOffsets, places }: { readonly withOffsets: ReadonlySet<string>; readonly places: SharePlaces },
-): Promise<number> {
-  const hasOffsets = withOffsets.has(groupId)
-  const isShared = groups.use(({ shares }) => shares.has(groupId))
+async function deleteGroup({ broker, groups }: Call, groupId: string, places: SharePlaces): Promise<number> {
+  const hasOffsets = broker.groups.hasOffsets(groupId)
+  const isShared = groups.use(groupId, ({ shares }) => shares.has(groupId))
   const errorCode = await new Promise<number>((resolve) => {
-    groups.use((coordinators, nowMs) => coordinators.delete(groupId, nowMs, resolve))
+    groups.use(groupId, (coordinators, nowMs) => coordinators.delete(groupId, nowMs, resolve))
   })
   const isMissing = errorCode === errorCodes.groupIdNotFound
   if (errorCode !== errorCodes.none && !isMissing) return errorCode
-  try {
-    // An earlier attempt may have deleted only the group, and not yet its places in the partitions.
-    const hadPlaces = (isShared || isMissing) && (await places.forget(groupId))
-    if (hasOffsets) await broker.groups.deleteOffsets(groupId, undefined, deleteTimeoutMs)
-    return isMissing && !hadPlaces && !hasOffsets ? errorCode : errorCodes.none
-  } catch (error) {
-    return coordinatorFailure(error).errorCode
-  }
+  // An earlier attempt may have deleted only the group, and not yet its places in the partitions.
+  const hadPlaces = (isShared || isMissing) && (await places.forget(groupId))
+  if (hasOffsets) await broker.groups.deleteOffsets(groupId, undefined, deleteTimeoutMs)
+  return isMissing && !hadPlaces && !hasOffsets ? errorCode : errorCodes.none
 }

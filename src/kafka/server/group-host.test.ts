@@ -30,7 +30,7 @@ test('a group without members loses its offsets after seven days, and is forgott
         clientId: 'm',
         clientHost: '::1',
       }
-      host.use((coordinators, nowMs) => coordinators.heartbeat(request, nowMs, resolve))
+      host.use(groupId, (coordinators, nowMs) => coordinators.heartbeat(request, nowMs, resolve))
     })
   const expire = async (days: number): Promise<readonly string[]> => {
     broker.commandMs = 10 * minuteMs
@@ -42,7 +42,7 @@ test('a group without members loses its offsets after seven days, and is forgott
       await join('used', 1)
     }
     await time.yieldTurn()
-    return broker.groups.names()
+    return broker.groups.names(1)
   }
   for (const group of ['used', 'left']) {
     await join(group, 0)
@@ -53,7 +53,7 @@ test('a group without members loses its offsets after seven days, and is forgott
   assert.deepEqual(await expire(6.9), ['used', 'left', 'other'])
   assert.deepEqual(await expire(0.2), ['used', 'other'])
   assert.deepEqual(
-    host.use(({ epochs }) => epochs.list().map(({ groupId }) => groupId)),
+    host.use('used', ({ epochs }) => epochs.list().map(({ groupId }) => groupId)),
     ['used'],
   )
   host.stop()

@@ -35,7 +35,9 @@ export const offsetCommit: Handler<OffsetCommitRequest, OffsetCommitResponse> = 
     const { groupId, memberId, groupInstanceId, generationIdOrMemberEpoch: generationId } = request
     if (call.budget.shortage('kafka')?.resource === 'memory') await checkRoom(call, groupId)
     const member = { groupId, memberId, groupInstanceId, generationId }
-    const refused = groups.use((coordinators, nowMs) => coordinators.checkCommit(call.version, member, nowMs))
+    const refused = groups.use(groupId, (coordinators, nowMs) =>
+      coordinators.checkCommit(call.version, member, nowMs),
+    )
     if (refused !== errorCodes.none) return commitResponse(request, () => refused)
     const changes = new Map<PartitionName, CommittedOffset | undefined>()
     const response = commitResponse(request, (name, committed) => {
@@ -57,7 +59,7 @@ export const offsetCommit: Handler<OffsetCommitRequest, OffsetCommitResponse> = 
 
 /** Consumers go on while memory is short, but no further group begins. Error: `overloaded`. */
 async function checkRoom({ broker, budget, groups }: Call, groupId: string): Promise<void> {
-  if (budget.shortage('kafka')?.isRefused !== true || groups.use((all) => all.has(groupId))) return
+  if (budget.shortage('kafka')?.isRefused !== true || groups.use(groupId, (all) => all.has(groupId))) return
   if ((await broker.groups.offsets(groupId, offsetsTimeoutMs)).length === 0)
     throw new QuorateError('overloaded', 'the node has no memory for the offsets of another group')
 }
@@ -116,7 +118,7 @@ export const offsetFetch: Handler<OffsetFetchRequest, OffsetFetchResponse> = {
       request.groups,
       async ({ groupId, memberId, memberEpoch, topics }) => {
         try {
-          const refused = call.groups.use(({ epochs }) =>
+          const refused = call.groups.use(groupId, ({ epochs }) =>
             epochs.checkFetch({ groupId, memberId, memberEpoch }),
           )
           if (refused !== errorCodes.none) return { groupId, topics: [], errorCode: refused }
@@ -242,14 +244,14 @@ class GroupOffsets {
 export const offsetDelete: Handler<OffsetDeleteRequest, OffsetDeleteResponse> = {
   async handle({ broker, groups }, request) {
     const { groupId } = request
-    const group = groups.use(({ classic }) => classic.describe(groupId))
-    const isKnown = group !== undefined || groups.use(({ epochs }) => epochs.has(groupId))
-    if (!isKnown && !broker.groups.names().includes(groupId))
+    const group = groups.use(groupId, ({ classic }) => classic.describe(groupId))
+    const isKnown = group !== undefined || groups.use(groupId, ({ epochs }) => epochs.has(groupId))
+    if (!isKnown && !broker.groups.hasOffsets(groupId))
       return { throttleTimeMs: 0, errorCode: errorCodes.groupIdNotFound, topics: [] }
     // The server does not read the topics of classic members, so it keeps the offsets of all while there are such members.
     const hasClassicMembers = group !== undefined && group.groupState !== 'Empty'
     const deleted: string[] = []
-    const subscribed = groups.use(({ epochs }) => epochs.subscribedTopics(groupId))
+    const subscribed = groups.use(groupId, ({ epochs }) => epochs.subscribedTopics(groupId))
     const topics = request.topics.map(({ name, partitions }) => {
       const topic = broker.topic(name)
       const isInUse = hasClassicMembers || subscribed.has(name)

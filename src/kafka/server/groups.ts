@@ -1,4 +1,4 @@
-import { emptyBytes, QuorateError } from '../../base/util/index.ts'
+import { emptyBytes, present, QuorateError } from '../../base/util/index.ts'
 import {
   errorCodes,
   type FindCoordinatorRequest,
@@ -16,9 +16,10 @@ import {
 import type { GroupCoordinators, JoinResult, SyncResult } from '../consumer-groups/index.ts'
 import type { Call, Handler } from './call.ts'
 import { hostOf } from './client-address.ts'
-import { type Failure, refusal } from './error-map.ts'
-import { coordinatorFailure, type GroupHost } from './group-host.ts'
+import { type Failure, none, refusal } from './error-map.ts'
+import { type GroupHost, orRefused } from './group-host.ts'
 import { forbidden } from './permissions.ts'
+import { mapInTurns } from './turns.ts'
 
 // ---- FindCoordinator ----------------------------------------------------------------------------------------
 
@@ -34,37 +35,50 @@ export const findCoordinator: Handler<FindCoordinatorRequest, FindCoordinatorRes
         noCoordinator(refusal('invalidRequest', `no coordinator has the key type ${request.keyType}`)),
       )
     await call.awaitTurn()
-    try {
-      const { broker } = await call.broker.coordinator(findTimeoutMs)
-      if (broker === undefined)
-        return coordinatorResponse(
-          request,
-          noCoordinator(refusal('coordinatorNotAvailable', 'no node leads the groups now')),
-        )
-      const { id, host, port } = broker
-      return coordinatorResponse(request, {
-        nodeId: id,
-        host,
-        port,
-        errorCode: errorCodes.none,
-        errorMessage: undefined,
-      })
-    } catch (error) {
-      return coordinatorResponse(request, noCoordinator(coordinatorFailure(error)))
+    const found = new Map<number, Promise<Coordinator>>()
+    const numberOf = (key: string): number => {
+      const number = call.broker.coordinators.numberOf(key)
+      if (!found.has(number)) found.set(number, coordinatorIn(call, number))
+      return number
     }
+    // Older versions have one key, and its coordinator in the response itself.
+    if (call.version < 4)
+      return coordinatorResponse(
+        request,
+        await coordinatorIn(call, call.broker.coordinators.numberOf(request.key)),
+      )
+    const numbers = await mapInTurns(call.time, request.coordinatorKeys, numberOf)
+    const coordinators = await mapInTurns(call.time, request.coordinatorKeys.entries(), async ([i, key]) => ({
+      key,
+      ...(await present(found.get(numbers[i] ?? 0), 'each key has a coordinator')),
+    }))
+    return { throttleTimeMs: 0, ...noCoordinator(none), coordinators }
   },
   fail: (request, failure) => coordinatorResponse(request, noCoordinator(failure)),
 }
 
+function coordinatorIn({ broker }: Call, number: number): Promise<Coordinator> {
+  return orRefused(async () => {
+    const { broker: leader } = await broker.coordinator(number, findTimeoutMs)
+    if (leader === undefined)
+      return noCoordinator(refusal('coordinatorNotAvailable', 'no node leads the groups now'))
+    const { id, host, port } = leader
+    return { nodeId: id, host, port, errorCode: errorCodes.none, errorMessage: undefined }
+  }, noCoordinator)
+}
+
 /**
- * Clients ask every broker for the groups and transactions that it coordinates, and fail if one refuses. So the others respond
- * with an empty list. Error: `no-leader` while there is no coordinator, because all lists would be empty.
+ * The coordinators that this node leads. Clients ask every broker for the groups and transactions that it coordinates, and fail
+ * if one refuses. So the others respond with an empty list. Error: `no-leader` while a coordinator has no leader, because no list
+ * would have its share.
  */
-export async function isCoordinator({ broker }: Call): Promise<boolean> {
-  const { broker: coordinator } = await broker.coordinator(findTimeoutMs)
-  if (coordinator === undefined || broker.offlineBrokers().has(coordinator.id))
+export async function ledCoordinators({ broker }: Call): Promise<readonly number[]> {
+  const { numbers } = broker.coordinators
+  const leaders = await Promise.all(numbers.map((number) => broker.coordinator(number, findTimeoutMs)))
+  const offline = broker.offlineBrokers()
+  if (leaders.some((leader) => leader.broker === undefined || offline.has(leader.broker.id)))
     throw new QuorateError('no-leader', 'no node leads the groups now')
-  return coordinator.id === broker.address?.id
+  return numbers.filter((_, i) => leaders[i]?.broker?.id === broker.address?.id)
 }
 
 /** Why the client may not know the coordinator of this group or transaction. */
@@ -80,7 +94,7 @@ function noCoordinator({ errorCode, text }: Failure): Coordinator {
   return { nodeId: -1, host: '', port: -1, errorCode, errorMessage: text }
 }
 
-/** All groups and transactions have the same coordinator. */
+/** The same response for all keys. */
 function coordinatorResponse(
   request: FindCoordinatorRequest,
   coordinator: Coordinator,
@@ -161,7 +175,7 @@ function wait<Outcome extends JoinResult | SyncResult>(
       resolve(undefined)
     })
     try {
-      groups.use((coordinators, nowMs) => start(coordinators, nowMs, response))
+      groups.use(groupId, (coordinators, nowMs) => start(coordinators, nowMs, response))
       passOn()
     } catch (error) {
       forget()
@@ -172,7 +186,9 @@ function wait<Outcome extends JoinResult | SyncResult>(
 
 export const heartbeat: Handler<HeartbeatRequest, HeartbeatResponse> = {
   async handle(call, request) {
-    const errorCode = call.groups.use(({ classic }, nowMs) => classic.heartbeat(request, nowMs))
+    const errorCode = call.groups.use(request.groupId, ({ classic }, nowMs) =>
+      classic.heartbeat(request, nowMs),
+    )
     return { throttleTimeMs: 0, errorCode }
   },
   fail: (_, { errorCode }) => ({ throttleTimeMs: 0, errorCode }),
@@ -183,7 +199,9 @@ export const leaveGroup: Handler<LeaveGroupRequest, LeaveGroupResponse> = {
     const { groupId, memberId } = request
     const isSingle = call.version < 3
     const members = isSingle ? [{ memberId, groupInstanceId: undefined, reason: undefined }] : request.members
-    const response = call.groups.use((coordinators, nowMs) => coordinators.leave({ groupId, members }, nowMs))
+    const response = call.groups.use(groupId, (coordinators, nowMs) =>
+      coordinators.leave({ groupId, members }, nowMs),
+    )
     const errorCode =
       response.errorCode === errorCodes.none && isSingle ? response.members[0]?.errorCode : response.errorCode
     return { throttleTimeMs: 0, errorCode: errorCode ?? errorCodes.none, members: response.members }

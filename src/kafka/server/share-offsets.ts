@@ -2,7 +2,7 @@
  * The positions of share groups in partitions, for administrators. The leaders of the partitions notice a change by its version.
  */
 import { QuorateError } from '../../base/util/index.ts'
-import { type Broker, partitionName, type Topic } from '../broker/index.ts'
+import { type Broker, partitionName, type ShareProgress, type Topic } from '../broker/index.ts'
 import {
   type AlterShareGroupOffsetsRequest,
   type AlterShareGroupOffsetsResponse,
@@ -18,7 +18,7 @@ import {
 import { SharePartition } from '../share-groups/index.ts'
 import type { Call, Handler } from './call.ts'
 import { type Failure, none, refusal } from './error-map.ts'
-import { coordinatorFailure } from './group-host.ts'
+import { coordinatorFailure, orRefused } from './group-host.ts'
 import { forbidden } from './permissions.ts'
 import { shareSettings } from './share-settings.ts'
 import { distinct, firstTimes, mapInTurns, parallelItemsMax } from './turns.ts'
@@ -37,11 +37,14 @@ export const describeShareGroupOffsets: Handler<
   DescribeShareGroupOffsetsResponse
 > = {
   async handle(call, request) {
-    await call.broker.shares.catchUp(timeoutMs)
     const groups = await mapInTurns(
       call.time,
       await distinct(call.time, request.groups, ({ groupId }) => groupId),
-      (group) => describeGroup(call, group),
+      (group) =>
+        orRefused(
+          () => describeGroup(call, group),
+          (failure) => ({ groupId: group.groupId, topics: [], ...fieldsOf(failure) }),
+        ),
     )
     return { throttleTimeMs: 0, groups }
   },
@@ -51,14 +54,16 @@ export const describeShareGroupOffsets: Handler<
   }),
 }
 
-function describeGroup(
+async function describeGroup(
   call: Call,
   { groupId, topics: wanted }: DescribeShareGroupOffsetsRequestGroup,
-): DescribeShareGroupOffsetsResponseGroup {
+): Promise<DescribeShareGroupOffsetsResponseGroup> {
   const { broker, groups } = call
   const refusalFor = (name: string): Failure | undefined => forbidden(call, 'describe', 'topic', name)
-  if (!groups.use(({ shares }) => shares.has(groupId)))
+  if (!groups.use(groupId, ({ shares }) => shares.has(groupId)))
     return { groupId, topics: [], ...fieldsOf(noGroup(groupId)) }
+  const named = wanted && [...new Set(wanted.flatMap(({ topicName }) => broker.topic(topicName) ?? []))]
+  const progress = await broker.shares.read(groupId, partitionsOf(named ?? broker.topics()), timeoutMs)
   const isFirst = firstTimes()
   const topics =
     wanted === undefined
@@ -67,7 +72,7 @@ function describeGroup(
           .filter(({ name }) => refusalFor(name) === undefined)
           .map((topic) => {
             const all = topic.partitions.map((_, partition) =>
-              describePartition(broker, groupId, topic, partition),
+              describePartition(broker, groupId, progress, topic, partition),
             )
             return {
               topicName: topic.name,
@@ -91,7 +96,7 @@ function describeGroup(
             topicId: topic?.id ?? noTopicId,
             partitions: partitions
               .filter((partition) => isFirst(topicName, partition))
-              .map((partition) => describePartition(broker, groupId, topic, partition)),
+              .map((partition) => describePartition(broker, groupId, progress, topic, partition)),
           }
         })
   const found = topics.filter(({ partitions }) => wanted !== undefined || partitions.length > 0)
@@ -102,16 +107,17 @@ function describeGroup(
 function describePartition(
   broker: Broker,
   group: string,
+  progress: ReadonlyMap<string, ShareProgress>,
   topic: Topic | undefined,
   partitionIndex: number,
 ): DescribeShareGroupOffsetsResponsePartition {
   const unknown = { partitionIndex, startOffset: -1, leaderEpoch: 0, lag: -1 }
   if (topic?.partitions[partitionIndex] === undefined)
     return { ...unknown, ...fieldsOf(refusal('unknownTopicOrPartition', 'there is no such partition')) }
-  const saved = broker.shares.find(topic, partitionIndex, group)
+  const saved = progress.get(partitionName(topic, partitionIndex))
   if (saved === undefined) return { ...unknown, ...fieldsOf(none) }
   const share = SharePartition.restore(saved.state, shareSettings(broker, group).limits, 0)
-  const { startOffset, endOffset } = broker.shares.partition(topic, partitionIndex)
+  const { startOffset, endOffset } = saved
   share.deletedBefore(startOffset)
   return {
     partitionIndex,
@@ -179,7 +185,7 @@ export const deleteShareGroupOffsets: Handler<
         const denied = forbidden(call, 'read', 'topic', topicName)
         if (denied !== undefined) return { topicName, topicId: noTopicId, ...fieldsOf(denied) }
         const topic = call.broker.topic(topicName)
-        const result = topic === undefined ? noTopic(topicName) : await forgetTopic(call, groupId, topic)
+        const result = topic === undefined ? noTopic(topicName) : await forgetTopics(call, groupId, [topic])
         return { topicName, topicId: topic?.id ?? noTopicId, ...fieldsOf(result) }
       },
       parallelItemsMax,
@@ -192,8 +198,8 @@ export const deleteShareGroupOffsets: Handler<
 /** The places of share groups in all topics, for one request that deletes groups. */
 export class SharePlaces {
   readonly #call: Call
-  /** The topics that any share group reads. A request can name very many groups, and most topics have none. */
-  #topics: Promise<readonly Topic[]> | undefined
+  /** The groups that have any. A request can name very many groups. */
+  #groups: Promise<ReadonlySet<string>> | undefined
 
   constructor(call: Call) {
     this.#call = call
@@ -202,34 +208,36 @@ export class SharePlaces {
   /** Deletes what a group has in all topics. Returns whether there was something. */
   async forget(group: string): Promise<boolean> {
     const { broker } = this.#call
-    this.#topics ??= this.#findTopics()
-    const topics = (await this.#topics).filter((topic) =>
-      topic.partitions.some((_, i) => broker.shares.find(topic, i, group) !== undefined),
-    )
-    for (const topic of topics) {
-      const { errorCode, text = '' } = await forgetTopic(this.#call, group, topic)
-      if (errorCode !== errorCodes.none) throw new QuorateError('timeout', text)
-    }
-    return topics.length > 0
-  }
-
-  async #findTopics(): Promise<readonly Topic[]> {
-    const { broker } = this.#call
-    await broker.shares.catchUp(timeoutMs)
-    return broker
-      .topics()
-      .filter((topic) => topic.partitions.some((_, i) => broker.shares.count(topic, i) > 0))
+    const topics = broker.topics()
+    this.#groups ??= broker.shares.groupsIn(partitionsOf(topics), timeoutMs)
+    if (!(await this.#groups).has(group)) return false
+    const { errorCode, text = '' } = await forgetTopics(this.#call, group, topics)
+    if (errorCode !== errorCodes.none) throw new QuorateError('timeout', text)
+    return true
   }
 }
 
-async function forgetTopic({ broker, time }: Call, group: string, topic: Topic): Promise<Failure> {
-  const results = await mapInTurns(
-    time,
-    [...topic.partitions.keys()],
-    (i) => replace(broker, group, topic, i, undefined),
-    parallelItemsMax,
-  )
-  return results.find(({ errorCode }) => errorCode !== errorCodes.none) ?? none
+function forgetTopics({ broker, time }: Call, group: string, topics: readonly Topic[]): Promise<Failure> {
+  const forget = async (): Promise<Failure> => {
+    const progress = await broker.shares.read(group, partitionsOf(topics), timeoutMs)
+    const begun = topics.flatMap((topic) =>
+      [...topic.partitions.keys()]
+        .filter((i) => progress.has(partitionName(topic, i)))
+        .map((i) => ({ topic, i })),
+    )
+    const results = await mapInTurns(
+      time,
+      begun,
+      ({ topic, i }) => replace(broker, group, topic, i, undefined),
+      parallelItemsMax,
+    )
+    return results.find(({ errorCode }) => errorCode !== errorCodes.none) ?? none
+  }
+  return orRefused(forget, (failure) => failure)
+}
+
+function partitionsOf(topics: readonly Topic[]): readonly string[] {
+  return topics.flatMap((topic) => topic.partitions.map((_, partition) => partitionName(topic, partition)))
 }
 
 /** Saves another state. `state` undefined: the group begins again as if it were new. */
@@ -242,14 +250,15 @@ async function replace(
 ): Promise<Failure> {
   if (topic?.partitions[partition] === undefined)
     return refusal('unknownTopicOrPartition', 'there is no such partition')
+  const name = partitionName(topic, partition)
   try {
     for (let i = 0; i < attemptsMax; i++) {
-      const version = broker.shares.find(topic, partition, group)?.version ?? 0
+      const version = (await broker.shares.read(group, [name], timeoutMs)).get(name)?.version ?? 0
       if (version === 0 && state === undefined) return none
       const share = { group, version, state }
       if ((await broker.shares.save(topic, partition, share, timeoutMs)) !== undefined) return none
     }
-    return refusal('nonEmptyGroup', `members are still busy in ${partitionName(topic, partition)}`)
+    return refusal('nonEmptyGroup', `members are still busy in ${name}`)
   } catch (error) {
     return coordinatorFailure(error)
   }
@@ -258,7 +267,7 @@ async function replace(
 /** An administrator can set the start of a group before its first member joins. */
 async function creationFailure({ groups }: Call, groupId: string): Promise<Failure | undefined> {
   const errorCode = await new Promise<number>((resolve) => {
-    groups.use((coordinators, nowMs) => coordinators.createShareGroup(groupId, nowMs, resolve))
+    groups.use(groupId, (coordinators, nowMs) => coordinators.createShareGroup(groupId, nowMs, resolve))
   })
   if (errorCode === errorCodes.groupIdNotFound) return noGroup(groupId)
   return errorCode === errorCodes.none
@@ -268,7 +277,7 @@ async function creationFailure({ groups }: Call, groupId: string): Promise<Failu
 
 /** Why offsets cannot be changed now. */
 function refusalOf({ groups }: Call, groupId: string): Failure | undefined {
-  const group = groups.use(({ shares }) => shares.describe(groupId))
+  const group = groups.use(groupId, ({ shares }) => shares.describe(groupId))
   if (group === undefined) return noGroup(groupId)
   const count = group.members.length
   return count === 0

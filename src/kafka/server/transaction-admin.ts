@@ -15,7 +15,8 @@ import { compilePattern } from '../consumer-groups/index.ts'
 import type { TransactionRow } from '../state/index.ts'
 import type { Call, Handler } from './call.ts'
 import { failureOf } from './error-map.ts'
-import { isCoordinator } from './groups.ts'
+import { orRefused } from './group-host.ts'
+import { ledCoordinators } from './groups.ts'
 import { partitionProblem, unknownTopic } from './partitions.ts'
 import { forbidden } from './permissions.ts'
 import { firstTimes, mapInTurns, mapPartitions } from './turns.ts'
@@ -41,7 +42,7 @@ export const listTransactions: Handler<ListTransactionsRequest, ListTransactions
     const states = new Set(stateFilters.filter((state) => allStates.includes(state)))
     const producerIds = new Set(producerIdFilters)
     const beforeMs = durationFilter < 0 ? undefined : call.time.wallMs() - durationFilter
-    const all = (await isCoordinator(call)) ? Array.from(call.broker.transactions.all()) : []
+    const all = (await ledCoordinators(call)).flatMap((number) => [...call.broker.transactions.all(number)])
     const isWanted = await mapInTurns(call.time, all, (row) => {
       const { transaction, producer, transactionalId } = row
       if (forbidden(call, 'describe', 'transactional-id', transactionalId) !== undefined) return false
@@ -86,7 +87,7 @@ function listResponse(errorCode: number): ListTransactionsResponse {
 
 export const describeTransactions: Handler<DescribeTransactionsRequest, DescribeTransactionsResponse> = {
   async handle(call, { transactionalIds }) {
-    const transactionStates = await mapInTurns(call.time, transactionalIds, (transactionalId) => {
+    const describeOne = (transactionalId: string): DescribeTransactionsResponseTransaction => {
       const row = call.broker.transactions.find(transactionalId)
       if (row === undefined) return undescribed(transactionalId, errorCodes.transactionalIdNotFound)
       const { transaction, producer, timeoutMs } = row
@@ -99,7 +100,13 @@ export const describeTransactions: Handler<DescribeTransactionsRequest, Describe
         producerEpoch: producer.epoch,
         topics: topicsOf(call, row),
       }
-    })
+    }
+    const transactionStates = await mapInTurns(call.time, transactionalIds, (id) =>
+      orRefused(
+        () => describeOne(id),
+        ({ errorCode }) => undescribed(id, errorCode),
+      ),
+    )
     return { throttleTimeMs: 0, transactionStates }
   },
   fail: ({ transactionalIds }, { errorCode }) => ({

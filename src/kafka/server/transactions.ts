@@ -147,9 +147,7 @@ function partitionsResponse(
   return { throttleTimeMs: 0, resultsByTopic }
 }
 
-/**
- * The offsets come with TxnOffsetCommit. They are in the same partition group as the transaction, so this only begins it.
- */
+/** This only begins the transaction. It learns of the consumer group with TxnOffsetCommit, which has the offsets. */
 export const addOffsetsToTxn: Handler<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse> = {
   async handle(call, request) {
     const { transactionalId } = request
@@ -180,11 +178,13 @@ export const txnOffsetCommit: Handler<TxnOffsetCommitRequest, TxnOffsetCommitRes
     // Older clients do not say which member they are.
     const isMember = generationId >= 0 || memberId !== '' || groupInstanceId !== undefined
     const member = { groupId, memberId, groupInstanceId, generationId }
-    const refused = isMember
-      ? groups.use((coordinators, nowMs) => coordinators.checkCommit(offsetCommitVersion, member, nowMs))
-      : errorCodes.none
-    if (refused === errorCodes.staleMemberEpoch || refused === errorCodes.groupIdNotFound)
-      return commitResponse(request, () => errorCodes.illegalGeneration)
+    const checkMember = (): number => {
+      if (!isMember) return errorCodes.none
+      const code = groups.use(groupId, (all, nowMs) => all.checkCommit(offsetCommitVersion, member, nowMs))
+      const isUnknown = code === errorCodes.staleMemberEpoch || code === errorCodes.groupIdNotFound
+      return isUnknown ? errorCodes.illegalGeneration : code
+    }
+    const refused = checkMember()
     if (refused !== errorCodes.none) return commitResponse(request, () => refused)
     // The last offset counts if the request repeats a partition.
     const offsets = new Map<string, CommittedOffset>()
@@ -204,15 +204,8 @@ export const txnOffsetCommit: Handler<TxnOffsetCommitRequest, TxnOffsetCommitRes
     })
     if (offsets.size === 0) return response
     const canBegin = version >= newEpochVersion.txnOffsetCommit
-    const command = {
-      kind: 'addOffsets',
-      transactionalId,
-      producer,
-      canBegin,
-      group: groupId,
-      offsets: [...offsets.values()],
-    } as const
-    const { errorCode } = await broker.transactions.change(command, changeTimeoutMs)
+    const added = { transactionalId, producer, canBegin, group: groupId, offsets: [...offsets.values()] }
+    const errorCode = await broker.transactions.addOffsets(added, checkMember, changeTimeoutMs)
     if (errorCode === errorCodes.none) return response
     const code = errorCode === errorCodes.producerFenced ? errorCodes.invalidProducerEpoch : errorCode
     return commitResponse(request, () => code)

@@ -17,7 +17,7 @@ export class WaitingFetches {
   readonly #time: Time
   /** The function that ends each fetch, with its client. */
   readonly #fetches = new Map<() => void, string>()
-  #isWatching = false
+  readonly #watched = new Set<GroupCoordinators['classic']>()
 
   constructor(time: Time) {
     this.#time = time
@@ -31,10 +31,10 @@ export class WaitingFetches {
 
   /** To be called when a rebalance may have begun. */
   watch(groups: GroupCoordinators['classic']): void {
-    if (this.#isWatching || !groups.isAwaiting) return
-    this.#isWatching = true
+    if (!groups.isAwaiting || this.#watched.has(groups)) return
+    this.#watched.add(groups)
     this.#time.startTimer(intervalMs, () => {
-      this.#isWatching = false
+      this.#watched.delete(groups)
       const awaited = new Set(Array.from(groups.awaited(), keyOf))
       for (const [end, key] of [...this.#fetches]) if (awaited.has(key)) end()
       this.watch(groups)

@@ -18,6 +18,7 @@ import type {
 import { Partition } from './partition.ts'
 import { PartitionTransactions } from './partition-transactions.ts'
 import { Producers, producersPerPartition } from './producers.ts'
+import { slotOfNumber, slottedNumber } from './slots.ts'
 import { newHead, SnapshotEncoder } from './snapshot.ts'
 
 /** The transactions whose outcome was open at one moment. All others were complete: each partition had their marker. */
@@ -25,6 +26,8 @@ export interface UndecidedTransactions {
   /** Transactions with a larger number had not begun. */
   readonly after: number
   readonly open: ReadonlySet<number>
+  /** For numbers that name a slot: those that began after this index had not begun. Undefined: none had. */
+  readonly afterInSlots?: readonly number[]
 }
 
 export interface SavedPartition {
@@ -211,9 +214,16 @@ export class RestoredPartition {
     const { producerId, transaction, isCommitted } = marker
     const firstOffset = this.#open.get(producerId)?.baseOffset
     this.#open.delete(producerId)
-    const isUndecided = transaction > this.#undecided.after || this.#undecided.open.has(transaction)
-    if (!isCommitted || !isUndecided) return batch
-    if (firstOffset !== undefined) this.#aborted.push({ producerId, firstOffset, lastOffset: baseOffset })
-    return stampBatch(writeMarker({ ...marker, isCommitted: false }, baseTimestamp), baseOffset, leaderEpoch)
+    if (!isCommitted) return batch
+    const { after, open, afterInSlots } = this.#undecided
+    const slot = slotOfNumber(transaction)
+    const last = slot === undefined ? after : slottedNumber(slot, afterInSlots?.[slot] ?? 0)
+    const isUndecided = transaction > last || open.has(transaction)
+    if (!isUndecided && slot === undefined) return batch
+    if (isUndecided && firstOffset !== undefined)
+      this.#aborted.push({ producerId, firstOffset, lastOffset: baseOffset })
+    // The new cluster has one coordinator. Its backups would take a number with a slot for that of a later transaction.
+    const restored = isUndecided ? { ...marker, isCommitted: false } : { ...marker, transaction: 0 }
+    return stampBatch(writeMarker(restored, baseTimestamp), baseOffset, leaderEpoch)
   }
 }

@@ -33,7 +33,7 @@ export interface MeasuredTopics {
   readonly counts: TopicCounts
   /** Partitions that this member leads. */
   readonly offsets: readonly PartitionOffsets[]
-  /** The share groups in partitions that this member leads, and all consumer groups if it is their coordinator. */
+  /** The share groups in partitions that this member leads, and the consumer groups that it coordinates. */
   readonly lags: readonly ConsumerLag[]
   readonly shareWork: readonly ShareWork[]
   /** Undefined if this member serves no Kafka clients. */
@@ -52,8 +52,6 @@ export interface TopicCounts {
   readonly damagedSegments: number
 }
 
-/** The consumer groups are in this partition group. */
-const firstGroupNumber = 1
 /** Partitions or offsets after which other work of the event loop runs. */
 const sliceSize = 500
 
@@ -118,24 +116,27 @@ export class TopicMeasures {
     return offsets
   }
 
-  /** The ends of partitions that other members lead may be slightly behind. */
+  /** The ends of partitions that other members lead may be slightly behind. One whose leader is silent is left out. */
   async #readLags(topics: readonly Topic[]): Promise<readonly ConsumerLag[]> {
-    const partitionGroups = this.#partitionGroups()
-    const coordinator = partitionGroups.get(firstGroupNumber)
-    if (coordinator?.isReady !== true) return []
     const byId = new Map(topics.map((topic) => [topic.id, topic]))
-    const lags: ConsumerLag[] = []
+    const offsets = new Map<string, Omit<ConsumerLag, 'records'>[]>()
     let left = sliceSize
-    for (const group of [...coordinator.log.groupsWithOffsets()]) {
-      for (const { partition: name, offset: committed } of [...coordinator.log.committedOffsets(group)]) {
-        const [id = '', number] = name.split('-')
-        const topic = byId.get(id)
-        const partition = Number(number)
-        const partitionGroup = partitionGroups.get(topic?.partitions[partition] ?? 0)
-        if (topic !== undefined && partitionGroup !== undefined) {
-          const records = Math.max(0, partitionGroup.partition(name).endOffset - committed)
-          lags.push({ group, topic: topic.name, partition, committed, records })
+    for (const { log } of [...this.#broker.coordinators.led()]) {
+      for (const group of [...log.groupsWithOffsets()]) {
+        for (const { partition: name, offset: committed } of [...log.committedOffsets(group)]) {
+          const [id = '', partition] = name.split('-')
+          const topic = byId.get(id)?.name
+          const ofPartition = offsets.get(name) ?? []
+          if (topic !== undefined) ofPartition.push({ group, topic, partition: Number(partition), committed })
+          offsets.set(name, ofPartition)
+          left = await this.#endSlice(left)
         }
+      }
+    }
+    const lags: ConsumerLag[] = []
+    for (const [name, end] of await this.#broker.endOffsets(offsets.keys())) {
+      for (const offset of offsets.get(name) ?? []) {
+        lags.push({ ...offset, records: Math.max(0, end - offset.committed) })
         left = await this.#endSlice(left)
       }
     }

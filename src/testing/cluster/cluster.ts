@@ -272,8 +272,8 @@ async function topicsReady(servers: readonly Server[], brokers: readonly string[
     }
     const topics = broker.topics()
     if (topics.length === 0) continue
-    await broker.coordinator(topicsTimeoutMs)
+    for (const number of broker.coordinators.numbers) await broker.coordinator(number, topicsTimeoutMs)
     const groups = new Set(topics.flatMap(({ partitions }) => partitions))
-    for (const group of groups) await broker.awaitGroup(group, topicsTimeoutMs)
+    for (const group of groups) await broker.awaitLeader(group, topicsTimeoutMs)
   }
 }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { silentLogger, type Time } from '../../../src/base/io/index.ts'
+import type { Time } from '../../../src/base/io/index.ts'
+import { createNodeTime } from '../../../src/base/platform/index.ts'
 import { hexFromBytes, QuorateError } from '../../../src/base/util/index.ts'
-import { Backlogs } from '../../../src/kafka/broker/backlogs.ts'
 import { BatchInspector } from '../../../src/kafka/broker/batch-inspector.ts'
-import { CoordinatorStore } from '../../../src/kafka/broker/coordinator-store.ts'
+import type { Replica } from '../../../src/kafka/broker/group-access.ts'
 import type {
   Append,
   BacklogStore,
@@ -20,11 +20,6 @@ import type {
   Topic,
   TransactionStore,
 } from '../../../src/kafka/broker/index.ts'
-import { Traffic } from '../../../src/kafka/broker/traffic.ts'
-import {
-  TransactionCoordinator,
-  type TransactionGroup,
-} from '../../../src/kafka/broker/transaction-coordinator.ts'
 import { maxTimestampOf } from '../../../src/kafka/codec/index.ts'
 import {
   type AbortedTransaction,
@@ -38,6 +33,7 @@ import {
   type PartitionState,
 } from '../../../src/kafka/state/index.ts'
 import { recordCompression } from '../../../src/server/main/record-compression.ts'
+import { localCoordination, replicaOf } from '../broker/local-groups.ts'
 
 const segmentBytesMax = 1024 * 1024
 const emptyPartition: PartitionState = {
@@ -65,6 +61,7 @@ export class MemoryBroker implements Broker {
   lateTransaction: number | undefined
   /** Results of appends wait for this, and so does the registration. The appends themselves are done. */
   gate: Promise<void> | undefined
+  readonly coordinators: Broker['coordinators'] = { numbers: [1], numberOf: () => 1 }
   readonly groups: GroupStore
   readonly transactions: TransactionStore
   readonly backlogs: BacklogStore
@@ -104,25 +101,20 @@ export class MemoryBroker implements Broker {
   constructor(address: BrokerAddress, time: Pick<Time, 'monotonicMs'> = { monotonicMs: () => 0 }) {
     this.address = address
     this.leader = address
-    this.groups = this.#groupStore()
-    this.shares = this.#shareStore()
-    this.backlogs = new Backlogs({
-      time,
-      traffic: new Traffic(),
-      coordinator: () => this.#log,
+    const local = (): Replica => this.#transactionGroup()
+    const coordination = localCoordination(local, {
+      time: { ...createNodeTime(), monotonicMs: () => time.monotonicMs() },
+      groupOf: () => 1,
       leaderOf: () => {
         this.#checkLeader()
-        return {
-          ...this.#transactionGroup(),
-          partition: (name) => this.#log.partition(name) ?? emptyPartition,
-        }
+        return local()
       },
     })
-    this.transactions = new TransactionCoordinator({
-      time: { monotonicMs: () => 0 },
-      logger: silentLogger,
-      group: () => this.#transactionGroup(),
-    })
+    this.groups = coordination.groups
+    this.shares = this.#shareStore(coordination.shares)
+    this.backlogs = coordination.backlogs
+    this.transactions = coordination.transactions
+    coordination.groups.poll()
   }
 
   #apply(command: EventCommand): EventResult {
@@ -381,9 +373,8 @@ export class MemoryBroker implements Broker {
   }
 
   /** One partition Raft group has everything. */
-  #transactionGroup(): TransactionGroup {
-    return {
-      log: this.#log,
+  #transactionGroup(): Replica {
+    return replicaOf(1, this.#log, {
       term: this.epoch,
       isReady: this.leader === this.address,
       requireReady: () => this.#checkLeader(),
@@ -395,43 +386,22 @@ export class MemoryBroker implements Broker {
             this.#waiting.push(resolve)
           })
       },
-    }
+    })
   }
 
-  #shareStore(): ShareStore {
+  #shareStore(shares: ShareStore): ShareStore {
     return {
       find: (topic, partition, group) => this.#log.share(`${topic.id}-${partition}`, group),
       count: (topic, partition) => this.#log.shareCount(`${topic.id}-${partition}`),
       onLeading: (listener) => listener(this.#log.shares()),
       led: () => (this.leader === this.address ? this.#log.shares() : []),
       partition: (topic, partition) => this.#log.partition(`${topic.id}-${partition}`) ?? emptyPartition,
-      catchUp: async () => undefined,
+      read: (...call) => shares.read(...call),
+      groupsIn: (...call) => shares.groupsIn(...call),
       save: async (topic, partition, share) => {
         const result = this.#apply({ kind: 'saveShare', partition: `${topic.id}-${partition}`, ...share })
         await this.gate
         return result.kind === 'shareSaved' ? result.version : undefined
-      },
-    }
-  }
-
-  #groupStore(): GroupStore {
-    const log = this.#log
-    return {
-      onCoordinating: (listener) => listener(new Map(log.savedGroups())),
-      commit: async (group, offsets) => {
-        this.#apply({ kind: 'commitOffsets', group, offsets })
-      },
-      offsets: async (group) => [...log.committedOffsets(group)],
-      deleteOffsets: async (group, partitions) => {
-        this.#apply({ kind: 'deleteOffsets', group, partitions })
-      },
-      expireOffsets: (hasMembers, unusedMs, timeoutMs) => {
-        const group = { ...this.#transactionGroup(), confirm: async () => undefined, log }
-        return new CoordinatorStore(() => group).expireOffsets(hasMembers, unusedMs, timeoutMs)
-      },
-      names: () => [...log.groupsWithOffsets()],
-      save: async (group, state) => {
-        this.#apply({ kind: 'saveGroup', group, state })
       },
     }
   }

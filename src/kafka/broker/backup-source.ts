@@ -1,0 +1,224 @@
+import type { Time } from '../../base/io/index.ts'
+import {
+  ByteReader,
+  ByteWriter,
+  formatId,
+  hexFromBytes,
+  type NodeId,
+  QuorateError,
+  utf8Encode,
+} from '../../base/util/index.ts'
+import { arrayOf, objectOf } from '../../cluster/catalog/index.ts'
+import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
+import type { BackupRow, PartitionRow } from '../backup/index.ts'
+import { lastOffsetOf } from '../codec/index.ts'
+import type { PartitionName } from '../state/index.ts'
+import type { Ask, AskPartitions, GroupAccess, Replica } from './group-access.ts'
+import type { PartitionGroup } from './partition-group.ts'
+
+export interface BackupSourceOptions {
+  readonly self: NodeId
+  readonly time: Pick<Time, 'monotonicMs'>
+  readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
+  readonly groups: GroupAccess
+  replicas(): Iterable<PartitionGroup>
+  /** The compaction that runs at the moment. */
+  compaction(): Promise<void> | undefined
+}
+
+export interface BackupRange {
+  readonly offset: number
+  readonly end: number
+  readonly bytesMax: number
+}
+
+export interface BackupPart {
+  readonly start: number
+  readonly next: number
+  readonly batches: readonly Uint8Array[]
+}
+
+/** A time without compaction on one node. */
+export interface Pause {
+  readonly node: string
+  readonly sinceMs: number
+}
+
+export interface SavedPartition {
+  /** Its `isCompacted` does not consider the policy of the topic. */
+  readonly row: PartitionRow
+  readonly shares: readonly BackupRow[]
+  /** The numbers of its compacted files. Each compaction of a segment gives its file another one. */
+  readonly files: readonly number[]
+}
+
+/** The node that makes the backup, in hex. */
+type Requester = { readonly from: string }
+
+/** Another node keeps compaction paused for this time after its last request, because it may have died. */
+export const pauseMs = 30_000
+const readTimeoutMs = 10_000
+
+/**
+ * The replicas that backups read, on this node and on others.
+ *
+ * Shape of a request: JSON with `name`, the range and `files`, or without them to prolong the pause. Shape of a response:
+ * `varint start | varint next | sized batch*`.
+ */
+export class BackupSource {
+  /** Pauses compaction on the node that `partitions` would ask. */
+  readonly pause: Ask<Requester, Pause>
+  /** With everything that was acknowledged before. */
+  readonly partitions: AskPartitions<Requester, { pause: Pause; partitions: SavedPartition[] }>
+  readonly position: Ask<null, { readonly index: number; readonly term: number }>
+  readonly #options: BackupSourceOptions
+  #pause = { sinceMs: 0, untilMs: -Infinity }
+
+  constructor(options: BackupSourceOptions) {
+    const { groups, rpc } = options
+    this.#options = options
+    this.pause = groups.define('pause', async (_, { from }) => {
+      const pause = this.#pauseFor(from)
+      await options.compaction()
+      return pause
+    })
+    this.partitions = groups.defineForPartitions('partitionRows', async (replica, question, timeoutMs) => {
+      await replica.catchUp(timeoutMs)
+      const group = this.#withFiles(replica)
+      const partitions = question.partitions.map((name) => savedPartition(group, name))
+      return { pause: this.#pauseFor(question.from), partitions }
+    })
+    this.position = groups.define('position', async (replica, _, timeoutMs) => {
+      await replica.catchUp(timeoutMs)
+      const { log } = this.#withFiles(replica)
+      return { index: log.appliedIndex, term: log.appliedTerm }
+    })
+    rpc.handle(rpcKinds.topicBackup, (request) => this.#serve(request))
+  }
+
+  /** A backup on another node reads from this one. */
+  get isPaused(): boolean {
+    return this.#options.time.monotonicMs() < this.#pause.untilMs
+  }
+
+  /** Errors: those of `NodeRpc.call`. */
+  async prolong(node: NodeId): Promise<void> {
+    await this.#call(node, {})
+  }
+
+  /**
+   * `files` are the compacted files that the partition may have. Errors: those of `PartitionGroup.read` and `NodeRpc.call`;
+   * `leader-changed` if the node has other files, or does not have all records up to `end`.
+   */
+  async read(
+    node: NodeId,
+    name: PartitionName,
+    range: BackupRange,
+    files: readonly number[],
+  ): Promise<BackupPart> {
+    if (node === this.#options.self) return await this.#readHere(name, range, files)
+    const reader = new ByteReader(await this.#call(node, { name, ...range, files }))
+    const [start, next] = [reader.varint(), reader.varint()]
+    const batches: Uint8Array[] = []
+    while (reader.remaining > 0) batches.push(reader.sized())
+    return { start, next, batches }
+  }
+
+  #call(node: NodeId, body: object): Promise<Uint8Array> {
+    const request = requestOf(rpcKinds.topicBackup, utf8Encode(JSON.stringify(body)))
+    return this.#options.rpc.call(node, request, { timeoutMs: readTimeoutMs })
+  }
+
+  async #serve(request: Uint8Array): Promise<Uint8Array> {
+    const { name, offset, end, bytesMax, files } = objectOf(request.subarray(rpcHeaderBytes))
+    this.#pauseFor('')
+    const writer = new ByteWriter(16)
+    if (typeof name !== 'string') return writer.view()
+    const range = { offset: Number(offset), end: Number(end), bytesMax: Number(bytesMax) }
+    const { start, next, batches } = await this.#readHere(name, range, arrayOf(files))
+    writer.varint(start)
+    writer.varint(next)
+    for (const batch of batches) writer.sized(batch)
+    return writer.view()
+  }
+
+  /** The node that makes a backup pauses until that is closed. */
+  #pauseFor(from: string): Pause {
+    const node = formatId(this.#options.self)
+    if (from === node) return { node, sinceMs: 0 }
+    const nowMs = this.#options.time.monotonicMs()
+    this.#pause = { sinceMs: this.isPaused ? this.#pause.sinceMs : nowMs, untilMs: nowMs + pauseMs }
+    return { node, sinceMs: this.#pause.sinceMs }
+  }
+
+  #withFiles({ log }: Replica): PartitionGroup {
+    // A replica is empty while a snapshot replaces its state.
+    for (const group of this.#options.replicas()) if (group.log === log && log.appliedIndex > 0) return group
+    throw new QuorateError('leader-changed', 'this member is receiving topics from another one')
+  }
+
+  async #readHere(
+    name: PartitionName,
+    { offset, end, bytesMax }: BackupRange,
+    files: readonly unknown[],
+  ): Promise<BackupPart> {
+    for (const group of this.#options.replicas()) {
+      const state = group.log.partition(name)
+      if (state === undefined) continue
+      const { startOffset: start, endOffset } = state
+      if (end > endOffset) throw incomplete(name)
+      const first = Math.max(offset, start)
+      if (first >= end) return { start, next: end, batches: [] }
+      const batches = await group.read(name, first, bytesMax)
+      // The state is that of a new snapshot or of a split, and the files are still the old ones.
+      if (batches.length === 0 || group.log.partition(name) === undefined) throw incomplete(name)
+      const known = new Set(files)
+      if (compactedFiles(group, name).some((file) => !known.has(file)))
+        throw new QuorateError('leader-changed', `${name} has got other files since the backup began`)
+      const next = batches.map((batch) => lastOffsetOf(batch) + 1)
+      const count = next.findIndex((after) => after > end)
+      const kept = count === -1 ? batches : batches.slice(0, count)
+      return { start, next: next[kept.length - 1] ?? end, batches: kept }
+    }
+    throw incomplete(name)
+  }
+}
+
+function incomplete(name: PartitionName): QuorateError {
+  return new QuorateError('leader-changed', `this member does not have all records of ${name} at the moment`)
+}
+
+function compactedFiles({ files, log }: PartitionGroup, name: PartitionName): readonly number[] {
+  if (files.compactedEnd(name) === 0) return []
+  const segments = log.partition(name)?.segments ?? []
+  return segments.flatMap((segment) => files.closedSegment(name, segment)?.file || [])
+}
+
+function savedPartition(group: PartitionGroup, name: PartitionName): SavedPartition {
+  const { startOffset: start, endOffset: end, epochs } = group.partition(name)
+  const compactedEnd = group.files.compactedEnd(name)
+  const row: PartitionRow = {
+    kind: 'partition',
+    name,
+    eventGroup: group.number,
+    start,
+    end,
+    compactedEnd,
+    isCompacted: compactedEnd > 0,
+    epochs: epochs.map(({ epoch, startOffset }) => [epoch, startOffset]),
+    aborted: group.log
+      .abortedTransactions(name, start, end)
+      .map(({ producerId, firstOffset, lastOffset }) => [producerId, firstOffset, lastOffset]),
+  }
+  const shares = Array.from(
+    group.log.sharesIn(name),
+    ({ group: share, version, state }): BackupRow => ({
+      kind: 'share',
+      partition: name,
+      group: share,
+      version,
+      state: hexFromBytes(state),
+    }),
+  )
+  return { row, shares, files: compactedFiles(group, name) }
+}

@@ -1,0 +1,66 @@
+// The parts of a broker over replicas that a test provides. All groups are local, as in a cluster without placement.
+import assert from 'node:assert/strict'
+import { silentLogger } from '../../../src/base/io/index.ts'
+import { createNodeTime } from '../../../src/base/platform/index.ts'
+import type { Topic } from '../../../src/kafka/broker/contract.ts'
+import { type Coordination, openCoordination } from '../../../src/kafka/broker/coordination.ts'
+import { Coordinators } from '../../../src/kafka/broker/coordinators.ts'
+import type { Replica } from '../../../src/kafka/broker/group-access.ts'
+import type { OutboxOptions } from '../../../src/kafka/broker/outbox.ts'
+import { Traffic } from '../../../src/kafka/broker/traffic.ts'
+import type { EventLog } from '../../../src/kafka/state/index.ts'
+
+const emptyPartition = { startOffset: 0, endOffset: 0, stableOffset: 0, segments: [], epochs: [] }
+
+export function replicaOf(
+  number: number,
+  log: EventLog,
+  parts: Pick<Replica, 'isReady' | 'propose' | 'waitApplied'> & Partial<Replica>,
+): Replica {
+  return {
+    number,
+    log,
+    term: 1,
+    requireReady: () => undefined,
+    confirm: async () => undefined,
+    catchUp: async () => undefined,
+    partition: (name) => log.partition(name) ?? emptyPartition,
+    ...parts,
+  }
+}
+
+export function localCoordination(
+  local: (number: number) => Replica | undefined,
+  options: Partial<Parameters<typeof openCoordination>[0]> = {},
+): Coordination {
+  return openCoordination({
+    time: createNodeTime(),
+    logger: silentLogger,
+    traffic: new Traffic(),
+    coordinators: new Coordinators({ get: () => undefined }, local),
+    calls: { handle: () => undefined, call: () => assert.fail('local groups need no calls') },
+    local,
+    replicas: () => [],
+    isEverywhere: () => true,
+    groupOf: () => undefined,
+    leaderOf: () => assert.fail('the test has no partitions'),
+    awaitLeader: async () => undefined,
+    confirmTopics: async () => true,
+    ...options,
+  })
+}
+
+/** For an outbox with one topic. */
+export function localOutbox(
+  topic: Topic,
+  local: (number: number) => Replica,
+): Pick<OutboxOptions, 'topic' | 'table' | 'groups' | 'standsIn' | 'awaitLeader'> {
+  const groupOf = (partition: string): number | undefined => topic.partitions[Number(partition.split('-')[1])]
+  return {
+    topic: () => topic,
+    table: { topics: [topic], isWhole: true },
+    groups: localCoordination(local, { groupOf }).access,
+    standsIn: () => false,
+    awaitLeader: async () => undefined,
+  }
+}
