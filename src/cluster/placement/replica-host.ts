@@ -1,12 +1,12 @@
 import type { Logger, Time, Timer } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
-import type { GroupKind, GroupRole, LocalReplica, NamedGroup } from './contract.ts'
+import type { GroupKind, GroupRole, LocalReplica, NamedGroup, Placement } from './contract.ts'
 import { isHolder, type PlacementTable } from './placement-table.ts'
 
 interface ReplicaHostOptions {
   readonly self: NodeId
-  readonly node: Pick<QuorateNode<unknown>, 'seeds'>
+  readonly node: Pick<QuorateNode<unknown>, 'seeds' | 'storedGroups' | 'dropGroup' | 'cataloged'>
   /** This node has no replica of group 0, and so none of the groups that follow it. */
   readonly isDataMember: boolean
   readonly placements: PlacementTable
@@ -21,18 +21,22 @@ export interface HostedReplica extends LocalReplica {
   readonly role: GroupRole
 }
 
-/** Pause before another attempt to start a replica, for example because the disk was full. */
+/** Pause before another attempt to start or drop a replica, for example because the disk was full. */
 const retryMs = 5_000
 const notStartedEvents = { kafka: 'event-group-not-started', redis: 'redis-group-not-started' } as const
 
-/** Runs the replicas that the catalog puts on this node, for all protocols. They start one at a time. */
+/** Runs the replicas that the catalog puts on this node, for all protocols, and drops the others. One at a time. */
 export class ReplicaHost {
   readonly #options: ReplicaHostOptions
   readonly #kinds: GroupKind[] = []
   readonly #running = new Map<number, HostedReplica>()
   /** Replicas that were started, also those that have failed since. */
   readonly #started = new Set<number>()
-  /** Replicas that could not start, with the timer that allows the next attempt. */
+  /** Replicas that have stopped for a drop. It must finish before they start again. */
+  readonly #dropping = new Set<number>()
+  /** Replicas that know a later placement than this node's catalog, with the epoch in the catalog. They keep running. */
+  readonly #ahead = new Map<number, number>()
+  /** Replicas that could not start or be dropped, with the timer that allows the next attempt. */
   readonly #retries = new Map<number, Timer>()
   readonly #stopListening: () => void
   #named = new Map<number, { readonly kind: GroupKind; readonly named: NamedGroup }>()
@@ -47,6 +51,19 @@ export class ReplicaHost {
   constructor(options: ReplicaHostOptions) {
     this.#options = options
     this.#stopListening = options.placements.onChange(() => void this.update())
+    const { node, placements } = options
+    node.cataloged = {
+      isPlaced: (number) => placements.get(number) !== undefined,
+      placedOn: (id) =>
+        placements
+          .all()
+          .filter((placement) => isHolder(placement, id))
+          .map(({ number }) => number),
+      hasUnstarted: () =>
+        [...this.#named.keys()].some(
+          (number) => placements.get(number) === undefined && !this.#started.has(number),
+        ),
+    }
   }
 
   get(number: number): HostedReplica | undefined {
@@ -66,7 +83,8 @@ export class ReplicaHost {
   holds(number: number): boolean {
     const { placements, self, isDataMember } = this.#options
     const placement = placements.get(number)
-    if (placement !== undefined) return isHolder(placement, self)
+    if (placement !== undefined)
+      return isHolder(placement, self) || this.#ahead.get(number) === placement.epoch
     return this.#children.get(number)?.parent.group.replicas.voters.includes(self) ?? !isDataMember
   }
 
@@ -75,14 +93,14 @@ export class ReplicaHost {
     this.#kinds.push(kind)
   }
 
-  /** Resolves when each replica that this node should have runs, or has failed to start. */
+  /** Resolves when each replica that this node should have runs and the others are dropped, or that has failed. */
   update(): Promise<void> {
     this.#named = new Map(
       this.#kinds.flatMap((kind) => kind.groups().map((named) => [named.number, { kind, named }])),
     )
     this.#findChildren()
     this.#options.changed()
-    if (this.#nextToStart() !== undefined) this.#working ??= this.#work()
+    if (this.#nextStep() !== undefined) this.#working ??= this.#work()
     return this.#working ?? Promise.resolve()
   }
 
@@ -95,17 +113,32 @@ export class ReplicaHost {
   }
 
   async #work(): Promise<void> {
-    for (let next = this.#nextToStart(); next !== undefined; next = this.#nextToStart())
-      await this.#start(next.kind, next.named)
+    for (let step = this.#nextStep(); step !== undefined; step = this.#nextStep()) await step()
     this.#working = undefined
   }
 
-  #nextToStart(): { readonly kind: GroupKind; readonly named: NamedGroup } | undefined {
+  /** Starts come first: a group may be waiting for its majority. */
+  #nextStep(): (() => Promise<void>) | undefined {
+    const { node, placements } = this.#options
     if (this.#isStopped) return undefined
+    const next = this.#nextToStart()
+    if (next !== undefined) return () => this.#start(next.kind, next.named)
+    for (const number of node.storedGroups) {
+      const placement = placements.get(number)
+      if (placement === undefined || this.#retries.has(number) || node.seeds.isSeeding(number)) continue
+      const kind = this.#named.get(number)?.kind ?? this.#kinds.find(({ role }) => role === placement.role)
+      if (kind !== undefined && (this.#dropping.has(number) || !this.holds(number)))
+        return () => this.#drop(kind, placement)
+    }
+    return undefined
+  }
+
+  #nextToStart(): { readonly kind: GroupKind; readonly named: NamedGroup } | undefined {
     return [...this.#named.values(), ...this.#children.values()].find(
       ({ named: { number } }) =>
         !this.#started.has(number) &&
         !this.#retries.has(number) &&
+        !this.#dropping.has(number) &&
         this.holds(number) &&
         !this.#awaitsSeed(number),
     )
@@ -135,7 +168,7 @@ export class ReplicaHost {
   }
 
   async #start(kind: GroupKind, { number, voters }: NamedGroup): Promise<void> {
-    const { self, placements, time, logger, changed } = this.#options
+    const { self, placements, changed } = this.#options
     try {
       const replica = await kind.start({
         group: number,
@@ -154,16 +187,42 @@ export class ReplicaHost {
       this.#findChildren()
       changed()
     } catch (error) {
-      if (!isQuorateError(error)) throw error
-      this.#isStopped ||= error.code === 'stopped'
-      if (this.#isStopped) return
-      logger.log('error', notStartedEvents[kind.role], { group: number, cause: error.message })
-      const retry = (): void => {
-        this.#retries.delete(number)
-        void this.update()
-      }
-      this.#retries.set(number, time.startTimer(retryMs, retry))
+      this.#retryLater(number, notStartedEvents[kind.role], error)
     }
+  }
+
+  async #drop(kind: GroupKind, { number, epoch }: Placement): Promise<void> {
+    const { node, changed } = this.#options
+    const forget = (): void => {
+      this.#dropping.add(number)
+      this.#started.delete(number)
+      this.#running.delete(number)
+      this.#findChildren()
+      changed()
+    }
+    try {
+      const isDropped = await node.dropGroup(number, epoch, {
+        stopped: forget,
+        deleteFiles: () => kind.dropped(number),
+      })
+      if (!isDropped) this.#ahead.set(number, epoch)
+      this.#dropping.delete(number)
+    } catch (error) {
+      this.#retryLater(number, 'replica-not-dropped', error)
+    }
+  }
+
+  #retryLater(number: number, event: string, error: unknown): void {
+    const { time, logger } = this.#options
+    if (!isQuorateError(error)) throw error
+    this.#isStopped ||= error.code === 'stopped'
+    if (this.#isStopped) return
+    logger.log('error', event, { group: number, cause: error.message })
+    const retry = (): void => {
+      this.#retries.delete(number)
+      void this.update()
+    }
+    this.#retries.set(number, time.startTimer(retryMs, retry))
   }
 }
 

@@ -159,6 +159,8 @@ export interface GroupReplicas {
   /** During a joint change, the old ones too. */
   readonly voters: readonly NodeId[]
   readonly learners: readonly NodeId[]
+  /** On a replica that a move adds: about how much it has received since it started. Else 0. */
+  readonly copiedBytes?: number
   /** It is committed, applied and not joint. */
   readonly isSettled: boolean
 }

@@ -2,8 +2,9 @@ import type { Logger, Maybe, Time } from '../../base/io/index.ts'
 import type { ClusterId, NodeId } from '../../base/util/index.ts'
 import { createRaft, type EntryId, type RaftNode, type RaftRestore } from '../raft/index.ts'
 import type { SnapshotStore, WriteAheadLog } from '../wal/index.ts'
+import type { CallOptions } from './contract.ts'
 import type { GroupHost } from './group-host.ts'
-import type { GroupVotes } from './member-changes.ts'
+import type { CatalogedGroups, GroupVotes } from './member-removal.ts'
 import type { MemberList } from './members.ts'
 import type { GroupLimits } from './options.ts'
 import type { Participants } from './participants.ts'
@@ -27,12 +28,17 @@ export interface GroupBasics {
   readonly logger: Logger
   readonly maybe?: Maybe | undefined
   readonly limits: GroupLimits
-  readonly host: Pick<GroupHost, 'add' | 'remove' | 'schedule' | 'disk' | 'pauses' | 'appliedBytes'>
+  readonly host: Pick<
+    GroupHost,
+    'add' | 'remove' | 'schedule' | 'disk' | 'pauses' | 'pace' | 'appliedBytes' | 'snapshotCost'
+  >
   readonly peers: Pick<Peers, 'send' | 'hasChannel' | 'messagesVersion'>
   /** Group 0 borrows the endpoint of the node, because their RPCs have the same group number in frames. */
   readonly sharedRpc?: RpcEndpoint | undefined
   /** The command version that all members of the cluster understand, as of the last applied entry of group 0. */
   clusterVersion(): number
+  /** A read barrier of group 0. */
+  readMembers(options: CallOptions): Promise<void>
 }
 
 /** Everything that a group needs to run. The state machine is already recovered. */
@@ -62,6 +68,7 @@ export interface GroupDependencies<Result> extends GroupBasics {
   readonly childrenChanged?: (() => void) | undefined
   /** In group 0: the other groups of this node. */
   readonly otherGroups: () => readonly GroupVotes[]
+  readonly cataloged?: () => CatalogedGroups | undefined
   /** The state was found wrong before this start, so `machine` is empty. */
   readonly isStateLost: boolean
   /** Sets a durable mark in the data directory: the state must not be used. */

@@ -1,6 +1,7 @@
 import type { Logger, Maybe, Time, Timer } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import { ApplyPauses } from './apply-pauses.ts'
+import { MovePace } from './move-pace.ts'
 import type { PeerMessage } from './peer-codec.ts'
 
 /** A group, as the host uses it. */
@@ -9,6 +10,8 @@ export interface HostedGroup {
   readonly number: number
   /** Time between two ticks: a multiple of the host's. */
   readonly tickMs: number
+  /** What its next snapshot will cost, in bytes written. */
+  readonly snapshotCost?: number
   /** Handles everything that waits. Never throws: a group reports its failure itself. */
   runTurn(): void
   tick(): void
@@ -35,6 +38,9 @@ const shortenedBytesMin = 1024 * 1024
 export class GroupHost {
   readonly disk: DiskCondition
   readonly pauses: ApplyPauses
+  readonly pace: MovePace
+  /** The sum of `snapshotCost` over all groups, as of the last tick. */
+  snapshotCost = 0
   /** Bytes of the entries that all groups have applied since the start. They approximate the growth of the journal. */
   appliedBytes = 0
   /** How often the groups were asked to release their log. */
@@ -59,6 +65,7 @@ export class GroupHost {
   }) {
     this.disk = new DiskCondition(options.logger)
     this.pauses = new ApplyPauses(options)
+    this.pace = new MovePace(options.time)
     this.#time = options.time
     this.#maybe = options.maybe
     this.#tickMs = options.tickMs
@@ -113,7 +120,9 @@ export class GroupHost {
       this.#startTicker()
       this.#ticks++
       this.pauses.tick()
+      this.snapshotCost = 0
       for (const group of this.#groups.values()) {
+        this.snapshotCost += group.snapshotCost ?? 0
         if (this.#ticks % Math.round(group.tickMs / this.#tickMs) === 0) group.tick()
       }
     })

@@ -4,6 +4,7 @@ import { AppliedMembers } from './applied-members.ts'
 import { Applier, StoreFlusher } from './applier.ts'
 import type { GroupMarks } from './contract.ts'
 import type { GroupContext } from './group-context.ts'
+import { MoveCopy } from './move-pace.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import type { Proposals } from './proposals.ts'
 import { ReplicaComparison } from './replica-comparison.ts'
@@ -49,6 +50,7 @@ export class GroupState<Result> {
   readonly writer: SnapshotWriter<Result>
   readonly comparison: ReplicaComparison
   readonly offers: SnapshotOffers
+  readonly copy: MoveCopy
   readonly #options: GroupStateOptions<Result>
   readonly #transfer: SnapshotTransfer
   readonly #install: SnapshotInstall<Result>
@@ -75,9 +77,11 @@ export class GroupState<Result> {
     const split = seeding?.applied.bind(seeding)
     const applier = new Applier({ ...options, members, comparison, appliedEnd: applied, split })
     this.applier = applier
+    this.copy = new MoveCopy(options)
     const transfer = new SnapshotTransfer({
       ...options,
-      complete: options.files && ((read, isWanted) => this.#complete(read, isWanted)),
+      copy: this.copy,
+      complete: options.files && ((...task) => this.#complete(...task)),
       received: (file) => options.event(() => this.offers.received(file)),
       sent: (to, result, end) => options.event(() => raft.snapshotSent(to, result, end)),
     })
@@ -89,6 +93,8 @@ export class GroupState<Result> {
       flusher,
       seeding,
       needsLog: (index) => transfer.needsLog(index, (peer) => raft.progress().get(peer)?.match),
+      isOnlyForLearners: (index) =>
+        [...raft.progress().values()].every(({ isLearner, match }) => isLearner || match >= index),
     })
     this.writer = writer
     this.#install = new SnapshotInstall({ ...options, members, applier, flusher, writer, comparison })
@@ -99,6 +105,10 @@ export class GroupState<Result> {
   /** The last entry that the state contains. */
   get appliedEnd(): EntryId {
     return this.applier.appliedEnd
+  }
+
+  get copiedBytes(): number {
+    return this.copy.isArriving ? this.copy.fetchedBytes + this.applier.appliedBytes : 0
   }
 
   get marks(): GroupMarks {
@@ -147,6 +157,7 @@ export class GroupState<Result> {
     while (this.#seeding?.writing !== undefined && this.condition.phase === 'serving')
       await this.#seeding.writing
     await this.#install.install(operation)
+    this.copy.hasInstalled = true
     this.#options.childrenChanged?.()
   }
 
@@ -175,12 +186,12 @@ export class GroupState<Result> {
   }
 
   /** Fetches the files that a received snapshot refers to. */
-  async #complete(...[read, isWanted]: Parameters<GroupFiles<unknown>['complete']>): Promise<void> {
+  async #complete(...task: Parameters<GroupFiles<unknown>['complete']>): Promise<void> {
     const { files, storage } = this.#options
     // An install cuts all files to the lengths that its snapshot names.
     if (storage.hasInstall)
       throw new QuorateError('change-in-progress', 'another snapshot is being installed')
-    await files?.complete(read, isWanted)
+    await files?.complete(...task)
   }
 
   #resumeLost(): void {

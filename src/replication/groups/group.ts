@@ -29,9 +29,9 @@ import type {
   RpcOptions,
 } from './contract.ts'
 import { DiskWatch } from './disk-watch.ts'
-import { followParticipants } from './follow-participants.ts'
 import { type GroupContext, type GroupDependencies, newRaft } from './group-context.ts'
 import type { HostedGroup } from './group-host.ts'
+import { asLeader, callLeader } from './group-rpc.ts'
 import { GroupState } from './group-state.ts'
 import { groupStatus } from './group-status.ts'
 import { LeaderTaskRunner } from './leader-tasks.ts'
@@ -40,13 +40,13 @@ import { readLog } from './log-reader.ts'
 import { MemberChanges } from './member-changes.ts'
 import type { MemberList } from './members.ts'
 import type { PublishedFacts } from './membership.ts'
-import type { Audience } from './node-message-codec.ts'
 import { type Participants, participantsFor } from './participants.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import { replicasOf } from './placed.ts'
 import { Proposals } from './proposals.ts'
 import { AppliedWaiters, ReaderQueue } from './readers.ts'
 import { notLeaderError, stateLostText, stoppedError } from './refusals.ts'
+import { isQuestion, ReplicaChanges } from './replica-changes.ts'
 import { RpcEndpoint } from './rpc-endpoint.ts'
 import { campaignAtOnce } from './seeding.ts'
 import { StateCondition } from './state-condition.ts'
@@ -80,6 +80,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   readonly #appliedWaiters: AppliedWaiters
   readonly #rpc: RpcEndpoint
   readonly changes: MemberChanges
+  readonly votes: ReplicaChanges
 
   readonly #storage: StorageQueue
   readonly #diskWatch: DiskWatch
@@ -116,14 +117,17 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#readers = new ReaderQueue(limits.readersMax, maybe)
     this.#appliedWaiters = new AppliedWaiters(limits.readersMax, time)
     this.#rpc = deps.sharedRpc ?? new RpcEndpoint({ ...context, seed: context.incarnation.low })
-    this.#handleAsLeader('node', (request) => this.changes.handleRequest(request))
+    const [rpc, raft] = [this.#rpc, this.#raft]
+    const change = asLeader(raft, (request) => this.changes.handleRequest(request))
+    rpc.handle('node', (request) => (isQuestion(request) ? this.votes.respond(request) : change(request)))
     this.changes = new MemberChanges({
       ...context,
       applied: this.#state.members,
       waiters: this.#appliedWaiters,
       appliedIndex: () => this.#state.appliedEnd.index,
       // A retry could apply the change twice.
-      askLeader: (request, options) => this.#callLeader('node', request, { ...options, isSentOnce: true }),
+      askLeader: (request, options) =>
+        callLeader(rpc, raft, 'node', request, { ...options, isSentOnce: true }),
       readBarrier: (options) => this.readBarrier(options),
       proposed: context.schedule,
     })
@@ -134,6 +138,8 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       confirmLeadership: () => this.confirmLeadership({ timeoutMs: limits.electionTicks * limits.tickMs }),
     })
     this.#leadership = new LeadershipTransfer({ ...context, waiters: this.#appliedWaiters })
+    const parts = { members: this.#state.members, changes: this.changes, leadership: this.#leadership }
+    this.votes = new ReplicaChanges({ ...context, ...parts, group: this, rpc })
     this.#lastTickMs = time.monotonicMs()
   }
 
@@ -147,9 +153,9 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   }
 
   /** Transfers the leadership if possible, rejects all pending calls, and makes the state durable. */
-  async stop(): Promise<void> {
+  async stop(when?: 'at once'): Promise<void> {
     if (!this.#isStopped) {
-      const hasOthers = this.#raft.configuration.voters.length > 1
+      const hasOthers = this.#raft.configuration.voters.length > 1 && when === undefined
       if (this.#raft.role === 'leader' && hasOthers) await this.#leadership.handOver()
       this.#end('this node is shutting down')
     }
@@ -207,7 +213,11 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   }
 
   get replicas(): GroupReplicas {
-    return replicasOf(this.#raft, this.#state.members.index)
+    return replicasOf(this.#raft, this.#state.members.index, this.#state.copiedBytes)
+  }
+
+  get snapshotCost(): number {
+    return this.#state.writer.cost
   }
 
   /** The participants that the other groups should have. Undefined during a change, which may remove one of them. */
@@ -215,16 +225,6 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     const { configuration, possible, list } = this.#state.members
     const isSettled = configuration.outgoing.length === 0 && possible.length === 1
     return isSettled ? participantsFor(list) : undefined
-  }
-
-  isVoter(id: NodeId): boolean {
-    const { possible } = this.#state.members
-    return possible.every(({ voters, outgoing }) => outgoing.length === 0 && voters.includes(id))
-  }
-
-  hasVote(id: NodeId): boolean {
-    const { possible } = this.#state.members
-    return possible.some(({ voters, outgoing }) => voters.includes(id) || outgoing.includes(id))
   }
 
   get appliedMembers(): MemberList {
@@ -298,7 +298,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   }
 
   askLeader(request: Uint8Array, options: CallOptions): Promise<Uint8Array> {
-    return this.#callLeader('api', request, options)
+    return callLeader(this.#rpc, this.#raft, 'api', request, options)
   }
 
   askReplica(replica: NodeId, request: Uint8Array, options: RpcOptions): Promise<Uint8Array> {
@@ -306,21 +306,8 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   }
 
   setRpcHandler(handler: RpcHandler): void {
-    this.#handleAsLeader('api', handler)
+    this.#rpc.handle('api', asLeader(this.#raft, handler))
     if (this.#context.sharedRpc === undefined) this.#rpc.handle('replica', handler)
-  }
-
-  #callLeader(audience: Audience, request: Uint8Array, options: RpcOptions): Promise<Uint8Array> {
-    const { role, leader } = this.#raft
-    return role === 'leader'
-      ? this.#rpc.callLocal(audience, request)
-      : this.#rpc.call(leader, audience, request, options)
-  }
-
-  #handleAsLeader(audience: Audience, handler: RpcHandler): void {
-    this.#rpc.handle(audience, (request) =>
-      this.#raft.role === 'leader' ? handler(request) : Promise.reject(notLeaderError(this.#raft.leader)),
-    )
   }
 
   members(): readonly Member[] {
@@ -473,7 +460,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
 
   /** Carries out the effects of raft. */
   #carryOut(ready: Ready): void {
-    const { applier, comparison, members, offers, writer } = this.#state
+    const { applier, comparison, copy, members, offers, writer } = this.#state
     for (const change of ready.roleChanges) this.#roleChanged(change)
     if (ready.corruption !== undefined) comparison.logsDiffer(ready.corruption)
     if (ready.configuration !== undefined) members.updatePeers()
@@ -487,7 +474,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       this.#readers.askAgain()
       this.#schedule()
     }
-    for (const read of ready.logReads) readLog(this.#context, writer, read)
+    for (const read of ready.logReads) copy.whenDue(read, () => readLog(this.#context, writer, read))
     for (const peer of ready.snapshotsWanted) offers.wanted(peer)
   }
 
@@ -505,7 +492,8 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   /** Returns false if the message was dropped. Raft is notified if it would otherwise wait for a response. */
   #sendTo(to: NodeId, message: PeerMessage): boolean {
     const { group, peers } = this.#context
-    if (peers.send(to, group, message)) return true
+    const isHeldBack = message.kind === 'appendRequest' && !this.#state.copy.maySend(message)
+    if (!isHeldBack && peers.send(to, group, message)) return true
     const isAwaited = message.kind === 'appendRequest' || message.kind === 'installSnapshot'
     if (isAwaited && peers.hasChannel(to)) this.peerLost(to)
     return false
@@ -544,7 +532,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     if (!this.isSettledLeader) return
     this.changes.promoteReadyLearner()
     this.changes.cancelAbandonedRemoval()
-    followParticipants(this.#context, this.changes, this.#leadership)
+    this.votes.tick()
   }
 
   /** A new group has no other leader, so the preferred one need not wait for an election timeout to find that out. */

@@ -23,22 +23,26 @@
  * 3. Every call ends once: with a result, with an error after which nothing was done, or with `outcome-unknown`.
  * 4. The log keeps every entry that is not yet in a durable snapshot and in the durable store.
  * 5. Every queue that clients or peers can fill has a limit in `options`.
- * 6. The voters of group 0 change only when all other groups have taken over the previous change.
+ * 6. The voters of group 0 change only when all groups that follow it have taken over the previous change. A member leaves only
+ *    when no other group needs it.
  * 7. A failure of group 0 or of the disk ends the node. Any other failure ends only its group.
+ * 8. A move adds the new voters before it removes the old ones. A dropped replica keeps its term and its vote, and never votes for
+ *    a log that lacks what it had.
  *
  * Files in reading order
  * - `contract`, `node-contract`, `state-machine`, `options`, `node-options`: what callers see, and what they provide.
- * - `node` opens a data directory and starts the groups. `group-host` gives them ticks, turns and messages, and has the
- *   condition of their disk.
+ * - `node` opens a data directory and starts the groups, which `other-groups` keeps. `group-host` gives them ticks, turns and
+ *   messages, and has the condition of their disk.
  * - `group` has the turn. `group-context` is what it shares with its parts. No part knows the group.
  * - Calls of clients: `proposals` (writes, and the payload of a log entry), `readers` (linearizable reads, and calls that wait
- *   for the applied state), `refusals` (errors), `group-status`.
+ *   for the applied state), `refusals` (errors), `group-status`, `group-rpc`.
  * - Disk: `storage-queue` (log), `log-reader`, `logged-entry` (for people), `disk-watch`.
  * - State: `group-state` connects `applier` (also `StoreFlusher`), `snapshot-writer`, `snapshot-offers`, `snapshot-transfer`,
  *   `snapshot-install` with `load-snapshot`, `replica-comparison`, `seeding`, and `state-condition`.
  * - Leadership: `leader-tasks`, `leadership-transfer`, `apply-pauses` (patience with peers after a heavy entry).
  * - Members: `members` (the list), `membership` (its changes), `member-changes`, `needed-majority`, `applied-members`,
- *   `participants` and `placed` with `follow-participants`, `member-ids`, `publish-member`.
+ *   `participants` and `placed` with `replica-changes`, `member-removal`, `member-ids`, `publish-member`.
+ * - Moves: `move-pace` (the throttle), `drop-replica`.
  * - Peers: `peers`, `peer-channel` (sends), `peer-listener` (receives), `rpc-endpoint` with `waiting-list`, `peer-url`,
  *   `handshake`, `known-directories`, and the codecs `peer-frame`, `peer-codec`, `raft-message-codec`, `node-message-codec`,
  *   `wire-fields`.

@@ -272,7 +272,7 @@ test('a group gives no vote to a new member whose removal is under way', async (
   const { disk } = cluster.machineOf('n1')
   disk.hang()
   const removal = group.removeMember(added.id, timeout)
-  await cluster.until(() => raft.configuration.learners.length === 0)
+  await cluster.until(() => raft.lastIndex > raft.commitIndex)
   await scheduler.complete(cluster.startGroups('n2'))
   await scheduler.run(4 * defaultGroupLimits.tickMs)
   disk.resume()

@@ -1,4 +1,4 @@
-import { sleep, type Time } from '../../base/io/index.ts'
+import { sleep } from '../../base/io/index.ts'
 import {
   assert,
   type ClusterId,
@@ -11,6 +11,7 @@ import {
 import type { RaftNode } from '../raft/index.ts'
 import type { AppliedMembers } from './applied-members.ts'
 import type { CallOptions, Member } from './contract.ts'
+import { MemberRemoval, type MemberRemovalOptions } from './member-removal.ts'
 import {
   configurationOf,
   decodeMemberList,
@@ -36,15 +37,12 @@ import {
   withVersion,
 } from './membership.ts'
 import { hasMajority, type NeededMajority, neededMajority, noMajorityError } from './needed-majority.ts'
-import type { GroupLimits } from './options.ts'
 import type { AppliedWaiters } from './readers.ts'
 import { leaderWaitError, notLeaderError, stoppedError, unknownOutcome } from './refusals.ts'
 
-export interface MemberChangesOptions {
+export interface MemberChangesOptions extends MemberRemovalOptions {
   readonly clusterId: ClusterId
   readonly raft: RaftNode
-  readonly time: Time
-  readonly limits: GroupLimits
   readonly applied: AppliedMembers
   readonly waiters: AppliedWaiters
   appliedIndex(): number
@@ -52,26 +50,12 @@ export interface MemberChangesOptions {
   readBarrier(options: CallOptions): Promise<void>
   /** This leader has a new entry, so the group needs a turn. */
   proposed(): void
-  /** The other groups of this node. */
-  otherGroups(): readonly GroupVotes[]
   isStopped(): boolean
   failed(error: unknown): void
 }
 
 /** Time to store the entry that proves a majority, in election timeouts. A voter with a stuck disk does not make it. */
 const storingTimeoutsMax = 3
-/** Election timeouts without another request after which a prepared removal is cancelled. */
-const abandonedTimeouts = 10
-
-/** The voters of another group, as far as the log of this node shows it, applied or not. */
-export interface GroupVotes {
-  /** The member votes, and no change of the participants is under way. */
-  isVoter(id: NodeId): boolean
-  /** The vote of the member counts, perhaps only until a change is complete. */
-  hasVote(id: NodeId): boolean
-  /** Resolves when this node has applied everything that the group had committed before. */
-  readBarrier(options: CallOptions): Promise<void>
-}
 
 /** After these errors, the request is sent again until its deadline. */
 const temporaryErrors = [
@@ -94,11 +78,11 @@ export class MemberChanges {
   readonly #options: MemberChangesOptions
   /** This leader is promoting a learner that has caught up. */
   #isPromoting = false
-  /** The last request to remove a member that has votes in other groups, and the term in which this node led then. */
-  #removal: { readonly term: number; readonly requestedMs: number } | undefined
+  readonly #removal: MemberRemoval
 
   constructor(options: MemberChangesOptions) {
     this.#options = options
+    this.#removal = new MemberRemoval(options)
   }
 
   // ---- on the node that a client asks ---------------------------------------------------------------------------
@@ -207,8 +191,10 @@ export class MemberChanges {
    * Checks and proposes a change. The response has the last index of the log. The caller must apply the log up to there
    * before it checks whether the change is complete: an older member list may show the same result by chance.
    */
-  async handleRequest(request: Uint8Array): Promise<Uint8Array> {
-    await this.#startChange(decodeMembershipRequest(request))
+  async handleRequest(bytes: Uint8Array): Promise<Uint8Array> {
+    const request = decodeMembershipRequest(bytes)
+    const start = (): Promise<void> => this.#startChange(request)
+    await (request.kind === 'remove' ? this.#removal.requested(this.#options.raft.term, start) : start())
     return encodeChangeResponse(this.#options.raft.lastIndex)
   }
 
@@ -233,59 +219,43 @@ export class MemberChanges {
     const list = this.#appliedMembers()
     const { context } = raft.configuration
     if (changeMemberList(list, request, this.view) === list) return
-    const others = this.#options.otherGroups()
-    if (request.kind === 'promote' && others.some((group) => !group.isVoter(request.id))) {
-      this.#prepare(list, beforePromotion(list, request.id))
+    if (
+      request.kind === 'promote' &&
+      this.#options.otherGroups().some((group) => !group.isVoter(request.id))
+    ) {
+      this.#prepare(list, beforePromotion(list, request.id), 'the other groups have to give it a vote first')
     }
+    const obstacle =
+      request.kind === 'remove' ? await this.#removal.confirmedObstacle(list, request.id) : undefined
     const needed = neededMajority(list, request)
-    const hasVoteElsewhere = (): boolean =>
-      request.kind === 'remove' && others.some((group) => group.hasVote(request.id))
-    const hadVoteElsewhere = hasVoteElsewhere()
-    if (request.kind === 'remove' && needed !== undefined && !hadVoteElsewhere) await this.#catchUp(others)
     if (needed !== undefined) await this.#proveMajority(list, request, needed)
     if (!equalBytes(raft.configuration.context, context)) {
       throw new QuorateError('change-in-progress', 'another change was faster')
     }
-    if (request.kind === 'remove' && (hadVoteElsewhere || hasVoteElsewhere())) {
-      // A removed member may stop at once, but the other groups may still need its vote to change their own voters.
-      this.#removal = { term: raft.term, requestedMs: this.#options.time.monotonicMs() }
-      this.#prepare(list, beforeRemoval(list, request.id))
+    if (request.kind === 'remove') {
+      const reason = obstacle ?? this.#removal.obstacle(list, request.id)
+      if (reason !== undefined) this.#prepare(list, beforeRemoval(list, request.id), reason)
     }
     this.#propose(changeMemberList(list, request, this.view))
   }
 
-  /**
-   * A voter of group 0 that has no vote in the log of another group may have got it in entries that this node lacks. This needs
-   * only a majority of each group, as taking the vote away does.
-   */
-  async #catchUp(groups: readonly GroupVotes[]): Promise<void> {
-    const { tickMs, electionTicks } = this.#options.limits
-    try {
-      await Promise.all(groups.map((group) => group.readBarrier({ timeoutMs: tickMs * electionTicks })))
-    } catch (error) {
-      if (!isQuorateError(error)) throw error
-      const text = `the leader is not sure to be up to date in the other groups: ${error.message}`
-      throw new QuorateError('change-in-progress', text)
-    }
-  }
-
   /** Tells the other groups to change first. The caller retries until they have. */
-  #prepare(list: MemberList, prepared: MemberList): never {
+  #prepare(list: MemberList, prepared: MemberList, reason: string): never {
     if (!equalBytes(encodeMemberList(prepared), encodeMemberList(list))) this.#propose(prepared)
-    throw new QuorateError('change-in-progress', 'the other groups have to change their participants first')
+    throw new QuorateError('change-in-progress', reason)
   }
 
   /** Called at each tick. Gives a member its votes back if its removal is no longer requested. */
   cancelAbandonedRemoval(): void {
-    const { raft, time, limits, otherGroups } = this.#options
-    if (otherGroups().length === 0) return
-    const list = decodeMemberList(raft.configuration.context)
-    if (list.members.every(({ isBeingRemoved }) => isBeingRemoved !== true)) return
-    const nowMs = time.monotonicMs()
-    if (this.#removal?.term !== raft.term) this.#removal = { term: raft.term, requestedMs: nowMs }
-    const isAbandoned =
-      nowMs - this.#removal.requestedMs > abandonedTimeouts * limits.tickMs * limits.electionTicks
-    if (isAbandoned && raft.configuration.outgoing.length === 0) this.#propose(withoutRemoval(list))
+    const { raft, applied } = this.#options
+    const { list, configuration } = applied
+    const marked = list.members.find(({ isBeingRemoved }) => isBeingRemoved === true)
+    if (marked === undefined || !this.#removal.isAbandoned(marked.id, raft.term)) return
+    const isNewest =
+      raft.configuration.outgoing.length === 0 &&
+      equalBytes(raft.configuration.context, configuration.context)
+    // A refusal, as during a transfer of the leadership, only delays it.
+    if (isNewest) raft.proposeConfiguration(configurationOf(withoutRemoval(list)))
   }
 
   /** Adds an empty entry and waits until enough voters have stored it. Rejects if they do not. */

@@ -2,6 +2,7 @@ import type { NodeId } from '../../base/util/index.ts'
 import type { RaftView } from '../raft/index.ts'
 import type { WriteAheadLog } from '../wal/index.ts'
 import type { CallOptions, Group, GroupMarks, GroupQueues, MemberIds, PeerRpc } from './contract.ts'
+import type { CatalogedGroups } from './member-removal.ts'
 import type { GroupLimits } from './options.ts'
 import type { Peers } from './peers.ts'
 import type { WantedVoters } from './placed.ts'
@@ -45,6 +46,20 @@ export interface QuorateNode<Result> {
   startGroup<GroupResult, Changes>(
     definition: GroupDefinition<GroupResult, Changes>,
   ): Promise<Group<GroupResult>>
+  /** The groups other than group 0 and the local ones that run here, or have left data here. */
+  readonly storedGroups: readonly number[]
+  /**
+   * Stops the replica of a group and deletes it, except for a tombstone. After a crash, the group is
+   * among `storedGroups` until a drop has finished. It may be started again, as a replica without voters.
+   *
+   * `epoch` is that of the placement which excludes this node. Returns false, and does nothing, if the replica knows a later one.
+   * Errors: `disk-full`, after which it must be called again before a start; `stopped`.
+   */
+  dropGroup(group: number, epoch: number, owner: ReplicaOwner): Promise<boolean>
+  /** The throttle for moves: what they send from this node, and what they fetch to it. Default: none. */
+  readonly transfers: { bytesPerSecond: number }
+  /** Changes of the members wait for these groups. */
+  cataloged: CatalogedGroups | undefined
   /** Returns the state of group 0 as of now. Waits until no other snapshot is open. The caller must call `done`. */
   openSnapshot(): Promise<SnapshotSource>
   /**
@@ -67,6 +82,14 @@ export interface QuorateNode<Result> {
   /** Ends the node at once, like a failure: it serves no more calls and writes nothing. */
   fail(error: unknown): void
   stop(): Promise<void>
+}
+
+/** The part of a drop that the owner of a group does. */
+export interface ReplicaOwner {
+  /** The replica serves no more calls. */
+  stopped(): void
+  /** Its `GroupFiles` are closed, and no start will use them. */
+  deleteFiles(): Promise<void>
 }
 
 /** A group other than group 0. Its participants follow the members of group 0, unless it is placed. */

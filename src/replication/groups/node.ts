@@ -22,26 +22,34 @@ import type {
 } from './contract.ts'
 import { checkDataOwner, newestMembers } from './data-owner.ts'
 import { clearMark, hasMark, setMark } from './directory-marks.ts'
+import { dropReplica, type StoredReplica, storedGroups } from './drop-replica.ts'
 import { establishIdentity } from './establish-identity.ts'
 import { clearForcedMark, forceGroup, forceNewCluster, requireMemberData } from './force-new-cluster.ts'
 import { ReplicatedGroup } from './group.ts'
 import { type GroupBasics, limitsOf } from './group-context.ts'
 import { GroupHost } from './group-host.ts'
 import { type Identity, writeIdentity } from './identity.ts'
-import type { GroupVotes } from './member-changes.ts'
 import { idsWithData } from './member-ids.ts'
+import type { CatalogedGroups } from './member-removal.ts'
 import { configurationOf, decodeMemberList, encodeMemberList, type MemberList } from './members.ts'
 import { findMember } from './membership.ts'
-import { type GroupDefinition, localGroupFirst, type QuorateNode } from './node-contract.ts'
+import {
+  type GroupDefinition,
+  localGroupFirst,
+  type QuorateNode,
+  type ReplicaOwner,
+} from './node-contract.ts'
 import type { NodeOptions } from './node-options.ts'
 import { openNodeStore, recordCleanClose } from './open-store.ts'
 import { commandBytesLimit, type GroupLimits } from './options.ts'
+import { OtherGroups } from './other-groups.ts'
 import { Peers } from './peers.ts'
+import { epochOf } from './placed.ts'
 import { publishMember } from './publish-member.ts'
 import { recoverGroup } from './recovery.ts'
 import { stoppedError } from './refusals.ts'
 import { Seeds } from './seeding.ts'
-import type { GroupFiles, SnapshotSource, StoredStateMachine } from './state-machine.ts'
+import type { SnapshotSource, StoredStateMachine } from './state-machine.ts'
 
 /** The group that replicates the member list. */
 const groupZero = 0
@@ -69,18 +77,14 @@ class RunningNode<Result> implements QuorateNode<Result> {
     (number) => this.log.recovered.some(({ group }) => group === number),
     (number) => this.#openSnapshots(number),
   )
+  cataloged: CatalogedGroups | undefined
   #clientUrls: readonly string[]
   #log: WriteAheadLog | undefined
   #backend: StoreBackend | undefined
   /** Undefined until its state is complete. */
   #machine: StoredStateMachine<Result> | undefined
   #group: ReplicatedGroup<Result> | undefined
-  /** All groups except group 0, by number. */
-  readonly #others = new Map<number, ReplicatedGroup<unknown>>()
-  /** The files of these groups. */
-  readonly #files: Pick<GroupFiles<unknown>, 'close'>[] = []
-  /** Groups that have a log on this node and have not started yet. Group 0 changes no votes before it knows theirs. */
-  readonly #awaited = new Set<number>()
+  readonly #others = new OtherGroups(this.seeds)
   #memberIds: (MemberIds & { readonly list: MemberList; readonly newest: Configuration }) | undefined
   #isOpen = false
   #isStopped = false
@@ -156,6 +160,14 @@ class RunningNode<Result> implements QuorateNode<Result> {
     return this.#log
   }
 
+  get transfers(): { bytesPerSecond: number } {
+    return this.#host.pace
+  }
+
+  get storedGroups(): readonly number[] {
+    return this.#others.stored
+  }
+
   openSnapshot(): Promise<SnapshotSource> {
     return this.group.openSnapshot()
   }
@@ -207,8 +219,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     const { disk, logger, dataDirectory, limits, name } = this.#options
     const { clusterId, nodeId, isReady, isJoined } = this.#identity
     const log = await this.#openLog()
-    for (const { group } of log.recovered)
-      if (group !== groupZero && group < localGroupFirst) this.#awaited.add(group)
+    this.#others.found(await storedGroups(this.#stored(groupZero)))
     if (!isReady) await writeIdentity(disk, dataDirectory, { ...this.#identity, isReady: true })
     const isStateLost = await hasMark(disk, dataDirectory, 'state-lost')
     const snapshots = await this.#openSnapshots(groupZero)
@@ -248,12 +259,8 @@ class RunningNode<Result> implements QuorateNode<Result> {
       participants: undefined,
       placement: () => undefined,
       preferredLeader: () => undefined,
-      otherGroups: () => [
-        ...[...this.#others.values()].filter(
-          (other) => other.number < localGroupFirst && other.replicas.epoch === 0,
-        ),
-        ...(this.#awaited.size > 0 ? [unknownVotes] : []),
-      ],
+      otherGroups: () => this.#others.votes(this.cataloged),
+      cataloged: () => this.cataloged,
       isStateLost,
       markStateLost: () => setMark(disk, dataDirectory, 'state-lost'),
       clearStateLost: () => clearMark(disk, dataDirectory, 'state-lost'),
@@ -283,7 +290,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     definition: GroupDefinition<GroupResult, Changes>,
   ): Promise<Group<GroupResult>> {
     const { group: number, voters, createMachine, files } = definition
-    assert(number > groupZero && !this.#others.has(number), 'each group starts once')
+    assert(number > groupZero && this.#others.get(number) === undefined, 'each group starts once')
     const { disk, dataDirectory, logger: nodeLogger, forceNewCluster: isForceAsked } = this.#options
     const { nodeId } = this.#identity
     const { log, group: first } = this
@@ -299,6 +306,9 @@ class RunningNode<Result> implements QuorateNode<Result> {
       clear: () => Promise.resolve(),
     }
     const mark = `state-lost-${number}` as const
+    const tombstone = log.recovered.find(({ group }) => group === number)?.tombstone
+    // The first batch of the empty state deletes the files.
+    if (tombstone?.isDropping === true) await dropReplica(this.#stored(number), () => Promise.resolve())
     const snapshots = await this.#openSnapshots(number)
     const { machine, applied, restore, isStateLost } = await recoverGroup({
       group: number,
@@ -317,7 +327,13 @@ class RunningNode<Result> implements QuorateNode<Result> {
         logger.log('error', 'state-damaged', { cause: cause.message })
         await setMark(disk, dataDirectory, mark)
       },
-      bootstrap: { voters, outgoing: [], learners: [], context: emptyBytes },
+      // The other first voters may have dropped their logs, too.
+      bootstrap: {
+        voters: tombstone === undefined ? voters : [],
+        outgoing: [],
+        learners: [],
+        context: emptyBytes,
+      },
       createMachine,
     })
     // The first batch says which data the files must have. Later it would delete what this node has fetched meanwhile. If the
@@ -329,6 +345,8 @@ class RunningNode<Result> implements QuorateNode<Result> {
     }
     const isForced =
       isForceAsked === true &&
+      definition.placement?.() === undefined &&
+      restore.configurations.every(({ configuration }) => epochOf(configuration.context) === 0) &&
       isAlone(first.raftView.configuration, nodeId) &&
       !isAlone(present(restore.configurations.at(-1), 'a group has a configuration').configuration, nodeId)
     const group = new ReplicatedGroup<GroupResult>({
@@ -356,11 +374,21 @@ class RunningNode<Result> implements QuorateNode<Result> {
       ended: (error) => this.#groupFailed(definition, error),
     })
     if (this.#isStopped) throw stoppedError()
-    if (files !== undefined) this.#files.push(files)
-    this.#others.set(number, group)
-    this.#awaited.delete(number)
+    this.#others.add(group, files)
     group.start()
     return group
+  }
+
+  async dropGroup(number: number, epoch: number, owner: ReplicaOwner): Promise<boolean> {
+    if (this.#isStopped || this.#stopping !== undefined) throw stoppedError()
+    return await this.#others.drop(this.#stored(number), epoch, owner).catch((error: unknown) => {
+      if (isQuorateError(error, 'disk-failed')) this.#fail(error)
+      throw error
+    })
+  }
+
+  #stored(group: number): StoredReplica {
+    return { ...this.#options, clusterId: this.#identity.clusterId, log: this.log, group }
   }
 
   async #openLog(): Promise<WriteAheadLog> {
@@ -409,6 +437,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       limits: limitsOf(group, limits),
       host: this.#host,
       peers: this.peers,
+      readMembers: (options) => this.group.readBarrier(options),
       clusterVersion: () => this.group.appliedMembers.clusterVersion,
     }
   }
@@ -447,7 +476,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
   }
 
   async #stop(): Promise<void> {
-    await Promise.all([this.#group, ...this.#others.values()].map((group) => group?.stop()))
+    await Promise.all([this.#group, ...this.#others.running].map((group) => group?.stop()))
     this.#isStopped = true
     const machine = this.#hasFailed ? undefined : this.#machine
     let state: Uint8Array | undefined
@@ -455,7 +484,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       await this.peers.close()
       await this.#log?.close()
       state = machine?.storedState
-      await Promise.all(this.#files.map((files) => files.close()))
+      await this.#others.closeFiles()
     } finally {
       await this.#backend?.close()
     }
@@ -469,7 +498,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       this.#fail(error)
       return
     }
-    this.#others.delete(group)
+    this.#others.failed(group)
     this.#options.logger.log('error', 'group-failed', { group, ...causeOf(error) })
     failed(error)
   }
@@ -479,19 +508,12 @@ class RunningNode<Result> implements QuorateNode<Result> {
     this.#isStopped = true
     this.#hasFailed = true
     this.#options.logger.log('error', 'node-failed', causeOf(error))
-    for (const group of [this.#group, ...this.#others.values()]) group?.fail(error)
+    for (const group of [this.#group, ...this.#others.running]) group?.fail(error)
     this.peers.disconnect()
     // During `openNode`, the caller gets the error from that call.
     if (this.#isOpen) this.#options.failed(error)
     else this.#failure = error
   }
-}
-
-/** The votes in a group that has not started. */
-const unknownVotes: GroupVotes = {
-  isVoter: () => false,
-  hasVote: () => true,
-  readBarrier: () => Promise.resolve(),
 }
 
 function isAlone({ voters, outgoing }: Configuration, nodeId: NodeId): boolean {

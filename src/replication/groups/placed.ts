@@ -11,12 +11,14 @@ import type { GroupReplicas } from './contract.ts'
 export interface WantedVoters {
   readonly epoch: number
   readonly voters: readonly NodeId[]
+  /** During a move: the nodes that may have had a replica before. */
+  readonly former?: readonly NodeId[] | undefined
 }
 
-/** The peers of a leader. */
+/** The replicas as their leader sees them. */
 export interface PeerReadiness {
+  readonly self: NodeId
   isCaughtUp(id: NodeId): boolean
-  isResponsive(id: NodeId): boolean
 }
 
 /** Above all versions of the member list, which is the context in group 0. */
@@ -38,33 +40,41 @@ export function contextOf(epoch: number): Uint8Array {
  * The next change towards `wanted`. Undefined: the group has these voters, or must wait.
  *
  * New replicas start as learners. When all have caught up, one joint change swaps them in, so the group never has fewer copies
- * than before or after the move.
+ * than before or after the move. A leader that leaves keeps its vote through that change. It can then hand over to any of the new
+ * voters, and learns the outcome of what it has proposed.
  */
 export function nextMove(
   current: Configuration,
   wanted: WantedVoters,
-  peers: PeerReadiness,
+  { self, isCaughtUp }: PeerReadiness,
 ): ConfigurationChange | undefined {
   const epoch = epochOf(current.context)
-  if (current.outgoing.length > 0 || wanted.epoch < epoch) return undefined
+  if (current.outgoing.length > 0 || wanted.epoch < epoch || wanted.voters.length === 0) return undefined
   const added = wanted.voters.filter((id) => !current.voters.includes(id))
   const isReady =
-    added.every((id) => current.learners.includes(id) && peers.isCaughtUp(id)) &&
-    2 * wanted.voters.filter((id) => peers.isResponsive(id)).length > wanted.voters.length
+    (added.length === 0 || epoch === wanted.epoch) &&
+    added.every((id) => current.learners.includes(id) && isCaughtUp(id)) &&
+    2 * wanted.voters.filter(isCaughtUp).length > wanted.voters.length
+  const kept = added.length === 0 || wanted.voters.includes(self) ? [] : [self]
   const { voters, learners } = isReady
-    ? { voters: wanted.voters, learners: [] }
+    ? { voters: [...wanted.voters, ...kept], learners: [] }
     : { voters: current.voters, learners: added }
   const isSame = isSameSet(voters, current.voters) && isSameSet(learners, current.learners)
   return isSame && epoch === wanted.epoch ? undefined : { voters, learners, context: contextOf(wanted.epoch) }
 }
 
 /** `appliedIndex` is that of the last applied configuration. */
-export function replicasOf({ configuration, configurations }: RaftNode, appliedIndex: number): GroupReplicas {
+export function replicasOf(
+  { configuration, configurations }: RaftNode,
+  appliedIndex: number,
+  copiedBytes: number,
+): GroupReplicas {
   const { voters, outgoing, learners, context } = configuration
   return {
     epoch: epochOf(context),
     voters: outgoing.length === 0 ? voters : [...new Set([...voters, ...outgoing])],
     learners,
+    copiedBytes,
     isSettled: outgoing.length === 0 && (configurations.at(-1)?.index ?? 0) <= appliedIndex,
   }
 }

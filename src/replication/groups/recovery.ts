@@ -115,7 +115,16 @@ export async function recoverGroup<Machine extends StateMachine<unknown>>(
   const recent = await readAll(options, Math.max(known, base.index + 1), end.index + 1)
   const start = startConfigurations({ ...options, isStateLost }, marks, onDisk)
   const configurations = [...start, ...onDisk.configurations]
-  const restore = { hardState, base, end, endBeforeCut, recent, configurations, applied: applied.index }
+  const restore = {
+    hardState,
+    base,
+    end,
+    endBeforeCut,
+    recent,
+    configurations,
+    applied: applied.index,
+    droppedEnd: onDisk.tombstone?.end,
+  }
   return { machine, restore, applied, isStateLost }
 }
 

@@ -24,6 +24,8 @@ export class Seeds {
   readonly #started = new Set<number>()
   /** Splits whose child has no durable snapshot yet. */
   readonly writing: Set<Split> = new Set()
+  /** Children that were seeded since the node opened, and have neither started nor been dropped. */
+  readonly unstarted: Set<number> = new Set()
   /** Seeded children whose parent this node led. */
   readonly #favoured = new Set<number>()
 
@@ -48,6 +50,7 @@ export class Seeds {
   /** Returns whether the replica should campaign at once. */
   starting(group: number): boolean {
     this.#started.add(group)
+    this.unstarted.delete(group)
     return this.#favoured.delete(group)
   }
 }
@@ -92,6 +95,7 @@ export class Seeding {
     const { child } = split
     this.lastIndex = entry.index
     const isSeeded = [...voters, ...outgoing, ...learners].includes(nodeId) && !seeds.hasRun(child)
+    if (isSeeded) seeds.unstarted.add(child)
     if (isSeeded) seeds.writing.add(split)
     else split.discard?.()
     const end = { ...entry, term: entry.term + termLead }

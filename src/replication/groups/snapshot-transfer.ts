@@ -2,6 +2,7 @@ import type { Logger, Maybe, Time } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { EntryId, SnapshotMetadata } from '../raft/index.ts'
 import type { SnapshotFile, SnapshotReceiver, SnapshotStore } from '../wal/index.ts'
+import type { MoveCopy } from './move-pace.ts'
 import type { NodeMessage } from './node-message-codec.ts'
 import type { GroupFiles } from './state-machine.ts'
 
@@ -13,6 +14,7 @@ export interface SnapshotTransferOptions {
   send(to: NodeId, message: NodeMessage): boolean
   /** Undefined if snapshots contain the whole state. */
   readonly complete: GroupFiles<unknown>['complete'] | undefined
+  readonly copy?: Pick<MoveCopy, 'fetched'>
   /** A snapshot is complete and checked on this node. */
   received(file: SnapshotFile): void
   /** Called once for each snapshot that was announced to a peer. */
@@ -45,6 +47,8 @@ interface Pull {
   lastProgressMs: number
   /** All parts are here, and the data that the snapshot refers to is being fetched. */
   isCompleting: boolean
+  /** The pace of moves holds back the next request. */
+  isPaced: boolean
   isOver: boolean
 }
 
@@ -107,6 +111,7 @@ export class SnapshotTransfer {
       requestedBytes: 0,
       lastProgressMs: this.#options.time.monotonicMs(),
       isCompleting: false,
+      isPaced: false,
       isOver: false,
     }
     this.#pull = pull
@@ -220,7 +225,8 @@ export class SnapshotTransfer {
     if (pull === undefined || time.monotonicMs() - pull.lastProgressMs < stalledMs) return
     pull.lastProgressMs = time.monotonicMs()
     const position = pull.receiver?.receivedBytes ?? 0
-    pull.requestedBytes = position
+    // A paced pull has lost nothing. Its request only keeps the offer open.
+    if (!pull.isPaced) pull.requestedBytes = position
     this.#request(pull, position, 1)
   }
 
@@ -240,6 +246,10 @@ export class SnapshotTransfer {
     const { receiver } = pull
     if (part.position === receiver.receivedBytes && part.bytes.length > 0) {
       await receiver.write(part.position, part.bytes)
+      pull.isPaced = true
+      await this.#fetched(pull, part.bytes.length)
+      pull.isPaced = false
+      if (pull.isOver) return
     }
     if (receiver.receivedBytes >= part.sizeBytes) {
       await this.#complete(pull, receiver)
@@ -257,11 +267,23 @@ export class SnapshotTransfer {
   async #complete(pull: Pull, receiver: SnapshotReceiver): Promise<void> {
     const { complete, received, snapshots } = this.#options
     pull.isCompleting = complete !== undefined
-    const file = await receiver.finish(complete && ((read) => complete(read, () => !pull.isOver)))
+    const file = await receiver.finish(
+      complete &&
+        ((read) =>
+          complete(
+            read,
+            () => !pull.isOver,
+            (bytes) => this.#fetched(pull, bytes),
+          )),
+    )
     const isCurrent = this.#pull === pull
     this.#finish(pull)
     if (isCurrent) received(file)
     else if (pull.isCompleting) snapshots.forget(file)
+  }
+
+  async #fetched(pull: Pull, bytes: number): Promise<void> {
+    await this.#options.copy?.fetched(bytes, () => !pull.isOver)
   }
 
   #request(pull: Pull, position: number, bytesMax: number): void {

@@ -23,7 +23,7 @@ export interface SnapshotWriterOptions<Result> {
   readonly machine: StateMachine<Result>
   readonly restore: Pick<RaftRestore, 'base'>
   readonly raft: Pick<RaftNode, 'isSettledLeader' | 'lastIndex' | 'proposeNoop' | 'released'>
-  readonly host: Pick<GroupHost, 'appliedBytes'> & Partial<Pick<GroupHost, 'shortenings'>>
+  readonly host: Pick<GroupHost, 'appliedBytes'> & Partial<Pick<GroupHost, 'shortenings' | 'snapshotCost'>>
   readonly members: Pick<AppliedMembers, 'index' | 'configuration'>
   readonly applier: Pick<Applier<Result>, 'pausedCommand' | 'appliedEnd' | 'appliedBytes'>
   readonly flusher: Pick<StoreFlusher<Result>, 'durableIndex' | 'flush' | 'reach'>
@@ -34,6 +34,8 @@ export interface SnapshotWriterOptions<Result> {
   readonly seeding?: Pick<Seeding, 'lastIndex' | 'writing'> | undefined
   /** Whether a peer that was sent a snapshot, or is being sent one, still needs the log from `index` on. */
   needsLog(index: number): boolean
+  /** Whether all voters have the log up to `index`. */
+  isOnlyForLearners?(index: number): boolean
   /** Runs `action` in the next turn of the group. */
   event(action: () => void): void
   isStopped(): boolean
@@ -43,6 +45,10 @@ export interface SnapshotWriterOptions<Result> {
 /** One snapshot may be damaged, so two are kept. While another is written, there are three. */
 export const snapshotsKept = 2
 const logPollMs = 5
+/** The syncs of a snapshot cost as much as this share of `snapshotLogBytesMin`. */
+const syncsShare = 1 / 16
+/** A learner that is slow or has a full disk keeps at most this multiple of the usual log. */
+const learnerLogsMax = 8
 
 /**
  * Writes a snapshot when the log has grown enough, and then releases the log before the oldest snapshot that is kept. The log on
@@ -112,8 +118,25 @@ export class SnapshotWriter<Result> {
     if (entries < limits.snapshotCount && !isChosen && !isPinning) return
     // A peer that receives a snapshot needs the log after it. Releasing that log now would make it need snapshot after snapshot.
     const newest = snapshots.list()[0]
-    if (this.#options.needsLog(newest?.mark.end.index ?? 0)) return
+    if (
+      this.#options.needsLog(newest?.mark.end.index ?? 0) &&
+      !this.#givesUpLearners(newest?.mark.end.index ?? 0)
+    )
+      return
     if (isChosen || isPinning || this.#logBytesSinceLast > this.#logBytesMax) this.start()
+  }
+
+  /** What a snapshot costs, in bytes written. */
+  get cost(): number {
+    const { limits, snapshots } = this.#options
+    const bytes = limits.snapshotLogShare * (snapshots.list()[0]?.sizeBytes ?? 0)
+    return Math.max(bytes, syncsShare * limits.snapshotLogBytesMin)
+  }
+
+  #givesUpLearners(index: number): boolean {
+    const { host, isOnlyForLearners } = this.#options
+    const keptBytesMax = learnerLogsMax * this.#pinnedBytesMax
+    return host.appliedBytes - this.#bytesOfAllAtLast > keptBytesMax && isOnlyForLearners?.(index) === true
   }
 
   get #logBytesSinceLast(): number {
@@ -136,7 +159,12 @@ export class SnapshotWriter<Result> {
    */
   #isPinning(): boolean {
     const ofAll = this.#options.host.appliedBytes - this.#bytesOfAllAtLast
-    return ofAll - this.#logBytesSinceLast > this.#logBytesMax
+    return ofAll - this.#logBytesSinceLast > this.#pinnedBytesMax
+  }
+
+  /** All quiet groups pin the same files. Their snapshots together must not cost more than the log that they release. */
+  get #pinnedBytesMax(): number {
+    return Math.max(this.#logBytesMax, this.#options.host.snapshotCost ?? 0)
   }
 
   /** Whether the node is short of disk space, and a snapshot takes less of it than the log. */

@@ -113,7 +113,8 @@ export interface GroupFiles<Changes> {
   commit(changes: Changes): Promise<void>
   /**
    * Fetches what the received snapshot refers to and this node lacks. `read` passes the chunks of the snapshot. The node may
-   * start from this snapshot as soon as this resolves, so the data must be durable.
+   * start from this snapshot as soon as this resolves, so the data must be durable. `fetched` is awaited after each part,
+   * and sets the pace of a move.
    *
    * Ends with an error soon after `isWanted` has become false. Other errors: those of `Group.askLeader`, `disk-full`. The leader
    * then offers a snapshot again.
@@ -121,6 +122,7 @@ export interface GroupFiles<Changes> {
   complete(
     read: (visit: (chunk: Uint8Array) => void) => Promise<void>,
     isWanted: () => boolean,
+    fetched?: (bytes: number) => Promise<void>,
   ): Promise<void>
   /** Called after the group has stopped. */
   close(): Promise<void>

@@ -57,6 +57,7 @@ export type { LogGauges, LogWrite, Pace, RecoveredGroup, StoredPart, WriteAheadL
 export { type OtherCopies, openRepairedLog } from './log-repair.ts'
 export { removeDamagedLog } from './log-swap.ts'
 export type { SnapshotFile, SnapshotReceiver, SnapshotStore } from './snapshot-contract.ts'
+export { parseName } from './snapshot-format.ts'
 export { openSnapshotStore, removeSnapshots } from './snapshot-store.ts'
 export { openStoppedLog } from './stopped-log.ts'
 export { openWriteAheadLog } from './write-ahead-log.ts'

@@ -1,0 +1,98 @@
+import { dropReplica, type StoredReplica, storedEpoch } from './drop-replica.ts'
+import type { ReplicatedGroup } from './group.ts'
+import type { CatalogedGroups, GroupVotes } from './member-removal.ts'
+import { localGroupFirst, type ReplicaOwner } from './node-contract.ts'
+import type { Seeds } from './seeding.ts'
+import type { GroupFiles } from './state-machine.ts'
+
+interface Started {
+  readonly group: ReplicatedGroup<unknown>
+  readonly files: Pick<GroupFiles<unknown>, 'close'> | undefined
+  hasFailed: boolean
+}
+
+/** The votes in a group that has not started. */
+const unknownVotes: GroupVotes = {
+  isVoter: () => false,
+  hasVote: () => true,
+  readBarrier: () => Promise.resolve(),
+  askForVote: () => Promise.resolve(true),
+}
+
+/** The groups of a node except group 0, from their data on the disk to their drop. */
+export class OtherGroups {
+  readonly #seeds: Seeds
+  readonly #started = new Map<number, Started>()
+  /** Groups that have data on this node and do not run. Group 0 changes no votes before it knows theirs. */
+  readonly #awaited = new Set<number>()
+
+  constructor(seeds: Seeds) {
+    this.#seeds = seeds
+  }
+
+  get running(): readonly ReplicatedGroup<unknown>[] {
+    return [...this.#started.values()].filter(({ hasFailed }) => !hasFailed).map(({ group }) => group)
+  }
+
+  get stored(): readonly number[] {
+    const all = new Set([...this.#started.keys(), ...this.#awaited, ...this.#seeds.unstarted])
+    return [...all].filter((number) => number < localGroupFirst)
+  }
+
+  /** Undefined unless it runs. */
+  get(number: number): ReplicatedGroup<unknown> | undefined {
+    const started = this.#started.get(number)
+    return started?.hasFailed === false ? started.group : undefined
+  }
+
+  /** The votes in the groups that follow the members of group 0. */
+  votes(cataloged: CatalogedGroups | undefined): readonly GroupVotes[] {
+    const following = this.running.filter(
+      ({ number, replicas }) => number < localGroupFirst && replicas.epoch === 0,
+    )
+    const isUnknown = [...this.#awaited].some((number) => cataloged?.isPlaced(number) !== true)
+    return [...following.map(({ votes }) => votes), ...(isUnknown ? [unknownVotes] : [])]
+  }
+
+  /** The start of the node has found data of these groups. */
+  found(numbers: readonly number[]): void {
+    for (const number of numbers) if (number > 0 && number < localGroupFirst) this.#awaited.add(number)
+  }
+
+  add(group: ReplicatedGroup<unknown>, files: Started['files']): void {
+    this.#started.set(group.number, { group, files, hasFailed: false })
+    this.#awaited.delete(group.number)
+  }
+
+  failed(number: number): void {
+    const started = this.#started.get(number)
+    if (started !== undefined) started.hasFailed = true
+  }
+
+  /** See `QuorateNode.dropGroup`. */
+  async drop(
+    replica: StoredReplica,
+    epoch: number,
+    { stopped, deleteFiles }: ReplicaOwner,
+  ): Promise<boolean> {
+    const number = replica.group
+    const started = this.#started.get(number)
+    // No `await` between this check and the end of a group that runs: it may be acknowledging a later epoch.
+    if ((started?.group.replicas.epoch ?? (await storedEpoch(replica))) > epoch) return false
+    this.#started.delete(number)
+    this.#awaited.add(number)
+    this.#seeds.starting(number)
+    const stopping = started?.group.stop('at once')
+    stopped()
+    await stopping
+    await started?.files?.close()
+    await dropReplica(replica, deleteFiles)
+    this.#awaited.delete(number)
+    return true
+  }
+
+  /** Called after the groups have stopped. */
+  async closeFiles(): Promise<void> {
+    await Promise.all([...this.#started.values()].map(({ files }) => files?.close()))
+  }
+}
