@@ -29,13 +29,16 @@ import {
   type ReplicaReport,
   type SpareSpace,
 } from './reports.ts'
-import { type SettingChanges, settingChanges } from './settings.ts'
+import { type SettingChanges, settingChanges, settingsIn } from './settings.ts'
 import { type Situation, situationOf } from './situation.ts'
 import { type PlacementView, viewOf } from './view.ts'
 
 export interface PlacementControlOptions
   extends Pick<Cluster, 'rpc' | 'nodes' | 'liveness' | 'placements' | 'replicas' | 'directory'> {
-  readonly node: Pick<QuorateNode<unknown>, 'group' | 'lastingVoters' | 'raiseClusterVersion' | 'fail'>
+  readonly node: Pick<
+    QuorateNode<unknown>,
+    'group' | 'lastingVoters' | 'raiseClusterVersion' | 'transfers' | 'fail'
+  >
   readonly catalog: Catalog
   readonly time: Time
   readonly logger: Logger
@@ -46,6 +49,8 @@ export interface PlacementControlOptions
   /** Undefined until the node serves. */
   hasKafkaListener(): boolean | undefined
   spareSpace(): Promise<SpareSpace>
+  /** The nodes that have a share of the always-writable Redis data, which moves by rules of its own. */
+  slotHolders(): readonly NodeId[]
 }
 
 /** As JSON. The response is JSON too. */
@@ -182,13 +187,14 @@ export class PlacementControl {
   }
 
   #follow(): void {
-    const { placements, catalog, flags, isDataMember } = this.#options
+    const { placements, catalog, node, flags, isDataMember } = this.#options
     if (this.#flags === 'due' && (placements.isActive || flags.replicas !== undefined)) {
       this.#flags = 'sent'
       if (Object.keys(flags).length > 0 && settingChanges(catalog, 'flags', flags).length > 0)
         this.#sendFlags('')
     }
     if (!placements.isActive) return
+    node.transfers.bytesPerSecond = settingsIn(catalog).moveRate || Number.POSITIVE_INFINITY
     if (this.#ticker === undefined && !isDataMember) this.#schedule(0)
   }
 
@@ -261,7 +267,12 @@ export class PlacementControl {
         operations,
         units: splittable.has(number) ? units : 1,
       }
-      return { number, bytes, copiedBytes: 0, led: group.isSettledLeader ? led : undefined }
+      return {
+        number,
+        bytes,
+        copiedBytes: group.replicas.copiedBytes ?? 0,
+        led: group.isSettledLeader ? led : undefined,
+      }
     })
     return encodeReport({ ...space, hasKafkaListener, replicas: reports })
   }
@@ -315,6 +326,7 @@ export class PlacementControl {
     return viewOf(controller?.situation() ?? this.#localSituation(), {
       isActive: placements.isActive,
       observations: controller?.observations,
+      slotHolders: this.#options.slotHolders(),
       waiting: controller?.waiting ?? [],
       leaderOf: (group) => directory.locate(group).leader,
       reasonOf: (group) => placements.get(group)?.reason ?? '',

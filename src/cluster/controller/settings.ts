@@ -1,6 +1,6 @@
 import { QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { type CatalogChange, type CatalogReads, objectOf } from '../catalog/index.ts'
-import { settingsName } from '../placement/placement-table.ts'
+import { settingsName } from '../placement/index.ts'
 import type { PlannerSettings } from '../planner/index.ts'
 
 /** The settings of placement, which all nodes share. */
@@ -11,7 +11,9 @@ export interface PlacementSettings extends PlannerSettings {
   readonly moveRate: number
 }
 
-export type SettingChanges = Partial<PlacementSettings>
+export type SettingChanges = {
+  readonly [Name in keyof PlacementSettings]?: PlacementSettings[Name] | undefined
+}
 
 const mebibyte = 1024 * 1024
 
@@ -73,7 +75,7 @@ export function checkedSettings(changes: SettingChanges): SettingChanges {
   return validPart(changes)
 }
 
-function validPart(json: unknown): SettingChanges {
+function validPart(json: unknown): Partial<PlacementSettings> {
   const isValid = ([name, value]: [string, unknown]): boolean =>
     typeof value === typeof Object(defaults)[name] &&
     value !== undefined &&

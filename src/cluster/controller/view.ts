@@ -30,6 +30,8 @@ export interface NodeView {
   readonly silentSeconds: number
   /** With those that a move brings or takes. A drain has ended at 0. */
   readonly replicas: number
+  /** It has a share of sharded always-writable data, which a drain moves too. */
+  readonly hasRedisSlots: boolean
   readonly leaders: number
   readonly bytes: number
   /** Writes a second to its replicas. */
@@ -73,6 +75,7 @@ export interface ViewSources {
   readonly isActive: boolean
   readonly observations: Observations | undefined
   readonly waiting: readonly WaitingMove[]
+  readonly slotHolders: readonly NodeId[]
   leaderOf(group: number): NodeId
   reasonOf(group: number): string
 }
@@ -127,6 +130,7 @@ export function viewOf({ nodes, groups, settings }: Situation, sources: ViewSour
         ...{ id: formatId(id), name, roles, zone, host, isDraining: isDraining || isLeaving },
         silentSeconds: isLive(id) ? 0 : Math.floor(silentMs / 1_000),
         replicas: held.length,
+        hasRedisSlots: sources.slotHolders.includes(id),
         leaders: isLive(id) ? held.filter(({ number }) => leaders.get(number) === id).length : 0,
         bytes: report?.replicas.reduce((sum, { bytes }) => sum + bytes, 0) ?? 0,
         load: Math.round(held.reduce((sum, { load }) => sum + load, 0)),

@@ -24,6 +24,6 @@ export type {
 } from './contract.ts'
 export type { GroupDirectory } from './directory.ts'
 export { type GroupCalls, groupCallKinds } from './group-calls.ts'
-export { type PlacementTable, placementChange } from './placement-table.ts'
+export { type PlacementTable, placementChange, settingsName } from './placement-table.ts'
 export type { ReplicaHost } from './replica-host.ts'
 export { openPlacement, type PlacementServices } from './services.ts'

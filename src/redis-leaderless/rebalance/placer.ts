@@ -116,7 +116,12 @@ export class Placer {
       const { ids } = members.list()
       const reports = await this.#collectReports(epoch)
       if (antiEntropy.epoch !== epoch) return
-      const next = nextPlacement(placement, ids, reports)
+      const next = nextPlacement(
+        placement,
+        ids,
+        reports,
+        ids.filter((id) => stored.isDraining?.(id)),
+      )
       if (next !== placement) await replace(next)
       else if (!replicas.isMoving && reports.length === ids.length) {
         this.#quiet = { epoch, untilMs: time.monotonicMs() + quietMs }

@@ -1,3 +1,4 @@
+import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import { decodePlacement, encodePlacement, everywhere, type Placement } from '../ring/index.ts'
@@ -8,6 +9,8 @@ export interface StoredPlacement {
   readonly isLeader: boolean
   /** The latest version that this node has. `replace` fails if there is a later one by then. Both throw QuorateErrors. */
   read(): { readonly placement: Placement; replace(next: Placement): Promise<void> }
+  /** An operator wants the member to hold nothing. Default: none. */
+  isDraining?(id: NodeId): boolean
   /** Returns a function that unsubscribes. */
   follow(changed: () => void): () => void
 }
@@ -48,5 +51,18 @@ export function placementInCatalog(
       catalog.onChange((names) => {
         if (names === undefined || names.has(placementName)) changed()
       }),
+  }
+}
+
+/** The nodes with slots of sharded data. None if the draining ones must keep theirs, so that a drain does not wait for ever. */
+export function slotHolders(catalog: Catalog, isDraining: (id: NodeId) => boolean): readonly NodeId[] {
+  try {
+    const { now, next = now } = placementInCatalog(catalog, undefined).read().placement
+    if (now === 'all' || next === 'all') return []
+    const staying = next.members.filter(({ id }) => !isDraining(id))
+    return staying.length < next.count ? [] : [...now.members, ...next.members].map(({ id }) => id)
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return []
   }
 }

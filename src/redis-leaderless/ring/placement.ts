@@ -35,16 +35,18 @@ export const everywhere: Placement = { version: 0, now: 'all' }
  * responded.
  *
  * A rebalance can begin or change its target at any time, because the replicas of `now` take part in every decision meanwhile. It
- * ends only when every node is settled: one with an earlier version could decide without the new replicas.
+ * ends only when every node is settled: one with an earlier version could decide without the new replicas. The `draining`
+ * members give up their slots, if enough others remain.
  */
 export function nextPlacement(
   placement: Placement,
   present: readonly NodeId[],
   reports: readonly MemberReport[],
+  draining: readonly NodeId[] = [],
 ): Placement {
   const { now, next } = placement
   const version = placement.version + 1
-  const goal = goalOf(next ?? now, present, reports)
+  const goal = without(goalOf(next ?? now, present, reports), draining)
   if (!isSameLayout(goal, next ?? now))
     return isSameLayout(goal, now) ? { version, now } : { version, now, next: goal }
   const isOver = present.every((id) => reports.some((one) => one.id === id && one.isSettled))
@@ -68,6 +70,12 @@ function goalOf(last: Layout, present: readonly NodeId[], reports: readonly Memb
     return member === undefined ? [] : [{ id, zone: member.zone }]
   })
   return { count, members: members.sort((one, other) => compareIds(one.id, other.id)) }
+}
+
+function without(layout: Layout, draining: readonly NodeId[]): Layout {
+  if (layout === 'all') return layout
+  const members = layout.members.filter(({ id }) => !draining.includes(id))
+  return members.length < layout.count ? layout : { ...layout, members }
 }
 
 function isSameLayout(one: Layout, other: Layout): boolean {

@@ -36,7 +36,7 @@ export interface ReplicaConfig {
 interface LazyReplicaOptions extends ReplicaConfig, Pick<RedisDataOptions, 'inFront'> {
   readonly node: QuorateNode<unknown>
   readonly catalog: Catalog
-  readonly nodes: Pick<NodeTable, 'list'>
+  readonly nodes: Pick<NodeTable, 'list' | 'get'>
   readonly liveness: Liveness
   readonly rpc: NodeRpc
   readonly server: RedisServer
@@ -122,7 +122,9 @@ export class LazyReplica {
       isFrozen: await this.#options.beforeOpening(),
       copies: this.#options.redisCopies,
       members: this.#members,
-      placement: placementInCatalog(catalog, isDataMember ? undefined : group),
+      placement: Object.assign(placementInCatalog(catalog, isDataMember ? undefined : group), {
+        isDraining: (id: NodeId) => this.#options.nodes.get(id)?.isDraining === true,
+      }),
       isCutOff: redisSplitRule === 'keep-all' ? undefined : () => liveness.isCutOff,
       hasOldMembers: () => group.status().clusterVersion < redisClusterVersion && !isDataMember,
       random: () => random.unit(),

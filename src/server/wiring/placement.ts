@@ -1,6 +1,7 @@
 import { isQuorateError } from '../../base/util/index.ts'
 import { PlacementControl, type SpareSpace } from '../../cluster/controller/index.ts'
 import type { Cluster } from '../../cluster/nodes/index.ts'
+import { slotHolders } from '../../redis-leaderless/rebalance/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
 import type { ServedKafka } from './kafka.ts'
@@ -29,6 +30,7 @@ export function openPlacementControl(
   }
   return new PlacementControl({
     ...{ ...cluster, node, time, logger, isDataMember, spareSpace },
+    slotHolders: () => slotHolders(cluster.catalog, (id) => cluster.nodes.get(id)?.isDraining === true),
     flags: config.placement ?? {},
     hasKafkaListener: () => wired.served && wired.served.kafka.addresses.length > 0,
   })
