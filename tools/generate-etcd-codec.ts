@@ -38,7 +38,14 @@ interface Scalar {
   readonly writeElement?: string
 }
 const scalars: Readonly<Record<string, Scalar>> = {
-  count: { typescript: 'number', initial: '0', wireType: 0, read: 'count', write: 'count' },
+  count: {
+    typescript: 'number',
+    initial: '0',
+    wireType: 0,
+    read: 'count',
+    write: 'count',
+    writeElement: 'countAlways',
+  },
   id: { typescript: 'bigint', initial: '0n', wireType: 0, read: 'id', write: 'id' },
   uid: { typescript: 'bigint', initial: '0n', wireType: 0, read: 'uid', write: 'id' },
   enum: { typescript: 'number', initial: '0', wireType: 0, read: 'enumeration', write: 'enumeration' },
@@ -50,7 +57,14 @@ const scalars: Readonly<Record<string, Scalar>> = {
     write: 'u32',
     writeElement: 'u32Always',
   },
-  bool: { typescript: 'boolean', initial: 'false', wireType: 0, read: 'bool', write: 'bool' },
+  bool: {
+    typescript: 'boolean',
+    initial: 'false',
+    wireType: 0,
+    read: 'bool',
+    write: 'bool',
+    writeElement: 'boolAlways',
+  },
   bytes: {
     typescript: 'Uint8Array',
     initial: 'emptyBytes',

@@ -12,7 +12,15 @@ import { clusterHelpText, helpText } from './help.ts'
 import { importHelp } from './import/help.ts'
 import { runImport } from './import/import.ts'
 import { keyCommands, runKeyCommand } from './keys/command-table.ts'
-import { completionHelp, keysHelp, leaseHelp, lockHelp, logHelp, membersHelp } from './keys/help.ts'
+import {
+  completionHelp,
+  keysHelp,
+  leaseHelp,
+  lockHelp,
+  logHelp,
+  membersHelp,
+  placementHelp,
+} from './keys/help.ts'
 import { endWithError } from './report-error.ts'
 import { ClientArguments, type Flags } from './shared/client-arguments.ts'
 import * as acl from './topics/acl.ts'
@@ -103,6 +111,7 @@ const helpTexts: ReadonlyMap<string, string> = new Map([
   ['elect', lockHelp],
   ['status', membersHelp],
   ['members', membersHelp],
+  ['placement', placementHelp],
   ['log', logHelp],
   ['backup', backupHelp],
   ['snapshot', snapshotHelp],

@@ -7,6 +7,7 @@ Usage:
   quorate [flags]            run one node; by default a cluster of one on 127.0.0.1:2379
   quorate cluster [flags]    run three nodes on this machine and restart them when they die; see quorate cluster --help
   quorate status, members    show the health of the members of a cluster; see quorate status --help
+  quorate placement          pause balancing, cancel a move, change the number of replicas; see quorate placement --help
   quorate get, put, del      read and change keys; see quorate get --help
   quorate watch              print changes as they happen; see quorate watch --help
   quorate lease              create and show leases; see quorate lease --help

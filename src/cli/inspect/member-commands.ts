@@ -13,22 +13,32 @@ import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
 import { callMember } from '../shared/member-flags.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { livenessCells, livenessOf } from './member-liveness.ts'
+import { drainForRemoval, runDrain } from './placement-commands.ts'
 
 const mebibyte = 1024 * 1024
 
 /** Lists the members, with their liveness as one of them sees it. etcd has no such failure detector. */
 export async function runMembers(args: KeyArguments): Promise<void> {
   const [word, name, unexpected] = args.names
+  if (word !== 'drain' && (args.has('undo') || args.has('no-wait')))
+    throw new QuorateError('flag-invalid', '--undo and --no-wait are flags of members drain')
   if (word === undefined) {
     await printMembers(args)
     return
   }
-  if (name === undefined || unexpected !== undefined || !['add', 'remove'].includes(word))
-    throw new QuorateError('flag-invalid', 'there are: members, members add URL, members remove ID')
+  if (name === undefined || unexpected !== undefined || !['add', 'drain', 'remove'].includes(word))
+    throw new QuorateError(
+      'flag-invalid',
+      'there are: members, members add URL, members drain NAME, members remove NAME',
+    )
+  if (word === 'drain') return await runDrain(args, name)
   const [path, request] =
     word === 'add'
       ? (['/quorate.Members/Expect', encodeExpectMemberRequest({ peerUrl: name })] as const)
-      : (['/etcdserverpb.Cluster/MemberRemove', encodeMemberIdRequest({ id: memberId(name) })] as const)
+      : ([
+          '/etcdserverpb.Cluster/MemberRemove',
+          encodeMemberIdRequest({ id: memberId((await drainForRemoval(args, name)) ?? name) }),
+        ] as const)
   // Send the change to one member, and never retry it: its outcome can be unknown.
   const { endpoint } = await listMembers(args)
   await callMember(args, endpoint, path, request)

@@ -1,6 +1,7 @@
 import type { Client } from '../../sdk/recipes/index.ts'
 import { runLog } from '../inspect/log-commands.ts'
 import { runMembers, runStatus } from '../inspect/member-commands.ts'
+import { runCancel, runPause, runSettings, settingFlags } from '../inspect/placement-commands.ts'
 import type { Flags } from '../shared/client-arguments.ts'
 import { KeyArguments } from '../shared/key-arguments.ts'
 import * as keys from './key-commands.ts'
@@ -37,7 +38,11 @@ export const keyCommands: ReadonlyMap<string, KeyCommand> = new Map<string, KeyC
   ['lock', withClient(ownerFlags, runLock)],
   ['elect', withClient(ownerFlags, runElect)],
   ['status', { flags: {}, run: runStatus }],
-  ['members', { flags: {}, run: runMembers }],
+  ['members', { flags: { undo: isSet, 'no-wait': isSet }, run: runMembers }],
+  ['placement settings', { flags: settingFlags, run: runSettings }],
+  ['placement pause', { flags: {}, run: (args) => runPause(args, true) }],
+  ['placement resume', { flags: {}, run: (args) => runPause(args, false) }],
+  ['placement cancel', { flags: {}, run: runCancel }],
   ['log', { flags: logFlags, run: runLog }],
 ])
 

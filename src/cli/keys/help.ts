@@ -76,11 +76,42 @@ Usage:
   quorate status                     each member's own status; exit code 1 if one does not respond
   quorate members                    the members, with their addresses and liveness
   quorate members add URL            let a node with this peer URL join as a learner; see --join in quorate --help
-  quorate members remove ID          remove a member for good
+  quorate members drain NAME         move its replicas to other nodes, and show the progress
+  quorate members remove NAME        drain a member if it runs, and remove it for good; NAME may be its id
 
 The members of Quorate monitor each other by gossip, and "quorate members" shows the view of the one that responds. SUSPICION is
 the phi of an accrual failure detector: 1 means that heartbeats are this late in one of ten cases, 8 in one of a hundred million.
 The member with the longest uptime coordinates the tasks that must run only once. That is independent of the Raft leader.
+
+Flags of drain:
+  --no-wait
+        Only begin the drain. It also goes on if you interrupt the command
+  --undo
+        Let the member have replicas again
+
+${common}`
+
+export const placementHelp: string = `Steers how the replicas of topics and consistent Redis data spread over the nodes.
+
+Usage:
+  quorate placement settings         show the settings, and change those that flags give
+  quorate placement pause            begin no splits and no moves for balance; repairs and drains go on
+  quorate placement resume           balance again
+  quorate placement cancel GROUP     take back the running move of a group, and begin no other for ten minutes
+
+A change holds for the whole cluster and wins over the flags of the nodes. After the first one, older releases cannot run.
+
+Flags of settings, as in quorate --help:
+  --replicas NUMBER
+        Copies of each group; 0: the default
+  --repair-after DURATION
+        How long a node may be silent before its replicas are rebuilt
+  --move-rate SIZE
+        What a node copies for moves in a second; 0: no limit
+  --split-bytes SIZE
+        A larger group splits
+  --split-writes NUMBER
+        A group with more writes a second splits
 
 ${common}`
 

@@ -219,6 +219,20 @@ export {
   type SnapshotResponse,
   type StatusResponse,
 } from './maintenance.ts'
+export {
+  decodeCancelMoveRequest,
+  decodeConfigurePlacementRequest,
+  decodeDrainRequest,
+  decodePlacementResponse,
+  decodePlacementViewRequest,
+  decodePlacementViewResponse,
+  encodeCancelMoveRequest,
+  encodeConfigurePlacementRequest,
+  encodeDrainRequest,
+  encodePlacementResponse,
+  encodePlacementViewRequest,
+  encodePlacementViewResponse,
+} from './placement.ts'
 export { RangeResponseWriter } from './range-response-writer.ts'
 export { RangeStreamWriter } from './range-stream-writer.ts'
 export {

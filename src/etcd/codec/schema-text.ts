@@ -215,6 +215,18 @@ message LogEntry
   repeated LogChange changes 7
 message LogChange
   bytes key 1; bytes range_end 2; optional bytes value 3; bool is_delete 4; bool is_otherwise 5
+message PlacementViewRequest
+message PlacementViewResponse
+  ResponseHeader header 1; string json 2
+message DrainRequest
+  uint64 id 1; bool undo 2
+message CancelMoveRequest
+  int64 group 1
+message ConfigurePlacementRequest
+  optional int64 replicas 1; optional int64 repair_after_ms 2; optional int64 move_rate 3
+  optional int64 split_bytes 4; optional int64 split_writes 5; optional bool paused 6
+message PlacementResponse
+  ResponseHeader header 1
 enumeration RangeRequest.SortOrder NONE ASCEND DESCEND
 enumeration RangeRequest.SortTarget KEY VERSION CREATE MOD VALUE
 enumeration Compare.CompareResult EQUAL GREATER LESS NOT_EQUAL
@@ -293,4 +305,9 @@ service quorate.Log
 service quorate.Members
   View MembersViewRequest MembersViewResponse quorate/members
   Expect ExpectMemberRequest ExpectMemberResponse
+service quorate.Placement
+  View PlacementViewRequest PlacementViewResponse
+  Drain DrainRequest PlacementResponse
+  Cancel CancelMoveRequest PlacementResponse
+  Configure ConfigurePlacementRequest PlacementResponse
 `

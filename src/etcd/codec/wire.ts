@@ -246,6 +246,12 @@ export class MessageWriter {
     this.#varint(tag)
   }
 
+  /** Writes 0 too, for an optional field. */
+  countAlways(tag: number, value: number): void {
+    if (value === 0) this.u32Always(tag, 0)
+    else this.count(tag, value)
+  }
+
   id(tag: number, value: bigint): void {
     if (value === 0n) return
     idScratch[0] = value
@@ -274,6 +280,10 @@ export class MessageWriter {
     this.#ensureSpace(1)
     this.#slab[--this.#position] = 1
     this.#varint(tag)
+  }
+
+  boolAlways(tag: number, value: boolean): void {
+    this.u32Always(tag, Number(value))
   }
 
   byteString(tag: number, value: Uint8Array): void {

@@ -47,6 +47,7 @@ import { maintenanceService } from './maintenance.ts'
 import { membersViewService } from './members-view.ts'
 import { guardMethods } from './method-rules.ts'
 import type { EtcdNode } from './node.ts'
+import { placementService } from './placement.ts'
 import { rangeStreamService } from './range-stream.ts'
 import { recordsService } from './records.ts'
 import { watchService } from './watch.ts'
@@ -88,6 +89,7 @@ export function createEtcdServices(node: EtcdNode): GrpcServices {
     ...backupService(node, monitor),
     ...logService(node),
     ...membersViewService(node),
+    ...placementService(node),
     ...authService(node),
   ])
   const inner = innerMethods(node, services)

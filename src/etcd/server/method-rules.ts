@@ -26,6 +26,7 @@ const methodsByRule: Readonly<Record<MethodRule, readonly string[]>> = {
     'etcdserverpb.Maintenance/Status',
     'etcdserverpb.Maintenance/Alarm',
     'quorate.Members/View',
+    'quorate.Placement/View',
   ],
   root: [
     'etcdserverpb.Auth/AuthEnable',
@@ -49,6 +50,9 @@ const methodsByRule: Readonly<Record<MethodRule, readonly string[]>> = {
     'etcdserverpb.Maintenance/MoveLeader',
     'etcdserverpb.Maintenance/Downgrade',
     'quorate.Members/Expect',
+    'quorate.Placement/Drain',
+    'quorate.Placement/Cancel',
+    'quorate.Placement/Configure',
   ],
   localRoot: [
     'etcdserverpb.Maintenance/Defragment',

@@ -1,6 +1,7 @@
 import type { Entropy, Time } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { AccessControl, Authenticator } from '../../cluster/auth/index.ts'
+import type { PlacementControl } from '../../cluster/controller/index.ts'
 import type { CallOptions, Group, LoggedEntry } from '../../replication/groups/index.ts'
 import type { MembersViewResponse } from '../codec/index.ts'
 import type {
@@ -55,6 +56,8 @@ export interface EtcdNode {
   readonly beforeGrowth?: () => Promise<void>
   /** Resolves when a member may be removed, because others have its data of Redis clients. Error: `cluster-unhealthy`. */
   readonly drain?: (id: NodeId) => Promise<void>
+  /** Default: every member has all data. */
+  readonly placement?: Pick<PlacementControl, 'view' | 'drain' | 'cancel' | 'configure' | 'beforeRemoval'>
   /** The members without a vote and without the log. Default: the cluster has none. */
   readonly dataMembers?: {
     /** Lets a node with this peer URL join. Errors: `address-invalid`, and those of a proposal. */

@@ -5,7 +5,7 @@ import type { Setting } from './settings.ts'
 
 /** Commands that are clients of a cluster. All others run nodes. */
 export const clientCommands: readonly string[] = [
-  ...['status', 'members', 'get', 'put', 'del', 'watch', 'lease', 'lock', 'elect', 'log'],
+  ...['status', 'members', 'placement', 'get', 'put', 'del', 'watch', 'lease', 'lock', 'elect', 'log'],
   ...['topic', 'group', 'webhook', 'acl', 'produce', 'consume', 'backup', 'snapshot', 'import', 'completion'],
 ]
 const commands: readonly string[] = ['cluster', 'serve', 'help', 'version', ...clientCommands]

@@ -12,7 +12,7 @@ const readers = {
   'split-writes': ['splitLoad', readWhole, '20000'],
 } as const
 
-/** The flags of a node, and of `quorate placement set`. */
+/** The flags of a node, and of `quorate placement settings`. */
 export const placementFlags: readonly PlacementFlag[] = Object.keys(readers) as PlacementFlag[]
 
 /** The settings that are given. Error `flag-invalid`. */

@@ -18,6 +18,8 @@ export {
   flagHelp,
   nearest,
   parseFlags,
+  placementFlags,
+  placementSettingsOf,
   readConfigFile,
   type ServerConfig,
 } from '../config/index.ts'

@@ -42,6 +42,7 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
     group: node.group,
     viewMembers: () => membersViewOf(gossip, nodes),
     dataMembers: nodes,
+    placement: wired.controller,
     beforeGrowth: () => wired.beforeGrowth(),
     drain: (id) => drain(rpc, id),
     core,

@@ -1,0 +1,178 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import type { NodeView, PlacementView, SettingChanges } from '../../cluster/controller/index.ts'
+import {
+  decodePlacementViewResponse,
+  encodeCancelMoveRequest,
+  encodeConfigurePlacementRequest,
+  encodeDrainRequest,
+} from '../../etcd/codec/index.ts'
+import { placementFlags, placementSettingsOf } from '../../server/main/index.ts'
+import type { Flags } from '../shared/client-arguments.ts'
+import { type KeyArguments, shownText } from '../shared/key-arguments.ts'
+import { callMember } from '../shared/member-flags.ts'
+import { printJson, printTable } from '../shared/output.ts'
+
+export const settingFlags: Flags = Object.fromEntries(
+  placementFlags.map((name) => [name, { type: 'string' }]),
+)
+
+const mebibyte = 1024 * 1024
+const pollMs = 500
+
+/** `quorate placement settings`: changes those that are given, and prints all. */
+export async function runSettings(args: KeyArguments): Promise<void> {
+  const changes = placementSettingsOf(
+    Object.fromEntries(placementFlags.map((name) => [name, args.text(name) ?? ''])),
+  )
+  expectNames(args, 0)
+  if (Object.keys(changes).length > 0) await configure(args, changes)
+  const { settings } = await placementView(args)
+  if (args.isJson) return printJson(settings)
+  const size = (bytes: number): string => (bytes % mebibyte === 0 ? `${bytes / mebibyte}MiB` : String(bytes))
+  printTable(
+    ['SETTING', 'VALUE'],
+    [
+      ['replicas', settings.replicas === 0 ? 'default' : String(settings.replicas)],
+      ['repair-after', `${settings.repairAfterMs / 1_000}s`],
+      ['move-rate', settings.moveRate === 0 ? 'no limit' : size(settings.moveRate)],
+      ['split-bytes', size(settings.splitBytes)],
+      ['split-writes', String(settings.splitLoad)],
+      ['balancing', settings.isPaused ? 'paused' : 'on'],
+    ],
+  )
+}
+
+export async function runPause(args: KeyArguments, isPaused: boolean): Promise<void> {
+  expectNames(args, 0)
+  await configure(args, { isPaused })
+}
+
+export async function runCancel(args: KeyArguments): Promise<void> {
+  const [group = ''] = expectNames(args, 1)
+  if (!/^\d{1,10}$/.test(group))
+    throw new QuorateError('flag-invalid', `"${group}" is not the number of a group`)
+  await callAny(args, '/quorate.Placement/Cancel', encodeCancelMoveRequest({ group: Number(group) }))
+}
+
+/** `quorate members drain`. The drain goes on in the cluster if this command is interrupted. */
+export async function runDrain(args: KeyArguments, name: string): Promise<void> {
+  const node = nodeIn(await placementView(args), name)
+  if (node === undefined)
+    throw new QuorateError('member-not-found', `"${name}" is neither a voter nor a data node`)
+  await setDraining(args, node, !args.has('undo'))
+  if (!args.has('undo') && !args.has('no-wait')) await awaitDrain(args, node)
+}
+
+/** Drains a node that is about to be removed, if it has replicas and responds. Resolves with its id if `name` is known. */
+export async function drainForRemoval(args: KeyArguments, name: string): Promise<string | undefined> {
+  const view = await placementView(args).catch((error: unknown) => {
+    // The member runs etcd or an older release.
+    if (!isQuorateError(error, 'unimplemented')) throw error
+    return undefined
+  })
+  const node = view && nodeIn(view, name)
+  if (node === undefined || !view?.isActive || node.silentSeconds > 0) return node?.id
+  try {
+    await setDraining(args, node, true)
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    // A removal can do with fewer nodes than a drain, and gives its own reason if it cannot.
+    return node.id
+  }
+  await awaitDrain(args, node)
+  return node.id
+}
+
+/** Error `unimplemented`: the member runs etcd or an older release. */
+export async function placementView(args: KeyArguments): Promise<PlacementView> {
+  return JSON.parse(decodePlacementViewResponse(await callAny(args, '/quorate.Placement/View')).json)
+}
+
+/** Prints a line whenever the progress has changed. */
+async function awaitDrain(args: KeyArguments, { id }: NodeView): Promise<void> {
+  for (let shown = ''; ; await sleep(pollMs)) {
+    const view = await placementView(args)
+    const node = view.nodes.find((other) => other.id === id)
+    if (node === undefined) throw new QuorateError('member-not-found', 'the member was removed meanwhile')
+    if (!view.isMeasured) continue
+    if (!node.isDraining) throw new QuorateError('cancelled', `the drain of ${node.name} was undone`)
+    const moves = view.moves.filter(({ from }) => from.includes(node.name))
+    const bytesLeft = moves.reduce((sum, { bytes, copiedBytes }) => sum + bytes - copiedBytes, 0)
+    const isMoving = moves.some(({ isRunning, obstacle }) => isRunning && obstacle === '')
+    const obstacle = isMoving ? '' : (moves[0]?.obstacle ?? '')
+    const { name, replicas, hasRedisSlots } = node
+    const line = progressText({ ...node, bytesLeft, obstacle })
+    if (line !== shown && args.isJson) printJson({ name, replicas, bytesLeft, hasRedisSlots, obstacle })
+    else if (line !== shown) process.stdout.write(`${shownText(Buffer.from(line))}\n`)
+    if (replicas === 0 && !hasRedisSlots) return
+    shown = line
+  }
+}
+
+function progressText(node: NodeView & { readonly bytesLeft: number; readonly obstacle: string }): string {
+  const { name, replicas, bytesLeft, obstacle } = node
+  if (replicas === 0)
+    return node.hasRedisSlots ? `${name}: always-writable Redis data is moving` : `${name} is drained`
+  const left = `${replicas} ${replicas === 1 ? 'replica' : 'replicas'} and ${Math.ceil(bytesLeft / mebibyte)} MiB left`
+  return `${name}: ${left}${obstacle === '' ? '' : `; waiting: ${obstacle}`}`
+}
+
+/** An id wins over a name, because names need not be unique. */
+function nodeIn({ nodes }: PlacementView, name: string): NodeView | undefined {
+  const named = nodes.filter((node) => node.name === name)
+  const node = nodes.find(({ id }) => id === name.toLowerCase().padStart(16, '0'))
+  if (node === undefined && named.length > 1)
+    throw new QuorateError('flag-invalid', `several members are called "${name}": give an id`)
+  return node ?? named[0]
+}
+
+async function setDraining(args: KeyArguments, { id }: NodeView, isDraining: boolean): Promise<void> {
+  await callAny(
+    args,
+    '/quorate.Placement/Drain',
+    encodeDrainRequest({ id: BigInt(`0x${id}`), undo: !isDraining }),
+  )
+}
+
+async function configure(args: KeyArguments, changes: SettingChanges): Promise<void> {
+  const { replicas, repairAfterMs, moveRate, splitBytes, splitLoad: splitWrites, isPaused: paused } = changes
+  await callAny(
+    args,
+    '/quorate.Placement/Configure',
+    encodeConfigurePlacementRequest({ replicas, repairAfterMs, moveRate, splitBytes, splitWrites, paused }),
+  )
+}
+
+/** Tries the endpoints in turn, since every call about placement may be repeated. */
+async function callAny(args: KeyArguments, path: string, request?: Uint8Array): Promise<Uint8Array> {
+  let failure: unknown
+  for (const endpoint of args.endpoints) {
+    try {
+      return await callMember(args, endpoint, path, request)
+    } catch (error) {
+      failure = error
+      if (
+        !isQuorateError(
+          error,
+          'connect-failed',
+          'connection-lost',
+          'timeout',
+          'outcome-unknown',
+          'no-leader',
+          'stopped',
+        )
+      )
+        break
+    }
+  }
+  throw failure
+}
+
+function expectNames({ names }: KeyArguments, count: number): readonly string[] {
+  if (names.length === count) return names
+  throw new QuorateError(
+    'flag-invalid',
+    names.length < count ? 'the number of a group is needed' : `unexpected argument "${names[count]}"`,
+  )
+}
