@@ -26,6 +26,8 @@ class Member {
   freeGibibytes = 100
   peers: Pick<KnownMember, 'id' | 'status' | 'entries'>[] = []
 
+  ledGroups: { role: 'kafka' | 'redis'; voters: bigint[] }[] | undefined
+
   constructor(bytesMax = 8 * gibibyte) {
     this.budget = new MeasuredBudget({
       time: this.time,
@@ -44,6 +46,7 @@ class Member {
       self: 1n,
       shortenLog: () => this.shortenings++,
       voters: () => [1n, 2n, 3n],
+      ledGroups: () => this.ledGroups,
       gossip: {
         tell: (_, value) => this.told.push(value),
         report: () => ({ coordinator: 1n, members: this.peers as KnownMember[] }),
@@ -199,5 +202,15 @@ test('only a very small disk gets smaller log segments', () => {
   assert.deepEqual(
     [fitting(200 * mebibyte), fitting(gibibyte), fitting(100 * gibibyte, gibibyte)],
     [25, 64, 1_024],
+  )
+})
+
+test('under placement, only the disks of the groups that a member leads stop its writes', async () => {
+  const member = new Member()
+  const peers = [2n, 3n].map((id) => peer(id, 'redis:disk,kafka:disk')).concat(peer(4n, ''))
+  assert.equal(await member.after({ peers, ledGroups: [{ role: 'kafka', voters: [1n, 2n, 4n] }] }), 'ok, ok')
+  assert.equal(
+    await member.after({ ledGroups: [{ role: 'kafka', voters: [1n, 2n, 3n] }] }),
+    'ok, refused disk',
   )
 })

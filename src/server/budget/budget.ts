@@ -30,6 +30,8 @@ export interface BudgetCluster {
   readonly gossip: Pick<GossipMember, 'tell' | 'report'>
   readonly self: NodeId
   voters(): readonly NodeId[]
+  /** Under placement: the groups that this member leads. Then their voters count, and not those of group 0. */
+  ledGroups?(): readonly { readonly role: Writer; readonly voters: readonly NodeId[] }[] | undefined
   /** Frees what it can of the write-ahead log. */
   shortenLog(): void
 }
@@ -162,15 +164,21 @@ export class MeasuredBudget implements NodeBudget {
   #readPeers(): Shortages {
     if (this.#cluster === undefined) return noShortages
     const { gossip, self } = this.#cluster
-    const voters = this.#cluster.voters()
     const peers = gossip
       .report()
       .members.filter(({ id, status }) => id !== self && (status === 'alive' || status === 'suspected'))
-      .map(({ id, entries }) => ({
-        isVoter: voters.includes(id),
-        shortages: decodeRefusals(entries.get(gossipKey) ?? ''),
-      }))
-    return peerShortages(peers, voters.length)
+      .map(({ id, entries }) => ({ id, shortages: decodeRefusals(entries.get(gossipKey) ?? '') }))
+    const among = (voters: readonly NodeId[]): Shortages =>
+      peerShortages(
+        peers.map(({ id, shortages }) => ({ isVoter: voters.includes(id), shortages })),
+        voters.length,
+      )
+    const led = this.#cluster.ledGroups?.()
+    if (led === undefined) return among(this.#cluster.voters())
+    return strictest(
+      among([]),
+      ...led.map(({ role, voters }) => ({ ...noShortages, [role]: among(voters)[role] })),
+    )
   }
 
   #announce(refusals: string): void {
