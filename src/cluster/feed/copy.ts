@@ -67,7 +67,7 @@ export class CatalogCopy implements CatalogReads {
     return this.stamp.index > 0 && (this.stamp.digest === stamp.digest || !isBefore(this.stamp, stamp))
   }
 
-  /** Stores the update and then shows it, one commit at a time. One call at a time. Errors: those of the disk, except a full one. */
+  /** Stores the update, and then shows each commit. Calls must not overlap. Errors: those of the disk, except a full one. */
   async accept(update: Update): Promise<void> {
     try {
       if (update.commits.length > 0) await this.#store(update)
@@ -119,7 +119,7 @@ export class CatalogCopy implements CatalogReads {
     await file.read(0, bytes).finally(() => file.close())
     const [version = formatVersion] = bytes
     if (version !== formatVersion && recordAt(bytes, 1) !== undefined) {
-      const text = `${file.path} has version ${version}, but this build knows only ${formatVersion}: start a newer build, or delete that file`
+      const text = `${file.path} has version ${version}, but this build knows only version ${formatVersion}`
       throw new QuorateError('format-unsupported', text)
     }
     let end = 1

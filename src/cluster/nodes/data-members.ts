@@ -68,7 +68,8 @@ export function withDataMember(
     return `member ${ownerId} has the peer URL ${urls}; if its data is lost, run "quorate members remove ${ownerId}"`
   }
   if (isNew && !isChecked && !list.expected.some(hasOwn)) {
-    return `the members check no certificates, so an operator must allow this first: run "quorate members add ${urls}", or give this node and the voters the same --join-token`
+    const advice = `run "quorate members add ${urls}", or give this node and the voters the same --join-token`
+    return `the members check no certificates, so an operator must allow this first: ${advice}`
   }
   if (isNew && others.length >= membersMax) return `there are ${membersMax} data members already`
   const members = [...others, { id, name, peerUrls }].sort((one, other) => (one.id < other.id ? -1 : 1))

@@ -93,8 +93,8 @@ export class DataNode {
       caughtUp.catch((error: unknown) => error),
     ])
     if (foreign.length > 0) {
-      const text = `--join names ${foreign.join(', ')}, but this data directory belongs to another cluster: correct the flag, or use an empty directory`
-      throw new QuorateError('data-wrong-cluster', text)
+      const text = `--join names ${foreign.join(', ')}, but this data directory belongs to another cluster`
+      throw new QuorateError('data-wrong-cluster', `${text}: correct the flag, or use an empty directory`)
     }
     if (failure === undefined) return
     if (!isQuorateError(failure, 'timeout')) throw failure

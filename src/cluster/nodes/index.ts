@@ -14,8 +14,8 @@
  * 1. The id of a removed node is never used again.
  * 2. A data member never replaces its copy of the catalog with an older one.
  *
- * Files in reading order: `cluster`, `node-table`, `own-record`, `data-node`, `catalog-copy` (data members), `members-view`, and the
- * catalog entries `data-members`, `node-records` and `core-members`.
+ * Files in reading order: `cluster`, `node-table`, `own-record`, `data-node`, `catalog-copy` (data members), `members-view`,
+ * and the catalog entries `data-members`, `node-records` and `core-members`.
  */
 export { type Cluster, type ClusterOptions, openCluster } from './cluster.ts'
 export { membersViewOf } from './members-view.ts'

@@ -95,7 +95,7 @@ test('a watcher that does not read holds little memory and misses nothing, and o
   await cluster.until(() => watcherCount() === 0, 'the voter ends the watch', 25_000)
 })
 
-test('calls go to another voter when one dies, a stream ends with Unavailable, and a write that was sent is not repeated', async (t) => {
+test('when a voter is lost, calls go to another one, streams end, and a sent write is not repeated', async (t) => {
   if (isLeftOut(t)) return
   const { cluster, voters, call, watch } = await open(3)
   const { seen } = await watch()

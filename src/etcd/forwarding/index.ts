@@ -1,7 +1,7 @@
 /**
  * forwarding: a data node has no keys, and passes the calls of etcd clients to a voter. They travel as RPCs on the peer
- * connections, so they need no second certificate or address, and the simulator runs them. The voter runs its own services with the
- * caller's token, certificate name and address.
+ * connections, so they need no second certificate or address, and the simulator runs them. The voter runs its own services
+ * with the caller's token, certificate name and address.
  *
  * Invariants
  * 1. A step is sent once. If one is lost, the call ends with Unavailable, as if the client had lost its own connection.

@@ -1,0 +1,131 @@
+// Data nodes and the core in virtual time.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { KafkaLoad, RedisLoad } from '../../../test/support/numbered-load.ts'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
+import { present } from '../../base/util/index.ts'
+import { redisPort } from '../../testing/simulator/index.ts'
+import type { WiredNode } from './index.ts'
+
+const wired = (node: StoryNode): WiredNode => present(node.wired, `${node.name} runs`)
+
+test('without the core for 30 s, produce, fetch and Redis commands continue through failovers and restarts', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = new WiredCluster(3, ['--roles=etcd', '--listen-redis-urls=', '--redis-mode=consistent'])
+  const { scheduler } = cluster
+  await cluster.startAll()
+  const voters = [...cluster.nodes]
+  const data = ['d1', 'd2', 'd3', 'd4'].map((name) =>
+    cluster.planDataNode(name, [`--listen-kafka-urls=${name}:9092`]),
+  )
+  await cluster.startAll()
+  const clients = cluster.plan('load', [])
+  cluster.nodes.pop()
+  const world = { ...clients.machine.boot(), clientTime: scheduler }
+  const at = (port: number) => ({
+    addresses: data.map(({ name }) => ({ host: name, port })),
+    writers: 2,
+    intervalMs: 250,
+    valueBytes: 20,
+  })
+  const kafka = await scheduler.complete(
+    KafkaLoad.open(world, { ...at(9092), partitions: 8, recordsPerWrite: 8 }),
+  )
+  const redis = new RedisLoad(world, { ...at(redisPort), listsPerWriter: 2 })
+  await scheduler.complete(kafka.start())
+  redis.start()
+  const { placements, nodes } = wired(cluster.node(0)).cluster
+  const isOnDataNodes = (): boolean =>
+    new Set(placements.all().map(({ role }) => role)).size === 2 &&
+    placements
+      .all()
+      .every(
+        ({ voters: ids, former, split }) =>
+          !former && !split && ids.every((id) => nodes.get(id)?.role === 'data'),
+      )
+  await cluster.until(isOnDataNodes, 'the voters hold no other group')
+
+  for (const voter of voters) cluster.crash(voter)
+  const downMs = scheduler.now
+  const progress = (): number[] => [kafka.pace.samples.length, kafka.receivedCount, redis.pace.samples.length]
+  const continues = async (claim: string): Promise<void> => {
+    const before = progress()
+    await cluster.until(() => progress().every((count, i) => count > (before[i] ?? 0) + 8), claim, 15_000)
+  }
+  await continues('without the core')
+  // Each group loses its leader in turn.
+  for (const node of data) {
+    node.machine.kill()
+    node.wired = undefined
+    await continues(`without ${node.name}`)
+    const other = wired(
+      present(
+        data.find((one) => one !== node),
+        'there are four',
+      ),
+    )
+    await cluster.until(() => other.broker.offlineBrokers().size === 1, `${node.name} is offline`, 5_000)
+    await scheduler.complete(cluster.start(node), 10_000)
+    await continues(`after the restart of ${node.name}`)
+    assert.equal(
+      await scheduler.complete(wired(node).health.checkLinearizableRead()),
+      undefined,
+      'it is ready',
+    )
+  }
+  await scheduler.run(Math.max(0, downMs + 30_000 - scheduler.now))
+  const { broker } = wired(cluster.node(3))
+  const create = () =>
+    scheduler.complete(broker.createTopic({ name: 'later', partitions: 1, configuration: {} }, 5_000))
+  await assert.rejects(create(), /the core of the cluster is not available/)
+  assert.deepEqual(await scheduler.complete(Promise.all([kafka.finish(), redis.finish()])), [[], []])
+  const longestMs = Math.max(
+    ...[...kafka.pace.samples, ...redis.pace.samples].map(({ latencyMs }) => latencyMs),
+  )
+  assert.ok(longestMs < 3_000, `a write waited for ${longestMs} ms`)
+
+  await cluster.startAll()
+  assert.equal((await create()).name, 'later')
+})
+
+test('after a failover of the core, all data nodes have the same node table, and an isolated one is not ready', async (t) => {
+  if (isLeftOut(t)) return
+  const count = Number(process.env.DATA_NODES ?? 20)
+  const cluster = new WiredCluster(3, ['--listen-redis-urls='])
+  await cluster.startAll()
+  const names = Array.from({ length: count }, (_, i) => `d${i + 1}`)
+  const data = await cluster.addDataNodes(names, ['--listen-redis-urls='])
+  const leader = present(
+    cluster.nodes.find((node) => !wired(node).isDataNode && wired(node).node.group.isSettledLeader),
+    'one leads',
+  )
+  const leaderId = wired(leader).node.group.nodeId
+  cluster.crash(leader)
+  const [first, last] = [present(data[0], 'it exists'), present(data.at(-1), 'it exists')]
+  const { nodes } = wired(first).cluster
+  await cluster.scheduler.run(5_000)
+  await cluster.scheduler.complete(nodes.setDraining(wired(last).node.group.nodeId, true))
+  const tableOf = ({ wired: node }: StoryNode): string | undefined =>
+    node?.cluster.nodes
+      .all()
+      .map(({ name, isDraining }) => `${name} ${isDraining}`)
+      .join()
+  await cluster.scheduler.run(5_000)
+  assert.deepEqual(new Set(cluster.nodes.map(tableOf)), new Set([tableOf(first), undefined]))
+  assert.equal(nodes.all().length, 3 + count)
+  for (const node of data)
+    assert.deepEqual([...wired(node).cluster.liveness.offline(nodes.listed)], [leaderId])
+
+  cluster.network.partition(
+    [last.name],
+    cluster.nodes.map(({ name }) => name).filter((name) => name !== last.name),
+    'both',
+  )
+  await cluster.scheduler.run(10_000)
+  assert.match(
+    String(await cluster.scheduler.complete(wired(last).health.checkLinearizableRead())),
+    /reaches no other node/,
+  )
+  assert.equal(wired(last).cluster.liveness.offline(nodes.listed).size, 0, 'it does not blame the others')
+})
