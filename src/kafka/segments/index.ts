@@ -17,7 +17,7 @@
  *   member lacks. `partition-moves` gives files to the child of a split.
  *   `partition-paths`, `partition-open-files` and `partition-parallel` are its tools.
  * - `partition-reads`: reads while their files are replaced. `segment-repair`: damaged batches come from other members,
- *   and with `compacted-repair` the files of compacted segments.
+ *   and with `compacted-repair` the files of compacted segments. `segment-scrub` reads what no client does.
  * - `segment-batches`, `segment-reads`: batches in one file. `segment-index`, `segment-indexes`: where a batch is in its file
  * - `compaction-rules`: what compaction removes. `compaction-plan`: when. `partition-compaction` does it for one partition, with
  *   `newest-offsets` and `compaction-pace`; `compacted-writer`, `compacted-segment` and `compacted-files` are about the new file.
@@ -30,3 +30,4 @@ export { PartitionGate, PartitionThreads } from './partition-parallel.ts'
 export { segmentPath } from './partition-paths.ts'
 export { FetchedSegments, fetchPartitions, replicaOf, servePart } from './partition-transfer.ts'
 export type { FindReplicas } from './segment-repair.ts'
+export { segmentParts } from './segment-scrub.ts'

@@ -75,7 +75,9 @@ export async function forceNewCluster(options: ForceOptions): Promise<RaftRestor
   assert(self !== undefined, 'the data directory names its own member')
   const isAlone =
     newest.configuration.outgoing.length === 0 && members.members.length === 1 && !self.isLearner
-  const forced = isAlone ? restore : await removeOthers(options, withOnly(members, self))
+  // The new entry also ends the wait of a damaged log for its lost entries.
+  const forced =
+    isAlone && restore.lostEnd === undefined ? restore : await removeOthers(options, withOnly(members, self))
   await setMark(disk, dataDirectory, 'new-cluster-forced')
   return forced
 }
@@ -95,6 +97,7 @@ async function removeOthers(options: ForceOptions, members: MemberList): Promise
     member: identity.nodeId,
     lastTerm: restore.end.term,
     lastIndex: restore.end.index,
+    ...(restore.lostEnd && { hasLostEntries: true }),
     removed: members.removed.map(formatId).join(','),
   })
   return forced

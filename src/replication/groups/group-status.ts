@@ -14,6 +14,8 @@ export const groupProblems = {
   corruptPrefix: 'CORRUPT',
 } as const
 
+const lostEntriesText = 'the log may have lost entries, and waits for a leader that has them'
+
 /** `queues` are those that refuse what exceeds their bound. */
 export function groupStatus<Result>(
   context: GroupContext<Result>,
@@ -55,6 +57,7 @@ function problemsOf<Result>(
   return [
     ...(comparison.problem === undefined ? [] : [comparison.problem]),
     ...(condition.phase === 'lost' ? [`${groupProblems.corruptPrefix}: ${stateLostText}`] : []),
+    ...(raft.hasLostEntries === true ? [`${groupProblems.corruptPrefix}: ${lostEntriesText}`] : []),
     ...(host.disk.isFull ? [groupProblems.diskFull] : []),
     ...(host.disk.isHung ? [groupProblems.diskHung] : []),
     ...(raft.leader === noNode ? [groupProblems.noLeader] : []),

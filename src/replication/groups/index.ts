@@ -42,6 +42,7 @@
  * - Leadership: `leader-tasks`, `leadership-transfer`, `apply-pauses` (patience with peers after a heavy entry).
  * - Members: `members` (the list), `membership` (its changes), `member-changes`, `needed-majority`, `applied-members`,
  *   `participants` and `placed` with `replica-changes`, `member-removal`, `member-ids`, `publish-member`.
+ * - Damage: `open-log` (at the start), `damage-watch` (until it is repaired).
  * - Moves: `move-pace` (the throttle), `drop-replica`.
  * - Peers: `peers`, `peer-channel` (sends), `peer-listener` (receives), `rpc-endpoint` with `waiting-list`, `peer-url`,
  *   `handshake`, `known-directories`, and the codecs `peer-frame`, `peer-codec`, `raft-message-codec`, `node-message-codec`,

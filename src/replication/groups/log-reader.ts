@@ -19,7 +19,9 @@ export function readLog(
         if (isWanted()) raft.entriesRead({ to, entries, previous })
       }),
     (error: unknown) => {
-      if (!isQuorateError(error, 'log-released', 'log-index-out-of-range')) {
+      // The peer gets a snapshot instead of damaged entries. The log has already asked for one that replaces them.
+      const isReplaced = !isOwn && isQuorateError(error, 'data-damaged')
+      if (!isReplaced && !isQuorateError(error, 'log-released', 'log-index-out-of-range')) {
         failed(error)
         return
       }

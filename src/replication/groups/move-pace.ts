@@ -24,6 +24,11 @@ export class MovePace {
     this.#fetched = new Allowance(time, () => this.bytesPerSecond)
   }
 
+  /** Since the start. Each byte of a move counts on one of its two nodes. */
+  get movedBytes(): number {
+    return this.#sent.used + this.#fetched.used
+  }
+
   /** Whether these bytes may be sent now. If so, they count. */
   maySend(bytes: number): boolean {
     if (this.isSendingAhead) return false

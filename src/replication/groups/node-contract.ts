@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/util/index.ts'
 import type { RaftView } from '../raft/index.ts'
+import type { ScrubSection } from '../scrub/index.ts'
 import type { WriteAheadLog } from '../wal/index.ts'
 import type { CallOptions, Group, GroupMarks, GroupQueues, MemberIds, PeerRpc } from './contract.ts'
 import type { CatalogedGroups } from './member-removal.ts'
@@ -36,6 +37,7 @@ export interface QuorateNode<Result> {
   readonly marks: GroupMarks
   readonly queues: GroupQueues
   readonly log: WriteAheadLog
+  readonly damage: NodeDamage
   readonly name: string
   /** The child of a split must not start while it is being seeded. */
   readonly seeds: Pick<Seeds, 'hasRun' | 'isSeeding'>
@@ -57,7 +59,7 @@ export interface QuorateNode<Result> {
    */
   dropGroup(group: number, epoch: number, owner: ReplicaOwner): Promise<boolean>
   /** The throttle for moves: what they send from this node, and what they fetch to it. Default: none. */
-  readonly transfers: { bytesPerSecond: number }
+  readonly transfers: { bytesPerSecond: number; readonly movedBytes: number }
   /** Changes of the members wait for these groups. */
   cataloged: CatalogedGroups | undefined
   /** Returns the state of group 0 as of now. Waits until no other snapshot is open. The caller must call `done`. */
@@ -90,6 +92,15 @@ export interface ReplicaOwner {
   stopped(): void
   /** Its `GroupFiles` are closed, and no start will use them. */
   deleteFiles(): Promise<void>
+}
+
+/** Damage in the log of a node that is being repaired, and the files in which a scrub can look for more. */
+export interface NodeDamage {
+  /** Groups whose log may lack entries, until their leader has sent them. */
+  readonly incompleteGroups: readonly number[]
+  /** Paths of the log segments that snapshots are about to replace. */
+  readonly damagedSegments: readonly string[]
+  sections(): readonly ScrubSection[]
 }
 
 /** A group other than group 0. Its participants follow the members of group 0, unless it is placed. */

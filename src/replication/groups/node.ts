@@ -10,7 +10,7 @@ import {
 } from '../../base/util/index.ts'
 import type { Configuration, RaftRestore, RaftView } from '../raft/index.ts'
 import type { StoreBackend } from '../tables/index.ts'
-import { openSnapshotStore, openWriteAheadLog, type SnapshotStore, type WriteAheadLog } from '../wal/index.ts'
+import { openSnapshotStore, type SnapshotStore, type WriteAheadLog } from '../wal/index.ts'
 import type {
   CallOptions,
   Group,
@@ -20,6 +20,7 @@ import type {
   OutsideMembers,
   PeerRpc,
 } from './contract.ts'
+import { DamageWatch } from './damage-watch.ts'
 import { checkDataOwner, newestMembers } from './data-owner.ts'
 import { clearMark, hasMark, setMark } from './directory-marks.ts'
 import { dropReplica, type StoredReplica, storedGroups } from './drop-replica.ts'
@@ -40,8 +41,9 @@ import {
   type ReplicaOwner,
 } from './node-contract.ts'
 import type { NodeOptions } from './node-options.ts'
+import { hasOtherVoters, openNodeLog } from './open-log.ts'
 import { openNodeStore, recordCleanClose } from './open-store.ts'
-import { commandBytesLimit, type GroupLimits } from './options.ts'
+import type { GroupLimits } from './options.ts'
 import { OtherGroups } from './other-groups.ts'
 import { Peers } from './peers.ts'
 import { epochOf } from './placed.ts'
@@ -80,6 +82,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
   cataloged: CatalogedGroups | undefined
   #clientUrls: readonly string[]
   #log: WriteAheadLog | undefined
+  #damage: DamageWatch | undefined
   #backend: StoreBackend | undefined
   /** Undefined until its state is complete. */
   #machine: StoredStateMachine<Result> | undefined
@@ -160,12 +163,16 @@ class RunningNode<Result> implements QuorateNode<Result> {
     return this.#log
   }
 
-  get transfers(): { bytesPerSecond: number } {
+  get transfers(): QuorateNode<Result>['transfers'] {
     return this.#host.pace
   }
 
   get storedGroups(): readonly number[] {
     return this.#others.stored
+  }
+
+  get damage(): DamageWatch {
+    return present(this.#damage, 'an open node watches its log')
   }
 
   openSnapshot(): Promise<SnapshotSource> {
@@ -218,15 +225,16 @@ class RunningNode<Result> implements QuorateNode<Result> {
   async #open(): Promise<void> {
     const { disk, logger, dataDirectory, limits, name } = this.#options
     const { clusterId, nodeId, isReady, isJoined } = this.#identity
-    const log = await this.#openLog()
+    const log = await openNodeLog(this.#options, this.#identity, (group) => this.#openSnapshots(group))
+    this.#log = log
     this.#others.found(await storedGroups(this.#stored(groupZero)))
     if (!isReady) await writeIdentity(disk, dataDirectory, { ...this.#identity, isReady: true })
-    const isStateLost = await hasMark(disk, dataDirectory, 'state-lost')
+    const isMarked = await hasMark(disk, dataDirectory, 'state-lost')
     const snapshots = await this.#openSnapshots(groupZero)
     const first = firstMembers(this.#identity)
     const members = newestMembers({ log, snapshots, group: groupZero, first })
     checkDataOwner(this.#options, this.#identity, members)
-    const store = await openNodeStore(this.#options, isStateLost)
+    const store = await openNodeStore(this.#options, isMarked)
     const { backend } = store
     this.#backend = backend
     const recovered = await recoverGroup({
@@ -237,11 +245,17 @@ class RunningNode<Result> implements QuorateNode<Result> {
       isStored: true,
       logger,
       limits,
-      isStateLost,
+      isStateLost: isMarked,
+      stateDamaged: async (cause) => {
+        const isAlone = !members.some(({ id, isLearner }) => id !== nodeId && !isLearner)
+        if (isAlone || this.#options.forceNewCluster === true) throw cause
+        logger.log('error', 'state-damaged', { cause: cause.message })
+        await setMark(disk, dataDirectory, 'state-lost')
+      },
       bootstrap: bootstrapConfiguration(first, isJoined),
       createMachine: () => this.#options.createMachine(backend),
     })
-    const { machine, applied } = recovered
+    const { machine, applied, isStateLost } = recovered
     const forced = await this.#forced(recovered.restore, log, isStateLost)
     const restore = forced ?? recovered.restore
     this.#machine = machine
@@ -272,6 +286,16 @@ class RunningNode<Result> implements QuorateNode<Result> {
       ended: (error) => this.#fail(error),
     })
     this.#group = group
+    const isDataMember = this.#identity.isDataMember === true
+    this.#damage = new DamageWatch({
+      ...this.#options,
+      log,
+      isDataMember,
+      hasPeers: () => isDataMember || hasOtherVoters(group.raftView.configuration, nodeId),
+      isRunning: (other) => other === group || this.#others.get(other.number) === other,
+      failed: (error) => this.#fail(error),
+    })
+    this.#damage.add({ group, snapshots })
     if (this.#identity.isDataMember === true) this.peers.reach(coreMembers(this.#identity))
     await this.peers.listen(group)
     group.start()
@@ -322,7 +346,11 @@ class RunningNode<Result> implements QuorateNode<Result> {
       limits,
       isStateLost: await hasMark(disk, dataDirectory, mark),
       stateDamaged: async (cause) => {
-        if (isLocal || isAlone(first.raftView.configuration, nodeId)) throw aloneError(cause)
+        const placed = definition.placement?.()
+        const holders = placed && [...placed.voters, ...(placed.former ?? [])]
+        const hasPeers =
+          this.#identity.isDataMember === true || !isAlone(first.raftView.configuration, nodeId)
+        if (isLocal || !(holders?.some((id) => id !== nodeId) ?? hasPeers)) throw aloneError(cause)
         // Log, term and vote are intact, and the other members have the state.
         logger.log('error', 'state-damaged', { cause: cause.message })
         await setMark(disk, dataDirectory, mark)
@@ -375,6 +403,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     })
     if (this.#isStopped) throw stoppedError()
     this.#others.add(group, files)
+    this.damage.add({ group, snapshots, files })
     group.start()
     return group
   }
@@ -389,31 +418,6 @@ class RunningNode<Result> implements QuorateNode<Result> {
 
   #stored(group: number): StoredReplica {
     return { ...this.#options, clusterId: this.#identity.clusterId, log: this.log, group }
-  }
-
-  async #openLog(): Promise<WriteAheadLog> {
-    const { disk, time, logger, dataDirectory, limits, segmentBytesMax, maybe } = this.#options
-    const { clusterId, nodeId, isReady } = this.#identity
-    const directory = `${dataDirectory}/wal`
-    if (isReady && !((await disk.exists(directory)) && (await disk.list(directory)).length > 0)) {
-      throw new QuorateError(
-        'data-damaged',
-        `${directory} is missing or empty, but this member had a log there. It may have voted, so it must not start as a ` +
-          'new member. Remove it and add it again with an empty data directory.',
-      )
-    }
-    this.#log = await openWriteAheadLog({
-      disk,
-      time,
-      logger,
-      maybe,
-      directory,
-      clusterId,
-      nodeId,
-      segmentBytesMax,
-      entryBytesMax: Math.max(limits.commandBytesMax, commandBytesLimit) + 1024,
-    })
-    return this.#log
   }
 
   #openSnapshots(group: number): Promise<SnapshotStore> {
@@ -482,6 +486,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     let state: Uint8Array | undefined
     try {
       await this.peers.close()
+      await this.#damage?.stop(!this.#hasFailed)
       await this.#log?.close()
       state = machine?.storedState
       await this.#others.closeFiles()
@@ -510,6 +515,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     this.#options.logger.log('error', 'node-failed', causeOf(error))
     for (const group of [this.#group, ...this.#others.running]) group?.fail(error)
     this.peers.disconnect()
+    void this.#damage?.stop(false)
     // During `openNode`, the caller gets the error from that call.
     if (this.#isOpen) this.#options.failed(error)
     else this.#failure = error

@@ -62,7 +62,7 @@ const noEnd: EntryId = { index: 0, term: 0, chain: 0 }
  *
  * No acknowledged entry is missing: it is in the log, or in a snapshot that was durable before the log released it. Every entry
  * that the store has applied was durable in the log before. If the log lacks it, more was lost than a crash can cause. Then the
- * start is refused with `data-damaged`.
+ * start is refused with `data-damaged`, unless the log has a `lostEnd`.
  */
 export async function recoverGroup<Machine extends StateMachine<unknown>>(
   options: RecoveryOptions<Machine>,
@@ -124,6 +124,7 @@ export async function recoverGroup<Machine extends StateMachine<unknown>>(
     configurations,
     applied: applied.index,
     droppedEnd: onDisk.tombstone?.end,
+    lostEnd: onDisk.lostEnd,
   }
   return { machine, restore, applied, isStateLost }
 }
@@ -172,10 +173,11 @@ async function appliedEnd<Machine extends StateMachine<unknown>>(
  */
 function checkNothingLost<Machine extends StateMachine<unknown>>(
   { snapshots }: RecoveryOptions<Machine>,
-  { base, end }: RecoveredGroup,
+  { base, end, lostEnd }: RecoveredGroup,
   { appliedIndex, appliedTerm }: AppliedPosition,
 ): void {
-  if (appliedIndex < base.index) return
+  // A log that knows of its loss gets the entries back from the leader.
+  if (appliedIndex < base.index || lostEnd !== undefined) return
   if (snapshots.list().some(({ mark }) => mark.end.index === appliedIndex && mark.end.term === appliedTerm))
     return
   throw new QuorateError(

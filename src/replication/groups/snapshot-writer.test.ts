@@ -48,6 +48,7 @@ class Environment {
       logger: silentLogger,
       limits: { ...defaultGroupLimits, snapshotCount: 3, snapshotLogBytesMin: 0, snapshotLogShare: 0 },
       log: {
+        damage: { endOf: () => 0 },
         gauges: { bytes: 0 },
         release: (_group: number, end: EntryId) => this.#release(end),
       } as unknown as WriteAheadLog,

@@ -1,7 +1,7 @@
 import { type Logger, type Maybe, sleep, type Time } from '../../base/io/index.ts'
 import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { RaftNode, RaftRestore, SnapshotMetadata } from '../raft/index.ts'
-import type { SnapshotStore, WriteAheadLog } from '../wal/index.ts'
+import type { SnapshotFile, SnapshotStore, WriteAheadLog } from '../wal/index.ts'
 import type { AppliedMembers } from './applied-members.ts'
 import type { Applier, StoreFlusher } from './applier.ts'
 import type { GroupHost } from './group-host.ts'
@@ -101,6 +101,7 @@ export class SnapshotWriter<Result> {
    * `snapshotCount` new entries.
    */
   poll(): void {
+    if (!this.#isWriting && this.#repairs()) return
     const { limits, snapshots, raft } = this.#options
     const entries = this.#options.applier.appliedEnd.index - this.lastIndex
     const isChosen = entries > 0 && this.#options.maybe?.('snapshot')
@@ -137,6 +138,29 @@ export class SnapshotWriter<Result> {
     const { host, isOnlyForLearners } = this.#options
     const keptBytesMax = learnerLogsMax * this.#pinnedBytesMax
     return host.appliedBytes - this.#bytesOfAllAtLast > keptBytesMax && isOnlyForLearners?.(index) === true
+  }
+
+  /** Replaces a damaged snapshot, and the entries in a damaged log segment. Returns false if there is nothing to do now. */
+  #repairs(): boolean {
+    const { log, group, snapshots, applier, flusher } = this.#options
+    const damagedEnd = log.damage.endOf(group)
+    const newest = snapshots.list()[0]
+    const needed = Math.max(damagedEnd, this.lastIndex, this.#lowWaterMark)
+    if ((newest?.mark.end.index ?? 0) < needed) {
+      if (applier.appliedEnd.index < needed) return false
+      this.start()
+    } else if (newest === undefined || damagedEnd === 0) return false
+    else if (flusher.durableIndex < newest.mark.end.index) flusher.flush()
+    else this.#run(this.#keepOnly(newest))
+    return true
+  }
+
+  async #keepOnly(file: SnapshotFile): Promise<void> {
+    const { snapshots, time, condition } = this.#options
+    const { lossCount } = condition
+    // It is about to be the only copy on this node.
+    if (!(await snapshots.verify(file, () => time.yieldBulkTurn()))) return
+    if (condition.phase === 'serving' && condition.lossCount === lossCount) await this.#release(1)
   }
 
   get #logBytesSinceLast(): number {
@@ -182,9 +206,13 @@ export class SnapshotWriter<Result> {
   /** Starts a snapshot of the current state, unless one is being written. */
   start(): void {
     if (this.#isWriting || this.#options.applier.appliedEnd.index === 0) return
-    this.#isWriting = true
     this.#snapshotsOwed = Math.max(this.#snapshotsOwed - 1, 0)
-    this.#writing = this.#write().then(
+    this.#run(this.#write())
+  }
+
+  #run(work: Promise<void>): void {
+    this.#isWriting = true
+    this.#writing = work.then(
       () => {
         this.#isWriting = false
       },
@@ -297,12 +325,12 @@ export class SnapshotWriter<Result> {
    * Releases the log up to the second newest snapshot, or up to an older one if the store has not reached that index yet. Older
    * snapshots are deleted only afterwards, because the snapshot at the start of the log contains the configuration for it.
    */
-  async #release(): Promise<void> {
+  async #release(count = snapshotsKept): Promise<void> {
     const { snapshots, log, logger, group } = this.#options
     const durableIndex = this.#options.flusher.durableIndex
     const kept = snapshots
       .list()
-      .findIndex(({ mark: { end } }, slot) => slot + 1 >= snapshotsKept && end.index <= durableIndex)
+      .findIndex(({ mark: { end } }, slot) => slot + 1 >= count && end.index <= durableIndex)
     const oldest = snapshots.list()[kept]
     if (oldest === undefined || this.#options.isStopped()) return
     const { end } = oldest.mark

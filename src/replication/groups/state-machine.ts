@@ -1,4 +1,5 @@
 import type { Steps } from '../../base/util/index.ts'
+import type { StoredPart } from '../wal/index.ts'
 
 /** A committed command for the state machine. */
 export interface CommittedCommand {
@@ -124,6 +125,8 @@ export interface GroupFiles<Changes> {
     isWanted: () => boolean,
     fetched?: (bytes: number) => Promise<void>,
   ): Promise<void>
+  /** The files that a scrub should check. */
+  parts?(): readonly StoredPart[]
   /** Called after the group has stopped. */
   close(): Promise<void>
 }

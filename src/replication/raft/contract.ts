@@ -313,6 +313,8 @@ export interface RaftView {
   readonly durableIndex: number
   /** Term and vote that are durable. */
   readonly durableState: HardState
+  /** The durable log may still lack entries that this node has acknowledged. See `RaftRestore.lostEnd`. */
+  readonly hasLostEntries?: boolean
   readonly configuration: Configuration
   /** The configurations that a truncation can still restore, oldest first. The last one is `configuration`. */
   readonly configurations: readonly IndexedConfiguration[]
@@ -326,8 +328,6 @@ export interface RaftView {
 export interface RaftNode extends RaftView {
   /** Whether this node is the leader and has committed an entry of its own term. It may then serve reads and leases. */
   readonly isSettledLeader: boolean
-  /** The durable log may still lack entries that this node has acknowledged. See `RaftRestore.lostEnd`. */
-  readonly hasLostEntries: boolean
 
   /**
    * `isPatient`: the peers are probably busy, so this tick does not count as their silence. A follower keeps its leader, and a
