@@ -3,6 +3,7 @@ import type { LogFields, Logger } from '../../src/base/io/index.ts'
 import { present, SeededRandom, utf8Encode } from '../../src/base/util/index.ts'
 import type { Catalog, CatalogChange } from '../../src/cluster/catalog/index.ts'
 import { Liveness } from '../../src/cluster/liveness/index.ts'
+import { NodeTable } from '../../src/cluster/nodes/node-table.ts'
 import { openPlacement } from '../../src/cluster/placement/index.ts'
 import { NodeRpc } from '../../src/cluster/rpc/index.ts'
 import { type Applied, type ConsistentCore, createConsistentCore } from '../../src/etcd/mvcc/index.ts'
@@ -29,6 +30,10 @@ interface Running {
   readonly catalog: Catalog
   readonly broker: TopicBroker
   readonly placement: ReturnType<typeof openPlacement>
+}
+
+function unplaced(): never {
+  assert.fail('these machines have no planner')
 }
 
 function urlOf(member: string): string {
@@ -214,12 +219,13 @@ export class TopicMachines {
     })
     const opened = present(core, 'an open node has a state machine')
     const catalog = catalogOf(node.group, opened, environment.time)
-    const nodes = { list: () => node.memberIds }
+    const nodes = new NodeTable({ ...environment, node, catalog, isDataMember: false })
     const rpc = new NodeRpc(node.rpc)
     const placement = openPlacement({ ...environment, node, catalog, nodes, rpc, isDataMember: false })
     const broker = new TopicBroker({
       ...environment,
       ...placement,
+      controller: { activate: unplaced, defaultCopies: unplaced, newGroups: unplaced },
       rpc,
       node,
       nodes,

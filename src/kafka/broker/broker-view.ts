@@ -24,10 +24,13 @@ interface Listed {
   readonly nodes: MemberIds
   readonly brokers: readonly RegisteredBroker[]
   readonly byMember: ReadonlyMap<NodeId, RegisteredBroker>
+  readonly byId: ReadonlyMap<number, RegisteredBroker>
 }
 
 const registerTimeoutMs = 5_000
 const registerRetryMs = 1_000
+/** A response asks for each partition. */
+const offlineCacheMs = 20
 
 /**
  * The nodes and groups of the cluster in Kafka's terms, on a node with or without a replica.
@@ -38,6 +41,7 @@ const registerRetryMs = 1_000
 export class BrokerView {
   readonly #options: BrokerViewOptions
   #listed: Listed | undefined
+  #offline: { readonly atMs: number; readonly members: ReadonlySet<NodeId> } | undefined
   /** Runs between two attempts to register. */
   #retry: Timer | undefined
   #isStopped = false
@@ -60,8 +64,21 @@ export class BrokerView {
     return member === undefined ? undefined : this.#list().byMember.get(member)
   }
 
+  memberOf(broker: number): NodeId | undefined {
+    return this.#list().byId.get(broker)?.member
+  }
+
   offlineBrokers(): ReadonlySet<number> {
-    return new Set(this.#idsOf([...this.#options.liveness.offline([...this.#list().byMember.keys()])]))
+    return new Set(this.#idsOf([...this.offlineMembers()]))
+  }
+
+  /** The same by the ids of their nodes. */
+  offlineMembers(): ReadonlySet<NodeId> {
+    const { time, liveness } = this.#options
+    const atMs = time.monotonicMs()
+    if (this.#offline === undefined || atMs - this.#offline.atMs >= offlineCacheMs)
+      this.#offline = { atMs, members: liveness.offline([...this.#list().byMember.keys()]) }
+    return this.#offline.members
   }
 
   /** The epoch is -1 until this node has heard of a term. */
@@ -71,7 +88,7 @@ export class BrokerView {
   }
 
   replicasOf(topic: Topic, partition: number): PartitionReplicas {
-    const { placements, directory, table, liveness } = this.#options
+    const { placements, directory, table } = this.#options
     const number = topic.partitions[partition] ?? 0
     const placement = placements.get(number)
     const { leader, voters, learners, lagging } = directory.locate(number)
@@ -86,17 +103,17 @@ export class BrokerView {
       preferred: this.brokerOf((placement ?? table.group(number))?.leader)?.id,
       leader: this.brokerOf(leader)?.id,
     })
-    const behind = this.#idsOf([...lagging, ...liveness.offline(members)])
+    const behind = this.#idsOf([...lagging, ...this.offlineMembers()])
     return { replicas, inSync: replicas.filter((id) => holders.includes(id) && !behind.includes(id)) }
   }
 
   /** The voter that should lead a group of this node: the planned one, unless clients could then reach no leader. */
   servingLeader(group: number, planned: NodeId | undefined): NodeId | undefined {
-    const { node, directory, liveness } = this.#options
+    const { node, directory } = this.#options
     const isBroker = (id: NodeId | undefined): boolean => this.brokerOf(id) !== undefined
     if (isBroker(node.group.nodeId)) return isBroker(planned) ? planned : undefined
     const brokers = directory.locate(group).voters.filter(isBroker)
-    const offline = liveness.offline(brokers)
+    const offline = this.offlineMembers()
     const online = brokers.filter((id) => !offline.has(id))
     return online.find((id) => id === planned) ?? online[group % online.length] ?? planned
   }
@@ -138,7 +155,8 @@ export class BrokerView {
     if (this.#listed?.registered === registered && this.#listed.nodes === nodes) return this.#listed
     const brokers = registered.filter(({ member }) => nodes.ids.includes(member))
     const byMember = new Map(brokers.map((broker) => [broker.member, broker]))
-    this.#listed = { registered, nodes, brokers, byMember }
+    const byId = new Map(brokers.map((broker) => [broker.id, broker]))
+    this.#listed = { registered, nodes, brokers, byMember, byId }
     return this.#listed
   }
 }

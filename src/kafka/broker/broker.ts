@@ -1,14 +1,8 @@
 import type { Disk, Entropy, Logger, Time, Timer } from '../../base/io/index.ts'
-import {
-  formatId,
-  hexFromBytes,
-  isQuorateError,
-  noNode,
-  present,
-  QuorateError,
-} from '../../base/util/index.ts'
+import { formatId, isQuorateError, noNode, present, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { Liveness } from '../../cluster/liveness/index.ts'
+import type { NodeTable } from '../../cluster/nodes/index.ts'
 import type { PlacementServices } from '../../cluster/placement/index.ts'
 import type { NodeRpc } from '../../cluster/rpc/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
@@ -23,11 +17,12 @@ import type {
 import { commandsOf, segmentsOf } from './append-commands.ts'
 import { AppendListeners } from './append-listeners.ts'
 import { BatchInspector } from './batch-inspector.ts'
-import { BrokerView, type BrokerViewOptions } from './broker-view.ts'
+import { BrokerView } from './broker-view.ts'
 import { Compactor } from './compactor.ts'
 import { ConfigurationTable } from './configuration-table.ts'
 import {
   type Append,
+  type Assignments,
   type Broker,
   type BrokerAddress,
   type Configuration,
@@ -47,16 +42,22 @@ import { runHousekeeping } from './housekeeping.ts'
 import { Outbox } from './outbox.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import { PartitionGroups } from './partition-groups.ts'
+import { PlacedGroups, type PlacedGroupsOptions } from './placed-groups.ts'
+import { Reassignments } from './reassignments.ts'
 import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-check.ts'
 import { LocalReads } from './replica-reads.ts'
 import { TopicBackups } from './topic-backups.ts'
-import { deletesTopic, TopicTable, topicChange } from './topic-table.ts'
+import { TopicChanges } from './topic-changes.ts'
+import { deletesTopic, TopicTable } from './topic-table.ts'
 import { Traffic } from './traffic.ts'
 import { Waiters } from './waiters.ts'
 
 export interface BrokerOptions extends PlacementServices {
   readonly node: QuorateNode<unknown>
-  readonly nodes: BrokerViewOptions['nodes']
+  readonly nodes: Pick<NodeTable, 'all' | 'list'>
+  /** This node has no replica of the cluster's group 0. */
+  readonly isDataMember?: boolean
+  readonly controller: PlacedGroupsOptions['controller']
   readonly catalog: Catalog
   readonly rpc: NodeRpc
   readonly liveness: Pick<Liveness, 'offline'>
@@ -69,7 +70,7 @@ export interface BrokerOptions extends PlacementServices {
   readonly compression?: RecordCompression
   /** Memory for the last batches of all partition groups. Default: 48 MiB. */
   readonly recentBytesMax?: number
-  /** Partition groups that new topics use, at most. Default: 32. */
+  /** Partition groups that new topics use at most, until placement is active. Default: 32. */
   readonly partitionGroupsMax?: number
 }
 
@@ -89,6 +90,7 @@ export class TopicBroker implements Broker {
   readonly transactions: Coordination['transactions']
   readonly shares: Coordination['shares']
   readonly replicaReads: LocalReads
+  readonly reassignments: Reassignments
   readonly traffic: Traffic = new Traffic()
   readonly backlogs: Coordination['backlogs']
   readonly endOffsets: Coordination['endOffsets']
@@ -99,12 +101,15 @@ export class TopicBroker implements Broker {
   readonly #table: TopicTable
   readonly #view: BrokerView
   readonly #groupConfigurations: ConfigurationTable
+  readonly #brokerConfigurations: ConfigurationTable
   readonly #clientQuotas: ConfigurationTable
   readonly #listeners = new AppendListeners()
   readonly #waiters: Waiters
   readonly #inspector: BatchInspector
   readonly #partitionGroups: PartitionGroups
+  readonly #placed: PlacedGroups
   readonly #planner: GroupPlanner
+  readonly #changes: TopicChanges
   readonly #coordination: Coordination
   readonly #endWatch: () => void
   #ticker: Timer | undefined
@@ -124,6 +129,7 @@ export class TopicBroker implements Broker {
     this.#table = new TopicTable(catalog, options.logger)
     this.#view = new BrokerView({ ...options, table: this.#table })
     this.#groupConfigurations = new ConfigurationTable('group-configuration/', catalog, options.logger)
+    this.#brokerConfigurations = new ConfigurationTable('broker-configuration/', catalog, options.logger)
     this.#clientQuotas = new ConfigurationTable('client-quota/', catalog, options.logger)
     this.#waiters = new Waiters(time)
     this.#inspector = new BatchInspector(options.compression ?? noCompression, time)
@@ -146,11 +152,14 @@ export class TopicBroker implements Broker {
       groups: this.#partitionGroups,
       traffic: this.traffic,
     })
+    this.#placed = new PlacedGroups({ ...options, table: this.#table, view: this.#view })
+    const planning = { ...options, table: this.#table, view: this.#view, placed: this.#placed }
     this.#planner = new GroupPlanner({
-      ...options,
-      table: this.#table,
+      ...planning,
       groupsMax: options.partitionGroupsMax ?? defaultPartitionGroups,
     })
+    this.#changes = new TopicChanges({ ...planning, planner: this.#planner })
+    this.reassignments = new Reassignments(planning)
     this.#compactor = new Compactor({
       compression: noCompression,
       ...options,
@@ -236,6 +245,18 @@ export class TopicBroker implements Broker {
     return this.#view.offlineBrokers()
   }
 
+  assignableBrokers(): ReadonlySet<number> {
+    return new Set(this.#placed.ableNodes().flatMap((member) => this.#view.brokerOf(member)?.id ?? []))
+  }
+
+  get replicationFactorMax(): number {
+    return this.#options.placements.isActive ? this.assignableBrokers().size : this.brokers().length
+  }
+
+  get defaultReplicationFactor(): number {
+    return this.#options.placements.isActive ? this.#placed.defaultCopies : this.brokers().length
+  }
+
   confirmCatalog(timeoutMs: number): Promise<void> {
     return this.#options.catalog.confirm(timeoutMs)
   }
@@ -259,48 +280,23 @@ export class TopicBroker implements Broker {
     return this.#table.topicById(id)
   }
 
-  async createTopic({ name, partitions, ...settings }: NewTopic, timeoutMs: number): Promise<Topic> {
-    const bytes = new Uint8Array(16)
-    this.#options.entropy.fill(bytes)
-    const id = hexFromBytes(bytes)
-    const topic = await this.#options.catalog.update(timeoutMs, () => {
-      if (this.topic(name) !== undefined) throw new QuorateError('topic-exists', `topic ${name} exists`)
-      const planned = this.#planner.planPartitions([], partitions, this.#table.formerPartitions(name))
-      const isSuccessor = this.#table.deletedTopics.includes(name) || undefined
-      const created = {
-        name,
-        id,
-        partitions: planned.partitions,
-        ...settings,
-        ...(isSuccessor && { isSuccessor }),
-      }
-      const change = topicChange(created, this.#table.versionOf(name))
-      return { value: created, changes: [...planned.changes, change] }
-    })
+  async createTopic(wanted: NewTopic, timeoutMs: number): Promise<Topic> {
+    const topic = await this.#changes.create(wanted, timeoutMs)
     await this.#awaitLeaders(topic, timeoutMs)
     return topic
   }
 
-  async deleteTopic(name: string, timeoutMs: number): Promise<void> {
-    await this.#options.catalog.update(timeoutMs, () => ({
-      value: undefined,
-      changes: this.#table.removalOf(this.#requireTopic(name)),
-    }))
+  deleteTopic(name: string, timeoutMs: number): Promise<void> {
+    return this.#changes.delete(name, timeoutMs)
   }
 
-  async addPartitions(name: string, partitions: number, timeoutMs: number): Promise<Topic> {
-    const topic = await this.#options.catalog.update(timeoutMs, () => {
-      const old = this.#requireTopic(name)
-      const count = old.partitions.length
-      if (partitions <= count) {
-        throw new QuorateError('invalid-argument', `topic ${name} has ${count} partitions already`)
-      }
-      const former = this.#table.formerPartitions(name)
-      const added = this.#planner.planPartitions(old.partitions, partitions - count, former)
-      const changed = { ...old, partitions: [...old.partitions, ...added.partitions] }
-      const change = topicChange(changed, this.#table.versionOf(name))
-      return { value: changed, changes: [...added.changes, change] }
-    })
+  async addPartitions(
+    name: string,
+    partitions: number,
+    timeoutMs: number,
+    assignments?: Assignments,
+  ): Promise<Topic> {
+    const topic = await this.#changes.addPartitions(name, partitions, timeoutMs, assignments)
     await this.#awaitLeaders(topic, timeoutMs)
     return topic
   }
@@ -310,11 +306,7 @@ export class TopicBroker implements Broker {
     change: (configuration: TopicConfiguration) => TopicConfiguration,
     timeoutMs: number,
   ): Promise<Topic> {
-    return this.#options.catalog.update(timeoutMs, () => {
-      const old = this.#requireTopic(name)
-      const changed = { ...old, configuration: change(old.configuration) }
-      return { value: changed, changes: [topicChange(changed, this.#table.versionOf(name))] }
-    })
+    return this.#changes.configure(name, change, timeoutMs)
   }
 
   groupConfiguration(group: string): Configuration {
@@ -337,6 +329,18 @@ export class TopicBroker implements Broker {
     return this.#groupConfigurations.onChange(listener)
   }
 
+  brokerConfiguration(broker: string): Configuration {
+    return this.#brokerConfigurations.all.get(broker) ?? {}
+  }
+
+  configureBroker(
+    broker: string,
+    change: (configuration: Configuration) => Configuration,
+    timeoutMs: number,
+  ): Promise<Configuration> {
+    return this.#options.catalog.update(timeoutMs, () => this.#brokerConfigurations.change(broker, change))
+  }
+
   clientQuotas(): ReadonlyMap<string, Configuration> {
     return this.#clientQuotas.all
   }
@@ -349,14 +353,9 @@ export class TopicBroker implements Broker {
     return this.#options.catalog.update(timeoutMs, () => this.#clientQuotas.change(clients, change))
   }
 
-  #requireTopic(name: string): Topic {
-    const topic = this.topic(name)
-    if (topic === undefined) throw new QuorateError('topic-not-found', `there is no topic ${name}`)
-    return topic
-  }
-
   #catalogChanged(): void {
     this.#groupConfigurations.changed()
+    this.#brokerConfigurations.changed()
     this.#clientQuotas.changed()
     this.#partitionGroups.update(this.#table.groups)
     this.#waiters.poll()
@@ -376,6 +375,7 @@ export class TopicBroker implements Broker {
       this.#startTicker()
       this.#ticks++
       this.#planner.poll()
+      if (!this.#options.isDataMember && this.#options.node.group.isSettledLeader) this.reassignments.poll()
       this.groups.poll()
       this.shares.poll()
       this.transactions.poll()
@@ -566,7 +566,7 @@ export class TopicBroker implements Broker {
     if (this.#table.groups.length > 0) return
     await this.#options.catalog.update(timeoutMs, () => ({
       value: undefined,
-      changes: this.#planner.planPartitions([], 0).changes,
+      changes: this.#planner.planPartitions({ present: [], count: 0, former: [] }).changes,
     }))
   }
 }

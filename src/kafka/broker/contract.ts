@@ -105,18 +105,29 @@ export interface Broker {
   brokers(): readonly BrokerAddress[]
   /** The ids of those that are down, as far as this node can tell. */
   offlineBrokers(): ReadonlySet<number>
+  /** The ids of those that take further replicas. */
+  assignableBrokers(): ReadonlySet<number>
+  /** Of a topic that is created without one. */
+  readonly defaultReplicationFactor: number
+  /** The number of nodes that can hold a partition. */
+  readonly replicationFactorMax: number
   /** Resolves when this node knows every topic and configuration that was acknowledged before. Errors: those of `readBarrier`. */
   confirmCatalog(timeoutMs: number): Promise<void>
 
   topics(): readonly Topic[]
   topic(name: string): Topic | undefined
   topicById(id: string): Topic | undefined
-  /** Errors: `topic-exists`, those of `Group.propose`. */
+  /** Errors: `topic-exists`, those of `Group.propose`; with assignments those of `ReassignmentStore.change`. */
   createTopic(topic: NewTopic, timeoutMs: number): Promise<Topic>
   /** Error: `topic-not-found`. */
   deleteTopic(name: string, timeoutMs: number): Promise<void>
   /** `partitions` is the new number. Errors: `topic-not-found`; `invalid-argument` if it has as many already. */
-  addPartitions(name: string, partitions: number, timeoutMs: number): Promise<Topic>
+  addPartitions(
+    name: string,
+    partitions: number,
+    timeoutMs: number,
+    assignments?: Assignments,
+  ): Promise<Topic>
   /** `change` may be called several times. Error: `topic-not-found`. */
   configureTopic(
     name: string,
@@ -136,6 +147,15 @@ export interface Broker {
   ): Promise<Configuration>
   /** Calls `listener`, which must not throw, after configurations of groups changed. Returns the function that ends this. */
   onConfigured(listener: () => void): () => void
+
+  /** By the id of a broker, what clients have set for it. The empty name is the default for all. */
+  brokerConfiguration(broker: string): Configuration
+  /** Like `configureGroup`. */
+  configureBroker(
+    broker: string,
+    change: (configuration: Configuration) => Configuration,
+    timeoutMs: number,
+  ): Promise<Configuration>
 
   /** Quotas by the clients to which they apply. The map is not changed later. The protocol defines names and values. */
   clientQuotas(): ReadonlyMap<string, Configuration>
@@ -199,8 +219,23 @@ export interface Broker {
   readonly backlogs: BacklogStore
   readonly shares: ShareStore
   readonly replicaReads: ReplicaReads
+  readonly reassignments: ReassignmentStore
   /** A new producer id, unique in the cluster. */
   producerId(timeoutMs: number): Promise<number>
+}
+
+export interface ReassignmentStore {
+  /**
+   * Stores the brokers to which these partitions shall move. Undefined cancels a move. Errors: `topic-not-found`;
+   * `placement-refused` if that needs too many groups; `cluster-version-too-low`; those of `Catalog.update`.
+   */
+  change(
+    topic: Topic,
+    targets: ReadonlyMap<number, readonly number[] | undefined>,
+    timeoutMs: number,
+  ): Promise<void>
+  /** Resolves when this broker leads the group of the partition. Errors: those of `GroupCalls.call`. */
+  elect(topic: Topic, partition: number, broker: number, timeoutMs: number): Promise<void>
 }
 
 /** Reads that a follower serves too, unless it lags or has lost its leader. Otherwise they fail with `not-leader`. */

@@ -3,14 +3,15 @@ import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { Catalog, CatalogChange } from '../../cluster/catalog/index.ts'
 import type { PlacementTable } from '../../cluster/placement/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
-import type { Topic } from './contract.ts'
-import { type PlacedGroup, placeLeaders, placePartitions } from './placement.ts'
+import type { NewPartitions, PlacedGroups, PlannedPartitions } from './placed-groups.ts'
+import { groupsPerNode, type PlacedGroup, placeLeaders, placePartitions } from './placement.ts'
 import { groupChange, type PartitionGroupEntry, type TopicTable } from './topic-table.ts'
 
 export interface GroupPlannerOptions {
   readonly node: Pick<QuorateNode<unknown>, 'group' | 'raft' | 'lastingVoters'>
   readonly table: TopicTable
   readonly placements: Pick<PlacementTable, 'isActive'>
+  readonly placed: PlacedGroups
   readonly logger: Logger
   readonly groupsMax: number
   readonly catalog: Pick<Catalog, 'update'>
@@ -18,14 +19,12 @@ export interface GroupPlannerOptions {
 
 /** This group also keeps the consumer groups and the producer ids. */
 export const firstGroupNumber = 1
-/**
- * A new member takes over whole groups, so each voter leads several. More of them would spread the work more evenly, but a
- * request with many partitions needs a log entry for each group.
- */
-const groupsPerVoter = 4
 const updateTimeoutMs = 5_000
 
-/** Plans the partition groups in the catalog: how many there are, who should lead them, and which partitions they get. */
+/**
+ * Plans the partition groups in the catalog while they follow the members of group 0: how many there are, who should lead them,
+ * and which partitions they get. Once placement is active, `PlacedGroups` and the cluster's planner do that.
+ */
 export class GroupPlanner {
   readonly #options: GroupPlannerOptions
   #spreading: Promise<void> | undefined
@@ -35,25 +34,22 @@ export class GroupPlanner {
   }
 
   /**
-   * The partition groups of the next `count` partitions of a topic that has partitions in `present`, and the changes that
-   * create the missing groups.
+   * The partition groups of new partitions. Errors: those of `PlacedGroups.plan`.
    *
    * A partition returns to the group in `former`, which it had in a deleted topic of the same name. Its leader epoch is the term
    * of its group, and librdkafka ignores a leader whose epoch is lower than the one that it knows for this name.
    */
-  planPartitions(
-    present: readonly number[],
-    count: number,
-    former: readonly number[] = [],
-  ): { readonly partitions: number[]; readonly changes: readonly CatalogChange[] } {
-    const { node, table, groupsMax } = this.#options
+  planPartitions(wanted: NewPartitions): PlannedPartitions {
+    const { node, table, groupsMax, placements } = this.#options
+    if (placements.isActive) return this.#options.placed.plan(wanted)
+    const { present, count, former } = wanted
     const { voters } = node.raft.configuration
     const groups = [...table.groups]
-    const wanted = Math.min(groupsPerVoter * voters.length, groupsMax)
-    for (let number = firstGroupNumber; groups.length < wanted; number++) {
+    const groupCount = Math.min(groupsPerNode * voters.length, groupsMax)
+    for (let number = firstGroupNumber; groups.length < groupCount; number++) {
       if (!table.hasGroup(number)) groups.push({ number, voters })
     }
-    const placed = withPartitions(groups, table.topics)
+    const placed = withPartitions(groups, table)
     const leaders = placeLeaders(placed, node.lastingVoters ?? voters)
     const led = placed.map((group) => ({ ...group, leader: leaders.get(group.number) ?? group.leader }))
     const before = former.slice(present.length, present.length + count)
@@ -89,11 +85,7 @@ export class GroupPlanner {
   #plannedLeaders(): ReadonlyMap<number, NodeId> {
     const { node, table, placements } = this.#options
     if (placements.isActive) return new Map()
-    const { groups } = table
-    const voters = node.lastingVoters ?? []
-    // Whether a leader must change does not depend on the partitions, which take longer to count.
-    const isSpread = placeLeaders(withPartitions(groups, []), voters).size === 0
-    return isSpread ? new Map() : placeLeaders(withPartitions(groups, table.topics), voters)
+    return placeLeaders(withPartitions(table.groups, table), node.lastingVoters ?? [])
   }
 
   /** Stores these leaders, and the groups that are new. */
@@ -108,10 +100,6 @@ export class GroupPlanner {
   }
 }
 
-function withPartitions(groups: readonly PartitionGroupEntry[], topics: readonly Topic[]): PlacedGroup[] {
-  const counts = new Map<number, number>()
-  for (const topic of topics) {
-    for (const number of topic.partitions) counts.set(number, (counts.get(number) ?? 0) + 1)
-  }
-  return groups.map(({ number, leader }) => ({ number, leader, partitions: counts.get(number) ?? 0 }))
+function withPartitions(groups: readonly PartitionGroupEntry[], table: TopicTable): PlacedGroup[] {
+  return groups.map(({ number, leader }) => ({ number, leader, partitions: table.partitionsIn(number) }))
 }

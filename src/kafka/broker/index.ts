@@ -23,7 +23,8 @@
  * - `broker-view`: brokers, leaders and replicas as clients see them, with the rules of `shown-replicas`
  * - `configuration-table`: the configurations of consumer groups and the quotas of clients, also in the catalog
  * - `placement`: the rules that spread partitions over partition groups, and these over the members. `group-planner` applies
- *   them.
+ *   them, or `placed-groups` once placement is active. `topic-changes` creates and changes topics.
+ * - `reassignments` with `reassignment-rules`: partitions on the brokers that a client has chosen
  * - `partition-groups` starts the groups. `partition-group` is one of them: its log, its state and its files.
  * - `split-part`: what the child of a split gets. `partition-splitter` proposes the split and records it in the catalog.
  * - `batch-inspector` reads inside batches, for searches by time and for `record-check`. `append-commands` packs batches.
@@ -44,15 +45,18 @@ export { storedBatchBytesMax } from './append-commands.ts'
 export { type BrokerOptions, TopicBroker } from './broker.ts'
 export {
   type Append,
+  type Assignments,
   type BacklogStore,
   type Broker,
   type BrokerAddress,
   type Configuration,
   type FoundRecord,
   type GroupStore,
+  type NewTopic,
   type PartitionLeader,
   type PartitionReplicas,
   partitionName,
+  type ReassignmentStore,
   type ReplicaReads,
   type ShareProgress,
   type ShareStore,

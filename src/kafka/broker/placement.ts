@@ -1,14 +1,20 @@
 /**
  * Placement: which member should lead each partition group, and which partition group gets a new partition.
  *
- * A partition never changes its partition group, because its records are in the log of that group. Only the leadership of
- * whole groups moves. So there are more groups than members, and a new member takes over some groups from all others.
+ * Only the leadership of whole groups moves. So there are more groups than members, and a new member takes over some groups from
+ * all others. Once the cluster has a planner, that one chooses the leaders.
  *
  * The rules see only what the catalog has, and their responses are stored there. So a leader that is down for a while gets its
  * groups back, and members never disagree about who should lead.
  */
 import type { NodeId } from '../../base/util/index.ts'
 import { placeLeaders as spreadLeaders } from '../../cluster/planner/index.ts'
+
+/**
+ * A new node takes over whole groups, so each node leads several. More of them would spread the work more evenly, but a request
+ * with many partitions needs a log entry for each group.
+ */
+export const groupsPerNode = 4
 
 /** A partition group, as the rules see it. */
 export interface PlacedGroup {
@@ -39,19 +45,22 @@ export function placePartitions(
   present: readonly number[],
   count: number,
 ): number[] {
-  const places = groups.map((group) => ({ ...group }))
-  const ofTopic = new Map<NodeId | undefined, number>()
-  const use = ({ leader }: PlacedGroup): void => void ofTopic.set(leader, (ofTopic.get(leader) ?? 0) + 1)
-  for (const number of present) for (const place of places) if (place.number === number) use(place)
+  const leaders = new Map(groups.map(({ leader }) => [leader, { ofTopic: 0 }]))
+  const places = groups.map((group) => ({ ...group, leader: leaders.get(group.leader) ?? { ofTopic: 0 } }))
+  const byNumber = new Map(places.map((place) => [place.number, place]))
+  for (const number of present) {
+    const place = byNumber.get(number)
+    if (place !== undefined) place.leader.ofTopic++
+  }
   return Array.from({ length: count }, () => {
     const next = places.reduce((best, place) => {
       const difference =
-        (ofTopic.get(place.leader) ?? 0) - (ofTopic.get(best.leader) ?? 0) ||
+        place.leader.ofTopic - best.leader.ofTopic ||
         place.partitions - best.partitions ||
         place.number - best.number
       return difference < 0 ? place : best
     })
-    use(next)
+    next.leader.ofTopic++
     next.partitions++
     return next.number
   })

@@ -97,6 +97,11 @@ export type {
   DescribeClientQuotasRequestComponent,
 } from './quotas.ts'
 export { elementsPerSlice, KafkaReader } from './reader.ts'
+export type {
+  AlterPartitionReassignmentsRequestPartition,
+  AlterPartitionReassignmentsRequestTopic,
+  ListPartitionReassignmentsResponsePartition,
+} from './reassignments.ts'
 export {
   type BatchHeader,
   type BatchOptions,

@@ -1,3 +1,5 @@
+import { type GroupSetting, long } from './setting-kinds.ts'
+
 /** The settings that Kafka has in the configuration of a broker. Each member has its own, from its flags. */
 export interface BrokerSettings {
   /** `num.partitions`: of a topic that is created without a number. */
@@ -18,6 +20,17 @@ export const defaultBrokerSettings: BrokerSettings = {
   transactionTimeoutMsMax: 900_000,
 }
 
+function rate(documentation: string): GroupSetting {
+  return { kind: long(0), defaultValue: undefined, isSensitive: false, documentation }
+}
+
+/** The settings of a broker that clients can change. kafka-reassign-partitions.sh sets and removes them. */
+export const throttleSettings: ReadonlyMap<string, GroupSetting> = new Map([
+  ['follower.replication.throttled.rate', rate('Bytes a second that this broker copies for moves.')],
+  ['leader.replication.throttled.rate', rate('Bytes a second that this broker copies for moves.')],
+  ['replica.alter.log.dirs.io.max.bytes.per.second', rate('Stored, but without effect in Quorate.')],
+])
+
 /** A setting as DescribeConfigs shows it for a broker. */
 export interface BrokerSetting {
   readonly name: string
@@ -33,8 +46,8 @@ const kafkaNames = {
   transactionTimeoutMsMax: 'transaction.max.timeout.ms',
 } as const satisfies Record<keyof BrokerSettings, string>
 
-/** The settings that tools read before they create a topic. Every broker has a replica of every partition. */
-export function brokerConfiguration(settings: BrokerSettings, brokerCount: number): BrokerSetting[] {
+/** The settings that tools read before they create a topic. */
+export function brokerConfiguration(settings: BrokerSettings, replicationFactor: number): BrokerSetting[] {
   const own = (Object.keys(kafkaNames) as (keyof BrokerSettings)[]).map(
     (key): BrokerSetting => ({
       name: kafkaNames[key],
@@ -45,6 +58,6 @@ export function brokerConfiguration(settings: BrokerSettings, brokerCount: numbe
   )
   return [
     ...own,
-    { name: 'default.replication.factor', type: 'int', value: String(brokerCount), isDefault: true },
+    { name: 'default.replication.factor', type: 'int', value: String(replicationFactor), isDefault: true },
   ]
 }

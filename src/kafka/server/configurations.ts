@@ -13,7 +13,7 @@ import type {
   ListConfigResourcesRequest,
   ListConfigResourcesResponse,
 } from '../codec/index.ts'
-import { type BrokerSetting, brokerConfiguration } from './broker-settings.ts'
+import { type BrokerSetting, brokerConfiguration, throttleSettings } from './broker-settings.ts'
 import type { Call, Handler } from './call.ts'
 import { changeEach } from './changes.ts'
 import { delegate, shownConfiguration, withoutOwners } from './delegation.ts'
@@ -26,6 +26,7 @@ import {
   type GroupSetting,
   type SettingKind,
   valueLengthMax,
+  valueProblem,
   wordsOf,
 } from './setting-kinds.ts'
 import {
@@ -97,17 +98,18 @@ function describe(
     return described(resource, none, configs)
   }
   if (resourceType === resourceTypes.broker) {
-    if (resourceName !== '' && !broker.brokers().some(({ id }) => `${id}` === resourceName))
-      return described(resource, refusal('invalidRequest', `there is no broker ${resourceName}`), [])
+    const unknown = unknownBroker(call, resourceName)
+    if (unknown !== undefined) return described(resource, unknown, [])
     const settings = [...topicSettings.values()].filter(
       ({ brokerName }) => isWanted(brokerName) && brokerName !== '',
     )
-    const own = brokerConfiguration(call.settings, broker.brokers().length).filter(({ name }) =>
+    const own = brokerConfiguration(call.settings, broker.defaultReplicationFactor).filter(({ name }) =>
       isWanted(name),
     )
     return described(resource, none, [
       ...own.map((setting) => describeBrokerSetting(request, setting)),
       ...settings.map((setting) => describeDefault(request, setting)),
+      ...describeThrottles(call, request, resourceName).filter(({ name }) => isWanted(name)),
     ])
   }
   if (resourceType === resourceTypes.group) {
@@ -184,15 +186,32 @@ function describeBrokerSetting(
   }
 }
 
+/** As in Kafka, only those that are set: for this broker, or else for all. */
+function describeThrottles(
+  { broker }: Call,
+  request: DescribeConfigsRequest,
+  id: string,
+): DescribeConfigsResponseConfig[] {
+  const own = id === '' ? {} : broker.brokerConfiguration(id)
+  const configuration = { ...broker.brokerConfiguration(''), ...own }
+  return [...throttleSettings].flatMap(([name, setting]) => {
+    const source = own[name] === undefined ? settingSources.allBrokers : settingSources.changedBroker
+    return configuration[name] === undefined
+      ? []
+      : describeGroupSetting(request, configuration, name, setting, source)
+  })
+}
+
 function describeGroupSetting(
   request: DescribeConfigsRequest,
   configuration: Configuration,
   name: string,
   { kind, defaultValue, isSensitive, documentation }: GroupSetting,
+  ownSource: number = settingSources.group,
 ): DescribeConfigsResponseConfig {
   const isOwn = configuration[name] !== undefined
   const value = isSensitive ? undefined : (configuration[name] ?? defaultValue)
-  const source = isOwn ? settingSources.group : settingSources.default
+  const source = isOwn ? ownSource : settingSources.default
   return {
     name,
     value,
@@ -210,6 +229,12 @@ function documentationOf({ hasEffect }: TopicSetting): string {
 }
 
 const noGroupName = refusal('invalidRequest', 'the name of the group is empty')
+
+/** The empty name stands for all brokers. */
+function unknownBroker({ broker }: Call, name: string): Failure | undefined {
+  const isKnown = name === '' || broker.brokers().some(({ id }) => `${id}` === name)
+  return isKnown ? undefined : refusal('invalidRequest', `there is no broker ${name}`)
+}
 
 function noTopic(name: string): Failure {
   const problem = topicNameProblem(name)
@@ -259,6 +284,13 @@ const topicRules: Rules = {
   },
 }
 const groupRules: Rules = { settings: groupSettings, problemOf: groupConfigurationProblem }
+const brokerRules: Rules = {
+  settings: throttleSettings,
+  problemOf: (configuration) =>
+    [...throttleSettings]
+      .map(([name, { kind }]) => valueProblem(name, kind, configuration[name] ?? '0'))
+      .find((problem) => problem !== undefined),
+}
 
 /** Replaces the whole configuration. */
 export const alterConfigs: Handler<AlterConfigsRequest, AlterConfigsResponse> = {
@@ -346,7 +378,16 @@ async function alter(
       (replace) => broker.configureGroup(resourceName, replace, alterTimeoutMs),
     )
   }
-  return refusal('invalidRequest', 'only topics and groups have a configuration that clients can change')
+  if (resourceType === resourceTypes.broker && configs.every(({ name }) => throttleSettings.has(name))) {
+    const configure = (replace: (configuration: Configuration) => Configuration) =>
+      broker.configureBroker(resourceName, replace, alterTimeoutMs)
+    const configuration = broker.brokerConfiguration(resourceName)
+    return (
+      unknownBroker(call, resourceName) ??
+      (await store(configuration, validateOnly, brokerRules, change, configure))
+    )
+  }
+  return refusal('invalidRequest', 'clients can configure only topics, groups, and the throttles of brokers')
 }
 
 async function store(

@@ -31,7 +31,7 @@
  *   `partitions` (offsets), `transactions`, `transaction-admin`.
  * - Large requests: `turns` divides their work, `changes` orders what they change in the catalog.
  * - Topics: `cluster` (metadata) with `cluster-view`, `topics`, `topic-name`, `topic-assignments`, `configurations` with
- *   `topic-configuration` and `broker-settings`.
+ *   `topic-configuration` and `broker-settings`. `replica-apis`: `reassignments` and `elections`.
  * - Groups and their members: `groups`, `epoch-groups`, `group-offsets`, `group-admin`. `group-host` runs the rules of
  *   `consumer-groups`.
  * - Records of share groups: `share-fetch`, `share-acknowledge`, `share-sessions`, `share-offsets`, `share-settings`.

@@ -109,6 +109,9 @@ const rows: readonly Row[] = [
     'describe topic orders',
   ),
   listing('DescribeTopicPartitions', '{responsePartitionLimit: 10}', 'name: orders', 'describe topic orders'),
+  row('AlterPartitionReassignments', '{topics: []}', 'alter cluster kafka-cluster'),
+  row('ListPartitionReassignments', '{topics: null}', 'describe cluster kafka-cluster'),
+  row('ElectLeaders', '{topicPartitions: null}', 'alter cluster kafka-cluster'),
   row('DescribeLogDirs', '{topics: null}', 'describe cluster kafka-cluster'),
   row(
     'CreateTopics',

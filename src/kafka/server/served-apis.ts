@@ -23,6 +23,7 @@ import { forbidden } from './permissions.ts'
 import { produce } from './produce.ts'
 import * as quotaAdmin from './quota-admin.ts'
 import { fetchNothing, withConsumerQuota, withProducerQuota } from './quotas.ts'
+import { replicaApis } from './replica-apis.ts'
 import { saslAuthenticate, saslHandshake } from './sasl.ts'
 import { alterUserScramCredentials, describeUserScramCredentials } from './scram-admin.ts'
 import { api, groupApi, type Served, type ServedApi } from './served-api.ts'
@@ -400,6 +401,7 @@ export const servedApis: ReadonlyMap<number, ServedApi> = new Map(
       withNewTopics(guarded.deleteRecords, topicNames),
       codec.writeDeleteRecordsResponse,
     ),
+    ...replicaApis,
     api(
       apiKeys.describeConfigs,
       codec.readDescribeConfigsRequest,

@@ -1,7 +1,4 @@
-/**
- * Replica assignments in CreateTopics and CreatePartitions. They are checked as in Kafka, and every valid one is fulfilled
- * without being stored: each broker has a replica of each partition. The cluster chooses the leaders.
- */
+/** Replica assignments in requests. They are checked as in Kafka. */
 import type { Broker } from '../broker/index.ts'
 import type { CreateTopicsRequestTopic } from '../codec/index.ts'
 import { type Failure, refusal } from './error-map.ts'
@@ -20,23 +17,39 @@ export function newAssignmentProblem(broker: Broker, wanted: CreateTopicsRequest
   return assignmentProblem(broker, assignments, assignments.length)
 }
 
-/** For `count` new partitions. */
+/** For `count` new partitions. `factor` is the number of replicas of those that the topic has. */
 export function assignmentProblem(
   broker: Broker,
   assignments: readonly { readonly brokerIds: readonly number[] }[],
   count: number,
+  factor: number | undefined = assignments[0]?.brokerIds.length,
 ): Failure | undefined {
-  const wrong = (text: string): Failure => refusal('invalidReplicaAssignment', text)
   if (assignments.length !== count)
     return wrong(`${count} new partitions have ${assignments.length} assignments`)
-  const known = new Set(broker.brokers().map(({ id }) => id))
+  const able = broker.assignableBrokers()
   for (const { brokerIds } of assignments) {
-    const unknown = brokerIds.find((id) => !known.has(id))
-    if (unknown !== undefined) return wrong(`there is no broker ${unknown}`)
-    if (brokerIds.length === 0 || new Set(brokerIds).size < brokerIds.length)
-      return wrong('an assignment names at least one broker, and none twice')
-    if (brokerIds.length !== assignments[0]?.brokerIds.length)
-      return wrong('all partitions must have the same number of replicas')
+    const problem = brokersProblem(broker, able, brokerIds)
+    if (problem !== undefined) return problem
+    if (brokerIds.length !== factor) return wrong('all partitions must have the same number of replicas')
   }
   return undefined
+}
+
+/** For one partition. `able` are the assignable brokers. */
+export function brokersProblem(
+  broker: Broker,
+  able: ReadonlySet<number>,
+  ids: readonly number[],
+): Failure | undefined {
+  const unable = ids.find((id) => !able.has(id))
+  if (unable === undefined) {
+    const isDistinct = ids.length > 0 && new Set(ids).size === ids.length
+    return isDistinct ? undefined : wrong('an assignment names at least one broker, and none twice')
+  }
+  if (!broker.brokers().some(({ id }) => id === unable)) return wrong(`there is no broker ${unable}`)
+  return wrong(`broker ${unable} takes no replicas: it is draining, is a learner, or lacks the role kafka`)
+}
+
+function wrong(text: string): Failure {
+  return refusal('invalidReplicaAssignment', text)
 }

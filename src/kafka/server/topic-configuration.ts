@@ -117,4 +117,11 @@ export function isCompacted({ configuration }: Topic): boolean {
 }
 
 /** The source of a value: `DescribeConfigs` of Kafka. */
-export const settingSources = { topic: 1, broker: 4, default: 5, group: 8 } as const
+export const settingSources = {
+  topic: 1,
+  changedBroker: 2,
+  allBrokers: 3,
+  broker: 4,
+  default: 5,
+  group: 8,
+} as const

@@ -1,3 +1,4 @@
+import type { Assignments } from '../broker/index.ts'
 import {
   type CreatePartitionsRequest,
   type CreatePartitionsRequestTopic,
@@ -21,8 +22,8 @@ import { assignmentProblem, newAssignmentProblem } from './topic-assignments.ts'
 import { canonicalSetting, settingProblem, settingSources, topicSettings } from './topic-configuration.ts'
 import { topicNameProblem } from './topic-name.ts'
 
-/** Partitions that one topic may have. Each costs memory and a directory on every member. */
-const partitionsMax = 10_000
+/** Partitions that one topic may have. Each costs memory and a directory on each of its replicas. */
+const partitionsMax = 20_000
 /** Topics that one request may create, as in Kafka. The response has the whole configuration of each. */
 const createdTopicsMax = 10_000
 
@@ -70,20 +71,25 @@ async function createTopic(
   for (const config of wanted.configs)
     if (config.value !== undefined) configuration[config.name] = canonicalSetting(config.name, config.value)
   const partitions = partitionCountOf(call, wanted)
-  const replicationFactor = wanted.replicationFactor > 0 ? wanted.replicationFactor : undefined
-  if (request.validateOnly) {
-    const replicas = replicationFactor ?? broker.brokers().length
+  const asked = wanted.assignments[0]?.brokerIds.length ?? wanted.replicationFactor
+  const replicationFactor = asked > 0 ? asked : undefined
+  const replicas = replicationFactor ?? broker.defaultReplicationFactor
+  if (request.validateOnly)
     return createdTopic(call, wanted, { partitions, replicas, id: zeroUuid }, configuration)
-  }
   try {
-    const created = { name, partitions, configuration, replicationFactor }
+    const assignments = assignmentsOf(wanted.assignments)
+    const created = { name, partitions, configuration, replicationFactor, assignments }
     const topic = await broker.createTopic(created, timeoutOf(request.timeoutMs))
-    const replicas = broker.replicasOf(topic, 0).replicas.length
     return createdTopic(call, wanted, { partitions, replicas, id: topic.id }, topic.configuration)
   } catch (error) {
     // The client retries it after a timeout, and then finds the topic.
     return failedTopic(name, failureOf(error, true))
   }
+}
+
+function assignmentsOf(list: CreateTopicsRequestTopic['assignments']): Assignments | undefined {
+  const entries = list.map(({ partitionIndex, brokerIds }) => [partitionIndex, brokerIds] as const)
+  return entries.length === 0 ? undefined : Object.fromEntries(entries)
 }
 
 /** -1 is the default of the broker. */
@@ -106,7 +112,7 @@ function topicProblem(call: Call, wanted: CreateTopicsRequestTopic): Failure | u
   const partitions = partitionCountOf(call, wanted)
   if (partitions < 1 || partitions > partitionsMax)
     return refusal('invalidPartitions', `a topic has 1 to ${partitionsMax} partitions, not ${partitions}`)
-  const brokers = broker.brokers().length
+  const brokers = broker.replicationFactorMax
   if (replicationFactor === 0 || replicationFactor < -1 || replicationFactor > brokers) {
     const text = `the replication factor is ${replicationFactor}, and the number of brokers is ${brokers}`
     return refusal('invalidReplicationFactor', text)
@@ -258,11 +264,13 @@ async function addPartitions(
     return refusal('invalidPartitions', text)
   }
   // Null means that the server places the replicas, and an empty list that there are too few assignments.
-  const misplaced = assignments && assignmentProblem(broker, assignments, count - present)
+  const factor = topic.replicationFactor ?? broker.replicasOf(topic, 0).replicas.length
+  const misplaced = assignments && assignmentProblem(broker, assignments, count - present, factor)
   if (misplaced !== undefined) return misplaced
   if (validateOnly) return none
   try {
-    await broker.addPartitions(name, count, timeoutOf(timeoutMs))
+    const list = assignments?.map(({ brokerIds }, i) => ({ partitionIndex: present + i, brokerIds }))
+    await broker.addPartitions(name, count, timeoutOf(timeoutMs), assignmentsOf(list ?? []))
     return none
   } catch (error) {
     return failureOf(error, true)

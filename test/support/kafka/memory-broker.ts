@@ -14,6 +14,7 @@ import type {
   GroupStore,
   PartitionLeader,
   PartitionReplicas,
+  ReassignmentStore,
   RecordRules,
   ReplicaReads,
   ShareStore,
@@ -73,6 +74,9 @@ export class MemoryBroker implements Broker {
     abortedTransactions: this.abortedTransactions.bind(this),
     catchUp: async () => undefined,
   }
+  /** Partitions are everywhere, so nothing moves. */
+  readonly reassignments: ReassignmentStore = { change: async () => undefined, elect: async () => undefined }
+  readonly #brokerConfigurations = new Map<string, Configuration>()
   readonly #inspector = new BatchInspector(recordCompression, { yieldTurn: async () => undefined })
   readonly #topics = new Map<string, Topic>()
   readonly #deletedTopics = new Set<string>()
@@ -143,6 +147,18 @@ export class MemoryBroker implements Broker {
     return this.offline
   }
 
+  assignableBrokers(): ReadonlySet<number> {
+    return new Set(this.brokers().map(({ id }) => id))
+  }
+
+  get replicationFactorMax(): number {
+    return this.brokers().length
+  }
+
+  get defaultReplicationFactor(): number {
+    return this.brokers().length
+  }
+
   async confirmCatalog(): Promise<void> {
     return undefined
   }
@@ -211,6 +227,19 @@ export class MemoryBroker implements Broker {
     const changed = change(this.groupConfiguration(group))
     this.#configuredGroups.set(group, changed)
     for (const listener of this.#configurationListeners) listener()
+    return changed
+  }
+
+  brokerConfiguration(broker: string): Configuration {
+    return this.#brokerConfigurations.get(broker) ?? {}
+  }
+
+  async configureBroker(
+    broker: string,
+    change: (configuration: Configuration) => Configuration,
+  ): Promise<Configuration> {
+    const changed = change(this.brokerConfiguration(broker))
+    this.#brokerConfigurations.set(broker, changed)
     return changed
   }
 
