@@ -63,6 +63,7 @@ function callTargets(): FuzzTarget[] {
       remote: 'host:1',
     } as const),
     ...{ user: 'ann', isInternal: false, isStructured: true, isNoLoop: true, tracksScripts: false },
+    slotEnd: 0,
     hasDatabaseZero: true,
     accessCount: 5,
   }

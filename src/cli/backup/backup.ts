@@ -4,7 +4,7 @@ import { QuorateError } from '../../base/util/index.ts'
 import type { TopicBackup } from '../../kafka/backup/index.ts'
 import { restoredRedisGroup } from '../../redis-leaderless/backup/index.ts'
 import { configFromFlags, parseFlags } from '../../server/main/index.ts'
-import { restoredImage, restoredRedisCatalog } from '../../server/redis/index.ts'
+import { restoredImages, restoredRedisCatalog } from '../../server/redis/index.ts'
 import { nodeArguments } from '../node/cluster.ts'
 import { ClientArguments } from '../shared/client-arguments.ts'
 import { etcdClientFlags } from '../shared/member-flags.ts'
@@ -77,12 +77,14 @@ async function runRestore(args: ClientArguments): Promise<void> {
 }
 
 function restoredRedis({ redis, consistent }: RedisParts, paths: RedisPaths): RestoredRedis {
-  const image = consistent && restoredImage(readRedis(paths.consistent, consistent, 'restored'))
+  const images = consistent
+    ? restoredImages(consistent, readRedis(paths.consistent, consistent, 'restored'))
+    : []
   return {
     contentId: consistent === undefined ? redis.sha256 : `${redis.sha256} and ${consistent.sha256}`,
-    groups: [restoredRedisGroup(readRedis(paths.redis, redis, 'restored')), ...(image ? [image] : [])],
-    hasImage: image !== undefined,
-    entries: (voters) => restoredRedisCatalog(redis.catalog ?? {}, image && voters),
+    groups: [restoredRedisGroup(readRedis(paths.redis, redis, 'restored')), ...images],
+    hasImage: consistent !== undefined,
+    entries: (voters) => restoredRedisCatalog(redis.catalog ?? {}, consistent, voters),
   }
 }
 

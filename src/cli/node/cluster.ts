@@ -18,6 +18,7 @@ interface NodePlan {
   readonly kafkaUrl: string
   /** The same for Redis clients. */
   readonly redisUrl: string
+  readonly redisClusterUrl: string
   /** The arguments of its process. */
   readonly args: readonly string[]
   readonly isVoter: boolean
@@ -27,6 +28,7 @@ const names: readonly string[] = ['n1', 'n2', 'n3']
 const kafkaPorts = [9092, 19092, 29092]
 const kafkaUrls = kafkaPorts.map((port) => `kafka://127.0.0.1:${port}?optional`)
 const redisPorts = [6379, 16379, 26379]
+const redisClusterPorts = [7379, 17379, 27379]
 /** Flags that take one URL per node, with their defaults. */
 const urlFlags: ReadonlyMap<FlagName, readonly string[]> = new Map([
   ['listen-client-urls', localUrls(2379, 22379, 32379)],
@@ -36,6 +38,7 @@ const urlFlags: ReadonlyMap<FlagName, readonly string[]> = new Map([
   ['listen-web-urls', ['', '', '']],
   ['listen-kafka-urls', kafkaUrls],
   ['listen-redis-urls', ['', '', '']],
+  ['listen-redis-cluster-urls', ['', '', '']],
 ])
 /** Flags that `quorate cluster` sets for each node. Users cannot set them. */
 const reservedFlags: readonly FlagName[] = [
@@ -44,6 +47,7 @@ const reservedFlags: readonly FlagName[] = [
   'advertise-client-urls',
   'initial-advertise-peer-urls',
   'advertise-kafka-urls',
+  'advertise-redis-cluster-url',
   'force-new-cluster',
   'join',
 ]
@@ -53,6 +57,7 @@ const overrides: readonly string[] = [
     '--advertise-client-urls=',
     '--initial-advertise-peer-urls=',
     '--advertise-kafka-urls=',
+    '--advertise-redis-cluster-url=',
     '--peer-dial=',
     '--join=',
   ],
@@ -83,6 +88,11 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
   defaults.set('listen-redis-urls', redisUrls)
   const freeRedisPorts = await freePorts(redisPorts)
   const silentUrls = redisUrls.filter((_, i) => !freeRedisPorts.includes(redisPorts[i] as number))
+  // Who moves or closes the ports of Redis expects no further ones.
+  const freeClusterPorts = values.given.has('listen-redis-urls') ? [] : await freePorts(redisClusterPorts)
+  const clusterUrlOf = (port: number): string =>
+    freeClusterPorts.includes(port) ? `redis://127.0.0.1:${port}?optional` : ''
+  defaults.set('listen-redis-cluster-urls', redisClusterPorts.map(clusterUrlOf))
   const plans = planNodes(given, dataDirectory, defaults, dataNodes)
   // Not an argument, which every user of the machine could read.
   if (dataNodes.length > 0) process.env.QUORATE_JOIN_TOKEN ||= randomUUID()
@@ -158,7 +168,9 @@ function planNodes(
     if (given !== undefined) return given
     if (dataNode === undefined)
       return role === undefined || roles === '' || roles.includes(role) ? (fallbacks[i] ?? '') : ''
-    return dataNodeUrl(dataNode, flag)
+    return flag === 'listen-redis-cluster-urls' && values.given.has('listen-redis-urls')
+      ? ''
+      : dataNodeUrl(dataNode, flag)
   }
   const common = [...values.given.keys()]
     .filter((flag) => !urlFlags.has(flag) && flag !== 'data-dir')
@@ -184,7 +196,16 @@ function planNodes(
       ...(isVoter ? [] : joining),
     ]
     const [kafkaUrl, redisUrl] = [urlOf('listen-kafka-urls', i), urlOf('listen-redis-urls', i)]
-    return { name, clientUrl: urlOf('listen-client-urls', i), kafkaUrl, redisUrl, args, isVoter }
+    const redisClusterUrl = urlOf('listen-redis-cluster-urls', i)
+    return {
+      name,
+      clientUrl: urlOf('listen-client-urls', i),
+      kafkaUrl,
+      redisUrl,
+      redisClusterUrl,
+      args,
+      isVoter,
+    }
   })
 }
 
@@ -224,6 +245,7 @@ function welcome(
   )
   const [, redisPort] = /:(\d+)(?:,|$)/.exec(redis) ?? []
   const redisText = redis || `not served, because the ports ${redisPorts.join(', ')} are in use`
+  const sharded = placesOf(plans.map((plan) => plan.redisClusterUrl).filter((url) => url !== ''))
   const redisExample =
     redisPort === undefined
       ? ''
@@ -258,7 +280,7 @@ function welcome(
 
   etcd API:  ${endpoints}
   Kafka:     ${kafkaText}
-  Redis:     ${redisText}
+  Redis:     ${redisText}${sharded && `\n  Sharded:   ${sharded} (redis-cli -c)`}
 
   Try it with any etcd client, for example Debian's etcd-client:
     export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=${endpoints}

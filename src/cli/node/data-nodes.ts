@@ -20,6 +20,7 @@ const listeners: readonly (readonly [FlagName, string])[] = [
   ['listen-peer-urls', 'http'],
   ['listen-kafka-urls', 'kafka'],
   ['listen-redis-urls', 'redis'],
+  ['listen-redis-cluster-urls', 'redis'],
 ]
 
 /**

@@ -26,6 +26,8 @@ export const rpcKinds = {
   replicaReport: 30,
   controller: 31,
   topicBackup: 42,
+  shardAdmin: 38,
+  shardMessages: 39,
 } as const
 export type RpcKind = (typeof rpcKinds)[keyof typeof rpcKinds]
 

@@ -15,6 +15,7 @@ import type {
   CommittedCommand,
   SnapshotSink,
   SnapshotSource,
+  Split,
   StateMachine,
 } from '../../replication/groups/index.ts'
 import { type CallResult, headOf, type Notice, type PartHead, recordsOf, splitIn } from './entry.ts'
@@ -52,10 +53,6 @@ interface ShardSlots {
 }
 
 type Position = Pick<SnapshotHead, 'index' | 'term'>
-interface Split {
-  readonly child: number
-  chunks(position: Position): Iterable<Uint8Array>
-}
 
 interface SnapshotHead {
   readonly index: number

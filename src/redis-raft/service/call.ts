@@ -1,5 +1,6 @@
 import type { Steps } from '../../base/util/index.ts'
 import type { PipelineCall } from '../../redis/server/index.ts'
+import type { RedisMachine } from '../log/index.ts'
 
 /** A pipeline on its way to the leader. */
 export interface Call extends PipelineCall {
@@ -14,6 +15,8 @@ export interface Call extends PipelineCall {
   readonly isStructured: boolean
   /** The node of the client knows that database 0 is consistent. */
   readonly hasDatabaseZero: boolean
+  /** The end of the shard's slots, as the node of the client knows it. 0 for the unsharded databases. */
+  readonly slotEnd: number
 }
 
 /** The end of an attempt. `retry`: it has had no effect, and never will. `unknown`: it may have. */
@@ -25,6 +28,11 @@ export const waitMsMax = 10_000
 export function mayBlock({ batches: [first] }: Call): boolean {
   const kind = first?.isTransaction === false ? first.requests[0]?.command.kind : undefined
   return kind === 'blocking' || kind === 'wait'
+}
+
+/** Whether the shard has given slots away that the caller takes for its own. */
+export function hasMissedSplit({ slotEnd }: Call, { slots }: Pick<RedisMachine, 'slots'>): boolean {
+  return slotEnd > slots.end
 }
 
 /** Resumes the steps only while the data that they have read is still there. Otherwise the result is `retry`. */

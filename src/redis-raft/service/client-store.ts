@@ -23,6 +23,8 @@ export interface Routes {
   readonly time: Time
   readonly forwarder: Forwarder
   isConsistent(databaseNumber: number): boolean
+  /** See `Call`. */
+  readonly slotEnd: number
   /** Undefined unless this node can execute writes now. */
   leadership(): Leadership | undefined
   followerReads(): FollowerReads | undefined
@@ -53,7 +55,10 @@ const outcomeUnknown: Reply = {
   error: 'OUTCOMEUNKNOWN No leader has confirmed this request. It may or may not have taken effect.',
 }
 
-/** Takes the pipelines of one client to the leader, and retries them as long as that is safe. */
+/**
+ * Takes the pipelines of one client to the leader, and retries them as long as that is safe. If the group is a shard that has
+ * split meanwhile, there are no replies: nothing has run, and the caller routes the pipeline again.
+ */
 export class ClientStore implements ConsistentStore {
   readonly #routes: Routes
   readonly #client: CallingClient
@@ -96,6 +101,7 @@ export class ClientStore implements ConsistentStore {
       tracksScripts,
       isStructured: form === 'structured',
       hasDatabaseZero: this.#routes.isConsistent(0),
+      slotEnd: this.#routes.slotEnd,
     }
     const { changeCount } = this.#routes
     const attempt = this.#attempt(call, this.#client.isReadOnly)
@@ -175,7 +181,12 @@ export class ClientStore implements ConsistentStore {
       if (outcome === 'unknown' && mayWrite(call)) return forAll(outcomeUnknown)
       if (mayBlock(call) && time.monotonicMs() - startMs >= blockedMsMin)
         endMs = time.monotonicMs() + waitMsMax
-      const refusal = time.monotonicMs() >= endMs ? noLeader : await routes.whenChanged(since)
+      const hasSplit = (): boolean => call.slotEnd !== routes.slotEnd
+      const refusal = hasSplit()
+        ? undefined
+        : time.monotonicMs() >= endMs
+          ? noLeader
+          : await routes.whenChanged(since)
       if (mayBlock(call) && this.#client.hasLeft) return [timeoutReplyOf(call)]
       if (refusal !== undefined) return forAll(refusal)
       // The permission may have ended while the request was blocked.
@@ -183,6 +194,7 @@ export class ClientStore implements ConsistentStore {
         ? this.#client.login.refusalOf(call.batches[0]?.requests[0] as Request)
         : undefined
       if (denial !== undefined) return [denial]
+      if (hasSplit()) return []
       since = routes.changeCount
       attempt = this.#attempt(call, this.#client.isReadOnly)
     }

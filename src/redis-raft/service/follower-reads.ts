@@ -3,7 +3,7 @@ import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import type { RedisServer, Replies, Request, ServerState, StandIn } from '../../redis/server/index.ts'
 import type { RedisMachine } from '../log/index.ts'
-import { type Call, whileValid } from './call.ts'
+import { type Call, hasMissedSplit, whileValid } from './call.ts'
 import type { Replica } from './replica.ts'
 
 export const diskFull: Reply = {
@@ -40,7 +40,8 @@ export class FollowerReads {
   }
 
   /** `isStalled`: no leader could do better, so the writes among the requests get their error here. */
-  canRun({ batches, watchCount }: Call, isStalled: boolean): boolean {
+  canRun(call: Call, isStalled: boolean): boolean {
+    const { batches, watchCount } = call
     if (watchCount > 0 || !this.#machine.isExact) return false
     const isPossible = ({ command: { kind, access } }: Request): boolean =>
       isStalled ? kind === 'data' || kind === 'script' : kind === 'data' && access === 'read'
@@ -55,8 +56,10 @@ export class FollowerReads {
   #run(call: Call, standIn: StandIn): Steps<Replies | 'retry'> {
     const machine = this.#machine
     const { changeCount } = machine
+    const isValid = (): boolean =>
+      machine.isExact && machine.changeCount === changeCount && !hasMissedSplit(call, machine)
     if (machine.isExact) this.#replica.begin(Math.max(machine.timeMs, Math.floor(this.#time.wallMs())), false)
     const steps = standIn.run(call, () => true)
-    return whileValid(steps, () => machine.isExact && machine.changeCount === changeCount)
+    return whileValid(steps, isValid)
   }
 }

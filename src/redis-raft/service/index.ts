@@ -17,5 +17,9 @@
  * `unit-writer`, `forwarder`, `messages`, `forwarded-calls`, `follower-reads`, `group-entry`, `read-image`, `freeze`. For nodes
  * without a replica: `log-events`, `log-tail`, `recent-events`, `image-transfer`.
  */
+export { waitMsMax } from './call.ts'
+export { ClientStore } from './client-store.ts'
 export { ConsistentRedis } from './consistent-redis.ts'
 export { encodeGroupEntry, groupEntryName, redisGroupNumber } from './group-entry.ts'
+export { RedisGroup, type RedisGroupOptions, refusalOf } from './redis-group.ts'
+export { withStreamEnds } from './stream-ends.ts'

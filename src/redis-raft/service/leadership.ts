@@ -11,7 +11,7 @@ import {
 } from '../../redis/server/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import { type CallResult, LeaderClock, type RedisMachine, type Speculation } from '../log/index.ts'
-import { type Call, type Outcome, waitMsMax, whileValid } from './call.ts'
+import { type Call, hasMissedSplit, type Outcome, waitMsMax, whileValid } from './call.ts'
 import { encodeReplies } from './messages.ts'
 import type { Replica } from './replica.ts'
 import { type Fate, UnitWriter } from './unit-writer.ts'
@@ -74,6 +74,7 @@ export class Leadership implements Speculation {
       watch: () => replica.dataset.watch(nowMs),
       announce: (kind, strings) => writer.add({ notice: { kind, strings } }),
       writtenBytes: () => writer.openBytes,
+      slotKeys: replica.dataset,
       peers: {
         isAlone: () => group.isOnlyVoter,
         isSharded: () => false,
@@ -133,6 +134,13 @@ export class Leadership implements Speculation {
     return this.#whenSafe(true, true)
   }
 
+  /** Evicts a key of a shard, perhaps for a write to another one. Call it in a task. */
+  *evict(key: string): Steps<void> {
+    this.#setTime()
+    yield* this.#options.replica.measured.evict(0, key)
+    this.#writer.flush()
+  }
+
   /** Resolves with true when all effects so far are committed, and this node has still led. */
   async barrier(): Promise<boolean> {
     return (await this.server.turns.run(() => this.#whenSafe(true, false))) === true
@@ -186,6 +194,7 @@ export class Leadership implements Speculation {
     standIn: StandIn,
     conclude: Conclude<Result>,
   ): Steps<Outcome<Result> | Promise<Outcome<Result>>> {
+    if (hasMissedSplit(call, this.#options.machine)) return 'retry'
     // Only in the task is it known what the calls before this one have written.
     if (this.#writer.isBehind)
       return Promise.resolve(this.#whenSafe(true, false)).then((outcome) =>
@@ -249,7 +258,8 @@ export class Leadership implements Speculation {
 
   /** Invariant 1. The commit of a unit that was still open proves the leadership too. */
   #whenSafe<Result>(result: Result, hasEffects: boolean): Outcome<Result> | Promise<Outcome<Result>> {
-    const { group, time } = this.#options
+    const { group, machine, time } = this.#options
+    const { slots } = machine
     if (!this.isCurrent) return 'retry'
     const open = this.#writer.flush()
     const unit = open ?? this.#writer.inFlight
@@ -263,7 +273,9 @@ export class Leadership implements Speculation {
       if (!needsQuorum) wait()
       else {
         const failed = (error: unknown): void => (isQuorateError(error) ? resolve('retry') : reject(error))
-        group.confirmLeadership({ timeoutMs: waitMsMax }).then(wait, failed)
+        // The child of a split may have taken writes before the read began, while this node had not applied the entry.
+        const confirmed = (): void => (machine.slots === slots ? wait() : resolve('retry'))
+        group.confirmLeadership({ timeoutMs: waitMsMax }).then(confirmed, failed)
       }
     })
   }

@@ -9,7 +9,7 @@ import { type Dataset, systemDatabase } from '../../redis/dataset/index.ts'
  * database 0 while it only holds the unfinished copy of a conversion.
  */
 export class MeasuredDataset implements MeasuredData {
-  readonly counts: KeyCounts = { hits: 0, misses: 0, expired: 0 }
+  readonly counts: KeyCounts
   readonly sharesStrings = true
   removed: MeasuredData['removed'] = () => undefined
   readonly #dataset: Dataset
@@ -20,7 +20,9 @@ export class MeasuredDataset implements MeasuredData {
     dataset: Dataset,
     owner: { readonly isWritable: boolean; random(): number },
     hasDatabaseZero: () => boolean,
+    counts: KeyCounts = { hits: 0, misses: 0, expired: 0 },
   ) {
+    this.counts = counts
     this.#hasDatabaseZero = hasDatabaseZero
     this.#dataset = dataset
     this.#owner = owner

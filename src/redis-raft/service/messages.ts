@@ -3,9 +3,9 @@
  * term | u53 number | call? | tail?`. The number is the sequence of an attempt, the id of a client for `unwatch`, or that of an
  * image.
  *
- * - call: `u8 flags | u8 database | varint watchCount | u53 accessCount | u53 client | sized remote | sized name | user | list
- *   of (u8 isTransaction | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal call, 4 for
- *   structured replies, 8 for NOLOOP, 16 if the reads of scripts are tracked, 32 if database 0 is consistent.
+ * - call: `u8 flags | u8 database | varint slotEnd | varint watchCount | u53 accessCount | u53 client | sized remote | sized
+ *   name | user | list of (u8 isTransaction | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal
+ *   call, 4 for structured replies, 8 for NOLOOP, 16 if the reads of scripts are tracked, 32 if database 0 is consistent.
  * - tail, for `tail` and `catchUp`: `varint (after + 1, or 0) | list of varint open`
  * - user: a list of code units of UTF-16, each a varint; empty for none
  *
@@ -119,6 +119,7 @@ function writeCall(writer: ByteWriter, call: Call): void {
   ]
   writer.u8(flags.reduce((all, isSet, bit) => all | (Number(isSet) << bit), 0))
   writer.u8(call.databaseNumber)
+  writer.varint(call.slotEnd)
   writer.varint(call.watchCount)
   writer.u53(call.accessCount)
   writer.u53(call.clientId)
@@ -142,6 +143,7 @@ function readCall(reader: ByteReader): Call {
     tracksScripts: (flags & 16) !== 0,
     hasDatabaseZero: (flags & 32) !== 0,
     databaseNumber: reader.u8(),
+    slotEnd: reader.varint(),
     watchCount: reader.varint(),
     accessCount: reader.u53(),
     clientId: reader.u53(),

@@ -4,9 +4,10 @@ import type { NodeTable } from '../../cluster/nodes/index.ts'
 import type { LocalReplica, PlacementServices, ReplicaShape } from '../../cluster/placement/index.ts'
 import type { NodeRpc } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import { databaseCount } from '../../redis/commands/index.ts'
+import { databaseCount, type KeyCounts } from '../../redis/commands/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
 import type { Frozen, RedisServer } from '../../redis/server/index.ts'
+import type { ShardStart } from '../../redis/slots/index.ts'
 import { type Group, groupProblems, type QuorateNode } from '../../replication/groups/index.ts'
 import { type LogListener, lagBehind, RedisMachine } from '../log/index.ts'
 import { waitMsMax } from './call.ts'
@@ -41,6 +42,8 @@ export interface RedisGroupOptions extends Pick<PlacementServices, 'placements' 
   readonly random: () => number
   /** The size of a log entry, without its head. */
   readonly partBytesMax?: number | undefined
+  /** Only for a shard of the sharded database. */
+  readonly shard?: { readonly counts: KeyCounts; slotEnd(): number } | undefined
 }
 
 /** This node's replica of the group. */
@@ -61,6 +64,7 @@ const catchUpMsMax = 3_000
 
 /** One Raft group with Redis data, whether this node leads it, follows it, or has no replica. */
 export class RedisGroup implements Routes {
+  readonly number: number
   readonly self: NodeId
   readonly time: Time
   readonly forwarder: Forwarder
@@ -92,6 +96,7 @@ export class RedisGroup implements Routes {
   constructor(options: RedisGroupOptions) {
     const { number: group, node, directory, time, random } = options
     this.#options = options
+    this.number = group
     this.self = node.group.nodeId
     this.time = time
     const run = Math.floor(random() * Number.MAX_SAFE_INTEGER)
@@ -142,6 +147,15 @@ export class RedisGroup implements Routes {
   /** This node applies every change. A replica that is being moved here or away does not count. */
   get hasReplica(): boolean {
     return this.#events.isLocal
+  }
+
+  get slotEnd(): number {
+    return this.#options.shard?.slotEnd() ?? 0
+  }
+
+  /** The shards that were split from this one, as its replica knows them. */
+  get children(): readonly ShardStart[] {
+    return this.#running?.machine.slots.children ?? []
   }
 
   get location(): Target {
@@ -376,6 +390,10 @@ export class RedisGroup implements Routes {
     const events = this.#events.listenerOf(machine)
     return {
       ...events,
+      hasSplit: () => {
+        for (const listener of listeners) listener.hasSplit?.()
+        this.#changed()
+      },
       applied: (timeMs) => {
         this.#lagMs = lagBehind(time.wallMs(), timeMs)
         if (this.#running?.machine.isAtRest === true) this.#running.replica.begin(timeMs, false)
@@ -450,9 +468,10 @@ function noReplicaError(): QuorateError {
 }
 
 /** Undefined if a later attempt may succeed. */
-function refusalOf(error: unknown): Reply | undefined {
+export function refusalOf(error: unknown): Reply | undefined {
   if (!isQuorateError(error)) throw error
   if (error.code === 'disk-full') return { error: `MISCONF ${error.message}` }
+  if (error.code === 'placement-refused') return { error: `ERR ${error.message}` }
   if (error.code !== 'cluster-version-too-low') return undefined
   return { error: `ERR Consistent databases need this release on all members: ${error.message}` }
 }

@@ -1,6 +1,6 @@
 import type { NodeBudget } from '../../base/io/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import { start, stringSizeMax } from '../../redis/commands/index.ts'
+import { type KeyCounts, start, stringSizeMax } from '../../redis/commands/index.ts'
 import { Dataset, type DatasetOwner, systemDatabase } from '../../redis/dataset/index.ts'
 import type { Database, RedisServer, Request } from '../../redis/server/index.ts'
 import { MeasuredDataset } from './measured-dataset.ts'
@@ -9,6 +9,8 @@ interface ReplicaOptions extends Pick<DatasetOwner, 'random' | 'changed'> {
   readonly server: { readonly tracking: Pick<RedisServer['tracking'], 'changed'> }
   hasDatabaseZero(): boolean
   readonly budget?: NodeBudget | undefined
+  /** Only for a shard. All shards of a node share their counts. */
+  readonly shard?: { readonly counts: KeyCounts } | undefined
 }
 
 /** The data of the consistent databases on this node. */
@@ -18,7 +20,7 @@ export class Replica {
   readonly #owner: DatasetOwner & { nowMs: number; isWritable: boolean; firstDatabase: number }
   readonly #hasDatabaseZero: () => boolean
 
-  constructor({ random, changed: written, server, hasDatabaseZero, budget }: ReplicaOptions) {
+  constructor({ random, changed: written, server, hasDatabaseZero, budget, shard }: ReplicaOptions) {
     const applied: DatasetOwner['changed'] = (database, key) => {
       if (database !== systemDatabase) server.tracking.changed(key, true)
     }
@@ -30,10 +32,20 @@ export class Replica {
       this.measured.removed(database, key, what)
       if (what === 'key') this.measured.counts.expired++
     }
-    this.#owner = { nowMs: 0, isWritable: false, firstDatabase: 1, stringSizeMax, random, changed, expired }
+    const isShard = shard !== undefined
+    this.#owner = {
+      nowMs: 0,
+      isWritable: false,
+      firstDatabase: 1,
+      isShard,
+      stringSizeMax,
+      random,
+      changed,
+      expired,
+    }
     this.#hasDatabaseZero = hasDatabaseZero
     this.dataset = new Dataset(this.#owner, Math.floor(random() * 2 ** 32))
-    this.measured = new MeasuredDataset(this.dataset, this.#owner, hasDatabaseZero)
+    this.measured = new MeasuredDataset(this.dataset, this.#owner, hasDatabaseZero, shard?.counts)
     this.dataset.applied = applied
     this.dataset.shareOf = (usualBytes) => budget?.bufferBytesMax(usualBytes) ?? usualBytes
   }

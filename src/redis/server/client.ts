@@ -35,7 +35,7 @@ export interface ConsistentDatabases {
   /** Undefined if no client has used them. The caller closes the keys. It may reject with a QuorateError. */
   freeze(): Promise<Frozen | undefined>
   /** Runs requests for this node itself, with all permissions. With `isTransaction`, there is one reply, a list. */
-  run(
+  run?(
     databaseNumber: number,
     requests: readonly (readonly string[])[],
     isTransaction?: boolean,
@@ -49,7 +49,7 @@ export interface ServerState {
   readonly peers: Peers
   /** Undefined unless commands run on the consistent databases here. */
   readonly announce: ConsistentBackend['announce'] | undefined
-  /** Undefined unless commands run on a shard here. */
+  /** Undefined unless commands run at a leader here. */
   readonly slotKeys: SlotKeys | undefined
   /** What waits for the log of the consistent databases. It only rises during a task. */
   writtenBytes(): number

@@ -19,7 +19,7 @@ import { runSubcommand, type Subcommands } from './subcommands.ts'
 const notInteger: Reply = { error: 'ERR value is not an integer or out of range' }
 /** The subcommands by which an operator arranges a Redis Cluster. */
 const arranging =
-  /^(addslots(range)?|bumpepoch|delslots(range)?|failover|flushslots|forget|meet|replicate|reset|saveconfig|set-config-epoch|setslot)$/i
+  /^(addslots.*|bumpepoch|delslots.*|failover|flushslots|forget|meet|replicate|reset|saveconfig|set-config-epoch|setslot)$/i
 
 const subcommands: Subcommands = {
   SLOTS: (client) => describe(client, describeSlots),

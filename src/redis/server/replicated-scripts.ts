@@ -81,7 +81,7 @@ export function callsFunction({ requests }: Batch): boolean {
 /** Runs a batch of the always-writable database when this node has the current libraries. */
 export async function afterLibraries({ server }: Client, run: () => Replies): Promise<readonly Reply[]> {
   const { consistent, scripts, turns } = server
-  if (consistent === undefined) return [noLibraries]
+  if (consistent?.run === undefined) return [noLibraries]
   const [version = null] = await consistent.run(systemDatabase, LibraryCopy.requests.slice(0, 1))
   if (isError(version)) return [version]
   if (!scripts.libraryCopy.isCurrent(version)) {

@@ -1,4 +1,4 @@
-// What differs for the clients of the sharded database. Keys must share a slot, and not only a shard, so no split breaks a program.
+// The rules for clients of the sharded database. Keys must share a slot, and not only a shard, so no split breaks a program.
 import type { Reply } from '../codec/index.ts'
 import type { Topology } from '../slots/index.ts'
 import type { Request } from './request.ts'
@@ -65,10 +65,6 @@ function refusalAnywhere(request: Request): Refusal | undefined {
     case 'MOVE':
     case 'SWAPDB':
       return { error: `ERR ${command.name} is not allowed in cluster mode` }
-    case 'SYNC':
-      return {
-        error: 'ERR SYNC is not allowed in cluster mode. For a backup, run "quorate backup save DIRECTORY"',
-      }
     case 'COPY':
       return args.some((arg, at) => at > 2 && /^db$/i.test(arg) && (args[at + 1] ?? '0') !== '0')
         ? { error: 'ERR Copying to another database is not allowed in cluster mode' }

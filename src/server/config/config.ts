@@ -11,6 +11,7 @@ import {
   parseAddress,
   urlOf,
 } from '../../replication/groups/index.ts'
+import type { RedisClusterConfig } from '../redis/index.ts'
 import { redisModes } from '../redis-mode/index.ts'
 import { type CompactionPolicy, isWildcard, type KafkaAddress, type NodeConfig } from '../wiring/index.ts'
 import { advertisedClientUrls, type ClientAddress, parseClientUrl, placeOf } from './advertised-urls.ts'
@@ -89,10 +90,11 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     const text = 'all URLs must begin with ssl:// or none, because clients get only one address of a member'
     throw invalid(values, 'listen-kafka-urls', text)
   }
-  const redisListen = redisAddresses(values, 'listen-redis-urls')
+  const redis = redisConfigOf(values, peerUrls)
   const listeners = {
+    'listen-redis-cluster-urls': redis.redisCluster?.addresses ?? [],
     'listen-kafka-urls': kafkaListen,
-    'listen-redis-urls': redisListen,
+    'listen-redis-urls': redis.redisAddresses,
     'listen-client-urls': clientAddresses,
     'listen-metrics-urls': clientUrls(values, 'listen-metrics-urls'),
     'listen-client-http-urls': clientUrls(values, 'listen-client-http-urls'),
@@ -129,13 +131,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     isKafkaRequired: !values['listen-kafka-urls'].includes('?optional'),
     advertisedKafka: kafka.urls.map(parseAddress)[0],
     kafkaSettings: kafkaSettings(values),
-    redisAddresses: redisListen,
-    redisMode: values['redis-mode'] === '' ? undefined : choice(values, 'redis-mode', redisModes),
-    redisSettings: redisSettingsOf(values),
-    redisCopies: redisCopies(values),
-    clockErrorMs: clockErrorMs(values),
-    redisSplitRule: choice(values, 'redis-split-rule', ['keep-all', 'keep-majority', 'keep-oldest']),
-    isRedisRequired: !values['listen-redis-urls'].includes('?optional'),
+    ...redis,
     webhookNetworks: webhookNetworks(values),
     logLevel: logLevel(values),
     logOutputs: logOutputs(values),
@@ -440,6 +436,41 @@ function redisCopies(values: FlagValues): RedisCopies {
     )
   }
   return { kept, writes: copyCount('redis-write-copies'), reads: copyCount('redis-read-copies') }
+}
+
+function redisConfigOf(values: FlagValues, peerUrls: readonly string[]) {
+  const redisCluster = redisClusterOf(values, peerUrls)
+  return {
+    redisAddresses: redisAddresses(values, 'listen-redis-urls'),
+    ...(redisCluster && { redisCluster }),
+    redisMode: values['redis-mode'] === '' ? undefined : choice(values, 'redis-mode', redisModes),
+    redisSettings: redisSettingsOf(values),
+    redisCopies: redisCopies(values),
+    clockErrorMs: clockErrorMs(values),
+    redisSplitRule: choice(values, 'redis-split-rule', ['keep-all', 'keep-majority', 'keep-oldest']),
+    isRedisRequired: !values['listen-redis-urls'].includes('?optional'),
+  } satisfies Partial<ServerConfig>
+}
+
+function redisClusterOf(values: FlagValues, peerUrls: readonly string[]): RedisClusterConfig | undefined {
+  const [listen, advertise] = ['listen-redis-cluster-urls', 'advertise-redis-cluster-url'] as const
+  const [addresses, wanted] = [redisAddresses(values, listen), redisAddresses(values, advertise)]
+  const [first] = addresses
+  if (wanted.length > (first === undefined ? 0 : 1))
+    throw invalid(values, advertise, `must be one URL, and needs --${listen}`)
+  if (first === undefined) return undefined
+  if (values.join !== '' && values.roles === '')
+    throw invalid(values, listen, 'with --join, it needs --roles')
+  if (addresses.some(({ isSecure }) => isSecure !== first.isSecure))
+    throw invalid(
+      values,
+      listen,
+      'all URLs must begin with rediss:// or none, because clients get only one address of a member',
+    )
+  const {
+    urls: [url = ''],
+  } = advertisedClientUrls([wanted[0] ?? first], peerUrls.map(parseAddress), networkInterfaces())
+  return { addresses, advertised: parseAddress(url), isRequired: !values[listen].includes('?optional') }
 }
 
 /** Reads addresses as clients of Redis write them: `redis://host:port`, with TLS `rediss://host:port`, or only `host:port`. */

@@ -32,6 +32,8 @@ export type FlagName =
   | 'kafka-delete-topics'
   | 'kafka-transaction-max-timeout'
   | 'listen-redis-urls'
+  | 'listen-redis-cluster-urls'
+  | 'advertise-redis-cluster-url'
   | 'redis-mode'
   | 'redis-maxmemory'
   | 'redis-maxmemory-policy'

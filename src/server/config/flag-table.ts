@@ -218,6 +218,20 @@ export const flagSpecs: readonly FlagSpec[] = [
     'URLs to listen on for Redis clients. With ?optional, an address in use is no error. An empty text turns that off.',
   ),
   flag(
+    'listen-redis-cluster-urls',
+    '',
+    'Member',
+    'URLS',
+    'URLs to listen on for clients of Redis Cluster, which use a sharded database of its own. Default: none.',
+  ),
+  flag(
+    'advertise-redis-cluster-url',
+    '',
+    'Member',
+    'URL',
+    'URL that these clients are sent to; default: the first of --listen-redis-cluster-urls.',
+  ),
+  flag(
     'redis-mode',
     '',
     'Member',

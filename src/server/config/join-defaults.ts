@@ -7,7 +7,7 @@ import { isWildcard } from '../wiring/index.ts'
 import { type Interfaces, isLoopback, reachableHost } from './advertised-urls.ts'
 import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
 
-const usualPorts = { peer: 2380, client: 2379, kafka: 9092, redis: 6379 }
+const usualPorts = { peer: 2380, client: 2379, kafka: 9092, redis: 6379, shards: 7379 }
 /** Below the ports that Linux gives to outgoing connections, and apart from those of `quorate cluster`. */
 const [portFirst, blockCount, blockSize] = [10_000, 1_000, 6]
 
@@ -28,7 +28,9 @@ export function withJoinDefaults(flags: FlagValues, interfaces: Interfaces): Fla
   const cards = Object.values(interfaces).flatMap((list) => list ?? [])
   const isBeside = isLoopback(member) || cards.some(({ address }) => address === member.host)
   const first = portFirst + blockSize * (crc32c(utf8Encode(resolve(values['data-dir']))) % blockCount)
-  const ports = isBeside ? { peer: first, client: first + 1, kafka: first + 2, redis: first + 3 } : usualPorts
+  const ports = isBeside
+    ? { peer: first, client: first + 1, kafka: first + 2, redis: first + 3, shards: first + 4 }
+    : usualPorts
   const [given] = (['initial-advertise-peer-urls', 'listen-peer-urls'] as const)
     .flatMap((name) => (values.given.has(name) ? (addressIn(listOf(values, name)[0]) ?? []) : []))
     .filter((address) => !isWildcard(address))
@@ -55,6 +57,9 @@ export function withJoinDefaults(flags: FlagValues, interfaces: Interfaces): Fla
     ['listen-kafka-urls', placeAt(ports.kafka)],
     ['listen-redis-urls', placeAt(ports.redis)],
   ]
+  // An operator who restricts the one port of Redis does not expect another.
+  if (roles.includes('redis') && !values.given.has('listen-redis-urls'))
+    defaults.push(['listen-redis-cluster-urls', `${placeAt(ports.shards)}?optional`])
   const opened = roles.filter((role) => !values.given.has(`listen-${role}-urls` as FlagName))
   const notes = isExposed
     ? opened.map(

@@ -9,6 +9,7 @@ type ListenFlag =
   | 'listen-metrics-urls'
   | 'listen-client-urls'
   | 'listen-redis-urls'
+  | 'listen-redis-cluster-urls'
   | 'listen-kafka-urls'
 
 type ListenConfig = Pick<
@@ -18,6 +19,7 @@ type ListenConfig = Pick<
   | 'clientAddresses'
   | 'redisAddresses'
   | 'isRedisRequired'
+  | 'redisCluster'
   | 'kafkaAddresses'
   | 'isKafkaRequired'
 >
@@ -45,6 +47,8 @@ export class ReservedPorts {
     for (const address of clientPlaces.values()) await this.#hold('listen-client-urls', address)
     for (const address of config.isKafkaRequired ? config.kafkaAddresses : [])
       await this.#hold('listen-kafka-urls', address)
+    for (const address of config.redisCluster?.isRequired ? config.redisCluster.addresses : [])
+      await this.#hold('listen-redis-cluster-urls', address)
     for (const address of config.redisAddresses) {
       await this.#hold('listen-redis-urls', address).catch((error: unknown) => {
         if (config.isRedisRequired || !isQuorateError(error, 'address-in-use')) throw error

@@ -135,6 +135,7 @@ async function open(
   logServing(logger, clientAddresses)
 
   await ports.release('listen-redis-urls')
+  await ports.release('listen-redis-cluster-urls')
   await ports.release('listen-kafka-urls')
   const { kafka, redis } = await wired.serve()
   if (kafka.own !== undefined) clients.showTopics(topicsForConsole(kafka.own, time, wired.access))

@@ -26,7 +26,7 @@ export function keyCountsOf(
   return [databases?.mode === 'consistent' ? first : clients.keyCount(), ...others]
 }
 
-function modeFamilies({ mode, group, forwardedCalls }: DatabasesStatus): readonly Family[] {
+function modeFamilies({ mode, group, shards, forwardedCalls }: DatabasesStatus): readonly Family[] {
   const family = (name: string, help: string, value: number | boolean): Family => ({
     name: `quorate_redis_${name}`,
     help,
@@ -38,10 +38,21 @@ function modeFamilies({ mode, group, forwardedCalls }: DatabasesStatus): readonl
     family('is_leader', 'Whether this member is that leader.', group.role === 'leader'),
     family('dataset_bytes', 'An estimate of the memory of the consistent databases.', group.bytes),
   ]
+  const ofShards = shards && [
+    family('shards', 'Shards of the sharded database.', shards.count),
+    family('shards_without_leader', 'Those of which this member reaches no leader.', shards.leaderlessCount),
+    family('shard_replicas', 'Replicas of shards on this member.', shards.replicaCount),
+    family('shards_led', 'Shards that this member leads.', shards.ledCount),
+    family('shard_keys', 'Keys in those shards.', shards.keyCount),
+    family('shard_bytes', 'An estimate of the memory of the replicas.', shards.bytes),
+    family('shard_clients', 'Open connections at the port of the sharded database.', shards.connections),
+    family('shard_commands_total', 'Commands at that port.', shards.commands),
+  ]
   return [
     family('is_consistent', 'Whether Redis database 0 is consistent.', mode === 'consistent'),
     family('forwarded_calls_total', 'Pipelines that were sent to the leader.', forwardedCalls),
     ...(ofGroup ?? []),
+    ...(ofShards ?? []),
   ]
 }
 

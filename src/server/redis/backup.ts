@@ -9,12 +9,22 @@ import {
   groupEntryName,
   redisGroupNumber,
 } from '../../redis-raft/service/index.ts'
+import {
+  encodeShards,
+  type SavedShard,
+  type ShardedRedis,
+  slotsEntryName,
+} from '../../redis-raft/sharded/index.ts'
 import { modeRecordName } from '../redis-mode/index.ts'
 import { readRecord, recordMsMax } from './mode-calls.ts'
 
 export interface ImageSummary {
-  /** In databases 0 to 15, when the image ended. */
+  /** In databases 0 to 15 and in the shards, when their images ended. */
   readonly keyCount: number
+  /** Their images come first, in this order. */
+  readonly shards?: readonly SavedShard[]
+  /** No image of the unsharded databases follows. */
+  readonly hasOnlyShards?: boolean
 }
 
 /** The last message of a backup, and a part of its manifest. */
@@ -31,6 +41,7 @@ export interface BackupMessage extends BackupPart {
 interface BackupSources {
   readonly catalog: Catalog
   readonly consistent: ConsistentRedis
+  readonly sharded: ShardedRedis
   collect(): AsyncIterable<BackupPart>
 }
 
@@ -38,17 +49,18 @@ const savedEntries = [modeRecordName, settingsName]
 const nothing: BackupMessage = { updates: emptyBytes, image: emptyBytes, summary: '' }
 
 /**
- * The always-writable data of the cluster, and then an image of the consistent databases. Errors: `cluster-unhealthy`,
- * `unimplemented` for a caller that knows no images, and those of a read barrier.
+ * The always-writable data of the cluster, and then images of the shards and of the consistent databases. Errors:
+ * `cluster-unhealthy`, `unimplemented` for a caller that knows no images, and those of a read barrier.
  */
 export async function* backUpRedis(
-  { catalog, consistent, collect }: BackupSources,
+  { catalog, consistent, sharded, collect }: BackupSources,
   acceptsImage: boolean,
 ): AsyncGenerator<BackupMessage, void, void> {
   const read = () => catalog.update(recordMsMax, () => ({ changes: [], value: readRecord(catalog) }))
   const { record, version } = await read()
-  const hasImage = catalog.get(groupEntryName) !== undefined
-  if (hasImage && !acceptsImage)
+  const hasDatabases = catalog.get(groupEntryName) !== undefined
+  const hasShards = catalog.get(slotsEntryName) !== undefined
+  if ((hasDatabases || hasShards) && !acceptsImage)
     throw new QuorateError('unimplemented', 'consistent Redis databases need a newer quorate command')
   let summary: BackupSummary = { keyCount: 0, absentMembers: [] }
   if (record.mode !== 'consistent') {
@@ -65,37 +77,61 @@ export async function* backUpRedis(
     ...summary,
     catalog: Object.fromEntries(entries.map(({ name, value }) => [name, utf8Decode(value) ?? ''])),
   }
-  if (hasImage) {
+  const images = async function* (): AsyncGenerator<Uint8Array, void, void> {
+    const shards = hasShards ? yield* sharded.images() : []
     await consistent.start()
-    let keyCount = 0
-    const image = async function* (): AsyncGenerator<Uint8Array, void, void> {
-      const counts = yield* consistent.routes.image()
-      for (const count of counts.slice(record.mode === 'consistent' ? 0 : 1)) keyCount += count
-    }
-    for await (const chunk of image()) yield { ...nothing, image: chunk }
-    summary = { ...summary, image: { keyCount } }
+    const counts = hasDatabases ? yield* consistent.routes.image() : []
+    const keyCount = [
+      ...counts.slice(record.mode === 'consistent' ? 0 : 1),
+      ...shards.map((shard) => shard.keyCount),
+    ].reduce((sum, count) => sum + count, 0)
+    summary = { ...summary, image: { keyCount, ...(hasShards && { shards, hasOnlyShards: !hasDatabases }) } }
   }
+  if (hasDatabases || hasShards) for await (const image of images()) yield { ...nothing, image }
   yield { ...nothing, summary: JSON.stringify(summary) }
 }
 
-/** The first snapshot of the consistent databases in a new cluster. */
-export function restoredImage(chunks: Iterable<Uint8Array>): {
+/** The first snapshots of the groups in a new cluster. They must be read in their order. */
+export function restoredImages(
+  { shards = [], hasOnlyShards }: ImageSummary,
+  chunks: IteratorObject<Uint8Array, void, void>,
+): readonly {
   readonly group: number
   readonly index: number
   readonly term: number
   readonly chunks: Iterable<Uint8Array>
-} {
+}[] {
   const position = { index: 1, term: 1 }
-  return { group: redisGroupNumber, ...position, chunks: restoredSnapshot(position, chunks) }
+  const saved = hasOnlyShards ? shards : [...shards, { group: redisGroupNumber, chunkCount: 0 }]
+  // The last one reads to the end, where the reader verifies all chunks.
+  return saved.map(({ group, chunkCount }, at) => ({
+    ...{ group, ...position },
+    chunks: restoredSnapshot(position, at === saved.length - 1 ? chunks : nextOf(chunks, chunkCount)),
+  }))
 }
 
-/** The catalog entries of a new cluster. `voters` are undefined if the backup has no image. */
+/** Unlike `take`, it leaves the iterator open. */
+function* nextOf(chunks: Iterator<Uint8Array, void, void>, count: number): Iterable<Uint8Array> {
+  for (let left = count; left > 0; left--) {
+    const { done, value } = chunks.next()
+    if (done) throw new QuorateError('data-damaged', 'the backup lacks a part of a Redis shard')
+    yield value
+  }
+}
+
+/** The catalog entries of a new cluster. Its groups start on all voters. */
 export function restoredRedisCatalog(
   saved: Readonly<Record<string, string>>,
-  voters: readonly NodeId[] | undefined,
+  image: ImageSummary | undefined,
+  voters: readonly NodeId[],
 ): readonly { readonly name: string; readonly value: Uint8Array }[] {
   const entries = Object.entries(saved).map(([name, text]) => ({ name, value: utf8Encode(text) }))
-  return voters === undefined
-    ? entries
-    : [...entries, { name: groupEntryName, value: encodeGroupEntry(voters) }]
+  if (image?.shards !== undefined)
+    entries.push({
+      name: slotsEntryName,
+      value: encodeShards(image.shards.map((shard) => ({ ...shard, voters }))),
+    })
+  if (image !== undefined && image.hasOnlyShards !== true)
+    entries.push({ name: groupEntryName, value: encodeGroupEntry(voters) })
+  return entries
 }

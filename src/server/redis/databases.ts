@@ -8,6 +8,7 @@ import {
 } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId, noNode, SeededRandom } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { PlacementControl } from '../../cluster/controller/index.ts'
 import type { Cluster } from '../../cluster/nodes/index.ts'
 import { rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
@@ -16,6 +17,7 @@ import type { Client, ConsistentStore, RedisServer } from '../../redis/server/in
 import { LazyReplica, type ReplicaConfig } from '../../redis-leaderless/service/index.ts'
 import { ClusterChannels } from '../../redis-raft/pubsub/index.ts'
 import { ConsistentRedis } from '../../redis-raft/service/index.ts'
+import { ShardedRedis } from '../../redis-raft/sharded/index.ts'
 import { type GroupStatus, groupProblems, type QuorateNode } from '../../replication/groups/index.ts'
 import type { RedisMode } from '../redis-mode/index.ts'
 import { type BackupMessage, backUpRedis } from './backup.ts'
@@ -24,13 +26,23 @@ import { FencedStore } from './fenced-store.ts'
 import { withFlushAll } from './flush-all.ts'
 import { askNode, recordMsMax } from './mode-calls.ts'
 import { ModeKeeper, readMarks, type StartMarks } from './mode-keeper.ts'
+import {
+  catchUpShards,
+  failuresOfShards,
+  problemsOfShards,
+  type ShardsStatus,
+  statusOfShards,
+} from './shard-status.ts'
 
 interface DatabasesOptions extends ReplicaConfig, Omit<Cluster, 'ready' | 'stop'> {
   /** This node's `--redis-mode`. */
   readonly flag: RedisMode | undefined
   readonly node: QuorateNode<unknown>
   readonly catalog: Catalog
+  readonly controller: Pick<PlacementControl, 'newGroups'>
   readonly server: RedisServer
+  /** That of the sharded database. */
+  readonly clusterServer: RedisServer
   readonly isDataMember: boolean
   readonly disk: Disk
   readonly dataDirectory: string
@@ -50,7 +62,9 @@ export interface DatabasesStatus {
   readonly conversion?: string | undefined
   /** The pipelines that this node has sent to the leader of the consistent databases, since its start. */
   readonly forwardedCalls: number
-  /** This node's replica of them. */
+  /** Undefined until a client has used the sharded database. */
+  readonly shards?: ShardsStatus | undefined
+  /** This node's replica of the consistent databases. */
   readonly group?: Pick<GroupStatus, 'role' | 'term' | 'lastIndex' | 'commitIndex' | 'appliedIndex'> & {
     readonly leader: NodeId
     /** For each database from 0 to 15. */
@@ -65,6 +79,7 @@ const readyMsMax = 2_000
 /** The databases of one node in both modes, and the conversion between them. */
 export class Databases {
   readonly consistent: ConsistentRedis
+  readonly sharded: ShardedRedis
   readonly replica: LazyReplica
   readonly #options: DatabasesOptions
   readonly #channels: ClusterChannels
@@ -104,6 +119,12 @@ export class Databases {
       random: () => random.unit(),
       hasDatabaseZero: () => keeper.isConsistent,
     })
+    this.sharded = new ShardedRedis({
+      ...options,
+      server: options.clusterServer,
+      groups: this.consistent.groups,
+      random: () => random.unit(),
+    })
     this.#channels = new ClusterChannels({
       ...options,
       consistent: this.consistent,
@@ -140,6 +161,7 @@ export class Databases {
     this.#channels.stop()
     this.replica.stop()
     this.consistent.stop()
+    this.sharded.stop()
   }
 
   /** This node is new, and replies to the clients of database 0 with `LOADING`. */
@@ -155,8 +177,8 @@ export class Databases {
   /** Why this node's replica of the consistent databases could not take over, if there is a reason. */
   async checkReplica(): Promise<string | undefined> {
     try {
-      await this.#catchUp(readyMsMax)
-      return this.consistent.problems[0]
+      await Promise.all([this.#catchUp(readyMsMax), catchUpShards(this.sharded, readyMsMax)])
+      return this.consistent.problems[0] ?? failuresOfShards(this.sharded)[0]
     } catch (error) {
       if (!isQuorateError(error)) throw error
       return `the consistent Redis databases are not up to date here: ${error.message}`
@@ -170,14 +192,22 @@ export class Databases {
 
   /** See `backUpRedis`. */
   backUp(acceptsImage: boolean): AsyncIterable<BackupMessage> {
-    const { consistent, replica } = this
-    return backUpRedis({ ...this.#options, consistent, collect: () => replica.collect() }, acceptsImage)
+    const { consistent, sharded, replica } = this
+    return backUpRedis(
+      { ...this.#options, consistent, sharded, collect: () => replica.collect() },
+      acceptsImage,
+    )
   }
 
   status(): DatabasesStatus {
     const { group, dataset, forwarder } = this.consistent.routes
     const mode = this.#keeper.isConsistent ? 'consistent' : 'always-writable'
-    const status = { mode, conversion: this.#keeper.conversion, forwardedCalls: forwarder.count } as const
+    const status = {
+      mode,
+      conversion: this.#keeper.conversion,
+      forwardedCalls: forwarder.count,
+      shards: statusOfShards(this.sharded, this.#options.clusterServer),
+    } as const
     if (group === undefined || dataset === undefined) return status
     const { role, term, leader, lastIndex, commitIndex, appliedIndex } = group.status()
     const keys = Array.from({ length: databaseCount }, (_, number) => dataset.counts(number).keys)
@@ -199,6 +229,7 @@ export class Databases {
       ...(contradiction === undefined ? [] : [contradiction]),
       ...this.consistent.problems,
       ...(ofGroup ?? []).map((text) => `the consistent Redis databases: ${text}`),
+      ...problemsOfShards(this.sharded),
     ]
   }
 

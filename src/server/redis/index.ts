@@ -1,6 +1,7 @@
 /**
  * server/redis: the Redis service of a node. It joins the Redis server, the always-writable database 0 (`redis-leaderless`) and
- * the consistent databases (`redis-raft`), and converts database 0 by the rules of `redis-mode`.
+ * the consistent databases (`redis-raft`), and converts database 0 by the rules of `redis-mode`. The sharded database has a
+ * second server.
  *
  * Invariants
  * 1. A request for the always-writable database passes a `FencedStore`, and runs in exactly one of the modes.
@@ -8,12 +9,17 @@
  * 3. A backup has database 0 in the mode that its record names.
  *
  * Files in reading order: `redis-member` (listeners), `databases`, `mode-keeper`, `fenced-store`, `converter`, `mode-calls`,
- * `flush-all`, `backup`, and `local-client` for the program that embeds the node.
+ * `flush-all`, `shard-status`, `backup`, and `local-client` for the program that embeds the node.
  */
 export { describePart } from '../../redis-raft/log/index.ts'
 export { redisGroupNumber } from '../../redis-raft/service/index.ts'
-export { type BackupSummary, type ImageSummary, restoredImage, restoredRedisCatalog } from './backup.ts'
+export { type BackupSummary, type ImageSummary, restoredImages, restoredRedisCatalog } from './backup.ts'
 export type { Databases, DatabasesStatus } from './databases.ts'
 export type { LocalReply } from './local-client.ts'
 export { checkRedisMode } from './mode-keeper.ts'
-export { type RedisEnvironment, type ServedRedis, serveRedis } from './redis-member.ts'
+export {
+  type RedisClusterConfig,
+  type RedisEnvironment,
+  type ServedRedis,
+  serveRedis,
+} from './redis-member.ts'

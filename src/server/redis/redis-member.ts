@@ -9,7 +9,9 @@ import {
 } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { PlacementControl } from '../../cluster/controller/index.ts'
 import type { Cluster } from '../../cluster/nodes/index.ts'
+import { rpcKinds } from '../../cluster/rpc/index.ts'
 import { CatalogCluster } from '../../redis/administration/index.ts'
 import { type RedisAccess, RedisServer, type RedisServerOptions } from '../../redis/server/index.ts'
 import type { ReplicaConfig } from '../../redis-leaderless/service/index.ts'
@@ -22,10 +24,21 @@ export interface ServedRedis {
   readonly addresses: readonly Address[]
   /** Undefined if this node serves none. */
   readonly clients: RedisServer | undefined
+  /** The same for the sharded database. */
+  readonly cluster: { readonly addresses: readonly Address[]; readonly clients: RedisServer } | undefined
   readonly databases: Databases
   /** For the program that embeds this node. Its first request opens the data. */
   readonly local: Pick<LocalClient, 'run'>
   stop(): Promise<void>
+}
+
+/** The port of the sharded database. */
+export interface RedisClusterConfig {
+  readonly addresses: readonly Address[]
+  /** An address in use is an error. */
+  readonly isRequired: boolean
+  /** Port 0 stands for that of the first listener. */
+  readonly advertised: Address
 }
 
 interface RedisConfig extends ReplicaConfig {
@@ -33,6 +46,7 @@ interface RedisConfig extends ReplicaConfig {
   readonly redisAddresses: readonly Address[]
   /** An address in use is an error. */
   readonly isRedisRequired: boolean
+  readonly redisCluster?: RedisClusterConfig | undefined
   readonly redisMode?: RedisMode | undefined
   readonly redisSettings?: RedisServerOptions['settings']
   /** Scripts must end before an election begins. */
@@ -55,6 +69,7 @@ export interface RedisEnvironment
 interface RedisParts extends Omit<Cluster, 'ready' | 'stop'> {
   readonly node: QuorateNode<unknown>
   readonly catalog: Catalog
+  readonly controller: Pick<PlacementControl, 'newGroups'>
   readonly disk: Disk
   readonly access: RedisAccess
   readonly isDataMember: boolean
@@ -77,19 +92,24 @@ export async function serveRedis(
   environment: RedisEnvironment,
   parts: RedisParts,
 ): Promise<ServedRedis> {
-  const { logger, network, secureNetwork, time } = environment
+  const { logger, time } = environment
   // Other nodes can send calls before `Databases.open` has resolved.
   let opened: Databases | undefined
+  const self = parts.node.group.nodeId
+  const common = { ...environment, electionMs: config.electionMs, access: withProgramUser(parts.access) }
+  const clusterServer = new RedisServer({
+    ...common,
+    adminCluster: new CatalogCluster({ ...parts, self, kind: rpcKinds.shardAdmin }),
+    settings: { ...config.redisSettings, 'cluster-enabled': 'yes', databases: '1' },
+  })
   const server = new RedisServer({
-    ...environment,
-    electionMs: config.electionMs,
-    access: withProgramUser(parts.access),
-    adminCluster: new CatalogCluster({ ...parts, self: parts.node.group.nodeId }),
+    ...common,
+    adminCluster: new CatalogCluster({ ...parts, self }),
     groupStatus: () => opened?.consistent.group?.status(),
     settings: config.redisSettings ?? {},
   })
   const databases: Databases = await Databases.open({
-    ...{ ...config, ...environment, ...parts, server },
+    ...{ ...config, ...environment, ...parts, server, clusterServer },
     flag: config.redisMode,
     flushDatabaseZero: () => local.run(['FLUSHDB'], new AbortController().signal),
   })
@@ -100,25 +120,28 @@ export async function serveRedis(
     while (databases.isStarting && time.monotonicMs() < endMs) await sleep(time, lookMs)
   }
   const local = new LocalClient(openLoaded)
-  const addresses: Address[] = []
+  let addresses: readonly Address[] = []
+  let clusterAddresses: readonly Address[] = []
   const stop = async (): Promise<void> => {
-    const stopped = server.stop()
+    const stopped = Promise.all([server.stop(), clusterServer.stop()])
     databases.stop()
     await stopped
   }
   parts.created(databases)
   try {
     await databases.consistent.start()
+    await databases.sharded.start()
     await server.listen({ host: '', port: 0 }, local)
-    for (const address of config.redisAddresses) {
-      const own = address.isSecure && secureNetwork ? secureNetwork : network
-      try {
-        const listener = await server.listen(address, own)
-        addresses.push({ ...listener.address, ...(address.isSecure && { isSecure: true }) })
-      } catch (error) {
-        if (config.isRedisRequired || !isQuorateError(error, 'address-in-use')) throw error
-        logger.log('info', 'not-serving-redis', { cause: error.message })
-      }
+    addresses = await listen(
+      server,
+      { addresses: config.redisAddresses, isRequired: config.isRedisRequired },
+      environment,
+    )
+    if (config.redisCluster !== undefined) {
+      const { advertised } = config.redisCluster
+      clusterAddresses = await listen(clusterServer, config.redisCluster, environment)
+      const [first] = clusterAddresses
+      if (first !== undefined) databases.sharded.serve({ ...advertised, port: advertised.port || first.port })
     }
     if (config.redisAddresses.length > 0) await databases.replica.open()
   } catch (error) {
@@ -128,5 +151,29 @@ export async function serveRedis(
   databases.start()
   if (addresses.length > 0) await openLoaded()
   for (const { host, port } of addresses) logger.log('info', 'serving-redis', { host, port })
-  return { addresses, clients: addresses.length === 0 ? undefined : server, databases, local, stop }
+  for (const { host, port } of clusterAddresses) logger.log('info', 'serving-redis-cluster', { host, port })
+  const cluster =
+    clusterAddresses.length === 0 ? undefined : { addresses: clusterAddresses, clients: clusterServer }
+  return { addresses, clients: addresses.length === 0 ? undefined : server, cluster, databases, local, stop }
+}
+
+async function listen(
+  server: RedisServer,
+  { addresses, isRequired }: Pick<RedisClusterConfig, 'addresses' | 'isRequired'>,
+  { logger, network, secureNetwork }: RedisEnvironment,
+): Promise<readonly Address[]> {
+  const listening: Address[] = []
+  for (const address of addresses) {
+    try {
+      const listener = await server.listen(
+        address,
+        address.isSecure && secureNetwork ? secureNetwork : network,
+      )
+      listening.push({ ...listener.address, ...(address.isSecure && { isSecure: true }) })
+    } catch (error) {
+      if (isRequired || !isQuorateError(error, 'address-in-use')) throw error
+      logger.log('info', 'not-serving-redis', { cause: error.message })
+    }
+  }
+  return listening
 }

@@ -11,7 +11,7 @@ import type { SettingTexts } from '../../redis/admin/index.ts'
 import type { RedisCopies } from '../../redis-leaderless/service/index.ts'
 import type { GroupLimits, InitialMember, QuorateNode } from '../../replication/groups/index.ts'
 import type { StoreBackend } from '../../replication/tables/index.ts'
-import type { RedisEnvironment } from '../redis/index.ts'
+import type { RedisClusterConfig, RedisEnvironment } from '../redis/index.ts'
 import type { RedisMode } from '../redis-mode/index.ts'
 
 /** The settings of group 0 and the peer connections. Optional ones have the defaults of `openNode`. */
@@ -70,6 +70,8 @@ export interface NodeConfig extends Required<Omit<GroupZeroConfig, 'joinDescript
   readonly redisAddresses: readonly Address[]
   /** The start fails if one of these addresses is in use. */
   readonly isRedisRequired: boolean
+  /** Default: this node has no port for the sharded database. */
+  readonly redisCluster?: RedisClusterConfig | undefined
   /** The mode of Redis database 0. Default: the one that the cluster has recorded. */
   readonly redisMode?: RedisMode | undefined
   /** They hold until CONFIG SET changes them. */

@@ -171,7 +171,7 @@ export class WiredNode implements GroupZero {
     const environment = { ...platform.redis, targetRule }
     const redis = parts.add(
       await serveRedis(config, environment, {
-        ...{ ...cluster, node, catalog },
+        ...{ ...cluster, node, catalog, controller: this.controller },
         access: { ...access, writer: this.isDataMember && !this.isDataNode ? undefined : topics.access },
         disk: platform.disk,
         isDataMember: this.isDataMember,

@@ -1,0 +1,45 @@
+import type { Catalog, CatalogChange } from '../../cluster/catalog/index.ts'
+import type { PlacementControl } from '../../cluster/controller/index.ts'
+import type { NodeTable } from '../../cluster/nodes/index.ts'
+import { activatePlacement, placementChange } from '../../cluster/placement/index.ts'
+import { evenStarts } from '../../redis/slots/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
+import { redisGroupNumber } from '../service/index.ts'
+import { encodeShards, slotsEntryName } from './slots-entry.ts'
+
+export interface FirstShardsOptions {
+  readonly node: Pick<QuorateNode<unknown>, 'raiseClusterVersion'>
+  readonly catalog: Catalog
+  readonly nodes: Pick<NodeTable, 'all'>
+  readonly controller: Pick<PlacementControl, 'newGroups'>
+}
+
+/** With fewer, the planner would split them as soon as they have keys. */
+const shardsPerNode = 2
+const firstCountMax = 64
+
+/** Does nothing if the shards exist. Errors: `placement-refused`, and those of `activatePlacement`. */
+export async function createShards(options: FirstShardsOptions, timeoutMs: number): Promise<void> {
+  const { catalog } = options
+  await activatePlacement(options, timeoutMs)
+  await catalog.update(timeoutMs, () => ({
+    value: undefined,
+    changes: catalog.get(slotsEntryName) === undefined ? firstEntries(options) : [],
+  }))
+}
+
+function firstEntries({ nodes, controller }: FirstShardsOptions): readonly CatalogChange[] {
+  const nodeCount = nodes.all().filter(({ roles }) => roles.includes('redis')).length
+  const placed = controller.newGroups({
+    role: 'redis',
+    count: Math.min(shardsPerNode * nodeCount, firstCountMax),
+  })
+  const starts = evenStarts(placed.map((_, at) => redisGroupNumber + 1 + at))
+  const shards = starts.map((start, at) => ({ ...start, voters: [], ...placed[at] }))
+  return [
+    { name: slotsEntryName, value: encodeShards(shards), expected: 0 },
+    ...shards.map(({ group, voters, leader }) =>
+      placementChange({ number: group, role: 'redis', epoch: 1, voters, leader }, 0),
+    ),
+  ]
+}

@@ -1,0 +1,89 @@
+import { type Steps, stepsOf } from '../../base/util/index.ts'
+import type { Among, Candidate } from '../../redis/admin/index.ts'
+import type { DatabaseSize, MeasuredData } from '../../redis/administration/index.ts'
+import type { KeyCounts, Lfu } from '../../redis/commands/index.ts'
+import type { Dataset } from '../../redis/dataset/index.ts'
+import type { RedisGroup } from '../service/index.ts'
+
+interface LocalShards {
+  /** Those with a replica on this node. */
+  readonly held: ReadonlySet<RedisGroup>
+  groupOfKey(key: string): RedisGroup | undefined
+  /** A number in [0, 1). */
+  random(): number
+}
+
+/**
+ * The shards on this node, as eviction and INFO see them. All replicas count as used memory, so a failover changes nothing about
+ * the limit. Keys are counted and evicted in those that this node leads.
+ */
+export class MeasuredShards implements MeasuredData {
+  readonly counts: KeyCounts = { hits: 0, misses: 0, expired: 0 }
+  readonly sharesStrings = true
+  /** Each shard reports its own removals, to its own log. */
+  removed: MeasuredData['removed'] = () => undefined
+  /** For the replicas that start later. */
+  lfu: Lfu | undefined
+  readonly #shards: LocalShards
+
+  constructor(shards: LocalShards) {
+    this.#shards = shards
+  }
+
+  usedBytes(): number {
+    let bytes = 0
+    for (const { dataset } of this.#shards.held) bytes += dataset?.bytesOf(0) ?? 0
+    return bytes
+  }
+
+  has(among: Among): boolean {
+    return this.#led().some((dataset) => countOf(dataset, among) > 0)
+  }
+
+  /** Each key has the same chance, whatever the size of its shard. */
+  sample(among: Among, count: number): Steps<readonly Candidate[]> {
+    const led = this.#led()
+    const total = led.reduce((sum, dataset) => sum + countOf(dataset, among), 0)
+    const found: Candidate[] = []
+    for (let left = total === 0 ? 0 : count; left > 0; left--) {
+      let index = Math.floor(this.#shards.random() * total)
+      const chosen = led.find((dataset) => {
+        index -= countOf(dataset, among)
+        return index < 0
+      })
+      const sample = chosen?.sample(0, among)
+      if (sample !== undefined) found.push({ database: 0, ...sample })
+    }
+    return stepsOf(found)
+  }
+
+  describe(database: number, key: string): Candidate | undefined {
+    const group = this.#shards.groupOfKey(key)
+    return group?.leadership() && group.replica.measured.describe(database, key)
+  }
+
+  *evict(_: number, key: string): Steps<void> {
+    yield* this.#shards.groupOfKey(key)?.leadership()?.evict(key) ?? []
+  }
+
+  sizes(): Steps<readonly DatabaseSize[]> {
+    const sum = (among: Among): number =>
+      this.#led().reduce((all, dataset) => all + countOf(dataset, among), 0)
+    const size = { database: 0, keys: sum('all'), expiring: sum('expiring') }
+    return stepsOf(size.keys === 0 ? [] : [size])
+  }
+
+  countUses(lfu: Lfu | undefined): void {
+    this.lfu = lfu
+    for (const { replica } of this.#shards.held) replica.measured.countUses(lfu)
+  }
+
+  #led(): readonly Dataset[] {
+    return [...this.#shards.held].flatMap((group) => (group.leadership() ? group.replica.dataset : []))
+  }
+}
+
+function countOf(dataset: Dataset, among: Among): number {
+  const { keys, expiring } = dataset.counts(0)
+  return among === 'all' ? keys : expiring
+}

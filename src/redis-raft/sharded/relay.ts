@@ -1,0 +1,59 @@
+import {
+  ByteReader,
+  ByteWriter,
+  isQuorateError,
+  latin1FromBytes,
+  type NodeId,
+} from '../../base/util/index.ts'
+import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
+import type { Message } from '../../redis/server/index.ts'
+
+/** Messages for a node are dropped while so many bytes wait for it. */
+const waitingBytesMax = 8 * 1024 * 1024
+const timeoutMs = 2_000
+
+/**
+ * Passes messages on to other nodes: in order, and at most once.
+ *
+ * Body of a request: `(u8 isSharded | sized channel | sized text)*`. The response is empty.
+ */
+export class Relay {
+  readonly #rpc: Pick<NodeRpc, 'call'>
+  /** The next request to each node that has one in flight. */
+  readonly #waiting = new Map<NodeId, ByteWriter>()
+
+  constructor(rpc: Pick<NodeRpc, 'call' | 'handle'>, deliver: (message: Message) => void) {
+    this.#rpc = rpc
+    rpc.handle(rpcKinds.shardMessages, (request) => {
+      const reader = new ByteReader(request, rpcHeaderBytes)
+      const readString = (): string => latin1FromBytes(reader.sized())
+      while (reader.remaining > 0)
+        deliver({ isSharded: reader.u8() === 1, channel: readString(), text: readString() })
+      return new Uint8Array(0)
+    })
+  }
+
+  send(node: NodeId, { channel, text, isSharded = false }: Message): void {
+    const known = this.#waiting.get(node)
+    const writer = known ?? new ByteWriter()
+    if (writer.size > waitingBytesMax) return
+    writer.u8(Number(isSharded))
+    writer.sizedLatin1(channel)
+    writer.sizedLatin1(text)
+    if (known === undefined) void this.#sendAll(node, writer)
+  }
+
+  async #sendAll(node: NodeId, writer: ByteWriter): Promise<void> {
+    this.#waiting.set(node, writer)
+    while (writer.size > 0) {
+      const request = requestOf(rpcKinds.shardMessages, writer.view())
+      writer.reset()
+      try {
+        await this.#rpc.call(node, request, { timeoutMs, isSentOnce: true })
+      } catch (error) {
+        if (!isQuorateError(error)) throw error
+      }
+    }
+    this.#waiting.delete(node)
+  }
+}

@@ -1,0 +1,74 @@
+import { sleep, type Time } from '../../base/io/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { PlacementTable } from '../../cluster/placement/index.ts'
+import { type Shard, type ShardStart, SlotTable } from '../../redis/slots/index.ts'
+import { slotCount } from '../../redis/structures/index.ts'
+import type { RedisGroup } from '../service/index.ts'
+import { storedShards } from './slots-entry.ts'
+
+/** A shard in a backup. */
+export interface SavedShard extends ShardStart {
+  readonly chunkCount: number
+  readonly keyCount: number
+}
+
+interface ShardImagesOptions {
+  readonly catalog: Catalog
+  readonly placements: PlacementTable
+  readonly time: Time
+  groupOf(number: number): RedisGroup
+}
+
+const confirmMsMax = 10_000
+const attemptCountMax = 3
+const [splitWaitMsMax, pollMs] = [30_000, 100]
+
+/**
+ * An image of each shard, one after the other. An image lacks the slots of a split before its end, so the catalog must confirm
+ * that there was none. Otherwise it is taken again: an image begins by clearing all that came before.
+ * Errors: `cluster-unhealthy`, and those of `RedisGroup.image` and of a read barrier.
+ */
+export async function* shardImages(
+  options: ShardImagesOptions,
+): AsyncGenerator<Uint8Array, readonly SavedShard[], void> {
+  const saved: SavedShard[] = []
+  let [slot, chunkCount, attemptCount] = [0, 0, 0]
+  while (slot < slotCount) {
+    if (++attemptCount > attemptCountMax) throw unsettled()
+    const { group, first, end } = await settledShard(options, slot)
+    const image = options.groupOf(group).image()
+    try {
+      let step = await image.next()
+      for (; step.done !== true; step = await image.next()) {
+        chunkCount++
+        yield step.value
+      }
+      if ((await settledShard(options, slot)).end !== end) continue
+      saved.push({ group, first, chunkCount, keyCount: step.value[0] ?? 0 })
+      ;[slot, chunkCount, attemptCount] = [end, 0, 0]
+    } catch (error) {
+      if (!isQuorateError(error, 'leader-changed', 'not-leader')) throw error
+    } finally {
+      await image.return([])
+    }
+  }
+  return saved
+}
+
+async function settledShard({ catalog, placements, time }: ShardImagesOptions, slot: number): Promise<Shard> {
+  for (
+    const endMs = time.monotonicMs() + splitWaitMsMax;
+    time.monotonicMs() < endMs;
+    await sleep(time, pollMs)
+  ) {
+    await catalog.confirm(confirmMsMax)
+    const shard = new SlotTable(storedShards(catalog)).at(slot)
+    if (placements.pendingSplitOf(shard.group) === undefined) return shard
+  }
+  throw unsettled()
+}
+
+function unsettled(): QuorateError {
+  return new QuorateError('cluster-unhealthy', 'a shard of the Redis data is splitting or moving: try again')
+}

@@ -1,0 +1,190 @@
+import { type Steps, stepsOf } from '../../base/util/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import {
+  type Batch,
+  type Client,
+  type ConsistentStore,
+  crossSlot,
+  Executor,
+  isReady,
+  ok,
+  type Replies,
+  type Request,
+  spansShards,
+  watchBroken,
+} from '../../redis/server/index.ts'
+import type { SlotTable } from '../../redis/slots/index.ts'
+import { type Answer, type OwnSlots, runOnOwnSlots } from './own-slots.ts'
+
+/** The ways to the shards. */
+export interface ShardRoutes extends OwnSlots {
+  /** Undefined before the first use. */
+  readonly table: SlotTable | undefined
+  /** Resolves when there is a table, or with an error. */
+  open(): Promise<Reply | undefined>
+  /** Its result is empty if the shard has split since the call, and nothing has run. */
+  storeOn(group: number, client: Client): ConsistentStore
+}
+
+type Form = 'structured' | undefined
+
+/** Takes the pipelines of one client to the shards of their slots. */
+export class ShardedStore implements ConsistentStore {
+  readonly #routes: ShardRoutes
+  readonly #client: Client
+  readonly #stores = new Map<number, ConsistentStore>()
+  /** Of batches that have run, while an earlier one of their pipeline waits for another shard. */
+  readonly #early = new Map<Batch, Reply>()
+  #watch: { readonly slot: number; readonly group: number; isBroken: boolean } | undefined
+  /** That of the last request with a key. WAIT is about its shard. */
+  #lastSlot: number | undefined
+
+  constructor(routes: ShardRoutes, client: Client) {
+    this.#routes = routes
+    this.#client = client
+  }
+
+  execute(batches: readonly Batch[], form?: Form): Replies {
+    const first = batches[0] as Batch
+    if (isAboutChannels(first)) return this.#client.server.turns.run(() => this.#executeHere(batches))
+    if (this.#routes.table === undefined)
+      return this.#routes
+        .open()
+        .then((refusal) => (refusal === undefined ? this.execute(batches, form) : batches.map(() => refusal)))
+    if (this.#early.has(first)) return this.#takeEarly(batches)
+    const slot = slotOfBatch(first)
+    if (slot === 'several') return [crossSlot]
+    if (first.isTransaction && this.#watch !== undefined) return this.#commit(first, slot, form)
+    if (slot === 'none') return this.#executeKeyless(first, form)
+    if (!first.isTransaction && first.requests[0]?.command.name === 'WATCH')
+      return this.#addWatch(first, slot)
+    this.#lastSlot = slot
+    return this.#executeKeyed(batches, form)
+  }
+
+  unwatch(): void {
+    if (this.#watch !== undefined) this.#storeOn(this.#watch.group).unwatch()
+    this.#watch = undefined
+  }
+
+  /**
+   * The shards of a pipeline work at the same time: one after the other, each run of batches would wait for its own commit. A
+   * shard with early replies gets no further batches, which bounds their memory.
+   */
+  #executeKeyed(batches: readonly Batch[], form: Form): Replies {
+    const byGroup = new Map<number, Batch[]>()
+    const ahead = new Set<number>()
+    for (const batch of batches) {
+      const slot = slotOfBatch(batch)
+      if (typeof slot !== 'number') break
+      const group = this.#groupOf(slot)
+      if (this.#early.has(batch)) ahead.add(group)
+      else if (byGroup.get(group)?.push(batch) === undefined && !ahead.has(group)) byGroup.set(group, [batch])
+    }
+    const calls = Array.from(byGroup, ([group, own]) => {
+      const keep = (replies: readonly Reply[]): void => {
+        for (const [at, reply] of replies.entries()) this.#early.set(own[at] as Batch, reply)
+      }
+      const replies = this.#storeOn(group).execute(own, form)
+      return isReady(replies) ? keep(replies) : replies.then(keep)
+    })
+    if (calls.every((call) => call === undefined)) return this.execute(batches, form)
+    return Promise.all(calls).then(() => this.execute(batches, form))
+  }
+
+  #takeEarly(batches: readonly Batch[]): readonly Reply[] {
+    const replies: Reply[] = []
+    for (const batch of batches) {
+      const reply = this.#early.get(batch)
+      if (!this.#early.delete(batch)) break
+      replies.push(reply as Reply)
+    }
+    return replies
+  }
+
+  async #executeKeyless(batch: Batch, form: Form): Promise<readonly Reply[]> {
+    const request = batch.isTransaction ? undefined : batch.requests[0]
+    const ask = (slot: number, one: Request): Promise<Answer> =>
+      this.#ask(slot, { requests: [one], isTransaction: false }, 'structured')
+    if (request !== undefined && spansShards(request))
+      return [await runOnOwnSlots(request, this.#routes, ask)]
+    const named = request?.command.name === 'CLUSTER' ? Number(request.args[2]) : this.#lastSlot
+    return [(await this.#ask(named ?? this.#routes.ownRanges()[0]?.first ?? 0, batch, form)).reply]
+  }
+
+  async #ask(slot: number, batch: Batch, form: Form): Promise<Answer> {
+    for (;;) {
+      const { group, end } = (this.#routes.table as SlotTable).at(slot)
+      const [reply] = await this.#storeOn(group).execute([batch], form)
+      if (reply !== undefined) return { reply, end }
+    }
+  }
+
+  /** A transaction can be atomic only with watches in its own slot. */
+  async #addWatch(batch: Batch, slot: number): Promise<readonly Reply[]> {
+    const earlier = this.#watch
+    const group = this.#groupOf(slot)
+    if (earlier !== undefined && (earlier.slot !== slot || earlier.group !== group)) {
+      earlier.isBroken = true
+      return [earlier.slot === slot ? ok : crossSlot]
+    }
+    this.#watch ??= { slot, group, isBroken: false }
+    const replies = await this.#storeOn(group).execute([batch])
+    if (replies.length > 0) return replies
+    if (earlier === undefined) {
+      this.unwatch()
+      return this.#addWatch(batch, slot)
+    }
+    earlier.isBroken = true
+    return [ok]
+  }
+
+  /** A split ends all watches of the shard. */
+  async #commit(batch: Batch, slot: number | 'none', form: Form): Promise<readonly Reply[]> {
+    const watch = this.#watch
+    if (slot !== 'none' && slot !== watch?.slot) return [crossSlot]
+    if (watch?.isBroken !== false || watch.group !== this.#groupOf(watch.slot)) return [watchBroken]
+    this.#lastSlot = watch.slot
+    const [reply = watchBroken] = await this.#storeOn(watch.group).execute([batch], form)
+    return [reply]
+  }
+
+  *#executeHere(batches: readonly Batch[]): Steps<readonly Reply[]> {
+    const executor = new Executor(this.#client)
+    const all: Reply[] = []
+    for (const batch of batches) {
+      if (!isAboutChannels(batch)) break
+      all.push(...((yield* stepsOf(executor.start(batch))) as readonly Reply[]))
+      yield
+    }
+    return all
+  }
+
+  #groupOf(slot: number): number {
+    return (this.#routes.table as SlotTable).at(slot).group
+  }
+
+  #storeOn(group: number): ConsistentStore {
+    const known = this.#stores.get(group)
+    if (known !== undefined) return known
+    const store = this.#routes.storeOn(group, this.#client)
+    this.#stores.set(group, store)
+    return store
+  }
+}
+
+/** PUBLISH and PUBSUB need no shard. */
+function isAboutChannels({ requests, isTransaction }: Batch): boolean {
+  const name = isTransaction ? undefined : requests[0]?.command.name
+  return name === 'PUBLISH' || name === 'PUBSUB'
+}
+
+function slotOfBatch({ requests }: Batch): Request['slot'] {
+  let common: Request['slot'] = 'none'
+  for (const { slot } of requests) {
+    if (slot === 'none' || slot === common) continue
+    if (common !== 'none') return 'several'
+    common = slot
+  }
+  return common
+}
