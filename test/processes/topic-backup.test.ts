@@ -12,7 +12,7 @@ import { connectKafkajs, createTopic, kafkajsClient } from '../clients/kafka/kaf
 import { allKeys, messagesOf } from '../support/keys.ts'
 import { freePorts } from '../support/ports.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { eventually, type ProcessCluster, planCluster, runToEnd } from './harness.ts'
+import { eventually, type ProcessCluster, ProcessNode, planCluster, runToEnd } from './harness.ts'
 
 interface Read {
   readonly partition: number
@@ -84,6 +84,29 @@ async function committed(brokers: readonly string[], group: string): Promise<unk
     partition,
     offset,
   ])
+}
+
+/** A transaction is in all partitions or in none, and the offsets of its group belong to the last one. */
+async function checkLedger(brokers: readonly string[], counts: readonly number[]): Promise<Read[]> {
+  const ledger = await read(brokers, 'ledger')
+  for (const [i, name] of ['one', 'two', 'three'].entries()) {
+    const numbers = partitions.map((partition) =>
+      ledger
+        .filter((record) => record.partition === partition && record.key === name)
+        .map(({ value }) => value),
+    )
+    assert.deepEqual(numbers[1], numbers[0], name)
+    assert.deepEqual(numbers[2], numbers[0], name)
+    const last = Number(numbers[0]?.at(-1))
+    assert.ok(last > 0 && last < (counts[i] ?? 0), `${name}: ${last} of ${counts[i]}`)
+    const expected = Array.from({ length: last + 1 }, (_, number) => `${number}`)
+    assert.deepEqual(
+      numbers[0],
+      expected.filter((number) => Number(number) % 5 !== 4),
+    )
+    assert.deepEqual((await committed(brokers, name))[0], ['plain', 0, last])
+  }
+  return ledger
 }
 
 test('topics are restored with their offsets, groups and whole transactions from a backup of a busy cluster', async (t) => {
@@ -186,25 +209,7 @@ test('topics are restored with their offsets, groups and whole transactions from
     after.compacted.map(({ offset, value }) => [offset, value]),
   )
 
-  // A transaction is in all partitions or in none, and the offsets of its group belong to the last one.
-  const ledger = await read(restored.brokers, 'ledger')
-  for (const [i, name] of ['one', 'two', 'three'].entries()) {
-    const numbers = partitions.map((partition) =>
-      ledger
-        .filter((record) => record.partition === partition && record.key === name)
-        .map(({ value }) => value),
-    )
-    assert.deepEqual(numbers[1], numbers[0], name)
-    assert.deepEqual(numbers[2], numbers[0], name)
-    const last = Number(numbers[0]?.at(-1))
-    assert.ok(last > 0 && last < (counts[i] ?? 0), `${name}: ${last} of ${counts[i]}`)
-    const expected = Array.from({ length: last + 1 }, (_, number) => `${number}`)
-    assert.deepEqual(
-      numbers[0],
-      expected.filter((number) => Number(number) % 5 !== 4),
-    )
-    assert.deepEqual((await committed(restored.brokers, name))[0], ['plain', 0, last])
-  }
+  const ledger = await checkLedger(restored.brokers, counts)
 
   // Each key has its event.
   const { kvs } = await restored.cluster.node(0).must('range', allKeys)
@@ -234,4 +239,65 @@ test('topics are restored with their offsets, groups and whole transactions from
   assert.equal(damaged.code, 3)
   assert.match(damaged.stderr, /has 100 bytes instead of/)
   assert.ok(!readdirSync(cluster.directory).includes('other'))
+})
+
+test('a backup of data nodes with several coordinators is restored into one node, and from there into another', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await planCluster(t, 1, ['--roles=etcd'])
+  await cluster.start()
+  const voter = cluster.node(0)
+  const brokers: string[] = []
+  for (const name of ['d1', 'd2', 'd3']) {
+    const [kafka, ...ports] = await freePorts(4)
+    const flags = [`--join=${voter.peerUrl}`, '--roles=kafka', `--listen-kafka-urls=127.0.0.1:${kafka}`]
+    const node = new ProcessNode(name, join(cluster.directory, name), ports, flags)
+    cluster.nodes.push(node)
+    brokers.push(`127.0.0.1:${kafka}`)
+    await run(brokers, 'members', 'add', node.peerUrl, `--endpoints=${voter.endpoint}`)
+    await node.startReady()
+    if (name !== 'd1') continue
+    await createTopic(brokers, 'plain', 1)
+    await createTopic(brokers, 'ledger', partitions.length)
+  }
+  const hasSplit = ({ program }: ProcessNode): boolean =>
+    /group-split.*group\W+1\b/.test(program.stdout + program.stderr)
+  await eventually('a split of the first group', async () => cluster.nodes.some(hasSplit) || undefined)
+  let isOver = false
+  const writers = ['one', 'two', 'three'].map((name) => transact(brokers, name, () => isOver))
+  await eventually('commits of all producers', async () => {
+    const values = Map.groupBy(await read(brokers, 'ledger'), ({ key }) => key)
+    return (values.size === 3 && [...values.values()].every(({ length }) => length > 6)) || undefined
+  })
+  const restore = async (
+    endpoint: string,
+    name: string,
+  ): Promise<{ node: ProcessNode; brokers: string[] }> => {
+    const backup = join(cluster.directory, name)
+    await run(brokers, 'backup', 'save', backup, `--endpoints=${endpoint}`)
+    const node = (await planCluster(t, 1)).node(0)
+    const place = [
+      `--name=${node.name}`,
+      `--data-dir=${node.directory}`,
+      `--initial-advertise-peer-urls=${node.peerUrl}`,
+    ]
+    await run(
+      brokers,
+      'backup',
+      'restore',
+      backup,
+      ...place,
+      `--initial-cluster=${node.name}=${node.peerUrl}`,
+    )
+    const listener = `127.0.0.1:${(await freePorts(1))[0]}`
+    node.flags = [...node.flags, `--listen-kafka-urls=${listener}`]
+    await node.startReady()
+    return { node, brokers: [listener] }
+  }
+  const first = await restore(cluster.node(2).endpoint, 'first').finally(() => {
+    isOver = true
+  })
+  const counts = await Promise.all(writers)
+  const ledger = await checkLedger(first.brokers, counts)
+  const second = await restore(first.node.endpoint, 'second')
+  assert.deepEqual(await read(second.brokers, 'ledger'), ledger)
 })

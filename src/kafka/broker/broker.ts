@@ -76,6 +76,7 @@ export interface BrokerOptions extends PlacementServices {
 
 const defaultPartitionGroups = 32
 const tickMs = 100
+const confirmTimeoutMs = 5_000
 const housekeepingTicks = 100
 /** With twelve partition groups, batches of 256 KiB still fit into the memory that is used again. */
 const defaultRecentBytes = 48 * 1024 * 1024
@@ -165,6 +166,12 @@ export class TopicBroker implements Broker {
       ...options,
       groups: () => this.#partitionGroups.all,
       topicById: (id) => this.topicById(id),
+      knowsPolicies: async () =>
+        !options.placements.isActive ||
+        (await this.confirmCatalog(confirmTimeoutMs).then(
+          () => true,
+          () => false,
+        )),
       isStopped: () => this.#isStopped || this.backups.areOpen,
     })
     const awaitLeader = (number: number, timeoutMs: number) => this.awaitLeader(number, timeoutMs)

@@ -21,6 +21,8 @@ export interface CompactorOptions {
   readonly dataDirectory: string
   groups(): Iterable<PartitionGroup>
   topicById(id: string): Topic | undefined
+  /** Resolves with whether `topicById` is up to date. A topic may have ceased to be compacted. */
+  knowsPolicies(): Promise<boolean>
   isStopped(): boolean
 }
 
@@ -59,8 +61,12 @@ export class Compactor {
 
   /** Compacts what is due now. */
   async run(): Promise<void> {
-    for (const candidate of await this.#findDue()) {
-      if (this.#options.isStopped()) return
+    const { knowsPolicies, topicById, isStopped } = this.#options
+    const due = await this.#findDue()
+    if (due.length === 0 || !(await knowsPolicies())) return
+    for (const candidate of due) {
+      if (isStopped()) return
+      if (topicById(candidate.topic.id)?.configuration !== candidate.topic.configuration) continue
       try {
         // One step is not enough if the partition has too many keys.
         while (await this.#compact(candidate));

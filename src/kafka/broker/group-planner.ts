@@ -3,6 +3,7 @@ import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { Catalog, CatalogChange } from '../../cluster/catalog/index.ts'
 import type { PlacementTable } from '../../cluster/placement/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
+import { firstGroupNumber } from './group-slots.ts'
 import type { NewPartitions, PlacedGroups, PlannedPartitions } from './placed-groups.ts'
 import { groupsPerNode, type PlacedGroup, placeLeaders, placePartitions } from './placement.ts'
 import { groupChange, type PartitionGroupEntry, type TopicTable } from './topic-table.ts'
@@ -17,8 +18,6 @@ export interface GroupPlannerOptions {
   readonly catalog: Pick<Catalog, 'update'>
 }
 
-/** This group also keeps the consumer groups and the producer ids. */
-export const firstGroupNumber = 1
 const updateTimeoutMs = 5_000
 
 /**

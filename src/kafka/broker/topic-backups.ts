@@ -126,7 +126,7 @@ export class TopicBackups {
   async read(name: PartitionName, range: BackupRange): Promise<BackupPart | undefined> {
     const { catalog, directory, groups, time } = this.#options
     const { node: described = this.#self, files = [] } = this.#sources.get(name) ?? {}
-    const untilMs = time.monotonicMs() + failoverMs
+    let untilMs: number | undefined
     for (let node = described; ; ) {
       try {
         const part = await this.#source.read(node, name, range, files)
@@ -137,6 +137,7 @@ export class TopicBackups {
         await catalog.confirm(confirmTimeoutMs)
         const number = groups.groupOf(name)
         if (number === undefined) return undefined
+        untilMs ??= time.monotonicMs() + failoverMs
         if (groups.isEverywhere(number) || time.monotonicMs() >= untilMs) throw error
         const { leader } = directory.locate(number)
         if (leader === noNode || leader === node) await sleep(time, retryMs)
