@@ -236,3 +236,12 @@ test('records of aborted transactions are hidden, and those of others are not', 
     [true, false, true, false],
   )
 })
+
+test('several partitions without a leader are not taken for missing ones', async (t) => {
+  const { broker, client } = await startCluster(t)
+  await createTopic(client, newTopic('orders', 2))
+  t.mock.method(broker, 'leaderOf', () => ({ broker: undefined, epoch: 1 }))
+  client.forgetLeaders()
+  const partitions = [0, 1].map((partition) => ({ topic: 'orders', partition }))
+  assert.deepEqual(await client.byLeader(partitions), new Map([[undefined, partitions]]))
+})

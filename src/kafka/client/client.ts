@@ -157,11 +157,14 @@ export class KafkaClient {
     items: readonly Item[],
   ): Promise<ReadonlyMap<number | undefined, readonly Item[]>> {
     const names = new Set(items.map(({ topic }) => topic))
-    if (![...names].every((name) => this.#topics.has(name))) await this.topics([...names])
+    const cached = [...names].flatMap((name) => this.#topics.get(name) ?? [])
+    // The cache loses a topic when one of its partitions has no leader.
+    const found = cached.length === names.size ? cached : await this.topics([...names])
+    const known = new Map(found.map((topic) => [topic.name, topic]))
     const byLeader = new Map<number | undefined, Item[]>()
     for (const item of items) {
       const { topic, partition } = item
-      const place = this.#topics.get(topic)?.partitions[partition]
+      const place = known.get(topic)?.partitions[partition]
       if (place === undefined)
         throw new QuorateError('topic-not-found', `topic ${topic} has no partition ${partition}`)
       if (place.leader === undefined) this.#topics.delete(topic)
