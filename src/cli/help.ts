@@ -69,7 +69,8 @@ Usage:
   --listen-metrics-urls URL,URL,URL
         URLs to listen on for /status, /metrics and /health, one for each node
 
-All other flags of quorate --help apply to all nodes, and --roles to the three voters. Flags that name a node or its cluster are not allowed.
+All other flags of quorate --help apply to all nodes, and --roles to the three voters. Flags that name a node or its
+cluster are not allowed.
 `
 }
 

@@ -71,9 +71,9 @@ const logBytesMax = 16 * 1024 * 1024
 const stopTimeoutMs = 10_000
 
 /**
- * Runs three voters and any data nodes on this machine, each in its own process (`quorate cluster`, `npm start`). Restarts a node that dies, with
- * back-off. A node that cannot start is not restarted, and its error is printed: damaged data, a wrong cluster, a wrong flag, or
- * an address in use.
+ * Runs three voters and any data nodes on this machine, each in its own process (`quorate cluster`, `npm start`). Restarts a node
+ * that dies, with back-off. A node that cannot start is not restarted, and its error is printed: damaged data, a wrong cluster, a
+ * wrong flag, or an address in use.
  */
 export async function runCluster(clusterArgs: readonly string[]): Promise<void> {
   const { args, dataNodes } = readDataNodes(clusterArgs, process.env)
@@ -272,9 +272,10 @@ function welcome(
     failed.length === 0
       ? ready
       : `only ${plans.length} of ${all.length} nodes are ${ready}: ${failed.join(' and ')} could not start, see above`
+  const stopped = all.length === names.length ? 'all three' : 'all'
   const advice =
     failed.length === 0
-      ? `Kill a node (kill -9) and keep writing: it restarts and catches up. Ctrl-C stops all${all.length === names.length ? ' three' : ''}.`
+      ? `Kill a node (kill -9) and keep writing: it restarts and catches up. Ctrl-C stops ${stopped}.`
       : 'The cluster cannot lose another node. Stop it with Ctrl-C, remove the cause, and start it again.'
   return `${state}
 

@@ -108,7 +108,12 @@ export class CoreCalls {
       const limitMs = Math.min(leftMs, readMsMax)
       return await this.once(requestFor(limitMs), limitMs)
     }
-    return await this.#retry(attempt, timeoutMs, [...notDoneCodes, ...lostCodes], 'timeout')
+    return await this.#retry(
+      attempt,
+      timeoutMs,
+      [...notDoneCodes, ...lostCodes, 'outcome-unknown', 'overloaded'],
+      'timeout',
+    )
   }
 
   /**

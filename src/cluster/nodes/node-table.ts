@@ -1,5 +1,5 @@
 import type { Time, Timer } from '../../base/io/index.ts'
-import { formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
+import { equalBytes, formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
 import {
   type JoinRequest,
   type MemberIds,
@@ -224,10 +224,9 @@ export class NodeTable {
     await catalog.update(changeTimeoutMs, () => {
       const before = catalog.get(dataMembersName)
       const value = encodeDataMembers(change(decodeDataMembers(before?.value)), before?.value)
-      return {
-        changes: [{ name: dataMembersName, value, expected: before?.version ?? 0 }, ...others()],
-        value: undefined,
-      }
+      const changes = [{ name: dataMembersName, value, expected: before?.version ?? 0 }, ...others()]
+      const isSame = changes.length === 1 && before !== undefined && equalBytes(before.value, value)
+      return { changes: isSame ? [] : changes, value: undefined }
     })
   }
 

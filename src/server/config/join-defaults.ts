@@ -14,8 +14,8 @@ const [portFirst, blockCount, blockSize] = [10_000, 1_000, 6]
 /**
  * Returns the flags with the defaults of a data node, so that `--join` and `--roles` are enough.
  *
- * - Beside a member on the same machine, the usual ports are taken. The path of the data directory selects others, so they are the
- *   same at each start.
+ * - Beside a member on the same machine, the usual ports are taken. The path of the data directory selects others, so they are
+ *   the same at each start.
  * - On a machine of its own, the node listens at the address by which it reaches the cluster: Kafka's clients must reach every
  *   broker. If the members use TLS, the network is not trusted, and no port for clients opens there by default.
  */

@@ -109,10 +109,17 @@ async function open(
 
   const wired = await WiredNode.open(config, platform, parts)
   const { node, core, catalog, broker, transact } = wired
+  const { placements, replicas } = wired.cluster
   await budget.start({
     gossip: wired.cluster.gossip,
     self: node.group.nodeId,
     voters: () => node.raft.configuration.voters,
+    ledGroups: () =>
+      placements.isActive
+        ? [...replicas.all].flatMap(({ role, group }) =>
+            group.isSettledLeader ? [{ role, voters: group.replicas.voters }] : [],
+          )
+        : undefined,
     shortenLog: () => node.shortenLog(),
   })
   const monitor = parts.add(new ServerMonitor({ wired, instruments, budget }))

@@ -19,7 +19,10 @@ import { etcdVersion, storageVersion } from './version.ts'
 /** The platform's part of `etcdctl snapshot save`. */
 export type SnapshotDownloads = Pick<MaintenanceHooks, 'openSnapshot' | 'createSha256'>
 
-/** The gRPC services of the etcd API, without a transport. Call it once. A data node forwards every call, and a data member refuses it. */
+/**
+ * The gRPC services of the etcd API, without a transport. Call it once. A data node forwards every call, and a data member
+ * refuses it.
+ */
 export function etcdServicesOf(wired: WiredNode, downloads: SnapshotDownloads): GrpcServices {
   const services = createEtcdServices(etcdNodeOf(wired, downloads))
   const { platform, node, cluster } = wired
