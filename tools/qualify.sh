@@ -27,6 +27,7 @@ kubernetes        420  a Kubernetes control plane on one node, and on three that
 kafka-kill        240  kill -9 of nodes while Kafka clients write and read
 kafka-packages    240  the package index through Kafka clients
 kafka-overload    240  more records than are read, with each policy
+grow              600  three nodes grow to six and nine under Kafka and Redis load
 simulation        900  whole clusters under faults
 groups            240  sixty-four groups on three nodes
 models            600  small models of raft, and checkers against every order
@@ -109,6 +110,7 @@ stage_kubernetes() {
 stage_kafka_kill() { npm run kafka:kill-test -- --seconds 40; }
 stage_kafka_packages() { npm run kafka:packages -- --megabytes 200; }
 stage_kafka_overload() { npm run kafka:overload; }
+stage_grow() { npm run grow && npm run grow -- --measure cpu; }
 # A slow machine runs fewer seeds.
 stage_simulation() { npm run simulate -- --seeds 1000 --minutes 10 --from "$seed"; }
 stage_groups() { npm run bench:groups; }

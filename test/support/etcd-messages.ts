@@ -149,6 +149,7 @@ export type MethodName =
   | 'status'
   | 'hashKv'
   | 'snapshot'
+  | 'placementView'
 
 export const methods: Readonly<Record<MethodName, Method>> = {
   range: method('KV/Range', rangeRequest, rangeResponse),
@@ -288,4 +289,9 @@ export const methods: Readonly<Record<MethodName, Method>> = {
       blob: [3, 'bytes'],
     }),
   ),
+  placementView: {
+    path: '/quorate.Placement/View',
+    request: empty,
+    response: schema('PlacementViewResponse', { header: [1, responseHeader], json: [2, 'string'] }),
+  },
 }
