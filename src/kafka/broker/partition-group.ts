@@ -120,8 +120,8 @@ export class PartitionGroup {
           fetched.clear()
           return files.commit(changes)
         },
-        complete: (read, isWanted) =>
-          present(started, 'a started group gets snapshots').#fetchFiles(read, isWanted, fetched),
+        complete: (read, isWanted, pace) =>
+          present(started, 'a started group gets snapshots').#fetchFiles(read, isWanted, fetched, pace),
         close: () => files.close(),
       },
       createMachine: () => {
@@ -332,6 +332,7 @@ export class PartitionGroup {
     read: (visit: (chunk: Uint8Array) => void) => Promise<void>,
     isWanted: () => boolean,
     fetched: FetchedSegments,
+    pace: ((bytes: number) => Promise<void>) | undefined,
   ): Promise<void> {
     const { disk, time, directory, logger } = this.#options
     const received = new EventLog({ recentBytesMax: 0, appended: () => undefined })
@@ -352,7 +353,11 @@ export class PartitionGroup {
           const own = this.partition(partition).segments.find((segment) => segment.baseOffset === baseOffset)
           return own === undefined ? { bytes: 0, cleanEnd: 0 } : this.#files.present(partition, own)
         },
-        askLeader: (request) => this.#askLeader(request),
+        askLeader: async (request) => {
+          const response = await this.#askLeader(request)
+          await pace?.(response.length)
+          return response
+        },
         replicas: (partition, baseOffset) => this.#replicas(partition, baseOffset),
         fetched,
         isWanted,

@@ -88,7 +88,7 @@ export class MemberRemoval {
     const placed = cataloged?.()?.placedOn(id).length ?? 0
     if (placed > 0) {
       const name = findMember(list, id)?.name || formatId(id)
-      return `${name} still holds replicas of ${placed} groups. Run \`quorate drain ${name}\` first`
+      return `${name} still holds replicas of ${placed} groups. Run \`quorate members drain ${name}\` first`
     }
     if (otherGroups().some((group) => group.hasVote(id))) return othersFirst
     const isUnknown = mayVote(list, id) && cataloged?.()?.hasUnstarted() === true
