@@ -40,6 +40,15 @@ export const peerMessages: readonly PeerMessage[] = [
   { kind: 'snapshotGone', end },
   { kind: 'digest', index: 1024, digest: 2 ** 45 },
   { kind: 'stateRequest', leastIndex: 2 ** 40 },
+  {
+    kind: 'logPositions',
+    run: 1,
+    start: 2n,
+    position: 2n ** 40n,
+    isMarked: true,
+    peerRun: 3,
+    peerPosition: 4n,
+  },
   { kind: 'ping' },
   { kind: 'pong' },
 ]

@@ -24,6 +24,8 @@ export interface StoryNode {
   /** Besides those that say which member it is. */
   flags: readonly string[]
   readonly memberFlags: readonly string[]
+  /** Stands for the state store, which a copy of the disk lacks. A new object empties it. */
+  store?: object
   /** Undefined while it does not run. */
   wired: WiredNode | undefined
 }
@@ -98,7 +100,7 @@ export class WiredCluster {
         arePeersChecked: this.arePeersChecked,
         redis: { ...world, logger, sha1, ...(this.budget && { budget: this.budget }) },
         failed: (error) => this.failed(node, error),
-        openBackend: (directory) => openStore({ data: node, seed: 1, world }, directory),
+        openBackend: (directory) => openStore({ data: node.store ?? node, seed: 1, world }, directory),
         createAuthenticator: ({ users }) => plainAuthenticator(users),
       },
       new Parts(),

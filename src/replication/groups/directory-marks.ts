@@ -7,6 +7,7 @@ import type { Disk } from '../../base/io/index.ts'
  * - `store-closed`: the store was closed in order and not opened since. Without this mark, a start verifies the store.
  * - `new-cluster-forced`: `--force-new-cluster` took effect. The flag is ignored until a start without it removes the mark.
  * - `redis-fenced`: Redis database 0 may have become consistent, so this node must not serve it as always writable.
+ * - `old-copy`: a peer has shown that this directory is an old copy. The groups start as if they had lost entries.
  * - `restoring`: a backup is being restored into this directory. No member starts from it.
  *
  * Format: docs/internals/formats/directory.md.
@@ -17,6 +18,7 @@ export type DirectoryMark =
   | 'store-closed'
   | 'new-cluster-forced'
   | 'redis-fenced'
+  | 'old-copy'
   | 'restoring'
 
 export function hasMark(disk: Disk, directory: string, mark: DirectoryMark): Promise<boolean> {

@@ -43,7 +43,7 @@ export interface ForceOptions {
 }
 
 /** Added to the term. The removed members cannot have had this many elections since they lost this one. */
-const termsAhead = 1_000
+export const termsAhead = 1_000
 
 /** Error `flag-invalid`: the directory has no data of a member, so there is nothing to continue with. */
 export async function requireMemberData(disk: Disk, dataDirectory: string): Promise<void> {

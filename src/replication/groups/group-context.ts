@@ -30,13 +30,15 @@ export interface GroupBasics {
   readonly limits: GroupLimits
   readonly host: Pick<
     GroupHost,
-    'add' | 'remove' | 'schedule' | 'disk' | 'pauses' | 'pace' | 'appliedBytes' | 'snapshotCost'
+    'add' | 'remove' | 'schedule' | 'disk' | 'pauses' | 'pace' | 'appliedBytes' | 'snapshotCost' | 'isOldCopy'
   >
   readonly peers: Pick<Peers, 'send' | 'hasChannel' | 'messagesVersion'>
   /** Group 0 borrows the endpoint of the node, because their RPCs have the same group number in frames. */
   readonly sharedRpc?: RpcEndpoint | undefined
   /** The command version that all members of the cluster understand, as of the last applied entry of group 0. */
   clusterVersion(): number
+  /** The nodes that were removed from the cluster. They never return. */
+  removed(): readonly NodeId[]
   /** A read barrier of group 0. */
   readMembers(options: CallOptions): Promise<void>
 }

@@ -22,6 +22,8 @@ export interface HostedGroup {
   peerDisconnected(id: NodeId): void
   /** No connection is left, and a new one failed. */
   peerDown(id: NodeId): void
+  /** The disk has proved to be an old copy. */
+  forget?(): void
   stop(): Promise<void>
 }
 
@@ -43,6 +45,8 @@ export class GroupHost {
   snapshotCost = 0
   /** Bytes of the entries that all groups have applied since the start. They approximate the growth of the journal. */
   appliedBytes = 0
+  /** The disk of this node is an old copy. Groups that start now may have lost entries. */
+  isOldCopy = false
   /** How often the groups were asked to release their log. */
   shortenings = 0
   #bytesAtShortening: number = Number.NEGATIVE_INFINITY
@@ -101,6 +105,11 @@ export class GroupHost {
 
   receive(from: NodeId, number: number, message: PeerMessage): void {
     this.#groups.get(number)?.receive(from, message)
+  }
+
+  foundOldCopy(): void {
+    this.isOldCopy = true
+    for (const group of this.#groups.values()) group.forget?.()
   }
 
   peerLost(id: NodeId): void {

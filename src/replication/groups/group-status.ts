@@ -2,6 +2,7 @@ import { noNode } from '../../base/util/index.ts'
 import type { GroupQueues, GroupStatus } from './contract.ts'
 import type { GroupContext } from './group-context.ts'
 import type { GroupState } from './group-state.ts'
+import type { GroupLimits } from './options.ts'
 import { stateLostText } from './refusals.ts'
 import { snapshotsKept } from './snapshot-writer.ts'
 
@@ -15,6 +16,28 @@ export const groupProblems = {
 } as const
 
 const lostEntriesText = 'the log may have lost entries, and waits for a leader that has them'
+
+interface Queues {
+  readonly proposals: { readonly queueSize: number; readonly waitingSize: number }
+  readonly readers: { readonly size: number }
+  readonly appliedWaiters: { readonly size: number }
+  readonly inbox: { readonly size: number }
+  readonly rpc: { readonly pendingCount: number }
+}
+
+export function groupQueues(
+  limits: GroupLimits,
+  { proposals, readers, appliedWaiters, inbox, rpc }: Queues,
+): GroupQueues {
+  return {
+    update: { size: proposals.queueSize, bound: limits.updateQueueMax },
+    waiting: { size: proposals.waitingSize, bound: limits.waitingMax },
+    readers: { size: readers.size, bound: limits.readersMax },
+    appliedWaiters: { size: appliedWaiters.size, bound: limits.readersMax },
+    inbox: { size: inbox.size, bound: limits.inboxMax },
+    questions: { size: rpc.pendingCount, bound: limits.pendingRpcsMax },
+  }
+}
 
 /** `queues` are those that refuse what exceeds their bound. */
 export function groupStatus<Result>(

@@ -162,6 +162,7 @@ async function openGroup(
     clusterId: 7n,
     nodeId: self,
     incarnation,
+    removed: () => [],
     readMembers: async () => undefined,
     seed: 1,
     time,

@@ -33,7 +33,7 @@ import { type GroupContext, type GroupDependencies, newRaft } from './group-cont
 import type { HostedGroup } from './group-host.ts'
 import { asLeader, callLeader } from './group-rpc.ts'
 import { GroupState } from './group-state.ts'
-import { groupStatus } from './group-status.ts'
+import { groupQueues, groupStatus } from './group-status.ts'
 import { LeaderTaskRunner } from './leader-tasks.ts'
 import { LeadershipTransfer } from './leadership-transfer.ts'
 import { readLog } from './log-reader.ts'
@@ -146,6 +146,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   start(): void {
     this.#state.members.updatePeers()
     this.#context.host.add(this)
+    if (this.#context.host.isOldCopy) this.forget()
     // The only voter becomes leader with its first tick. It has no one to wait for, so that tick comes at once.
     if (this.isOnlyVoter) this.#event(() => this.#raft.tick())
     else if (this.#context.isFavoured === true) campaignAtOnce(this.#context)
@@ -242,15 +243,8 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
 
   /** The queues that refuse what exceeds their bound. */
   get queues(): GroupQueues {
-    const { limits } = this.#context
-    return {
-      update: { size: this.#proposals.queueSize, bound: limits.updateQueueMax },
-      waiting: { size: this.#proposals.waitingSize, bound: limits.waitingMax },
-      readers: { size: this.#readers.size, bound: limits.readersMax },
-      appliedWaiters: { size: this.#appliedWaiters.waiters.size, bound: limits.readersMax },
-      inbox: { size: this.#inbox.size, bound: limits.inboxMax },
-      questions: { size: this.#rpc.pendingCount, bound: limits.pendingRpcsMax },
-    }
+    const parts = { proposals: this.#proposals, readers: this.#readers, inbox: this.#inbox, rpc: this.#rpc }
+    return groupQueues(this.#context.limits, { ...parts, appliedWaiters: this.#appliedWaiters.waiters })
   }
 
   status(): GroupStatus {
@@ -373,6 +367,10 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#schedule()
   }
 
+  forget(): void {
+    if (!this.isOnlyVoter) this.#event(() => this.#raft.forget())
+  }
+
   tick(): void {
     this.#event(() => this.#tick())
   }
@@ -449,6 +447,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       case 'digest':
         this.#state.receive(from, message)
         break
+      case 'logPositions':
       case 'ping':
       case 'pong':
         break
@@ -529,10 +528,10 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     if (!mayLead && this.#raft.role === 'leader') this.#raft.resign()
     this.#state.tick()
     this.#leaderTasks.tick(nowMs, lateMs > electionMs)
+    this.votes.tick()
     if (!this.isSettledLeader) return
     this.changes.promoteReadyLearner()
     this.changes.cancelAbandonedRemoval()
-    this.votes.tick()
   }
 
   /** A new group has no other leader, so the preferred one need not wait for an election timeout to find that out. */

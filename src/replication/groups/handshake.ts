@@ -22,8 +22,8 @@ export interface Hello {
   readonly peerUrls: readonly string[]
 }
 
-/** Version of the messages that this build understands. Version 1 adds `forwardInTerm`. */
-export const peerMessagesVersion = 1
+/** Version of the messages that this build understands. Version 1 adds `forwardInTerm`, and 2 `logPositions`. */
+export const peerMessagesVersion = 2
 
 export type HelloResponse =
   | { readonly kind: 'welcome'; readonly directoryId: bigint; readonly messagesVersion?: number }

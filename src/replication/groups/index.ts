@@ -44,6 +44,7 @@
  *   `participants` and `placed` with `replica-changes`, `member-removal`, `member-ids`, `publish-member`.
  * - Damage: `open-log` (at the start), `damage-watch` (until it is repaired).
  * - Moves: `move-pace` (the throttle), `drop-replica`.
+ * - After an operator's restore or `--force-new-cluster`: `old-copy`, `stranded`.
  * - Peers: `peers`, `peer-channel` (sends), `peer-listener` (receives), `rpc-endpoint` with `waiting-list`, `peer-url`,
  *   `handshake`, `known-directories`, and the codecs `peer-frame`, `peer-codec`, `raft-message-codec`, `node-message-codec`,
  *   `wire-fields`.

@@ -12,6 +12,7 @@ import { readCode, readCount, readEntryId, readString, writeEntryId, writeString
  * - digest: a checksum of the state, to compare replicas.
  * - stateRequest: a member that lost its state asks the leader for a snapshot that ends at `leastIndex` or later.
  * - ping, pong: keep a quiet connection open and show that the peer is alive.
+ * - logPositions: a ping that says how far the journals of both nodes have got. See `OldCopyWatch`.
  */
 export type NodeMessage =
   | {
@@ -57,6 +58,17 @@ export type NodeMessage =
   | { readonly kind: 'snapshotGone'; readonly end: EntryId }
   | { readonly kind: 'digest'; readonly index: number; readonly digest: number }
   | { readonly kind: 'stateRequest'; readonly leastIndex: number }
+  | {
+      readonly kind: 'logPositions'
+      readonly run: number
+      /** When this run began. */
+      readonly start: bigint
+      readonly position: bigint
+      /** The sender knows that its disk is an old copy. */
+      readonly isMarked: boolean
+      readonly peerRun: number
+      readonly peerPosition: bigint
+    }
   | { readonly kind: 'ping' }
   | { readonly kind: 'pong' }
 
@@ -119,6 +131,14 @@ export function writeNodeMessage(writer: ByteWriter, message: NodeMessage): void
     case 'stateRequest':
       writer.u53(message.leastIndex)
       break
+    case 'logPositions':
+      writer.u32(message.run)
+      writer.u64(message.start)
+      writer.u64(message.position)
+      writer.u8(message.isMarked ? 1 : 0)
+      writer.u32(message.peerRun)
+      writer.u64(message.peerPosition)
+      break
     case 'ping':
     case 'pong':
       break
@@ -168,6 +188,15 @@ export function readNodeMessage(reader: ByteReader, kind: NodeMessage['kind']): 
       return { kind, index: reader.u53(), digest: reader.u53() }
     case 'stateRequest':
       return { kind, leastIndex: reader.u53() }
+    case 'logPositions': {
+      const own = {
+        run: reader.u32(),
+        start: reader.u64(),
+        position: reader.u64(),
+        isMarked: reader.u8() !== 0,
+      }
+      return { kind, ...own, peerRun: reader.u32(), peerPosition: reader.u64() }
+    }
     case 'ping':
     case 'pong':
       return { kind }

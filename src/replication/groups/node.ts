@@ -41,6 +41,7 @@ import {
   type ReplicaOwner,
 } from './node-contract.ts'
 import type { NodeOptions } from './node-options.ts'
+import { OldCopyWatch } from './old-copy.ts'
 import { hasOtherVoters, openNodeLog } from './open-log.ts'
 import { openNodeStore, recordCleanClose } from './open-store.ts'
 import type { GroupLimits } from './options.ts'
@@ -82,6 +83,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
   cataloged: CatalogedGroups | undefined
   #clientUrls: readonly string[]
   #log: WriteAheadLog | undefined
+  #oldCopy: OldCopyWatch | undefined
   #damage: DamageWatch | undefined
   #backend: StoreBackend | undefined
   /** Undefined until its state is complete. */
@@ -227,6 +229,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     const { clusterId, nodeId, isReady, isJoined } = this.#identity
     const log = await openNodeLog(this.#options, this.#identity, (group) => this.#openSnapshots(group))
     this.#log = log
+    await this.#watchOldCopy(log)
     this.#others.found(await storedGroups(this.#stored(groupZero)))
     if (!isReady) await writeIdentity(disk, dataDirectory, { ...this.#identity, isReady: true })
     const isMarked = await hasMark(disk, dataDirectory, 'state-lost')
@@ -416,6 +419,21 @@ class RunningNode<Result> implements QuorateNode<Result> {
     })
   }
 
+  #watchOldCopy({ gauges }: WriteAheadLog): Promise<void> {
+    this.#oldCopy = new OldCopyWatch({
+      ...this.#options,
+      gauges,
+      host: this.#host,
+      run: randomU32(this.#options.entropy),
+      clusterVersion: () => this.peers.clusterVersion,
+      hasLostEntries: () =>
+        [this.#group, ...this.#others.running].some((group) => group?.raftView.hasLostEntries),
+      failed: (error) => this.#fail(error),
+    })
+    this.peers.oldCopy = this.#oldCopy
+    return this.#oldCopy.open()
+  }
+
   #stored(group: number): StoredReplica {
     return { ...this.#options, clusterId: this.#identity.clusterId, log: this.log, group }
   }
@@ -441,6 +459,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       limits: limitsOf(group, limits),
       host: this.#host,
       peers: this.peers,
+      removed: () => [...this.group.removedMembers, ...this.peers.outside.removed],
       readMembers: (options) => this.group.readBarrier(options),
       clusterVersion: () => this.group.appliedMembers.clusterVersion,
     }
@@ -486,6 +505,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     let state: Uint8Array | undefined
     try {
       await this.peers.close()
+      await this.#oldCopy?.stop(!this.#hasFailed)
       await this.#damage?.stop(!this.#hasFailed)
       await this.#log?.close()
       state = machine?.storedState

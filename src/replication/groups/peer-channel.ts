@@ -31,6 +31,8 @@ export interface PeerChannelOptions {
   readonly unusedMsMax?: number | undefined
   /** Whether pings may be rarer while the channel carries nothing else. Default: false. */
   mayRest?(): boolean
+  /** The first message of a connection, and its pings, for a peer that understands it. */
+  logPositions?(): PeerMessage | undefined
   /** Whether the peer may use this data directory. */
   admits(directoryId: bigint): boolean
   /** The peer accepted the handshake, so messages can be sent. */
@@ -111,10 +113,15 @@ export class PeerChannel {
 
   /** Queues a message. False: the peer is not connected or its queue is full, and the message is dropped. */
   send(group: number, message: PeerMessage): boolean {
-    if (message.kind !== 'ping') this.#lastUsedMs = this.#options.time.monotonicMs()
+    if (message.kind !== 'ping' && message.kind !== 'logPositions')
+      this.#lastUsedMs = this.#options.time.monotonicMs()
     if (this.#isOpen && this.#maybe?.('peer-reconnect')) this.#lost('closed by an injected fault')
     if (!this.#isOpen) return false
     if (this.#maybe?.('peer-message-lost')) return true
+    return this.#queue(group, message)
+  }
+
+  #queue(group: number, message: PeerMessage): boolean {
     const kind = classOf(message)
     const queue = kind === frameClass.control ? this.#control : this.#bulk
     const frames = framesOf({ frameClass: kind, group, payload: encodePeerMessage(message) })
@@ -213,7 +220,13 @@ export class PeerChannel {
     this.#isOpen = true
     this.#messagesVersion = response.messagesVersion ?? 0
     this.#backoffMs = backoffMsMin
+    const positions = this.#logPositions()
+    if (positions !== undefined) this.#queue(0, positions)
     this.#options.onOpen()
+  }
+
+  #logPositions(): PeerMessage | undefined {
+    return this.#messagesVersion >= 2 ? this.#options.logPositions?.() : undefined
   }
 
   /** Sends when the groups whose turns are due now have had them. */
@@ -264,7 +277,7 @@ export class PeerChannel {
       else if (isQuiet && intervals === 1 && this.#silentIntervals === 0) this.#schedulePing(restingIntervals)
       else if (++this.#silentIntervals > 4) this.#lost('the peer sends nothing')
       else {
-        this.send(0, { kind: 'ping' })
+        this.send(0, this.#logPositions() ?? { kind: 'ping' })
         this.#schedulePing()
       }
     })

@@ -32,6 +32,7 @@ const nodeTypes = {
   forwardInTerm: 29,
   ping: 30,
   pong: 31,
+  logPositions: 32,
 } as const satisfies Record<NodeMessage['kind'], number>
 const raftKinds: ReadonlyMap<number, Message['kind']> = new Map(
   Object.entries(raftTypes).map(([kind, type]) => [type, kind as Message['kind']]),

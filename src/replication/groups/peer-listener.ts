@@ -183,7 +183,8 @@ class IncomingPeer {
     }
     const { from } = this.#hello
     const message = decodePeerMessage(payload, { from, to: this.#options.nodeId })
-    if (message.kind === 'ping') {
+    if (message.kind === 'logPositions') this.#options.onMessage(from, group, message)
+    if (message.kind === 'ping' || message.kind === 'logPositions') {
       // A member may be removed after its hello. When it dials again, the response to its hello tells it the reason.
       const refusal = this.#options.refusalOf(this.#hello)
       if (refusal !== undefined) {

@@ -16,6 +16,7 @@ import { KnownDirectories } from './known-directories.ts'
 import { decodeMemberList, encodeMemberList, type MemberList, type MemberRecord } from './members.ts'
 import { findByUrls, findMember, findPeer } from './membership.ts'
 import type { NodeOptions } from './node-options.ts'
+import type { OldCopyWatch } from './old-copy.ts'
 import { PeerChannel } from './peer-channel.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import { listenForPeers, type PeerListener } from './peer-listener.ts'
@@ -76,6 +77,8 @@ export interface PeersOptions {
  */
 export class Peers {
   readonly rpc: RpcEndpoint
+  /** Undefined until the log is open. */
+  oldCopy: Pick<OldCopyWatch, 'messageFor' | 'received'> | undefined
   readonly #options: PeersOptions
   readonly #channels = new Map<NodeId, PeerChannel>()
   readonly #knownDirectories = new KnownDirectories()
@@ -136,6 +139,7 @@ export class Peers {
       onMessage: (from, group, message) => {
         const isRpc = message.kind === 'rpcRequest' || message.kind === 'rpcResponse'
         if (isRpc && group === rpcGroup) this.rpc.receive(from, message)
+        else if (message.kind === 'logPositions') this.oldCopy?.received(from, message)
         else groups.receive(from, group, message)
       },
     })
@@ -157,6 +161,11 @@ export class Peers {
     for (const id of [...outside.removed, ...outside.members.map((member) => member.id)])
       this.#reportedAddresses.delete(id)
     this.#keepChannels()
+  }
+
+  /** That of the newest member list in the log. */
+  get clusterVersion(): number {
+    return this.#members.clusterVersion
   }
 
   /** Peers of this cluster that this node has heard of, and that were not in the last `reach`. */
@@ -323,6 +332,7 @@ export class Peers {
       },
       admits: (directoryId) =>
         this.#knownDirectories.admits(this.#members, id, directoryId) && this.#admitsOutside(id, directoryId),
+      logPositions: () => this.oldCopy?.messageFor(id),
       onOpen: () => logger.log('info', 'peer-connected', { peer }),
       onLost: (reason) => {
         logger.log('info', 'peer-lost', { peer, cause: reason })

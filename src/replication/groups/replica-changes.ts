@@ -10,9 +10,10 @@ import type { GroupVotes } from './member-removal.ts'
 import { hasParticipants, isResponsive, nextChange, type Participants } from './participants.ts'
 import { epochOf, nextMove, type WantedVoters } from './placed.ts'
 import type { RpcEndpoint } from './rpc-endpoint.ts'
+import { logEndQuestion, Stranded } from './stranded.ts'
 
 export interface ReplicaChangesOptions extends Omit<GroupContext<unknown>, 'group'> {
-  readonly group: Pick<Group<unknown>, 'readBarrier' | 'confirmLeadership'>
+  readonly group: Pick<Group<unknown>, 'readBarrier' | 'confirmLeadership' | 'isSettledLeader'>
   readonly members: Pick<AppliedMembers, 'possible'>
   readonly changes: Pick<MemberChanges, 'view'>
   readonly leadership: LeadershipTransfer
@@ -32,16 +33,23 @@ export class ReplicaChanges implements GroupVotes {
   readonly #options: ReplicaChangesOptions
   /** The commit index at the last ticks of this leader, for one election timeout. Oldest first. */
   #commitIndexes: number[] = []
+  readonly #stranded: Stranded
   #term = 0
   /** Whether this leader has read the members of group 0 since it was elected. */
   #members: 'stale' | 'reading' | 'fresh' = 'stale'
 
   constructor(options: ReplicaChangesOptions) {
     this.#options = options
+    this.#stranded = new Stranded(options)
   }
 
-  /** On each tick of a settled leader: makes one change towards the wanted replicas, then moves the leadership. */
   tick(): void {
+    this.#stranded.tick()
+    if (this.#options.group.isSettledLeader) this.#lead()
+  }
+
+  /** Makes one change towards the wanted replicas, then moves the leadership. */
+  #lead(): void {
     const { raft, limits, participants, placement } = this.#options
     if (this.#term !== raft.term) {
       this.#term = raft.term
@@ -137,9 +145,10 @@ export class ReplicaChanges implements GroupVotes {
     return (await callLeader(rpc, raft, 'node', writer.copy(), options))[0] !== 0
   }
 
-  /** On the leader: the response to `askForVote`. */
+  /** Responds to `askForVote`, and to the question of `Stranded`. */
   async respond(request: Uint8Array): Promise<Uint8Array> {
     const { readMembers, group } = this.#options
+    if (request[0] === logEndQuestion) return this.#stranded.respond()
     const reader = new ByteReader(request)
     if (reader.u8() !== voteQuestion) throw new QuorateError('frame-malformed', 'a question is unknown')
     const id = reader.u64()

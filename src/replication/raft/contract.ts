@@ -376,6 +376,12 @@ export interface RaftNode extends RaftView {
    * installed; applying then continues after that snapshot. Log, votes and acknowledgements are not affected.
    */
   stateLost(): void
+  /** The disk is an old copy, so this node may have acknowledged anything. As after `lostEnd`, it waits for a leader. */
+  forget(): void
+  /** After `forget`: no other voter has a more complete log than one that ends at `end`. */
+  boundLoss(end: LostEnd): void
+  /** Appends a configuration with these voters in a later term, without a leader. The old voters must be unable to elect one. */
+  force(voters: readonly NodeId[], term: number): void
   /** The log up to and including `base` was released from disk after a snapshot. */
   released(base: EntryId): void
   hasReady(): boolean

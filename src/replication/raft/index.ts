@@ -47,6 +47,7 @@
  * `core` holds the state, and `core-view` shows it. `replication` (leader), `follower`, `election`, `vote-block`,
  * `lost-entries`, `read-index` and `membership` are functions on it, one subject each. `log` (with the storage operations),
  * `progress` and `configuration` are the data structures.
+ * `disasters` has the steps outside Raft's assumptions: after an old copy of the disk, and after the loss of a majority.
  * Tests: `invariants` has the safety rules. test/support/raft runs several nodes through the cases in `testdata/` and
  * through random schedules. `npm run explore` visits every state of small models (docs/internals/verification.md).
  *

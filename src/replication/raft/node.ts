@@ -19,6 +19,7 @@ import {
 } from './contract.ts'
 import { type Core, createCore, createOutbox, deliverableIndex, type Leadership, send } from './core.ts'
 import { CoreView } from './core-view.ts'
+import { boundLoss, force, forget } from './disasters.ts'
 import {
   becomeFollower,
   countOwnVote,
@@ -126,6 +127,12 @@ export function raftFromCore(core: Core): RaftNode {
     peerDown: (id) => handleDown(core, id),
     applied: (index) => applied(core, index),
     stateLost: () => handleStateLost(core),
+    forget: () => forget(core),
+    boundLoss: (end) => {
+      boundLoss(core, end)
+      advance(core)
+    },
+    force: (voters, term) => force(core, voters, term),
     released: (base) => released(core, base),
     hasReady: () => hasReady(core),
     ready: () => takeReady(core),

@@ -123,6 +123,8 @@ export interface StoredPart {
 }
 
 export interface LogGauges {
+  /** The end of the journal: the number of its segment above 32 bits for the byte. Only damage lowers it. */
+  readonly position: bigint
   readonly segments: number
   readonly bytes: number
   readonly durableWrites: number

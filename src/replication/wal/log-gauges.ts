@@ -28,6 +28,11 @@ export class Gauges implements LogGauges {
     this.writeTimes.counts[at] = (this.writeTimes.counts[at] as number) + 1
   }
 
+  get position(): bigint {
+    const { sequence, end } = this.#segmentedLog.newest
+    return (BigInt(sequence) << 32n) | BigInt(end)
+  }
+
   get segments(): number {
     return this.#segmentedLog.segments.length
   }

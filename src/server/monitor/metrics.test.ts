@@ -37,6 +37,7 @@ const status: ServerStatus = {
     bytes: 100,
     durableWrites: 5,
     recordsWritten: 9,
+    position: 0n,
     queuedBytes: 0,
     lastWriteMs: 2,
     writeTimes: { counts: [3, 2], sumMs: 6 },

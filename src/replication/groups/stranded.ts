@@ -1,0 +1,127 @@
+import {
+  ByteReader,
+  ByteWriter,
+  formatId,
+  isQuorateError,
+  type NodeId,
+  noNode,
+  present,
+} from '../../base/util/index.ts'
+import { type Configuration, isAsComplete, type LostEnd } from '../raft/index.ts'
+import { termsAhead } from './force-new-cluster.ts'
+import type { GroupContext } from './group-context.ts'
+import type { RpcEndpoint } from './rpc-endpoint.ts'
+
+export interface StrandedOptions extends Omit<GroupContext<unknown>, 'group'> {
+  readonly rpc: RpcEndpoint
+}
+
+interface LogEnds {
+  readonly id: NodeId
+  readonly hasLeader: boolean
+  readonly end: LostEnd
+  /** Of a log that the replica had before a drop. */
+  readonly dropped: LostEnd
+}
+
+/** `u8 129`, answered with `u8 has a leader | end | dropped end`, each `u53 term | u53 index`. */
+export const logEndQuestion = 129
+
+/**
+ * Helps a replica that can get no leader by waiting. It asks the other replicas where their logs end, and acts only when all have
+ * answered.
+ *
+ * - After `--force-new-cluster`, the majority of a placed group may be on removed nodes, which never return. The most complete
+ *   survivor then continues with the others. That may be a data node, which has no flag to tell it.
+ * - A node that started from an old copy of its disk votes for the most complete of all logs. No other has more. Without this, a
+ *   cluster whose disks were all restored would never elect a leader.
+ */
+export class Stranded {
+  readonly #options: StrandedOptions
+  #ticks = 0
+  #isAsking = false
+
+  constructor(options: StrandedOptions) {
+    this.#options = options
+  }
+
+  tick(): void {
+    const { raft, limits, host, placement, removed } = this.#options
+    this.#ticks = raft.leader === noNode && !this.#isAsking ? this.#ticks + 1 : 0
+    if (this.#ticks < limits.electionTicks) return
+    this.#ticks = 0
+    const { configuration } = raft
+    const { voters, outgoing, learners } = configuration
+    const gone = removed()
+    const others = (ids: readonly NodeId[]): NodeId[] =>
+      [...new Set(ids)].filter((id) => id !== raft.id && !gone.includes(id))
+    const placed = placement()
+    if (placed !== undefined && hasLostMajority(configuration, gone)) {
+      const holders = [...placed.voters, ...(placed.former ?? [])]
+      if (!holders.includes(raft.id)) return
+      this.#ask(others([...voters, ...outgoing, ...learners, ...holders]), (ends) => {
+        if (raft.configuration === configuration) this.#continue(ends, others([...voters, ...outgoing]))
+      })
+    } else if (host.isOldCopy && raft.hasLostEntries && voters.length > 0) {
+      this.#ask(others([...voters, ...outgoing]), (ends) => {
+        const all = ends.flatMap(({ end, dropped }) => [end, dropped])
+        raft.boundLoss(all.reduce((most, end) => (isAsComplete(most, end) ? most : end), this.#end))
+      })
+    }
+  }
+
+  respond(): Uint8Array {
+    const { raft, restore } = this.#options
+    const writer = new ByteWriter(33)
+    writer.u8(raft.leader === noNode ? 0 : 1)
+    for (const { term, index } of [this.#end, restore.droppedEnd ?? { term: 0, index: 0 }]) {
+      writer.u53(term)
+      writer.u53(index)
+    }
+    return writer.copy()
+  }
+
+  get #end(): LostEnd {
+    const { raft } = this.#options
+    return present(raft.endAt(raft.lastIndex), 'the end of the log is in memory')
+  }
+
+  #continue(ends: readonly LogEnds[], survivors: readonly NodeId[]): void {
+    const { raft, logger } = this.#options
+    const own = this.#end
+    const isAhead = ({ id, end }: LogEnds): boolean =>
+      isAsComplete(own, end) && (!isAsComplete(end, own) || raft.id < id)
+    if (!ends.every(isAhead)) return
+    const voters = [raft.id, ...survivors]
+    logger.log('warn', 'group-forced', { voters: voters.map(formatId).join(), lastIndex: own.index })
+    raft.force(voters, raft.term + termsAhead)
+  }
+
+  /** Calls `act` in a turn, if all have answered and nobody knows a leader. */
+  #ask(ids: readonly NodeId[], act: (ends: readonly LogEnds[]) => void): void {
+    const { raft, rpc, limits, event, failed } = this.#options
+    const options = { timeoutMs: limits.tickMs * limits.electionTicks }
+    const ask = async (id: NodeId): Promise<LogEnds> => {
+      const reader = new ByteReader(await rpc.call(id, 'node', Uint8Array.of(logEndQuestion), options))
+      const readEnd = (): LostEnd => ({ term: reader.u53(), index: reader.u53() })
+      return { id, hasLeader: reader.u8() !== 0, end: readEnd(), dropped: readEnd() }
+    }
+    this.#isAsking = true
+    Promise.all(ids.map(ask))
+      .then((ends) =>
+        event(() => {
+          if (raft.leader === noNode && ends.every(({ hasLeader }) => !hasLeader)) act(ends)
+        }),
+      )
+      .catch((error: unknown) => (isQuorateError(error) ? undefined : failed(error)))
+      .finally(() => {
+        this.#isAsking = false
+      })
+  }
+}
+
+function hasLostMajority({ voters, outgoing }: Configuration, removed: readonly NodeId[]): boolean {
+  return [voters, outgoing].some(
+    (ids) => ids.length > 0 && 2 * ids.filter((id) => removed.includes(id)).length >= ids.length,
+  )
+}
