@@ -163,6 +163,10 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     learnersMax: number(values, 'max-learners', 0, 1_000),
     progressNotifyMs: progressNotifyMs(values),
     segmentBytesMax: number(values, 'wal-segment-bytes', 64 * 1024, 1024 * 1024 * 1024),
+    scrub: {
+      bytesPerSecond: number(values, 'scrub-bytes-per-second', 0, 2 ** 40),
+      intervalMs: Math.max(duration(values, 'scrub-interval'), 1_000),
+    },
     notes: [
       ...values.notes,
       ...advertised.notes,

@@ -88,6 +88,8 @@ export type FlagName =
   | 'max-learners'
   | 'watch-progress-notify-interval'
   | 'wal-segment-bytes'
+  | 'scrub-bytes-per-second'
+  | 'scrub-interval'
   | 'snapshot-log-bytes'
   | 'http2-library'
   | 'unsafe-no-fsync'

@@ -533,6 +533,14 @@ export const flagSpecs: readonly FlagSpec[] = [
     'Size of one file of the write-ahead log.',
   ),
   flag(
+    'scrub-bytes-per-second',
+    '4194304',
+    'Speed and limits',
+    'BYTES',
+    'Rate at which files are read in the background to find and repair damage. 0: never.',
+  ),
+  flag('scrub-interval', '24h', 'Speed and limits', 'TIME', 'Time from the start of one scrub to the next.'),
+  flag(
     'snapshot-log-bytes',
     '67108864',
     'Speed and limits',

@@ -27,6 +27,19 @@ interface Buckets {
 /** Labels whose values are names that clients need a permission to see. */
 const protectedLabels: readonly string[] = ['topic', 'consumergroup', 'webhook']
 
+/** A number stands for a single sample without labels. */
+type NewFamily = (name: string, help: string, values: number | Family['samples']) => Family
+
+function familiesOf(type: Family['type']): NewFamily {
+  return (name, help, values) => {
+    const samples = typeof values === 'number' ? [{ labels: {}, value: values }] : values
+    return { name, help, type, samples }
+  }
+}
+export const gauge: NewFamily = familiesOf('gauge')
+export const counter: NewFamily = familiesOf('counter')
+export const histogram: NewFamily = familiesOf('histogram')
+
 /** The families without the samples that name a topic, a group or a webhook. Their totals stay. */
 export function withoutNames(families: readonly Family[]): readonly Family[] {
   return families.map((family) => {

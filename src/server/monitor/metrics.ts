@@ -3,8 +3,11 @@ import type { NodeId } from '../../base/util/index.ts'
 import { type CallCounts, callMsBounds, type GrpcStatus, grpcStatus } from '../../net/grpc/index.ts'
 import type { Instruments } from './instruments.ts'
 import {
+  counter,
   doublingBounds,
   type Family,
+  gauge,
+  histogram,
   histogramSamples,
   type Labels,
   metricText,
@@ -45,17 +48,6 @@ export function metricsText(measured: Measured): string {
     ...gossipFamilies(measured.status),
   ])
 }
-
-/** Returns a function that creates families of one type. A number stands for a single sample without labels. */
-function familiesOf(type: Family['type']) {
-  return (name: string, help: string, values: number | Family['samples']): Family => {
-    const samples = typeof values === 'number' ? [{ labels: {}, value: values }] : values
-    return { name, help, type, samples }
-  }
-}
-const gauge = familiesOf('gauge')
-const counter = familiesOf('counter')
-const histogram = familiesOf('histogram')
 
 /** A sample whose information is in its labels; its value is always 1. */
 function info(labels: Labels): Sample {

@@ -6,6 +6,7 @@ import { parseAddress } from '../../replication/groups/index.ts'
 import type { MeasuredBudget } from '../budget/index.ts'
 import { etcdVersion, type WiredNode } from '../wiring/index.ts'
 import { budgetFamilies } from './budget-metrics.ts'
+import { damageFamilies, damageOf, damageProblems } from './damage.ts'
 import { addressText, type Instruments } from './instruments.ts'
 import { LoopLagWindow } from './loop-lag.ts'
 import { metricText, withoutNames } from './metric-text.ts'
@@ -58,15 +59,18 @@ export class ServerMonitor implements StatusSource {
     const own = node.group.status()
     // A data member leads a private group 0, which means nothing to the cluster.
     const group = wired.isDataMember ? { ...own, role: 'follower' as const, isLearner: true } : own
+    const damage = damageOf(wired)
+    const problems = [...group.problems, ...(wired.redis?.problems ?? []), ...damageProblems(damage)]
     return {
       name: config.name,
       clusterId: node.group.clusterId,
       memberId: node.group.nodeId,
       version: etcdVersion,
-      group: { ...group, problems: [...group.problems, ...(wired.redis?.problems ?? [])] },
+      group: { ...group, problems },
       alarms: this.health.alarms.list(),
       failedProposals: wired.failedProposals,
       log: node.log.gauges,
+      ...damage,
       store: { ...backend.sizeBytes(), quota: wired.quota.bytes },
       core: { revision: core.revision, compactRevision: core.compactRevision, ...core.counts },
       topics: this.#topics.counts(),
@@ -110,7 +114,12 @@ export class ServerMonitor implements StatusSource {
       probes,
       memberAt,
     })
-    return ofMember + metricText(budgetFamilies(status.budget)) + ofTopics + ofRedis
+    return (
+      ofMember +
+      metricText([...budgetFamilies(status.budget), ...damageFamilies(damageOf(wired))]) +
+      ofTopics +
+      ofRedis
+    )
   }
 
   stop(): void {

@@ -1,5 +1,6 @@
 import type { Alarm, MembersView } from '../../etcd/server/index.ts'
 import type { GroupStatus } from '../../replication/groups/index.ts'
+import type { ScrubStatus } from '../../replication/scrub/index.ts'
 import type { LogGauges } from '../../replication/wal/index.ts'
 import type { BudgetStatus } from '../budget/index.ts'
 import type { DatabasesStatus } from '../redis/index.ts'
@@ -18,6 +19,10 @@ export interface ServerStatus {
   /** Commands that this member proposed since its start and that were not confirmed. */
   readonly failedProposals: number
   readonly log: LogGauges
+  /** `unrepaired` also has the log segments in which other reads have found damage. */
+  readonly scrub?: ScrubStatus
+  /** Groups whose log on this node may lack entries after damage. */
+  readonly incompleteGroups?: readonly number[]
   /** In bytes. `quota` 0: no quota. */
   readonly store: { readonly total: number; readonly used: number; readonly quota: number }
   readonly core: {

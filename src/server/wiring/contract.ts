@@ -51,6 +51,8 @@ export interface NodeConfig extends Required<Omit<GroupZeroConfig, 'joinDescript
   /** The settings of placement that this node's flags give. Default: none. */
   readonly placement?: SettingChanges
   readonly compaction: CompactionPolicy
+  /** Default: no scrub. */
+  readonly scrub?: { readonly bytesPerSecond: number; readonly intervalMs: number }
   /** 0: no quota. */
   readonly quotaBytes: number
   readonly requestBytesMax: number

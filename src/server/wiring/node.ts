@@ -9,6 +9,7 @@ import { TopicBroker } from '../../kafka/broker/index.ts'
 import { settingsName } from '../../redis/administration/index.ts'
 import { placementName } from '../../redis-leaderless/rebalance/index.ts'
 import { groupEntryName } from '../../redis-raft/service/index.ts'
+import { Scrubber } from '../../replication/scrub/index.ts'
 import { checkRedisMode, type Databases, type ServedRedis, serveRedis } from '../redis/index.ts'
 import { modeRecordName } from '../redis-mode/index.ts'
 import { compactAutomatically } from './auto-compaction.ts'
@@ -26,6 +27,7 @@ import { quorateVersion } from './version.ts'
 import { type ServedWebhooks, serveWebhooks } from './webhooks.ts'
 
 const readyTimeoutMs = 10_000
+const wholeLogPollMs = 100
 const notReadyCodes = [
   'no-leader',
   'timeout',
@@ -60,6 +62,7 @@ export class WiredNode implements GroupZero {
   readonly broker: TopicBroker
   readonly quota: StoreQuota
   readonly health: MemberHealth
+  readonly scrubber: Scrubber
   /** Changes keys and appends records to topics: both or neither. The caller has checked the operations. */
   readonly transact: TransactRecords
   /** It has joined, with or without roles, so its group 0 is private. */
@@ -140,6 +143,8 @@ export class WiredNode implements GroupZero {
     this.transact = recordTransactions({ ...common, outbox: this.broker.outbox, quota: this.quota })
     parts.add(compactAutomatically(config.compaction, groupZero, platform))
     parts.add(new TokenKeyCreation(common))
+    const { scrub = { bytesPerSecond: 0, intervalMs: 0 } } = config
+    this.scrubber = parts.add(new Scrubber({ ...common, ...scrub, sections: () => node.damage.sections() }))
   }
 
   /**
@@ -149,6 +154,13 @@ export class WiredNode implements GroupZero {
    */
   async ready(): Promise<void> {
     const { time, logger } = this.platform
+    // A log that has lost entries may have an old member list and old users, so this node must not serve from it.
+    while (this.node.raft.hasLostEntries === true) {
+      const isWhole = (): boolean => this.node.raft.hasLostEntries !== true
+      await this.node.group.waitApplied(isWhole, { timeoutMs: wholeLogPollMs }).catch((error: unknown) => {
+        if (!isQuorateError(error, ...notReadyCodes)) throw error
+      })
+    }
     const deadlineMs = time.monotonicMs() + readyTimeoutMs
     try {
       await this.node.group.readBarrier({ timeoutMs: readyTimeoutMs })

@@ -267,7 +267,7 @@ export class SimulatedCluster {
     const { disk } = node.machine
     node.isDamaged = true
     this.#record(true, `rot ${node.name}`)
-    // A damaged log ends the server, and then no files of topics are repaired.
+    // A damaged log may end the server, and then no files of topics are repaired.
     const isLogSpared = this.topics !== undefined && random.chance(0.7)
     for (const path of disk.paths('cached').filter((each) => !isLogSpared || topicFiles.test(each))) {
       const size = disk.cachedBytes(path)?.length ?? 0

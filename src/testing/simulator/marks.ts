@@ -26,6 +26,10 @@ const logMarks: readonly Mark[] = [
   { name: 'write-misdirected', meaning: 'a write landed in another place' },
   { name: 'bits-rotted', meaning: 'a bit flipped in a file at rest' },
   { name: 'damage-noticed', meaning: 'a member refused to run with damaged files' },
+  {
+    name: 'log-repaired',
+    meaning: 'a damaged log got its entries from a leader, or was replaced by snapshots',
+  },
   { name: 'segment-repaired', meaning: 'damaged records of a topic came from another member' },
 ]
 

@@ -52,6 +52,7 @@ export function configOf(setup: ServerSetup): NodeConfig {
     learnersMax: defaultGroupLimits.learnersMax,
     segmentBytesMax: tuning.segmentBytesMax,
     compaction: { kind: 'off' },
+    ...(setup.seed % 4 === 1 && { scrub: { bytesPerSecond: 4_000_000, intervalMs: 2_000 } }),
     quotaBytes: 0,
     // Some writes are too large, and a watch that catches up receives fragments.
     requestBytesMax: 8_192,
