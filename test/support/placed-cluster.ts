@@ -9,7 +9,7 @@ import type { WiredNode } from '../../src/server/wiring/index.ts'
 import { type StoryNode, WiredCluster } from './wired-cluster.ts'
 
 const timeoutMs = 5_000
-const pollMs = 250
+const pollMs = 1_000
 
 export class PlacedCluster extends WiredCluster {
   /** What the controllers have logged, such as "move-started 3 repair". */
@@ -78,7 +78,7 @@ export class PlacedCluster extends WiredCluster {
     }
   }
 
-  /** No entry has changed for ten seconds, and nothing waits. */
+  /** No entry has changed for seven seconds, and nothing waits. */
   untilRest(limitMs?: number): Promise<PlacementView> {
     let last = { versions: '', sinceMs: 0 }
     const isAtRest = ({ moves, groups }: PlacementView): boolean => {
@@ -88,7 +88,7 @@ export class PlacedCluster extends WiredCluster {
       return (
         moves.length === 0 &&
         groups.every(({ isSplitting }) => !isSplitting) &&
-        this.scheduler.now > last.sinceMs + 10_000
+        this.scheduler.now > last.sinceMs + 7_000
       )
     }
     return this.untilView(isAtRest, 'the cluster comes to rest', limitMs)
