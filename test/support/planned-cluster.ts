@@ -100,7 +100,12 @@ export class PlannedCluster {
       this.changeGroup(group.number, { move: undefined, isSplitting: false })
       if (!group.isSplitting) continue
       const units = Math.floor(group.units / 2)
-      const half = { bytes: group.bytes / 2, load: group.load / 2, isSplitting: false }
+      const half = {
+        dutyPercent: (group.dutyPercent ?? 0) / 2,
+        bytes: group.bytes / 2,
+        load: group.load / 2,
+        isSplitting: false,
+      }
       this.changeGroup(group.number, { ...half, units: group.units - units })
       this.addGroup({ ...group, ...half, units, number: this.groups.length + 1 })
     }

@@ -260,11 +260,12 @@ export class PlacementControl {
     )
     const reports = [...replicas.all].map((replica): ReplicaReport => {
       const { number, group } = replica
-      const { bytes, operations, units } = replica.measure()
+      const { bytes, operations, units, dutyPercent = 0 } = replica.measure()
       const led = {
         ...group.replicas,
         term: group.term,
         operations,
+        dutyPercent,
         units: splittable.has(number) ? units : 1,
       }
       return {

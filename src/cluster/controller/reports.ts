@@ -26,6 +26,7 @@ export interface LeaderReport {
   /** Since the replica started. */
   readonly operations: number
   readonly units: number
+  readonly dutyPercent: number
   /** The newest configuration. */
   readonly epoch: number
   readonly voters: readonly NodeId[]
@@ -37,7 +38,7 @@ export interface LeaderReport {
 /**
  * Shape: `u8 has listener | varint disk + 1 | varint memory + 1 | varint count | count times replica`, with 0 for unknown space.
  * - replica: `varint number | varint bytes | varint copied | u8 0`, or from a leader `u8 1` (2 if settled) and then
- *   `varint term | varint operations | varint units | varint epoch | ids voters | ids learners`
+ *   `varint term | varint operations | varint units | varint duty | varint epoch | ids voters | ids learners`
  * - ids: `varint count | count times u64`
  */
 export function encodeReport({ hasKafkaListener, diskBytes, memoryBytes, replicas }: NodeReport): Uint8Array {
@@ -55,7 +56,7 @@ export function encodeReport({ hasKafkaListener, diskBytes, memoryBytes, replica
     write(number, bytes, copiedBytes)
     writer.u8(led === undefined ? 0 : 1 + Number(led.isSettled))
     if (led === undefined) continue
-    write(led.term, led.operations, led.units, led.epoch)
+    write(led.term, led.operations, led.units, led.dutyPercent, led.epoch)
     for (const ids of [led.voters, led.learners]) {
       write(ids.length)
       for (const id of ids) writer.u64(id)
@@ -78,14 +79,15 @@ export function decodeReport(bytes: Uint8Array): NodeReport {
   }
   const led = (kind: number): LeaderReport | undefined => {
     if (kind === 0) return undefined
-    const [term, operations, units, epoch] = [
+    const [term, operations, units, dutyPercent, epoch] = [
+      reader.varint(),
       reader.varint(),
       reader.varint(),
       reader.varint(),
       reader.varint(),
     ]
     const [voters, learners] = [list(() => reader.u64()), list(() => reader.u64())]
-    return { term, operations, units, epoch, voters, learners, isSettled: kind === 2 }
+    return { term, operations, units, dutyPercent, epoch, voters, learners, isSettled: kind === 2 }
   }
   return {
     hasKafkaListener: reader.u8() === 1,

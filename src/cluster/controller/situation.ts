@@ -90,6 +90,7 @@ export function situationOf(sources: SituationSources, knowledge: Knowledge): Si
       isSplitting: placement.split !== undefined,
       isHeld: knowledge.isHeld?.(placement) ?? false,
       ...{ bytes: observed?.bytes ?? 0, load: observed?.load ?? 0, units: observed?.units ?? 1 },
+      dutyPercent: observed?.dutyPercent ?? 0,
     }
   })
   return { nodes, groups, settings, copies }

@@ -98,6 +98,8 @@ export interface ReplicaMeasures {
   readonly operations: number
   /** The parts that a split can separate, such as partitions or slots. */
   readonly units: number
+  /** Its share of work that only leaders do and that no other measure shows, such as coordinating consumers. Default: 0. */
+  readonly dutyPercent?: number
 }
 
 /** A group, as far as this node knows it. */

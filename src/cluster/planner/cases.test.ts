@@ -117,6 +117,7 @@ function groupFields(fields: Fields): Partial<PlannedGroup> {
     redis: () => ({ role: 'redis' }),
     size: (text) => ({ bytes: mebibyte * Number(text) }),
     load: (text) => ({ load: Number(text) }),
+    duty: (text) => ({ dutyPercent: Number(text) }),
     units: (text) => ({ units: Number(text) }),
     copies: (text) => ({ copies: Number(text), copiesMax: Number(text) }),
     pinned: () => ({ isPinned: true }),

@@ -46,6 +46,8 @@ export interface PlannedGroup {
   readonly load: number
   /** The parts that a split can separate: partitions or slots. */
   readonly units: number
+  /** Its share of work that only leaders do, and that a split halves. Default: 0. */
+  readonly dutyPercent?: number
 }
 
 export interface RunningMove {

@@ -4,6 +4,8 @@ import { amountOf, Scale } from './scale.ts'
 
 /** With fewer groups than this for each node, the leaders cannot be spread. More cost a request more log entries. */
 const groupsPerNodeMin = 2
+/** A group may have the duties of this many nodes. So small clusters keep one coordinator, with which transactions cost less. */
+const dutyNodesMax = 5
 /** Groups never merge, and each replica costs memory and heartbeats. */
 const replicasPerNodeMax = 100
 
@@ -28,6 +30,7 @@ export function wantedSplits(
   for (const group of splittable) {
     if (group.bytes > splitBytes) splits.set(group, 'large')
     else if (group.load > splitLoad) splits.set(group, 'busy')
+    else if ((group.dutyPercent ?? 0) * nodes.length > 100 * dutyNodesMax) splits.set(group, 'uneven')
   }
   for (const group of splittable) {
     if (splits.has(group)) continue

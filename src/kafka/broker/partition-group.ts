@@ -25,6 +25,7 @@ import {
   type FileChanges,
   type PartitionName,
   type PartitionState,
+  slotCount,
 } from '../state/index.ts'
 import type { SearchedPartition } from './batch-inspector.ts'
 import { slotsOf } from './group-slots.ts'
@@ -150,12 +151,18 @@ export class PartitionGroup {
       group: this.#group,
       children: () => log.splits.keys(),
       measure: () => {
-        let [bytes, units] = [0, slotsOf(this).length]
+        const slots = slotsOf(this).length
+        let [bytes, units] = [0, slots]
         for (const name of log.partitions()) {
           units++
           for (const segment of this.compactedPartition(name).segments) bytes += segment.bytes
         }
-        return { bytes, units, operations: log.appliedIndex - firstIndex }
+        return {
+          bytes,
+          units,
+          dutyPercent: (100 * slots) / slotCount,
+          operations: log.appliedIndex - firstIndex,
+        }
       },
     }
   }
