@@ -37,7 +37,7 @@ const askTimeoutMs = 1_000
 const partitionsPerCall = 1_000
 const partitionsMax = 20_000
 
-/** The offsets that consumer groups have committed, for the leaders of their partitions. While a coordinator is silent, its last ones count. */
+/** The committed offsets, for the leaders of their partitions. While a coordinator is silent, its last ones count. */
 export class CommittedOffsets {
   readonly #time: Pick<Time, 'monotonicMs'>
   readonly #groups: GroupAccess

@@ -261,7 +261,7 @@ export interface BacklogStore {
   drop(topic: Topic, partition: number, bytesMax: number, timeoutMs: number): Promise<void>
 }
 
-/** The replicated state of consumer groups. Only the leader of their coordinator may call it; otherwise calls fail with `not-leader`. */
+/** The replicated state of consumer groups. Calls fail with `not-leader` unless this node leads their coordinator. */
 export interface GroupStore {
   /**
    * Calls `listener` with the saved groups when this node has begun to lead a coordinator and knows everything that was
@@ -346,8 +346,8 @@ export interface TransactionStore {
    */
   change(command: TransactionCommand, timeoutMs: number): Promise<TransactionResult>
   /**
-   * For the coordinator of the consumer group. Returns an error code, and so does `checkMember`, which is called if the member may
-   * have lost its partitions meanwhile.
+   * For the coordinator of the consumer group. Returns an error code, and so does `checkMember`, which is called if the member
+   * may have lost its partitions meanwhile.
    */
   addOffsets(request: AddOffsets, checkMember: () => number, timeoutMs: number): Promise<number>
   /** Before a batch is appended: finds its transaction, or begins it. Every node can call it. */

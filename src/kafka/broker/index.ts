@@ -29,7 +29,8 @@
  * - `split-part`: what the child of a split gets. `partition-splitter` proposes the split and records it in the catalog.
  * - `batch-inspector` reads inside batches, for searches by time and for `record-check`. `append-commands` packs batches.
  * - `group-access`: a partition group, here or elsewhere. `coordination` builds the following parts on it.
- * - `coordinators`, `group-slots`: which group has which slots. `coordinator-store`: their consumer groups. `producer-ids`: the one counter
+ * - `coordinators`, `group-slots`: which group has which slots. `coordinator-store`: their consumer groups
+ * - `producer-ids`: the one counter for them, in the first group
  * - `share-store`: how far share groups are in partitions
  * - `transaction-coordinator`: ends transactions across partition groups; `joined-partitions` saves it calls
  * - `backlogs`: the records that consumer groups have not read, by their `committed-offsets`. `end-offsets`: for their lag

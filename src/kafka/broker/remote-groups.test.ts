@@ -29,7 +29,7 @@ function append(cluster: SpreadCluster, node: string, partition: number, text: s
   )
 }
 
-test('a voter delivers the records of transactions on keys, in order and with their offsets, while groups split and fail', async (t) => {
+test('a voter delivers the records of transactions on keys with their offsets, while groups split and fail', async (t) => {
   if (isLeftOut(t)) return
   const cluster = await SpreadCluster.start()
   const { broker, transact, catalog } = cluster.wired('n1')

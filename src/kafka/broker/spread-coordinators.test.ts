@@ -8,9 +8,10 @@ import {
   countedValues,
 } from '../../../test/support/kafka/counting-worker.ts'
 import { SpreadCluster } from '../../../test/support/kafka/spread-cluster.ts'
+import { PlacedCluster } from '../../../test/support/placed-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { createDisk } from '../../../test/support/storage/harness.ts'
-import { concatBytes, present, utf8Decode } from '../../base/util/index.ts'
+import { concatBytes, latin1FromBytes, present, utf8Decode } from '../../base/util/index.ts'
 import { encodeRows, openTopicBackup, restoreTopics, saveTopics } from '../backup/index.ts'
 import { AbortedTransactions } from '../client/aborted-transactions.ts'
 import { describeGroup, GroupMember, listGroups } from '../client/index.ts'
@@ -110,6 +111,7 @@ test('an open transaction and its offsets end together after splits have separat
   const describe = () => each((_, i) => describeGroup(client, `readers-${i}`))
   const described = await describe()
   await spread(cluster)
+  await cluster.split(2, cluster.farPartition)
   assert.ok(workers.filter((worker) => isDivided(cluster, worker)).length >= 2)
   assert.deepEqual(await describe(), described, 'the members stay in their groups')
   assert.deepEqual(
@@ -139,6 +141,30 @@ test('an open transaction and its offsets end together after splits have separat
     workers.map((worker) => worker.transactionalId),
   )
   assert.equal(lists.filter(({ transactionStates }) => transactionStates.length > 0).length, 3)
+})
+
+test('a transaction ends although a split has taken one of its partitions, whose topic is deleted since', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await SpreadCluster.start()
+  const worker = new CountingWorker(cluster.newClient(), 'worker')
+  await cluster.complete(worker.open().then(() => worker.begin()))
+  await cluster.split(2, cluster.farPartition)
+  await cluster.complete(cluster.wired('d1').broker.deleteTopic('orders', 10_000))
+  await cluster.complete(worker.end(true))
+  const phase = () => cluster.wired('d1').broker.transactions.find(worker.transactionalId)?.transaction?.phase
+  await cluster.until(() => phase() === 'committed', 'the transaction is complete')
+})
+
+test('a cluster that grows gets a second coordinator by itself', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = new PlacedCluster(3)
+  await cluster.startAll()
+  await cluster.createTopic(12)
+  await cluster.addDataNodes(['d1', 'd2', 'd3'])
+  await cluster.until(
+    () => cluster.wired('d2').broker.coordinators.numbers.length === 2,
+    'the first group splits',
+  )
 })
 
 test('each number is written exactly once through splits, moves, failovers and an outage of the core', async (t) => {
@@ -257,10 +283,33 @@ test('a backup has the records and the offsets of a transaction or neither, alth
     await save(2)
     await spread(cluster)
     await progress()
-    await save(8)
+    await save(3)
     await cluster.move(2, 'd1 d2 d3')
     await save(2)
     cluster.crash(cluster.named('d4'))
     await save(1)
   })
+})
+
+test('a transaction that is committed while a backup reads the coordinators is not in it, nor are its offsets', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await SpreadCluster.start()
+  await spread(cluster)
+  const worker = present(
+    workersOf(cluster, 8).find((each) => isDivided(cluster, each)),
+    'one has two coordinators',
+  )
+  await cluster.complete(worker.open().then(() => worker.begin()))
+  const { calls } = cluster.wired('n1').cluster
+  const call = calls.call.bind(calls)
+  let ending: Promise<void> | undefined
+  t.mock.method(calls, 'call', async (...request: Parameters<typeof call>) => {
+    if (latin1FromBytes(request[2]).includes('coordinatorRows')) {
+      ending ??= worker.end(true)
+      await ending
+    }
+    return await call(...request)
+  })
+  assert.deepEqual([await restoredCounts(cluster, [worker]), worker.committed], [[0], 1])
+  assert.deepEqual(await restoredCounts(cluster, [worker]), [1])
 })

@@ -21,8 +21,8 @@ type Stamp = Pick<StagedRow, 'usedMs' | 'snapshot'>
 const endedKeptMs = 60 * 60 * 1_000
 
 /**
- * Offsets that wait at the coordinator of their consumer group for the outcome of a transaction. The end of a transaction leaves a
- * tombstone, so offsets that arrive after it do not wait for ever. Rows never change: a write replaces the row.
+ * Offsets that wait at the coordinator of their consumer group for the outcome of a transaction. The end of a transaction leaves
+ * a tombstone, so offsets that arrive after it do not wait for ever. Rows never change: a write replaces the row.
  */
 export class StagedOffsets {
   /** By consumer group and transactional id. */

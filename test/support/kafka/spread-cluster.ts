@@ -11,7 +11,7 @@ import { PlacedCluster } from '../placed-cluster.ts'
 const timeoutMs = 10_000
 const dataNodes = ['d1', 'd2', 'd3', 'd4']
 
-/** The only voter, n1, has no partition group. The first one is on d1 to d3 and led by d1; the others are on d2 to d4 and led by d4. */
+/** The only voter has no partition group. The first is on d1 to d3 and led by d1; the others are on d2 to d4 and led by d4. */
 export class SpreadCluster extends PlacedCluster {
   readonly #world = new SimulatedMachine({
     name: 'kafka-clients',
@@ -67,10 +67,14 @@ export class SpreadCluster extends PlacedCluster {
     }))
   }
 
-  /** Resolves with the child when the catalog has it. */
-  async split(parent: number): Promise<number> {
+  /** Resolves with the child when the catalog has it. It gets `partition` of the topic, or else about half of everything. */
+  async split(parent: number, partition?: number): Promise<number> {
     const child = 1 + Math.max(...this.placements.map(({ number }) => number))
-    await this.#change(parent, (before) => ({ ...before, split: { child } }))
+    const part =
+      partition === undefined
+        ? undefined
+        : { topics: [{ id: this.topic.id, name: 'orders', partitions: [partition] }] }
+    await this.#change(parent, (before) => ({ ...before, split: { child, part } }))
     await this.until(() => this.placements.some(({ number }) => number === child), 'the group splits')
     return child
   }
