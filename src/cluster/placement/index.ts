@@ -4,14 +4,17 @@
  * Terms
  * - placed group: one with an entry `replicas/N` in the catalog. Any other group follows the members of group 0.
  * - move: a change of the voters of a placed group. It lasts while the entry has `former`.
+ * - split: a _parent_ gives a part of its data to a new group on the same nodes, its _child_.
  *
  * Invariants
  * 1. `former` is cleared only after the group has committed a configuration with the `voters` and the `epoch` of the entry.
  * 2. A missing entry drops no replica, and neither does one that is older than the replica's configuration.
  * 3. The term that the directory reports for a group never falls while this node runs.
+ * 4. A group's voters do not change from the reservation of its child until the child is placed.
  *
- * Files in reading order: `contract`, `placement-table` (the catalog entries), `activation`, `replica-host` (this node's replicas), `directory`
- * with `announcements` (the leaders of all groups), `group-calls`, and `services`, which starts them.
+ * Files in reading order: `contract`, `placement-table` (the catalog entries), `activation`, `replica-host` (this node's
+ * replicas), `directory` with `announcements` (the leaders of all groups), `group-calls`, `splits`, and `services`, which starts
+ * them.
  */
 export { activatePlacement } from './activation.ts'
 export type {
@@ -19,8 +22,10 @@ export type {
   GroupLocation,
   LocalReplica,
   NamedGroup,
+  PendingSplit,
   Placement,
   ReplicaShape,
+  Splitter,
 } from './contract.ts'
 export type { GroupDirectory } from './directory.ts'
 export { type GroupCalls, groupCallKinds } from './group-calls.ts'

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/util/index.ts'
 import type { CatalogChange } from '../../cluster/catalog/index.ts'
-import type { GroupKind, PlacementServices } from '../../cluster/placement/index.ts'
+import type { PendingSplit, PlacementServices, Splitter } from '../../cluster/placement/index.ts'
 import type { GivenPartitions } from '../state/index.ts'
 import { partitionName } from './contract.ts'
 import type { Coordinators } from './coordinators.ts'
@@ -19,9 +19,6 @@ export interface PartitionSplitterOptions extends Pick<PlacementServices, 'split
   readonly coordinators: Pick<Coordinators, 'slotsToGive' | 'changesFor' | 'showSplits'>
   readonly groups: { get(number: number): PartitionGroup | undefined; readonly all: Iterable<PartitionGroup> }
 }
-
-type Splitter = NonNullable<GroupKind['splitter']>
-type PendingSplit = Parameters<Splitter['propose']>[0]
 
 const timeoutMs = 5_000
 

@@ -2,7 +2,13 @@ import { type Address, sleep } from '../../base/io/index.ts'
 import { isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { Cluster } from '../../cluster/nodes/index.ts'
-import type { GroupKind, LocalReplica, ReplicaShape } from '../../cluster/placement/index.ts'
+import type {
+  GroupKind,
+  LocalReplica,
+  PendingSplit,
+  ReplicaShape,
+  Splitter,
+} from '../../cluster/placement/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import type {
   Backend,
@@ -41,9 +47,6 @@ interface ShardedRedisOptions
   /** By number, the groups that get RPCs. */
   readonly groups: Map<number, RedisGroup>
 }
-
-type Splitter = NonNullable<GroupKind['splitter']>
-type PendingSplit = Parameters<Splitter['propose']>[0]
 
 const retryMs = 50
 /** Some clients give up on the first CLUSTER SLOTS after a second. */
