@@ -77,7 +77,7 @@ export class GroupDirectory {
     if (term === announced.term && term > 0)
       return announced.voters.includes(this.#options.self) ? { ...announced, leader } : announced
     const { voters, learners } = group.replicas
-    return { leader, term, voters, learners, lagging: [] }
+    return { leader, term, voters, learners, lagging: announced.lagging }
   }
 
   /** `listener` is called after an announcement with news. It must not throw. Returns a function that ends the calls. */
@@ -125,7 +125,11 @@ export class GroupDirectory {
       const { term } = group
       const { voters, learners } = group.replicas
       const known = before.get(number)
-      const lagging = isCheckDue ? this.#check(number, group) : known?.term === term ? known.lagging : []
+      // A voter that lagged behind the last leader must first show that it has caught up.
+      const lagged = (this.#announced.get(number)?.lagging ?? []).filter(
+        (id) => id !== self && voters.includes(id),
+      )
+      const lagging = isCheckDue ? this.#check(number, group, lagged) : lagged
       const location = { leader: self, term, voters, learners, lagging }
       groups.set(number, known !== undefined && isSame(known, location) ? known : location)
     }
@@ -137,10 +141,13 @@ export class GroupDirectory {
   }
 
   /** Returns the voters that lag. */
-  #check(number: number, group: Group<unknown>): NodeId[] {
+  #check(number: number, group: Group<unknown>, lagged: readonly NodeId[]): NodeId[] {
     const { term, commitIndex, peers } = group.status()
     const known = this.#watched.get(number)
-    const watched = known?.term === term ? known : { term, commitIndex: 0, missedChecks: new Map() }
+    const watched =
+      known?.term === term
+        ? known
+        : { term, commitIndex, missedChecks: new Map(lagged.map((id) => [id, missedChecksMax])) }
     const lagging: NodeId[] = []
     for (const id of group.replicas.voters) {
       const isBehind = (peers.get(id)?.match ?? commitIndex) < watched.commitIndex && id !== group.nodeId

@@ -37,7 +37,7 @@ test('a follower that is behind never calls an offset of the leader out of range
   if (isLeftOut(t)) return
   const { cluster, leader, follower, near } = await start()
   const [from, to] = [cluster.nodeOf(leader).name, cluster.nodeOf(follower).name]
-  cluster.network.clog(from, to, 200)
+  cluster.network.clog(from, to, 100)
   await cluster.produceAt(leader, 'orders', 0, '[k=b, k=c]')
   assert.deepEqual(valuesOf(await near(follower, 2)), ['b', 'c'])
   cluster.network.clog(from, to, 900)
@@ -57,6 +57,13 @@ test('a connected replica that lags leaves the in-sync replicas, and gets no con
   assert.deepEqual((await cluster.partition('orders', 0, leader)).offlineReplicas, [])
   assert.deepEqual(valuesOf(await near(leader)), ['a', 'b'])
   assert.equal(errorOf(await near(follower)), 'notLeaderOrFollower')
+  const { wired } = cluster.nodeOf(leader)
+  const group =
+    wired?.cluster.replicas.get(wired.broker.topic('orders')?.partitions[0] ?? 0)?.group ?? assert.fail()
+  const successor = cluster.nodeOf(third).wired?.node.group.nodeId ?? 0n
+  await cluster.scheduler.complete(group.transferLeadership(successor, { timeoutMs: 1_000 }))
+  await cluster.pass(1_500)
+  assert.equal(await isInSync(leader), false, 'a new leader knows that too')
   disk.resume()
   await cluster.eventually(() => isInSync(third), 'the follower is in sync again', 5_000)
   assert.deepEqual(valuesOf(await near(follower)), ['a', 'b'])
