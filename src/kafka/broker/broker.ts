@@ -363,6 +363,10 @@ export class TopicBroker implements Broker {
   #catalogChanged(): void {
     this.#groupConfigurations.changed()
     this.#brokerConfigurations.changed()
+    this.reassignments.throttle({
+      ...this.brokerConfiguration(''),
+      ...this.brokerConfiguration(`${this.address?.id}`),
+    })
     this.#clientQuotas.changed()
     this.#partitionGroups.update(this.#table.groups)
     this.#waiters.poll()

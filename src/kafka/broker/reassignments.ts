@@ -15,8 +15,9 @@ import {
   type PlacementServices,
   placementChange,
 } from '../../cluster/placement/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { BrokerView } from './broker-view.ts'
-import type { Assignments, ReassignmentStore, Topic } from './contract.ts'
+import type { Assignments, Configuration, ReassignmentStore, Topic } from './contract.ts'
 import type { PlacedGroups } from './placed-groups.ts'
 import {
   finished,
@@ -36,6 +37,7 @@ export interface ReassignmentsOptions
   extends Pick<PlacementServices, 'placements' | 'directory' | 'calls' | 'replicas'> {
   readonly catalog: Pick<Catalog, 'update'>
   readonly controller: Pick<PlacementControl, 'activate'>
+  readonly node: Pick<QuorateNode<unknown>, 'transfers'>
   readonly table: TopicTable
   readonly view: BrokerView
   readonly placed: PlacedGroups
@@ -99,6 +101,16 @@ export class Reassignments implements ReassignmentStore {
       body.view(),
       options,
     )
+  }
+
+  /** Applies Kafka's throttles to all moves of this node, but only during a reassignment: a forgotten one must not slow repairs. */
+  throttle(configuration: Configuration): void {
+    const { node, table } = this.#options
+    const rateOf = (side: string): number | undefined => {
+      const rate = configuration[`${side}.replication.throttled.rate`]
+      return rate === undefined || table.reassigning.size === 0 ? undefined : Math.max(1, Number(rate))
+    }
+    node.transfers.overrides = { sent: rateOf('leader'), fetched: rateOf('follower') }
   }
 
   /** Called a few times a second on the leader of group 0. */

@@ -26,8 +26,14 @@ function rate(documentation: string): GroupSetting {
 
 /** The settings of a broker that clients can change. kafka-reassign-partitions.sh sets and removes them. */
 export const throttleSettings: ReadonlyMap<string, GroupSetting> = new Map([
-  ['follower.replication.throttled.rate', rate('Bytes a second that this broker copies for moves.')],
-  ['leader.replication.throttled.rate', rate('Bytes a second that this broker copies for moves.')],
+  [
+    'follower.replication.throttled.rate',
+    rate('Bytes a second that this broker fetches during a reassignment.'),
+  ],
+  [
+    'leader.replication.throttled.rate',
+    rate('Bytes a second of log entries that this broker sends during a reassignment.'),
+  ],
   ['replica.alter.log.dirs.io.max.bytes.per.second', rate('Stored, but without effect in Quorate.')],
 ])
 

@@ -165,6 +165,44 @@ test('neighbours with the same target share a group, also if the leader of group
   assert.deepEqual(valuesOf(await cluster.fetch(first, 'orders')), ['a'])
 })
 
+test('a throttle slows a reassignment, and a cancel takes it back', async (t) => {
+  if (isLeftOut(t)) return
+  const { cluster, before, target } = await start()
+  for (let i = 0; i < 10; i++) await cluster.produce('orders', 0, `k=${'x'.repeat(20_000)}`)
+  const throttle = async (operation: number) => {
+    const rates = ['leader', 'follower'].map(
+      (side) => `{name: ${side}.replication.throttled.rate, value: 1000, configOperation: ${operation}}`,
+    )
+    const resources = cluster.ids.map(
+      (id) => `{resourceType: 4, resourceName: ${id}, configs: [${rates.join(', ')}]}`,
+    )
+    const { responses } = await cluster.ask(
+      1,
+      'IncrementalAlterConfigs',
+      `{resources: [${resources.join(', ')}]}`,
+    )
+    assert.deepEqual(new Set(responses.map(errorOf)), new Set(['none']))
+  }
+  await throttle(0)
+  await reassign(cluster, { 0: target })
+  await cluster.pass(20_000)
+  assert.equal((await ongoing(cluster))?.length, 1)
+  assert.deepEqual((await cluster.partition('orders')).isrNodes.toSorted(), before.toSorted())
+  assert.deepEqual(await reassign(cluster, { 0: undefined }), ['none'])
+  assert.deepEqual([await ongoing(cluster), (await replicasOf(cluster))[0]], [[], before.join()])
+  await cluster.pass(10_000)
+  assert.deepEqual(await cluster.holders('orders', 0), before.toSorted())
+
+  await reassign(cluster, { 0: target })
+  await cluster.pass(5_000)
+  await throttle(1)
+  await cluster.eventually(
+    async () => (await ongoing(cluster))?.length === 0,
+    'without the throttle it ends',
+    10_000,
+  )
+})
+
 test('a reassignment that needs too many groups is refused', async (t) => {
   if (isLeftOut(t)) return
   const cluster = await WiredBrokers.start(3, 2)

@@ -8,20 +8,28 @@ const savedMsMax = 1_000
 /** A transfer that waits notices a new pace, or its end, within this time. */
 const pollMs = 50
 
+/** The throttle for moves: what they send from this node, and what they fetch to it. Default: none. */
+export interface Transfers {
+  bytesPerSecond: number
+  /** They replace that in one direction. */
+  overrides: { readonly sent?: number | undefined; readonly fetched?: number | undefined }
+}
+
 /**
  * The throttle of a node. All moves together send at most this many bytes a second from it, and fetch at most as many. The leader
  * paces the log that it sends, and a new replica paces snapshots and files, because it requests them.
  */
-export class MovePace {
+export class MovePace implements Transfers {
   bytesPerSecond: number = Number.POSITIVE_INFINITY
+  overrides: Transfers['overrides'] = {}
   readonly #time: Time
   readonly #sent: Allowance
   readonly #fetched: Allowance
 
   constructor(time: Time) {
     this.#time = time
-    this.#sent = new Allowance(time, () => this.bytesPerSecond)
-    this.#fetched = new Allowance(time, () => this.bytesPerSecond)
+    this.#sent = new Allowance(time, () => this.overrides.sent ?? this.bytesPerSecond)
+    this.#fetched = new Allowance(time, () => this.overrides.fetched ?? this.bytesPerSecond)
   }
 
   /** Since the start. Each byte of a move counts on one of its two nodes. */

@@ -4,6 +4,7 @@ import type { ScrubSection } from '../scrub/index.ts'
 import type { WriteAheadLog } from '../wal/index.ts'
 import type { CallOptions, Group, GroupMarks, GroupQueues, MemberIds, PeerRpc } from './contract.ts'
 import type { CatalogedGroups } from './member-removal.ts'
+import type { Transfers } from './move-pace.ts'
 import type { GroupLimits } from './options.ts'
 import type { Peers } from './peers.ts'
 import type { WantedVoters } from './placed.ts'
@@ -58,8 +59,7 @@ export interface QuorateNode<Result> {
    * Errors: `disk-full`, after which it must be called again before a start; `stopped`.
    */
   dropGroup(group: number, epoch: number, owner: ReplicaOwner): Promise<boolean>
-  /** The throttle for moves: what they send from this node, and what they fetch to it. Default: none. */
-  readonly transfers: { bytesPerSecond: number; readonly movedBytes: number }
+  readonly transfers: Transfers
   /** Changes of the members wait for these groups. */
   cataloged: CatalogedGroups | undefined
   /** Returns the state of group 0 as of now. Waits until no other snapshot is open. The caller must call `done`. */
