@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/util/index.ts'
 import type { GroupKind, LocalReplica, ReplicaHost, ReplicaShape } from '../../cluster/placement/index.ts'
+import { memoryShareOf } from '../../replication/groups/index.ts'
 import { PartitionThreads } from '../segments/index.ts'
 import { PartitionGroup, type PartitionGroupOptions } from './partition-group.ts'
 import { PartitionSplitter, type PartitionSplitterOptions } from './partition-splitter.ts'
@@ -57,9 +58,8 @@ export class PartitionGroups implements GroupKind {
   }
 
   async start(shape: ReplicaShape): Promise<LocalReplica> {
-    const { replicas, recentBytesMax, directory, started, servingLeader } = this.#options
+    const { directory, started, servingLeader } = this.#options
     const { group: number } = shape
-    const held = this.#named.filter((named) => replicas.holds(named.number))
     const failed = (error: unknown): void => {
       this.#running.delete(number)
       shape.failed(error)
@@ -68,12 +68,13 @@ export class PartitionGroups implements GroupKind {
       { ...shape, failed, preferredLeader: () => servingLeader(number, shape.preferredLeader()) },
       {
         ...this.#options,
-        recentBytesMax: recentBytesMax / Math.max(1, held.length),
+        recentBytesMax: this.#recentShare(),
         directory: `${directory}/${number}`,
         threads: this.#threads,
       },
     )
     this.#running.set(number, group)
+    this.#shareMemory()
     this.splitter.updateRoutes()
     started()
     return group.replica
@@ -82,6 +83,20 @@ export class PartitionGroups implements GroupKind {
   async dropped(number: number): Promise<void> {
     const { disk, directory } = this.#options
     this.#running.delete(number)
+    this.#shareMemory()
     await disk.removeTree(`${directory}/${number}`)
+  }
+
+  /** Groups that run give up memory for each one that starts. */
+  #shareMemory(): void {
+    const recentBytesMax = this.#recentShare()
+    for (const { log } of this.all) log.limitRecent(recentBytesMax)
+    this.#threads.share = memoryShareOf(this.#running.size)
+  }
+
+  #recentShare(): number {
+    const { replicas, recentBytesMax } = this.#options
+    const held = this.#named.filter(({ number }) => replicas.holds(number))
+    return recentBytesMax / Math.max(1, held.length, this.#running.size)
   }
 }

@@ -121,8 +121,8 @@ export class PartitionFiles {
     this.#logger = logger
     this.#directory = directory
     this.#threads = threads ?? new PartitionThreads()
-    this.#files = new PartitionOpenFiles(disk, openFilesMax)
-    this.#indexes = new SegmentIndexes(disk, logger)
+    this.#files = new PartitionOpenFiles(disk, () => openFilesMax * this.#threads.share)
+    this.#indexes = new SegmentIndexes(disk, logger, () => this.#threads.share)
     this.#repairs = new SegmentRepairs(logger, replicas)
     this.#reads = new PartitionReads({
       gate: this.#threads.reads,

@@ -9,11 +9,11 @@ interface OpenFile {
 /** Keeps the most recently used files open. A file in use stays open, so the users limit how far `countMax` is exceeded. */
 export class PartitionOpenFiles {
   readonly #disk: Disk
-  readonly #countMax: number
+  readonly #countMax: () => number
   /** By path; the least recently used comes first. */
   readonly #files = new Map<string, OpenFile>()
 
-  constructor(disk: Disk, countMax: number) {
+  constructor(disk: Disk, countMax: () => number) {
     this.#disk = disk
     this.#countMax = countMax
   }
@@ -63,7 +63,7 @@ export class PartitionOpenFiles {
   }
 
   async #closeOldest(): Promise<void> {
-    if (this.#files.size <= this.#countMax) return
+    if (this.#files.size <= this.#countMax()) return
     for (const [path, entry] of this.#files) {
       if (entry.users > 0) continue
       this.#files.delete(path)

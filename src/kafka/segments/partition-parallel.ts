@@ -61,4 +61,6 @@ export class PartitionGate {
 export class PartitionThreads {
   readonly reads: PartitionGate = new PartitionGate(2)
   readonly writes: PartitionGate = new PartitionGate(2)
+  /** The part of its open files and cached indexes that each group may keep. It falls when a node has many groups. */
+  share = 1
 }

@@ -25,12 +25,15 @@ interface CachedIndex {
 export class SegmentIndexes {
   readonly #disk: Disk
   readonly #logger: Logger
+  readonly #share: () => number
   /** The least recently used comes first. */
   readonly #cached = new Map<string, CachedIndex>()
   /** Indexes that are worth a file. */
   readonly #unsaved = new Set<string>()
 
-  constructor(disk: Disk, logger: Logger) {
+  /** `share` scales the limit. */
+  constructor(disk: Disk, logger: Logger, share: () => number) {
+    this.#share = share
     this.#disk = disk
     this.#logger = logger
   }
@@ -148,7 +151,7 @@ export class SegmentIndexes {
     let blocks = 0
     for (const { index } of this.#cached.values()) blocks += index.blockCount + overheadBlocks
     for (const [path, { index }] of this.#cached) {
-      if (blocks <= blocksMax) return
+      if (blocks <= blocksMax * this.#share()) return
       blocks -= index.blockCount + overheadBlocks
       this.#drop(path)
     }

@@ -501,6 +501,10 @@ export class EventLog {
     this.#recent.durable(this.#taken.batches)
   }
 
+  limitRecent(bytesMax: number): void {
+    this.#recent.resize(bytesMax)
+  }
+
   /** Frees the memory of idle producers, some partitions at a time. */
   maintain(): boolean {
     // A snapshot has the producers that were known when it was opened.
@@ -608,7 +612,7 @@ export class EventLog {
     this.#splits = new Splits()
     this.#groups = this.#noGroups()
     this.#coordinator = this.#noCoordinator(this.#groups)
-    this.#recent = new RecentBatches(this.#options.recentBytesMax)
+    this.#recent = new RecentBatches(this.#recent.bytesMax)
     this.#changes = new PendingChanges(new Map())
     this.#taken = { index: -1, batches: 0 }
     this.#snapshot = undefined

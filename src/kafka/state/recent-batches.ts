@@ -102,22 +102,36 @@ export class PartitionTail {
  * and only until they are durable.
  */
 export class RecentBatches {
-  readonly #bytesMax: number
+  #bytesMax = 0
   /** `replication` limits the batches that are not in the files, so the queue needs no limit of its own. */
   readonly #queue = new RingQueue<RecentBatch>(Number.MAX_SAFE_INTEGER)
   #bytes = 0
   #added = 0
   /** The number of added batches that are in the files. */
   #durable = 0
-  readonly #slabBytes: number
+  #slabBytes = 0
   /** By the buffer of their memory. */
   readonly #slabs = new Map<ArrayBufferLike, Slab>()
   readonly #emptySlabs: Slab[] = []
   #openSlab: Slab | undefined
 
   constructor(bytesMax: number) {
+    this.resize(bytesMax)
+  }
+
+  get bytesMax(): number {
+    return this.#bytesMax
+  }
+
+  /** Slabs of the old size end with their batches. */
+  resize(bytesMax: number): void {
+    if (bytesMax === this.#bytesMax) return
     this.#bytesMax = bytesMax
     this.#slabBytes = Math.min(Math.floor(bytesMax / slabShares), slabBytesMax)
+    this.#openSlab = undefined
+    this.#emptySlabs.length = 0
+    for (const [buffer, { batches }] of this.#slabs) if (batches === 0) this.#slabs.delete(buffer)
+    this.#dropOldest()
   }
 
   /** Number of batches that were ever added. */
@@ -147,7 +161,8 @@ export class RecentBatches {
 
   #emptied(slab: Slab): void {
     slab.usedBytes = 0
-    if (this.#emptySlabs.length < emptySlabsMax) this.#emptySlabs.push(slab)
+    if (this.#emptySlabs.length < emptySlabsMax && slab.memory.length === this.#slabBytes)
+      this.#emptySlabs.push(slab)
     else this.#slabs.delete(slab.memory.buffer)
   }
 

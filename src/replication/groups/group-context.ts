@@ -30,7 +30,16 @@ export interface GroupBasics {
   readonly limits: GroupLimits
   readonly host: Pick<
     GroupHost,
-    'add' | 'remove' | 'schedule' | 'disk' | 'pauses' | 'pace' | 'appliedBytes' | 'snapshotCost' | 'isOldCopy'
+    | 'memoryShare'
+    | 'add'
+    | 'remove'
+    | 'schedule'
+    | 'disk'
+    | 'pauses'
+    | 'pace'
+    | 'appliedBytes'
+    | 'snapshotCost'
+    | 'isOldCopy'
   >
   readonly peers: Pick<Peers, 'send' | 'hasChannel' | 'messagesVersion'>
   /** Group 0 borrows the endpoint of the node, because their RPCs have the same group number in frames. */
@@ -116,9 +125,24 @@ export function newRaft<Result>({
   seed,
   limits,
   restore,
+  host,
 }: GroupDependencies<Result>): RaftNode {
   const { electionTicks, appendBytesMax, inflightMax, windowBytesMax, uncommittedBytesMax } = limits
   const heartbeatTicks = group === 0 ? 1 : Math.max(1, Math.floor(0.4 * electionTicks))
-  const sizes = { appendBytesMax, inflightMax, windowBytesMax, uncommittedBytesMax }
-  return createRaft({ id: nodeId, group, electionTicks, heartbeatTicks, seed, ...sizes }, restore)
+  const options = {
+    ...{
+      id: nodeId,
+      group,
+      electionTicks,
+      heartbeatTicks,
+      seed,
+      appendBytesMax,
+      inflightMax,
+      uncommittedBytesMax,
+    },
+    get windowBytesMax(): number {
+      return group === 0 ? windowBytesMax : windowBytesMax * host.memoryShare
+    },
+  }
+  return createRaft(options, restore)
 }

@@ -2,6 +2,7 @@ import type { Logger, Maybe, Time, Timer } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import { ApplyPauses } from './apply-pauses.ts'
 import { MovePace } from './move-pace.ts'
+import { memoryShareOf } from './options.ts'
 import type { PeerMessage } from './peer-codec.ts'
 
 /** A group, as the host uses it. */
@@ -47,6 +48,8 @@ export class GroupHost {
   appliedBytes = 0
   /** The disk of this node is an old copy. Groups that start now may have lost entries. */
   isOldCopy = false
+  /** `memoryShareOf` the groups beside group 0. */
+  memoryShare = 1
   /** How often the groups were asked to release their log. */
   shortenings = 0
   #bytesAtShortening: number = Number.NEGATIVE_INFINITY
@@ -85,12 +88,14 @@ export class GroupHost {
   /** The group gets ticks and messages from now on. */
   add(group: HostedGroup): void {
     this.#groups.set(group.number, group)
+    this.memoryShare = memoryShareOf(this.#groups.size - 1)
     if (this.#ticker === undefined) this.#startTicker()
   }
 
   /** The group has ended. */
   remove(group: HostedGroup): void {
     this.#groups.delete(group.number)
+    this.memoryShare = memoryShareOf(this.#groups.size - 1)
     this.disk.forget(group.number)
     if (this.#groups.size > 0) return
     this.#ticker?.cancel()

@@ -73,3 +73,11 @@ export const defaultGroupLimits: GroupLimits = {
 
 /** The limits that start a commit to the store. */
 export type FlushLimits = Pick<GroupLimits, 'flushOperations' | 'flushBytes'>
+
+/** A node with more groups divides the memory of this many among them. */
+const fullGroupsMax = 32
+
+/** The part of its usual caches that each of a node's groups may use. */
+export function memoryShareOf(groupCount: number): number {
+  return groupCount <= fullGroupsMax ? 1 : fullGroupsMax / groupCount
+}
