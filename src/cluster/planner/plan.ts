@@ -119,7 +119,8 @@ class Starts {
     const isOptional = reason === 'balance' || reason === 'spread'
     if (isOptional && this.#isPaused) return 'balancing is paused'
     if (group.isHeld) return 'a move of the group was cancelled a short time ago'
-    if (group.isSplitting) return 'the group splits first'
+    // A split that cannot begin must not cost the group a copy. One that has begun delays the move by itself.
+    if (group.isSplitting && reason !== 'repair') return 'the group splits first'
     if (group.move !== undefined) return 'another move of the group comes first'
     const silent = this.#holders(group.voters).find(({ state }) => state !== 'live')
     return isOptional && silent !== undefined ? `${silent.name} is silent` : this.#taken.get(group)

@@ -23,12 +23,18 @@ export function refusalOfCopies({ nodes, groups }: Cluster, copies: number): str
 export function refusalOfDrain(cluster: Cluster, id: NodeId, isRemoval: boolean): string | undefined {
   const layout = new Layout(cluster)
   const node = layout.holder(id)
+  for (const { number, voters, move } of layout.groups) {
+    // Until a move has ended, the group depends on the voters that it had.
+    if (move === undefined || move.joining.length === 0 || ![...voters, ...move.former].includes(id)) continue
+    const present = move.former.filter((other) => !move.joining.includes(other))
+    if (!hasMajority(present.map((other) => layout.holder(other)))) return noMajority(number)
+  }
   for (const { number, role, holders, copies } of node.groups) {
     const able = layout.nodes.filter((other) => other !== node && mayKeep(other, role))
     const rest = replaced(holders, node, undefined)
     if (rest.length === 0 && (node.state !== 'live' || able.length === 0))
       return `${node.name} has the last copy of group ${number}`
-    if (!hasMajority(holders)) return `group ${number} has no majority, so its replicas cannot move`
+    if (!hasMajority(holders)) return noMajority(number)
     if (able.length < copies && !(isRemoval && node.state !== 'live'))
       return `without ${node.name}, group ${number} has too few nodes: ${tooFewNodes(copies, able.length, role)}`
     const hasTarget = able.some((other) => other.state === 'live' && !holders.includes(other))
@@ -36,4 +42,8 @@ export function refusalOfDrain(cluster: Cluster, id: NodeId, isRemoval: boolean)
       return `without ${node.name}, group ${number} would lose its majority`
   }
   return undefined
+}
+
+function noMajority(group: number): string {
+  return `group ${group} has no majority, so its replicas cannot move`
 }

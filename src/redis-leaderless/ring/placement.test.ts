@@ -45,6 +45,12 @@ test('a rebalance ends when every node is settled, and not before', () => {
   assert.equal(nextPlacement(placed, four, reportsOf(four)), placed)
 })
 
+test('a draining node gives up its slots, unless too few others would remain', () => {
+  const drained = { ...placed, version: 3, next: layoutOf(3, 1n, 2n, 3n) }
+  assert.deepEqual(nextPlacement(placed, four, reportsOf(four), [4n]), drained)
+  assert.equal(nextPlacement(placed, four, reportsOf(four), [3n, 4n]), placed)
+})
+
 test('nodes that join together get their shares in one rebalance, each once it has reported', () => {
   const present = [...four, 5n, 6n, 7n]
   const moving = nextPlacement(placed, present, reportsOf([1n, 5n, 6n], { wanted: 'all' }))
