@@ -221,7 +221,7 @@ export class KafkaClient {
   ): Promise<Result> {
     const { time, timeoutMs } = this.#options
     const deadlineMs = time.monotonicMs() + timeoutMs
-    for (let backoffMs = backoffMsMin; ; backoffMs = Math.min(2 * backoffMs, backoffMsMax)) {
+    for (let backoffMs = backoffMsMin, isFirst = true; ; isFirst = false) {
       try {
         return await attempt()
       } catch (error) {
@@ -229,8 +229,11 @@ export class KafkaClient {
         const isUnknown = this.#brokers.size === 0 && isQuorateError(error, 'connect-failed')
         const isLate = time.monotonicMs() + backoffMs >= deadlineMs
         if (this.#isClosed || isUnknown || isLate || !isRetriable(error)) throw error
+        // After a planned change of the leader, the new one is usually there already.
+        if (isFirst && isQuorateError(error, 'not-leader')) continue
       }
       await sleep(time, backoffMs)
+      backoffMs = Math.min(2 * backoffMs, backoffMsMax)
     }
   }
 
