@@ -8,6 +8,8 @@ const groupsPerNodeMin = 2
 const dutyNodesMax = 5
 /** Groups never merge, and each replica costs memory and heartbeats. */
 const replicasPerNodeMax = 100
+/** A Redis shard pauses while its keys are copied to the child, for about a second per 100 MiB. */
+const redisBytesMax = 256 * 1024 * 1024
 
 /** The groups of one role that should split, the most urgent first. `coarse` are those that keep the nodes uneven. */
 export function wantedSplits(
@@ -26,9 +28,10 @@ export function wantedSplits(
     .map((group) => ({ group, size: scale.size(amountOf(group)) }))
     .sort((left, right) => right.size - left.size || right.group.units - left.group.units)
     .map(({ group }) => group)
+  const bytesMax = role === 'redis' ? Math.min(splitBytes, redisBytesMax) : splitBytes
   const splits = new Map<HeldGroup, Split['reason']>()
   for (const group of splittable) {
-    if (group.bytes > splitBytes) splits.set(group, 'large')
+    if (group.bytes > bytesMax) splits.set(group, 'large')
     else if (group.load > splitLoad) splits.set(group, 'busy')
     else if ((group.dutyPercent ?? 0) * nodes.length > 100 * dutyNodesMax) splits.set(group, 'uneven')
   }

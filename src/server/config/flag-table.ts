@@ -138,7 +138,13 @@ export const flagSpecs: readonly FlagSpec[] = [
     'SIZE',
     'What a node copies for moves in a second; default: 64MiB. 0: no limit.',
   ),
-  flag('split-bytes', '', 'Cluster', 'SIZE', 'A larger group splits; default: 8GiB.'),
+  flag(
+    'split-bytes',
+    '',
+    'Cluster',
+    'SIZE',
+    'A larger group splits; default: 8GiB. A Redis shard splits at 256MiB at most.',
+  ),
   flag('split-writes', '', 'Cluster', 'NUMBER', 'A group with more writes a second splits; default: 20000.'),
   flag(
     'peer-dial',
