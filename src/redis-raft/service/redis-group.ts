@@ -275,10 +275,9 @@ export class RedisGroup implements Routes {
       this.#startTicker()
       this.#changed()
       void this.#catchUpReplica(running)
-      const firstIndex = machine.appliedIndex
       const measure = () => ({
         bytes: replica.dataset.usedBytes,
-        operations: machine.appliedIndex - firstIndex,
+        operations: replica.writeCount,
         units: 1,
       })
       return { group, measure }

@@ -17,6 +17,8 @@ interface ReplicaOptions extends Pick<DatasetOwner, 'random' | 'changed'> {
 export class Replica {
   readonly dataset: Dataset
   readonly measured: MeasuredDataset
+  /** The changes that this node has made as a leader. One log entry can have thousands. */
+  writeCount = 0
   readonly #owner: DatasetOwner & { nowMs: number; isWritable: boolean; firstDatabase: number }
   readonly #hasDatabaseZero: () => boolean
 
@@ -25,6 +27,7 @@ export class Replica {
       if (database !== systemDatabase) server.tracking.changed(key, true)
     }
     const changed: DatasetOwner['changed'] = (database, key) => {
+      this.writeCount++
       written(database, key)
       applied(database, key)
     }
