@@ -40,6 +40,10 @@ export class ShardChannels {
   constructor(options: ShardChannelsOptions) {
     this.#options = options
     this.#relay = new Relay(options.rpc, (message) => this.#deliver(message))
+    // A subscription during an election may be for a shard that was elsewhere at the last check already.
+    options.server.channels.changed = (kind, name) => {
+      if (kind === 'shardChannels' && !options.map.hasReplicaOf(slotOf(name))) this.#elsewhere = new Set()
+    }
   }
 
   /** Sends a message to the other nodes. */
