@@ -19,6 +19,7 @@ test-runners      180  test clusters in node:test, Vitest and Jest
 order-flow        240  orders while everything is killed
 redis-compare     300  commands and scripts with the replies of Redis
 redis-split       240  Redis clients on both sides of a network partition
+redis-shards      420  clients of Redis Cluster and BullMQ while shards split and move
 redis-apps        600  BullMQ, Sidekiq, Celery, RQ, Django, redlock and others, each client on another node
 redis-failover    900  BullMQ while the leader is killed, paused and cut off; also on Sentinel and Redis Cluster
 tls               120  real clients with TLS
@@ -85,6 +86,11 @@ stage_redis_compare() {
 }
 
 stage_redis_split() { TEST_PROGRAM=$program suite test/clients/redis/cluster.ts; }
+
+stage_redis_shards() {
+  need_redis
+  TEST_PROGRAM=$program suite test/clients/redis/sharded.ts
+}
 
 stage_redis_apps() {
   need_redis

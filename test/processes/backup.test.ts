@@ -3,13 +3,14 @@ import assert from 'node:assert/strict'
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
+import { connect } from 'node:tls'
 import { createCertificate } from '../../src/base/platform/index.ts'
 import { ClientArguments } from '../../src/cli/shared/client-arguments.ts'
 import { connectMember, etcdClientFlags } from '../../src/cli/shared/member-flags.ts'
 import { encodeAuthUserAddRequest, encodeAuthUserGrantRoleRequest } from '../../src/etcd/codec/index.ts'
 import { connectKafkajs } from '../clients/kafka/kafkajs.ts'
 import { freePorts } from '../support/ports.ts'
-import { connectLines } from '../support/redis-lines.ts'
+import { connectLines, LineClient } from '../support/redis-lines.ts'
 import { isLeftOut } from '../support/slow.ts'
 import { eventually, type ProcessCluster, type ProcessNode, planCluster, startProgram } from './harness.ts'
 
@@ -247,6 +248,65 @@ test('one command restores the nodes of quorate cluster from members that have n
   )
   cluster.send('SIGTERM')
   await cluster.ended()
+})
+
+test('the shards of Redis Cluster have TLS and users, and a backup restores them with their functions', async (t) => {
+  if (isLeftOut(t)) return
+  const [old, fresh] = [await plan(t, 1), await plan(t, 1)]
+  const [port = 0] = await freePorts(1)
+  const path = (name: string): string => join(old.cluster.directory, name)
+  const [validFrom, validUntil] = [new Date(Date.now() - 60_000), new Date(Date.now() + 3_600_000)]
+  const pair = createCertificate({ name: 'n1', hosts: ['127.0.0.1'], use: 'member', validFrom, validUntil })
+  for (const [name, text] of Object.entries({ crt: pair.certificate, key: pair.key, word: 'secret' }))
+    writeFileSync(path(name), text)
+  const flags = [
+    `--listen-redis-cluster-urls=rediss://127.0.0.1:${port}`,
+    '--cert-file',
+    path('crt'),
+    '--key-file',
+    path('key'),
+  ]
+  const run = (...lines: string[]): Promise<string> => {
+    const client = new LineClient(connect({ host: '127.0.0.1', port, ca: pair.certificate }))
+    return client.run(...lines).finally(() => client.close())
+  }
+  const [node, restored] = [old.cluster.node(0), fresh.cluster.node(0)]
+  for (const one of [node, restored]) one.flags = [...one.flags, ...flags]
+  await node.startReady()
+  const keys = Array.from({ length: 100 }, (_, at) => `key${at}`)
+  const library = `"#!lua name=one\\nredis.register_function('seven', function() return 7 end)"`
+  assert.match(
+    await run(...keys.map((key) => `SET ${key} ${key}`), `FUNCTION LOAD ${library}`, 'CLUSTER SHARDS'),
+    /one .*tls-port/,
+  )
+  assert.equal(await old.redis(0, 'SELECT 1', 'SET key1 unsharded'), '+OK +OK')
+  const endpoint = ['--endpoints', node.endpoint]
+  await enableUsers(endpoint, ['root', 'ann'])
+  const login = ['--user', 'root', '--password-file', path('word')]
+  assert.match(await quorate('backup', 'save', path('backup'), ...endpoint, ...login), /Redis +101 keys/)
+  await node.end('SIGKILL')
+
+  await quorate(...restoreArguments(path('backup'), fresh.cluster, restored))
+  await restored.startReady()
+  assert.match(
+    await run('CLUSTER SLOTS', 'AUTH ann secret', 'GET key1', 'CLUSTER GETKEYSINSLOT 1 1', 'DBSIZE'),
+    /^-NOAUTH [^+]+\+OK( -NOPERM [^-]+){3}$/,
+  )
+  assert.equal(
+    await run(
+      'AUTH root secret',
+      'DBSIZE',
+      'FCALL seven 1 a',
+      'FCALL seven 1 b',
+      ...keys.map((key) => `GET ${key}`),
+    ),
+    `+OK :100 :7 :7 ${keys.map((key) => `$${key.length} ${key}`).join(' ')}`,
+  )
+  assert.equal(await fresh.redis(0, 'AUTH root secret', 'SELECT 1', 'GET key1'), '+OK +OK $9 unsharded')
+  assert.match(
+    await (await fetch(`http://127.0.0.1:${restored.metricsPort}/metrics`)).text(),
+    /^quorate_redis_shard_keys 100$/m,
+  )
 })
 
 async function enableUsers(flags: readonly string[], names: readonly string[]): Promise<void> {

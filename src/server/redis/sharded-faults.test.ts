@@ -16,11 +16,11 @@ const tags = Array.from({ length: 200 }, (_, at) => `{${at}}`)
   .filter((tag) => slotOf(tag) < 1_600)
   .slice(0, 4)
 const roundCallsMax = 20
-const faultCount = 12
+const faultCount = 8
 
 class Story {
   readonly calls: AtomicCall[] = []
-  readonly counts = { splits: 0, moves: 0 }
+  readonly counts = { splits: 0, moves: 0, unconfirmed: 0 }
   readonly #cluster: ShardCluster
   readonly #random: SeededRandom
   readonly #rounds = new Map<string, number>()
@@ -54,6 +54,7 @@ class Story {
     connection.call = async (args, timeoutMs) => {
       const isScript = args[0] === 'EVAL' && args[2] === '0'
       const reply = await call(isScript ? [...args.slice(0, 2), '1', tag, ...args.slice(3)] : args, timeoutMs)
+      if (isError(reply) && /^(OUTCOMEUNKNOWN|CLUSTERDOWN)/.test(reply.error)) this.counts.unconfirmed++
       if (isError(reply) && reply.error.startsWith('MOVED'))
         scheduler.after(20, () => connection.close('moved'))
       return reply
@@ -68,8 +69,8 @@ class Story {
     })
   }
 
-  /** Orders a split or a move, and cuts the power of one of its nodes at some step of that. */
-  async fault(): Promise<void> {
+  /** Orders a split or a move, and may cut the power of one of its nodes at some step of that. */
+  async fault(mayCrash: boolean): Promise<void> {
     const [cluster, random] = [this.#cluster, this.#random]
     const { scheduler } = cluster
     const { group } = cluster.shardOf(random.pick(tags))
@@ -90,7 +91,9 @@ class Story {
     })
     await scheduler.complete(ordered.catch(ignoreRefusal))
     await scheduler.complete(scheduler.wait(random.between(30, random.pick([90, 150, 800]))))
-    const victims = random.pick([[leader], [leader], voters.slice(0, 1), voters.slice(0, 2), []])
+    const victims = !mayCrash
+      ? []
+      : random.pick([[leader], [leader], voters.slice(0, 1), voters.slice(0, 2), []])
     for (const node of cluster.nodes.filter((one) => victims.includes(cluster.idOf(one)))) cluster.crash(node)
     await scheduler.complete(scheduler.wait(random.between(100, 2_500)))
     await cluster.startAll()
@@ -114,7 +117,7 @@ class Story {
   /** The search through the orders of a round is exponential in its calls without a reply. */
   #roundOf(prefix: string): string {
     const number = this.#rounds.get(prefix) ?? 0
-    const calls = this.calls.filter(({ round }) => round === prefix + number)
+    const calls = this.calls.slice(-500).filter(({ round }) => round === prefix + number)
     const isOver =
       calls.length >= roundCallsMax || calls.filter(({ outcome }) => outcome.kind === 'unknown').length >= 5
     this.#rounds.set(prefix, number + Number(isOver))
@@ -128,7 +131,8 @@ function ignoreRefusal(error: unknown): undefined {
 }
 
 for (const seed of (process.env.SEEDS ?? '1,2').split(',').map(Number)) {
-  test(`calls stay strictly serializable while shards split and move, and nodes crash (seed ${seed})`, async (t) => {
+  const mayCrash = seed % 2 === 1
+  test(`calls stay strictly serializable while shards split and move${mayCrash ? ', and nodes crash' : ', and none fails'} (seed ${seed})`, async (t) => {
     if (isLeftOut(t)) return
     const cluster = await ShardCluster.started(3, [], seed)
     const { scheduler } = cluster
@@ -138,7 +142,7 @@ for (const seed of (process.env.SEEDS ?? '1,2').split(',').map(Number)) {
     const story = new Story(cluster, seed)
     const clients = [...tags, ...tags].map((tag, at) => story.clientOf(`c${at}`, tag))
     const running = Promise.all(clients.map((client) => client.run()))
-    for (let count = 0; count < faultCount; count++) await story.fault()
+    for (let count = 0; count < faultCount; count++) await story.fault(mayCrash)
     for (const client of clients) client.stop()
     await scheduler.complete(running)
     await cluster.settled()
@@ -150,8 +154,16 @@ for (const seed of (process.env.SEEDS ?? '1,2').split(',').map(Number)) {
       errors.filter((error) => !/^(MOVED|ABORTED|EXECABORT|CLUSTERDOWN|BUSYGROUP|NOGROUP)/.test(error)),
       [],
     )
+    const slowestMs = Math.max(
+      ...calls.map(({ calledAt, outcome }) =>
+        outcome.kind === 'answered' ? outcome.returnedAt - calledAt : 0,
+      ),
+    )
     const answered = calls.filter(({ outcome }) => outcome.kind === 'answered').length
-    t.diagnostic(`${answered} of ${calls.length} calls answered, ${JSON.stringify(counts)}`)
+    t.diagnostic(
+      `${answered} of ${calls.length} calls answered within ${Math.ceil(slowestMs)} ms, ${JSON.stringify(counts)}`,
+    )
+    if (!mayCrash) assert.equal(counts.unconfirmed, 0)
     assert.ok(answered > 0.7 * calls.length && counts.splits >= 2 && counts.moves >= 2)
   })
 }

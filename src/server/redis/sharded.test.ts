@@ -1,14 +1,19 @@
 // The slots of the keys b, c, d and a are 3300, 7365, 11298 and 15495.
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { Replica } from '../../../test/support/redis-replica.ts'
 import { portFlag, replyMsMax, ShardCluster, show } from '../../../test/support/redis-shards.ts'
 import { sha1 } from '../../../test/support/scripts.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import type { StoryNode } from '../../../test/support/wired-cluster.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { commandTable } from '../../redis/server/command-table.ts'
+import { SlotTable } from '../../redis/slots/index.ts'
 import { slotOf } from '../../redis/structures/index.ts'
+import { RedisGroup } from '../../redis-raft/service/index.ts'
 import type { RedisConnection } from '../../testing/simulator/index.ts'
+import type { WiredNode } from '../wiring/index.ts'
+import type { BackupSummary } from './backup.ts'
 
 const crossSlot = "-CROSSSLOT Keys in request don't hash to the same slot"
 const library =
@@ -199,20 +204,126 @@ test('a split keeps keys, TTLs, scripts, scans and blocked clients, and aborts w
   assert.deepEqual(found.sort(), ['a', ...keys, '{a}ttl'])
 })
 
-test('the shards serve and fail over while the core is down', async (t) => {
+test('a power cut at any step of a split loses nothing', async (t) => {
   if (isLeftOut(t)) return
+  const cluster = await ShardCluster.started(3)
+  await cluster.scheduler.complete(cluster.wired.controller.configure({ isPaused: true }))
+  const keys = await fill(cluster, 100)
+  const steps: readonly ((wired: WiredNode, parent: number, child: number) => boolean)[] = [
+    (_, __, child) => child !== 0,
+    ({ redis }, parent) => redis?.consistent.groups.get(parent)?.children.length !== 0,
+    ({ cluster: { replicas } }, _, child) => replicas.get(child) !== undefined,
+    ({ cluster: { directory } }, _, child) => directory.locate(child).leader !== 0n,
+  ]
+  // Each key has a higher slot than the last, so it is in a shard without children.
+  const split = keys.toSorted((one, other) => slotOf(one) - slotOf(other)).filter((_, at) => at % 10 === 5)
+  for (const [at, hasReached] of [...steps, ...steps].entries()) {
+    const key = split[at] as string
+    const [leader, parent] = [cluster.leaderOf(key), cluster.shardOf(key).group]
+    const wired = leader.wired as WiredNode
+    await cluster.splitOff(key)
+    const childOf = (): number => wired.cluster.placements.pendingSplitOf(parent)?.child ?? 0
+    await cluster.until(() => hasReached(wired, parent, childOf()), `step ${at}`)
+    for (const node of at < steps.length ? [leader] : cluster.nodes) cluster.crash(node)
+    await cluster.startAll()
+    await cluster.settled()
+    assert.equal(cluster.shardOf(key).first, slotOf(key))
+    const found: Reply[] = []
+    for (const node of cluster.nodes) found.push(...((await cluster.run(node, 'KEYS *'))[0] as Reply[]))
+    assert.deepEqual(found.sort(), keys, `step ${at}`)
+  }
+})
+
+/** One voter without shards, and three data nodes with keys. */
+async function besideCore(keyCount: number): Promise<{ cluster: ShardCluster; keys: string[] }> {
   const cluster = new ShardCluster(1, ['--roles=etcd'])
   await cluster.startAll()
   for (const name of ['d1', 'd2', 'd3']) await cluster.addDataNodes([name], [portFlag(name)])
-  assert.equal(await cluster.at(cluster.node(1), 'CLUSTER KEYSLOT a', 'DBSIZE'), ':15495 :0')
+  assert.match(await cluster.at(cluster.node(1), 'DBSIZE'), /^:0$/)
   await cluster.settled()
-  const keys = await fill(cluster, 30)
-  cluster.crash(cluster.node(0))
-  cluster.crash(cluster.leaderOf('key0'))
+  return { cluster, keys: await fill(cluster, keyCount) }
+}
+
+test('the shards serve, fail over and carry on with a split while the core is down', async (t) => {
+  if (isLeftOut(t)) return
+  const { cluster, keys } = await besideCore(30)
+  const parent = cluster.shardOf('key0').group
+  const isReserved = ({ wired }: StoryNode): boolean =>
+    wired?.cluster.placements.pendingSplitOf(parent) !== undefined
+  await cluster.splitOff('key0')
+  await cluster.until(() => cluster.nodes.every(isReserved), 'the split has begun')
+  const leader = cluster.leaderOf('key0')
+  for (const node of [cluster.node(0), leader]) cluster.crash(node)
   for (const waitMs of [3_000, 30_000]) {
     await cluster.scheduler.complete(cluster.scheduler.wait(waitMs))
     for (const key of keys) assert.equal(await cluster.call('SET', key, key, 'GET'), key)
   }
+  assert.ok(cluster.shardOf('key0').group !== parent && cluster.running.every(isReserved))
+})
+
+test('a backup at a node without replicas has each key once, although a shard splits meanwhile', async (t) => {
+  if (isLeftOut(t)) return
+  const { cluster, keys } = await besideCore(200)
+  const { group } = cluster.shardOf('key0')
+  const chunks: Uint8Array[] = []
+  const shards = cluster.shardsOf(cluster.node(0))
+  // The split ends after the backup has read the table, and before it reads that shard.
+  const { image } = RedisGroup.prototype
+  t.mock.method(RedisGroup.prototype, 'image', async function* (this: RedisGroup) {
+    if (this.number === group && shards.table?.shards.length === 6) {
+      await cluster.order(group, () => ({ split: { child: group } }))
+      while (shards.table?.shards.length === 6) await cluster.scheduler.wait(10)
+    }
+    return yield* image.call(this)
+  })
+  const save = async (): Promise<BackupSummary> => {
+    for await (const { image, summary } of cluster.wired.backUpRedis(true)) {
+      if (summary !== '') return JSON.parse(summary)
+      if (image.length > 0) chunks.push(image)
+    }
+    assert.fail('a backup has a summary')
+  }
+  const { image: summary } = await cluster.scheduler.complete(save())
+  const table = new SlotTable(summary?.shards ?? [])
+  const found = (summary?.shards ?? []).flatMap(({ group, chunkCount }) => {
+    const own = new Replica().apply(chunks.splice(0, chunkCount)).reply('KEYS', '*') as string[]
+    return own.filter((key) => table.at(slotOf(key)).group === group)
+  })
+  assert.deepEqual([found.sort(), summary?.keyCount, table.shards.length], [keys, 200, 7])
+})
+
+test('a move away ends the shard subscriptions and the cached keys of a node, and its blocked clients go on', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await ShardCluster.started(3)
+  const [added] = await cluster.addDataNodes(['d1'], [portFlag('d1')])
+  await cluster.scheduler.complete(cluster.wired.controller.configure({ isPaused: true }))
+  await cluster.settled()
+  const node = cluster.leaderOf('a')
+  const [subscriber, cache, worker] = [
+    await clientAt(cluster, node),
+    await clientAt(cluster, node),
+    await clientAt(cluster, node),
+  ]
+  const id = (await subscriber.ask('CLIENT', 'ID')).slice(1)
+  await subscriber.ask('SSUBSCRIBE', 'a')
+  await cache.ask('CLIENT', 'TRACKING', 'ON', 'REDIRECT', id)
+  await subscriber.ask('SUBSCRIBE', '__redis__:invalidate')
+  await cache.ask('GET', 'a')
+  await cluster.call('SET', 'a', '1')
+  const popped = worker.send('BLPOP', '{a}jobs', '0')
+  const [from, to] = [cluster.idOf(node), cluster.idOf(added as StoryNode)]
+  await cluster.scheduler.complete(
+    cluster.order(cluster.shardOf('a').group, ({ voters, epoch }) => ({
+      ...{ former: voters, epoch: epoch + 1, leader: to },
+      voters: [to, ...voters.filter((one) => one !== from)],
+    })),
+  )
+  await cluster.settled()
+  await cluster.scheduler.complete(cluster.scheduler.wait(1_000))
+  // The last part of each push: the changed key, all keys, and the count of the remaining shard channels.
+  assert.deepEqual([...new Set(subscriber.messages)].sort(), ['0', 'a', 'null'])
+  await cluster.call('RPUSH', '{a}jobs', 'job')
+  assert.deepEqual(await cluster.scheduler.complete(popped), ['{a}jobs', 'job'])
 })
 
 test('a node forwards to a leader that does not serve the port', async (t) => {
