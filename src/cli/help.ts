@@ -56,8 +56,8 @@ Usage:
         Data directories are PATH/n1 to PATH/n3, log files are PATH/n1.log to PATH/n3.log (default: ./quorate.data)
   --data-nodes COUNT
         Also run the data nodes d1, d2 and so on, which hold topics and Redis data and have no vote (default: those in PATH).
-        d1 has the ports 23010 (clients), 23011 (peers), 23012 (Kafka) and 23013 (Redis), d2 those from 23020 on.
-        The lists below may continue with one URL for each of them.
+        d1 has the ports 23010 (clients), 23011 (peers), 23012 (Kafka), 23013 (Redis) and 23014 (Redis Cluster), d2
+        those from 23020 on. The lists below may continue with one URL for each of them.
   --listen-client-urls URL,URL,URL
         URLs to listen on for clients, one for each node (default: ports 2379, 22379 and 32379 of 127.0.0.1)
   --listen-peer-urls URL,URL,URL
@@ -66,6 +66,8 @@ Usage:
         URLs to listen on for Kafka clients, one for each node (default: ports 9092, 19092 and 29092 of 127.0.0.1)
   --listen-redis-urls URL,URL,URL
         URLs to listen on for Redis clients, one for each node (default: ports 6379, 16379 and 26379 of 127.0.0.1)
+  --listen-redis-cluster-urls URL,URL,URL
+        The same for Redis Cluster (default, unless --listen-redis-urls is set: ports 7379, 17379 and 27379 of 127.0.0.1)
   --listen-metrics-urls URL,URL,URL
         URLs to listen on for /status, /metrics and /health, one for each node
 
