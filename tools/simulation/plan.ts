@@ -19,6 +19,7 @@ How to run:
   --jobs ${availableParallelism()}                seeds at the same time, each in its own thread (default: the number of cores)
   --replay 10             run every 10th seed twice and compare the digests; also: all, none
   --options JSON          override what the seed draws, such as '{"nodes":1,"faults":["crash"]}'
+                          '{"dataNodes":3}' draws runs in which data nodes join, groups move and nodes are drained
   --server quorate        the server under test: ${serverNames.slice(0, 3).join(', ')}, ...
   --reduce                search for the smallest failing run without a limit
 

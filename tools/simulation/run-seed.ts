@@ -2,6 +2,7 @@
 import {
   describeRun,
   drawOptions,
+  drawPlacedOptions,
   Journal,
   reduceRun,
   repeats,
@@ -39,10 +40,11 @@ export interface SeedReport {
 /** Runs one seed. With `withStory`, a failure is reduced and gets a story; otherwise the report has only the facts. */
 export async function runSeed(seed: number, plan: RunPlan, withStory: boolean): Promise<SeedReport> {
   const startServer = serverOf(plan.server)
-  const options = {
-    ...drawOptions(seed, plan.change.redisClients, plan.change.consistentRedis),
-    ...plan.change,
-  }
+  const { redisClients, consistentRedis, dataNodes } = plan.change
+  const drawn = dataNodes
+    ? drawPlacedOptions(seed, dataNodes)
+    : drawOptions(seed, redisClients, consistentRedis)
+  const options = { ...drawn, ...plan.change }
   const isReplayed = plan.replayEvery > 0 && seed % plan.replayEvery === 0
   let result: SimulationResult
   try {
@@ -115,7 +117,9 @@ async function explain(result: SimulationResult, startServer: StartServer, plan:
 
 /** Returns the options that differ from those that the seed draws. */
 export function changesOf(seed: number, options: SimulationOptions): Partial<SimulationOptions> {
-  const drawn: Partial<Record<string, unknown>> = { ...drawOptions(seed) }
+  const drawn: Partial<Record<string, unknown>> = options.dataNodes
+    ? { ...drawPlacedOptions(seed, options.dataNodes), dataNodes: 0 }
+    : { ...drawOptions(seed) }
   const changed = Object.entries(options).filter(
     ([name, value]) => JSON.stringify(value) !== JSON.stringify(drawn[name]),
   )

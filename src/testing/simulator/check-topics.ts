@@ -333,3 +333,9 @@ function checkOffsetCalls(calls: readonly OffsetCall[]): Violation[] {
     return [{ promise: topicPromises.committed, facts }]
   })
 }
+
+/** How much the clients of the topic have done. */
+export function describeTopic({ sent, polls, final = [] }: TopicHistory): string {
+  const records = final.reduce((sum, values) => sum + values.length, 0)
+  return `partitions ${final.length}  batches ${sent.length}  records ${records}  polls ${polls.length}`
+}

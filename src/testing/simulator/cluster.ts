@@ -18,6 +18,7 @@ import { maybeChanceOf } from './maybe-chances.ts'
 import { MoreGroups } from './more-groups.ts'
 import { SimulatedNetwork } from './network.ts'
 import { type SimulationOptions, withoutConflicts } from './options.ts'
+import { PlacedServers } from './placed-servers.ts'
 import { RedisServers } from './redis-servers.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { ServerMember, StartServer } from './server-interface.ts'
@@ -45,6 +46,8 @@ export class SimulatedCluster {
   readonly topics: TopicServers | undefined
   /** Undefined if this run has no clients of Redis. */
   readonly shared: RedisServers | undefined
+  /** Undefined if this run has no data nodes. */
+  readonly placed: PlacedServers | undefined
   /** How often each mark was reached: log events of the servers, and rare states that the clients met. */
   readonly marks: Map<string, number> = new Map()
   /** Nodes that were left out in a way that gossip must notice. */
@@ -82,18 +85,19 @@ export class SimulatedCluster {
     this.shared = options.redisClients
       ? new RedisServers(scheduler, options.redisCopies, options.redisMode ?? undefined)
       : undefined
+    this.placed = options.dataNodes ? new PlacedServers() : undefined
     this.#startServer = setup.startServer
     this.#journal = setup.journal
     this.network = new SimulatedNetwork({ scheduler, random: random.fork() })
     this.network.setDelay({ least: options.networkDelayMs / 5, typical: options.networkDelayMs })
     const names = Array.from({ length: options.nodes }, (_, i) => `n${i + 1}`)
     const members = names.map((name) => ({ name, host: name, port: peerPort }))
-    const spares = options.members ? spareMachines : (options.dataMembers ?? 0)
+    const spares = options.members ? spareMachines : options.dataNodes || (options.dataMembers ?? 0)
     // Half of the runs that change the catalog begin with builds that do not know it, which came with 3. 4 is this build.
     const isSharded = (this.shared?.replicationFactor ?? 'all') !== 'all'
     const needsCatalog = this.topics !== undefined || isSharded || options.users || options.dataMembers
     const oldest = !needsCatalog && (options.groups ?? 0) % 2 === 0 ? 1 : 3
-    const version = options.consistentRedis ? 4 : oldest
+    const version = options.consistentRedis || options.dataNodes ? 4 : oldest
     this.nodes = Array.from({ length: options.nodes + spares }, (_, i) => {
       const name = `n${i + 1}`
       const machine = new SimulatedMachine({
@@ -147,6 +151,7 @@ export class SimulatedCluster {
         log: (level: LogLevel, event: string, fields?: LogFields) => {
           this.mark(event)
           this.#markDetails(event, fields)
+          if (typeof fields?.group === 'number') this.placed?.stepped(event, fields.group)
           if (damageEvents.includes(event) && !node.isDamaged) this.#foundDamage(node, fields)
           this.#journal?.logged(this.scheduler.now, node.name, level, event, fields)
         },
@@ -156,6 +161,7 @@ export class SimulatedCluster {
       groups: runsOtherCluster(node) ? new MoreGroups(0, () => 0) : this.groups,
       topics: runsOtherCluster(node) ? undefined : this.topics,
       shared: runsOtherCluster(node) ? undefined : this.shared,
+      placed: this.placed,
     }
     this.#startServer(setup).then(
       (server) => {
@@ -388,6 +394,13 @@ export class SimulatedCluster {
     return this.nodes.flatMap((node) =>
       node.life?.server === undefined || node.isLeftOut || !isInCore(node) ? [] : [node.life],
     )
+  }
+
+  /** The same with the data nodes. */
+  get brokers(): readonly ClusterNode[] {
+    const joined =
+      this.placed === undefined ? [] : this.dataMembers.filter(({ life }) => life?.server !== undefined)
+    return [...this.serving.map(({ node }) => node), ...joined]
   }
 
   get leader(): ClusterNode | undefined {

@@ -43,6 +43,8 @@
  * The cluster layer: data-members.ts (nodes that join and leave), administrator.ts with authenticator.ts (access control), and
  * check-gossip.ts. The real node is started by quorate-server.ts, with quorate-setup.ts and machine-store.ts.
  *
+ * Runs with data nodes: placement-operator.ts (moves, drains, and kills during them), placed-servers.ts, check-placement.ts.
+ *
  * Sources: FoundationDB's and TigerBeetle's simulators (the idea), etcd's robustness tests (what to check of watches and
  * revisions), Wing and Gong 1993 and Lowe 2017 (linearizability by search), "All File Systems Are Not Created Equal"
  * (OSDI 2014; what a crash leaves), "Can Applications Recover from fsync Failures?" (ATC 2020).
@@ -132,7 +134,7 @@ export { type MachineWorld, SimulatedMachine } from './machine.ts'
 export { type Mark, marksNotReached } from './marks.ts'
 export { SimulatedNetwork } from './network.ts'
 export type { NetworkFaults } from './network-connection.ts'
-export { drawOptions, type FaultKind, type SimulationOptions } from './options.ts'
+export { drawOptions, drawPlacedOptions, type FaultKind, type SimulationOptions } from './options.ts'
 export { SimulatedProcess } from './process.ts'
 export { startQuorate } from './quorate-server.ts'
 export { RedisConnection } from './redis-connection.ts'

@@ -94,6 +94,8 @@ export interface SimulationOptions {
    * Nodes that join the cluster to hold only Redis data. Needs `redisClients`; excludes `members`, `healsMajority`. Default: 0.
    */
   readonly dataMembers?: number
+  /** Nodes that join with roles, and take over groups. `drawPlacedOptions` has the other options for them. Default: 0. */
+  readonly dataNodes?: number
   /** Switch access control on, and change permissions. Excludes `partitions` and `groups`. Default: false. */
   readonly users?: boolean
   /** Wait until the gossip of the healed cluster agrees. The nodes gossip in every run. Default: false. */
@@ -110,6 +112,7 @@ const redisStream = 0x5ed15
 const copiesStream = 0xc091e5
 const consistentStream = 0xc3f24
 const clusterStream = 0xc1a57e
+const placementStream = 0x91ace
 
 /**
  * Draws the options of a run. Swarm testing: some runs have one kind of fault at a high rate, some have all kinds, and the
@@ -126,9 +129,31 @@ export function drawOptions(seed: number, redisClients?: number, isConsistent?: 
   return {
     ...run,
     dataMembers,
+    dataNodes: 0,
     users,
     checksGossip,
     ...(dataMembers > 0 && { members: false, healsMajority: false }),
+  }
+}
+
+/** Draws a run with data nodes, a topic and a consistent database. It is long enough for some rounds of the planner. */
+export function drawPlacedOptions(seed: number, dataNodes: number): SimulationOptions {
+  const random = new SeededRandom(seed ^ placementStream)
+  const run = withTopic(drawOptions(seed, 2, true), random.between(2, 5))
+  const { heartbeatMs, electionMs } = run.tuning
+  // Each node has several groups, and ticks would take most of the time.
+  const slower = Math.ceil(50 / heartbeatMs)
+  return {
+    ...run,
+    ...{ dataNodes, dataMembers: 0, members: false, healsMajority: false, users: false, checksGossip: false },
+    nodes: random.pick([1, 3, 3, 3]),
+    thinkMs: 300,
+    chaosMs: random.between(12_000, 24_000),
+    faultEveryMs: Math.max(run.faultEveryMs, 1_000),
+    healMs: 90_000,
+    rot: false,
+    faults: run.faults.filter((kind) => !fileFaults.includes(kind)),
+    tuning: { ...run.tuning, heartbeatMs: slower * heartbeatMs, electionMs: slower * electionMs },
   }
 }
 

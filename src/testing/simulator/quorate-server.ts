@@ -5,6 +5,7 @@ import { type Member, parseAddress } from '../../replication/groups/index.ts'
 import { etcdServicesOf, Parts, WiredNode } from '../../server/wiring/index.ts'
 import { EtcdClient } from './etcd-client.ts'
 import { MoreGroups } from './more-groups.ts'
+import { PlacedServers } from './placed-servers.ts'
 import { configOf, platformOf } from './quorate-setup.ts'
 import { RedisServers } from './redis-servers.ts'
 import type {
@@ -87,6 +88,7 @@ class QuorateUnderSimulation implements SimulatedServer {
     }
     if (setup.shared instanceof RedisServers) setup.shared.areUsed = true
     if (setup.topics instanceof TopicServers) setup.topics.areUsed = true
+    if (setup.placed instanceof PlacedServers) setup.placed.opened(setup.name, wired)
     this.#serve(setup).catch(fail)
   }
 

@@ -44,6 +44,10 @@ export function configOf(setup: ServerSetup): NodeConfig {
     initialState: setup.isJoining && !isDataMember ? 'existing' : 'new',
     forceNewCluster: setup.isForced,
     joinAddresses: isDataMember ? members : [],
+    ...(setup.placed !== undefined && {
+      roles: isDataMember ? (['kafka', 'redis'] as const) : undefined,
+      placement: { repairAfterMs: 10_000, moveRate: 100_000 },
+    }),
     dialAddresses: new Map(),
     snapshotCount: tuning.snapshotEntries,
     snapshotLogBytesMin: 0,

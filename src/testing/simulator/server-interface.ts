@@ -59,6 +59,8 @@ export interface ServerSetup {
   readonly topics?: object | undefined
   /** `RedisServers`: the servers of this run serve Redis clients. Undefined: they do not. */
   readonly shared?: object | undefined
+  /** `PlacedServers`: a data member of this run joins with roles, and holds groups. */
+  readonly placed?: object | undefined
 }
 
 /**

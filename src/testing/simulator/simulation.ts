@@ -15,7 +15,7 @@ import { checkLinkedRecords } from './check-linked-records.ts'
 import { checkRedis } from './check-redis.ts'
 import { checkSessions, type NumberedRequest } from './check-session.ts'
 import { checkTopicTransactions } from './check-topic-transactions.ts'
-import { checkTopics, type TopicHistory } from './check-topics.ts'
+import { checkTopics, describeTopic, type TopicHistory } from './check-topics.ts'
 import { checkTransactions } from './check-transactions.ts'
 import { checkWatches, type RecordedWatch, type WatchMessage, type WatchRequest } from './check-watch.ts'
 import { SimulatedClient } from './client.ts'
@@ -29,6 +29,7 @@ import type { Journal } from './journal.ts'
 import { clockRateMax, Nemesis } from './nemesis.ts'
 import { Operator } from './operator.ts'
 import { drawOptions, type FaultKind, type SimulationOptions } from './options.ts'
+import { PlacementOperator } from './placement-operator.ts'
 import type { SharedCall, SharedHistory } from './redis-history.ts'
 import { RedisLoad } from './redis-load.ts'
 import { Scheduler } from './scheduler.ts'
@@ -192,10 +193,10 @@ class Run {
         random: this.#random.fork(),
       })
     }
-    const { topics, shared } = this.#cluster
+    const { topics, shared, placed } = this.#cluster
     const { users, dataMembers } = this.#cluster.options
     if (users) this.#workloads.push(new Administrator(this.#cluster, this.#paths))
-    if (dataMembers) {
+    if (dataMembers || placed !== undefined) {
       this.#workloads.push(new DataMemberOperator(this.#cluster, this.#paths, this.#random.fork()))
     }
     if (topics !== undefined) {
@@ -210,6 +211,8 @@ class Run {
       this.#shared = new RedisLoad(this.#cluster, shared, this.#random.fork(), options.redisClients ?? 0)
       this.#workloads.push(this.#shared)
     }
+    if (placed !== undefined)
+      this.#workloads.push(new PlacementOperator(this.#cluster, placed, this.#random.fork()))
   }
 
   async execute(): Promise<SimulationResult> {
@@ -571,6 +574,7 @@ export function describeRun(result: SimulationResult): string {
     ...(shared === undefined ? [] : [describeRedis(shared)]),
     ...(consistent === undefined ? [] : [describeConsistent(consistent)]),
     ...(result.options.dataMembers ? [`data members ${result.options.dataMembers}`] : []),
+    ...(result.options.dataNodes ? [`data nodes ${result.options.dataNodes}`] : []),
     ...(result.options.users ? ['users'] : []),
     `calls ${answered}/${failed}/${unknown}`,
     `revisions ${result.revisions}`,
@@ -581,12 +585,6 @@ export function describeRun(result: SimulationResult): string {
     `faults ${counts(result.faults)}`,
     ...(result.options.members ? [`changes ${counts(result.changes)}`] : []),
   ].join('  ')
-}
-
-/** How much the clients of the topic have done. */
-function describeTopic({ sent, polls, final = [] }: TopicHistory): string {
-  const records = final.reduce((sum, values) => sum + values.length, 0)
-  return `partitions ${final.length}  batches ${sent.length}  records ${records}  polls ${polls.length}`
 }
 
 /** How many requests of Redis clients have a reply. */

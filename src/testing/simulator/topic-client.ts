@@ -57,7 +57,8 @@ export class TopicClient {
   readonly #connections = new Map<string, Promise<KafkaConnection>>()
   /** The leader of each partition. */
   #leaders = new Map<number, { readonly host: string; readonly epoch: number }>()
-  #coordinator: string | undefined
+  /** By the kind of coordinator. A client has one group and one transactional id. */
+  readonly #coordinators = new Map<number, string>()
 
   constructor(world: ClientWorld, name: string, random: SeededRandom) {
     this.#world = world
@@ -86,13 +87,15 @@ export class TopicClient {
     call: KafkaCall<Request, Response>,
     request: Request,
   ): Promise<Response> {
-    if (this.#coordinator === undefined) {
-      const wanted = { ...coordinated, coordinatorKeys: [] }
-      const { errorCode, host } = await this.callAny(findCoordinator, wanted)
-      if (errorCode !== errorCodes.none) throw new QuorateError('no-leader', `no coordinator: ${errorCode}`)
-      this.#coordinator = host
+    let host = this.#coordinators.get(coordinated.keyType)
+    if (host === undefined) {
+      const found = await this.callAny(findCoordinator, { ...coordinated, coordinatorKeys: [] })
+      if (found.errorCode !== errorCodes.none)
+        throw new QuorateError('no-leader', `no coordinator: ${found.errorCode}`)
+      host = found.host
+      this.#coordinators.set(coordinated.keyType, host)
     }
-    return await this.#call(this.#coordinator, call, request)
+    return await this.#call(host, call, request)
   }
 
   async callAny<Request, Response>(call: KafkaCall<Request, Response>, request: Request): Promise<Response> {
@@ -101,15 +104,15 @@ export class TopicClient {
     return await this.#call(this.#random.pick(hosts), call, request)
   }
 
-  /** The host of the coordinator, if it is known. */
+  /** The host of the transaction coordinator, if it is known. */
   get coordinator(): string | undefined {
-    return this.#coordinator
+    return this.#coordinators.get(coordinatorOf.transactions('').keyType)
   }
 
   /** Looks for the leaders again before the next call. */
   forget(): void {
     this.#leaders.clear()
-    this.#coordinator = undefined
+    this.#coordinators.clear()
   }
 
   close(): void {

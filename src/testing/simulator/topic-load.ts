@@ -72,7 +72,7 @@ export class TopicLoad {
     this.#world = {
       scheduler,
       network: cluster.network.attach(clientHost, new SimulatedProcess(scheduler), true),
-      hosts: () => cluster.serving.map(({ node }) => node.name),
+      hosts: () => cluster.brokers.map(({ name }) => name),
     }
     this.#producers = [this.#producer('idempotent', true), this.#producer('plain', false)]
     this.#transactional = new TransactionalProducer({
@@ -261,7 +261,8 @@ export class TopicLoad {
   /** The files of a server get the records some time after they were acknowledged. */
   async #compareFiles(final: readonly (readonly string[])[], deadline: number): Promise<void> {
     const { scheduler } = this.#cluster
-    for (const node of this.#cluster.healableNodes) {
+    const { healableNodes, dataMembers, placed } = this.#cluster
+    for (const node of [...healableNodes, ...(placed === undefined ? [] : dataMembers)]) {
       let lacking = await this.#lackingOf(node, final)
       while (lacking !== undefined && scheduler.now < deadline) {
         await scheduler.wait(retryAfterMs)
@@ -279,7 +280,8 @@ export class TopicLoad {
   }
 
   /** Returns what the files of this server lack. */
-  #compareFilesOf({ name, machine }: ClusterNode, final: readonly (readonly string[])[]): string | undefined {
+  #compareFilesOf(node: ClusterNode, final: readonly (readonly string[])[]): string | undefined {
+    const { name, machine } = node
     const files = machine.disk.paths('cached').flatMap((path) => {
       const [, partition, first] = /\/topics\/\d+\/([^/]+)\/(\d+)\.log$/.exec(path) ?? []
       return partition === undefined
@@ -288,6 +290,7 @@ export class TopicLoad {
     })
     files.sort((left, right) => left.first - right.first)
     for (const [partition, values] of final.entries()) {
+      if (this.#cluster.placed?.holdsPartition(node, partition) === false) continue
       const own = files.filter((file) => file.partition === partition)
       const begin = own[0]?.first ?? 0
       let end = begin <= deletedEnd(this.#deletions, partition) ? begin : 0

@@ -271,7 +271,11 @@ export class TransactionalProducer {
     const topics = [{ name: topicName, partitions: [committed] }]
     const { errorCode } = await this.#repeat(async () => {
       const versioned = { ...commitOffsets, apiVersion }
-      const answer = await client.callCoordinator(coordinator, versioned, { ...request, ...noMember, topics })
+      const answer = await client.callCoordinator(coordinatorOf.group(transactionalGroup), versioned, {
+        ...request,
+        ...noMember,
+        topics,
+      })
       return answer.topics[0]?.partitions[0] ?? { errorCode: errorCodes.unknownServerError }
     })
     return errorCode

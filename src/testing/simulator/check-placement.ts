@@ -1,0 +1,103 @@
+import type { RaftView } from '../../replication/raft/index.ts'
+import type { WiredNode } from '../../server/wiring/index.ts'
+import type { ClusterNode } from './cluster-node.ts'
+import type { Violation } from './history.ts'
+import type { PlacedServers } from './placed-servers.ts'
+
+export const placementPromises = {
+  copies: 'placement: a group never has fewer voters than wanted',
+  leader: 'placement: a term of a group has one leader',
+  history: 'placement: all replicas of a group commit the same entries',
+  rest: 'placement: the cluster comes to rest after the faults',
+} as const
+
+/** Partition files and snapshots, with the number of their group. */
+const groupFiles = /\/topics\/(\d+)\/|\/snapshots\/([0-9a-f]{8})-/
+
+/** Watches the replicas of the placed groups. */
+export class PlacementChecker {
+  readonly violations: Violation[] = []
+  readonly #servers: PlacedServers
+  readonly #copies: number
+  readonly #leaders = new Map<string, string>()
+  readonly #chains = new Map<string, number>()
+
+  constructor(servers: PlacedServers, copies: number) {
+    this.#servers = servers
+    this.#copies = copies
+  }
+
+  observe(node: ClusterNode): void {
+    for (const { number, group } of this.#servers.at(node)?.cluster.replicas.all ?? [])
+      if (group.raftView !== undefined) this.check(node.name, number, group.raftView)
+  }
+
+  check(
+    name: string,
+    group: number,
+    raft: Pick<RaftView, 'role' | 'term' | 'commitIndex' | 'configuration' | 'endAt'>,
+  ): void {
+    const { role, term, commitIndex, configuration } = raft
+    const chain = raft.endAt(commitIndex)?.chain
+    if (chain !== undefined && isOther(this.#chains, `${group} ${commitIndex}`, chain))
+      this.#report(placementPromises.history, `${name} differs at ${commitIndex} of group ${group}`)
+    if (role !== 'leader') return
+    if (isOther(this.#leaders, `${group} ${term}`, name))
+      this.#report(placementPromises.leader, `${name} is the second in term ${term} of group ${group}`)
+    const count = configuration.voters.length
+    if (count < this.#copies) this.#report(placementPromises.copies, `group ${group} has ${count} at ${name}`)
+  }
+
+  /** What keeps these nodes from being at rest. */
+  unrest(nodes: readonly ClusterNode[]): string | undefined {
+    for (const node of nodes) {
+      const wired = this.#servers.at(node)
+      const problem = wired === undefined ? 'does not run' : (unrestAt(wired) ?? leftOversAt(wired, node))
+      if (problem !== undefined) return `${node.name} ${problem}`
+    }
+    return undefined
+  }
+
+  #report(promise: string, facts: string): void {
+    if (this.violations.every((known) => known.promise !== promise)) this.violations.push({ promise, facts })
+  }
+}
+
+function unrestAt({
+  cluster: { placements, replicas, directory, nodes },
+  node,
+}: WiredNode): string | undefined {
+  const self = node.group.nodeId
+  for (const { named } of replicas.named)
+    if (placements.get(named.number) === undefined) return `has no placement for group ${named.number}`
+  for (const { number, epoch, voters, former, split } of placements.all()) {
+    const replica = replicas.get(number)?.group
+    if (former !== undefined || split !== undefined) return `sees group ${number} move or split`
+    if (!voters.includes(directory.locate(number).leader)) return `knows no leader of group ${number}`
+    if (!voters.includes(self)) continue
+    if (nodes.get(self)?.isDraining === true) return `is drained, and has group ${number}`
+    const own = replica?.replicas
+    const isSame = own?.voters.length === voters.length && own.voters.every((id) => voters.includes(id))
+    if (!isSame || own.epoch !== epoch || own.learners.length > 0)
+      return `lacks epoch ${epoch} of group ${number}`
+  }
+  return undefined
+}
+
+function leftOversAt({ cluster, node }: WiredNode, { machine }: ClusterNode): string | undefined {
+  const isForeign = (group: number): boolean =>
+    cluster.placements.get(group)?.voters.includes(node.group.nodeId) === false
+  const stored = node.storedGroups.find(isForeign)
+  if (stored !== undefined) return `still has group ${stored}`
+  const left = machine.disk.paths('cached').find((path) => {
+    const [, decimal, hex = '0'] = groupFiles.exec(path) ?? []
+    return isForeign(decimal === undefined ? Number.parseInt(hex, 16) : Number(decimal))
+  })
+  return left && `still has ${left}`
+}
+
+/** Notes the first value for each key. */
+function isOther<Value>(known: Map<string, Value>, key: string, value: Value): boolean {
+  if (!known.has(key)) known.set(key, value)
+  return known.get(key) !== value
+}
