@@ -13,6 +13,7 @@ import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
 import { callMember } from '../shared/member-flags.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { livenessCells, livenessOf } from './member-liveness.ts'
+import { activePlacement, placementOf, printPlacement } from './member-placement.ts'
 import { drainForRemoval, runDrain } from './placement-commands.ts'
 
 const mebibyte = 1024 * 1024
@@ -52,6 +53,7 @@ function memberId(text: string): bigint {
 async function printMembers(args: KeyArguments): Promise<void> {
   const { members, endpoint } = await listMembers(args)
   const view = await viewFrom(args, endpoint)
+  const placement = view && (await activePlacement(args))
   const seen = new Map(view?.members.map((member) => [member.id, member]))
   // etcd has neither a failure detector nor data members.
   const all = [...members, ...dataMembersIn(view)]
@@ -62,6 +64,7 @@ async function printMembers(args: KeyArguments): Promise<void> {
     clientUrls,
     peerUrls,
     ...(view && { state: 'unknown', coordinates: id === view.coordinator, ...livenessOf(seen.get(id)) }),
+    ...(placement && placementOf(placement, hexId(id))),
   }))
   if (args.isJson) for (const row of rows) printJson(row)
   else
@@ -76,6 +79,7 @@ async function printMembers(args: KeyArguments): Promise<void> {
         ...(view === undefined ? [] : livenessCells(seen.get(all[i]?.id ?? 0n), view.coordinator)),
       ]),
     )
+  if (placement !== undefined && !args.isJson) printPlacement(placement)
 }
 
 /** Prints each member's own status. Error `connection-lost` after the table if one does not respond. */

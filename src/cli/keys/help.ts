@@ -74,7 +74,7 @@ export const membersHelp: string = `Shows the members of a cluster. Works with Q
 
 Usage:
   quorate status                     each member's own status; exit code 1 if one does not respond
-  quorate members                    the members, with their addresses and liveness
+  quorate members                    the members, with their addresses and liveness; with data nodes, also replicas and moves
   quorate members add URL            let a node with this peer URL join as a learner; see --join in quorate --help
   quorate members drain NAME         move its replicas to other nodes, and show the progress
   quorate members remove NAME        drain a member if it runs, and remove it for good; NAME may be its id

@@ -31,6 +31,7 @@ import {
 } from './reports.ts'
 import { type SettingChanges, settingChanges, settingsIn } from './settings.ts'
 import { type Situation, situationOf } from './situation.ts'
+import { withUnplacedGroups } from './unplaced-view.ts'
 import { type PlacementView, viewOf } from './view.ts'
 
 export interface PlacementControlOptions
@@ -142,9 +143,16 @@ export class PlacementControl {
     await catalog.confirm(callTimeoutMs)
   }
 
+  /** What this node knows without asking. It is measured only on the leader of group 0. */
+  localView(): PlacementView {
+    const controller = this.#controller()
+    const view = this.#view(controller?.isReady === true ? controller : undefined)
+    return view.isActive ? view : withUnplacedGroups(view, this.#options)
+  }
+
   /** It never fails: without the controller, it has what this node knows. */
   async view(): Promise<PlacementView> {
-    if (!this.#options.placements.isActive) return this.#view(undefined)
+    if (!this.#options.placements.isActive) return this.localView()
     try {
       return (await this.#ask({ kind: 'view' }, viewTimeoutMs)) as unknown as PlacementView
     } catch (error) {
@@ -329,6 +337,7 @@ export class PlacementControl {
       observations: controller?.observations,
       slotHolders: this.#options.slotHolders(),
       waiting: controller?.waiting ?? [],
+      isVoter: (id) => this.#options.nodes.get(id)?.role === 'voter',
       leaderOf: (group) => directory.locate(group).leader,
       reasonOf: (group) => placements.get(group)?.reason ?? '',
     })

@@ -6,7 +6,7 @@ import type { Situation } from './situation.ts'
 
 /** What each node holds, and what moves. It is plain JSON. Groups and moves refer to nodes by their names. */
 export interface PlacementView {
-  /** False: every voter holds every group, and the lists of groups and moves are empty. */
+  /** False: every voter holds every group, and nothing moves. */
   readonly isActive: boolean
   /** False: the controller did not respond, so bytes, load and progress are 0, and waiting moves are missing. */
   readonly isMeasured: boolean
@@ -22,6 +22,8 @@ export interface NodeView {
   /** Sixteen hexadecimal digits. */
   readonly id: string
   readonly name: string
+  /** It votes in group 0. */
+  readonly isVoter: boolean
   readonly roles: readonly GroupRole[]
   readonly zone: string
   readonly host: string
@@ -76,6 +78,7 @@ export interface ViewSources {
   readonly observations: Observations | undefined
   readonly waiting: readonly WaitingMove[]
   readonly slotHolders: readonly NodeId[]
+  isVoter(id: NodeId): boolean
   leaderOf(group: number): NodeId
   reasonOf(group: number): string
 }
@@ -129,6 +132,7 @@ export function viewOf({ nodes, groups, settings }: Situation, sources: ViewSour
       return {
         ...{ id: formatId(id), name, roles, zone, host, isDraining: isDraining || isLeaving },
         silentSeconds: isLive(id) ? 0 : Math.floor(silentMs / 1_000),
+        isVoter: sources.isVoter(id),
         replicas: held.length,
         hasRedisSlots: sources.slotHolders.includes(id),
         leaders: isLive(id) ? held.filter(({ number }) => leaders.get(number) === id).length : 0,

@@ -6,6 +6,8 @@ export interface ClusterReport {
   /** The member that responds. */
   readonly memberId: string
   readonly members: readonly ReportedMember[]
+  /** Absent unless the replicas are placed on subsets of the nodes. */
+  readonly groups?: { readonly leaderless: number; readonly underReplicated: number }
   /** Whether this address takes changes from users who have logged in. `no-users`: access control is off. */
   readonly changes?: 'allowed' | 'no-users' | 'never'
 }
@@ -52,6 +54,59 @@ export interface MemberReport {
   /** For the operator, as in `group.problems` of /status. */
   readonly problems: readonly string[]
   readonly alarms: readonly ('noSpace' | 'corrupt')[]
+}
+
+/** The response of /page/replicas. Groups and moves name their nodes. */
+export interface ReplicasReport {
+  /** False: every member holds every group. */
+  readonly isActive: boolean
+  /** False while placement is active: sizes, progress and waiting moves are unknown. */
+  readonly isMeasured: boolean
+  readonly settings: { readonly isPaused: boolean }
+  readonly nodes: readonly ReportedNode[]
+  readonly groups: readonly ReportedReplicaGroup[]
+  readonly moves: readonly ReportedMove[]
+}
+
+export interface ReportedNode {
+  readonly id: string
+  readonly name: string
+  readonly isVoter: boolean
+  readonly roles: readonly string[]
+  readonly zone: string
+  readonly host: string
+  readonly isDraining: boolean
+  /** It still has always-writable Redis data. */
+  readonly hasRedisSlots: boolean
+  /** 0 while it responds. */
+  readonly silentSeconds: number
+  readonly replicas: number
+  readonly leaders: number
+  readonly bytes: number
+}
+
+export interface ReportedReplicaGroup {
+  readonly number: number
+  readonly role: string
+  readonly voters: readonly string[]
+  /** Empty: none. */
+  readonly leader: string
+  /** The replicas that it should have, and those that run. */
+  readonly copies: number
+  readonly liveCopies: number
+  readonly bytes: number
+}
+
+export interface ReportedMove {
+  readonly group: number
+  readonly from: readonly string[]
+  readonly to: readonly string[]
+  readonly reason: string
+  readonly isRunning: boolean
+  readonly bytes: number
+  readonly copiedBytes: number
+  /** Why it waits. Empty if it does not. */
+  readonly obstacle: string
 }
 
 /** One line of a level. Keys are base64. */

@@ -75,7 +75,15 @@ async function startPage(t: TestContext, keys: readonly string[], settings: Page
   const rules = { hosts: new Set<string>(), origins: new Set<string>(), ownNames: new Set<string>() }
   const report = async () => ({ clusterId: 'c', memberId: 'm', members })
   const services = { calls, gateway, locks: noLeases, topics: () => undefined }
-  const options = { rules, ...services, report, hasUsers: () => hasUsers }
+  const replicas = async () => ({
+    isActive: false,
+    isMeasured: false,
+    settings: { isPaused: false },
+    nodes: [],
+    groups: [],
+    moves: [],
+  })
+  const options = { rules, ...services, report, replicas, hasUsers: () => hasUsers }
   const server = createServer(
     createPageHandler(options, (_, response) => response.writeHead(404).end('other'), { isReadOnly }),
   )
@@ -192,6 +200,13 @@ test('the cluster to play with may run its checksums, but loads no data', async 
   assert.match(await policyOf('/patterns'), /script-src 'self' 'wasm-unsafe-eval'.*connect-src 'none'/)
   assert.match(await policyOf('/'), /script-src 'self';.*connect-src 'self'/)
   assert.equal(await (await fetch(`${url}/patterns/other`)).text(), 'other')
+})
+
+test('only users see the nodes and their replicas', async (t) => {
+  const { url } = await startPage(t, [])
+  const statusFor = async (headers: Record<string, string>): Promise<number> =>
+    (await fetch(`${url}/page/replicas`, { headers })).status
+  assert.deepEqual([await statusFor({ authorization: 'token' }), await statusFor({})], [200, 400])
 })
 
 test('only users see the addresses of the members', async (t) => {

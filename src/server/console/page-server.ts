@@ -8,7 +8,7 @@ import { moveGroup } from './group-changes.ts'
 import { readLevel } from './level-reader.ts'
 import type { LockFinder } from './lock-finder.ts'
 import { VisitorCalls } from './own-calls.ts'
-import type { ClusterReport } from './page-data.ts'
+import type { ClusterReport, ReplicasReport } from './page-data.ts'
 import { isPageFile, sendFile } from './page-files.ts'
 import { changeRefusalOf, type PageRules, refusalOf } from './page-rules.ts'
 import { readRecordsOf, readTopics } from './topic-reader.ts'
@@ -22,6 +22,7 @@ export interface PageOptions {
   /** Whether access control is on. */
   hasUsers(): boolean
   report(): Promise<ClusterReport>
+  replicas(): Promise<ReplicasReport>
   /** Undefined while the server has no address for Kafka clients. */
   topics(): TopicSource | undefined
 }
@@ -124,7 +125,7 @@ export function createPageHandler(
 }
 
 async function serve(
-  { calls, gateway, locks, report, topics }: PageOptions,
+  { calls, gateway, locks, report, replicas, topics }: PageOptions,
   allowed: NonNullable<ClusterReport['changes']>,
   { pathname, searchParams }: URL,
   request: IncomingMessage,
@@ -148,6 +149,9 @@ async function serve(
       () => false,
     )
     sendJson(response, 200, isUser ? cluster : withoutAddresses(cluster))
+  } else if (pathname === '/page/replicas') {
+    await new VisitorCalls(calls, request.socket, token).checkUser()
+    sendJson(response, 200, await replicas())
   } else if (/^\/page\/(?:topics|records|groups\/\w+)$/.test(pathname)) {
     const source = topics()
     if (source === undefined) throw new GrpcError(grpcStatus.notFound, noKafkaText)

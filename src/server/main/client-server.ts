@@ -7,7 +7,13 @@ import { createHealthServices } from '../../net/grpc/index.ts'
 import { createGrpcServer, defaultLimits, type GrpcServer } from '../../net/grpc-server/index.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { type ClientAddress, parseClientUrl, placeOf, wantsFreePort } from '../config/index.ts'
-import { createPageHandler, type LeaseSource, LockFinder, type TopicSource } from '../console/index.ts'
+import {
+  type ClusterReport,
+  createPageHandler,
+  type LeaseSource,
+  LockFinder,
+  type TopicSource,
+} from '../console/index.ts'
 import type { HttpHandler, ServerMonitor } from '../monitor/index.ts'
 import { MemberReports, withSlowCallsLogged } from '../monitor/index.ts'
 import {
@@ -93,7 +99,8 @@ export function createClientServer(
     gateway,
     locks: new LockFinder(leasesForConsole(wired)),
     hasUsers: () => wired.access.control.isEnabled,
-    report: () => reports.read(),
+    report: async () => ({ ...(await reports.read()), ...groupsForConsole(wired) }),
+    replicas: () => monitor.placement(),
     topics: () => topics,
   }
   let topics: TopicSource | undefined
@@ -130,6 +137,14 @@ export async function listenForClients(
     addresses.push(wantsFreePort(address) ? { ...address, port: listener.address.port } : address)
   }
   return addresses
+}
+
+function groupsForConsole({ cluster, controller }: WiredNode): Pick<ClusterReport, 'groups'> {
+  if (!cluster.placements.isActive) return {}
+  const { groups } = controller.localView()
+  const leaderless = groups.filter(({ leader }) => leader === '').length
+  const underReplicated = groups.filter(({ copies, liveCopies }) => liveCopies < copies).length
+  return { groups: { leaderless, underReplicated } }
 }
 
 function leasesForConsole({ node, core, platform: { time } }: WiredNode): LeaseSource {

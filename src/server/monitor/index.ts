@@ -4,8 +4,8 @@
  *
  * Files in reading order:
  * - `monitor`, `status`, `status-http`, `probes`: the data and its HTTP routes.
- * - `metrics`, `budget-metrics`, `redis-metrics`, `topic-metrics`, `damage`: the metric families, in the format of
- *   `metric-text`.
+ * - `metrics`, `budget-metrics`, `redis-metrics`, `topic-metrics`, `placement-metrics`, `damage`: the metric families, in the
+ *   format of `metric-text`.
  * - `instruments`, `loop-lag`, `operation-counts`, `topic-measures`, `slow-calls`: measurements.
  * - `member-reports`: the RPC with which the web console collects the status of all members.
  */

@@ -1,4 +1,5 @@
 import { isQuorateError, type NodeId } from '../../base/util/index.ts'
+import type { PlacementView } from '../../cluster/controller/index.ts'
 import { membersViewOf } from '../../cluster/nodes/index.ts'
 import { everyKey, plainRange } from '../../etcd/mvcc/index.ts'
 import { CallCounts } from '../../net/grpc/index.ts'
@@ -12,6 +13,7 @@ import { LoopLagWindow } from './loop-lag.ts'
 import { metricText, withoutNames } from './metric-text.ts'
 import { metricsText } from './metrics.ts'
 import { OperationCounts } from './operation-counts.ts'
+import { placementFamilies } from './placement-metrics.ts'
 import { ProbeCounts } from './probes.ts'
 import { keyCountsOf, redisFamilies } from './redis-metrics.ts'
 import type { ServerStatus } from './status.ts'
@@ -38,6 +40,7 @@ export class ServerMonitor implements StatusSource {
   readonly #operations: OperationCounts
   readonly #lag: LoopLagWindow
   readonly #startedMs: number
+  #placement: Promise<PlacementView> | undefined
 
   constructor(parts: MonitoredParts) {
     const { wired } = parts
@@ -87,6 +90,14 @@ export class ServerMonitor implements StatusSource {
     }
   }
 
+  /** Asks the leader of group 0. Concurrent calls share one request. */
+  placement(): Promise<PlacementView> {
+    this.#placement ??= this.#parts.wired.controller.view().finally(() => {
+      this.#placement = undefined
+    })
+    return this.#placement
+  }
+
   async metrics(isForOperators: boolean): Promise<string> {
     const { calls, probes } = this
     const { instruments, wired } = this.#parts
@@ -116,7 +127,11 @@ export class ServerMonitor implements StatusSource {
     })
     return (
       ofMember +
-      metricText([...budgetFamilies(status.budget), ...damageFamilies(damageOf(wired))]) +
+      metricText([
+        ...budgetFamilies(status.budget),
+        ...damageFamilies(damageOf(wired)),
+        ...placementFamilies(wired),
+      ]) +
       ofTopics +
       ofRedis
     )

@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { Address } from '../../base/io/index.ts'
 import { listenAt, type TlsServer } from '../../base/platform/index.ts'
 import { assert, formatId } from '../../base/util/index.ts'
+import type { PlacementView } from '../../cluster/controller/index.ts'
 import { etcdVersion, type ProbedMember } from '../wiring/index.ts'
 import { metricTextType } from './metric-text.ts'
 import {
@@ -17,6 +18,7 @@ import type { ServerStatus } from './status.ts'
 /** The data for the HTTP routes. */
 export interface StatusSource {
   status(): ServerStatus
+  placement(): Promise<PlacementView>
   /** The text of /metrics. Only operators see all names of topics and groups while there is access control. */
   metrics(isForOperators: boolean): Promise<string>
   readonly health: ProbedMember
@@ -97,7 +99,7 @@ async function respond(
       return
     case '/status':
       if (!isForOperators) break
-      sendJson(response, 200, plain(source.status()))
+      sendJson(response, 200, plain(await statusWithPlacement(source)))
       return
   }
   const [, type = '', check, ...rest] = url.pathname.split('/')
@@ -106,6 +108,12 @@ async function respond(
     return
   }
   send(response, 404, plainText, 'not found; see --listen-metrics-urls for /status\n')
+}
+
+async function statusWithPlacement(source: StatusSource): Promise<object> {
+  // It may take a moment, and the status should not be that old.
+  const placement = await source.placement()
+  return { ...source.status(), placement }
 }
 
 async function sendHealth(source: StatusSource, url: URL, response: ServerResponse): Promise<void> {

@@ -1,4 +1,11 @@
-import type { ClusterReport, Level, LocksReport, RecordsReport, TopicsReport } from '../page-data.ts'
+import type {
+  ClusterReport,
+  Level,
+  LocksReport,
+  RecordsReport,
+  ReplicasReport,
+  TopicsReport,
+} from '../page-data.ts'
 import { fromBase64, toAddress, toBase64 } from './bytes.ts'
 
 /** The login, and the requests that read. */
@@ -67,6 +74,10 @@ export async function readCluster(): Promise<ClusterReport> {
   const cluster = (await get('/page/status')) as ClusterReport
   changes = cluster.changes
   return cluster
+}
+
+export async function readReplicas(): Promise<ReplicasReport> {
+  return (await get('/page/replicas')) as ReplicasReport
 }
 
 /** One page of what is directly below a prefix. `from`: the `next` of the page before. */

@@ -54,6 +54,7 @@ export function healthOf(cluster: ClusterReport): Health {
   const findings = [
     ...aboutLeader(leader, voters, spare),
     ...cluster.members.flatMap((member) => aboutMember(member, leader, spare)),
+    ...aboutGroups(cluster),
     ...aboutSize(voters.length),
   ].sort((left, right) => severity[left.tone] - severity[right.tone])
   return { summary: summaryOf(cluster, leader, spare, findings), findings }
@@ -78,6 +79,19 @@ function summaryOf(
   if (worst?.tone === 'warning') return { tone: 'warning', title: 'The cluster works, with a problem', text }
   const title = members.length === 1 ? 'The server works' : `All ${members.length} members work`
   return { tone: 'good', title, text }
+}
+
+function aboutGroups({ groups }: ClusterReport): Finding[] {
+  const { leaderless = 0, underReplicated = 0 } = groups ?? {}
+  const next = 'The screen Replicas shows the nodes, and what is being repaired.'
+  if (leaderless > 0) {
+    const title = `No leader in ${countOf(leaderless, 'group')}`
+    return [{ tone: 'bad', title, text: 'Their topics and Redis data take no writes.', next }]
+  }
+  const title = `Replicas are missing in ${countOf(underReplicated, 'group')}`
+  return underReplicated === 0
+    ? []
+    : [{ tone: 'warning', title, text: 'They can bear fewer failures than they should.', next }]
 }
 
 function aboutLeader(

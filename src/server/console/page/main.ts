@@ -23,6 +23,7 @@ import { locksView } from './locks-view.ts'
 import { LogBrowser } from './log-browser.ts'
 import { logView } from './log-view.ts'
 import { LoginForm } from './login-view.ts'
+import { ReplicaList, replicasView } from './replicas-view.ts'
 import { type Sample, withSample } from './series.ts'
 import { TopicBrowser } from './topic-browser.ts'
 import { topicsView } from './topics-view.ts'
@@ -32,6 +33,7 @@ const keyMs = 2_000
 const locksMs = 2_000
 const topicsMs = 5_000
 const logMs = 1_000
+const replicasMs = 1_000
 const occurrencesMax = 50
 /** A member that responds late once is not worth a word. */
 const silentMs = 3_000
@@ -48,6 +50,7 @@ let log = new LogBrowser(render)
 let tree = new KeyTree(render)
 let locks = new LockList(render)
 let topics = new TopicBrowser(render)
+let replicas = new ReplicaList(render)
 /** With whose permissions they read. */
 let reader = currentUser()
 const tools: Tools = {
@@ -81,6 +84,7 @@ function forgetData(): void {
   tree = new KeyTree(render)
   locks = new LockList(render)
   topics = new TopicBrowser(render)
+  replicas = new ReplicaList(render)
   history = undefined
 }
 
@@ -123,6 +127,7 @@ function pageView(): ComponentChild[] {
         'nav',
         { 'aria-label': 'Screens' },
         link('#cluster', 'Cluster', screen === 'cluster'),
+        link('#replicas', 'Replicas', screen === 'replicas'),
         link('#log', 'Log', screen === 'log'),
         link('#keys', 'Keys', screen === 'keys'),
         link('#locks', 'Locks', screen === 'locks'),
@@ -155,9 +160,10 @@ function userView(changes: ClusterReport['changes']): ComponentChild {
   return changes && h('span', { class: 'tag', title: reason }, 'read-only')
 }
 
-type Screen = 'cluster' | 'log' | 'keys' | 'locks' | 'topics' | 'entry'
+type Screen = 'cluster' | 'replicas' | 'log' | 'keys' | 'locks' | 'topics' | 'entry'
 
 function currentScreen(): Screen {
+  if (location.hash === '#replicas') return 'replicas'
   if (location.hash === '#log') return 'log'
   if (location.hash.startsWith('#key')) return 'keys'
   if (location.hash === '#locks') return 'locks'
@@ -167,6 +173,8 @@ function currentScreen(): Screen {
 
 function screenView(screen: Screen): ComponentChild {
   if (screen === 'cluster') return clusterView(samples, occurrences)
+  if (screen === 'replicas')
+    return replicas.error?.kind === 'login' ? login.view(replicas.error.message) : replicasView(replicas)
   if (screen === 'log') {
     return log.error?.kind === 'login' ? login.view(log.error.message) : logView(log, samples.at(-1)?.cluster)
   }
@@ -234,6 +242,7 @@ function addressed<Value>(word: string, decode: (text: string) => Value): Value 
 
 function openAddress(): void {
   if (currentScreen() === 'log') void log.refresh()
+  if (currentScreen() === 'replicas') void replicas.refresh()
   const key = addressed('key', fromAddress)
   if (key === undefined) history = undefined
   else if (history === undefined || toAddress(history.key) !== toAddress(key)) {
@@ -317,3 +326,6 @@ repeat(async () => {
 repeat(async () => {
   if (!document.hidden && currentScreen() === 'log') await log.refresh()
 }, logMs)
+repeat(async () => {
+  if (!document.hidden && currentScreen() === 'replicas') await replicas.refresh()
+}, replicasMs)

@@ -1,0 +1,92 @@
+/** What `quorate members` shows about replicas and their moves. Without placement it shows nothing, because all members are alike. */
+import { isQuorateError } from '../../base/util/index.ts'
+import type { MoveView, NodeView, PlacementView } from '../../cluster/controller/index.ts'
+import type { KeyArguments } from '../shared/key-arguments.ts'
+import { printTable } from '../shared/output.ts'
+import { placementView } from './placement-commands.ts'
+
+const mebibyte = 1024 * 1024
+
+/** Undefined without placement, or if the member runs etcd or an older release. */
+export async function activePlacement(args: KeyArguments): Promise<PlacementView | undefined> {
+  try {
+    const view = await placementView(args)
+    return view.isActive ? view : undefined
+  } catch (error) {
+    if (!isQuorateError(error, 'unimplemented')) throw error
+    return undefined
+  }
+}
+
+/** For `--json`: what the member holds, and the moves from and to it. */
+export function placementOf({ nodes, moves, isMeasured }: PlacementView, id: string): object {
+  const node = nodes.find((other) => other.id === id.padStart(16, '0'))
+  if (node === undefined) return {}
+  const { name, zone, host, isDraining, replicas, leaders, bytes } = node
+  return {
+    ...{ roles: rolesOf(node), zone, host, isDraining, replicas, leaders },
+    ...(isMeasured && { bytes }),
+    moves: moves.filter(({ from, to }) => from.includes(name) || to.includes(name)),
+  }
+}
+
+export function printPlacement(view: PlacementView): void {
+  const { nodes, moves, isMeasured } = view
+  const size = (bytes: number): number | undefined => (isMeasured ? Math.ceil(bytes / mebibyte) : undefined)
+  process.stdout.write('\n')
+  printTable(
+    ['NAME', 'ROLES', 'ZONE', 'HOST', 'STATE', 'REPLICAS', 'LEADERS', 'MIB'],
+    nodes
+      .toSorted((left, right) => left.name.localeCompare(right.name, 'en', { numeric: true }))
+      .map((node) => [
+        ...[
+          node.name || node.id,
+          rolesOf(node).join() || undefined,
+          node.zone || undefined,
+          node.host,
+          stateText(node),
+        ],
+        ...[node.replicas, node.leaders, size(node.bytes)],
+      ]),
+  )
+  if (moves.length > 0) {
+    process.stdout.write('\n')
+    printTable(
+      ['GROUP', 'FROM', 'TO', 'REASON', 'MIB', 'PROGRESS'],
+      moves.map((move) => [
+        ...[move.group, move.from.join() || undefined, move.to.join() || undefined, move.reason || undefined],
+        ...[size(move.bytes), progressText(move, isMeasured)],
+      ]),
+    )
+  }
+  const notes = notesOn(view)
+  if (notes.length > 0) process.stdout.write(`\n${notes.join('\n')}\n`)
+}
+
+function rolesOf({ isVoter, roles }: NodeView): readonly string[] {
+  return isVoter ? ['etcd', ...roles] : roles
+}
+
+function stateText({ silentSeconds, isDraining, replicas, hasRedisSlots }: NodeView): string {
+  const drain = replicas === 0 && !hasRedisSlots ? 'drained' : 'draining'
+  if (silentSeconds > 0) return isDraining ? `silent, ${drain}` : 'silent'
+  return isDraining ? drain : 'up'
+}
+
+function progressText({ isRunning, bytes, copiedBytes, obstacle }: MoveView, isMeasured: boolean): string {
+  if (!isRunning) return `waiting: ${obstacle}`
+  const share = isMeasured ? `${bytes === 0 ? 0 : Math.floor((100 * copiedBytes) / bytes)} %` : 'running'
+  return obstacle === '' ? share : `${share}, waiting: ${obstacle}`
+}
+
+function notesOn({ groups, isMeasured, settings }: PlacementView): string[] {
+  const leaderless = groups.filter(({ leader }) => leader === '').length
+  const short = groups.filter(({ copies, liveCopies }) => liveCopies < copies).length
+  const notes: string[] = []
+  if (leaderless > 0) notes.push(`Groups without a leader: ${leaderless} of ${groups.length}.`)
+  if (short > 0) notes.push(`Under-replicated groups: ${short} of ${groups.length}.`)
+  if (settings.isPaused) notes.push('Balancing is paused: "quorate placement resume" continues it.')
+  if (!isMeasured)
+    notes.push('The leader of the voters has not answered, so sizes and waiting moves are unknown.')
+  return notes
+}
