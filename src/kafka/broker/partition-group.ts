@@ -15,6 +15,7 @@ import {
   PartitionFiles,
   type PartitionThreads,
   replicaOf,
+  segmentParts,
   servePart,
 } from '../segments/index.ts'
 import {
@@ -123,6 +124,13 @@ export class PartitionGroup {
         },
         complete: (read, isWanted, pace) =>
           present(started, 'a started group gets snapshots').#fetchFiles(read, isWanted, fetched, pace),
+        parts: () =>
+          segmentParts({
+            directory,
+            files,
+            partitions: () => log?.partitions() ?? [],
+            segments: (name) => log?.partition(name)?.segments ?? [],
+          }),
         close: () => files.close(),
       },
       createMachine: () => {
