@@ -13,6 +13,8 @@ export interface Transfers {
   bytesPerSecond: number
   /** They replace that in one direction. */
   overrides: { readonly sent?: number | undefined; readonly fetched?: number | undefined }
+  /** Since the start. Each byte of a move counts on one of its two nodes. */
+  readonly movedBytes: number
 }
 
 /**
@@ -32,7 +34,6 @@ export class MovePace implements Transfers {
     this.#fetched = new Allowance(time, () => this.overrides.fetched ?? this.bytesPerSecond)
   }
 
-  /** Since the start. Each byte of a move counts on one of its two nodes. */
   get movedBytes(): number {
     return this.#sent.used + this.#fetched.used
   }
