@@ -92,7 +92,9 @@ export class BrokerView {
     const number = topic.partitions[partition] ?? 0
     const placement = placements.get(number)
     const { leader, voters, learners, lagging } = directory.locate(number)
-    const planned = placement?.former ?? placement?.voters ?? table.group(number)?.voters ?? []
+    const entry =
+      placement ?? table.group(number) ?? placements.pendingSplits().find(({ child }) => child === number)
+    const planned = placement?.former ?? entry?.voters ?? []
     // The learners of a placed group are the targets of a move. Those of any other group stay learners.
     const known = placement === undefined ? [...voters, ...learners] : voters
     const members = known.length > 0 ? known : planned
@@ -118,9 +120,10 @@ export class BrokerView {
     return online.find((id) => id === planned) ?? online[group % online.length] ?? planned
   }
 
-  /** Publishes where clients reach this node. Retries until the cluster knows it. */
-  register(address: Omit<BrokerAddress, 'id'>): void {
-    this.#register(address).catch((error: unknown) => {
+  /** Publishes where clients reach this node; undefined: nowhere. Retries until the cluster knows it. */
+  register(address: Omit<BrokerAddress, 'id'> | undefined): void {
+    const published = address === undefined ? this.#withdraw() : this.#register(address)
+    published.catch((error: unknown) => {
       if (!isQuorateError(error)) throw error
       if (this.#isStopped) return
       this.#options.logger.log('debug', 'broker-not-registered', { cause: error.message })
@@ -135,7 +138,7 @@ export class BrokerView {
     const id = await catalog.update(registerTimeoutMs, () => {
       const { brokers, brokersVersion } = table
       const known = brokers.find((broker) => broker.member === member)
-      const isKnown = known?.host === host && known.port === port && known.rack === rack
+      const isKnown = known?.host === host && known.port === port && known.rack === rack && !known.isClosed
       if (isKnown) return { value: known.id, changes: [] }
       const free = known?.id ?? 1 + Math.max(0, ...brokers.map((broker) => broker.id))
       const others = brokers.filter((broker) => broker.member !== member)
@@ -143,6 +146,19 @@ export class BrokerView {
       return { value: free, changes: [brokersChange(registered, brokersVersion)] }
     })
     logger.log('info', 'broker-registered', { id, host, port })
+  }
+
+  async #withdraw(): Promise<void> {
+    const { node, catalog, table } = this.#options
+    const isOpen = ({ member, isClosed }: RegisteredBroker): boolean =>
+      member === node.group.nodeId && !isClosed
+    if (!table.brokers.some(isOpen)) return
+    await catalog.update(registerTimeoutMs, () => {
+      const brokers = table.brokers.map((broker) =>
+        isOpen(broker) ? { ...broker, isClosed: true as const } : broker,
+      )
+      return { value: undefined, changes: [brokersChange(brokers, table.brokersVersion)] }
+    })
   }
 
   #idsOf(members: readonly NodeId[]): number[] {
@@ -153,7 +169,7 @@ export class BrokerView {
     const registered = this.#options.table.brokers
     const nodes = this.#options.nodes.list()
     if (this.#listed?.registered === registered && this.#listed.nodes === nodes) return this.#listed
-    const brokers = registered.filter(({ member }) => nodes.ids.includes(member))
+    const brokers = registered.filter(({ member, isClosed }) => !isClosed && nodes.ids.includes(member))
     const byMember = new Map(brokers.map((broker) => [broker.member, broker]))
     const byId = new Map(brokers.map((broker) => [broker.id, broker]))
     this.#listed = { registered, nodes, brokers, byMember, byId }

@@ -268,8 +268,8 @@ export class TopicBroker implements Broker {
     return this.#options.catalog.confirm(timeoutMs)
   }
 
-  /** Publishes where clients reach this node. Retries until the cluster knows it. */
-  register(address: Omit<BrokerAddress, 'id'>): void {
+  /** Publishes where clients reach this node; undefined: nowhere. Retries until the cluster knows it. */
+  register(address: Omit<BrokerAddress, 'id'> | undefined): void {
     this.#view.register(address)
   }
 

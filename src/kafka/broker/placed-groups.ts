@@ -182,6 +182,12 @@ function spread(groups: readonly Candidate[], shared: readonly Candidate[], want
     fitting.has(number ?? 0) ? number : undefined,
   )
   const taken = kept.filter((number) => number !== undefined)
-  const others = placePartitions(shared, [...present, ...taken], count - taken.length).reverse()
+  // In a cluster that has just grown, the older groups are still getting their copies.
+  const complete = shared.filter(({ number }) => fitting.has(number))
+  const others = placePartitions(
+    complete.length > 0 ? complete : shared,
+    [...present, ...taken],
+    count - taken.length,
+  ).reverse()
   return kept.map((number) => number ?? others.pop() ?? 0)
 }

@@ -30,6 +30,8 @@ export interface PartitionGroupEntry {
 
 export interface RegisteredBroker extends BrokerAddress {
   readonly member: NodeId
+  /** The node has no Kafka listener any more. It keeps its id for a later one. */
+  readonly isClosed?: true
 }
 
 /**

@@ -50,6 +50,32 @@ test('a voter without a Kafka listener holds copies, but leaves the leadership t
   for (let partition = 0; partition < 12; partition++) await cluster.produce('orders', partition, 'k=a')
 })
 
+test('a node that returns without its Kafka listener is no broker, and keeps its id for a later one', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await WiredBrokers.start(3)
+  await cluster.create('orders', 'numPartitions: 3')
+  const node = cluster.nodeOf(2)
+  for (const [flags, ids] of [
+    [[], '1,3'],
+    [node.flags, '1,2,3'],
+  ] as const) {
+    cluster.crash(node)
+    node.flags = flags
+    await cluster.startAll()
+    await cluster.pass(10_000)
+    const { brokers } = await cluster.ask(1, 'Metadata', '{topics: []}')
+    assert.equal(
+      brokers
+        .map(({ nodeId }) => nodeId)
+        .sort()
+        .join(),
+      ids,
+    )
+    const leaders = new Set((await cluster.partitions('orders')).map(({ leaderId }) => leaderId))
+    assert.equal([...leaders].sort().join(), ids)
+  }
+})
+
 test('new partitions spread over six brokers, and each broker describes all of them alike', async (t) => {
   if (isLeftOut(t)) return
   const cluster = await WiredBrokers.start(3, 3, (at) => [`--zone=zone${at % 3}`])

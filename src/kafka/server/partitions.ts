@@ -37,8 +37,9 @@ export function partitionProblem(
 ): Failure | undefined {
   if (partition < 0 || partition >= topic.partitions.length)
     return refusal('unknownTopicOrPartition', `topic "${topic.name}" has no partition ${partition}`)
+  if (leaderEpoch < 0) return undefined
   const { epoch } = broker.leaderOf(topic, partition)
-  if (leaderEpoch < 0 || leaderEpoch === epoch) return undefined
+  if (leaderEpoch === epoch) return undefined
   // After UNKNOWN_LEADER_EPOCH, clients ask the same node again.
   if (leaderEpoch > epoch && broker.storedBytes(topic, partition) === undefined)
     return refusal('notLeaderOrFollower', 'this node has no replica of the partition')

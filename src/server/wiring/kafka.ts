@@ -54,7 +54,10 @@ export async function serveKafka(
     }
   }
   const [first] = addresses
-  if (first === undefined) return { ...server, addresses, counts: undefined, own: undefined }
+  if (first === undefined) {
+    broker.register(undefined)
+    return { ...server, addresses, counts: undefined, own: undefined }
+  }
   const { host, port } = config.advertisedKafka ?? first
   broker.register({ host, port: port === 0 ? first.port : port, rack: config.zone || undefined })
   return { ...server, addresses, own: ownBroker(config, network, broker, first) }
