@@ -78,6 +78,8 @@ export interface GroupKind {
   start(shape: ReplicaShape): Promise<LocalReplica>
   /** The replica was dropped, perhaps without running since the start of this node. Forgets it and deletes its files. */
   dropped(number: number): Promise<void>
+  /** The groups with files on this node. A crash during a split can leave files of a child that has no log and no snapshot. */
+  withFiles?(): Promise<readonly number[]>
   /** Undefined: its groups do not split. */
   readonly splitter?: Splitter
 }

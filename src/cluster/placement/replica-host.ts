@@ -45,6 +45,8 @@ export class ReplicaHost {
     number,
     { readonly kind: GroupKind; readonly named: NamedGroup; parent: HostedReplica }
   >()
+  /** What `withFiles` has returned for each protocol, less the replicas that were dropped since. */
+  readonly #withFiles = new Map<GroupKind, Set<number>>()
   #working: Promise<void> | undefined
   #isStopped = false
 
@@ -123,7 +125,12 @@ export class ReplicaHost {
     if (this.#isStopped) return undefined
     const next = this.#nextToStart()
     if (next !== undefined) return () => this.#start(next.kind, next.named)
-    for (const number of node.storedGroups) {
+    const unlisted = this.#kinds.find((kind) => !this.#withFiles.has(kind))
+    if (unlisted !== undefined && placements.isActive) return () => this.#listFiles(unlisted)
+    for (const number of [
+      ...node.storedGroups,
+      ...[...this.#withFiles.values()].flatMap((set) => [...set]),
+    ]) {
       const placement = placements.get(number)
       if (placement === undefined || this.#retries.has(number) || node.seeds.isSeeding(number)) continue
       const kind = this.#named.get(number)?.kind ?? this.#kinds.find(({ role }) => role === placement.role)
@@ -131,6 +138,15 @@ export class ReplicaHost {
         return () => this.#drop(kind, placement)
     }
     return undefined
+  }
+
+  async #listFiles(kind: GroupKind): Promise<void> {
+    // After an error the files stay until the next start.
+    const numbers = await kind.withFiles?.().catch((error: unknown) => {
+      if (!isQuorateError(error)) throw error
+      return []
+    })
+    this.#withFiles.set(kind, new Set(numbers))
   }
 
   #nextToStart(): { readonly kind: GroupKind; readonly named: NamedGroup } | undefined {
@@ -207,6 +223,7 @@ export class ReplicaHost {
       })
       if (!isDropped) this.#ahead.set(number, epoch)
       this.#dropping.delete(number)
+      this.#withFiles.get(kind)?.delete(number)
     } catch (error) {
       this.#retryLater(number, 'replica-not-dropped', error)
     }

@@ -87,6 +87,11 @@ export class PartitionGroups implements GroupKind {
     await disk.removeTree(`${directory}/${number}`)
   }
 
+  async withFiles(): Promise<readonly number[]> {
+    const { disk, directory } = this.#options
+    return (await disk.exists(directory)) ? (await disk.list(directory)).map(Number) : []
+  }
+
   /** Groups that run give up memory for each one that starts. */
   #shareMemory(): void {
     const recentBytesMax = this.#recentShare()

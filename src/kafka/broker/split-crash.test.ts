@@ -127,7 +127,8 @@ class Story {
   }
 }
 
-test('a split loses nothing if all power fails between the move of the files and the snapshots', async () => {
+test('a split loses nothing if all power fails between the move of the files and the snapshots', async (t) => {
+  if (isLeftOut(t)) return
   const story = await Story.begin()
   const { cluster } = story
   await story.split(async () => {
@@ -159,6 +160,28 @@ for (const victims of [['n1'], ['n2'], holders])
       })
     }
   })
+
+test('files that a crash left with the child are deleted when both groups have moved away', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await SplitMachines.of(4)
+  await cluster.append(cluster.topic, 1, 'a')
+  await cluster.orderSplit(1, 2, [cluster.topic, [1]])
+  const disk = cluster.diskOf('n3')
+  await cluster.until(() => disk.paths('durable').some((path) => path.includes('/topics/2/')), 'files move')
+  cluster.crash('n3')
+  await cluster.awaitSplit(2)
+  for (const number of [2, 1]) await cluster.move(number, ['n1', 'n2', 'n4'])
+  await cluster.changeCatalog('n1', [{ name: 'placement', value: utf8Encode('{}'), expected: 0 }])
+  // The parent cannot apply the entry again before its node knows of the moves.
+  disk.failNext({ operation: 'list', path: '/topics/1', code: 'disk-failed' })
+  await cluster.start(['n3'])
+  await cluster.until(
+    () => !disk.paths('cached').some((path) => path.includes('/topics/')),
+    'n3 has no files',
+  )
+  assert.equal(cluster.count('n3 group-seeded'), 0)
+  await cluster.stop()
+})
 
 test('a split goes on after a full disk', async (t) => {
   if (isLeftOut(t)) return
