@@ -12,7 +12,14 @@ import { connectKafkajs, createTopic, kafkajsClient } from '../clients/kafka/kaf
 import { allKeys, messagesOf } from '../support/keys.ts'
 import { freePorts } from '../support/ports.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { eventually, type ProcessCluster, ProcessNode, planCluster, runToEnd } from './harness.ts'
+import {
+  eventually,
+  type ProcessCluster,
+  ProcessNode,
+  planCluster,
+  runToEnd,
+  startProgram,
+} from './harness.ts'
 
 interface Read {
   readonly partition: number
@@ -23,6 +30,7 @@ interface Read {
 }
 
 const partitions = [0, 1, 2]
+const commandMs = 120_000
 
 /** A cluster whose members also serve Kafka clients, and the addresses for these. */
 async function planBrokers(t: TestContext): Promise<{ cluster: ProcessCluster; brokers: string[] }> {
@@ -34,9 +42,10 @@ async function planBrokers(t: TestContext): Promise<{ cluster: ProcessCluster; b
 }
 
 async function run(brokers: readonly string[], ...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await runToEnd(args, { QUORATE_BROKERS: brokers.join() })
-  assert.equal(code, 0, `${args.join(' ')}: ${stderr}`)
-  return stdout
+  const program = startProgram(args, { QUORATE_BROKERS: brokers.join() })
+  const { code } = await program.ended(commandMs).finally(() => program.kill())
+  assert.equal(code, 0, `${args.join(' ')}: ${program.stderr}`)
+  return program.stdout
 }
 
 /** The committed records of a topic with their places, in the order of these. */
@@ -273,7 +282,9 @@ test('a backup of data nodes with several coordinators is restored into one node
     name: string,
   ): Promise<{ node: ProcessNode; brokers: string[] }> => {
     const backup = join(cluster.directory, name)
-    await run(brokers, 'backup', 'save', backup, `--endpoints=${endpoint}`)
+    await run(brokers, 'backup', 'save', backup, `--endpoints=${endpoint}`).finally(() => {
+      isOver = true
+    })
     const node = (await planCluster(t, 1)).node(0)
     const place = [
       `--name=${node.name}`,
@@ -293,9 +304,7 @@ test('a backup of data nodes with several coordinators is restored into one node
     await node.startReady()
     return { node, brokers: [listener] }
   }
-  const first = await restore(cluster.node(2).endpoint, 'first').finally(() => {
-    isOver = true
-  })
+  const first = await restore(cluster.node(2).endpoint, 'first')
   const counts = await Promise.all(writers)
   const ledger = await checkLedger(first.brokers, counts)
   const second = await restore(first.node.endpoint, 'second')

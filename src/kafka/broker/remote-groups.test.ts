@@ -6,7 +6,13 @@ import { SpreadCluster } from '../../../test/support/kafka/spread-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { isQuorateError, present, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import { calls } from '../client/calls.ts'
-import { commitOffsets, deleteGroup, describeShareGroup, moveShareGroup } from '../client/index.ts'
+import {
+  commitOffsets,
+  deleteGroup,
+  describeShareGroup,
+  moveShareGroup,
+  ShareConsumer,
+} from '../client/index.ts'
 import { errorCodes, readRecords, writeBatch } from '../codec/index.ts'
 import { partitionName, type Topic } from './contract.ts'
 
@@ -131,6 +137,43 @@ test('the coordinator of a share group reads, moves and deletes its places in gr
     .wired('n1')
     .broker.shares.groupsIn([partitionName(cluster.topic, partition)], timeoutMs)
   assert.equal((await cluster.complete(left)).size, 0)
+})
+
+test('a member of a share group gets each record while its partition splits off and moves', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await SpreadCluster.start()
+  const client = cluster.newClient()
+  const partition = cluster.farPartition
+  await cluster.complete(moveShareGroup(client, 'work', [{ topic: 'orders', partition, offset: 0 }]))
+  const consumer = new ShareConsumer(client, {
+    group: 'work',
+    topic: 'orders',
+    memberId: 'm',
+    decompress: (_, bytes) => bytes,
+  })
+  await cluster.complete(consumer.join())
+  const offsets: number[] = []
+  const taking = (async () => {
+    for await (const records of consumer.take(() => 10)) {
+      offsets.push(...records.map(({ offset }) => offset))
+      consumer.accept(records)
+      if (offsets.includes(2)) return
+    }
+  })()
+  const deliver = async (offset: number): Promise<void> => {
+    await append(cluster, 'n1', partition, 'a=1')
+    await cluster.until(() => offsets.includes(offset), 'the member gets the record')
+    await cluster.scheduler.run(1_000)
+  }
+  await deliver(0)
+  const child = await cluster.split(2, partition)
+  await deliver(1)
+  await cluster.move(child, 'd1 d2 d3')
+  await cluster.split(1)
+  await cluster.untilPlaced()
+  await deliver(2)
+  await cluster.complete(taking)
+  assert.deepEqual(offsets, [0, 1, 2])
 })
 
 test('a data node deletes nothing by a catalog that the core has not confirmed', async (t) => {

@@ -49,8 +49,11 @@ export class PartitionShares implements ShareStore {
     )
   }
 
+  /** Timers call it, also after the replica has moved away. */
   find(topic: Topic, partition: number, group: string): SavedShare | undefined {
-    return this.#require(topic, partition).log.share(partitionName(topic, partition), group)
+    return this.#groups
+      .local(topic.partitions[partition] ?? 0)
+      ?.log.share(partitionName(topic, partition), group)
   }
 
   count(topic: Topic, partition: number): number {

@@ -77,6 +77,8 @@ export class ShareHost {
   async open(place: SharePlace): Promise<HostedShare> {
     const { broker, time, budget } = this.#options
     const { topic, partition, group } = place
+    // A node that does not lead says so without the core.
+    broker.partition(topic, partition)
     // Another node may just have stored where the group begins, and that choice is made only once.
     if (this.find(place) === undefined && broker.shares.find(topic, partition, group) === undefined)
       await broker.confirmCatalog(confirmTimeoutMs)

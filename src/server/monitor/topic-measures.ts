@@ -44,6 +44,7 @@ export interface MeasuredTopics {
 export interface TopicCounts {
   readonly topics: number
   readonly partitions: number
+  /** In the coordinators of which this node has a replica. */
   readonly consumerGroups: number
   readonly kafkaConnections: number
   /** Batches that producers retried and that were not stored again. */
@@ -104,10 +105,9 @@ export class TopicMeasures {
     for (const topic of topics) {
       for (const [partition, number] of topic.partitions.entries()) {
         const partitionGroup = partitionGroups.get(number)
-        if (partitionGroup?.isReady === true) {
-          const { startOffset: start, endOffset: end } = partitionGroup.partition(
-            partitionName(topic, partition),
-          )
+        const name = partitionName(topic, partition)
+        if (partitionGroup?.isReady === true && !partitionGroup.log.hasGivenAway(name)) {
+          const { startOffset: start, endOffset: end } = partitionGroup.partition(name)
           offsets.push({ topic: topic.name, partition, start, end })
         }
         left = await this.#endSlice(left)
