@@ -326,22 +326,24 @@ test('a move away ends the shard subscriptions and the cached keys of a node, an
   assert.deepEqual(await cluster.scheduler.complete(popped), ['{a}jobs', 'job'])
 })
 
-test('a node forwards to a leader that does not serve the port', async (t) => {
+test('a node without replicas forwards to leaders that lack the port, also before it has heard of a split', async (t) => {
   if (isLeftOut(t)) return
   const cluster = new ShardCluster(3)
-  const node = cluster.node(0)
-  node.flags = [portFlag(node.name)]
   await cluster.startAll()
-  assert.equal(
-    await cluster.at(node, 'SET a 1', 'SET b 2', 'SET c 3', 'SET d 4', 'DBSIZE'),
-    '+OK +OK +OK +OK :4',
-  )
-  await cluster.scheduler.complete(cluster.scheduler.wait(3_000))
-  assert.ok(['a', 'b', 'c', 'd'].some((key) => cluster.leaderOf(key) !== node))
+  const [node] = (await cluster.addDataNodes(['d1'], ['--roles=kafka', portFlag('d1')])) as [StoryNode]
   assert.match(
-    await cluster.at(node, 'GET a', 'GET b', 'GET c', 'GET d', 'CLUSTER NODES'),
-    /^\$1 1 \$1 2 \$1 3 \$1 4 .* 0-16383/,
+    await cluster.at(node, 'SET b 2', 'SET c 3', 'GET b', 'GET c', 'DBSIZE', 'CLUSTER NODES'),
+    /^\+OK \+OK \$1 2 \$1 3 :2 .* 0-16383/,
   )
+  const client = await clientAt(cluster, node)
+  const shardCount = (): number => cluster.shardsOf(node).table?.shards.length ?? 0
+  const before = shardCount()
+  await cluster.splitOff('a')
+  for (let [count, left] = [1, 20]; left > 0; count++) {
+    assert.equal(await client.ask('INCR', 'a'), `:${count}`)
+    if (shardCount() > before) left--
+  }
+  assert.equal(await client.ask('DBSIZE'), ':3')
 })
 
 test('maxmemory limits all shards on a node, and eviction takes keys from each', async (t) => {

@@ -56,7 +56,7 @@ test('ioredis, node-redis, redis-cli and BullMQ run through splits and moves', a
   await Promise.race([changeCluster(), clients.running])
   // A loop over the primaries needs leaders that stay.
   const pause = startProgram(['placement', 'pause', `--endpoints=${cluster.node(1).endpoint}`])
-  assert.equal((await pause.ended()).code, 0, pause.stderr)
+  assert.equal((await pause.ended(stepMsMax)).code, 0, pause.stderr)
   const counts: Record<string, number> = await clients.stop(ballast)
   t.diagnostic(`${logged('group-split')} splits; ${JSON.stringify(counts)}`)
   assert.ok(Object.values(counts).every((count) => count > 20))
