@@ -118,7 +118,10 @@ stage_kafka_packages() { npm run kafka:packages -- --megabytes 200; }
 stage_kafka_overload() { npm run kafka:overload; }
 stage_grow() { npm run grow && npm run grow -- --measure cpu; }
 # A slow machine runs fewer seeds.
-stage_simulation() { npm run simulate -- --seeds 1000 --minutes 10 --from "$seed"; }
+stage_simulation() {
+  npm run simulate -- --seeds 1000 --minutes 8 --from "$seed" &&
+    npm run simulate -- --seeds 100 --minutes 2 --from "$seed" --options '{"dataNodes":3}'
+}
 stage_groups() { npm run bench:groups; }
 
 # Each of the two needs one core.

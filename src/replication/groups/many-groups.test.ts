@@ -1,6 +1,7 @@
 // Three simulated members run several groups.
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { isLeftOut } from '../../../test/support/slow.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { bytesFromLatin1, type NodeId, present, SeededRandom } from '../../base/util/index.ts'
 import { type Applied, createConsistentCore } from '../../etcd/mvcc/index.ts'
@@ -325,6 +326,49 @@ test('a leader that is behind in another group removes no voter before it has ca
   assert.equal(await cluster.write('n1', 1, 'a'), 2)
 })
 
+test('a member gets its votes back soon after its removal was abandoned', async () => {
+  const cluster = new Cluster(1)
+  await cluster.start()
+  await cluster.scheduler.run(4_000)
+  const [stays, leaves] = names
+    .filter((name) => name !== cluster.leaders()[0])
+    .map((name) => cluster.of(name))
+  assert.ok(stays !== undefined && leaves !== undefined)
+  const removal = stays.node.group.removeMember(leaves.node.group.nodeId, { timeoutMs: 150 })
+  await assert.rejects(cluster.scheduler.complete(removal))
+  await cluster.until(() => stays.groups[0]?.replicas.voters.length === 2)
+  await cluster.until(() => stays.groups[0]?.replicas.voters.length === 3, 2_000)
+})
+
+test('a leader that has missed a removal gives the member no vote, and the removal waits for it', async (t) => {
+  if (isLeftOut(t)) return
+  const all = [...names, 'n4', 'n5'] as const
+  const cluster = new Cluster(1, {}, all)
+  const { scheduler } = cluster
+  await cluster.start(all)
+  await scheduler.run(6_000)
+  const leader = cluster.of(cluster.leaders()[0] as Name)
+  const [stale, leaves] = all
+    .map((name) => cluster.of(name))
+    .filter((one) => one !== leader && !one.node.group.isSettledLeader)
+  assert.ok(stale?.node.group instanceof ReplicatedGroup && leaves !== undefined)
+  const deafness = t.mock.method(stale.node.group, 'receive', () => undefined)
+  let hasUnstarted = true
+  for (const { node } of cluster.running.values())
+    node.cataloged = { isPlaced: () => false, placedOn: () => [], hasUnstarted: () => hasUnstarted }
+  const id = leaves.node.group.nodeId
+  const removal = leader.node.group.removeMember(id, { timeoutMs: 30_000 })
+  const group = present(leader.groups[0], 'it runs')
+  await cluster.until(() => group.replicas.learners.includes(id) && group.replicas.isSettled)
+  await scheduler.run(1_000)
+  await scheduler.complete(group.transferLeadership(stale.node.group.nodeId, timeout))
+  hasUnstarted = false
+  await scheduler.run(4_000)
+  assert.deepEqual([group.replicas.learners, leader.node.group.members().length], [[id], 5])
+  deafness.mock.restore()
+  assert.equal((await scheduler.complete(removal)).length, 4)
+})
+
 test('groups that each member has for itself take no part in changes of the members', async () => {
   const cluster = new Cluster(1)
   await cluster.start()
@@ -361,6 +405,22 @@ test('a member that is forced to continue alone does so in all groups', async ()
   for (const name of names) cluster.kill(name)
   await cluster.start(['n1'], { forceNewCluster: true })
   assert.equal(await cluster.write('n1', 2, 'kept'), 2)
+})
+
+test('the snapshots of all quiet groups together cost no more than the log that they release', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = new Cluster(11, { snapshotLogBytesMin: 100_000 })
+  await cluster.start()
+  for (let group = 2; group <= 11; group++) await cluster.write('n1', group, 'q'.repeat(100_000))
+  await cluster.scheduler.run(3_000)
+  const entries = (): number => cluster.of('n1').groups[1]?.status().lastIndex ?? 0
+  const before = entries()
+  for (let i = 0; i < 60; i++) {
+    await cluster.write('n1', 1, 'x'.repeat(50_000))
+    await cluster.scheduler.run(2 * defaultGroupLimits.tickMs)
+  }
+  // Each snapshot of a quiet group needs a new entry. Ten of them have 1 MB, and the busy group has written 3 MB.
+  assert.ok(entries() - before >= 2 && entries() - before <= 5, `${entries() - before} snapshots`)
 })
 
 test('a quiet group does not keep the log files that other groups fill', async () => {

@@ -118,12 +118,8 @@ export class SnapshotWriter<Result> {
     }
     if (entries < limits.snapshotCount && !isChosen && !isPinning) return
     // A peer that receives a snapshot needs the log after it. Releasing that log now would make it need snapshot after snapshot.
-    const newest = snapshots.list()[0]
-    if (
-      this.#options.needsLog(newest?.mark.end.index ?? 0) &&
-      !this.#givesUpLearners(newest?.mark.end.index ?? 0)
-    )
-      return
+    const newestIndex = snapshots.list()[0]?.mark.end.index ?? 0
+    if (this.#options.needsLog(newestIndex) && !this.#givesUpLearners(newestIndex)) return
     if (isChosen || isPinning || this.#logBytesSinceLast > this.#logBytesMax) this.start()
   }
 
