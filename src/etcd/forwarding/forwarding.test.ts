@@ -4,9 +4,11 @@ import test from 'node:test'
 import { type MethodName, methods } from '../../../test/support/etcd-messages.ts'
 import { bytes, messagesOf } from '../../../test/support/keys.ts'
 import { decode, encode, type Message } from '../../../test/support/protobuf.ts'
+import { errorOf } from '../../../test/support/redis-client.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present } from '../../base/util/index.ts'
+import { type AccessRequest, planAccessChange } from '../../cluster/auth/index.ts'
 import { type GrpcError, type GrpcServices, grpcStatus, noMetadata } from '../../net/grpc/index.ts'
 import { etcdServicesOf } from '../../server/wiring/index.ts'
 import { callUnary, InProcessStream } from '../../testing/simulator/in-process-grpc.ts'
@@ -18,13 +20,13 @@ const servicesOf = ({ wired }: StoryNode): GrpcServices =>
     createSha256: () => assert.fail(),
   })
 
-async function open(voterCount: number) {
+async function open(voterCount: number, dataFlags = ['--listen-redis-urls=']) {
   const cluster = new WiredCluster(voterCount, ['--listen-redis-urls='])
   const { scheduler } = cluster
   await cluster.startAll()
   const voters = [...cluster.nodes]
   for (const voter of voters) servicesOf(voter)
-  const data = present((await cluster.addDataNodes(['d1'], ['--listen-redis-urls=']))[0], 'it was added')
+  const data = present((await cluster.addDataNodes(['d1'], dataFlags))[0], 'it was added')
   const services = servicesOf(data)
   const call = async (name: MethodName, message: Message, metadata = noMetadata): Promise<Message> => {
     const { path, request, response } = methods[name]
@@ -124,4 +126,36 @@ test('when a voter is lost, calls go to another one, streams end, and a sent wri
   await cluster.scheduler.run(10_000)
   assert.equal(messagesOf((await call('range', { key, serializable: true })).kvs).length, 1)
   await assert.rejects(call('put', { key }, new Map([['hasleader', 'true']])), /etcdserver: no leader/)
+})
+
+test('with access control, the voter checks the token of the caller, and a data node changes users', async (t) => {
+  if (isLeftOut(t)) return
+  const { cluster, data, call } = await open(1, [])
+  const { catalog, access } = present(data.wired, 'it runs')
+  const credentials = await access.authenticator.hashPassword('secret')
+  const requests: AccessRequest[] = [
+    { kind: 'addUser', user: 'root', credentials },
+    { kind: 'addRole', role: 'root' },
+    { kind: 'grantRole', user: 'root', role: 'root' },
+    { kind: 'enable' },
+  ]
+  for (const request of requests) {
+    const { changes } = planAccessChange(catalog, request, new Uint8Array(32))
+    await cluster.scheduler.complete(
+      catalog.commit(changes, { timeoutMs: 5_000, accessVersion: access.control.version }),
+    )
+  }
+  const replies = await cluster.run(
+    data,
+    'GET k',
+    'AUTH root secret',
+    'ACL SETUSER bob on >pear ~b* &b* +@all',
+  )
+  assert.deepEqual(
+    replies.map((reply) => errorOf(reply)?.slice(0, 6)),
+    ['NOAUTH', undefined, undefined],
+  )
+  await assert.rejects(call('put', { key }), /user name is empty/)
+  await assert.rejects(call('put', { key }, new Map([['token', 'bob:pear']])), /permission denied/)
+  await call('put', { key }, new Map([['token', 'root:secret']]))
 })

@@ -1,10 +1,12 @@
 // Data nodes and the core in virtual time.
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { valuesOf, WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
 import { KafkaLoad, RedisLoad } from '../../../test/support/numbered-load.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present } from '../../base/util/index.ts'
+import { placementChange } from '../../cluster/placement/index.ts'
 import { redisPort } from '../../testing/simulator/index.ts'
 import type { WiredNode } from './index.ts'
 
@@ -128,4 +130,50 @@ test('after a failover of the core, all data nodes have the same node table, and
     /reaches no other node/,
   )
   assert.equal(wired(last).cluster.liveness.offline(nodes.listed).size, 0, 'it does not blame the others')
+})
+
+test('a leader whose feed is late does not delete the partitions of a topic that it has not heard of', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await WiredBrokers.start(1, 3, (at) => [
+    '--listen-redis-urls=',
+    ...(at === 0 ? ['--roles=etcd', '--replicas=3'] : []),
+  ])
+  const [core, late] = [cluster.node(0), cluster.node(3)]
+  assert.equal(await cluster.create('first', 'numPartitions: 12, replicationFactor: 3'), 'none')
+  await cluster.scheduler.complete(wired(core).controller.configure({ isPaused: true }))
+  await cluster.pass(3_000)
+  cluster.network.partition([late.name], [core.name], 'both')
+  assert.equal(await cluster.create('second', 'numPartitions: 12, replicationFactor: 3'), 'none')
+  const { id: lateId } = present(wired(late).broker.address, 'it is a broker')
+  const { partitionIndex } = present(
+    (await cluster.partitions('second')).find(({ leaderId }) => leaderId !== lateId),
+    'others lead',
+  )
+  await cluster.produce('second', partitionIndex, 'k=kept')
+  const number = present(wired(core).broker.topic('second')?.partitions[partitionIndex], 'it has a group')
+  const { placements } = wired(core).cluster
+  const placement = {
+    ...present(placements.get(number), 'it is placed'),
+    leader: wired(late).node.group.nodeId,
+    isPinned: true,
+  }
+  await cluster.scheduler.complete(
+    wired(core).catalog.commit([placementChange(placement, placements.versionOf(number))], {
+      timeoutMs: 5_000,
+    }),
+  )
+  // Its own catalog names another leader, to which it would hand over at once.
+  const group = present(wired(late).cluster.replicas.get(number), 'it has a replica').group
+  const stale = wired(late).cluster.placements
+  const get = stale.get.bind(stale)
+  t.mock.method(stale, 'get', (wanted: number) => (wanted === number ? placement : get(wanted)))
+  await cluster.until(() => group.isSettledLeader, 'it leads')
+  await cluster.pass(25_000)
+  assert.ok(
+    group.isSettledLeader && wired(late).broker.topic('second') === undefined,
+    'it has led without the topic',
+  )
+  cluster.network.heal()
+  await cluster.until(() => wired(late).broker.topic('second') !== undefined, 'the feed arrives')
+  assert.deepEqual(valuesOf(await cluster.fetch(lateId, 'second', { partition: partitionIndex })), ['kept'])
 })
