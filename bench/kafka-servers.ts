@@ -72,6 +72,11 @@ export class Brokers {
     return this.#pids().reduce((sum, pid) => sum + processorMs(pid), 0)
   }
 
+  /** The same for each node. */
+  processorMsOfEach(): number[] {
+    return this.#pids().map(processorMs)
+  }
+
   residentBytes(): number {
     return this.#pids().reduce((sum, pid) => sum + residentBytes(pid), 0)
   }
@@ -97,6 +102,14 @@ export class Brokers {
       fdatasyncSync(file)
       closeSync(file)
     }
+  }
+
+  /** The directories of partitions that Quorate's nodes have together. */
+  partitionCount(): number {
+    const { directory } = this.#cluster
+    const topics = Array.from({ length: this.size }, (_, i) => join(directory, `n${i + 1}`, 'topics'))
+    const groups = topics.flatMap((path) => readdirSync(path).map((group) => join(path, group)))
+    return groups.reduce((sum, path) => sum + readdirSync(path).length, 0)
   }
 
   /** The files of all partitions and logs. */
