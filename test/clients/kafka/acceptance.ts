@@ -1,7 +1,7 @@
 // Runs unmodified Kafka clients against running brokers, Quorate or Kafka:
 //   KAFKA_BROKERS=127.0.0.1:9092,... node --test test/clients/kafka/acceptance.ts
-// KAFKA_CLIENTS names some of the clients. Those of Java need Maven and run only when they are named. Those of kafka-javascript
-// run when KAFKA_JAVASCRIPT is set.
+// KAFKA_CLIENTS names some of the clients. `java` and `placement` need Maven and run only when they are named. Those of
+// kafka-javascript run when KAFKA_JAVASCRIPT is set.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { Claim } from '../report.ts'
@@ -11,6 +11,7 @@ import { hasKafkaJavascript } from './kafka-javascript.ts'
 import { kafkaJavascriptClaims } from './kafka-javascript-claims.ts'
 import { kafkajsClaims } from './kafkajs-claims.ts'
 import { kcatClaims } from './kcat-claims.ts'
+import { placementClaims } from './placement-claims.ts'
 import { platformaticClaims } from './platformatic-claims.ts'
 import { togetherClaims } from './together-claims.ts'
 import { transactionClaims } from './transaction-claims.ts'
@@ -22,6 +23,7 @@ const clients: Record<string, (brokers: readonly string[]) => Claim[]> = {
   platformatic: platformaticClaims,
   together: togetherClaims,
   java: javaClaims,
+  placement: placementClaims,
   'kafka-javascript': kafkaJavascriptClaims,
   transactions: transactionClaims,
   compaction: compactionClaims,
@@ -29,7 +31,10 @@ const clients: Record<string, (brokers: readonly string[]) => Claim[]> = {
 const only =
   process.env.KAFKA_CLIENTS ??
   Object.keys(clients)
-    .filter((name) => name !== 'java' && (name !== 'kafka-javascript' || hasKafkaJavascript))
+    .filter(
+      (name) =>
+        name !== 'java' && name !== 'placement' && (name !== 'kafka-javascript' || hasKafkaJavascript),
+    )
     .join()
 /** Maven may have to fetch the tools first. */
 const claimDeadlineMs = 120_000
