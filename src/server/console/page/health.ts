@@ -86,7 +86,15 @@ function aboutGroups({ groups }: ClusterReport): Finding[] {
   const next = 'The screen Replicas shows the nodes, and what is being repaired.'
   if (leaderless > 0) {
     const title = `No leader in ${countOf(leaderless, 'group')}`
-    return [{ tone: 'bad', title, text: 'Their topics and Redis data take no writes.', next }]
+    // With all replicas, it is a handover.
+    return [
+      {
+        tone: underReplicated > 0 ? 'bad' : 'warning',
+        title,
+        text: 'Their topics and Redis data take no writes.',
+        next,
+      },
+    ]
   }
   const title = `Replicas are missing in ${countOf(underReplicated, 'group')}`
   return underReplicated === 0

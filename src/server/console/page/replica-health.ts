@@ -9,6 +9,17 @@ export function replicaSummary({ nodes, groups, moves, isActive }: ReplicasRepor
     silent.length === 0 ? '' : `${listText(silent)} ${silent.length === 1 ? 'does' : 'do'} not answer. `
   const leaderless = groups.filter(({ leader }) => leader === '').length
   const short = groups.filter(isShort).length
+  if (
+    leaderless > 0 &&
+    groups.every(({ leader, copies, liveCopies }) => leader !== '' || 2 * liveCopies > copies)
+  ) {
+    const title = `${countOf(leaderless, 'group')} ${leaderless === 1 ? 'is' : 'are'} electing a leader`
+    return {
+      tone: 'warning',
+      title,
+      text: `${cause}If this lasts longer than seconds, read the logs of their nodes.`,
+    }
+  }
   if (leaderless > 0) {
     const title = `${countOf(leaderless, 'group')} ${leaderless === 1 ? 'has' : 'have'} no leader`
     return { tone: 'bad', title, text: `${cause}A group takes writes while most of its replicas run.` }

@@ -1,0 +1,75 @@
+// Flips bits in the files of a real node of three, while it runs and while it is stopped.
+import assert from 'node:assert/strict'
+import { closeSync, openSync, readdirSync, readFileSync, statSync, writeSync } from 'node:fs'
+import { join } from 'node:path'
+import test from 'node:test'
+import { present } from '../../src/base/util/index.ts'
+import { bytes, messagesOf } from '../support/keys.ts'
+import { isLeftOut } from '../support/slow.ts'
+import { fillTopic } from './filled-topic.ts'
+import { eventually, type ProcessNode, planCluster } from './harness.ts'
+import { serveAllProtocols } from './released.ts'
+
+test('a node repairs its log, a snapshot and a partition file without the operator', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await planCluster(t, 3, ['--scrub-interval=1s'])
+  const [place] = await Promise.all(cluster.nodes.map((node) => serveAllProtocols(node)))
+  await cluster.start()
+  const node = cluster.node(1)
+  const put = (key: string): Promise<unknown> =>
+    node.must('put', { key: bytes(key), value: bytes(`${key}!`) })
+  const metric = async (name: string): Promise<number> =>
+    Number(new RegExp(`^quorate_${name} (.*)$`, 'm').exec((await node.http('/metrics')).text)?.[1])
+  const repaired = (count: number): Promise<unknown> =>
+    eventually(
+      `repair ${count}`,
+      async () => (await metric('scrub_repaired_files_total')) === count || undefined,
+    )
+  fillTopic(present(place, 'there are three').broker, 1, 20)
+  for (const key of ['first', 'second']) await put(key)
+  await cluster.agree()
+
+  const segment = await eventually('partition file', () =>
+    filesOf(node, /topics\/.*\.log$/).find((path) => statSync(path).size > 200_000),
+  )
+  const whole = readFileSync(segment)
+  flip(segment, 100_000)
+  await repaired(1)
+  assert.deepEqual(readFileSync(segment), whole)
+
+  const log = flipInLog(node, 'first!')
+  await repaired(2)
+  assert.ok(!filesOf(node, /\.wal$/).includes(log))
+
+  flip(present(filesOf(node, /snapshots\/00000000-.*\.snapshot$/)[0], 'the repair has written one'), 200)
+  await repaired(3)
+  assert.deepEqual([await metric('scrub_damaged_files_total'), await metric('unrepaired_files')], [3, 0])
+  assert.deepEqual((await node.status()).group.problems, [])
+
+  for (const key of ['third', 'fourth']) await put(key)
+  await node.end('SIGKILL')
+  flipInLog(node, 'third!')
+  await node.startReady()
+  await node.program.printed('log-repaired')
+  const all = { key: bytes('a'), range_end: bytes('z'), serializable: true }
+  assert.equal(messagesOf((await node.must('range', all)).kvs).length, 4)
+})
+
+function filesOf({ directory }: ProcessNode, pattern: RegExp): string[] {
+  const names = readdirSync(directory, { recursive: true, encoding: 'utf8' })
+  return names.filter((name) => pattern.test(name)).map((name) => join(directory, name))
+}
+
+function flipInLog(node: ProcessNode, text: string): string {
+  const found = filesOf(node, /\.wal$/).find((path) => readFileSync(path).includes(text))
+  const path = present(found, 'the log has the value')
+  flip(path, readFileSync(path).indexOf(text))
+  return path
+}
+
+/** In place, because the node may be writing elsewhere in the file. */
+function flip(path: string, position: number): void {
+  const file = openSync(path, 'r+')
+  writeSync(file, Uint8Array.of((readFileSync(path)[position] ?? 0) ^ 0x04), 0, 1, position)
+  closeSync(file)
+}
