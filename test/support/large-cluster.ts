@@ -120,6 +120,14 @@ export class LargeCluster extends PlacedCluster {
     )
   }
 
+  /** The state machine of one replica throws at its next command. */
+  async failReplica(name: string, number: number): Promise<void> {
+    present(this.#machines.get(`${this.idOf(name)}/${number}`), 'the replica runs').apply = () => {
+      throw new Error('this replica is broken')
+    }
+    await this.writeToAll()
+  }
+
   /** Resolves when each group has acknowledged one more write. */
   async writeToAll(): Promise<void> {
     const open = new Set(this.#firstVoters.keys())

@@ -23,6 +23,8 @@ export async function runMembers(args: KeyArguments): Promise<void> {
   const [word, name, unexpected] = args.names
   if (word !== 'drain' && (args.has('undo') || args.has('no-wait')))
     throw new QuorateError('flag-invalid', '--undo and --no-wait are flags of members drain')
+  if (word !== 'remove' && args.has('force'))
+    throw new QuorateError('flag-invalid', '--force is a flag of members remove')
   if (word === undefined) {
     await printMembers(args)
     return

@@ -72,7 +72,14 @@ export async function drainForRemoval(args: KeyArguments, name: string): Promise
     return undefined
   })
   const node = view && nodeIn(view, name)
-  if (node === undefined || !view?.isActive || node.silentSeconds > 0) return node?.id
+  if (node === undefined || !view?.isActive) return node?.id
+  if (args.has('force'))
+    await callAny(
+      args,
+      '/quorate.Placement/Drain',
+      encodeDrainRequest({ id: BigInt(`0x${node.id}`), undo: false, abandon: true }),
+    )
+  if (node.silentSeconds > 0) return node.id
   try {
     await setDraining(args, node, true)
   } catch (error) {
@@ -131,7 +138,7 @@ async function setDraining(args: KeyArguments, { id }: NodeView, isDraining: boo
   await callAny(
     args,
     '/quorate.Placement/Drain',
-    encodeDrainRequest({ id: BigInt(`0x${id}`), undo: !isDraining }),
+    encodeDrainRequest({ id: BigInt(`0x${id}`), undo: !isDraining, abandon: false }),
   )
 }
 

@@ -38,7 +38,7 @@ export const keyCommands: ReadonlyMap<string, KeyCommand> = new Map<string, KeyC
   ['lock', withClient(ownerFlags, runLock)],
   ['elect', withClient(ownerFlags, runElect)],
   ['status', { flags: {}, run: runStatus }],
-  ['members', { flags: { undo: isSet, 'no-wait': isSet }, run: runMembers }],
+  ['members', { flags: { undo: isSet, 'no-wait': isSet, force: isSet }, run: runMembers }],
   ['placement settings', { flags: settingFlags, run: runSettings }],
   ['placement pause', { flags: {}, run: (args) => runPause(args, true) }],
   ['placement resume', { flags: {}, run: (args) => runPause(args, false) }],

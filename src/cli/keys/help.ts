@@ -89,6 +89,11 @@ Flags of drain:
   --undo
         Let the member have replicas again
 
+Flags of remove:
+  --force
+        Remove a lost member although a group has no majority without it. Once its majority is removed, such a group
+        continues on a surviving replica, and may lose acknowledged writes
+
 ${common}`
 
 export const placementHelp: string = `Steers how the replicas of topics and consistent Redis data spread over the nodes.

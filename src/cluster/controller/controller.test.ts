@@ -1,6 +1,7 @@
 // The production controller on whole nodes in virtual time.
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { LargeCluster } from '../../../test/support/large-cluster.ts'
 import { PlacedCluster } from '../../../test/support/placed-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present } from '../../base/util/index.ts'
@@ -230,6 +231,50 @@ for (const fault of ['dies', 'is full'] as const)
     assert.ok(!view.groups.find(({ number }) => number === move.group)?.voters.includes('d1'))
     await cluster.checkRecords()
   })
+
+test('a group without a majority is not repaired, until an operator gives up its nodes', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await grown(['d1', 'd2', 'd3'], ['--repair-after=10s'])
+  const ids = ['d1', 'd2'].map((name) => cluster.idOf(name))
+  const lost = cluster.placements
+    .filter(({ voters }) => ids.every((id) => voters.includes(id)))
+    .map(({ number }) => number)
+  const [first = 0n] = ids
+  await assert.rejects(
+    cluster.ask((control) => control.abandon(first)),
+    refused(/d1 is running/),
+  )
+  for (const name of ['d1', 'd2']) cluster.crash(cluster.named(name))
+  const isStuck = ({ moves }: PlacementView): boolean =>
+    moves.length > 0 && moves.every(({ group }) => lost.includes(group))
+  const { moves } = await cluster.untilView(isStuck, 'the other groups are repaired')
+  assert.ok(
+    moves.some(({ obstacle }) => obstacle.includes('no majority')) &&
+      moves.every(({ isRunning }) => !isRunning),
+  )
+  await assert.rejects(
+    cluster.ask((control) => control.beforeRemoval(first, 100)),
+    refused(/has no majority/),
+  )
+  for (const id of ids) {
+    await cluster.ask((control) => control.abandon(id))
+    await cluster.ask((control) => control.beforeRemoval(id, 100))
+    await cluster.scheduler.complete(cluster.wired('n1').cluster.nodes.remove(id))
+  }
+  await cluster.untilView((view) => isWhole(view) && view.moves.length === 0, 'all is repaired')
+  await cluster.checkRecords()
+})
+
+test('a replica that fails on a live node is replaced', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await LargeCluster.open(6, 6)
+  const replica = present([...cluster.wired('d4').cluster.replicas.all][0], 'd4 has a replica')
+  await cluster.failReplica('d4', replica.number)
+  await cluster.until(() => cluster.events.includes(`move-ended ${replica.number} repair`), 'it is repaired')
+  assert.ok(isWhole(await cluster.untilRest()))
+  await cluster.writeToAll()
+  assert.equal(await cluster.checkWrites(), 12)
+})
 
 test('without the core, every node still shows where the replicas are', async (t) => {
   if (isLeftOut(t)) return

@@ -33,6 +33,8 @@ export class Controller {
   readonly observations: Observations
   /** Of the last plan. */
   waiting: readonly WaitingMove[] = []
+  /** Silent nodes whose replicas an operator has given up. It lasts until they report again. */
+  readonly abandoned: Set<NodeId> = new Set()
   readonly #options: ControllerOptions
   readonly #asked = new Set<NodeId>()
   /** When this controller first saw the cancellation of each group. */
@@ -86,16 +88,19 @@ export class Controller {
   }
 
   async #gatherReports(): Promise<void> {
-    const { nodes, time, askForReport } = this.#options
+    const { nodes, placements, time, askForReport } = this.#options
     const ids = nodes
       .all()
       .flatMap(({ id, role, roles }) => (role !== 'data' || roles.length > 0 ? [id] : []))
     this.observations.expect(ids, time.monotonicMs())
+    const wanted = new Map(ids.map((id): [NodeId, number[]] => [id, []]))
+    for (const { number, voters } of placements.all()) for (const id of voters) wanted.get(id)?.push(number)
     const ask = async (id: NodeId): Promise<void> => {
       this.#asked.add(id)
       try {
         const report = await askForReport(id)
-        this.observations.hear(id, report, time.monotonicMs())
+        this.abandoned.delete(id)
+        this.observations.hear(id, report, wanted.get(id) ?? [], time.monotonicMs())
       } catch (error) {
         if (!isQuorateError(error)) throw error
       } finally {

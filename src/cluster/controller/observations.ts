@@ -21,6 +21,8 @@ const settlingMs = 3_000
 export class Observations {
   readonly #nodes = new Map<NodeId, { readonly atMs: number; readonly report: NodeReport | undefined }>()
   readonly #groups = new Map<number, ObservedGroup>()
+  /** For each node, the groups that it should run and did not at its last report, with the time of the first such report. */
+  readonly #absent = new Map<NodeId, ReadonlyMap<number, number>>()
   readonly #startMs: number
   #settlingUntilMs = 0
 
@@ -31,11 +33,17 @@ export class Observations {
   /** Names the nodes that should report. */
   expect(ids: readonly NodeId[], nowMs: number): void {
     for (const id of this.#nodes.keys()) if (!ids.includes(id)) this.#nodes.delete(id)
+    for (const id of this.#absent.keys()) if (!ids.includes(id)) this.#absent.delete(id)
     for (const id of ids) if (!this.#nodes.has(id)) this.#nodes.set(id, { atMs: nowMs, report: undefined })
   }
 
-  hear(id: NodeId, report: NodeReport, nowMs: number): void {
-    if (this.silentMs(id, nowMs) > quietMsMax) this.unsettle(nowMs)
+  /** `wanted` are the groups that the node should vote in. */
+  hear(id: NodeId, report: NodeReport, wanted: readonly number[], nowMs: number): void {
+    const wasSilent = this.silentMs(id, nowMs) > quietMsMax
+    if (wasSilent) this.unsettle(nowMs)
+    const absent = wanted.filter((number) => report.replicas.every((replica) => replica.number !== number))
+    const since = wasSilent ? undefined : this.#absent.get(id)
+    this.#absent.set(id, new Map(absent.map((number) => [number, since?.get(number) ?? nowMs])))
     this.#nodes.set(id, { atMs: nowMs, report })
     for (const { number, bytes, led } of report.replicas) {
       const before = this.#groups.get(number)
@@ -72,6 +80,12 @@ export class Observations {
     const known = this.#nodes.get(id)
     const sinceMs = nowMs - (known?.atMs ?? nowMs)
     return known?.report === undefined ? Math.max(sinceMs, quietMsMax + 1) : sinceMs
+  }
+
+  /** For how long the reports of a node have lacked a replica that it should have, as after a failure of its files. */
+  absentMs(id: NodeId, group: number): number {
+    const sinceMs = this.#absent.get(id)?.get(group)
+    return sinceMs === undefined ? 0 : (this.#nodes.get(id)?.atMs ?? sinceMs) - sinceMs
   }
 
   reportOf(id: NodeId): NodeReport | undefined {

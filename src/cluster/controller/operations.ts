@@ -61,7 +61,7 @@ export async function prepareRemoval(
   const held = situation.groups.filter(
     ({ voters, move }) => voters.includes(id) || move?.former.includes(id),
   ).length
-  if (node === undefined || held === 0) return 0
+  if (node === undefined || held === 0 || controller.abandoned.delete(id)) return 0
   const isLive = node.silentMs <= quietMsMax
   const reason = refusalOfDrain(situation, id, true)
   if (reason !== undefined && nodes.get(id)?.role === 'voter') {
@@ -72,6 +72,17 @@ export async function prepareRemoval(
   refuse(reason)
   if (isLive && !node.isDraining) await nodes.setDraining(id, true)
   return isLive ? held : 0
+}
+
+/**
+ * Lets the next removal of a silent node pass, whatever it takes with it. A group whose majority is removed continues on its most
+ * complete survivor, which may lack acknowledged writes. Error `placement-refused`.
+ */
+export function abandon(controller: Controller, id: NodeId): void {
+  const node = controller.situation().nodes.find((other) => other.id === id)
+  if (node !== undefined && node.silentMs <= quietMsMax)
+    throw refusal(`${node.name} is running: stop it first, or drain it`)
+  if (node !== undefined) controller.abandoned.add(id)
 }
 
 /** Error `placement-refused`. */

@@ -21,7 +21,7 @@ import {
 } from '../planner/index.ts'
 import { requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
 import { Controller } from './controller.ts'
-import { cancelMove, configure, prepareRemoval, refusal, setDraining } from './operations.ts'
+import { abandon, cancelMove, configure, prepareRemoval, refusal, setDraining } from './operations.ts'
 import {
   decodeReport,
   encodeReport,
@@ -59,7 +59,7 @@ type Request =
   | { readonly kind: 'view' }
   | { readonly kind: 'configure'; readonly source: 'flags' | 'set'; readonly changes: SettingChanges }
   | { readonly kind: 'drain'; readonly id: string; readonly isDraining: boolean }
-  | { readonly kind: 'remove'; readonly id: string }
+  | { readonly kind: 'remove' | 'abandon'; readonly id: string }
   | { readonly kind: 'cancel'; readonly group: number }
 
 const roundMs = 1_000
@@ -172,6 +172,11 @@ export class PlacementControl {
   /** Begins or undoes a drain. The view shows its progress. */
   async drain(id: NodeId, isDraining: boolean): Promise<void> {
     await this.#ask({ kind: 'drain', id: formatId(id), isDraining })
+  }
+
+  /** Lets the next removal of a silent node pass even if groups lose their majority or their last copy. */
+  async abandon(id: NodeId): Promise<void> {
+    await this.#ask({ kind: 'abandon', id: formatId(id) })
   }
 
   /** Moves a group back to the voters that it has. */
@@ -325,6 +330,7 @@ export class PlacementControl {
     const [id = noNode] = 'id' in request ? idsOf([request.id]) : []
     if (request.kind === 'remove') return { replicas: await prepareRemoval(options, controller, id) }
     if (request.kind === 'drain') await setDraining(options, controller, id, request.isDraining === true)
+    else if (request.kind === 'abandon') abandon(controller, id)
     else if (request.kind === 'cancel') await cancelMove(options, controller, Number(request.group))
     else throw new QuorateError('unimplemented', 'the leader of the voters does not know this request')
     return {}

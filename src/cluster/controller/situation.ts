@@ -87,6 +87,7 @@ export function situationOf(sources: SituationSources, knowledge: Knowledge): Si
         joining: joiningOf(placement, observed),
         isForBalance: placement.reason === 'balance',
       },
+      broken: wanted.filter((id) => (observations?.absentMs(id, number) ?? 0) >= settings.repairAfterMs),
       isSplitting: placement.split !== undefined,
       isHeld: knowledge.isHeld?.(placement) ?? false,
       ...{ bytes: observed?.bytes ?? 0, load: observed?.load ?? 0, units: observed?.units ?? 1 },

@@ -105,7 +105,9 @@ export function viewOf({ nodes, groups, settings }: Situation, sources: ViewSour
     const copied = move.joining.map((id) =>
       Math.max(replicaOn(id, number)?.bytes ?? 0, replicaOn(id, number)?.copiedBytes ?? 0),
     )
-    const leaderless = isLive(leaders.get(number) ?? noNode) ? '' : 'the group has no leader'
+    const absent = move.joining.find((id) => (observations?.absentMs(id, number) ?? 0) > quietMsMax)
+    const stalled = absent === undefined ? '' : `${nameOf(absent)} cannot run its replica`
+    const hindrance = isLive(leaders.get(number) ?? noNode) ? stalled : 'the group has no leader'
     return [
       {
         ...{
@@ -119,7 +121,7 @@ export function viewOf({ nodes, groups, settings }: Situation, sources: ViewSour
           bytes,
           copiedBytes: Math.min(bytes, ...copied),
         },
-        obstacle: silent === undefined ? leaderless : `${nameOf(silent)} is silent`,
+        obstacle: silent === undefined ? hindrance : `${nameOf(silent)} is silent`,
       },
     ]
   }

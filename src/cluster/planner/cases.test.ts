@@ -61,6 +61,9 @@ function createHandler(): CaseHandler {
         for (const { number, voters: all, leader } of cluster.groups)
           cluster.changeGroup(number, { leader: leader ?? all[(number - 1) % all.length] })
         return ''
+      case 'broken':
+        cluster.changeGroup(Number(first), { broken: [...(args[1] ?? '')].map(idOf) })
+        return ''
       case 'group':
         cluster.changeGroup(Number(first), groupFields(fields))
         return ''

@@ -40,6 +40,8 @@ export interface PlannedGroup {
   readonly isSplitting: boolean
   /** An operator has cancelled its move a short time ago. */
   readonly isHeld: boolean
+  /** Nodes that report, but whose replica has not run for the time after which a node is repaired. Default: none. */
+  readonly broken?: readonly NodeId[]
   /** Of one replica. */
   readonly bytes: number
   /** Operations a second. */

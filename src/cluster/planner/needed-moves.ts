@@ -40,6 +40,9 @@ export class NeededMoves {
     const pause = `repair pauses while over a third of the nodes are silent: ${silent} of ${nodes.length}`
     for (const group of hurt.sort((left, right) => liveIn(left) - liveIn(right)))
       this.#repair(group, 3 * silent > nodes.length ? pause : undefined)
+    for (const group of bySize)
+      for (const from of group.holders)
+        if (from.state === 'live' && group.broken?.includes(from.id)) this.#replace(group, from, 'repair')
     for (const group of bySize) this.#keepCopies(group)
     for (const group of bySize) this.#spread(group)
     for (const group of bySize) this.#drain(group)
@@ -165,6 +168,9 @@ export class NeededMoves {
 
   /** As it is now, before any step. */
   #hasMajority(group: HeldGroup): boolean {
-    return hasMajority(group.voters.map((id) => this.#layout.holder(id)))
+    const running = group.voters.filter(
+      (id) => this.#layout.holder(id).state === 'live' && !group.broken?.includes(id),
+    )
+    return 2 * running.length > group.voters.length
   }
 }

@@ -55,10 +55,11 @@ export function plan(input: PlannerInput): Plan {
   return { moves, waiting, reversals, leaders, splits: starts.splits, balancing }
 }
 
-function causeToReverse(layout: Layout, { move, role }: HeldGroup): string | undefined {
+function causeToReverse(layout: Layout, { move, role, broken }: HeldGroup): string | undefined {
   for (const target of move?.joining.map((id) => layout.holder(id)) ?? []) {
     if (target.state === 'removed') return `${target.name} was removed`
     if (target.state === 'dead' || target.silentMs > targetSilentMsMax) return `${target.name} is silent`
+    if (broken?.includes(target.id)) return `${target.name} cannot run its replica`
     if (!mayKeep(target, role)) return `${target.name} is being drained`
     if (!hasRoom(target, role, 0, spaceLevels.overflowing)) return `${target.name} is full`
   }

@@ -73,19 +73,21 @@ export function writePlacementViewResponse(to: MessageWriter, message: Placement
   }
 }
 
-/** DrainRequest { id uid=1, undo bool=2 } */
+/** DrainRequest { id uid=1, undo bool=2, abandon bool=3 } */
 export interface DrainRequest {
   readonly id: bigint
   readonly undo: boolean
+  readonly abandon: boolean
 }
 
 export function decodeDrainRequest(bytes: Uint8Array): DrainRequest {
   return readDrainRequest(new MessageReader(bytes))
 }
-const fieldsOfDrainRequest: readonly number[] = [1, 2]
+const fieldsOfDrainRequest: readonly number[] = [1, 2, 3]
 export function readDrainRequest(reader: MessageReader): DrainRequest {
   let id: bigint = 0n
   let undo: boolean = false
+  let abandon: boolean = false
   while (reader.position < reader.end) {
     const tag = reader.tag()
     switch (tag) {
@@ -95,11 +97,14 @@ export function readDrainRequest(reader: MessageReader): DrainRequest {
       case 0x10:
         undo = reader.bool()
         break
+      case 0x18:
+        abandon = reader.bool()
+        break
       default:
         reader.skip(tag, fieldsOfDrainRequest)
     }
   }
-  return { id, undo }
+  return { id, undo, abandon }
 }
 
 export function encodeDrainRequest(message: DrainRequest): Uint8Array {
@@ -108,6 +113,7 @@ export function encodeDrainRequest(message: DrainRequest): Uint8Array {
   return writer.finish()
 }
 export function writeDrainRequest(to: MessageWriter, message: DrainRequest): void {
+  to.bool(0x18, message.abandon)
   to.bool(0x10, message.undo)
   to.id(0x8, message.id)
 }

@@ -219,7 +219,7 @@ message PlacementViewRequest
 message PlacementViewResponse
   ResponseHeader header 1; string json 2
 message DrainRequest
-  uint64 id 1; bool undo 2
+  uint64 id 1; bool undo 2; bool abandon 3
 message CancelMoveRequest
   int64 group 1
 message ConfigurePlacementRequest

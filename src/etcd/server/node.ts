@@ -57,7 +57,10 @@ export interface EtcdNode {
   /** Resolves when a member may be removed, because others have its data of Redis clients. Error: `cluster-unhealthy`. */
   readonly drain?: (id: NodeId) => Promise<void>
   /** Default: every member has all data. */
-  readonly placement?: Pick<PlacementControl, 'view' | 'drain' | 'cancel' | 'configure' | 'beforeRemoval'>
+  readonly placement?: Pick<
+    PlacementControl,
+    'view' | 'drain' | 'abandon' | 'cancel' | 'configure' | 'beforeRemoval'
+  >
   /** The members without a vote and without the log. Default: the cluster has none. */
   readonly dataMembers?: {
     /** Lets a node with this peer URL join. Errors: `address-invalid`, and those of a proposal. */

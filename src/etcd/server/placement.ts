@@ -31,8 +31,8 @@ export function placementService(node: EtcdNode): [string, GrpcMethod][] {
     return encodePlacementViewResponse({ header: headerAt(node, 0), json })
   }
   const drain = (bytes: Uint8Array): Promise<void> => {
-    const { id, undo } = decodeDrainRequest(bytes)
-    return placement().drain(id, !undo)
+    const { id, undo, abandon } = decodeDrainRequest(bytes)
+    return abandon ? placement().abandon(id) : placement().drain(id, !undo)
   }
   const configure = (bytes: Uint8Array): Promise<void> => {
     const { splitWrites: splitLoad, paused: isPaused, ...others } = decodeConfigurePlacementRequest(bytes)
