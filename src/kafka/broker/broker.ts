@@ -83,7 +83,7 @@ const defaultRecentBytes = 48 * 1024 * 1024
 
 /**
  * The topics on this node. Topics, partition groups and brokers are in the catalog of group 0. The records are in partition
- * Raft groups, which every member runs.
+ * Raft groups, of which this node may have only some.
  */
 export class TopicBroker implements Broker {
   readonly coordinators: Coordinators

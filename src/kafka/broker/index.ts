@@ -4,7 +4,7 @@
  *
  * Terms
  * - partition group (`PartitionGroup`): a Raft group that holds many partitions. Formats, metrics and log events call it an
- *   partition group. Every member of the cluster runs all partition groups.
+ *   partition group. Unless it is placed, every member of group 0 runs it.
  * - topic table: the topics, partition groups and brokers in the catalog of group 0.
  * - coordinator: a partition group with slots of consumer groups and transactions. The first one has all until it splits.
  *
@@ -16,6 +16,7 @@
  * 4. Members may have compacted a partition differently far. Each has the newest record of every key.
  * 5. Records of a transaction on keys are appended if and only if the keys were changed, and in the order of their revisions.
  * 6. Partitions are deleted when their topic is known to be deleted, never because this node does not know it yet.
+ * 7. The offsets of a transaction have its outcome, also at another coordinator.
  *
  * Files in reading order:
  * - `contract`: the interface. `broker` implements it.

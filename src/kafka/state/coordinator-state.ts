@@ -25,7 +25,7 @@ export interface SlotsRow {
 export type CoordinatorRow = OffsetRow | GroupRow | TransactionRow | StagedRow | SlotsRow
 
 /** The place of a command in the log, and the part of the state that is kept outside. */
-export interface CommandContext {
+interface CommandContext {
   readonly entry: { readonly index: number; readonly term: number; readonly timeMs: number }
   readonly head: { readonly clockMs: number; nextProducerId: number }
   /** Number of the last snapshot that was opened. */
