@@ -20,11 +20,11 @@ interface LogEnds {
   readonly id: NodeId
   readonly hasLeader: boolean
   readonly end: LostEnd
-  /** Of a log that the replica had before a drop. */
-  readonly dropped: LostEnd
+  /** Of a log that the replica had before a drop, or before damage. */
+  readonly former: LostEnd
 }
 
-/** `u8 129`, answered with `u8 has a leader | end | dropped end`, each `u53 term | u53 index`. */
+/** `u8 129`, answered with `u8 has a leader | end | former end`, each `u53 term | u53 index`. */
 export const logEndQuestion = 129
 
 /**
@@ -64,17 +64,18 @@ export class Stranded {
       })
     } else if (host.isOldCopy && raft.hasLostEntries && voters.length > 0) {
       this.#ask(others([...voters, ...outgoing]), (ends) => {
-        const all = ends.flatMap(({ end, dropped }) => [end, dropped])
-        raft.boundLoss(all.reduce((most, end) => (isAsComplete(most, end) ? most : end), this.#end))
+        raft.boundLoss(
+          mostComplete([this.#end, this.#formerEnd, ...ends.flatMap(({ end, former }) => [end, former])]),
+        )
       })
     }
   }
 
   respond(): Uint8Array {
-    const { raft, restore } = this.#options
+    const { raft } = this.#options
     const writer = new ByteWriter(33)
     writer.u8(raft.leader === noNode ? 0 : 1)
-    for (const { term, index } of [this.#end, restore.droppedEnd ?? { term: 0, index: 0 }]) {
+    for (const { term, index } of [this.#end, this.#formerEnd]) {
       writer.u53(term)
       writer.u53(index)
     }
@@ -84,6 +85,11 @@ export class Stranded {
   get #end(): LostEnd {
     const { raft } = this.#options
     return present(raft.endAt(raft.lastIndex), 'the end of the log is in memory')
+  }
+
+  get #formerEnd(): LostEnd {
+    const { raft, restore } = this.#options
+    return mostComplete([restore.droppedEnd, raft.hasLostEntries ? restore.lostEnd : undefined])
   }
 
   #continue(ends: readonly LogEnds[], survivors: readonly NodeId[]): void {
@@ -104,7 +110,7 @@ export class Stranded {
     const ask = async (id: NodeId): Promise<LogEnds> => {
       const reader = new ByteReader(await rpc.call(id, 'node', Uint8Array.of(logEndQuestion), options))
       const readEnd = (): LostEnd => ({ term: reader.u53(), index: reader.u53() })
-      return { id, hasLeader: reader.u8() !== 0, end: readEnd(), dropped: readEnd() }
+      return { id, hasLeader: reader.u8() !== 0, end: readEnd(), former: readEnd() }
     }
     this.#isAsking = true
     Promise.all(ids.map(ask))
@@ -118,6 +124,12 @@ export class Stranded {
         this.#isAsking = false
       })
   }
+}
+
+function mostComplete(ends: readonly (LostEnd | undefined)[]): LostEnd {
+  let most = { term: 0, index: 0 }
+  for (const end of ends) if (end !== undefined && isAsComplete(end, most)) most = end
+  return most
 }
 
 function hasLostMajority({ voters, outgoing }: Configuration, removed: readonly NodeId[]): boolean {

@@ -13,6 +13,8 @@ export interface WriteAheadLogOptions {
   readonly nodeId: NodeId
   /** Segments are preallocated, and grow up to this size. The next batch that does not fit starts a new segment. */
   readonly segmentBytesMax: number
+  /** The number of the first segment of a new log. Default: 1. */
+  readonly firstSequence?: number
   /** Largest payload of one entry. */
   readonly entryBytesMax: number
 }
@@ -123,7 +125,7 @@ export interface StoredPart {
 }
 
 export interface LogGauges {
-  /** The end of the journal: the number of its segment above 32 bits for the byte. Only damage lowers it. */
+  /** The end of the journal: the number of its segment above 32 bits for the byte. Only a cut tail lowers it. */
   readonly position: bigint
   readonly segments: number
   readonly bytes: number

@@ -55,6 +55,15 @@ function rot(disk: SimulatedDisk, record: number, first: number, bytes = 1): voi
   disk.rot(newestSegment(disk), { first: at, end: at + bytes })
 }
 
+test('a repaired journal goes on after the position of the damaged one', async () => {
+  let before = 0n
+  const { disk } = await written([1, 1, 1, 1], async (log) => {
+    before = log.gauges.position
+  })
+  rot(disk, 1, 10)
+  assert.ok((await repaired(disk.mount())).gauges.position > before)
+})
+
 /** For each group: the last index, and the index of its lost end. */
 function ends({ recovered }: WriteAheadLog): Record<number, (number | undefined)[]> {
   return Object.fromEntries(recovered.map(({ group, end, lostEnd }) => [group, [end.index, lostEnd?.index]]))

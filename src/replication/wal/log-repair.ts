@@ -69,7 +69,10 @@ async function writeNewLog(
   needed: readonly SalvagedGroup[],
 ): Promise<void> {
   const options = { ...old, disk: diskOfNewLog(old.disk), logger: { log: () => undefined }, maybe: undefined }
-  const log = await openWriteAheadLog(options)
+  // The peers would take a journal that goes back for an old copy of the disk.
+  const sequences = [...salvage.segments, ...salvage.groups.map(({ saved }) => saved.syncedThrough)]
+  const firstSequence = 1 + Math.max(0, ...sequences.map(({ sequence }) => sequence))
+  const log = await openWriteAheadLog({ ...options, firstSequence })
   try {
     for (const group of needed) await copyEntries(old, salvage, group, log)
   } finally {

@@ -48,6 +48,8 @@ export interface SegmentedLogOptions {
   readonly nodeId: NodeId
   /** Segments grow up to this size. Content that needs more gets a segment of its own size. */
   readonly segmentBytesMax: number
+  /** The number of the first segment of a new log. Default: 1. */
+  readonly firstSequence?: number
 }
 
 /** One file with its content in [start, end). In the newest segment, `end` is the position of the next append. */
@@ -247,7 +249,8 @@ class FileSegmentedLog implements SegmentedLog {
   }
 
   async createFirst(): Promise<void> {
-    const place = { sequence: 1, previousChecksum: 0, previousEnd: 0, preamble: new Uint8Array(0) }
+    const { firstSequence: sequence = 1 } = this.#options
+    const place = { sequence, previousChecksum: 0, previousEnd: 0, preamble: new Uint8Array(0) }
     const usualSize = Math.min(this.#options.segmentBytesMax, firstSegmentBytesMax)
     await this.#create(place, { usualSize, contentBytesMin: 0 })
   }
