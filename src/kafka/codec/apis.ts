@@ -68,6 +68,7 @@ export const apiKeys = {
   alterPartitionReassignments: 45,
   listPartitionReassignments: 46,
   electLeaders: 43,
+  alterReplicaLogDirs: 34,
 } as const
 
 const list: readonly Api[] = [
@@ -140,6 +141,7 @@ const list: readonly Api[] = [
   { key: 45, name: 'AlterPartitionReassignments', versionMin: 0, versionMax: 1, flexibleVersionMin: 0 },
   { key: 46, name: 'ListPartitionReassignments', versionMin: 0, versionMax: 0, flexibleVersionMin: 0 },
   { key: 43, name: 'ElectLeaders', versionMin: 0, versionMax: 2, flexibleVersionMin: 2 },
+  { key: 34, name: 'AlterReplicaLogDirs', versionMin: 1, versionMax: 2, flexibleVersionMin: 2 },
 ]
 
 /** All APIs of this module by key. */

@@ -304,6 +304,14 @@ export {
   writeOffsetDeleteResponse,
 } from './group-admin.ts'
 export {
+  type AlterReplicaLogDirsRequest,
+  type AlterReplicaLogDirsResponse,
+  readAlterReplicaLogDirsRequest,
+  readAlterReplicaLogDirsResponse,
+  writeAlterReplicaLogDirsRequest,
+  writeAlterReplicaLogDirsResponse,
+} from './log-dirs.ts'
+export {
   type ApiVersionsRequest,
   type ApiVersionsResponse,
   type MetadataRequest,

@@ -1,12 +1,14 @@
 import type { Topic } from '../broker/index.ts'
 import {
+  type AlterReplicaLogDirsRequest,
+  type AlterReplicaLogDirsResponse,
   type DescribeLogDirsRequest,
   type DescribeLogDirsResponse,
   type DescribeLogDirsResponseTopic,
   errorCodes,
 } from '../codec/index.ts'
 import type { Call, Handler } from './call.ts'
-import { mapInTurns } from './turns.ts'
+import { mapInTurns, mapPartitions } from './turns.ts'
 
 /** The folder of the partitions in the data directory of a node, whose path is no business of clients. */
 const directory = 'topics'
@@ -47,4 +49,42 @@ function describeTopic(
       : { partitionIndex, partitionSize, offsetLag: 0, isFutureKey: false }
   })
   return { name: topic.name, partitions }
+}
+
+/**
+ * A node has one directory, so nothing moves. kafka-reassign-partitions.sh still asks, because its plan for a rollback names the
+ * directory of each replica.
+ */
+export const alterReplicaLogDirs: Handler<AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse> = {
+  handle: (call, request) =>
+    directoryResults(call, request, (path, name, partition) => {
+      if (path !== directory) return errorCodes.logDirNotFound
+      const { broker } = call
+      const topic = broker.topic(name)
+      if (topic?.partitions[partition] === undefined) return errorCodes.replicaNotAvailable
+      const isComing = topic.assignments?.[partition]?.includes(broker.address?.id ?? -1) === true
+      const isHere = broker.storedBytes(topic, partition) !== undefined
+      return isHere || isComing ? errorCodes.none : errorCodes.replicaNotAvailable
+    }),
+  fail: (request, { errorCode }, call) => directoryResults(call, request, () => errorCode),
+}
+
+async function directoryResults(
+  { time }: Call,
+  { dirs }: AlterReplicaLogDirsRequest,
+  errorCodeOf: (path: string, topic: string, partition: number) => number,
+): Promise<AlterReplicaLogDirsResponse> {
+  const results = await mapPartitions(
+    time,
+    dirs.flatMap(({ path, topics }) => topics.map((topic) => ({ ...topic, path }))),
+    ({ partitions }) => partitions,
+    ({ path, name }, partitionIndex) => ({
+      partitionIndex,
+      errorCode: errorCodeOf(path, name, partitionIndex),
+    }),
+  )
+  return {
+    throttleTimeMs: 0,
+    results: results.map(({ topic, partitions }) => ({ topicName: topic.name, partitions })),
+  }
 }

@@ -111,6 +111,11 @@ const rows: readonly Row[] = [
   listing('DescribeTopicPartitions', '{responsePartitionLimit: 10}', 'name: orders', 'describe topic orders'),
   row('AlterPartitionReassignments', '{topics: []}', 'alter cluster kafka-cluster'),
   row('ListPartitionReassignments', '{topics: null}', 'describe cluster kafka-cluster'),
+  row(
+    'AlterReplicaLogDirs',
+    '{dirs: [{path: topics, topics: [{name: orders, partitions: [0]}]}]}',
+    'alter cluster kafka-cluster',
+  ),
   row('ElectLeaders', '{topicPartitions: null}', 'alter cluster kafka-cluster'),
   row('DescribeLogDirs', '{topics: null}', 'describe cluster kafka-cluster'),
   row(

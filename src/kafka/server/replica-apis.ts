@@ -2,6 +2,7 @@ import * as codec from '../codec/index.ts'
 import { apiKeys } from '../codec/index.ts'
 import { electLeaders } from './elections.ts'
 import { guardWhole } from './guard.ts'
+import { alterReplicaLogDirs } from './log-dirs.ts'
 import { forbidden } from './permissions.ts'
 import { alterPartitionReassignments, listPartitionReassignments } from './reassignments.ts'
 import { api, type ServedApi } from './served-api.ts'
@@ -19,6 +20,12 @@ export const replicaApis: readonly ServedApi[] = [
     codec.readListPartitionReassignmentsRequest,
     guardWhole(listPartitionReassignments, (call) => forbidden(call, 'describe', 'cluster')),
     codec.writeListPartitionReassignmentsResponse,
+  ),
+  api(
+    apiKeys.alterReplicaLogDirs,
+    codec.readAlterReplicaLogDirsRequest,
+    guardWhole(alterReplicaLogDirs, (call) => forbidden(call, 'alter', 'cluster')),
+    codec.writeAlterReplicaLogDirsResponse,
   ),
   api(
     apiKeys.electLeaders,
