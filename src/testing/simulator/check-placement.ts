@@ -3,11 +3,13 @@ import type { WiredNode } from '../../server/wiring/index.ts'
 import type { ClusterNode } from './cluster-node.ts'
 import type { Violation } from './history.ts'
 import type { PlacedServers } from './placed-servers.ts'
+import { topicName } from './topic-client.ts'
 
 export const placementPromises = {
   copies: 'placement: a group never has fewer voters than wanted',
   leader: 'placement: a term of a group has one leader',
   history: 'placement: all replicas of a group commit the same entries',
+  epoch: "placement: a partition's leader epoch does not fall with a split",
   rest: 'placement: the cluster comes to rest after the faults',
 } as const
 
@@ -21,6 +23,8 @@ export class PlacementChecker {
   readonly #copies: number
   readonly #leaders = new Map<string, string>()
   readonly #chains = new Map<string, number>()
+  /** The lowest and the highest leader epoch that any node has shown for a partition, by the group that it took for its own. */
+  readonly #epochs = new Map<number, Map<number, { lowest: number; highest: number }>>()
 
   constructor(servers: PlacedServers, copies: number) {
     this.#servers = servers
@@ -30,6 +34,28 @@ export class PlacementChecker {
   observe(node: ClusterNode): void {
     for (const { number, group } of this.#servers.at(node)?.cluster.replicas.all ?? [])
       if (group.raftView !== undefined) this.check(node.name, number, group.raftView)
+    const broker = this.#servers.at(node)?.broker
+    const topic = broker?.topic(topicName)
+    if (broker === undefined || topic === undefined) return
+    for (const [partition, group] of topic.partitions.entries()) {
+      const { broker: leader, epoch } = broker.leaderOf(topic, partition)
+      if (leader !== undefined) this.#checkEpoch(partition, group, epoch)
+    }
+  }
+
+  /** Clients take the highest epoch for the newest, so those of a child must all be above those of its parent. */
+  #checkEpoch(partition: number, group: number, epoch: number): void {
+    const shown = this.#epochs.get(partition) ?? new Map<number, { lowest: number; highest: number }>()
+    const { lowest = epoch, highest = epoch } = shown.get(group) ?? {}
+    const own = { lowest: Math.min(lowest, epoch), highest: Math.max(highest, epoch) }
+    this.#epochs.set(partition, shown.set(group, own))
+    for (const [other, range] of shown) {
+      if (other !== group && range.lowest <= own.highest && own.lowest <= range.highest)
+        this.#report(
+          placementPromises.epoch,
+          `groups ${other} and ${group} overlap in partition ${partition}`,
+        )
+    }
   }
 
   check(

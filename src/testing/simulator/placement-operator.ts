@@ -7,6 +7,7 @@ import type { SimulatedCluster } from './cluster.ts'
 import type { ClusterNode } from './cluster-node.ts'
 import type { Violation } from './history.ts'
 import type { PlacedServers } from './placed-servers.ts'
+import { topicName } from './topic-client.ts'
 
 const observeEveryMs = 20
 const actEveryMs = 2_000
@@ -14,6 +15,8 @@ const timeoutMs = 2_000
 /** The catalog must not change for so long. */
 const restMs = 8_000
 const killChance = 0.04
+/** A split has fewer steps than a move. */
+const seedKillChance = 0.2
 /** The log events at which a move can be interrupted. */
 const moveSteps: readonly string[] = [
   'move-started',
@@ -27,8 +30,8 @@ const moveSteps: readonly string[] = [
 ]
 
 /**
- * Adds to what the planner does by itself: moves groups to any nodes, cancels moves, and drains nodes. If the run has faults that
- * end processes, it also kills a source, a target or the planner at the steps of a move.
+ * Adds to what the planner does by itself: moves groups to any nodes, cancels moves, splits groups and drains nodes. If the run
+ * has faults that end processes, it also kills a source, a target or the planner at the steps of a move or a split.
  */
 export class PlacementOperator {
   readonly violations: Violation[]
@@ -86,7 +89,7 @@ export class PlacementOperator {
       const node = this.#random.pick(nodes)
       const wired = this.#servers.at(node)
       if (wired === undefined || wired.cluster.placements.all().length === 0) return
-      const action = this.#random.pick(['move', 'move', 'move', 'cancel', 'drain'] as const)
+      const action = this.#random.pick(['move', 'move', 'move', 'cancel', 'drain', 'split', 'split'] as const)
       node.machine.process.deliver(() => {
         this.#act(action, wired).then(
           () => this.#cluster.mark(`placement: ${action}`),
@@ -96,10 +99,9 @@ export class PlacementOperator {
     })
   }
 
-  async #act(
-    action: 'move' | 'cancel' | 'drain',
-    { catalog, cluster, controller }: WiredNode,
-  ): Promise<void> {
+  async #act(action: 'move' | 'cancel' | 'drain' | 'split', wired: WiredNode): Promise<void> {
+    if (action === 'split') return await this.#split(wired)
+    const { catalog, cluster, controller } = wired
     const { placements, nodes } = cluster
     const random = this.#random
     if (action === 'drain') {
@@ -122,11 +124,29 @@ export class PlacementOperator {
     })
   }
 
+  /** Splits off half of a group, or one partition, even its only one. The child's number is always taken. */
+  #split({ catalog, cluster: { placements }, broker }: WiredNode): Promise<void> {
+    const random = this.#random
+    return catalog.update(timeoutMs, () => {
+      const { id = '', name = '', partitions = [0] } = broker.topic(topicName) ?? {}
+      const partition = random.between(0, partitions.length)
+      const placement = placements.get(partitions[partition] ?? 0)
+      const isFree =
+        placement !== undefined && placement.split === undefined && placement.former === undefined
+      if (!isFree) return { changes: [], value: undefined }
+      const part = random.chance(0.5) ? undefined : { topics: [{ id, name, partitions: [partition] }] }
+      const split = { child: placement.number, part }
+      const change = placementChange({ ...placement, split }, placements.versionOf(placement.number))
+      return { changes: [change], value: undefined }
+    })
+  }
+
   #killAt(event: string, group: number): void {
     const cluster = this.#cluster
     const { scheduler, options, nodes, leader } = cluster
     const random = this.#random
-    if (scheduler.now >= options.chaosMs || !moveSteps.includes(event) || !random.chance(killChance)) return
+    const chance = event === 'group-seeded' ? seedKillChance : killChance
+    if (scheduler.now >= options.chaosMs || !moveSteps.includes(event) || !random.chance(chance)) return
     const placement = leader && this.#servers.at(leader)?.cluster.placements.get(group)
     if (placement?.former === undefined && placement?.split === undefined) return
     const { voters, former = voters } = placement
@@ -140,7 +160,7 @@ export class PlacementOperator {
     // A program cannot end while it logs.
     scheduler.after(2 * random.unit(), () => {
       if (scheduler.now >= options.chaosMs || victim.life === undefined) return
-      cluster.mark(`move: ${role} killed`)
+      cluster.mark(`${placement.split === undefined ? 'move' : 'split'}: ${role} killed`)
       if (random.chance(0.5)) cluster.crash(victim)
       else cluster.kill(victim)
       scheduler.after(2 * options.tuning.electionMs * random.unit(), () => cluster.restart(victim))
