@@ -1,4 +1,4 @@
-// The costs of a cluster from 3 to 100 nodes, with ten groups for each node, in the simulator. It counts, so the machine has no effect.
+// The costs of a cluster from 3 to 100 nodes, with ten groups for each node, in the simulator. All are counts.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'

@@ -4,7 +4,7 @@ import test from 'node:test'
 import { LargeCluster } from '../../../test/support/large-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 
-test('on twelve nodes a write costs what it does on three, a new node gets only its share, and a lost zone loses nothing', async (t) => {
+test('a write costs as on three nodes, a new node gets only its share, and a lost zone loses nothing', async (t) => {
   if (isLeftOut(t)) return
   const small = await (await LargeCluster.open(3, 6)).measure()
   const cluster = await LargeCluster.open(12, 48)

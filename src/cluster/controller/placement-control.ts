@@ -193,7 +193,7 @@ export class PlacementControl {
       if (replicas === 0) return
       if (time.monotonicMs() + roundMs / 2 > endMs)
         throw refusal(
-          `the member is being drained, and has ${replicas} replicas left: try again, or use "quorate members remove", which waits`,
+          `the member is being drained, and has ${replicas} replicas left: "quorate members remove" waits for that`,
         )
       await sleep(time, roundMs / 2)
     }

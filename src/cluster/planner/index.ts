@@ -1,16 +1,17 @@
 /**
  * planner: decides where the replicas of each group should be, which node should lead it, and when it splits.
  *
- * A plan first works out the whole way to a good layout, in the order of priority: missing replicas, zones and hosts, drains, full
- * disks, balance. Then it begins those moves whose group and nodes are free, and says for each other one what it waits for. The
- * next plan starts anew from what the catalog has, so nothing is lost when the planner changes.
+ * A plan first works out the whole way to a good layout, in the order of priority: missing replicas, zones and hosts, drains,
+ * full disks, balance. Then it begins those moves whose group and nodes are free, and says for each other one what it waits for.
+ * The next plan starts anew from what the catalog has, so nothing is lost when the planner changes.
  *
  * Invariants
- * 1. A move changes one voter. A group loses a copy only if it has more than it should, or if a node leaves that none can replace.
+ * 1. A move changes one voter. A group loses a copy only if it has more than it should, or if a node leaves that none can
+ *    replace.
  * 2. No move begins in a group without a live majority, and a pinned group moves only for a repair or a drain.
  * 3. Zones and hosts are separated as far as there are enough, and no move for space or balance worsens that.
- * 4. A node begins to balance only outside a band around the mean, and then only takes or only gives. So a new node gets its share
- *    while nothing else moves.
+ * 4. A node begins to balance only outside a band around the mean, and then only takes or only gives. So a new node gets its
+ *    share while nothing else moves.
  * 5. A node at rest is compared with the band again only when it has changed by more than noise does, so a cluster that rests at
  *    the edge of the band moves nothing.
  *
@@ -20,11 +21,9 @@
 export type {
   Balancing,
   GroupRole,
-  MoveReason,
   Plan,
   PlannedGroup,
   PlannedNode,
-  PlannerInput,
   PlannerSettings,
   WaitingMove,
 } from './contract.ts'

@@ -41,7 +41,7 @@ export function clusterService(node: EtcdNode): [string, GrpcMethod][] {
       '/etcdserverpb.Cluster/MemberRemove',
       unary(node, writeRules, async (bytes, call) => {
         const { id } = decodeMemberIdRequest(bytes)
-        // Half of the time, so that the client gets the reason rather than a timeout. The drain of Redis data expires, so it is last.
+        // Half of the time, so that the client gets the reason, not a timeout. The drain of Redis data expires, so it is last.
         await node.placement?.beforeRemoval(id, longWaitOptions(node, call).timeoutMs / 2)
         await node.drain?.(id)
         if ((await node.dataMembers?.remove(id)) === true) return respond(group.members())
