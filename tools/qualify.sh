@@ -74,6 +74,7 @@ stage_browser() {
   need_debian chromium
   TEST_PROGRAM=$program suite test/browser/acceptance.ts
   TEST_PROGRAM=$program suite test/browser/patterns.ts
+  TEST_PROGRAM=$program suite test/browser/replicas.ts
 }
 
 stage_test_runners() { suite test/clients/test-runners.ts; }
