@@ -9,6 +9,7 @@ import {
   type StoredPart,
   type WriteAheadLog,
 } from '../wal/index.ts'
+import { type Identity, readIdentity, writeIdentity } from './identity.ts'
 import { localGroupFirst, type NodeDamage } from './node-contract.ts'
 import { logDirectory } from './open-log.ts'
 import type { GroupFiles } from './state-machine.ts'
@@ -26,8 +27,7 @@ export interface DamageWatchOptions {
   readonly logger: Logger
   readonly dataDirectory: string
   readonly log: WriteAheadLog
-  /** Group 0 is local. */
-  readonly isDataMember: boolean
+  readonly identity: Identity
   hasPeers(): boolean
   isRunning(group: WatchedReplica['group']): boolean
   failed(error: unknown): void
@@ -85,7 +85,8 @@ export class DamageWatch implements NodeDamage {
       parts: () => this.#partsOf(number),
     }))
     // The log is first: it is small, and any damage in it endangers all groups.
-    return [{ name: 'all groups', parts: () => this.#options.log.damage.parts() }, ...groups]
+    const shared = (): StoredPart[] => [...this.#options.log.damage.parts(), this.#identityPart()]
+    return [{ name: 'all groups', parts: shared }, ...groups]
   }
 
   /** Called after the groups have stopped. `isOrderly`: the node has not failed. */
@@ -112,6 +113,25 @@ export class DamageWatch implements NodeDamage {
     if (replica === undefined) return []
     const snapshots = replica.snapshots.list().map((file) => this.#snapshotPart(replica, file))
     return [...snapshots, ...(replica.files?.parts?.() ?? [])]
+  }
+
+  /** No start can do without this file, but a running node knows its content. */
+  #identityPart(): StoredPart {
+    const { disk, dataDirectory, logger, identity } = this.#options
+    const path = `${dataDirectory}/identity`
+    return {
+      name: path,
+      async check() {
+        const found = await readIdentity(disk, dataDirectory).catch((error: unknown) => {
+          if (!isQuorateError(error, 'data-damaged')) throw error
+        })
+        if (found !== undefined) return 'intact'
+        logger.log('error', 'identity-damaged', { path })
+        await writeIdentity(disk, dataDirectory, { ...identity, isReady: true })
+        logger.log('info', 'identity-repaired', { path })
+        return 'repaired'
+      },
+    }
   }
 
   /** A damaged snapshot leaves the list. If it was the newest one, its group then writes another. */
@@ -144,7 +164,8 @@ export class DamageWatch implements NodeDamage {
   }
 
   async #tick(): Promise<void> {
-    const { disk, dataDirectory, log, logger, isDataMember, hasPeers } = this.#options
+    const { disk, dataDirectory, log, logger, identity, hasPeers } = this.#options
+    const { isDataMember = false } = identity
     this.#ticks++
     for (const number of this.#replicas.keys())
       if (this.#running(number) === undefined) this.#replicas.delete(number)

@@ -293,7 +293,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     this.#damage = new DamageWatch({
       ...this.#options,
       log,
-      isDataMember,
+      identity: this.#identity,
       hasPeers: () => isDataMember || hasOtherVoters(group.raftView.configuration, nodeId),
       isRunning: (other) => other === group || this.#others.get(other.number) === other,
       failed: (error) => this.#fail(error),

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { DamagedCluster, wiredOf } from '../../../test/support/damaged-cluster.ts'
+import { PlacedCluster } from '../../../test/support/placed-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import type { StoryNode } from '../../../test/support/wired-cluster.ts'
 import { present } from '../../base/util/index.ts'
@@ -16,7 +17,8 @@ async function started(count: number, flags: readonly string[] = []) {
   return { cluster, one, two, three }
 }
 
-test('a node with a flipped bit in its log gets the entries from its leader', async () => {
+test('a node with a flipped bit in its log gets the entries from its leader', async (t) => {
+  if (isLeftOut(t)) return
   const { cluster, one, two } = await started(3)
   await cluster.write(one, 6)
   await cluster.scheduler.run(300)
@@ -132,6 +134,36 @@ test('a node without a store and an intact snapshot gets the state of group 0 fr
   assert.equal(cluster.count(two, 'state-repaired'), 1)
 })
 
+test('a data node gets lost entries and lost states of its placed groups from their leaders', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = new PlacedCluster(1, ['--snapshot-log-bytes=20000'])
+  await cluster.startAll()
+  const [node] = await cluster.addDataNodes(['d1', 'd2'], ['--snapshot-log-bytes=20000'])
+  assert.ok(node)
+  await cluster.createTopic(1)
+  await cluster.untilRest()
+  const events: string[] = []
+  cluster.logged = (at, event) => at === node && events.push(event)
+  const { disk } = node.machine
+  const restartWith = async (pattern: RegExp, placeIn: (bytes: Buffer) => number, event: string) => {
+    await cluster.scheduler.run(1_000)
+    cluster.crash(node)
+    for (const path of disk.paths('cached').filter((each) => pattern.test(each))) {
+      const first = placeIn(Buffer.from(disk.cachedBytes(path) ?? []))
+      if (first >= 0) disk.rot(path, { first, end: first + 1 })
+    }
+    await cluster.startAll()
+    await cluster.until(() => events.includes(event), event)
+  }
+  for (let count = 0; count < 4; count++) await cluster.write()
+  await restartWith(/\.wal$/, (bytes) => bytes.indexOf('1'.padEnd(50)), 'log-repaired')
+  for (let count = 0; count < 20; count++) await cluster.write(10_000)
+  await restartWith(/snapshots\/0(?!0000000)/, (bytes) => bytes.length - 40, 'state-repaired')
+  // The majority needs this node.
+  cluster.crash(cluster.named('d2'))
+  await cluster.checkRecords()
+})
+
 test('a leader that meets damage in entries for a follower sends a snapshot, and replaces the segment', async (t) => {
   if (isLeftOut(t)) return
   const { cluster, one, two, three } = await started(3)
@@ -163,6 +195,7 @@ test('the scrub finds and repairs a flipped bit in each kind of file that nobody
     () => cluster.rotMiddle(two, present(cluster.paths(two, /snapshots\/00000000-/).at(-1), 'it has one')),
     () => cluster.rotMiddle(two, present(cluster.paths(two, /topics\/.*\.log$/)[1], 'it has segments')),
     () => cluster.rotMiddle(two, '/data/wal/hard-state'),
+    () => cluster.rotMiddle(two, '/data/identity'),
     () => cluster.rotLog(two, 'value-39-'),
   ]
   for (const [at, damage] of damages.entries()) {
