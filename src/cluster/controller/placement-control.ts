@@ -38,7 +38,7 @@ export interface PlacementControlOptions
   extends Pick<Cluster, 'rpc' | 'nodes' | 'liveness' | 'placements' | 'replicas' | 'directory'> {
   readonly node: Pick<
     QuorateNode<unknown>,
-    'group' | 'lastingVoters' | 'raiseClusterVersion' | 'transfers' | 'fail'
+    'group' | 'lastingVoters' | 'raiseClusterVersion' | 'transfers' | 'unreachableMs' | 'fail'
   >
   readonly catalog: Catalog
   readonly time: Time
@@ -338,7 +338,7 @@ export class PlacementControl {
 
   #view(controller: Controller | undefined): PlacementView {
     const { placements, directory } = this.#options
-    return viewOf(controller?.situation() ?? this.#localSituation(), {
+    return viewOf(controller?.situation() ?? this.#localSituation(this.#unreachable()), {
       isActive: placements.isActive,
       observations: controller?.observations,
       slotHolders: this.#options.slotHolders(),
@@ -354,10 +354,15 @@ export class PlacementControl {
     return controller?.isReady === true ? controller.situation() : this.#localSituation()
   }
 
+  /** Unlike `Liveness.offline`, also if that is most of them: the operator needs to see it. */
+  #unreachable(): ReadonlySet<NodeId> {
+    const { nodes, node } = this.#options
+    return new Set(nodes.listed.filter((id) => node.unreachableMs(id) > quietMsMax))
+  }
+
   /** Without reports, a node is silent if this one has no connection to it. */
-  #localSituation(): Situation {
-    const { liveness, nodes, node, isDataMember } = this.#options
-    const offline = liveness.offline(nodes.listed)
+  #localSituation(offline = this.#options.liveness.offline(this.#options.nodes.listed)): Situation {
+    const { nodes, node, isDataMember } = this.#options
     const lasting = isDataMember ? undefined : node.lastingVoters
     return situationOf(this.#options, {
       silentMs: (id) => (offline.has(id) ? quietMsMax + 1 : 0),
