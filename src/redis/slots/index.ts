@@ -13,8 +13,8 @@
  * 1. The first slot of a shard never changes. So tables from any sources and of any age can be joined.
  * 2. Each slot has one primary, and CLUSTER SLOTS, SHARDS and NODES agree.
  *
- * Files in reading order: `slot-table`, `topology`, `descriptions`. Sources: cluster.c and cluster_legacy.c of Redis 7.4.
+ * Files in reading order: `slot-table`, `topology`, `descriptions`. Sources: cluster.c and cluster_legacy.c of Redis.
  */
 export { describeCluster, describeNodes, describeShards, describeSlots, nameOf } from './descriptions.ts'
 export { evenStarts, type Shard, type ShardStart, type SlotRange, SlotTable } from './slot-table.ts'
-export { type Endpoint, type ShardState, type Topology, topologyOf } from './topology.ts'
+export { type Endpoint, type Topology, topologyOf } from './topology.ts'

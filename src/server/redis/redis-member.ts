@@ -24,8 +24,6 @@ export interface ServedRedis {
   readonly addresses: readonly Address[]
   /** Undefined if this node serves none. */
   readonly clients: RedisServer | undefined
-  /** The same for the sharded database. */
-  readonly cluster: { readonly addresses: readonly Address[]; readonly clients: RedisServer } | undefined
   readonly databases: Databases
   /** For the program that embeds this node. Its first request opens the data. */
   readonly local: Pick<LocalClient, 'run'>
@@ -152,9 +150,7 @@ export async function serveRedis(
   if (addresses.length > 0) await openLoaded()
   for (const { host, port } of addresses) logger.log('info', 'serving-redis', { host, port })
   for (const { host, port } of clusterAddresses) logger.log('info', 'serving-redis-cluster', { host, port })
-  const cluster =
-    clusterAddresses.length === 0 ? undefined : { addresses: clusterAddresses, clients: clusterServer }
-  return { addresses, clients: addresses.length === 0 ? undefined : server, cluster, databases, local, stop }
+  return { addresses, clients: addresses.length === 0 ? undefined : server, databases, local, stop }
 }
 
 async function listen(

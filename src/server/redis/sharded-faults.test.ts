@@ -46,7 +46,7 @@ class Story {
   async connect(name: string, tag: string): Promise<ConsistentSession | undefined> {
     const cluster = this.#cluster
     const { scheduler } = cluster
-    const asked = this.#random.pick(cluster.running.filter(({ wired }) => wired?.served?.redis.cluster))
+    const asked = this.#random.pick(cluster.running.filter(({ name }) => name !== 'd2'))
     const host = cluster.shardsOf(asked).map.redirectOf(slotOf(tag))?.split(':')[0] ?? asked.name
     const connection = await cluster.connect({ name: host }).catch(ignoreRefusal)
     if (connection === undefined) return undefined
@@ -132,7 +132,7 @@ function ignoreRefusal(error: unknown): undefined {
 
 for (const seed of (process.env.SEEDS ?? '1,2').split(',').map(Number)) {
   const mayCrash = seed % 2 === 1
-  test(`calls stay strictly serializable while shards split and move${mayCrash ? ', and nodes crash' : ', and none fails'} (seed ${seed})`, async (t) => {
+  test(`calls stay strictly serializable through splits, moves and ${mayCrash ? '' : 'no '}crashes (seed ${seed})`, async (t) => {
     if (isLeftOut(t)) return
     const cluster = await ShardCluster.started(3, [], seed)
     const { scheduler } = cluster
