@@ -105,5 +105,6 @@ export function pinningProblem(pinned: readonly Target[], added: readonly Target
   for (const id of [...pinned, ...added].flat()) counts.set(id, (counts.get(id) ?? 0) + 1)
   const most = added.flat().reduce((most, id) => Math.max(most, counts.get(id) ?? 0), 0)
   if (most <= pinnedPerNodeMax) return undefined
-  return `a broker would hold ${most} partition groups for assignments, and ${pinnedPerNodeMax} are allowed; use fewer different ones, or let the cluster place the replicas`
+  const advice = 'use fewer different ones, or let the cluster place the replicas'
+  return `a broker would hold ${most} partition groups for assignments, and ${pinnedPerNodeMax} are allowed; ${advice}`
 }

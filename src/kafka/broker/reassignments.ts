@@ -103,7 +103,7 @@ export class Reassignments implements ReassignmentStore {
     )
   }
 
-  /** Applies Kafka's throttles to all moves of this node, but only during a reassignment: a forgotten one must not slow repairs. */
+  /** Kafka's throttles pace all moves of this node, but only during a reassignment: a forgotten one must not slow repairs. */
   throttle(configuration: Configuration): void {
     const { node, table } = this.#options
     const rateOf = (side: string): number | undefined => {

@@ -12,7 +12,7 @@ const transferMsMax = 5_000
 const notNeeded = refusal('electionNotNeeded', 'the partition has the wanted leader')
 
 /**
- * A group returns to its preferred leader by itself, after a pause. This request skips the pause, for all partitions of the group.
+ * A group returns to its preferred leader by itself, after a pause. This request skips it, for all partitions of the group.
  * An unclean election never happens, because it could lose acknowledged records.
  */
 export const electLeaders: Handler<ElectLeadersRequest, ElectLeadersResponse> = {

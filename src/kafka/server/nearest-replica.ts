@@ -5,8 +5,8 @@ import { type Failure, refusal } from './error-map.ts'
 const catchUpTimeoutMs = 500
 
 /**
- * One Fetch of a consumer that names its rack (KIP-392). A broker in that rack serves it from any replica that is in sync. A leader
- * in another rack sends it to such a broker.
+ * One Fetch of a consumer that names its rack (KIP-392). A broker in that rack serves it from any replica that is in sync.
+ * A leader in another rack sends it to such a broker.
  */
 export class NearestReplica {
   readonly reads: Omit<ReplicaReads, 'catchUp'>

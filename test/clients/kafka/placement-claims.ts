@@ -1,4 +1,5 @@
-// Kafka's own tools move replicas and leaders, and kcat reads from the nearest replica. They need at least four brokers in two zones.
+// Kafka's own tools move replicas and leaders, and kcat reads from the nearest replica.
+// They need at least four brokers in two zones.
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
