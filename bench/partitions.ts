@@ -7,7 +7,7 @@ import { utf8Encode } from '../src/base/util/index.ts'
 import { calls } from '../src/kafka/client/calls.ts'
 import { type ClusterTopic, KafkaClient } from '../src/kafka/client/index.ts'
 import { check, refusalOf } from '../src/kafka/client/refusals.ts'
-import { writeBatch } from '../src/kafka/codec/index.ts'
+import { errorCodes, writeBatch } from '../src/kafka/codec/index.ts'
 import { Arguments } from '../test/support/arguments.ts'
 import { type Brokers, startBrokers } from './kafka-servers.ts'
 
@@ -87,7 +87,9 @@ async function create(client: KafkaClient, topicCount: number, numPartitions: nu
   for (let i = 0; i < all.length; i += topicsPerRequest) {
     const request = { topics: all.slice(i, i + topicsPerRequest), timeoutMs, validateOnly: false }
     const { topics } = await client.callAny(calls.createTopics, request)
-    for (const { name, errorCode, errorMessage } of topics) check(errorCode, `topic ${name}`, errorMessage)
+    // The client repeats a request whose response is late.
+    const answered = topics.filter(({ errorCode }) => errorCode !== errorCodes.topicAlreadyExists)
+    for (const { name, errorCode, errorMessage } of answered) check(errorCode, `topic ${name}`, errorMessage)
   }
   const ledCount = async (): Promise<number> =>
     (await client.topics())
