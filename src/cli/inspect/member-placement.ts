@@ -1,4 +1,4 @@
-/** What `quorate members` shows about replicas and their moves. Without placement it shows nothing, because all members are alike. */
+/** What `quorate members` shows about replicas and their moves. Without placement, all members are alike: nothing. */
 import { isQuorateError } from '../../base/util/index.ts'
 import type { MoveView, NodeView, PlacementView } from '../../cluster/controller/index.ts'
 import type { KeyArguments } from '../shared/key-arguments.ts'

@@ -19,7 +19,7 @@ export interface OpenLogDamageOptions {
 }
 
 /**
- * Damage in the log of a running node. The states of its groups are whole, so no peer is needed: the journal starts a new segment,
+ * Damage in the log of a running node. The states of its groups are whole, so it needs no peer: the journal starts a segment,
  * each group saves a snapshot and releases its older entries, and the damaged segment is removed like any other.
  */
 export class OpenLogDamage implements LogDamage {

@@ -24,7 +24,7 @@ const copyBytes = 4 * 1024 * 1024
 
 /**
  * Like `openWriteAheadLog`, but damage in the segments is repaired if each entry that it may have cost has another copy. A group
- * that lost entries keeps its term and vote, and gets a `lostEnd`. Otherwise the error is `data-damaged`, and no file has changed.
+ * that lost entries keeps its term and vote, and gets a `lostEnd`. Otherwise the error is `data-damaged`, and no file changes.
  */
 export async function openRepairedLog(
   options: WriteAheadLogOptions,
