@@ -42,7 +42,7 @@ import {
 } from './node-contract.ts'
 import type { NodeOptions } from './node-options.ts'
 import { OldCopyWatch } from './old-copy.ts'
-import { hasOtherVoters, openNodeLog } from './open-log.ts'
+import { hasOtherVoters, noteLostTail, openNodeLog } from './open-log.ts'
 import { openNodeStore, recordCleanClose } from './open-store.ts'
 import type { GroupLimits } from './options.ts'
 import { OtherGroups } from './other-groups.ts'
@@ -240,6 +240,11 @@ class RunningNode<Result> implements QuorateNode<Result> {
     const store = await openNodeStore(this.#options, isMarked)
     const { backend } = store
     this.#backend = backend
+    const isReplicated =
+      this.#options.forceNewCluster !== true &&
+      members.some(({ id, isLearner }) => id !== nodeId && !isLearner)
+    if (isReplicated)
+      await noteLostTail({ log, snapshots, logger }, (store.machine ?? store.discarded)?.appliedIndex ?? 0)
     const recovered = await recoverGroup({
       group: groupZero,
       log,
@@ -250,8 +255,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       limits,
       isStateLost: isMarked,
       stateDamaged: async (cause) => {
-        const isAlone = !members.some(({ id, isLearner }) => id !== nodeId && !isLearner)
-        if (isAlone || this.#options.forceNewCluster === true) throw cause
+        if (!isReplicated) throw cause
         logger.log('error', 'state-damaged', { cause: cause.message })
         await setMark(disk, dataDirectory, 'state-lost')
       },

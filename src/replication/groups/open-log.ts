@@ -1,3 +1,4 @@
+import type { Logger } from '../../base/io/index.ts'
 import { type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { Configuration } from '../raft/index.ts'
 import { type OtherCopies, openRepairedLog, type SnapshotStore, type WriteAheadLog } from '../wal/index.ts'
@@ -30,6 +31,30 @@ export async function openNodeLog(
     { disk, time, logger, maybe, directory, clusterId, nodeId, segmentBytesMax, entryBytesMax },
     otherCopies(options, identity, openSnapshots),
   )
+}
+
+/**
+ * A damaged last batch looks like a torn tail. But if the store has applied one of its entries, it was durable, and every group
+ * in it has lost entries. Unless one of them is local, their leaders send them again; otherwise recovery refuses the start.
+ */
+export async function noteLostTail(
+  {
+    log,
+    snapshots,
+    logger,
+  }: { readonly log: WriteAheadLog; readonly snapshots: SnapshotStore; readonly logger: Logger },
+  appliedIndex: number,
+): Promise<void> {
+  const cut = log.recovered.filter(({ end, endBeforeCut = 0 }) => endBeforeCut > end.index)
+  const { end, endBeforeCut = 0 } = cut.find(({ group }) => group === 0) ?? {}
+  if (end === undefined || appliedIndex <= end.index || appliedIndex > endBeforeCut) return
+  // The store is ahead during the install of a snapshot, too.
+  if (snapshots.list().some(({ mark }) => mark.end.index === appliedIndex)) return
+  if (cut.some(({ group }) => group >= localGroupFirst)) return
+  const groups = cut.map(({ group }) => group)
+  const cause = `the store has applied entry ${appliedIndex}, which was in the damaged end of the log`
+  logger.log('error', 'log-damaged', { cause, incompleteGroups: groups.join() })
+  await Promise.all(groups.map((group) => log.beginLoss(group)))
 }
 
 export function logDirectory(dataDirectory: string): string {

@@ -191,6 +191,15 @@ export class Journal implements WriteAheadLog {
     this.#noteDrop(log)
   }
 
+  async beginLoss(groupId: number): Promise<void> {
+    const { log } = this.#queuedGroup(groupId)
+    const cutEnd = { term: log.hardState.term, index: log.endBeforeCut ?? 0 }
+    const lostEnd = log.lostEnd !== undefined && isAsComplete(log.lostEnd, cutEnd) ? log.lostEnd : cutEnd
+    log.lostEnd = lostEnd
+    this.recovered = this.recovered.map((each) => (each.group === groupId ? { ...each, lostEnd } : each))
+    await this.#saveAgain([groupId])
+  }
+
   async endLoss(groupId: number): Promise<void> {
     this.#queuedGroup(groupId).log.lostEnd = undefined
     await this.#saveAgain([groupId])

@@ -90,6 +90,8 @@ export interface WriteAheadLog {
   beginDrop(group: number): Promise<void>
   /** Empties the log after `beginDrop`, so that it keeps no segment. The next entry has index 1. Error `disk-full`. */
   finishDrop(group: number): Promise<void>
+  /** The tail that was cut has proved durable. Saves `endBeforeCut` of the group as its `lostEnd`, also in `recovered`. */
+  beginLoss(group: number): Promise<void>
   /** The log of the group has its lost entries again. Resolves when `lostEnd` is cleared on disk. */
   endLoss(group: number): Promise<void>
   /**

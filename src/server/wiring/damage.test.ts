@@ -33,6 +33,20 @@ test('a node with a flipped bit in its log gets the entries from its leader', as
   await cluster.write(two, 1)
 })
 
+test('a damaged last record, which the store has applied, is fetched too', async (t) => {
+  if (isLeftOut(t)) return
+  const { cluster, one, two } = await started(3)
+  const change = { name: 'the-last-one', value: new Uint8Array(100), expected: undefined }
+  await cluster.scheduler.run(6_000)
+  await cluster.scheduler.complete(wiredOf(one).catalog.commit([change], { timeoutMs: 5_000 }))
+  await cluster.scheduler.run(300)
+  cluster.crash(two)
+  cluster.rotLog(two, change.name)
+  await cluster.startAll()
+  assert.ok(wiredOf(two).catalog.get(change.name))
+  assert.deepEqual([cluster.count(two, 'log-tail-cut'), cluster.count(two, 'log-damaged')], [1, 1])
+})
+
 test('unreadable sectors are repaired, also in groups that have been quiet since', async (t) => {
   if (isLeftOut(t)) return
   const { cluster, one, two } = await started(3)
