@@ -26,8 +26,8 @@
  * 6. The voters of group 0 change only when all groups that follow it have taken over the previous change. A member leaves only
  *    when no other group needs it.
  * 7. A failure of group 0 or of the disk ends the node. Any other failure ends only its group.
- * 8. A move adds the new voters before it removes the old ones. A dropped replica keeps its term and its vote, and never votes for
- *    a log that lacks what it had.
+ * 8. A move adds the new voters before it removes the old ones. A dropped replica keeps its term and its vote, and never votes
+ *    for a log that lacks what it had.
  *
  * Files in reading order
  * - `contract`, `node-contract`, `state-machine`, `options`, `node-options`: what callers see, and what they provide.

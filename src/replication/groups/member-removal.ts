@@ -95,7 +95,7 @@ export class MemberRemoval {
     return isUnknown ? 'the leader has not started all groups' : undefined
   }
 
-  /** The same after asking the other groups, whose logs may have a vote that this node has not seen. Error: `change-in-progress`. */
+  /** The same after asking the other groups, which may have a vote that this node has not seen. Error: `change-in-progress`. */
   async confirmedObstacle(list: MemberList, id: NodeId): Promise<string | undefined> {
     const { otherGroups, limits } = this.#options
     const groups = otherGroups()

@@ -56,7 +56,7 @@ const advice =
  *
  * A copy goes unnoticed if no peer that it meets has heard from the node since the copy was made.
  *
- * File: u8 version | u32 count | count times (u64 node | u32 run | u64 position) | u32 checksum. A damaged one counts as empty.
+ * File: u8 version | u32 count | count times (u64 node | u32 run | u64 position) | u32 checksum. A damaged one is ignored.
  */
 export class OldCopyWatch {
   readonly #options: OldCopyWatchOptions

@@ -104,7 +104,7 @@ export class ReplicaChanges implements GroupVotes {
     if (this.#mayGiveVotes(change)) raft.proposeConfiguration(change)
   }
 
-  /** An earlier leader may have told group 0 that a member has no vote here. A leader that missed its removal would give it one. */
+  /** An earlier leader may have told group 0 that a member has no vote here. One that missed the removal would give it one. */
   #mayGiveVotes({ voters }: ConfigurationChange): boolean {
     const { raft, readMembers, failed } = this.#options
     if (this.#members === 'fresh' || voters.every((id) => raft.configuration.voters.includes(id))) return true

@@ -63,11 +63,16 @@ test('a group that returns starts at index 1, and a second drop keeps the more c
   assert.deepEqual(stateOf(log).tombstone, { end: endOf(entries), isDropping: true })
 })
 
-test('the tombstone includes entries that were still queued', async () => {
-  const log = await open(createDisk().mount(), tiny)
+test('the tombstone is durable before anything is deleted, and includes entries that were still queued', async () => {
+  const disk = createDisk()
+  const log = await open(disk.mount(), tiny)
   const written = log.write({ group: 1, hardState, truncateAfter: undefined, entries })
   await Promise.all([log.beginDrop(1), written])
-  assert.deepEqual(stateOf(log).tombstone?.end, endOf(entries))
+  disk.crash()
+  assert.deepEqual(stateOf(await open(disk.mount(), tiny)).tombstone, {
+    end: endOf(entries),
+    isDropping: true,
+  })
 })
 
 test('a power cut at any step of a drop leaves the whole log or its tombstone', async () => {

@@ -101,7 +101,9 @@ function unrestAt({
     if (former !== undefined || split !== undefined) return `sees group ${number} move or split`
     if (!voters.includes(directory.locate(number).leader)) return `knows no leader of group ${number}`
     if (!voters.includes(self)) continue
-    if (nodes.get(self)?.isDraining === true) return `is drained, and has group ${number}`
+    // A node may have been removed since the drain began.
+    const hasSpace = nodes.all().filter(({ isDraining }) => !isDraining).length >= voters.length
+    if (hasSpace && nodes.get(self)?.isDraining === true) return `is drained, and has group ${number}`
     const own = replica?.replicas
     const isSame = own?.voters.length === voters.length && own.voters.every((id) => voters.includes(id))
     if (!isSame || own.epoch !== epoch || own.learners.length > 0)
