@@ -89,8 +89,11 @@ test('every node routes to the child while the core is down between the entry an
   await cluster.stop()
 })
 
-for (const isLogReleased of [false, true])
-  test(`a replica that was down ${isLogReleased ? 'gets the child by snapshot if its parent does' : 'seeds the child from its own files'}`, async (t) => {
+for (const [isLogReleased, outcome] of [
+  [false, 'seeds the child from its own files'],
+  [true, 'gets the child by snapshot if its parent does'],
+] as const)
+  test(`a replica that was down ${outcome}`, async (t) => {
     if (isLeftOut(t)) return
     const cluster = await SplitMachines.of(
       3,

@@ -37,7 +37,7 @@ import { movePartitions } from './partition-moves.ts'
 import { PartitionOpenFiles } from './partition-open-files.ts'
 import { PartitionGate, PartitionThreads } from './partition-parallel.ts'
 import { compactedPath, indexPath, partitionPath, segmentPath, unfinishedPath } from './partition-paths.ts'
-import { PartitionReads, type RunningRead } from './partition-reads.ts'
+import { outOfRange, PartitionReads, type RunningRead } from './partition-reads.ts'
 import { restorePartitions } from './partition-restore.ts'
 import type { FilePart, OtherFile, PresentSegment } from './partition-transfer.ts'
 import { readUpTo, type StoredBatch, splitWrites, storedBatchOf } from './segment-batches.ts'
@@ -393,20 +393,17 @@ export class PartitionFiles {
   // ---- commits ----
 
   async #commit(changes: FileChanges): Promise<void> {
-    const { restored, removed, appends, given = [] } = changes
     if (this.#moving !== changes) {
-      if (restored !== undefined) await this.#restore(restored)
-      await this.#remove(removed)
-      await this.#append(appends)
+      if (changes.restored !== undefined) await this.#restore(changes.restored)
+      await this.#remove(changes.removed)
+      await this.#append(changes.appends)
       await this.#indexes.save()
     }
     this.#moving = changes
-    for (const part of given) {
+    const place = { disk: this.#disk, directory: this.#directory, writes: this.#threads.writes }
+    for (const part of changes.given ?? []) {
       for (const partition of part.partitions) this.#reads.lostSegments(partition)
-      await movePartitions(
-        { disk: this.#disk, directory: this.#directory, writes: this.#threads.writes },
-        part,
-      )
+      await movePartitions(place, part)
       await this.#remove(part.partitions.map((partition) => ({ partition, segments: undefined })))
     }
     this.#moving = undefined
@@ -600,8 +597,4 @@ export class PartitionFiles {
 
 function stoppedError(): QuorateError {
   return new QuorateError('stopped', 'the partition files are closed')
-}
-
-function outOfRange(partition: PartitionName, reason: string): QuorateError {
-  return new QuorateError('offset-out-of-range', `partition ${partition}: ${reason}`)
 }

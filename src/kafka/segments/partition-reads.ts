@@ -83,8 +83,11 @@ export class PartitionReads {
 
   #damageOf({ partition, hasLostSegments }: RunningRead, error: QuorateError): QuorateError {
     if (error.code !== 'file-not-found') return error
-    if (hasLostSegments)
-      return new QuorateError('offset-out-of-range', `partition ${partition}: its segment was removed`)
+    if (hasLostSegments) return outOfRange(partition, 'its segment was removed')
     return new QuorateError('data-damaged', `a segment is missing: ${error.message}`, { cause: error })
   }
+}
+
+export function outOfRange(partition: PartitionName, reason: string): QuorateError {
+  return new QuorateError('offset-out-of-range', `partition ${partition}: ${reason}`)
 }

@@ -25,7 +25,6 @@ import type {
   PartitionState,
   PlacedShare,
   SavedShare,
-  Segment,
   SplitCommand,
   StoredOffset,
   Trim,
@@ -39,8 +38,9 @@ import { Partition } from './partition.ts'
 import { PartitionTransactions } from './partition-transactions.ts'
 import { Producers, producersPerPartition } from './producers.ts'
 import { RecentBatches } from './recent-batches.ts'
-import { type DroppedRow, newHead, type Row, SnapshotDecoder, SnapshotEncoder } from './snapshot.ts'
-import { type AppliedSplit, childChunks, Splits } from './splits.ts'
+import { type DroppedRow, newHead, type Row, type SnapshotDecoder, SnapshotEncoder } from './snapshot.ts'
+import { SnapshotRows } from './snapshot-rows.ts'
+import { type AppliedSplit, Splits, takeRows } from './splits.ts'
 import type { TransactionRow } from './transactions.ts'
 
 export interface EventLogOptions {
@@ -83,8 +83,6 @@ export class EventLog {
   /** Partitions that were dropped during the last day, oldest first. They are not created again. */
   #dropped = new Map<PartitionName, DroppedRow>()
   #splits = new Splits()
-  /** The split of the last command, until it is taken. */
-  #split: { readonly child: number; readonly rows: readonly Row[] } | undefined
   #groups: ConsumerGroups = this.#noGroups()
   #coordinator: CoordinatorState = this.#noCoordinator(this.#groups)
   readonly deliveries: Deliveries = new Deliveries()
@@ -130,7 +128,6 @@ export class EventLog {
     return this.#splits.hasGivenAway(name)
   }
 
-  /** By child. */
   get splits(): ReadonlyMap<number, GivenPartitions> {
     return this.#splits.rows
   }
@@ -448,34 +445,22 @@ export class EventLog {
     this.#groups.drop(new Set(names))
   }
 
+  /** An open snapshot ends, because it would refer to files that leave. */
   #giveAway({ child, partitions: names, slots }: SplitCommand): void {
-    // An open snapshot would refer to files that leave.
     this.#snapshot = undefined
     const given = new Set(names.filter((name) => !this.hasGivenAway(name)))
-    const partitions = [...this.#partitions.values()].filter(({ name }) => given.has(name))
-    const dropped = [...this.#dropped.values()].filter(({ name }) => given.has(name))
-    for (const { name } of partitions) this.#partitions.delete(name)
-    for (const { name } of dropped) this.#dropped.delete(name)
+    const partitions = takeRows(this.#partitions, given)
     const coordinated = this.#coordinator.split(slots, { head: this.#head, snapshot: this.#snapshots })
-    this.#split = {
-      child,
-      rows: [...partitions, ...dropped, ...this.#groups.removeShares(given), ...coordinated],
-    }
-    this.#splits.add({ kind: 'split', child, partitions: [...given], snapshot: this.#snapshots })
+    const others = [...takeRows(this.#dropped, given), ...this.#groups.removeShares(given), ...coordinated]
+    this.#splits.add({ kind: 'split', child, partitions: [...given], snapshot: 0 }, [
+      ...partitions,
+      ...others,
+    ])
     this.#changes.give({ child, partitions: partitions.map(({ name }) => name) })
   }
 
-  /** The child continues the log index, the digest, the group clock and the deliveries of this group. */
   takeSplit(): AppliedSplit | undefined {
-    if (this.#split === undefined) return undefined
-    const { child, rows } = this.#split
-    const head = { ...this.#head }
-    this.#split = undefined
-    return {
-      child,
-      chunks: ({ index, term }) => childChunks({ ...head, appliedIndex: index, appliedTerm: term }, rows),
-      discard: () => this.#changes.discardGiven(),
-    }
+    return this.#splits.take(this.#head, this.#changes)
   }
 
   // ---- partition files ------------------------------------------------------------------------------------
@@ -564,25 +549,8 @@ export class EventLog {
   /** Replaces the whole state. It is empty until `finish`, and stays so if that is not called. */
   beginRestore(): { write(chunk: Uint8Array): void; finish(): void } {
     this.#clear()
-    let restored = newHead()
-    const partitions = new Map<PartitionName, Partition>()
-    const dropped = new Map<PartitionName, DroppedRow>()
-    const splits = new Splits()
-    const groups = this.#noGroups()
-    const coordinator = this.#noCoordinator(groups)
-    const restore = new SnapshotDecoder({
-      head: (head) => {
-        restored = head
-      },
-      partition: (partition) => partitions.set(partition.name, partition),
-      dropped: (name, droppedMs) => dropped.set(name, { kind: 'dropped', name, droppedMs, snapshot: 0 }),
-      offset: (group, offset) =>
-        groups.commit(group, offset, { committedMs: offset.committedMs, snapshot: 0 }),
-      group: (group, savedMs, state) => groups.save(group, state, { savedMs, snapshot: 0 }),
-      share: (row) => groups.saveShare({ ...row, version: 0 }, row),
-      split: (row) => splits.add(row),
-      coordinator: (row) => coordinator.put(row),
-    })
+    const rows = new SnapshotRows((row) => this.#snapshot?.include(row))
+    const restore = rows.decoder
     this.#restore = restore
     return {
       write: (chunk) => restore.write(chunk),
@@ -590,17 +558,14 @@ export class EventLog {
         assert(this.#restore === restore, 'an abandoned restore is not finished')
         restore.finish()
         this.#restore = undefined
-        this.#head = { ...restored }
-        this.#partitions = partitions
-        this.#dropped = dropped
-        this.#splits = splits
-        this.#groups = groups
-        this.#coordinator = coordinator
-        const segments = [...partitions].map(([name, partition]): [string, readonly Segment[]] => [
-          name,
-          partition.stateAt(restored.clockMs).segments,
-        ])
-        this.#changes = new PendingChanges(new Map(segments))
+        this.#head = { ...rows.head }
+        this.#partitions = rows.partitions
+        this.#dropped = rows.dropped
+        this.#splits = rows.splits
+        this.#groups = rows.groups
+        this.#coordinator = rows.coordinator
+        const segmentsOf = (partition: Partition) => [partition.name, partition.stateAt(0).segments] as const
+        this.#changes = new PendingChanges(new Map(Array.from(rows.partitions.values(), segmentsOf)))
       },
     }
   }

@@ -33,8 +33,8 @@
  *
  * Files in reading order: `contract` (commands, results, state), `event-log` (the state machine), `batch-check`, `partition`,
  * `producers`, `partition-transactions`, `deliveries`, `recent-batches`, `file-changes`, `consumer-groups`, `transaction-rules`,
- * `transactions`, `slots`, `staged-offsets`, `coordinator-state`, `splits`, `group-clock`, `retention`, `backlog`, `snapshot`,
- * `restored-log` (a state from a backup), `command-codec`.
+ * `transactions`, `slots`, `staged-offsets`, `coordinator-state`, `splits`, `group-clock`, `retention`, `backlog`, `snapshot`
+ * with `snapshot-rows`, `restored-log` (a state from a backup), `command-codec`.
  */
 export { startOfLast, unreadBytes } from './backlog.ts'
 export { decodeEventCommand, encodeEventCommand } from './command-codec.ts'

@@ -1,4 +1,5 @@
 import type { EventCommand, PartitionName } from './contract.ts'
+import type { PendingChanges } from './file-changes.ts'
 import { type Row, SnapshotEncoder, type SnapshotHead, type SplitRow } from './snapshot.ts'
 
 /** A split that was just applied. It has the members of `Split` in `replication`. */
@@ -15,14 +16,31 @@ export interface AppliedSplit {
 export class Splits {
   readonly #rows = new Map<number, SplitRow>()
   readonly #givenAway = new Set<PartitionName>()
+  /** The split of the last command, until it is taken. */
+  #last: { readonly child: number; readonly rows: readonly Row[] } | undefined
 
   get rows(): ReadonlyMap<number, SplitRow> {
     return this.#rows
   }
 
-  add(row: SplitRow): void {
+  /** A split that is being applied has the rows of its child. */
+  add(row: SplitRow, childRows?: readonly Row[]): void {
+    if (childRows !== undefined) this.#last = { child: row.child, rows: childRows }
     this.#rows.set(row.child, row)
     for (const name of row.partitions) this.#givenAway.add(name)
+  }
+
+  /** The child continues the log index, the digest, the group clock and the deliveries in its parent's `head`. */
+  take(head: SnapshotHead, changes: PendingChanges): AppliedSplit | undefined {
+    if (this.#last === undefined) return undefined
+    const { child, rows } = this.#last
+    const atSplit = { ...head }
+    this.#last = undefined
+    return {
+      child,
+      chunks: ({ index, term }) => childChunks({ ...atSplit, appliedIndex: index, appliedTerm: term }, rows),
+      discard: () => changes.discardGiven(),
+    }
   }
 
   hasGivenAway(name: PartitionName): boolean {
@@ -49,8 +67,15 @@ export class Splits {
   }
 }
 
+/** Removes the rows of these partitions, and returns them in their order. */
+export function takeRows<T>(rows: Map<PartitionName, T>, names: ReadonlySet<PartitionName>): T[] {
+  const taken = [...rows].filter(([name]) => names.has(name))
+  for (const [name] of taken) rows.delete(name)
+  return taken.map(([, row]) => row)
+}
+
 /** The first snapshot of a child. `rows` belong to no other state. */
-export function* childChunks(head: SnapshotHead, rows: readonly Row[]): Generator<Uint8Array, void, void> {
+function* childChunks(head: SnapshotHead, rows: readonly Row[]): Generator<Uint8Array, void, void> {
   for (const row of rows) row.snapshot = 0
   const encoder = new SnapshotEncoder(1, head, rows.values())
   for (let chunk = encoder.next(); chunk !== undefined; chunk = encoder.next()) yield chunk
