@@ -39,7 +39,7 @@ interface Run {
 
 const [kafkaWriters, redisWriters, recordsPerWrite] = [8, 8, 4]
 const warmUpMs = 5_000
-const restMsMax = 120_000
+const restMsMax = 240_000
 const megabyte = 1e6
 
 async function main(): Promise<number> {

@@ -4,6 +4,7 @@ import test from 'node:test'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { peerUrlOf, type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present, utf8Encode } from '../../base/util/index.ts'
+import { encodeEventCommand } from '../../kafka/state/index.ts'
 import type { WiredNode } from '../../server/wiring/index.ts'
 import type { CatalogChange } from '../catalog/index.ts'
 
@@ -53,11 +54,11 @@ test('a data node has the catalog and the node table of the core, and changes th
   catalog.onChange((names) => seen.push([...(names ?? ['all'])].filter((name) => name.length === 1).join('')))
   const startMs = cluster.scheduler.now
   await commit(core, set('a'), set('b'))
-  await commit(core, set('outbox/x'), set('c'))
+  await commit(core, set('outbox/1/x', encodeEventCommand({ kind: 'append', appends: [] })), set('c'))
   await done(catalog.confirm(timeoutMs))
   assert.ok(cluster.scheduler.now - startMs < 300, 'nothing waits for the end of a poll')
   assert.deepEqual(seen.filter(Boolean), ['ab', 'c'])
-  assert.equal(catalog.get('outbox/x'), undefined)
+  assert.equal(catalog.get('outbox/1/x'), undefined)
 
   const version = await commit(
     data,
@@ -166,4 +167,19 @@ test('a token admits a data node, and a node of another cluster or without its r
   await cluster.scheduler.complete(wired(cluster.node(0)).cluster.nodes.remove(wired(data).node.group.nodeId))
   await cluster.until(() => failures.length > 0, 'the removed node ends', 3_000)
   assert.match(String(failures[0]), /was removed from the cluster/)
+})
+
+test('a node joins a slow cluster, and one that died before the response joins with the same id', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = new WiredCluster(1, ['--listen-redis-urls='])
+  await cluster.startAll()
+  const { nodes } = wired(cluster.node(0)).cluster
+  // Longer than a node waits for one response.
+  nodes.beforeGrowth = () => cluster.scheduler.wait(3_000)
+  const node = cluster.planDataNode('d1', ['--listen-redis-urls='])
+  void cluster.start(node)
+  await cluster.until(() => nodes.all().length === 2, 'it is admitted')
+  cluster.crash(node)
+  await cluster.startAll()
+  assert.deepEqual(nodes.listed.slice(1), [wired(node).node.group.nodeId])
 })

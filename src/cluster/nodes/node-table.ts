@@ -3,6 +3,7 @@ import { equalBytes, formatId, isQuorateError, type NodeId, QuorateError } from 
 import {
   type JoinRequest,
   type MemberIds,
+  normalizeUrl,
   parseAddress,
   type QuorateNode,
 } from '../../replication/groups/index.ts'
@@ -178,6 +179,11 @@ export class NodeTable {
         'handshake-refused',
         `a data node needs roles, and at most ${descriptionBytesMax} bytes for its URLs`,
       )
+    // A node that has waited too long for the response asks again, and must not wait for a slow cluster once more.
+    const listed = this.dataMember(id)
+    const isListed =
+      listed?.name === request.name && listed.peerUrls.join() === request.peerUrls.map(normalizeUrl).join()
+    if (isListed && (description === undefined || recordChanges(catalog, id, fields).length === 0)) return
     // A request that will be refused must have no effect.
     await catalog.confirm(changeTimeoutMs)
     withNode(decodeDataMembers(catalog.get(dataMembersName)?.value))

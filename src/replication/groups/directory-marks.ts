@@ -9,6 +9,7 @@ import type { Disk } from '../../base/io/index.ts'
  * - `redis-fenced`: Redis database 0 may have become consistent, so this node must not serve it as always writable.
  * - `old-copy`: a peer has shown that this directory is an old copy. The groups start as if they had lost entries.
  * - `restoring`: a backup is being restored into this directory. No member starts from it.
+ * - `joining-ID`: this node has asked to join with that id, and has no identity yet. The cluster may have admitted it.
  *
  * Format: docs/internals/formats/directory.md.
  */
@@ -20,6 +21,7 @@ export type DirectoryMark =
   | 'redis-fenced'
   | 'old-copy'
   | 'restoring'
+  | `joining-${string}`
 
 export function hasMark(disk: Disk, directory: string, mark: DirectoryMark): Promise<boolean> {
   return disk.exists(`${directory}/${mark}`)

@@ -1,6 +1,6 @@
 import { type Address, randomU64 } from '../../base/io/index.ts'
 import { compareIds, formatId, isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { hasMark } from './directory-marks.ts'
+import { clearMark, hasMark, setMark } from './directory-marks.ts'
 import { type Identity, readIdentity, writeIdentity } from './identity.ts'
 import { askWhoIAm } from './join.ts'
 import {
@@ -38,13 +38,32 @@ export async function establishIdentity<Result>(options: NodeOptions<Result>): P
     if ((found.isDataMember ?? false) !== isDataMember) throw otherRoleError(dataDirectory, isDataMember)
     return found
   }
-  if (isDataMember) await options.beforeJoining?.()
-  const identity = isDataMember
-    ? await joinAsDataMember(options, joinAddresses)
-    : options.initialState === 'existing'
-      ? await joinCluster(options)
-      : newIdentity(options)
+  if (isDataMember) return await joinWithLastingId(options, joinAddresses)
+  const identity = options.initialState === 'existing' ? await joinCluster(options) : newIdentity(options)
   await writeIdentity(disk, dataDirectory, identity)
+  return identity
+}
+
+/** After a lost response, the next start asks with the same id. With another one, the first would hold its peer URL. */
+async function joinWithLastingId<Result>(
+  options: NodeOptions<Result>,
+  addresses: readonly Address[],
+): Promise<Identity> {
+  const { disk, dataDirectory, entropy } = options
+  await options.beforeJoining?.()
+  const [earlier] = (await disk.list(dataDirectory)).flatMap(
+    (name) => /(?<=^joining-)[0-9a-f]{16}$/.exec(name) ?? [],
+  )
+  const id = earlier === undefined ? randomU64(entropy) || 1n : BigInt(`0x${earlier}`)
+  const mark = `joining-${formatId(id)}` as const
+  await setMark(disk, dataDirectory, mark)
+  const identity = await joinAsDataMember(options, addresses, id).catch(async (error: unknown) => {
+    // An operator may have removed that id meanwhile.
+    if (isQuorateError(error, 'handshake-refused')) await clearMark(disk, dataDirectory, mark)
+    throw error
+  })
+  await writeIdentity(disk, dataDirectory, identity)
+  await clearMark(disk, dataDirectory, mark)
   return identity
 }
 
@@ -110,10 +129,10 @@ async function joinCluster<Result>(options: NodeOptions<Result>): Promise<Identi
 
 /** Asks a running cluster to admit this node as a data member. Its id is that of its data directory. */
 async function joinAsDataMember<Result>(
-  { network, time, entropy, logger, peerUrls, name, joinToken, joinDescription }: NodeOptions<Result>,
+  { network, time, logger, peerUrls, name, joinToken, joinDescription }: NodeOptions<Result>,
   addresses: readonly Address[],
+  id: bigint,
 ): Promise<Identity> {
-  const id = randomU64(entropy) || 1n
   const asked = addresses.map(({ host, port }) => `${host}:${port}`).join()
   logger.log('info', 'joining', { asked, peerUrls: peerUrls.join(), forAtMostMs: joinTimeoutMs })
   const request = {
