@@ -61,7 +61,7 @@ export async function prepareRemoval(
   const held = situation.groups.filter(
     ({ voters, move }) => voters.includes(id) || move?.former.includes(id),
   ).length
-  if (node === undefined || held === 0 || controller.abandoned.delete(id)) return 0
+  if (node === undefined || held === 0 || controller.abandoned.has(id)) return 0
   const isLive = node.silentMs <= quietMsMax
   const reason = refusalOfDrain(situation, id, true)
   if (reason !== undefined && nodes.get(id)?.role === 'voter') {

@@ -99,6 +99,7 @@ export class PlacementControl {
     options.rpc.handle(rpcKinds.controller, async (request) =>
       utf8Encode(JSON.stringify(await this.#serve(objectOf(request.subarray(rpcHeaderBytes)) as Request))),
     )
+    options.replicas.isAbandoned = (id) => this.#controller()?.abandoned.has(id) === true
     this.#stopListening = options.placements.onChange(() => this.#follow())
     this.#follow()
   }

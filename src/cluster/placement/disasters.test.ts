@@ -8,6 +8,7 @@ import { present } from '../../base/util/index.ts'
 import { movedTo } from '../controller/index.ts'
 import type { Placement } from './contract.ts'
 import { placementChange } from './placement-table.ts'
+import { hasChild } from './replica-host.ts'
 
 /** Three voters and two data nodes. Each group of the topic is pinned to the next list of nodes. */
 async function create(...layouts: readonly (readonly string[])[]): Promise<PlacedCluster> {
@@ -143,3 +144,72 @@ test('after --force-new-cluster, each group continues on the nodes that are left
   await cluster.until(() => cluster.placements.every(isRepaired), 'all groups have three copies')
   await cluster.checkRecords()
 })
+
+/** Ends n2 and n3 for good. */
+async function forceFirst(cluster: PlacedCluster): Promise<void> {
+  for (const node of cluster.nodes.slice(0, 3)) if (node.machine.isRunning) cluster.crash(node)
+  const survivor = cluster.named('n1')
+  survivor.flags = [...survivor.flags, '--force-new-cluster']
+  await start(cluster, 'n1')
+}
+
+function change(cluster: PlacedCluster, edit: (placement: Placement) => Placement): Promise<void> {
+  const wired = present(cluster.coreLeader?.wired, 'the core has a leader')
+  const { placements } = wired.cluster
+  const plan = () => ({
+    value: undefined,
+    changes: placements.all().map((one) => placementChange(edit(one), placements.versionOf(one.number))),
+  })
+  return cluster.scheduler.complete(wired.catalog.update(5_000, plan))
+}
+
+test('a dead voter can be given up although its groups have no majority', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await create(['n3', 'd1', 'd2'])
+  const [voter, dataNode] = [cluster.idOf('n3'), cluster.idOf('d1')]
+  for (const name of ['n3', 'd1']) cluster.crash(cluster.named(name))
+  await cluster.scheduler.run(10_000)
+  for (const id of [voter, dataNode]) {
+    await cluster.ask((control) => control.abandon(id))
+    await cluster.ask((control) => control.beforeRemoval(id, 100))
+  }
+  const first = cluster.wired('n1')
+  await cluster.scheduler.complete(first.cluster.nodes.remove(dataNode))
+  await cluster.scheduler.complete(first.node.group.removeMember(voter, { timeoutMs: 10_000 }))
+  await cluster.checkRecords()
+})
+
+test('a split ends although --force-new-cluster has removed the majority of its child', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await create(['n2', 'n3', 'd1'])
+  const child = 100
+  await change(cluster, (placement) =>
+    placement.number === 1 ? { ...placement, split: { child } } : placement,
+  )
+  await cluster.until(() => hasChild(cluster.wired('d1').cluster.replicas.get(1), child), 'the group splits')
+  await forceFirst(cluster)
+  const { placements } = cluster.wired('n1').cluster
+  assert.equal(placements.pendingSplits().length, 1)
+  await cluster.until(() => placements.get(child) !== undefined, 'the split ends', 30_000)
+  await cluster.checkRecords()
+})
+
+for (const layout of [
+  ['n2', 'd1', 'd2'],
+  ['n2', 'n3', 'd1'],
+]) {
+  test(`a forced survivor does not revive its replica of a group that has moved to ${layout}`, async (t) => {
+    if (isLeftOut(t)) return
+    const cluster = await create(['n1', 'n2', 'n3'])
+    const voters = layout.map((name) => cluster.idOf(name))
+    cluster.crash(cluster.named('n1'))
+    await cluster.until(() => cluster.coreLeader !== undefined, 'the core has a leader')
+    await change(cluster, (placement) => movedTo(placement, voters, 'operator'))
+    await untilMoved(cluster)
+    await cluster.write()
+    await cluster.scheduler.run(1_000)
+    await forceFirst(cluster)
+    await cluster.scheduler.run(10_000)
+    await cluster.checkRecords()
+  })
+}

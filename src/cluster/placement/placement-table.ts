@@ -1,4 +1,5 @@
 import { formatId, type NodeId, utf8Encode } from '../../base/util/index.ts'
+import type { WantedVoters } from '../../replication/groups/index.ts'
 import {
   type CatalogChange,
   type CatalogEntry,
@@ -47,6 +48,11 @@ export class PlacementTable {
     const child = this.get(parent)?.split?.child
     const value = child === undefined ? undefined : this.#valueOf(this.#catalog.get(prefix + child))
     return value && !isPlacement(value) && value.parent === parent ? value : undefined
+  }
+
+  /** The voters that a group should have now. A pending split fixes those of its parent and of its child. */
+  wantedVoters(number: number): WantedVoters | undefined {
+    return this.pendingSplitOf(number) ?? this.#valueOf(this.#catalog.get(prefix + number))
   }
 
   /** Whether a placed group or the child of a pending split has this number. */

@@ -27,6 +27,8 @@ const notStartedEvents = { kafka: 'event-group-not-started', redis: 'redis-group
 
 /** Runs the replicas that the catalog puts on this node, for all protocols, and drops the others. One at a time. */
 export class ReplicaHost {
+  /** Whether an operator has given up the replicas of a node, so that they do not keep it in the cluster. */
+  isAbandoned: (id: NodeId) => boolean = () => false
   readonly #options: ReplicaHostOptions
   readonly #kinds: GroupKind[] = []
   readonly #running = new Map<number, HostedReplica>()
@@ -59,7 +61,7 @@ export class ReplicaHost {
       placedOn: (id) =>
         placements
           .all()
-          .filter((placement) => isHolder(placement, id))
+          .filter((placement) => isHolder(placement, id) && !this.isAbandoned(id))
           .map(({ number }) => number),
       hasUnstarted: () =>
         [...this.#named.keys()].some(
@@ -190,7 +192,7 @@ export class ReplicaHost {
         group: number,
         // A later replica of a placed group must not take part in an election among the first voters.
         voters: placements.get(number) === undefined || voters.includes(self) ? voters : [],
-        placement: () => placements.pendingSplitOf(number) ?? placements.get(number),
+        placement: () => placements.wantedVoters(number),
         childrenChanged: () => void this.update(),
         preferredLeader: () => (placements.get(number) ?? this.#named.get(number)?.named)?.leader,
         failed: () => {

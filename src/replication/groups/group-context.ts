@@ -46,6 +46,8 @@ export interface GroupBasics {
   readonly sharedRpc?: RpcEndpoint | undefined
   /** The command version that all members of the cluster understand, as of the last applied entry of group 0. */
   clusterVersion(): number
+  /** The nodes that may hold replicas of any group. */
+  nodes(): readonly NodeId[]
   /** The nodes that were removed from the cluster. They never return. */
   removed(): readonly NodeId[]
   /** A read barrier of group 0. */

@@ -162,6 +162,7 @@ async function openGroup(
     clusterId: 7n,
     nodeId: self,
     incarnation,
+    nodes: () => [],
     removed: () => [],
     readMembers: async () => undefined,
     seed: 1,

@@ -463,6 +463,10 @@ class RunningNode<Result> implements QuorateNode<Result> {
       limits: limitsOf(group, limits),
       host: this.#host,
       peers: this.peers,
+      nodes: () => [
+        ...this.memberIds.ids,
+        ...this.peers.outside.members.flatMap((one) => (one.isStanding ? one.id : [])),
+      ],
       removed: () => [...this.group.removedMembers, ...this.peers.outside.removed],
       readMembers: (options) => this.group.readBarrier(options),
       clusterVersion: () => this.group.appliedMembers.clusterVersion,

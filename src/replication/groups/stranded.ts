@@ -10,6 +10,7 @@ import {
 import { type Configuration, isAsComplete, type LostEnd } from '../raft/index.ts'
 import { termsAhead } from './force-new-cluster.ts'
 import type { GroupContext } from './group-context.ts'
+import { epochOf } from './placed.ts'
 import type { RpcEndpoint } from './rpc-endpoint.ts'
 
 export interface StrandedOptions extends Omit<GroupContext<unknown>, 'group'> {
@@ -26,13 +27,16 @@ interface LogEnds {
 
 /** `u8 129`, answered with `u8 has a leader | end | former end`, each `u53 term | u53 index`. */
 export const logEndQuestion = 129
+/** A node without a replica does not answer, and neither does one that is still connecting. So it is asked this often. */
+const optionalRounds = 4
 
 /**
  * Helps a replica that can get no leader by waiting. It asks the other replicas where their logs end, and acts only when all have
  * answered.
  *
  * - After `--force-new-cluster`, the majority of a placed group may be on removed nodes, which never return. The most complete
- *   survivor then continues with the others. That may be a data node, which has no flag to tell it.
+ *   survivor then continues with the others. That may be a data node, which has no flag to tell it. The new catalog may have
+ *   missed a move, so all other nodes are asked too: a later replica on one of them counts if it answers.
  * - A node that started from an old copy of its disk votes for the most complete of all logs. No other has more. Without this, a
  *   cluster whose disks were all restored would never elect a leader.
  */
@@ -40,14 +44,17 @@ export class Stranded {
   readonly #options: StrandedOptions
   #ticks = 0
   #isAsking = false
+  /** How often the needed nodes have answered since this replica last had a leader. */
+  #rounds = 0
 
   constructor(options: StrandedOptions) {
     this.#options = options
   }
 
   tick(): void {
-    const { raft, limits, host, placement, removed } = this.#options
+    const { raft, limits, host, placement, removed, nodes } = this.#options
     this.#ticks = raft.leader === noNode && !this.#isAsking ? this.#ticks + 1 : 0
+    if (raft.leader !== noNode) this.#rounds = 0
     if (this.#ticks < limits.electionTicks) return
     this.#ticks = 0
     const { configuration } = raft
@@ -58,12 +65,15 @@ export class Stranded {
     const placed = placement()
     if (placed !== undefined && hasLostMajority(configuration, gone)) {
       const holders = [...placed.voters, ...(placed.former ?? [])]
-      if (!holders.includes(raft.id)) return
-      this.#ask(others([...voters, ...outgoing, ...learners, ...holders]), (ends) => {
+      if (!holders.includes(raft.id) && epochOf(configuration.context) <= placed.epoch) return
+      const needed = others([...voters, ...outgoing, ...learners, ...holders])
+      const optional = others(nodes()).filter((id) => !needed.includes(id))
+      this.#ask({ needed, optional }, (ends) => {
+        if (optional.length > 0 && ++this.#rounds < optionalRounds) return
         if (raft.configuration === configuration) this.#continue(ends, others([...voters, ...outgoing]))
       })
     } else if (host.isOldCopy && raft.hasLostEntries && voters.length > 0) {
-      this.#ask(others([...voters, ...outgoing]), (ends) => {
+      this.#ask({ needed: others([...voters, ...outgoing]), optional: [] }, (ends) => {
         raft.boundLoss(
           mostComplete([this.#end, this.#formerEnd, ...ends.flatMap(({ end, former }) => [end, former])]),
         )
@@ -103,8 +113,11 @@ export class Stranded {
     raft.force(voters, raft.term + termsAhead)
   }
 
-  /** Calls `act` in a turn, if all have answered and nobody knows a leader. */
-  #ask(ids: readonly NodeId[], act: (ends: readonly LogEnds[]) => void): void {
+  /** Calls `act` in a turn, if all `needed` nodes have answered and nobody knows a leader. */
+  #ask(
+    { needed, optional }: Record<'needed' | 'optional', readonly NodeId[]>,
+    act: (ends: readonly LogEnds[]) => void,
+  ): void {
     const { raft, rpc, limits, event, failed } = this.#options
     const options = { timeoutMs: limits.tickMs * limits.electionTicks }
     const ask = async (id: NodeId): Promise<LogEnds> => {
@@ -112,8 +125,11 @@ export class Stranded {
       const readEnd = (): LostEnd => ({ term: reader.u53(), index: reader.u53() })
       return { id, hasLeader: reader.u8() !== 0, end: readEnd(), former: readEnd() }
     }
+    const askOptional = (id: NodeId): Promise<LogEnds | []> =>
+      ask(id).catch((error: unknown) => (isQuorateError(error) ? [] : Promise.reject(error)))
     this.#isAsking = true
-    Promise.all(ids.map(ask))
+    Promise.all([...needed.map(ask), ...optional.map(askOptional)])
+      .then((answers) => answers.flat())
       .then((ends) =>
         event(() => {
           if (raft.leader === noNode && ends.every(({ hasLeader }) => !hasLeader)) act(ends)
