@@ -103,3 +103,16 @@ test('a node without a replica backs up the databases, and copies them for SYNC'
   const next = () => finish(keys.next())?.key
   assert.deepEqual([next(), next(), next()].sort(), ['a', 'b', 'count'])
 })
+
+test('a node whose failed replica was replaced has no problem any more', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await sixNodes()
+  const { node, redis } = present(cluster.node(2).wired, 'it runs')
+  const group = routesOf(cluster.node(2)).group as unknown as { fail(error: Error): void }
+  group.fail(new Error('this replica is broken'))
+  assert.equal(redis?.consistent.problems.length, 1)
+  await moveTo(cluster, [cluster.node(0), cluster.node(1), cluster.node(3)])
+  await cluster.until(() => !node.storedGroups.includes(redisGroupNumber), 'the replica is dropped')
+  assert.deepEqual(redis?.consistent.problems, [])
+  assert.deepEqual(await cluster.run(cluster.node(2), 'incr count'), [1])
+})

@@ -291,6 +291,7 @@ export class RedisGroup implements Routes {
   dropped(): void {
     this.#replicaEnded()
     this.#replica?.dataset.clear()
+    this.failure = undefined
   }
 
   /** The Raft group itself stops with the node. */
