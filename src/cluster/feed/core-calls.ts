@@ -13,8 +13,8 @@ interface CoreCallsOptions {
 
 const retryMs = 100
 const watchMs = 100
-/** One core node gets this long for a call that another one could serve too. */
-const readMsMax = 1_500
+/** One core node gets this long for a call that another one could serve too. It doubles, because all may be slow. */
+const firstReadMsMax = 1_500
 /** After this time without a response, all known members of group 0 may have been replaced. */
 const lostMs = 5_000
 const seekMs = 1_000
@@ -104,9 +104,13 @@ export class CoreCalls {
 
   /** Tries the core nodes in turn with a request that may run twice. Errors: those of the handler, `timeout`, `stopped`. */
   async read(requestFor: (timeoutMs: number) => Uint8Array, timeoutMs: number): Promise<Uint8Array> {
-    const attempt = async (leftMs: number): Promise<Uint8Array> => {
-      const limitMs = Math.min(leftMs, readMsMax)
-      return await this.once(requestFor(limitMs), limitMs)
+    let patienceMs = firstReadMsMax
+    const attempt = (leftMs: number): Promise<Uint8Array> => {
+      const limitMs = Math.min(leftMs, patienceMs)
+      return this.once(requestFor(limitMs), limitMs).catch((error: unknown) => {
+        if (isQuorateError(error, 'timeout')) patienceMs *= 2
+        throw error
+      })
     }
     return await this.#retry(
       attempt,

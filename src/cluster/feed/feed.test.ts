@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { peerUrlOf, type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
-import { present, utf8Encode } from '../../base/util/index.ts'
+import { sleep } from '../../base/io/index.ts'
+import { present, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { encodeEventCommand } from '../../kafka/state/index.ts'
 import type { WiredNode } from '../../server/wiring/index.ts'
 import type { CatalogChange } from '../catalog/index.ts'
@@ -182,4 +183,20 @@ test('a node joins a slow cluster, and one that died before the response joins w
   cluster.crash(node)
   await cluster.startAll()
   assert.deepEqual(nodes.listed.slice(1), [wired(node).node.group.nodeId])
+})
+
+test('a data node follows a core whose every response takes seconds', async (t) => {
+  if (isLeftOut(t)) return
+  const { core, data, done, commit } = await open(1)
+  const { rpc } = wired(data).cluster
+  const [call, { time }] = [rpc.call.bind(rpc), wired(data).platform]
+  t.mock.method(rpc, 'call', async (...args: Parameters<typeof call>) => {
+    await sleep(time, Math.min(args[2].timeoutMs, 2_500))
+    if (args[2].timeoutMs < 2_500) throw new QuorateError('timeout', 'no response yet')
+    return await call(...args)
+  })
+  await done(sleep(time, 2_000))
+  await commit(core, set('a'))
+  await done(wired(data).catalog.confirm(20_000))
+  assert.notEqual(wired(data).catalog.get('a'), undefined)
 })

@@ -29,7 +29,8 @@ interface Waiter {
   end(error?: QuorateError): void
 }
 
-const pollTimeoutMs = pollWaitMs + 1_000
+/** A silent core node is left after the first limit. It doubles while the polls time out, because all may be slow. */
+const pollTimeoutMs = { first: pollWaitMs + 1_000, max: 16_000 }
 const retryMs = 100
 
 /** On a data node: keeps the copy up to date, and makes a `Catalog` of it. */
@@ -74,16 +75,16 @@ export class FeedFollower {
 
   async #run(): Promise<void> {
     const { time, logger, copy, core } = this.#options
+    let timeoutMs = pollTimeoutMs.first
     while (!this.#isStopped) {
       const membersChecksum = crc32c(copy.get(membersEntryName)?.value ?? emptyBytes)
       let response: Uint8Array
       try {
-        response = await core.once(
-          bytesOf({ kind: 'poll', stamp: copy.stamp, membersChecksum }),
-          pollTimeoutMs,
-        )
+        response = await core.once(bytesOf({ kind: 'poll', stamp: copy.stamp, membersChecksum }), timeoutMs)
+        timeoutMs = pollTimeoutMs.first
       } catch (error) {
         if (!isQuorateError(error)) throw error
+        if (error.code === 'timeout') timeoutMs = Math.min(2 * timeoutMs, pollTimeoutMs.max)
         logger.log('debug', 'catalog-not-fed', { cause: error.message })
         await sleep(time, retryMs)
         continue
