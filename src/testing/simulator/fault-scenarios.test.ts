@@ -20,8 +20,8 @@ test('a lost write is noticed at the next start, and the other nodes have its da
     story.cluster.crash(victim)
     story.cluster.restart(victim)
     await story.scheduler.run(5_000)
-    noticed += story.mark('damage-noticed')
-    const whole = victim.isLost ? story.others(victim) : [...story.cluster.nodes]
+    noticed += story.mark('log-repaired')
+    const whole = [...story.cluster.nodes]
     await story.putUntilAnswered(whole, 'after')
     await story.scheduler.run(5_000)
     for (const node of whole) {
