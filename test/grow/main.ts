@@ -17,7 +17,7 @@ import { GrowingCluster } from './growing-cluster.ts'
 
 const usage = `npm run grow -- [--measure growth|cpu]
   --megabytes N     data before the growth, a tenth of it in Redis; default: 300 for growth, 30 for cpu
-  --rate N          Redis writes a second, and Kafka records of 200 bytes; default: 400 for growth, 800 for cpu
+  --rate N          Redis writes a second, and Kafka records of 200 bytes; default: 200
   --seconds 15      length of each measurement at rest
   --flags "..."     for the voters, such as --move-rate=16MiB
   --strict          a missed target of time fails the run too
@@ -47,7 +47,7 @@ async function main(): Promise<number> {
   const measure = options.text('measure', 'growth')
   if (measure !== 'growth' && measure !== 'cpu') options.fail('--measure must be growth or cpu')
   const megabytes = options.number('megabytes', measure === 'cpu' ? 30 : 300)
-  const rate = options.number('rate', measure === 'cpu' ? 800 : 400)
+  const rate = options.number('rate', 200)
   const measureMs = 1_000 * options.number('seconds', 15)
   const flags = options.text('flags', '').split(' ').filter(Boolean)
   const [isStrict, store] = [options.flag('strict'), options.maybe('store')]
@@ -164,7 +164,12 @@ async function measureCpu({ cluster, loads, measureMs }: Run): Promise<Figure[]>
       { name: `CPU ms a second of the busiest of ${count} nodes`, value: busiest },
     )
     if (target !== undefined)
-      figures.push({ name: `the same over that of 3 nodes`, value: busiest / first, target, isTime: true })
+      figures.push({
+        name: `the busiest of ${count} nodes over that of 3`,
+        value: busiest / first,
+        target,
+        isTime: true,
+      })
   }
   return figures
 }
