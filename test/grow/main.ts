@@ -123,6 +123,13 @@ async function measureGrowth({ cluster, loads, measureMs }: Run): Promise<Figure
   const bytesMin = sum(held) / 2
   const latencies = Object.entries(loads).flatMap(([name, { pace }]): Figure[] => {
     const [before, during] = [p99(pace.samples, beforeMs, startMs), p99(pace.samples, startMs, endMs)]
+    const seconds = Array.from(
+      { length: Math.ceil((endMs - startMs) / 1_000) },
+      (_, i) => startMs + 1_000 * i,
+    )
+    console.log(
+      `${name} p99 of each second, ms: ${seconds.map((ms) => Math.round(p99(pace.samples, ms, ms + 1_000))).join(' ')}`,
+    )
     return [
       { name: `${name} p99 before, ms`, value: before },
       { name: `${name} p99 during, ms`, value: during },
