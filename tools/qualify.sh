@@ -58,6 +58,7 @@ stage_kafka_clients() {
   export KAFKA_BROKERS=$brokers
   suite test/clients/kafka/acceptance.ts
   KAFKA_CLIENTS=java suite test/clients/kafka/acceptance.ts
+  TEST_PROGRAM=$program suite test/clients/kafka/splitting.ts
 }
 
 stage_snapshots() {
