@@ -16,7 +16,7 @@
  * Files in reading order: `placement-control` (on every node), `controller`, `reports`, `observations`, `situation`, `entries`,
  * `operations`, `settings`, `view` with `unplaced-view`. Formats: docs/internals/formats/catalog.md and peers.md.
  */
-export { movedTo } from './entries.ts'
+export { cancelledReason, movedTo } from './entries.ts'
 export { PlacementControl } from './placement-control.ts'
 export type { SpareSpace } from './reports.ts'
 export { type SettingChanges, settingProblem } from './settings.ts'

@@ -51,8 +51,8 @@ const advice =
  * Notices that this node has started from an old copy of its disk. It has then forgotten what it acknowledged, and its vote could
  * elect a leader without those entries.
  *
- * Each node tells its peers how far its journal has got, in place of a ping, and they keep that in a file. Their first message on a
- * connection gives it back. So a node learns that it is behind its own past before any request for a vote arrives.
+ * Each node tells its peers how far its journal has got, in place of a ping, and they keep that in a file. Their first message on
+ * a connection gives it back. So a node learns that it is behind its own past before any request for a vote arrives.
  *
  * A copy goes unnoticed if no peer that it meets has heard from the node since the copy was made.
  *

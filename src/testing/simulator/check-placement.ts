@@ -1,3 +1,4 @@
+import { cancelledReason } from '../../cluster/controller/index.ts'
 import type { RaftView } from '../../replication/raft/index.ts'
 import type { WiredNode } from '../../server/wiring/index.ts'
 import type { ClusterNode } from './cluster-node.ts'
@@ -96,14 +97,15 @@ function unrestAt({
   const self = node.group.nodeId
   for (const { named } of replicas.named)
     if (placements.get(named.number) === undefined) return `has no placement for group ${named.number}`
-  for (const { number, epoch, voters, former, split } of placements.all()) {
+  for (const { number, epoch, voters, former, split, reason } of placements.all()) {
     const replica = replicas.get(number)?.group
     if (former !== undefined || split !== undefined) return `sees group ${number} move or split`
     if (!voters.includes(directory.locate(number).leader)) return `knows no leader of group ${number}`
     if (!voters.includes(self)) continue
-    // A node may have been removed since the drain began.
+    // A node may have been removed since the drain began. After a cancellation, the planner leaves the group alone.
     const hasSpace = nodes.all().filter(({ isDraining }) => !isDraining).length >= voters.length
-    if (hasSpace && nodes.get(self)?.isDraining === true) return `is drained, and has group ${number}`
+    if (hasSpace && reason !== cancelledReason && nodes.get(self)?.isDraining === true)
+      return `is drained, and has group ${number}`
     const own = replica?.replicas
     const isSame = own?.voters.length === voters.length && own.voters.every((id) => voters.includes(id))
     if (!isSame || own.epoch !== epoch || own.learners.length > 0)

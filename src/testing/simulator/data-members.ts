@@ -67,11 +67,15 @@ export class DataMemberOperator {
     if (node.membership === undefined || this.#random.chance(0.7)) return
     await scheduler.wait((options.chaosMs / 2) * this.#random.unit())
     node.membership.isRemoved = true
+    let isNeeded = false
     await this.#until(ends, `${node.name} cannot be removed`, async () => {
       const life = this.#paths.pickServer()
       const result = life && (await this.#paths.call(life, { kind: 'memberRemove', id }))
-      return result?.kind === 'answered' || node.membership === undefined
+      if (result?.kind === 'answered' || node.membership === undefined) return true
+      isNeeded = result?.kind === 'failed' && cluster.placed?.isNeeded(id, cluster.leader) === true
+      return isNeeded
     })
+    if (isNeeded) return
     await this.#until(ends, `${node.name} still runs`, () => node.membership === undefined)
     cluster.mark('data member removed')
   }

@@ -35,6 +35,13 @@ export class PlacedServers {
     )
   }
 
+  /** Whether the groups need this node for their copies, as the asked node sees it. Its removal is then refused. */
+  isNeeded(id: NodeId, asked: ClusterNode | undefined): boolean {
+    const nodes = (asked && this.at(asked))?.cluster.nodes.all() ?? []
+    const others = nodes.filter((other) => other.id !== id && !other.isDraining)
+    return asked !== undefined && this.placementsAt(asked).some(({ voters }) => voters.length > others.length)
+  }
+
   placementsAt(node: ClusterNode): readonly Placement[] {
     return this.at(node)?.cluster.placements.all() ?? []
   }
