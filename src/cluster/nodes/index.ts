@@ -20,4 +20,4 @@
 export { type Cluster, type ClusterOptions, openCluster } from './cluster.ts'
 export { membersViewOf } from './members-view.ts'
 export { encodeDescription, type NodeRole, nodeRoles } from './node-records.ts'
-export type { ClusterNode, NodeTable } from './node-table.ts'
+export type { NodeTable } from './node-table.ts'

@@ -19,9 +19,7 @@
 export { activatePlacement } from './activation.ts'
 export type {
   GroupKind,
-  GroupLocation,
   LocalReplica,
-  NamedGroup,
   PendingSplit,
   Placement,
   ReplicaShape,

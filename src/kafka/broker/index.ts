@@ -54,7 +54,6 @@ export {
   type Configuration,
   type FoundRecord,
   type GroupStore,
-  type NewTopic,
   type PartitionLeader,
   type PartitionReplicas,
   partitionName,

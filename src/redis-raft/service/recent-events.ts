@@ -94,7 +94,7 @@ export class RecentEvents {
   }
 }
 
-/** Shape: `u53 index | u53 term | u8 hasGap | list of (varint index | u8 kind | event)`, with the kinds in the order of the type. */
+/** Shape: `u53 index | u53 term | u8 hasGap | list of (varint index | u8 kind | event)`; kinds as in `LogEvent`. */
 export function writeTailResponse({ index, term, hasGap, events }: TailResponse): Uint8Array {
   const writer = new ByteWriter(64)
   writer.u53(index)

@@ -53,7 +53,7 @@
  * lost other entries. Compression.
  */
 export { type LiveKeysFile, readLiveKeys, writeLiveKeys } from './live-keys.ts'
-export type { LogGauges, LogWrite, Pace, RecoveredGroup, StoredPart, WriteAheadLog } from './log-contract.ts'
+export type { LogGauges, LogWrite, RecoveredGroup, StoredPart, WriteAheadLog } from './log-contract.ts'
 export { type OtherCopies, openRepairedLog } from './log-repair.ts'
 export { removeDamagedLog } from './log-swap.ts'
 export type { SnapshotFile, SnapshotReceiver, SnapshotStore } from './snapshot-contract.ts'
