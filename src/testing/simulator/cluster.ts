@@ -248,6 +248,8 @@ export class SimulatedCluster {
     const areWhole = others.every(({ isDamaged, membership }) => !isDamaged && membership?.wipe === 'none')
     const arePresent = others.every(({ life, machine }) => life?.server !== undefined && !machine.isPaused)
     const areFilesSpared = members.length < 3 || (this.shared !== undefined && !this.options.consistentRedis)
+    // The operator replaces only members of group 0.
+    if (node.membership?.isDataMember === true) return false
     return !areFilesSpared && node.membership?.wipe === 'none' && areWhole && arePresent
   }
 

@@ -18,8 +18,11 @@ export const healedPromises = {
 } as const
 
 const clientHost = 'redis clients'
-/** A long request of a client that must log in first is a protocol error, as in Redis. */
-const invalidRequest = /^(ERR(?! Protocol error)|WRONGTYPE|CROSSSLOT)/
+/**
+ * A long request of a client that must log in first is a protocol error, as in Redis. A new cluster refuses all requests until
+ * each member has published its version.
+ */
+const invalidRequest = /^(ERR(?! Protocol error| Consistent databases need this release)|WRONGTYPE|CROSSSLOT)/
 const retryAfterMs = 200
 /** The last is longer than a server waits for a leader. */
 const patiencesMs = [500, 2_000, 15_000]
