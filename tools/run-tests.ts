@@ -11,6 +11,10 @@ import { text as readText } from 'node:stream/consumers'
 /** Simulated clusters, and real processes, disks and sockets take most of the time. One test of three real nodes stays. */
 const restOfQuickTests =
   /^(src\/\w+\/(simulator|platform|lmdb|grpc-server)\/|test\/(processes\/(?!three-nodes)|fuzz\/|explorer))/
+const wholeNodes =
+  /\/support\/(wired-cluster|placed-cluster|redis-shards|kafka\/(wired-brokers|spread-cluster))\.ts'/
+const isOfRest = (path: string): boolean =>
+  restOfQuickTests.test(path) || wholeNodes.test(readFileSync(path, 'utf8'))
 
 const wanted = process.argv.slice(2).filter((argument) => !['--all', '--slow', '--rest'].includes(argument))
 const leavesOutQuick = process.argv.includes('--slow')
@@ -18,7 +22,7 @@ const isThorough = wanted.length > 0 || leavesOutQuick || process.argv.includes(
 const files = globSync('{src,test}/**/*.test.ts')
   .filter((path) => wanted.length === 0 || wanted.some((part) => path.includes(part)))
   .filter((path) => !leavesOutQuick || readFileSync(path, 'utf8').includes("/support/slow.ts'"))
-  .filter((path) => isThorough || restOfQuickTests.test(path) === process.argv.includes('--rest'))
+  .filter((path) => isThorough || isOfRest(path) === process.argv.includes('--rest'))
   .sort()
 
 if (files.length === 0) {
