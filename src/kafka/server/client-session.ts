@@ -1,3 +1,4 @@
+import { RefusedBatches } from './refused-batches.ts'
 import type { SaslExchange } from './sasl-exchange.ts'
 
 /** A user that a client has proved to be. */
@@ -13,6 +14,7 @@ export class ClientSession {
   readonly isLoginRequired: boolean
   /** From the certificate of the client, if it has one that was verified. */
   readonly certificateName: string | undefined
+  readonly refusedBatches: RefusedBatches = new RefusedBatches()
   login: Login | undefined
   /** A login that has begun. */
   exchange: SaslExchange | undefined

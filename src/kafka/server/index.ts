@@ -27,8 +27,8 @@
  *   `delegation` has the permissions of what the servers do on behalf of a user, `group-guards` those of groups.
  * - Connections: `connection-server`, `client-connection`, `request-reader`, `request-buffers`, `request-memory`, `limits`,
  *   `response-parts`, `foreign-protocol`, `counts`.
- * - Records: `produce` with `produce-check` and `produce-shortage`, `fetch` with `fetch-memory` and `nearest-replica`,
- *   `partitions` (offsets), `transactions`, `transaction-admin`.
+ * - Records: `produce` with `produce-check`, `produce-shortage` and `refused-batches`, `fetch` with `fetch-memory` and
+ *   `nearest-replica`, `partitions` (offsets), `transactions`, `transaction-admin`.
  * - Large requests: `turns` divides their work, `changes` orders what they change in the catalog.
  * - Topics: `cluster` (metadata) with `cluster-view`, `topics`, `topic-name`, `topic-assignments`, `configurations` with
  *   `topic-configuration` and `broker-settings`. `replica-apis`: `reassignments` and `elections`.

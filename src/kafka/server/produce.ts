@@ -158,7 +158,7 @@ async function joinTransactions(
     const joined = await join(call, request, joining)
     for (const batch of joining) {
       if (typeof joined === 'number') transactions.set(batch, joined)
-      else outcomes[batch.outcomeAt] = failed(batch.partition, joined)
+      else outcomes[batch.outcomeAt] = failed(batch.partition, inPipeline(call, batch, joined))
     }
   })
   return batches
@@ -240,15 +240,16 @@ async function appendAll(
         const batch = appends[i]
         if (batch === undefined) continue
         outcomes[batch.outcomeAt] = {
-          ...failed(batch.partition, outcomeOf(errorCode, batch)),
+          ...failed(batch.partition, inPipeline(call, batch, outcomeOf(errorCode, batch))),
           baseOffset,
           logAppendTimeMs: batch.appendTimeMs,
           logStartOffset: startOffset,
         }
       }
     } catch (error) {
-      for (const { topic, partition, outcomeAt, isNumbered } of appends) {
-        const failure = failureOf(error, isNumbered)
+      for (const batch of appends) {
+        const { topic, partition, outcomeAt, isNumbered } = batch
+        const failure = inPipeline(call, batch, failureOf(error, isNumbered))
         const isElsewhere = failure.errorCode === errorCodes.notLeaderOrFollower
         outcomes[outcomeAt] = {
           ...failed(partition, failure),
@@ -304,6 +305,19 @@ async function appendInOrder(
   }
   await Promise.all(early.map(retry))
   return results
+}
+
+/** The outcome of a batch, given those before it on this connection: see `RefusedBatches`. */
+function inPipeline(
+  { session }: Call,
+  { topic, partition, isNumbered }: CheckedBatch,
+  outcome: Failure,
+): Failure {
+  const { refusedBatches } = session
+  if (!isNumbered || (outcome.errorCode === errorCodes.none && refusedBatches.isEmpty)) return outcome
+  return refusedBatches.follows(partitionName(topic, partition), outcome.errorCode)
+    ? refusal('notEnoughReplicas', 'an earlier batch of the producer must be sent again first')
+    : outcome
 }
 
 /** The error code of an append and its explanation, as the client gets them. */

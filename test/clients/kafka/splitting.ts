@@ -92,15 +92,11 @@ test('an idempotent producer, an open transaction and consumer groups run throug
   ]
   const all = startConsumer(t, brokers, 'read_uncommitted')
   const committed = startConsumer(t, brokers, 'read_committed')
-  let writing = producers
-  const timer = setInterval(() => writing.map((producer) => producer.write()), writeEveryMs)
+  const timer = setInterval(() => producers.map((producer) => producer.write()), writeEveryMs)
   t.after(() => clearInterval(timer))
   const isLarge = (): boolean => producers.every(({ name }) => (all.get(`${name}0`)?.length ?? 0) > 30)
   await eventually('groups that are too large', () => isLarge() || undefined, deadlineMs)
 
-  // The transaction stays open without further records. If a partition refuses one batch of a pipeline and takes the next one,
-  // librdkafka gets OUT_OF_ORDER_SEQUENCE_NUMBER and demands an abort.
-  writing = producers.slice(0, 1)
   await cluster.growTo(4)
   const hasSpread = async (): Promise<true | undefined> => {
     const { groups } = await cluster.view()
