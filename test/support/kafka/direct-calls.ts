@@ -5,6 +5,7 @@ import type { Topic, TopicConfiguration } from '../../../src/kafka/broker/index.
 import type { ProduceResponsePartition } from '../../../src/kafka/codec/index.ts'
 import { defaultBrokerSettings } from '../../../src/kafka/server/broker-settings.ts'
 import type { Call, Handler } from '../../../src/kafka/server/call.ts'
+import { ClientSession } from '../../../src/kafka/server/client-session.ts'
 import { FetchMemory } from '../../../src/kafka/server/fetch-memory.ts'
 import { defaultKafkaLimits } from '../../../src/kafka/server/limits.ts'
 import { everything } from '../../../src/kafka/server/permissions.ts'
@@ -34,6 +35,7 @@ export class DirectCalls {
       version: 12,
       clientId: 'test',
       remote: 'client:1',
+      session: new ClientSession({ isLoginRequired: false, certificateName: undefined }),
       broker: this.broker,
       time: this.time,
       limits: defaultKafkaLimits,
