@@ -307,14 +307,15 @@ async function appendInOrder(
   return results
 }
 
-/** The outcome of a batch, given those before it on this connection: see `RefusedBatches`. */
+/** The outcome of a batch, given those before it on this connection. Only a transaction needs `RefusedBatches`. */
 function inPipeline(
   { session }: Call,
-  { topic, partition, isNumbered }: CheckedBatch,
+  { topic, partition, producer }: CheckedBatch,
   outcome: Failure,
 ): Failure {
   const { refusedBatches } = session
-  if (!isNumbered || (outcome.errorCode === errorCodes.none && refusedBatches.isEmpty)) return outcome
+  if (producer === undefined || (outcome.errorCode === errorCodes.none && refusedBatches.isEmpty))
+    return outcome
   return refusedBatches.follows(partitionName(topic, partition), outcome.errorCode)
     ? refusal('notEnoughReplicas', 'an earlier batch of the producer must be sent again first')
     : outcome

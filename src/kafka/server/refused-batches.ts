@@ -24,7 +24,7 @@ export class RefusedBatches {
     return this.#followers.size === 0
   }
 
-  /** Notes the outcome of a numbered batch. Returns whether it only failed because an earlier one must be retried. */
+  /** Notes the outcome of a transactional batch. Returns whether it only failed because an earlier one must be retried. */
   follows(partition: string, errorCode: number): boolean {
     const left = this.#followers.get(partition) ?? 0
     const isFollower = left > 0 && errorCode === errorCodes.outOfOrderSequenceNumber
