@@ -60,7 +60,7 @@ function connect({ bootstrap }: Brokers): KafkaClient {
   return new KafkaClient({ network, time: createNodeTime(), clientId: 'bench', brokers, timeoutMs })
 }
 
-/** `share`: the processor time of the busiest node, in % of a core. */
+/** `share`: the CPU time of the busiest node, in % of a core. */
 async function measure(
   name: string,
   brokers: Brokers,
