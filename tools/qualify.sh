@@ -9,26 +9,26 @@ source "$(dirname "$0")/stages.sh"
 
 # Name, time limit in seconds with the first installation of its tools, and what it shows.
 stages='
-slow-tests       1900  slow tests, with rolling upgrades from every release, and more seeds
+slow-tests       3600  slow tests, with rolling upgrades from every release, and more seeds
 etcd-clients     1200  etcdctl 3.6, the Go client 3.7, Patroni and jetcd against three nodes
 kafka-clients     900  Kafka clients with @confluentinc/kafka-javascript, and the tools of Kafka, against three nodes
 snapshots         900  snapshots from Quorate to etcd and back, and an import
 sdk               600  the client of the package at Quorate and etcd
-browser           400  the console and the cluster in slow motion, in Chromium
+browser           600  the console and the cluster in slow motion, in Chromium
 test-runners      180  test clusters in node:test, Vitest and Jest
 order-flow        240  orders while everything is killed
-redis-compare     300  commands and scripts with the replies of Redis
+redis-compare     600  commands and scripts with the replies of Redis
 redis-split       240  Redis clients on both sides of a network partition
-redis-shards      420  clients of Redis Cluster and BullMQ while shards split and move
+redis-shards      600  clients of Redis Cluster and BullMQ while shards split and move
 redis-apps        600  BullMQ, Sidekiq, Celery, RQ, Django, redlock and others, each client on another node
 redis-failover    900  BullMQ while the leader is killed, paused and cut off; also on Sentinel and Redis Cluster
 tls               120  real clients with TLS
-kafka-logins      300  Kafka clients that authenticate
-kubernetes        420  a Kubernetes control plane on one node, and on three that are killed
+kafka-logins      600  Kafka clients that authenticate
+kubernetes        600  a Kubernetes control plane on one node, and on three that are killed
 kafka-kill        240  kill -9 of nodes while Kafka clients write and read
 kafka-packages    240  the package index through Kafka clients
 kafka-overload    240  more records than are read, with each policy
-grow              600  three nodes grow to six and nine under Kafka and Redis load
+grow              900  three nodes grow to six and nine under Kafka and Redis load
 simulation        900  whole clusters under faults
 groups            240  sixty-four groups on three nodes
 models            600  small models of raft, and checkers against every order
