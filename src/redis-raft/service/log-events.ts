@@ -43,7 +43,7 @@ export class LogEvents {
 
   /** Changes to the replica, unless that would lose events and `isUrgent` is false. */
   useReplica(machine: RedisMachine | undefined, isUrgent: boolean): void {
-    const { tail, own } = this.#options
+    const { tail, own, listener } = this.#options
     if (this.isLocal) return
     const after = tail.position
     if (after !== undefined && machine !== undefined) {
@@ -53,6 +53,9 @@ export class LogEvents {
     }
     this.#tailedIndex = tail.end() ?? 0
     this.isLocal = true
+    // The replica has entered its term while nobody listened. No call is open, or the tail would have run.
+    if (after === undefined && machine !== undefined && machine.appliedTerm > 0)
+      listener.termBegan(machine.appliedTerm)
   }
 
   /** Changes to the tail. `isUrgent`: also within an entry, whose other events are lost then. */

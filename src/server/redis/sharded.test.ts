@@ -162,6 +162,19 @@ test('messages reach all nodes, those of a shard channel its replicas, and notif
   assert.deepEqual(subscribers, expected)
 })
 
+test('the child of a split passes on messages in its first term', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await ShardCluster.started(3)
+  const parent = cluster.shardOf('a').group
+  await cluster.splitOff('a')
+  await cluster.until(() => cluster.shardOf('a').group !== parent, 'the shard has split')
+  await cluster.settled()
+  const client = await clientAt(cluster, cluster.leaderOf('a'))
+  await client.ask('SSUBSCRIBE', 'a')
+  assert.equal(await cluster.call('SPUBLISH', 'a', 'shard'), 1)
+  await cluster.until(() => client.messages.length > 0, 'the message has arrived')
+})
+
 test('a split keeps keys, TTLs, scripts, scans and blocked clients, and aborts watches', async (t) => {
   if (isLeftOut(t)) return
   const cluster = await ShardCluster.started(3)

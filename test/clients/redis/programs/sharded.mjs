@@ -1,6 +1,7 @@
 // Clients of Redis Cluster. Each checks every reply while it runs, and its totals at the end.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
+import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { Queue, Worker } from 'bullmq'
@@ -74,8 +75,9 @@ export async function startClients(port) {
         for await (const keys of primary.scanStream({ match: 'ballast:*', count: 500 })) found.push(...keys)
       assert.deepEqual([found.length, new Set(found).size], [size, size])
       await Promise.all([subscriber.subscribe('news'), subscriber.ssubscribe('shard news')])
+      const signal = AbortSignal.timeout(30_000)
       const heard = ['message', 'smessage'].map(
-        (event) => new Promise((resolve) => subscriber.once(event, (_, text) => resolve(text))),
+        async (event) => (await once(subscriber, event, { signal }))[1],
       )
       await Promise.all([node.publish('news', 'one'), node.sPublish('shard news', 'two')])
       assert.deepEqual(await Promise.all(heard), ['one', 'two'])
