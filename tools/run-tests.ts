@@ -8,13 +8,22 @@ import { availableParallelism } from 'node:os'
 import { resolve } from 'node:path'
 import { text as readText } from 'node:stream/consumers'
 
-/** Simulated clusters, and real processes, disks and sockets take most of the time. One test of three real nodes stays. */
-const restOfQuickTests =
-  /^(src\/\w+\/(simulator|platform|lmdb|grpc-server)\/|test\/(processes\/(?!three-nodes)|fuzz\/|explorer))/
-const wholeNodes =
-  /\/support\/(wired-cluster|placed-cluster|redis-shards|kafka\/(wired-brokers|spread-cluster))\.ts'/
+/** What takes most of the time, by path. One test of three real nodes stays in the two minutes. */
+const pathsOfRest = [
+  // Real processes, disks, sockets and password hashes.
+  /^(src\/\w+\/(platform|lmdb|grpc-server|authenticator)\/|test\/processes\/(?!three-nodes))/,
+  // Simulated clusters.
+  /^(src\/\w+\/(simulator|swim|broker|rebalance|routing|cas)\/|test\/explorer)/,
+  // Random input, and a fault at each step or byte.
+  /^test\/fuzz\/|(random|model|crash|crash-sweep|damage|log-recovery|log-repair|snapshot-store)\.test\.ts$/,
+  // Responses of many megabytes.
+  /\/(range-response-writer|cached-ranges)\.test\.ts$/,
+]
+/** The same by imports: whole nodes in virtual time, and work that is counted without V8's optimizer. */
+const importsOfRest =
+  /\/(wired-cluster|placed-cluster|redis-shards|kafka\/(wired-brokers|spread-cluster)|count-work)\.ts'/
 const isOfRest = (path: string): boolean =>
-  restOfQuickTests.test(path) || wholeNodes.test(readFileSync(path, 'utf8'))
+  pathsOfRest.some((pattern) => pattern.test(path)) || importsOfRest.test(readFileSync(path, 'utf8'))
 
 const wanted = process.argv.slice(2).filter((argument) => !['--all', '--slow', '--rest'].includes(argument))
 const leavesOutQuick = process.argv.includes('--slow')
@@ -46,7 +55,7 @@ function sharedProcessOf(path: string): string | undefined {
   if (/^src\/(cli|sdk\/(client|embedded)|etcd\/gateway|server|testing\/cluster)\//.test(path))
     return 'servers'
   // The rest gets sockets, clocks and files through interfaces. Two halves keep both cores busy.
-  return path < 'src/kafka/state' ? 'first half' : 'second half'
+  return path < 'src/redis' ? 'first half' : 'second half'
 }
 
 const timeoutMs = isThorough ? 600_000 : 240_000
