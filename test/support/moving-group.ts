@@ -145,8 +145,10 @@ export class MovingGroup extends WiredCluster {
   #host(story: StoryNode): void {
     const { node, cluster } = present(story.wired, 'the node runs')
     const { placements, replicas } = cluster
-    const get = placements.get.bind(placements)
-    placements.get = (number) => this.stale.get(this.nodes.indexOf(story)) ?? get(number)
+    const stale = (): Placement | undefined => this.stale.get(this.nodes.indexOf(story))
+    const [get, wantedVoters] = [placements.get.bind(placements), placements.wantedVoters.bind(placements)]
+    placements.get = (number) => stale() ?? get(number)
+    placements.wantedVoters = (number) => stale() ?? wantedVoters(number)
     const createMachine = (): TallyMachine => {
       const machine = new TallyMachine()
       this.#machines.set(story, machine)

@@ -63,10 +63,9 @@ test('a voter delivers the records of transactions on keys with their offsets, w
   const writing = (async () => {
     while (!isOver) await write().then(() => cluster.scheduler.wait(30))
   })()
-  const child = await cluster.split(2)
+  const child = await cluster.split(2, cluster.farPartition)
   await cluster.move(child, 'd1 d2 d3')
-  await cluster.split(3)
-  await cluster.failOver(2)
+  await cluster.failOver(await cluster.split(3, cluster.topic.partitions.indexOf(3)))
   await cluster.untilPlaced()
   isOver = true
   await cluster.complete(writing)
