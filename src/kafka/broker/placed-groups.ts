@@ -88,10 +88,14 @@ export class PlacedGroups {
     return { partitions, changes: groups.flatMap((group) => this.#changesFor(group, used.has(group.number))) }
   }
 
+  /** Without the groups whose replicas were all on removed nodes. A move cannot repair those. */
   #candidates(): Candidate[] {
-    const { table, placements } = this.#options
-    return table.groups.map(({ number, voters, leader }) => {
-      const placed = placements.get(number) ?? { voters, leader }
+    const { table, placements, nodes } = this.#options
+    const ids = new Set(nodes.all().map(({ id }) => id))
+    return table.groups.flatMap(({ number, voters, leader }) => {
+      const placement = placements.get(number)
+      if (placement && !(placement.former ?? placement.voters).some((id) => ids.has(id))) return []
+      const placed = placement ?? { voters, leader }
       return { ...placed, number, leader: placed.leader, partitions: table.partitionsIn(number) }
     })
   }
