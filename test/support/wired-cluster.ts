@@ -5,7 +5,7 @@ import { present, SeededRandom } from '../../src/base/util/index.ts'
 import { noCompression } from '../../src/kafka/compression/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { configFromFlags, parseFlags } from '../../src/server/main/index.ts'
-import { Parts, WiredNode } from '../../src/server/wiring/index.ts'
+import { type NodePlatform, Parts, WiredNode } from '../../src/server/wiring/index.ts'
 import { plainAuthenticator } from '../../src/testing/simulator/authenticator.ts'
 import {
   RedisConnection,
@@ -43,6 +43,8 @@ export class WiredCluster {
   arePeersChecked = true
   /** For the Redis clients of the nodes that start from now on. */
   budget: NodeBudget | undefined
+  /** For the nodes that start from now on. Default: they deliver none. */
+  webhooks: NodePlatform['webhooks']
   readonly #random: SeededRandom
   readonly #clients: ReturnType<SimulatedNetwork['attach']>
 
@@ -98,6 +100,7 @@ export class WiredCluster {
       {
         ...{ ...world, logger, kafkaNetwork: world.network, compression: noCompression },
         arePeersChecked: this.arePeersChecked,
+        ...(this.webhooks && { webhooks: this.webhooks }),
         redis: { ...world, logger, sha1, ...(this.budget && { budget: this.budget }) },
         failed: (error) => this.failed(node, error),
         openBackend: (directory) => openStore({ data: node.store ?? node, seed: 1, world }, directory),

@@ -183,6 +183,39 @@ test('files that a crash left with the child are deleted when both groups have m
   await cluster.stop()
 })
 
+test('a lagging replica that crashes after the move of its files catches up, also by a snapshot', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await SplitMachines.of(3)
+  const append = async (value: string, savers: readonly string[] = []): Promise<void> => {
+    for (const partition of [0, 1]) await cluster.append(cluster.topic, partition, value)
+    for (const name of savers) cluster.nodeOf(name).shortenLog()
+    await cluster.scheduler.run(3_000)
+  }
+  await append('a', holders)
+  cluster.crash('n3')
+  await append('b')
+  await cluster.orderSplit(1, 2, [cluster.topic, [1]])
+  await cluster.awaitSplit(2)
+  await append('c')
+  const disk = cluster.diskOf('n3')
+  await cluster.start(['n3'])
+  await cluster.until(() => disk.paths('durable').some((path) => path.includes('/topics/2/')), 'files move')
+  cluster.crash('n3')
+  for (const value of ['d', 'e']) await append(value, ['n1', 'n2'])
+  // They would send the entries from their memory.
+  await cluster.stop()
+  await cluster.start(['n1', 'n2'])
+  await cluster.scheduler.run(4_000)
+  await cluster.start(['n3'])
+  for (const partition of [0, 1]) {
+    assert.deepEqual(await cluster.valuesOn('n3', cluster.topic, partition), [...'abcde'])
+    await cluster.scheduler.run(3_000)
+    assert.deepEqual(cluster.directoriesOf('n3', cluster.topic, partition), [partition + 1])
+  }
+  assert.ok(cluster.count('n3 snapshot-installed') > 0)
+  await cluster.stop()
+})
+
 test('a split goes on after a full disk', async (t) => {
   if (isLeftOut(t)) return
   const story = await Story.begin()

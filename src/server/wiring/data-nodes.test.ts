@@ -6,6 +6,7 @@ import { KafkaLoad, RedisLoad } from '../../../test/support/numbered-load.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present } from '../../base/util/index.ts'
+import type { CatalogChange } from '../../cluster/catalog/index.ts'
 import { placementChange } from '../../cluster/placement/index.ts'
 import { redisPort } from '../../testing/simulator/index.ts'
 import type { WiredNode } from './index.ts'
@@ -176,4 +177,53 @@ test('a leader whose feed is late does not delete the partitions of a topic that
   cluster.network.heal()
   await cluster.until(() => wired(late).broker.topic('second') !== undefined, 'the feed arrives')
   assert.deepEqual(valuesOf(await cluster.fetch(lateId, 'second', { partition: partitionIndex })), ['kept'])
+})
+
+test('a node without any replica delivers webhooks, also through a split and the loss of a leader', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await WiredBrokers.start(1, 3, (at) => [
+    '--listen-redis-urls=',
+    ...(at === 0 ? ['--roles=etcd', '--replicas=3', '--webhook-allow-networks=127.0.0.0/8'] : []),
+  ])
+  const [core, partitions] = [cluster.node(0), [...Array(12).keys()]]
+  assert.equal(await cluster.create('orders', 'numPartitions: 12, replicationFactor: 3'), 'none')
+  const bodies: string[] = []
+  const post = async ({ body }: { readonly body: Uint8Array }) => {
+    bodies.push(new TextDecoder().decode(body))
+    return { status: 200, retryAfter: undefined }
+  }
+  const endpoints = { post, resolve: () => assert.fail('the URL has no name'), close: () => undefined }
+  cluster.webhooks = { hmac: (key) => key, openEndpoints: () => endpoints }
+  cluster.crash(core)
+  await cluster.startAll()
+  const { broker, catalog, cluster: services } = wired(core)
+  const settings = {
+    'webhook.topic': 'orders',
+    'webhook.url': 'http://127.0.0.1:8080/',
+    'webhook.secret': `whsec_${'a'.repeat(32)}`,
+  }
+  await cluster.scheduler.complete(broker.configureGroup('hook', () => settings, 5_000))
+  const sent: string[] = []
+  const deliver = async (round: string): Promise<void> => {
+    for (const partition of partitions) {
+      await cluster.produce('orders', partition, `k=${round}${partition}`)
+      sent.push(`${round}${partition}`)
+    }
+    await cluster.until(() => sent.every((value) => bodies.includes(value)), `round ${round} arrives`)
+  }
+  await deliver('a')
+  const { placements } = services
+  const split = (): CatalogChange[] => [
+    placementChange(
+      { ...present(placements.get(1), 'it is placed'), split: { child: 100 } },
+      placements.versionOf(1),
+    ),
+  ]
+  await cluster.scheduler.complete(catalog.update(5_000, () => ({ value: undefined, changes: split() })))
+  await cluster.until(() => placements.get(100) !== undefined, 'the coordinator has split')
+  await deliver('b')
+  assert.deepEqual(bodies.toSorted(), sent.toSorted())
+  cluster.crash(cluster.node(1))
+  await deliver('c')
+  assert.deepEqual([...services.replicas.all], [])
 })
