@@ -94,8 +94,8 @@ export class PlacedCluster extends WiredCluster {
     return this.untilView(isAtRest, 'the cluster comes to rest', limitMs)
   }
 
-  async createTopic(partitions: number): Promise<void> {
-    const created = this.wired('n1').broker.createTopic(
+  async createTopic(partitions: number, at = 'n1'): Promise<void> {
+    const created = this.wired(at).broker.createTopic(
       { name: 'orders', partitions, configuration: {} },
       30_000,
     )

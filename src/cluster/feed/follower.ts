@@ -4,6 +4,7 @@ import { Catalog, type CatalogChange, type CommitOptions } from '../catalog/inde
 import { requestOf, rpcKinds } from '../rpc/index.ts'
 import type { CatalogCopy } from './copy.ts'
 import type { CoreCalls } from './core-calls.ts'
+import { forgottenOf, recoveryEntryName } from './lineage.ts'
 import {
   decodeReceipt,
   decodeUpdate,
@@ -12,6 +13,7 @@ import {
   membersEntryName,
   pollWaitMs,
   type Stamp,
+  type Update,
 } from './messages.ts'
 
 interface FeedFollowerOptions {
@@ -19,6 +21,7 @@ interface FeedFollowerOptions {
   readonly logger: Logger
   readonly copy: CatalogCopy
   readonly core: CoreCalls
+  readonly name: string
   /** Runs before an update is stored. `entryAfter` gives the value that an entry will have. An error ends the node. */
   beforeUpdate(entryAfter: (name: string) => Uint8Array | undefined): Promise<void>
   failed(error: unknown): void
@@ -32,6 +35,7 @@ interface Waiter {
 /** A silent core node is left after the first limit. It doubles while the polls time out, because all may be slow. */
 const pollTimeoutMs = { first: pollWaitMs + 1_000, max: 16_000 }
 const retryMs = 100
+const refusalPauseMs = 1_000
 
 /** On a data node: keeps the copy up to date, and makes a `Catalog` of it. */
 export class FeedFollower {
@@ -39,7 +43,7 @@ export class FeedFollower {
   readonly #options: FeedFollowerOptions
   readonly #waiters = new Set<Waiter>()
   #running: Promise<void> | undefined
-  #storing: Promise<void> | undefined
+  #storing: Promise<unknown> | undefined
   #isStopped = false
 
   constructor(options: FeedFollowerOptions) {
@@ -90,14 +94,17 @@ export class FeedFollower {
         continue
       }
       if (this.#isStopped) return
-      this.#storing = this.#accept(response)
-      await this.#storing
+      const update = decodeUpdate(response)
+      const accepting = this.#accept(update)
+      this.#storing = accepting
+      const forgotten = await accepting
+      if (forgotten !== undefined) await this.#refuse(update, forgotten)
     }
   }
 
-  async #accept(response: Uint8Array): Promise<void> {
+  /** Resolves with what the core has forgotten, if the update is refused for that. */
+  async #accept(update: Update): Promise<string | undefined> {
     const { copy, beforeUpdate } = this.#options
-    const update = decodeUpdate(response)
     const changes = update.commits.flat()
     if (changes.length > 0) {
       await beforeUpdate((name) => {
@@ -105,8 +112,29 @@ export class FeedFollower {
         return (last ?? (update.isWhole ? undefined : copy.get(name)))?.value
       })
     }
+    // Any other update begins at the digest of the copy.
+    if (update.isWhole) {
+      const recovery = changes.find(({ name }) => name === recoveryEntryName)?.value
+      const own = { stamp: copy.stamp, entries: copy.entries('') }
+      const forgotten = forgottenOf(own, { stamp: update.stamp, entries: changes }, recovery)
+      if (forgotten !== undefined) return forgotten
+    }
     await copy.accept(update)
     for (const waiter of this.#waiters) if (copy.hasReached(waiter.stamp)) waiter.end()
+    return undefined
+  }
+
+  /** The core must stop too: its own replicas would delete the topics that it does not know. */
+  async #refuse({ stamp }: Update, forgotten: string): Promise<void> {
+    const { core, time, logger, name } = this.#options
+    const cause = `they lack ${forgotten}, which data node ${name} has seen`
+    logger.log('error', 'voters-went-back', { cause })
+    await core
+      .once(bytesOf({ kind: 'ahead', term: stamp.term, cause }), refusalPauseMs)
+      .catch((error: unknown) => {
+        if (!isQuorateError(error)) throw error
+      })
+    await sleep(time, refusalPauseMs)
   }
 
   async #confirm(timeoutMs: number): Promise<void> {

@@ -10,14 +10,17 @@
  *
  * Invariants
  * 1. The copy is always a state that the core had: a commit arrives whole, and so does a full copy.
- * 2. The copy is never replaced by an older one. Only a restart after damage or a full disk can make it older.
+ * 2. The copy is never replaced by an older one: a core that has gone back in time stops instead. Only a restart after damage or
+ *    a full disk can make it older.
  * 3. The copy may be late. Whoever deletes data because an entry is missing must call `Catalog.confirm` first.
  *
  * Files in reading order: `messages`, `entry-set`, `source` (core node), `follower` with `core-calls` (data node), `copy` (its
- * file). Format: docs/internals/formats/peers.md.
+ * file), `lineage` and `offers` (for a core that has gone back). Format: docs/internals/formats/peers.md.
  */
 export { CatalogCopy } from './copy.ts'
 export { CoreCalls } from './core-calls.ts'
 export { FeedFollower } from './follower.ts'
-export { isBefore, type LogPosition, membersEntryName } from './messages.ts'
+export { forgottenOf, recoveryEntryName } from './lineage.ts'
+export { isBefore, type LogPosition, membersEntryName, unfedPrefix } from './messages.ts'
+export { askForCopy, type OfferedCopy, offerCopy } from './offers.ts'
 export { FeedSource } from './source.ts'

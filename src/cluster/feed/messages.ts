@@ -14,6 +14,7 @@ import type { CatalogChange } from '../catalog/index.ts'
  * request := u8 1 (poll) | stamp | u32 checksum of the members
  *          | u8 2 (confirm) | varint timeout
  *          | u8 3 (commit) | varint timeout | optional access version | count (text name | value | optional expected version)
+ *          | u8 4 (ahead) | varint term of the update that the data node has refused | text what it lacks
  * update  := stamp | u8 is whole | count commits, each: count (text name | varint version | value)
  * receipt := stamp | varint version
  * stamp   := varint term | varint index | u64 digest
@@ -22,6 +23,8 @@ import type { CatalogChange } from '../catalog/index.ts'
 
 /** The members of group 0 are not in the catalog. A copy has them as an entry with this name and version 0. */
 export const membersEntryName = 'core-members'
+/** Records on their way from group 0 to a topic. They are many, and only the core handles them. */
+export const unfedPrefix = 'outbox/'
 
 /** A position in the log of group 0. Even after a forced new cluster, a later position has a higher term or index. */
 export interface LogPosition {
@@ -59,6 +62,7 @@ export interface Receipt {
 export type FeedRequest =
   | { readonly kind: 'poll'; readonly stamp: Stamp; readonly membersChecksum: number }
   | { readonly kind: 'confirm'; readonly timeoutMs: number }
+  | { readonly kind: 'ahead'; readonly term: number; readonly cause: string }
   | {
       readonly kind: 'commit'
       readonly timeoutMs: number
@@ -68,7 +72,7 @@ export type FeedRequest =
 
 /** A core node holds a poll for at most this long. */
 export const pollWaitMs = 1_000
-const requestTags = { poll: 1, confirm: 2, commit: 3 } as const
+const requestTags = { poll: 1, confirm: 2, commit: 3, ahead: 4 } as const
 
 export function isBefore(one: LogPosition, other: LogPosition): boolean {
   return one.term < other.term || (one.term === other.term && one.index < other.index)
@@ -80,6 +84,11 @@ export function encodeRequest(request: FeedRequest): Uint8Array {
   if (request.kind === 'poll') {
     writeStamp(writer, request.stamp)
     writer.u32(request.membersChecksum)
+    return writer.view()
+  }
+  if (request.kind === 'ahead') {
+    writer.varint(request.term)
+    writer.sized(utf8Encode(request.cause))
     return writer.view()
   }
   writer.varint(Math.ceil(request.timeoutMs))
@@ -101,6 +110,7 @@ export function decodeRequest(bytes: Uint8Array): FeedRequest {
   if (tag === requestTags.poll)
     return { kind: 'poll', stamp: readStamp(reader), membersChecksum: reader.u32() }
   if (tag === requestTags.confirm) return { kind: 'confirm', timeoutMs: reader.varint() }
+  if (tag === requestTags.ahead) return { kind: 'ahead', term: reader.varint(), cause: readName(reader) }
   if (tag !== requestTags.commit)
     throw new QuorateError('unimplemented', `a request of the feed with tag ${tag}`)
   return {

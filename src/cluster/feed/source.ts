@@ -1,5 +1,5 @@
 import type { Time } from '../../base/io/index.ts'
-import { crc32c, QuorateError } from '../../base/util/index.ts'
+import { crc32c, emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../catalog/index.ts'
 import { type NodeRpc, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
 import { EntrySet } from './entry-set.ts'
@@ -14,6 +14,7 @@ import {
   pollWaitMs,
   type Stamp,
   type Update,
+  unfedPrefix,
 } from './messages.ts'
 
 export interface FeedSourceOptions {
@@ -22,11 +23,11 @@ export interface FeedSourceOptions {
   readonly catalog: Catalog
   /** The state machine of group 0. */
   readonly applied: { readonly appliedTerm: number; readonly appliedIndex: number }
-  /** Entries whose names begin with this stay in the core. */
-  readonly unfedPrefix: string
   hasLeader(): boolean
   /** The value of `membersEntryName`. */
   members(): Uint8Array
+  /** Ends the node. */
+  failed(error: unknown): void
 }
 
 type Poll = Extract<FeedRequest, { kind: 'poll' }>
@@ -43,6 +44,7 @@ const historyBytesMax = 8 * 1024 * 1024
 /** Each data node has one poll, and perhaps an abandoned one. */
 const pollsMax = 1_000
 const callMsMax = 60_000
+const lagMsMax = 500
 
 /** On a core node: serves the requests of data nodes. It does nothing before the first one. */
 export class FeedSource {
@@ -71,6 +73,11 @@ export class FeedSource {
 
   async #respond(request: FeedRequest): Promise<Uint8Array> {
     if (request.kind === 'poll') return encodeUpdate(await this.#poll(request))
+    if (request.kind === 'ahead') {
+      // With another term, the update may have come from before a recovery, or from another core.
+      if (request.term === this.#stamp.term) this.#wentBack(request.cause)
+      return emptyBytes
+    }
     const { catalog, hasLeader } = this.#options
     // Another core node may have one.
     if (!hasLeader()) throw noLeaderError()
@@ -89,8 +96,31 @@ export class FeedSource {
     const later = this.#newsFor(poll)
     if (later !== undefined) return later
     // Without a leader, this node cannot know that there is nothing new.
-    if (!hasLeader() || isBefore(this.#stamp, poll.stamp)) throw noLeaderError()
-    return { stamp: this.#stamp, isWhole: false, commits: [] }
+    if (!hasLeader()) throw noLeaderError()
+    if (!isBefore(this.#stamp, poll.stamp)) return { stamp: this.#stamp, isWhole: false, commits: [] }
+    await this.#checkLag(poll.stamp)
+    throw noLeaderError()
+  }
+
+  /** A data node has seen only committed entries. So after a read barrier, no node of a sound core is behind it. */
+  async #checkLag(known: Stamp): Promise<void> {
+    try {
+      await this.#options.catalog.confirm(lagMsMax)
+    } catch (error) {
+      if (isQuorateError(error)) return
+      throw error
+    }
+    const stamp = this.#stamp
+    // 0: a snapshot has just begun to replace the state.
+    if (stamp.index > 0 && isBefore(stamp, known))
+      this.#wentBack(`a data node has seen entry ${known.index} of term ${known.term}`)
+  }
+
+  #wentBack(cause: string): void {
+    const text =
+      `the voters have gone back in time, as after a start from old copies of their disks: ${cause}. Stop all voters, and ` +
+      'start this one with --force-new-cluster. It then replaces its catalog with the newest one of the data nodes.'
+    this.#options.failed(new QuorateError('data-wiped', text))
   }
 
   /** Undefined if the caller knows at least as much as this node. */
@@ -129,7 +159,7 @@ export class FeedSource {
 
   get #fed(): EntrySet {
     if (this.#entries === undefined) {
-      const { catalog, unfedPrefix } = this.#options
+      const { catalog } = this.#options
       this.#entries = new EntrySet()
       this.#entries.apply(catalog.entries('').filter(({ name }) => !name.startsWith(unfedPrefix)))
     }
@@ -137,7 +167,7 @@ export class FeedSource {
   }
 
   #changed(names: ReadonlySet<string> | undefined): void {
-    const { catalog, unfedPrefix } = this.#options
+    const { catalog } = this.#options
     const entries = this.#entries
     if (entries === undefined) return
     if (names === undefined) {

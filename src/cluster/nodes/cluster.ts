@@ -26,8 +26,6 @@ import { OwnRecord } from './own-record.ts'
 /** Gossip also remembers the nodes that have left or failed. */
 const gossipMembersMax = 1_000
 const publishTimeoutMs = 5_000
-/** Records on their way from group 0 to a topic. They are many, and only the core handles them. */
-const unfedPrefix = 'outbox/'
 
 export interface ClusterOptions extends Pick<CopyOptions, 'applied' | 'copiedEntries'> {
   readonly disk: Disk
@@ -155,7 +153,7 @@ function serveJoinedNodes(options: ClusterOptions, rpc: NodeRpc, nodes: NodeTabl
   const source = new FeedSource({
     ...options,
     rpc,
-    unfedPrefix,
+    failed: (error) => node.fail(error),
     hasLeader: () => node.group.leader !== noNode,
     members: () => encodeCoreMembers(nodes.core),
   })

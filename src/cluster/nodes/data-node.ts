@@ -9,16 +9,10 @@ import {
 } from '../../base/util/index.ts'
 import { normalizeUrl, type QuorateNode } from '../../replication/groups/index.ts'
 import { type Catalog, idsOf, objectOf, stringsOf } from '../catalog/index.ts'
-import { type CatalogCopy, CoreCalls, FeedFollower, membersEntryName } from '../feed/index.ts'
+import { type CatalogCopy, CoreCalls, FeedFollower, membersEntryName, offerCopy } from '../feed/index.ts'
 import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
 import { decodeCoreMembers } from './core-members.ts'
-import {
-  type DataMember,
-  dataMembersName,
-  decodeDataMembers,
-  forgottenError,
-  removedError,
-} from './data-members.ts'
+import { type DataMember, dataMembersName, decodeDataMembers, removedError } from './data-members.ts'
 import { encodeDescription, type NodeDescription, recordChanges } from './node-records.ts'
 import type { NodeTable } from './node-table.ts'
 
@@ -77,6 +71,7 @@ export class DataNode {
       failed: (error) => node.fail(error),
     })
     this.catalog = this.#follower.catalog
+    offerCopy(options.rpc, options.copy, this.catalog)
   }
 
   /**
@@ -140,10 +135,18 @@ export class DataNode {
       const { members, removed } = decodeDataMembers(list)
       if (removed.includes(id)) throw removedError()
       // Before the first copy that lists this node, the source may merely be behind.
-      if (members.every((member) => member.id !== id) && this.#listed() !== undefined) throw forgottenError()
+      if (members.every((member) => member.id !== id) && this.#listed() !== undefined) throw unlistedError()
     }
     // The groups of this node ask its private group 0 for the cluster version, and an older build refuses its directory then.
     const { clusterVersion } = decodeCoreMembers(entryAfter(membersEntryName) ?? emptyBytes)
     await this.#options.node.raiseClusterVersion(clusterVersion, { timeoutMs: changeTimeoutMs })
   }
+}
+
+function unlistedError(): QuorateError {
+  const text =
+    'the voters have gone back to a time before this data node joined. Keep its directory, which may have newer topics. ' +
+    'To get them back, stop the voters, start this node, and use --force-new-cluster on the directory that the survivor ' +
+    'had before it went on.'
+  return new QuorateError('member-not-found', text)
 }

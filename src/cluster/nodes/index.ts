@@ -15,9 +15,10 @@
  * 2. A data member never replaces its copy of the catalog with an older one.
  *
  * Files in reading order: `cluster`, `node-table`, `own-record`, `data-node`, `catalog-copy` (data members), `members-view`,
- * and the catalog entries `data-members`, `node-records` and `core-members`.
+ * `recovery` (after `--force-new-cluster`), and the catalog entries `data-members`, `node-records` and `core-members`.
  */
 export { type Cluster, type ClusterOptions, openCluster } from './cluster.ts'
 export { membersViewOf } from './members-view.ts'
 export { encodeDescription, type NodeRole, nodeRoles } from './node-records.ts'
 export type { NodeTable } from './node-table.ts'
+export { recoverCatalog } from './recovery.ts'

@@ -104,7 +104,8 @@ test('a cluster whose disks were all copied at different times elects leaders ag
   if (isLeftOut(t)) return
   const cluster = await create(['n3', 'd1', 'd2'])
   const restores: (() => void)[] = []
-  for (const node of cluster.nodes) {
+  // The voters come last, because they stop if a data node has a newer catalog.
+  for (const node of cluster.nodes.toReversed()) {
     restores.push(await copyDisk(cluster, node))
     await cluster.scheduler.complete(
       cluster
@@ -117,7 +118,7 @@ test('a cluster whose disks were all copied at different times elects leaders ag
   const found = eventsOf(cluster, 'old-copy-of-log')
   await cluster.startAll()
   await cluster.checkRecords()
-  assert.deepEqual(found.toSorted(), ['d1', 'n1', 'n2', 'n3'])
+  assert.deepEqual(found.toSorted(), ['d1', 'd2', 'n2', 'n3'])
 })
 
 test('after --force-new-cluster, each group continues on the nodes that are left, and gets its copies back', async (t) => {
@@ -136,6 +137,7 @@ test('after --force-new-cluster, each group continues on the nodes that are left
   survivor.flags = [...survivor.flags, '--force-new-cluster']
   await start(cluster, 'n1')
   await cluster.checkRecords()
+  await cluster.scheduler.run(10_000)
   assert.equal(forced.length, cluster.placements.filter((_, at) => at % 4 !== 1).length)
   await cluster.ask((control) => control.configure({ isPaused: false }))
   const left = ['n1', 'd1', 'd2'].map((name) => cluster.idOf(name))

@@ -23,6 +23,7 @@ export const rpcKinds = {
   feed: 24,
   describeNode: 25,
   etcdCall: 26,
+  catalogOffer: 27,
   replicaReport: 30,
   controller: 31,
   topicBackup: 42,

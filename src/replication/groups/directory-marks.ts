@@ -6,6 +6,7 @@ import type { Disk } from '../../base/io/index.ts'
  *   send the state. `state-lost-N` is the same for group N.
  * - `store-closed`: the store was closed in order and not opened since. Without this mark, a start verifies the store.
  * - `new-cluster-forced`: `--force-new-cluster` took effect. The flag is ignored until a start without it removes the mark.
+ * - `forced-after-TERM-INDEX`: the log of group 0 ended there before the flag, and the data nodes may have a newer catalog.
  * - `redis-fenced`: Redis database 0 may have become consistent, so this node must not serve it as always writable.
  * - `old-copy`: a peer has shown that this directory is an old copy. The groups start as if they had lost entries.
  * - `restoring`: a backup is being restored into this directory. No member starts from it.
@@ -18,6 +19,7 @@ export type DirectoryMark =
   | `state-lost-${number}`
   | 'store-closed'
   | 'new-cluster-forced'
+  | `forced-after-${number}-${number}`
   | 'redis-fenced'
   | 'old-copy'
   | 'restoring'

@@ -5,6 +5,7 @@ import {
   createEntry,
   encodeConfiguration,
   entryKind,
+  type LostEnd,
   type RaftRestore,
 } from '../raft/index.ts'
 import type { WriteAheadLog } from '../wal/index.ts'
@@ -44,6 +45,8 @@ export interface ForceOptions {
 
 /** Added to the term. The removed members cannot have had this many elections since they lost this one. */
 export const termsAhead = 1_000
+/** From this cluster version on, data nodes may have seen later terms, also those of a single voter. */
+const dataNodesVersion = 4
 
 /** Error `flag-invalid`: the directory has no data of a member, so there is nothing to continue with. */
 export async function requireMemberData(disk: Disk, dataDirectory: string): Promise<void> {
@@ -76,10 +79,25 @@ export async function forceNewCluster(options: ForceOptions): Promise<RaftRestor
   const isAlone =
     newest.configuration.outgoing.length === 0 && members.members.length === 1 && !self.isLearner
   // The new entry also ends the wait of a damaged log for its lost entries.
-  const forced =
-    isAlone && restore.lostEnd === undefined ? restore : await removeOthers(options, withOnly(members, self))
+  const isNeeded = !isAlone || restore.lostEnd !== undefined || members.clusterVersion >= dataNodesVersion
+  if (isNeeded && (await readForcedEnd(disk, dataDirectory)) === undefined)
+    await setMark(disk, dataDirectory, `forced-after-${restore.end.term}-${restore.end.index}`)
+  const forced = isNeeded ? await removeOthers(options, withOnly(members, self)) : restore
   await setMark(disk, dataDirectory, 'new-cluster-forced')
   return forced
+}
+
+/** Where the log ended before the first force since `clearForcedEnd`. Undefined: there was none. */
+export async function readForcedEnd(disk: Disk, dataDirectory: string): Promise<LostEnd | undefined> {
+  for (const name of await disk.list(dataDirectory)) {
+    const [, term, index] = /^forced-after-(\d+)-(\d+)$/.exec(name) ?? []
+    if (term !== undefined) return { term: Number(term), index: Number(index) }
+  }
+  return undefined
+}
+
+export function clearForcedEnd(disk: Disk, dataDirectory: string, { term, index }: LostEnd): Promise<void> {
+  return clearMark(disk, dataDirectory, `forced-after-${term}-${index}`)
 }
 
 /** Makes this member the only voter of another group, after `forceNewCluster` did so for group 0. */

@@ -63,6 +63,7 @@ export type {
   RpcOptions,
 } from './contract.ts'
 export { clearMark, hasMark, setMark } from './directory-marks.ts'
+export { clearForcedEnd, readForcedEnd } from './force-new-cluster.ts'
 export { groupProblems } from './group-status.ts'
 export { type LoggedEntry, loggedEntry } from './logged-entry.ts'
 export { decodeMemberList } from './members.ts'

@@ -311,7 +311,7 @@ function joinedMembers(
     throw invalid(values, 'join', text)
   }
   const refused = [
-    ...(['initial-cluster', 'initial-cluster-state', 'force-new-cluster'] as const),
+    ...(['initial-cluster', 'initial-cluster-state', 'force-new-cluster', 'lost-nodes'] as const),
     'listen-web-urls' as const,
     ...(hasRoles ? [] : (['listen-kafka-urls', 'advertise-kafka-urls', 'listen-client-http-urls'] as const)),
   ]

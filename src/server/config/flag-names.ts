@@ -14,6 +14,7 @@ export type FlagName =
   | 'initial-cluster-token'
   | 'initial-cluster-state'
   | 'force-new-cluster'
+  | 'lost-nodes'
   | 'join'
   | 'join-token'
   | 'replicas'

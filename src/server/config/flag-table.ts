@@ -104,6 +104,13 @@ export const flagSpecs: readonly FlagSpec[] = [
     'Continue as a cluster with only this member. Use it only when the majority is lost for good.',
   ),
   flag(
+    'lost-nodes',
+    '',
+    'Cluster',
+    'NAMES',
+    'After --force-new-cluster: remove these data nodes if they do not answer, instead of waiting for their catalog.',
+  ),
+  flag(
     'join',
     '',
     'Cluster',

@@ -8,10 +8,10 @@ const domainBytesMax = 64
 const tokenLengthMin = 16
 const tokenLengthMax = 1_000
 
-/** The flags that say what a node holds, where it runs, and who may join. Error `flag-invalid`. */
+/** The flags that say what a node holds, where it runs, and who may join or is lost. Error `flag-invalid`. */
 export function nodeDescriptionOf(
   values: FlagValues,
-): Pick<NodeConfig, 'zone' | 'host' | 'roles' | 'joinToken'> {
+): Pick<NodeConfig, 'zone' | 'host' | 'roles' | 'joinToken' | 'lostNodes'> {
   const { zone, host, 'join-token': token } = values
   for (const name of ['zone', 'host'] as const) {
     if (utf8Encode(values[name]).length > domainBytesMax)
@@ -19,7 +19,13 @@ export function nodeDescriptionOf(
   }
   if (token !== '' && (token.length < tokenLengthMin || token.length > tokenLengthMax))
     throw invalid(values, 'join-token', `must have ${tokenLengthMin} to ${tokenLengthMax} characters`)
-  return { zone, host, roles: rolesOf(values), joinToken: token || undefined }
+  return {
+    zone,
+    host,
+    roles: rolesOf(values),
+    joinToken: token || undefined,
+    lostNodes: listOf(values, 'lost-nodes'),
+  }
 }
 
 /** Returns the flags without the default listeners of the roles that the node lacks. A listener that was asked for stays. */

@@ -48,6 +48,8 @@ export interface NodeConfig extends Required<Omit<GroupZeroConfig, 'joinDescript
   readonly roles?: readonly NodeRole[] | undefined
   /** Lets a node join without a certificate. */
   readonly joinToken?: string | undefined
+  /** Names or ids of the data nodes for which a forced new cluster does not wait. Default: none. */
+  readonly lostNodes?: readonly string[]
   /** The settings of placement that this node's flags give. Default: none. */
   readonly placement?: SettingChanges
   readonly compaction: CompactionPolicy

@@ -3,7 +3,7 @@ import { AccessControl, verifierChanges } from '../../cluster/auth/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { PlacementControl } from '../../cluster/controller/index.ts'
 import { CatalogCopy } from '../../cluster/feed/index.ts'
-import { type Cluster, encodeDescription, openCluster } from '../../cluster/nodes/index.ts'
+import { type Cluster, encodeDescription, openCluster, recoverCatalog } from '../../cluster/nodes/index.ts'
 import { catalogOf, type NodeAccess, type TransactRecords } from '../../etcd/server/index.ts'
 import { TopicBroker } from '../../kafka/broker/index.ts'
 import { settingsName } from '../../redis/administration/index.ts'
@@ -77,7 +77,7 @@ export class WiredNode implements GroupZero {
   failedProposals = 0
   readonly parts: Parts
 
-  /** Recovers the node, which then takes part in its Raft groups. Errors: those of `openNode`. */
+  /** Recovers the node, which then takes part in its Raft groups. Errors: those of `openNode` and `recoverCatalog`. */
   static async open(config: NodeConfig, platform: NodePlatform, parts: Parts): Promise<WiredNode> {
     const { roles, zone, host = '', advertisedClientUrls: clientUrls, dataDirectory, joinAddresses } = config
     const isDataNode = joinAddresses.length > 0 && roles !== undefined
@@ -88,7 +88,14 @@ export class WiredNode implements GroupZero {
       )
     const joinDescription = isDataNode ? encodeDescription({ roles, zone, host, clientUrls }) : undefined
     const groupZero = await openGroupZero({ ...config, joinDescription }, platform)
-    parts.add(groupZero.node)
+    const { node, core } = groupZero
+    parts.add(node)
+    await recoverCatalog({
+      ...config,
+      ...platform,
+      node,
+      catalog: catalogOf(node.group, core, platform.time),
+    })
     const copy = isDataNode ? await CatalogCopy.open({ ...platform, dataDirectory }) : undefined
     return new WiredNode(config, platform, { ...groupZero, copy }, parts)
   }
