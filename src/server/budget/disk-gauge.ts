@@ -22,6 +22,8 @@ export function createDiskGauge(
   const { dataDirectory, diskBudgetBytes, segmentBytesMax: segmentBytes } = config
   const snapshots = new DirectorySize(`${dataDirectory}/snapshots`, time)
   const everything = new DirectorySize(dataDirectory, time)
+  /** If the file system has less free space than this, the last walk may be a level behind, however long it took. */
+  let staleBelowBytes = 0
   return async () => {
     const volumeBytes = await disk.freeBytes(dataDirectory).catch(() => undefined)
     if (volumeBytes === undefined) return undefined
@@ -29,10 +31,14 @@ export function createDiskGauge(
     // Far from any limit, the reserve hardly matters. That saves a walk over the files of all partitions.
     const isAmple =
       diskBudgetBytes === Number.POSITIVE_INFINITY && volumeBytes > 2 * (diskReserveBytesMax + snapshotBytes)
+    if (volumeBytes < staleBelowBytes) everything.forget()
+    const isNew = everything.isDue(0)
     const usedBytes = isAmple ? 0 : (await everything.read(0)).totalBytes
     const freeBytes = Math.max(0, Math.min(volumeBytes, diskBudgetBytes - usedBytes))
     const capacityBytes = Math.min(volumeBytes + usedBytes, diskBudgetBytes)
-    return { freeBytes, reserveBytes: diskReserveBytes({ capacityBytes, segmentBytes, snapshotBytes }) }
+    const reserveBytes = diskReserveBytes({ capacityBytes, segmentBytes, snapshotBytes })
+    if (isNew) staleBelowBytes = volumeBytes - Math.max(segmentBytes, freeBytes - reserveBytes) / 2
+    return { freeBytes, reserveBytes }
   }
 }
 
@@ -51,11 +57,21 @@ class DirectorySize {
     this.#time = time
   }
 
-  async read(reuseMs: number): Promise<Sizes> {
-    const startMs = this.#time.monotonicMs()
+  forget(): void {
+    this.#last = undefined
+  }
+
+  isDue(reuseMs: number): boolean {
     const last = this.#last
-    if (last !== undefined && startMs - last.endMs < Math.max(reuseMs, reuseFactor * last.tookMs))
-      return last.sizes
+    return (
+      last === undefined ||
+      this.#time.monotonicMs() - last.endMs >= Math.max(reuseMs, reuseFactor * last.tookMs)
+    )
+  }
+
+  async read(reuseMs: number): Promise<Sizes> {
+    if (this.#last !== undefined && !this.isDue(reuseMs)) return this.#last.sizes
+    const startMs = this.#time.monotonicMs()
     const sizes = { totalBytes: 0, largestBytes: 0 }
     await addFiles(this.#path, sizes)
     const endMs = this.#time.monotonicMs()
