@@ -4,7 +4,10 @@ import type { Finding } from './health.ts'
 
 /** The state of the replicas in words. Pure: the same report gives the same words. */
 export function replicaSummary({ nodes, groups, moves, isActive }: ReplicasReport): Finding {
-  const silent = nodes.filter(({ silentSeconds }) => silentSeconds > 0).map(({ name }) => name)
+  const silent = nodes
+    .filter(({ silentSeconds }) => silentSeconds > 0)
+    .map(({ name }) => name)
+    .sort()
   const cause =
     silent.length === 0 ? '' : `${listText(silent)} ${silent.length === 1 ? 'does' : 'do'} not answer. `
   const leaderless = groups.filter(({ leader }) => leader === '').length
