@@ -1,5 +1,5 @@
 // Compares the client of the package with the npm package `etcd3` at the same server: `node bench/client.ts HOST:PORT
-// [DIRECTORY]`. Both run in this process and alternate. Prints calls a second, the processor time of the client for each
+// [DIRECTORY]`. Both run in this process and alternate. Prints calls a second, the CPU time of the client for each
 // call, and the ratios, and stores them in the directory.
 import { Etcd3 } from 'etcd3'
 import { connect } from '../src/sdk/client/index.ts'
@@ -69,7 +69,7 @@ function printBoth(what: string, samples: readonly (readonly Sample[])[]): void 
   const medians = (field: keyof Sample): number[] =>
     samples.map((side) => median(side.map((sample) => sample[field])))
   print(what, 'a second', medians('perSecond'), false)
-  print(`${what}, processor time`, 'us', medians('microseconds'), true)
+  print(`${what}, CPU time`, 'us', medians('microseconds'), true)
 }
 
 console.log(`${'at the same server'.padEnd(32)} ${'quorate'.padStart(9)} ${'etcd3'.padStart(9)}`)

@@ -1,4 +1,4 @@
-// Measures the processor time of ranges that count far more keys than they return, in the state machine on LMDB.
+// Measures the CPU time of ranges that count far more keys than they return, in the state machine on LMDB.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -14,7 +14,7 @@ import { TallyMachine } from '../src/testing/simulator/tally-machine.ts'
 
 /** The reply of this node to a message of `groups.ts`. */
 export interface GroupsReport {
-  /** Processor time of this process since its start. */
+  /** CPU time of this process since its start. */
   readonly processorMs: number
   /** Groups that this node leads. */
   readonly leads: number

@@ -22,7 +22,7 @@ const usage = `npm run bench:interleaved -- [options] NAME=COMMAND ...
   --keys 1000000   of 256 bytes, put before the first window; each request names one at random
   --tls            between the load and the servers; the certificates are made for this run
 All servers run all the time, and the load moves from one to the next. Prints every window, and the medians with their ratios
-to those of the first server. Processor time is per request, of all nodes, from before the warm-up to the last response: of all
+to those of the first server. CPU time is per request, of all nodes, from before the warm-up to the last response: of all
 threads, and of the threads of each name ("main" is the event loop). Nothing is stored.
 Exit code 1: a server did not start or a response was wrong; 2: the options are invalid.`
 
@@ -106,7 +106,7 @@ async function measureWindow(
   return sample
 }
 
-/** Milliseconds of processor time so far, of all nodes together. */
+/** Milliseconds of CPU time so far, of all nodes together. */
 function processorTimes(cluster: ProcessCluster): Sample {
   const times: Sample = {}
   for (const node of cluster.nodes) {

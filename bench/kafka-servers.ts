@@ -67,7 +67,7 @@ export class Brokers {
     }
   }
 
-  /** Milliseconds of processor time so far, of all nodes. */
+  /** Milliseconds of CPU time so far, of all nodes. */
   processorMs(): number {
     return this.#pids().reduce((sum, pid) => sum + processorMs(pid), 0)
   }

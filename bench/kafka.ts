@@ -46,7 +46,7 @@ type Work = {
 type Part = { readonly size: number; readonly works: readonly Work[] }
 
 const once: Target = { ratio: 1 }
-const processorTime = (target?: Target): Shown[string] => ['processor time of the server per MB', target]
+const processorTime = (target?: Target): Shown[string] => ['CPU time of the server per MB', target]
 
 function partsOf(classPath: string, records: number): { readonly [name: string]: Part } {
   const smallRecords = records * 5

@@ -28,7 +28,7 @@ const usage = `npm run bench:redis -- [options] [NAME=COMMAND ...]
   --keys 100000     each request names one at random
   --sessions 0      then puts so many texts of 300 bytes with an expiry into new servers, and reports their memory
   --jobs-seconds 0  instead, windows of BullMQ: three nodes of each COMMAND beside one Redis with appendfsync always
-redis-server and redis-benchmark 7.0 must be in PATH. Prints medians, and the processor time of the server for each request, which
+redis-server and redis-benchmark 7.0 must be in PATH. Prints medians, and the CPU time of the server for each request, which
 is steadier than requests per second. Then a table, with the ratios of the last server to each Redis.`
 
 const host = '127.0.0.1'
@@ -44,7 +44,7 @@ type Side = {
   readonly command: (directory: string, port: number) => Promise<string[]>
 }
 type Running = { readonly name: string; readonly port: number; readonly node: ProcessNode }
-/** Processor time is in microseconds for each request: of all threads, and of the event loop alone. */
+/** CPU time is in microseconds for each request: of all threads, and of the event loop alone. */
 type Sample = { readonly perSecond: number; readonly all: number; readonly main: number }
 /** A line of the table, with a figure for each side. */
 type Row = { readonly name: string; readonly figures: readonly number[] }

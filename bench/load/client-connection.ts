@@ -35,7 +35,7 @@ const nothing = Buffer.alloc(0)
 
 /**
  * The client side of one HTTP/2 connection. It supports only what a load needs and never copies bulk data, so that it uses less
- * processor time than the server under test.
+ * CPU time than the server under test.
  */
 export class ClientConnection {
   readonly #options: ClientConnectionOptions

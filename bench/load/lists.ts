@@ -19,7 +19,7 @@ export interface ListsPlan extends Target {
 export interface ListsReport extends Usage {
   readonly objectsPerSecond: number
   readonly listMs: number
-  /** Processor time of the server for each list. */
+  /** CPU time of the server for each list. */
   readonly serverMsPerList: number
 }
 

@@ -1,6 +1,6 @@
 import { processorMs } from '../../test/support/processes.ts'
 
-/** Address of the server, and the process whose processor time is measured. */
+/** Address of the server, and the process whose CPU time is measured. */
 export interface Target {
   readonly host: string
   readonly port: number
@@ -16,7 +16,7 @@ export interface Usage {
   readonly serverBusy: number
 }
 
-/** Measures the processor time of this process and of the server between `begin` and `end`. */
+/** Measures the CPU time of this process and of the server between `begin` and `end`. */
 export class Meter {
   readonly #serverPid: number | undefined
   #beginMs = 0

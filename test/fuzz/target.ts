@@ -30,7 +30,7 @@ export type Outcome =
   | { readonly kind: 'read' | 'refused'; readonly signature: string }
   | { readonly kind: 'finding'; readonly what: string }
 
-/** Limit of the processor time for one input. A slower input is measured again before it counts as a finding. */
+/** Limit of the CPU time for one input. A slower input is measured again before it counts as a finding. */
 const processorMsMax = 100
 /** Memory limit for one input. It grows with the size of the input, not with the lengths that the input claims. */
 const allowance = { bytes: 8 * 1024 * 1024, bytesPerByte: 1000 }

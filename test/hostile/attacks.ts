@@ -42,7 +42,7 @@ function flood(
   batch: (round: number) => Uint8Array,
   { actionsPerBatch, first = none }: { actionsPerBatch: number; first?: Uint8Array },
 ) {
-  // Encode each batch once: on a shared machine, the attackers' processor time is taken from the server.
+  // Encode each batch once: on a shared machine, the attackers' CPU time is taken from the server.
   const batches: Uint8Array[] = []
   return (attack: Attack): Promise<void> =>
     attack.repeat(clientsPerFlood, async () => {

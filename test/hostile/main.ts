@@ -23,7 +23,7 @@ const usage = `npm run hostile -- [options]
   --attacks a,b     some of: ${attackNames.join(', ')}
   --rounds 1        repetitions of all attacks
   --scale 1         factor for the number of hostile clients
-  --nice 19         niceness of the attackers. They stand for other machines, so by default they only get processor time that the
+  --nice 19         niceness of the attackers. They stand for other machines, so by default they only get CPU time that the
                     server and the good clients leave. 0: the same priority
   --loopback        keep the attackers on the host's network. Needs no root
   --nodes 1         1 or 3. With 3, the leader is attacked
@@ -35,7 +35,7 @@ the server's machine little. That needs root and iproute2.
 Good clients are measured alone before each attack, because the speed of a shared machine changes within minutes. The end of the
 output has the medians over all rounds.
 Output, alone and beside each attack: gets and puts of the good clients (count, p99, maximum), new clients and their longest wait,
-and the server's largest memory; the processor time of server and good clients, and how long their first threads waited for a
+and the server's largest memory; the CPU time of server and good clients, and how long their first threads waited for a
 processor; the longest delay of the server's event loop; the amount of the attack, as sent and as read; and how the hostile
 connections ended.
 The exit code is 1 if a good client was refused, disconnected or not answered, or if the server ended, changed its term, accepted

@@ -31,7 +31,7 @@ export type AttackReports = Readonly<Partial<Record<AttackName, AttackReport>>>
 
 /** Average use of the machine by one process, per second. */
 export interface ProcessUsage {
-  /** Processor time of all threads. */
+  /** CPU time of all threads. */
   readonly processors: number
   /** Time in which the first thread, which runs Node's event loop, was ready but had no processor. */
   readonly waiting: number

@@ -27,7 +27,7 @@ export const processOpener: Opener = {
 }
 
 /**
- * Starts nodes in one worker process, which needs a tenth of the processor time. Opens one node at a time, and no path twice,
+ * Starts nodes in one worker process, which needs a tenth of the CPU time. Opens one node at a time, and no path twice,
  * because lmdb identifies environments by their path.
  */
 export class WorkerOpener implements Opener {

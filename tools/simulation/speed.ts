@@ -64,7 +64,7 @@ export async function measureSpeed(): Promise<string> {
     `events ${events}`,
     `violations ${violations.length}`,
     `ratio to real time ${(virtualMs / realMs).toFixed(0)}x`,
-    `to processor time ${(virtualMs / cpuMs).toFixed(0)}x`,
+    `to CPU time ${(virtualMs / cpuMs).toFixed(0)}x`,
     `${((1_000 * cpuMs) / events).toFixed(1)} us an event`,
   ].join('  ')
 }

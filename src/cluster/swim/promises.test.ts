@@ -97,7 +97,7 @@ test('two of 30 members that are cut off stop within 50 periods, although they d
   assert.ok(others.every(({ gossip }) => gossip.goesOn && gossip.coordinator === 1n))
 })
 
-test('a member that is short of processor time gets nobody failed, and stretches its time-outs', () => {
+test('a member that is short of CPU time gets nobody failed, and stretches its time-outs', () => {
   const cluster = startCluster(8)
   let slownessMax = 0
   for (let round = 0; round < 60; round++) {

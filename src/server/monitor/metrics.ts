@@ -214,7 +214,7 @@ function processFamilies({ status }: Measured): Family[] {
   const { user, system } = process.cpuUsage()
   return [
     gauge('process_resident_memory_bytes', 'Resident memory.', memory.residentBytes),
-    counter('process_cpu_seconds_total', 'Processor time.', (user + system) / 1e6),
+    counter('process_cpu_seconds_total', 'CPU time.', (user + system) / 1e6),
     ...fileDescriptorFamilies(),
     gauge('process_start_time_seconds', 'Start time in seconds since 1970.', performance.timeOrigin / 1_000),
   ]
