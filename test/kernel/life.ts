@@ -34,6 +34,8 @@ export const lifeFlags: readonly string[] = [
   // Fixed names, because the directory is copied and opened with other ports.
   ...['--initial-advertise-peer-urls', 'http://n1.invalid:2380'],
   ...['--advertise-client-urls', 'http://n1.invalid:2379'],
+  // A node records whether it got Kafka's default port, so nodes that run side by side would have different logs.
+  '--listen-kafka-urls=',
   ...smallFiles,
   ...['--log-level', 'warn'],
 ]
