@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { silentLogger, type Time } from '../../base/io/index.ts'
-import { emptyBytes, isQuorateError, SeededRandom } from '../../base/util/index.ts'
+import { emptyBytes, isQuorateError, QuorateError, SeededRandom } from '../../base/util/index.ts'
 import { type ConsistentCore, createConsistentCore } from '../../etcd/mvcc/index.ts'
 import { createSimulatedDisk } from '../../testing/simulator/index.ts'
 import { createEntry, type Entry, entryKind, type SnapshotMetadata } from '../raft/index.ts'
@@ -81,6 +81,7 @@ async function createDirectory(count: number, released = 0) {
     backend: StoreBackend,
     isStateLost = false,
     discarded: AppliedPosition | undefined = undefined,
+    isStored = true,
   ): Promise<Recovered<ConsistentCore> & { log: WriteAheadLog }> => {
     const opened = await openLog()
     const machine = createConsistentCore({ store: createStore(backend) })
@@ -90,7 +91,7 @@ async function createDirectory(count: number, released = 0) {
       log: opened,
       snapshots,
       backend,
-      isStored: true,
+      isStored,
       logger: silentLogger,
       limits: { flushOperations: 100, flushBytes: 1024 * 1024 },
       isStateLost,
@@ -239,4 +240,18 @@ test('the log must reach the applied index of a discarded store', async () => {
   const ahead = newBackend()
   await stateAt(ahead, 9, 1)
   await assert.rejects(lost.recover(ahead, true), (error) => isQuorateError(error, 'data-damaged'))
+})
+
+test('if the only snapshot is damaged after its chunks, the log is applied to an empty state', async () => {
+  const { snapshots, recover } = await createDirectory(5)
+  await saveSnapshot(snapshots, 3, 1)
+  const load = snapshots.load.bind(snapshots)
+  snapshots.load = async (file, write) => {
+    await load(file, write)
+    throw new QuorateError('data-damaged', 'the trailer is wrong')
+  }
+  const { machine, applied } = await recover(newBackend(), false, undefined, false)
+  assert.deepEqual([applied.index, machine.appliedIndex], [0, 0])
+  machine.applyNothing({ index: 1, term: 1 })
+  assert.equal(machine.digest, (await stateAt(newBackend(), 1, 1)).digest)
 })

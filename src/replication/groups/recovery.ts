@@ -88,9 +88,10 @@ export async function recoverGroup<Machine extends StateMachine<unknown>>(
         logEnd: end.index,
       })
     }
-    machine = await newMachine(options)
     try {
-      applied = await rebuild(options, onDisk, machine)
+      const rebuilt = await rebuild(options, onDisk)
+      machine = rebuilt.machine
+      applied = rebuilt.applied
     } catch (error) {
       if (stateDamaged === undefined || !isQuorateError(error, 'data-damaged')) throw error
       await stateDamaged(error)
@@ -200,27 +201,29 @@ async function hasEntry<Machine extends StateMachine<unknown>>(
   return entries[0]?.term === applied.term && entries[0].chain === applied.chain
 }
 
-/** Loads the newest intact snapshot and returns its last entry. Without a snapshot, the log must start at its first entry. */
+/**
+ * Loads the newest intact snapshot. Without one, the log must start at its first entry. Each attempt gets a new state machine,
+ * because damage is found only after the chunks before it were loaded.
+ */
 async function rebuild<Machine extends StateMachine<unknown>>(
   options: RecoveryOptions<Machine>,
   onDisk: RecoveredGroup,
-  machine: Machine,
-): Promise<EntryId> {
+): Promise<Pick<Recovered<Machine>, 'machine' | 'applied'>> {
   const { snapshots, logger } = options
   // A copy, because loading a damaged snapshot removes it from the list.
   for (const file of [...snapshots.list()]) {
     if (file.mark.end.index < onDisk.base.index) break
+    const machine = await newMachine(options)
     try {
       await loadSnapshot({ ...options, machine }, file)
       logger.log('info', 'state-from-snapshot', { index: file.mark.end.index, path: file.path })
-      return file.mark.end
+      return { machine, applied: file.mark.end }
     } catch (error) {
       if (!isQuorateError(error, 'data-damaged')) throw error
       logger.log('error', 'snapshot-damaged', { path: file.path, cause: error.message })
-      await options.backend?.clear()
     }
   }
-  if (onDisk.base.index === 0) return noEnd
+  if (onDisk.base.index === 0) return { machine: await newMachine(options), applied: noEnd }
   throw new QuorateError(
     'data-damaged',
     `the state must be rebuilt, but the log begins at index ${onDisk.base.index + 1} and no intact snapshot reaches that ` +
