@@ -52,6 +52,8 @@ export interface Server {
   stop(): Promise<void>
 }
 
+const causeWaitMs = 2_000
+
 /**
  * Opens the node, waits until it is ready, and listens for clients. After ten seconds without a leader it listens anyway and
  * serves what it can. A failure during the start is thrown; `events` reports only later ones. Errors: those of `openNode`,
@@ -86,8 +88,10 @@ export async function startServer(
     return server
   } catch (error) {
     await parts.stop()
-    // `stopped` means that the node failed while this function waited for it. The cause arrives after the node has closed.
-    throw isQuorateError(error, 'stopped') ? await nodeFailed.promise : error
+    if (!isQuorateError(error, 'stopped')) throw error
+    // The cause of a failed node arrives after it has closed. None comes if only one of its groups has failed.
+    const timer = environment.time.startTimer(causeWaitMs, () => nodeFailed.resolve(error))
+    throw await nodeFailed.promise.finally(() => timer.cancel())
   }
 }
 
