@@ -183,8 +183,8 @@ export async function readRecords({ topic, partition, from, limit }: RecordsPlac
   return (await get(`/page/records?${place}`)) as RecordsReport
 }
 
-function get(path: string): Promise<unknown> {
-  return request(path, {})
+export function get(path: string, signal?: AbortSignal): Promise<unknown> {
+  return request(path, { signal: signal ?? null })
 }
 
 export function post(path: string, body: unknown): Promise<unknown> {
@@ -193,10 +193,14 @@ export function post(path: string, body: unknown): Promise<unknown> {
 
 async function request(path: string, options: RequestInit): Promise<unknown> {
   const headers = token === undefined ? {} : { authorization: token }
-  const signal = AbortSignal.timeout(timeoutMs)
+  const signal = AbortSignal.any([
+    AbortSignal.timeout(timeoutMs),
+    ...(options.signal ? [options.signal] : []),
+  ])
   const response = await fetch(path, { ...options, headers, signal }).catch(() => undefined)
   if (response === undefined) throw new RequestError('offline', 'The server does not answer.')
-  const text = await response.text().catch(() => '')
+  const text = await response.text().catch(() => undefined)
+  if (text === undefined) throw new RequestError('offline', 'The server does not answer.')
   if (response.ok) return JSON.parse(text)
   throw errorOf(response.status, text)
 }

@@ -1,0 +1,53 @@
+import type { ComponentChild } from 'preact'
+import type { RequestError } from './api.ts'
+import { type ClusterWatch, clusterScreen } from './cluster-screen.ts'
+import { keysScreen } from './keys-screen.ts'
+import { LockList } from './lock-list.ts'
+import { locksView } from './locks-view.ts'
+import { LogBrowser } from './log-browser.ts'
+import { logView } from './log-view.ts'
+import { ReplicaList, replicasView } from './replicas-view.ts'
+import type { Screen, Shell } from './screen.ts'
+import { TopicBrowser } from './topic-browser.ts'
+import { topicsView } from './topics-view.ts'
+
+/** Something that reads all that it shows with one call. */
+interface Polled {
+  readonly error: RequestError | undefined
+  refresh(): Promise<void>
+}
+
+/** The screens in the order of the navigation. An unknown address opens the first one. */
+export function createScreens(shell: Shell, watch: ClusterWatch): readonly [Screen, ...Screen[]] {
+  const { render } = shell
+  const topics = new TopicBrowser(render)
+  return [
+    clusterScreen(watch),
+    polledScreen('Replicas', 1_000, new ReplicaList(render), replicasView),
+    polledScreen('Log', 1_000, new LogBrowser(render), (log) => logView(log, shell.cluster())),
+    keysScreen(shell),
+    polledScreen('Locks', 2_000, new LockList(render), (locks) => locksView(locks, shell.tools())),
+    {
+      ...polledScreen('Topics', 5_000, topics, () => topicsView(topics, shell.tools())),
+      words: ['topics', 'topic'],
+      open: ({ name }) => topics.open(name),
+    },
+  ]
+}
+
+function polledScreen<Model extends Polled>(
+  title: string,
+  pollMs: number,
+  model: Model,
+  view: (model: Model) => ComponentChild,
+): Screen {
+  return {
+    words: [title.toLowerCase()],
+    title,
+    pollMs,
+    open: () => void model.refresh(),
+    poll: () => model.refresh(),
+    error: () => model.error,
+    view: () => view(model),
+  }
+}
