@@ -83,6 +83,6 @@ async function printAndCommit(
     await commitRead()
   } catch (error) {
     // The group has rebalanced meanwhile. The next owner of these partitions begins at the last commit.
-    if (!isQuorateError(error, 'invalid-argument')) throw error
+    if (!isQuorateError(error, 'session-expired')) throw error
   }
 }

@@ -43,6 +43,13 @@ const refusedMax = 3
 /** A request with an unknown outcome must not be retried: the second response would mislead. */
 const refusedCodes = ['not-leader', 'no-leader', 'overloaded'] as const
 
+/** Servers may respond late to these, and responses keep the order of their requests. So they have connections of their own. */
+const lanes: ReadonlyMap<number, string> = new Map([
+  [apiKeys.fetch, 'fetch'],
+  [apiKeys.joinGroup, 'join'],
+  [apiKeys.syncGroup, 'join'],
+])
+
 /** The servers of a Kafka cluster: connections, leaders and coordinators, and retries until a deadline. */
 export class KafkaClient {
   readonly #options: KafkaClientOptions
@@ -53,6 +60,8 @@ export class KafkaClient {
   readonly #topics = new Map<string, ClusterTopic>()
   /** It is asked first, because another one may not respond at all. */
   #lastResponder: Address | undefined
+  /** Servers whose last call failed are asked last: to wait for one that is cut off takes seconds. */
+  readonly #failed = new Set<string>()
   #isClosed = false
   /** Connections that servers closed before their first response. */
   #refusedCount = 0
@@ -69,6 +78,15 @@ export class KafkaClient {
 
   get timeoutMs(): number {
     return this.#options.timeoutMs
+  }
+
+  /** A client of the same cluster with connections of its own, for a caller whose requests wait long. It is closed separately. */
+  fork(): KafkaClient {
+    const forked = new KafkaClient(this.#options)
+    forked.#brokers = this.#brokers
+    forked.#lastResponder = this.#lastResponder
+    forked.#isServed = this.#isServed
+    return forked
   }
 
   /** All calls that wait fail with `stopped`. */
@@ -192,7 +210,8 @@ export class KafkaClient {
     const known = [this.#lastResponder, ...this.#brokers.values(), ...this.#options.brokers]
     const addresses = new Map(known.flatMap((address) => (address ? [[nameOf(address), address]] : [])))
     let failure: unknown
-    for (const address of addresses.values()) {
+    const rank = (address: Address): number => Number(this.#failed.has(nameOf(address)))
+    for (const address of [...addresses.values()].sort((left, right) => rank(left) - rank(right))) {
       try {
         const response = await this.#callAt(address, call, request)
         this.#lastResponder = address
@@ -243,16 +262,17 @@ export class KafkaClient {
     request: Request,
     responseMs: number = this.#responseMs,
   ): Promise<Response> {
-    // Responses keep the order of their requests, and servers respond to Fetch only when there are records. Other calls must not
-    // wait for that.
-    const isLongPoll = call.key === apiKeys.fetch
-    const connection = await this.#connect(address, isLongPoll)
+    let connection: BrokerConnection | undefined
     try {
+      connection = await this.#connect(address, lanes.get(call.key) ?? '')
       const response = await connection.call(call, request, responseMs)
       this.#isServed = true
+      this.#failed.delete(nameOf(address))
       return response
     } catch (error) {
-      const isRefused = !this.#isServed && isQuorateError(error, 'connection-lost')
+      this.#failed.add(nameOf(address))
+      const isRefused =
+        connection !== undefined && !this.#isServed && isQuorateError(error, 'connection-lost')
       if (isRefused && this.#options.login?.() === undefined) this.#refusedCount++
       if (!isRefused || this.#refusedCount < refusedMax) throw error
       throw new QuorateError('permission-denied', `${nameOf(address)} serves no client without a login`)
@@ -263,11 +283,11 @@ export class KafkaClient {
     return Math.min(responseMsMax, this.#options.timeoutMs)
   }
 
-  async #connect(address: Address, isLongPoll: boolean): Promise<BrokerConnection> {
-    if (this.#isClosed) throw new QuorateError('stopped', 'the client was closed')
-    const name = `${nameOf(address)} ${isLongPoll}`
+  async #connect(address: Address, lane: string): Promise<BrokerConnection> {
+    const name = `${nameOf(address)} ${lane}`
     const last = this.#connections.get(name)
     const opened = await last?.catch(() => undefined)
+    if (this.#isClosed) throw new QuorateError('stopped', 'the client was closed')
     if (opened?.isOpen === true) return opened
     // Another caller may have begun to connect while this one waited.
     const next = this.#connections.get(name)

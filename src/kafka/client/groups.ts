@@ -107,15 +107,31 @@ export interface CommittedPosition extends Position {
   readonly metadata?: string
 }
 
-/** The committed offsets of a group. */
+/**
+ * The committed offsets of a group. The new owner of partitions names them in `owned`, and then waits for transactions that are
+ * about to commit offsets for them (KIP-447).
+ */
 export async function committedOffsets(
   client: KafkaClient,
   group: string,
+  owned?: readonly TopicPartition[],
 ): Promise<readonly CommittedPosition[]> {
+  const wanted =
+    owned &&
+    byTopic(owned).map(([name, theirs]) => ({ name, partitionIndexes: theirs.map((each) => each.partition) }))
+  const request = { groupId: group, topics: wanted, groups: [], requireStable: owned !== undefined }
   return await client.atCoordinator(group, async (broker) => {
-    const request = { groupId: group, topics: undefined, groups: [], requireStable: false }
     const { errorCode, topics } = await client.callBroker(broker, calls.offsetFetch, request)
     check(errorCode, `offsets of group ${group}`)
+    // A refusal must not look like a partition without an offset, which its owner would read from another place.
+    for (const { name, partitions } of owned === undefined ? [] : topics) {
+      for (const { partitionIndex, errorCode: code } of partitions) {
+        const what = `offset of group ${group} in partition ${partitionIndex} of ${name}`
+        if (code === errorCodes.unstableOffsetCommit)
+          throw new QuorateError('overloaded', `${what}: a transaction that commits it is still open`)
+        check(code, what)
+      }
+    }
     return topics.flatMap(({ name, partitions }) =>
       partitions
         .filter(({ committedOffset }) => committedOffset >= 0)
@@ -136,7 +152,28 @@ export interface Committer {
 }
 const nobody: Committer = { generation: -1, memberId: '' }
 
-/** Errors: `invalid-argument` if the group has members and `committer` is none of them. */
+/** What a transaction commits for a member of a group. */
+export interface GroupOffsets extends Committer {
+  readonly group: string
+  readonly positions: readonly Position[]
+}
+
+/** The member has to join again, because the group has changed or no longer knows it. */
+export const rejoinCodes: readonly number[] = [
+  errorCodes.rebalanceInProgress,
+  errorCodes.illegalGeneration,
+  errorCodes.unknownMemberId,
+  errorCodes.memberIdRequired,
+]
+
+/** Like `check`, for the request of a member. Error `session-expired`: its generation is over. */
+export function checkMember(errorCode: number, what: string): void {
+  if (rejoinCodes.includes(errorCode))
+    throw new QuorateError('session-expired', `${what}: the group has rebalanced meanwhile`)
+  check(errorCode, what)
+}
+
+/** Errors: `session-expired` if the generation of `committer` is over; without one, `invalid-argument` if the group has members. */
 export async function commitOffsets(
   client: KafkaClient,
   group: string,
@@ -160,11 +197,12 @@ export async function commitOffsets(
     retentionTimeMs: -1,
     topics,
   }
+  const checkCode = committer === nobody ? check : checkMember
   await client.atCoordinator(group, async (broker) => {
     const response = await client.callBroker(broker, calls.offsetCommit, request)
     for (const { name, partitions } of response.topics)
       for (const { partitionIndex, errorCode } of partitions)
-        check(errorCode, `offset of group ${group} in partition ${partitionIndex} of ${name}`)
+        checkCode(errorCode, `offset of group ${group} in partition ${partitionIndex} of ${name}`)
   })
 }
 

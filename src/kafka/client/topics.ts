@@ -111,12 +111,13 @@ export const offsetAt = { end: -1, start: -2 } as const
 
 /**
  * The offsets of the first records of this time (milliseconds since 1970) or later, in the order of `partitions`. If there are
- * none, it is the end of the partition.
+ * none, it is the end of the partition. With `isCommittedOnly`, a partition ends where its first open transaction begins.
  */
 export async function findOffsets(
   client: KafkaClient,
   partitions: readonly TopicPartition[],
   timestamp: number,
+  isCommittedOnly = false,
 ): Promise<readonly number[]> {
   const offsets = await client.atLeaders(partitions, async (broker, requested) => {
     const topics = byTopic(requested).map(([name, theirs]) => ({
@@ -129,7 +130,7 @@ export async function findOffsets(
     }))
     const response = await client.callBroker(broker, calls.listOffsets, {
       replicaId: -1,
-      isolationLevel: 0,
+      isolationLevel: isCommittedOnly ? 1 : 0,
       topics,
     })
     const found = new Map<string, number | QuorateError>()
@@ -143,7 +144,7 @@ export async function findOffsets(
   })
   const late = partitions.filter((_, i) => offsets[i] === -1)
   if (late.length === 0 || timestamp === offsetAt.end) return offsets
-  const ends = await findOffsets(client, late, offsetAt.end)
+  const ends = await findOffsets(client, late, offsetAt.end, isCommittedOnly)
   return offsets.map((offset, i) =>
     offset === -1 ? (ends[late.indexOf(partitions[i] as TopicPartition)] ?? 0) : offset,
   )

@@ -126,7 +126,7 @@ export class Session {
       for (const position of positions) this.#committed.set(position.partition, JSON.stringify(position))
     } catch (error) {
       // The group was divided anew. The next owner of these partitions begins at the last commit.
-      if (isQuorateError(error, 'invalid-argument')) this.end()
+      if (isQuorateError(error, 'session-expired')) this.end()
       else logger.log('warn', 'webhook-not-committed', { group, cause: String(error) })
     }
     this.#commitTimer = undefined
