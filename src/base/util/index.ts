@@ -30,6 +30,7 @@ export { ErrorWithoutStack } from './error-without-stack.ts'
 export { isQuorateError, messageOf, QuorateError, stackOf, systemCodeOf } from './errors.ts'
 export { freeMemory } from './free-memory.ts'
 export { type ClusterId, compareIds, formatId, type LeaseId, type NodeId, noNode } from './ids.ts'
+export { nearest } from './nearest.ts'
 export { SeededRandom } from './random.ts'
 export { RingQueue } from './ring-queue.ts'
 export {

@@ -1,6 +1,6 @@
 /**
  * sdk/api: `KeyStore`, the interface for programs that use keys, leases and watches. sdk/embedded and sdk/client implement it,
- * and sdk/recipes is built on it. It has types only.
+ * and sdk/recipes is built on it. `unknown-options` has the messages about an option that a function does not have.
  */
 export type {
   CallOptions,
@@ -27,3 +27,4 @@ export type {
   TransactionInput,
   WatchOptions,
 } from './contract.ts'
+export { optionHint, warnOfIgnored } from './unknown-options.ts'

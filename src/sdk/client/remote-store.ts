@@ -19,6 +19,7 @@ import type {
   TransactionInput,
   WatchOptions,
 } from '../api/index.ts'
+import { warnOfIgnored } from '../api/index.ts'
 import {
   Calls,
   callFields,
@@ -272,7 +273,8 @@ export class RemoteStore implements Omit<Client, keyof Coordination> {
 
   // ---- stopping --------------------------------------------------------------------------------------------------
 
-  close(): Promise<void> {
+  close(ignored?: unknown): Promise<void> {
+    warnOfIgnored('close', ignored)
     return this.#holdings.close('this client is closed', () => this.#members.close())
   }
 

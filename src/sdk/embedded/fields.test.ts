@@ -27,7 +27,7 @@ test('an error about an unknown field suggests a similar one', () => {
   rejects(() => readFields('it', { dir: true }, readers), 'it has no field "dir"; did you mean "directory"?')
   rejects(() => readFields('it', { form_revision: 1 }, readers), 'did you mean "fromRevision"?')
   rejects(() => readFields('it', { keysonly: true }, readers), 'did you mean "keysOnly"?')
-  rejects(() => readFields('it', { port: 1 }, readers), 'the fields are directory, fromRevision, keysOnly')
+  rejects(() => readFields('it', { port: 1 }, readers), 'it has directory, fromRevision, keysOnly')
   // Properties of `Object.prototype` do not count as known fields.
   rejects(() => readFields('it', { toString: 1 }, readers), 'it has no field "toString"')
   for (const given of ['text', 5, [], new Uint8Array(1)]) {

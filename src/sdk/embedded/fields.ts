@@ -1,6 +1,6 @@
 import { isUint8Array } from 'node:util/types'
 import { copyBytes, emptyBytes, type LeaseId, QuorateError, utf8Encode } from '../../base/util/index.ts'
-import { nearest } from '../../server/main/index.ts'
+import { optionHint } from '../api/index.ts'
 
 /**
  * Checks an argument at run time, because callers may use plain JavaScript. Returns a value that shares no memory with the
@@ -28,9 +28,7 @@ export function readFields<Given extends Readers>(
 const nothing: Record<string, unknown> = {}
 
 function unknownField(what: string, name: string, known: readonly string[]): QuorateError {
-  const near = nearest(name, known)
-  const hint = near === undefined ? `the fields are ${known.join(', ')}` : `did you mean "${near}"?`
-  return invalid(`${what} has no field "${name}"; ${hint}`)
+  return invalid(`${what} has no field "${name}"; ${optionHint(name, known)}`)
 }
 
 function asObject(what: string, given: unknown): Record<string, unknown> {

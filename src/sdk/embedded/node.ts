@@ -25,6 +25,7 @@ import type {
   TransactionInput,
   WatchOptions,
 } from '../api/index.ts'
+import { warnOfIgnored } from '../api/index.ts'
 import { type Coordination, createCoordination } from '../recipes/index.ts'
 import { Calls, stopped } from './calls.ts'
 import type { Quorate, QuorateOptions, Versions } from './contract.ts'
@@ -282,7 +283,8 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination> {
 
   // ---- stopping --------------------------------------------------------------------------------------------------
 
-  close(): Promise<void> {
+  close(ignored?: unknown): Promise<void> {
+    warnOfIgnored('close', ignored)
     return this.#holdings.close('this node is closed', async () => {
       this.#requests.endReads()
       await this.#calls.track(this.#server.stop())

@@ -7,6 +7,7 @@ import {
 } from '../../base/util/index.ts'
 import type { KeyValue } from '../../etcd/mvcc/index.ts'
 import type { Key } from '../api/index.ts'
+import { warnOfIgnored } from '../api/index.ts'
 import { type CoordinationEnvironment, persist, Wait } from './environment.ts'
 import { checkOptions, type WaitOptions, waitMsOf } from './options.ts'
 import { textOf } from './values.ts'
@@ -86,7 +87,8 @@ class Following<Value> extends Map<string, Value> implements LiveMap<Value> {
     void this.#follow()
   }
 
-  onChange(listener: (change: LiveMapChange<Value>) => void): () => void {
+  onChange(listener: (change: LiveMapChange<Value>) => void, ignored?: unknown): () => void {
+    warnOfIgnored('onChange', ignored)
     // A function of its own, so that the same listener can be added twice.
     const entry = (change: LiveMapChange<Value>): void => listener(change)
     this.#listeners.add(entry)

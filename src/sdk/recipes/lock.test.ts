@@ -187,7 +187,7 @@ test('a watch of the leader shows each leader and each value once', () =>
 test('invalid options are refused with their names', () =>
   run(async ({ lock, elect }) => {
     const ttl = { ttl: 5, signal: undefined }
-    await assert.rejects(lock('a', ttl), /lock has no option ttl; it has ttlSeconds, waitMs, signal/)
+    await assert.rejects(lock('a', ttl), /lock has no option ttl; did you mean "ttlSeconds"/)
     await assert.rejects(lock('a', { waitMs: -1 }), /lock: waitMs must be/)
     await assert.rejects(lock(''), /the name is empty/)
     await assert.rejects(elect('a', 'x', ttl), /elect has no option ttl/)

@@ -1,6 +1,7 @@
 import { concatBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { KeyValue } from '../../etcd/mvcc/index.ts'
 import type { CompareInput, Key } from '../api/index.ts'
+import { warnOfIgnored } from '../api/index.ts'
 import {
   becomeOwner,
   type Contender,
@@ -167,7 +168,8 @@ export class Ownership implements Leadership {
     return isInLine(this.#own)
   }
 
-  async proclaim(value: Key): Promise<void> {
+  async proclaim(value: Key, ignored?: unknown): Promise<void> {
+    warnOfIgnored('proclaim', ignored)
     const { key } = this.#own
     const { succeeded } = await this.#environment.store.transaction({
       compare: [this.condition],
@@ -176,7 +178,8 @@ export class Ownership implements Leadership {
     if (!succeeded) throw new QuorateError('lease-not-found', 'this program no longer leads')
   }
 
-  release(): Promise<void> {
+  release(ignored?: unknown): Promise<void> {
+    warnOfIgnored('release', ignored)
     return this.#own.lease.release()
   }
 

@@ -1,4 +1,5 @@
 import { QuorateError } from '../../base/util/index.ts'
+import { optionHint } from '../api/index.ts'
 
 /** The default TTL of a program's leases, and its default wait for a lock. */
 export const ttlSecondsDefault = 10
@@ -20,7 +21,7 @@ export function checkOptions(call: string, given: object | undefined, known: rea
   if (given === undefined) return
   if (typeof given !== 'object' || given === null) throw invalid(`${call}: the options are not an object`)
   const unknown = Object.keys(given).find((name) => !known.includes(name))
-  if (unknown !== undefined) throw invalid(`${call} has no option ${unknown}; it has ${known.join(', ')}`)
+  if (unknown !== undefined) throw invalid(`${call} has no option ${unknown}; ${optionHint(unknown, known)}`)
 }
 
 /** Checks a duration in milliseconds. Infinity means no limit. */

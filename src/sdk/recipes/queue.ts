@@ -1,6 +1,7 @@
 import { randomU64 } from '../../base/io/index.ts'
 import { concatBytes, equalBytes, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import type { Key, RangeInput } from '../api/index.ts'
+import { warnOfIgnored } from '../api/index.ts'
 import {
   becomeOwner,
   type Contender,
@@ -17,6 +18,8 @@ import { type CoordinationEnvironment, persist } from './environment.ts'
 import { type Lock, type LockOptions, Ownership } from './lock.ts'
 import { checkOptions, ttlSecondsDefault, waitMsOf } from './options.ts'
 import { jsonBytes, jsonOf } from './values.ts'
+
+const jobsAdvice = 'for delays and retries, use jobs() in place of queue()'
 
 /** Work for several programs. Items are taken in the order in which they were added. */
 export interface Queue<Item> {
@@ -38,12 +41,18 @@ export interface QueueJob<Item> extends Lock {
  * An item is the key NAME/items/ID, and its worker holds NAME/claims/ID with a lease. Idle workers stand in the line NAME/line/,
  * and only the first may make a claim. So no two compete for the same item.
  */
-export function openQueue<Item>(environment: CoordinationEnvironment, name: Key): Queue<Item> {
+export function openQueue<Item>(
+  environment: CoordinationEnvironment,
+  name: Key,
+  ignored?: unknown,
+): Queue<Item> {
+  warnOfIgnored('queue', ignored, [], jobsAdvice)
   const prefix = linePrefix(name)
   const part = (text: string): Uint8Array => concatBytes([prefix, utf8Encode(text)])
   const keys: Keys = { claims: part('claims/'), items: part('items/'), itemsEnd: part('items0') }
   return {
-    async add(item) {
+    async add(item, options?: unknown) {
+      warnOfIgnored('queue.add', options, [], jobsAdvice)
       const key = concatBytes([keys.items, utf8Encode(randomU64(environment.entropy).toString(16))])
       // Not retried after a lost response: a worker may have finished the item by then.
       await environment.store.put(key, jsonBytes(item))
@@ -142,7 +151,8 @@ class Job<Item> extends Ownership implements QueueJob<Item> {
     this.attempt = attempt
   }
 
-  async done(): Promise<void> {
+  async done(ignored?: unknown): Promise<void> {
+    warnOfIgnored('done', ignored)
     const { succeeded } = await this.#environment.store.transaction({
       compare: [this.condition],
       success: [{ kind: 'deleteRange', key: this.#key }],

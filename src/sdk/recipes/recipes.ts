@@ -9,6 +9,7 @@ import type {
   RecordTransactionResult,
   TransactionInput,
 } from '../api/index.ts'
+import { warnOfIgnored } from '../api/index.ts'
 import { barrier } from './barrier.ts'
 import type { CoordinationEnvironment } from './environment.ts'
 import { follow, type LiveMap } from './live-map.ts'
@@ -135,14 +136,22 @@ export function createCoordination(environment: CoordinationEnvironment): Coordi
     withLock: (name, work, options) => withLock(environment, name, work, options),
     semaphore: (name, countMax, options) => semaphore(environment, name, countMax, options),
     barrier: (name, count, options) => barrier(environment, name, count, options),
-    queue: (name) => openQueue(environment, name),
+    queue: (name, ignored?: unknown) => openQueue(environment, name, ignored),
     once: (key, work, options) => once(environment, key, work, options),
     elect: (name, value, options) => elect(environment, name, value, options),
-    leader: (name) => leader(environment, name),
+    leader(name, ignored?: unknown) {
+      warnOfIgnored('leader', ignored)
+      return leader(environment, name)
+    },
     watchLeader: (name, options) => watchLeader(environment, name, options),
-    follow: <Value>(key: Key, read = (text: string): Value | string => text) =>
-      follow(environment, { key, prefix: true }, read) as Promise<LiveMap<Value>>,
-    followSettings: (key, defaults, check) => followSettings(environment, key, defaults, check),
+    follow<Value>(key: Key, read = (text: string): Value | string => text, ignored?: unknown) {
+      warnOfIgnored('follow', ignored ?? read)
+      return follow(environment, { key, prefix: true }, read) as Promise<LiveMap<Value>>
+    },
+    followSettings(key, defaults, check, ignored?: unknown) {
+      warnOfIgnored('followSettings', ignored ?? check)
+      return followSettings(environment, key, defaults, check)
+    },
     register: (name, description, options) => register(environment, name, description, options),
   }
 }

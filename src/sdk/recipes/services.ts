@@ -1,6 +1,7 @@
 import { randomU64 } from '../../base/io/index.ts'
 import { concatBytes, isQuorateError, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import type { Key } from '../api/index.ts'
+import { warnOfIgnored } from '../api/index.ts'
 import { linePrefix } from './contender.ts'
 import { type CoordinationEnvironment, persist, Wait } from './environment.ts'
 import { KeptLease } from './kept-lease.ts'
@@ -111,7 +112,8 @@ class Entry implements Registration {
     }
   }
 
-  async release(): Promise<void> {
+  async release(ignored?: unknown): Promise<void> {
+    warnOfIgnored('release', ignored)
     this.#over.abort(new QuorateError('cancelled', 'the entry was removed'))
     await this.#lease?.release()
   }

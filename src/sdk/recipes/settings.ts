@@ -1,4 +1,5 @@
 import type { Key } from '../api/index.ts'
+import { warnOfIgnored } from '../api/index.ts'
 import type { CoordinationEnvironment } from './environment.ts'
 import { follow, type LiveMap } from './live-map.ts'
 
@@ -55,7 +56,8 @@ class FollowedSettings<Fields extends object> implements LiveSettings<Fields> {
     return this.#map.signal
   }
 
-  onChange(listener: (current: Readonly<Fields>) => void): () => void {
+  onChange(listener: (current: Readonly<Fields>) => void, ignored?: unknown): () => void {
+    warnOfIgnored('onChange', ignored)
     return this.#map.onChange(() => listener(this.current))
   }
 

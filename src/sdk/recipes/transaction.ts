@@ -14,6 +14,7 @@ import type {
   OperationInput,
   RangeInput,
 } from '../api/index.ts'
+import { warnOfIgnored } from '../api/index.ts'
 import { type CoordinationEnvironment, pause, randomUnit, Wait } from './environment.ts'
 import { checkOptions } from './options.ts'
 import { hasModRevision, jsonBytes, jsonOf, textOf } from './values.ts'
@@ -97,7 +98,8 @@ class Attempt implements TransactionKeys {
     return this.#revision > 0
   }
 
-  async get(key: Key): Promise<KeyValue | undefined> {
+  async get(key: Key, ignored?: unknown): Promise<KeyValue | undefined> {
+    warnOfIgnored('runTransaction: get', ignored)
     const bytes = bytesOf(key)
     const change = this.#changes.get(latin1FromBytes(bytes))
     if (change !== undefined) return change.pair
@@ -106,17 +108,20 @@ class Attempt implements TransactionKeys {
     return pair
   }
 
-  async getText(key: Key): Promise<string | undefined> {
+  async getText(key: Key, ignored?: unknown): Promise<string | undefined> {
+    warnOfIgnored('runTransaction: getText', ignored)
     const pair = await this.get(key)
     return pair === undefined ? undefined : textOf(pair)
   }
 
-  async getJson<T>(key: Key): Promise<T | undefined> {
+  async getJson<T>(key: Key, ignored?: unknown): Promise<T | undefined> {
+    warnOfIgnored('runTransaction: getJson', ignored)
     const pair = await this.get(key)
     return pair === undefined ? undefined : jsonOf<T>(pair)
   }
 
-  async list(prefix: Key): Promise<readonly KeyValue[]> {
+  async list(prefix: Key, ignored?: unknown): Promise<readonly KeyValue[]> {
+    warnOfIgnored('runTransaction: list', ignored)
     const bytes = bytesOf(prefix)
     const listed = await this.#read({ kind: 'range', key: bytes, prefix: true })
     const name = latin1FromBytes(bytes)
@@ -137,7 +142,9 @@ class Attempt implements TransactionKeys {
     return [...pairs].sort(([left], [right]) => (left < right ? -1 : 1)).map(([, pair]) => pair)
   }
 
-  put(key: Key, value: Key, { lease }: { readonly lease?: LeaseReference | undefined } = {}): void {
+  put(key: Key, value: Key, options: { readonly lease?: LeaseReference | undefined } = {}): void {
+    warnOfIgnored('runTransaction: put', options, ['lease'])
+    const { lease } = options
     const pair = { key: bytesOf(key), value: bytesOf(value) }
     this.#changes.set(latin1FromBytes(pair.key), {
       pair: { ...unstored, ...pair },
@@ -145,11 +152,13 @@ class Attempt implements TransactionKeys {
     })
   }
 
-  putJson(key: Key, value: unknown): void {
+  putJson(key: Key, value: unknown, ignored?: unknown): void {
+    warnOfIgnored('runTransaction: putJson', ignored)
     this.put(key, jsonBytes(value))
   }
 
-  delete(key: Key): void {
+  delete(key: Key, ignored?: unknown): void {
+    warnOfIgnored('runTransaction: delete', ignored)
     const bytes = bytesOf(key)
     this.#changes.set(latin1FromBytes(bytes), {
       pair: undefined,

@@ -1,10 +1,9 @@
 import { readFile } from 'node:fs/promises'
 import type { Document, Node } from 'yaml'
-import { QuorateError } from '../../base/util/index.ts'
+import { nearest, QuorateError } from '../../base/util/index.ts'
 import { etcdFlags } from './etcd-flags.ts'
 import { flagSpecs } from './flag-table.ts'
 import { isSwitch } from './flags.ts'
-import { nearest } from './nearest.ts'
 import { plainName, readArguments, readVariables, type Setting } from './settings.ts'
 
 /**

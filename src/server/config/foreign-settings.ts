@@ -1,6 +1,5 @@
-import { QuorateError } from '../../base/util/index.ts'
+import { nearest, QuorateError } from '../../base/util/index.ts'
 import { type EtcdFlag, etcdFlags } from './etcd-flags.ts'
-import { nearest } from './nearest.ts'
 import type { Setting } from './settings.ts'
 
 /** Commands that are clients of a cluster. All others run nodes. */

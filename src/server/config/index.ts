@@ -4,7 +4,7 @@
  * Files in reading order:
  * - `flag-table`, `flags`: all flags, and their values. `settings` and `go-values` parse like Go's `flag` package.
  * - `config`: checks them and fills in defaults, with `advertised-urls`, `authentication`, `budget-config` and `tls-config`.
- * - `config-file` reads etcd's file. `etcd-flags`, `foreign-settings` and `nearest` explain flags that Quorate does not have.
+ * - `config-file` reads etcd's file. `etcd-flags` and `foreign-settings` explain flags that Quorate does not have.
  */
 export {
   type ClientAddress,
@@ -18,6 +18,5 @@ export { configFromFlags, type ServerConfig } from './config.ts'
 export { readConfigFile } from './config-file.ts'
 export { type FlagName, type FlagValues, flagHelp, parseFlags } from './flags.ts'
 export { clientCommands } from './foreign-settings.ts'
-export { nearest } from './nearest.ts'
 export { placementFlags, placementSettingsOf } from './placement-flags.ts'
 export type { TlsConfig, TlsFile } from './tls-config.ts'

@@ -16,7 +16,6 @@ export {
   type FlagName,
   type FlagValues,
   flagHelp,
-  nearest,
   parseFlags,
   placementFlags,
   placementSettingsOf,

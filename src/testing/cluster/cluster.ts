@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { warnOfIgnored } from '../../sdk/api/index.ts'
 import { Calls, describe, invalid } from '../../sdk/embedded/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
 import type { Server } from '../../server/main/index.ts'
@@ -78,7 +79,8 @@ class RunningCluster implements TestCluster {
     await this.#calls.track(this.#isInMemory ? this.#clock.hurry(ready, hurryMsMax) : ready)
   }
 
-  async leader(): Promise<TestNode> {
+  async leader(ignored?: unknown): Promise<TestNode> {
+    warnOfIgnored('cluster.leader', ignored)
     this.#calls.assertOpen()
     return this.#calls.track(this.#leader())
   }
@@ -125,13 +127,15 @@ class RunningCluster implements TestCluster {
     this.#chosen('resume', node).resume()
   }
 
-  async crash(node: NodeChoice): Promise<void> {
+  async crash(node: NodeChoice, ignored?: unknown): Promise<void> {
+    warnOfIgnored('cluster.crash', ignored)
     const ended = this.#chosen('crash', node).crash()
     // In memory, what is left of the node disturbs nobody.
     if (!this.#isInMemory) await this.#calls.track(ended)
   }
 
-  async restart(node: NodeChoice): Promise<void> {
+  async restart(node: NodeChoice, ignored?: unknown): Promise<void> {
+    warnOfIgnored('cluster.restart', ignored)
     const member = this.#chosen('restart', node)
     await this.crash(member)
     this.#calls.assertOpen()
@@ -163,7 +167,8 @@ class RunningCluster implements TestCluster {
 
   // ---- saved states ----------------------------------------------------------------------------------------------
 
-  async save(): Promise<SavedState> {
+  async save(ignored?: unknown): Promise<SavedState> {
+    warnOfIgnored('cluster.save', ignored)
     this.#calls.assertOpen()
     const images = this.#members.map((member) => member.image())
     return new ClusterState(
@@ -177,7 +182,8 @@ class RunningCluster implements TestCluster {
     )
   }
 
-  async restore(saved: SavedState): Promise<void> {
+  async restore(saved: SavedState, ignored?: unknown): Promise<void> {
+    warnOfIgnored('cluster.restore', ignored)
     this.#calls.assertOpen()
     if (!(saved instanceof ClusterState)) {
       throw invalid(`restore: the argument must be the result of save(), not ${describe(saved)}`)
@@ -210,7 +216,8 @@ class RunningCluster implements TestCluster {
 
   // ---- the end ---------------------------------------------------------------------------------------------------
 
-  close(): Promise<void> {
+  close(ignored?: unknown): Promise<void> {
+    warnOfIgnored('cluster.close', ignored)
     this.#closing ??= this.#calls.track(this.#close()).finally(() => this.#calls.release())
     return this.#closing
   }

@@ -48,6 +48,7 @@
 
 import type { Disk, DiskFile, OpenOptions } from '../../base/io/index.ts'
 import { assert, isQuorateError, QuorateError, type SeededRandom } from '../../base/util/index.ts'
+import { warnOfIgnored } from '../../sdk/api/index.ts'
 import {
   type DiskAction,
   type DiskFileHost,
@@ -159,6 +160,7 @@ export interface SimulatedDisk extends Disk {
 }
 
 export function createSimulatedDisk(options: SimulatedDiskOptions): SimulatedDisk {
+  warnOfIgnored('createSimulatedDisk', options, ['random', 'scheduler', 'latency', 'faults'])
   return new MemoryDisk(options)
 }
 

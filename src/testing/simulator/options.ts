@@ -102,6 +102,13 @@ export interface SimulationOptions {
   readonly checksGossip?: boolean
 }
 
+export const optionNames: readonly (keyof SimulationOptions)[] = [
+  ...(['nodes', 'clients', 'keys', 'faults', 'faultEveryMs', 'chaosMs', 'healMs', 'thinkMs'] as const),
+  ...(['leases', 'compaction', 'extensions', 'rot', 'members', 'networkDelayMs', 'healsMajority'] as const),
+  ...(['maybe', 'tuning', 'groups', 'partitions', 'redisClients', 'consistentRedis', 'redisMode'] as const),
+  ...(['redisCopies', 'dataMembers', 'dataNodes', 'users', 'checksGossip'] as const),
+]
+
 const topicChance = 0.1
 /** Share of the runs without topics and further groups. */
 const redisChance = 0.15

@@ -3,7 +3,9 @@
  * see. Then the faults end, and the cluster must serve requests and agree again. At the end the checkers test the records.
  * The same seed and options give the same run, event by event, and therefore the same `digest`.
  */
+
 import { SeededRandom } from '../../base/util/index.ts'
+import { warnOfIgnored } from '../../sdk/api/index.ts'
 import { Administrator } from './administrator.ts'
 import { checkConsistent } from './check-consistent.ts'
 import { gossipProblem, gossipPromise } from './check-gossip.ts'
@@ -28,7 +30,7 @@ import type { RecordedCall, Sighting, Violation } from './history.ts'
 import type { Journal } from './journal.ts'
 import { clockRateMax, Nemesis } from './nemesis.ts'
 import { Operator } from './operator.ts'
-import { drawOptions, type FaultKind, type SimulationOptions } from './options.ts'
+import { drawOptions, type FaultKind, optionNames, type SimulationOptions } from './options.ts'
 import { PlacementOperator } from './placement-operator.ts'
 import type { SharedCall, SharedHistory } from './redis-history.ts'
 import { RedisLoad } from './redis-load.ts'
@@ -115,6 +117,7 @@ export async function simulate(
   options: SimulationOptions = drawOptions(seed),
   journal?: Journal,
 ): Promise<SimulationResult> {
+  warnOfIgnored('simulate', options, optionNames)
   const run = new Run(seed, startServer, options, journal)
   return run.execute()
 }
