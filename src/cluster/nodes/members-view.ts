@@ -17,7 +17,7 @@ interface MembersView {
 
 const unseen = { state: 'unknown', stateSeconds: 0, suspicionHundredths: 0, startedMs: 0, entries: [] }
 
-/** Data members come last, with name and peer URLs, and also if gossip has not heard of them. */
+/** Data members come last, with name and URLs, and also if gossip has not heard of them. */
 export function membersViewOf(gossip: GossipMember, nodes: NodeTable): MembersView {
   const { coordinator, members } = gossip.report()
   const seen = members.map(({ id, status, statusMs, startedMs, phi, entries }) => ({
@@ -31,11 +31,12 @@ export function membersViewOf(gossip: GossipMember, nodes: NodeTable): MembersVi
   const data = nodes
     .all()
     .filter(({ role }) => role === 'data')
-    .map(({ id, name, peerUrls }) => {
+    .map(({ id, name, peerUrls, clientUrls }) => {
       const member = seen.find((other) => other.id === id) ?? { id, ...unseen }
       const own = [
         { name: 'name', value: name },
         { name: 'peers', value: peerUrls.join() },
+        ...(clientUrls.length > 0 ? [{ name: 'clients', value: clientUrls.join() }] : []),
       ]
       return { ...member, entries: [...member.entries, ...own] }
     })

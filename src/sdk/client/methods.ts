@@ -8,6 +8,7 @@ import {
   decodeLeaseGrantResponse,
   decodeLeaseKeepAliveResponse,
   decodeLeaseTimeToLiveResponse,
+  decodeMembersViewResponse,
   decodePutResponse,
   decodeRangeResponse,
   decodeTransactResponse,
@@ -18,6 +19,7 @@ import {
   encodeLeaseGrantRequest,
   encodeLeaseIdRequest,
   encodeLeaseTimeToLiveRequest,
+  encodeMembersViewRequest,
   encodePutRequest,
   encodeRangeRequest,
   encodeTransactRequest,
@@ -27,6 +29,7 @@ import {
   type LeaseGrantResponse,
   type LeaseTimeToLiveRequest,
   type LeaseTimeToLiveResponse,
+  type MembersViewResponse,
   type PutRequest,
   type PutResponse,
   type RangeRequest,
@@ -59,6 +62,8 @@ export const methods: {
   readonly transaction: Method<TxnRequest, TxnResponse>
   /** Only Quorate has it. */
   readonly transact: Method<TransactRequest, TransactResponse>
+  /** Only Quorate has it. */
+  readonly viewMembers: Method<Record<string, never>, MembersViewResponse>
   readonly compact: Method<CompactionRequest, HeaderResponse>
   readonly grantLease: Method<LeaseGrantRequest, LeaseGrantResponse>
   readonly revokeLease: Method<{ readonly id: bigint }, HeaderResponse>
@@ -75,6 +80,7 @@ export const methods: {
   deleteRange: method('etcdserverpb.KV/DeleteRange', encodeDeleteRangeRequest, decodeDeleteRangeResponse),
   transaction: method('etcdserverpb.KV/Txn', encodeTxnRequest, decodeTxnResponse),
   transact: method('quorate.Records/Transact', encodeTransactRequest, decodeTransactResponse),
+  viewMembers: method('quorate.Members/View', encodeMembersViewRequest, decodeMembersViewResponse),
   compact: method('etcdserverpb.KV/Compact', encodeCompactionRequest, decodeHeaderResponse),
   grantLease: method('etcdserverpb.Lease/LeaseGrant', encodeLeaseGrantRequest, decodeLeaseGrantResponse),
   revokeLease: method('etcdserverpb.Lease/LeaseRevoke', encodeLeaseIdRequest, decodeHeaderResponse),

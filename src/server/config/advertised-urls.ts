@@ -36,6 +36,18 @@ export function advertisedClientUrls(
   return { urls, notes: [note] }
 }
 
+/** The first of `addresses`. A wildcard is replaced by the host at which clients already reach this node, by `clientUrls`. */
+export function advertisedRedis(
+  [first]: readonly Address[],
+  clientUrls: readonly string[],
+  interfaces: Interfaces,
+): Address | undefined {
+  if (first === undefined || !isWildcard(first)) return first
+  const hosts = clientUrls.map(parseClientUrl).filter(({ socketPath }) => socketPath === undefined)
+  const known = hosts.find((address) => !isLoopback(address)) ?? hosts[0]
+  return { ...first, host: known?.host ?? reachableHost([], interfaces) }
+}
+
 /** Replaces port 0 in `urls` by the port that the listener got. Returns the same list if no URL has port 0. */
 export function withChosenPorts(urls: readonly string[], listening: readonly Address[]): readonly string[] {
   const addresses = urls.map(parseClientUrl)

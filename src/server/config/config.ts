@@ -14,7 +14,13 @@ import {
 import type { RedisClusterConfig } from '../redis/index.ts'
 import { redisModes } from '../redis-mode/index.ts'
 import { type CompactionPolicy, isWildcard, type KafkaAddress, type NodeConfig } from '../wiring/index.ts'
-import { advertisedClientUrls, type ClientAddress, parseClientUrl, placeOf } from './advertised-urls.ts'
+import {
+  advertisedClientUrls,
+  advertisedRedis,
+  type ClientAddress,
+  parseClientUrl,
+  placeOf,
+} from './advertised-urls.ts'
 import { type AuthenticationConfig, authenticationConfigOf } from './authentication.ts'
 import { type BudgetConfig, budgetConfigOf } from './budget-config.ts'
 import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
@@ -132,6 +138,11 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     advertisedKafka: kafka.urls.map(parseAddress)[0],
     kafkaSettings: kafkaSettings(values),
     ...redis,
+    advertisedRedis: advertisedRedis(
+      [...redisAddresses(values, 'advertise-redis-urls'), ...redis.redisAddresses],
+      advertised.urls,
+      networkInterfaces(),
+    ),
     webhookNetworks: webhookNetworks(values),
     logLevel: logLevel(values),
     logOutputs: logOutputs(values),

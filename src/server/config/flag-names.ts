@@ -33,6 +33,7 @@ export type FlagName =
   | 'kafka-delete-topics'
   | 'kafka-transaction-max-timeout'
   | 'listen-redis-urls'
+  | 'advertise-redis-urls'
   | 'listen-redis-cluster-urls'
   | 'advertise-redis-cluster-url'
   | 'redis-mode'

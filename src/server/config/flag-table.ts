@@ -231,6 +231,13 @@ export const flagSpecs: readonly FlagSpec[] = [
     'URLs to listen on for Redis clients. With ?optional, an address in use is no error. An empty text turns that off.',
   ),
   flag(
+    'advertise-redis-urls',
+    '',
+    'Member',
+    'URL',
+    'URL that clients are told; default: --listen-redis-urls.',
+  ),
+  flag(
     'listen-redis-cluster-urls',
     '',
     'Member',

@@ -74,6 +74,8 @@ export interface NodeConfig extends Required<Omit<GroupZeroConfig, 'joinDescript
   readonly redisAddresses: readonly Address[]
   /** The start fails if one of these addresses is in use. */
   readonly isRedisRequired: boolean
+  /** The address that clients are told for this node. Default: the first that it listens on. */
+  readonly advertisedRedis?: Address | undefined
   /** Default: this node has no port for the sharded database. */
   readonly redisCluster?: RedisClusterConfig | undefined
   /** The mode of Redis database 0. Default: the one that the cluster has recorded. */

@@ -10,12 +10,14 @@ import {
   type KafkaCounts,
   type KafkaServer,
 } from '../../kafka/server/index.ts'
-import type { NodeConfig, NodePlatform } from './contract.ts'
+import type { KafkaAddress, NodeConfig, NodePlatform } from './contract.ts'
 import { type OwnBroker, ownBroker } from './own-broker.ts'
+import { advertisedAs } from './told-addresses.ts'
 
 export interface ServedKafka extends Pick<KafkaServer, 'measureShares' | 'stop'> {
   readonly addresses: readonly Address[]
-  /** Both are undefined if this node serves no Kafka clients. */
+  /** These three are undefined if this node serves no Kafka clients. */
+  readonly advertised: KafkaAddress | undefined
   readonly counts: Readonly<KafkaCounts> | undefined
   readonly own: OwnBroker | undefined
 }
@@ -56,11 +58,13 @@ export async function serveKafka(
   const [first] = addresses
   if (first === undefined) {
     broker.register(undefined)
-    return { ...server, addresses, counts: undefined, own: undefined }
+    return { ...server, addresses, advertised: undefined, counts: undefined, own: undefined }
   }
-  const { host, port } = config.advertisedKafka ?? first
-  broker.register({ host, port: port === 0 ? first.port : port, rack: config.zone || undefined })
-  return { ...server, addresses, own: ownBroker(config, network, broker, first) }
+  const { host, port } = advertisedAs(first, config.advertisedKafka)
+  broker.register({ host, port, rack: config.zone || undefined })
+  // Whether clients need TLS or a login depends on the listener.
+  const advertised = { ...config.kafkaAddresses[0], host, port }
+  return { ...server, addresses, advertised, own: ownBroker(config, network, broker, first) }
 }
 
 const tokenKeyBytes = 32

@@ -23,6 +23,7 @@ import { openPlacementControl } from './placement.ts'
 import { recordTransactions } from './record-transactions.ts'
 import { quotaOf, type StoreQuota } from './store-quota.ts'
 import { TokenKeyCreation } from './token-key.ts'
+import { advertisedAs, tellAddresses, tellStarting } from './told-addresses.ts'
 import { quorateVersion } from './version.ts'
 import { type ServedWebhooks, serveWebhooks } from './webhooks.ts'
 
@@ -127,6 +128,7 @@ export class WiredNode implements GroupZero {
         copiedEntries: [placementName, settingsName, modeRecordName, groupEntryName],
       }),
     )
+    tellStarting(this.cluster.gossip)
     const { catalog } = this.cluster
     const common = { ...config, ...platform, node, group, core, catalog }
     this.catalog = catalog
@@ -205,6 +207,11 @@ export class WiredNode implements GroupZero {
     if (webhooks !== undefined) parts.add(webhooks)
     this.served = { kafka, webhooks, redis }
     health.serve()
+    const [listening] = redis.addresses
+    tellAddresses(cluster.gossip, {
+      kafka: kafka.advertised,
+      redis: listening && advertisedAs(listening, config.advertisedRedis),
+    })
     cluster.gossip.start()
     this.controller.start()
     // The health also stops first, to notify the clients that watch it while they are connected.
