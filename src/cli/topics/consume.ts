@@ -1,12 +1,12 @@
 import { QuorateError } from '../../base/util/index.ts'
-import { type KafkaClient, RecordReader } from '../../kafka/client/index.ts'
+import { type KafkaClient, positionsAt, RecordReader } from '../../kafka/client/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { onStop } from '../shared/output.ts'
 import { consumeInGroup } from './consume-in-group.ts'
 import { consumeQueue } from './consume-queue.ts'
 import { decompress } from './decompress.ts'
 import { RecordPrinter } from './record-printer.ts'
-import { parseStart, partitionsOf, positionsAt } from './start-position.ts'
+import { parseStart, partitionsOf } from './start-position.ts'
 
 /** Prints the records of a topic until it is stopped, until its reader has gone, or until the wanted ones are there. */
 export async function runConsume(client: KafkaClient, args: ClientArguments): Promise<void> {
@@ -19,7 +19,6 @@ export async function runConsume(client: KafkaClient, args: ClientArguments): Pr
     await consumeQueue(client, topic, queue, printer)
   } else if (group !== undefined) {
     refuseWith(args, 'group', ['partition', 'until-end'])
-    await partitionsOf(client, topic)
     await consumeInGroup({ client, group, topic, start, printer })
   } else {
     const partitions = await partitionsOf(client, topic, args.count('partition', 0))

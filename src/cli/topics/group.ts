@@ -12,12 +12,13 @@ import {
   type Lag,
   listGroups,
   moveShareGroup,
+  positionsAt,
   type ShareGroup,
 } from '../../kafka/client/index.ts'
 import { type ClientArguments, namedValues } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { checkEmptyList } from './empty-list.ts'
-import { parseStart, partitionsOf, positionsAt } from './start-position.ts'
+import { parseStart, partitionsOf } from './start-position.ts'
 
 export async function runList(client: KafkaClient, args: ClientArguments): Promise<void> {
   const groups = await listGroups(client)

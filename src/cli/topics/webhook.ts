@@ -13,6 +13,7 @@ import {
   type KafkaClient,
   listGroups,
   offsetAt,
+  positionsAt,
 } from '../../kafka/client/index.ts'
 import {
   deadLetterTopic,
@@ -25,7 +26,7 @@ import {
 import { type ClientArguments, namedValues } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { checkEmptyList } from './empty-list.ts'
-import { parseStart, partitionsOf, positionsAt } from './start-position.ts'
+import { parseStart, partitionsOf } from './start-position.ts'
 
 const secretBytes = 32
 const pollMs = 100

@@ -106,7 +106,7 @@ test('an open transaction and its offsets end together after splits have separat
     cluster.complete(Promise.all(workers.map(step)))
   await each((worker) => worker.open().then(() => worker.begin()))
   const client = cluster.newClient()
-  const members = workers.map((_, i) => new GroupMember(cluster.newClient(), `readers-${i}`, 'orders'))
+  const members = workers.map((_, i) => new GroupMember(cluster.newClient(), `readers-${i}`, ['orders']))
   await cluster.complete(Promise.all(members.map((member) => member.join())))
   const describe = () => each((_, i) => describeGroup(client, `readers-${i}`))
   const described = await describe()
@@ -191,7 +191,7 @@ test('each number is written exactly once through splits, moves, failovers and a
         .then(() => late.begin())
         .then(() => late.end(true)),
     )
-    await cluster.complete(new GroupMember(cluster.newClient(), 'readers', 'orders').join())
+    await cluster.complete(new GroupMember(cluster.newClient(), 'readers', ['orders']).join())
     cluster.crash(cluster.named('d4'))
     await progress()
     await cluster.startAll()

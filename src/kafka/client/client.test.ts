@@ -9,8 +9,8 @@ import { emptyBytes, latin1FromBytes, QuorateError, utf8Encode } from '../../bas
 import { type NewRecord, partitionOfKey, writeBatch, writeMarker } from '../codec/index.ts'
 import { createKafkaServer } from '../server/index.ts'
 import { AbortedTransactions } from './aborted-transactions.ts'
+import { assignRanges } from './assignors.ts'
 import { readAssignment, writeAssignment, writeSubscription } from './consumer-protocol.ts'
-import { assignRanges } from './group-member.ts'
 import {
   commitOffsets,
   createTopic,

@@ -80,6 +80,10 @@ export class KafkaClient {
     return this.#options.timeoutMs
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
   /** A client of the same cluster with connections of its own, for a caller whose requests wait long. It is closed separately. */
   fork(): KafkaClient {
     const forked = new KafkaClient(this.#options)

@@ -1,66 +1,75 @@
 import type { Timer } from '../../base/io/index.ts'
-import { QuorateError } from '../../base/util/index.ts'
-import { errorCodes, type JoinGroupResponseMember } from '../codec/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { errorCodes, type JoinGroupResponse } from '../codec/index.ts'
+import { assignors } from './assignors.ts'
 import { calls } from './calls.ts'
 import type { ClusterTopic, KafkaClient, TopicPartition } from './client.ts'
 import { readAssignment, readSubscription, writeAssignment, writeSubscription } from './consumer-protocol.ts'
-import type { Committer } from './groups.ts'
-import { check } from './refusals.ts'
+import { type Committer, rejoinCodes } from './groups.ts'
+import { check, isRetriableError } from './refusals.ts'
 
 /** The assignment of a member until the next rebalance. */
 export interface Generation extends Committer {
   readonly partitions: readonly TopicPartition[]
-  /** Resolves when the member has to join again. */
+  /** Resolves when the member has to join again. Until it does, it stays in the group and can commit, unless it was removed. */
   readonly ended: Promise<void>
+  /** For the leader of the group: whether its topics now have other partitions than those that it has assigned. */
+  isOutdated(): Promise<boolean>
 }
 
-/** Without a heartbeat for this long, the coordinator removes the member. */
-const sessionMs = 10_000
-const heartbeatMs = 2_000
-/** The coordinator waits this long for the other members. */
-const rebalanceMs = 30_000
+export interface MemberOptions {
+  /** Without a heartbeat for this long, the coordinator removes the member. Default: 10,000. */
+  readonly sessionMs?: number | undefined
+  /** In a rebalance, the coordinator waits this long for the member. Default: 30,000. */
+  readonly rebalanceMs?: number | undefined
+}
+
+const sessionMsDefault = 10_000
+const rebalanceMsDefault = 30_000
+const heartbeatMsMax = 2_000
+const heartbeatRetryMs = 200
+/** A rebalance can take minutes, but the coordinator may also be cut off. So the member asks again after this time. */
+const joinWaitMs = 15_000
 const joinsMax = 20
-/** Java's consumers offer this assignor, too. */
-const assignor = 'range'
 const protocolType = 'consumer'
 
-/** The member has to join again, because the group has changed or no longer knows it. */
-const rejoinCodes: readonly number[] = [
-  errorCodes.rebalanceInProgress,
-  errorCodes.illegalGeneration,
-  errorCodes.unknownMemberId,
-  errorCodes.memberIdRequired,
-]
-
-/** A member of a consumer group that reads one topic. It uses the classic protocol, which every server has. */
+/** A member of a consumer group. It uses the classic protocol, which every server has, and gives up all partitions to rebalance. */
 export class GroupMember {
   readonly #client: KafkaClient
   readonly #group: string
-  readonly #topic: string
+  readonly #topics: readonly string[]
+  readonly #sessionMs: number
+  readonly #rebalanceMs: number
   /** The coordinator chooses it. */
   #memberId = ''
-  #heartbeat: Timer | undefined
+  #stopHeartbeats: (() => void) | undefined
+  #hasLeft = false
 
-  constructor(client: KafkaClient, group: string, topic: string) {
+  constructor(client: KafkaClient, group: string, topics: readonly string[], options: MemberOptions = {}) {
     this.#client = client
     this.#group = group
-    this.#topic = topic
+    this.#topics = topics
+    this.#sessionMs = options.sessionMs ?? sessionMsDefault
+    this.#rebalanceMs = options.rebalanceMs ?? rebalanceMsDefault
   }
 
-  /** Resolves when the member has its partitions; there may be none for it. */
-  join(): Promise<Generation> {
-    return this.#client.atCoordinator(this.#group, async (broker) => {
-      for (let i = 0; i < joinsMax; i++) {
-        const generation = await this.#tryJoin(broker)
-        if (generation !== undefined) return generation
+  /** Resolves when the member has its partitions; there may be none for it. Error `cancelled`: it has left. */
+  async join(): Promise<Generation> {
+    this.#stopHeartbeats?.()
+    const { time } = this.#client
+    for (const deadlineMs = time.monotonicMs() + this.#rebalanceMs; ; ) {
+      try {
+        return await this.#client.atCoordinator(this.#group, (broker) => this.#joinAt(broker))
+      } catch (error) {
+        if (!isQuorateError(error, 'timeout') || time.monotonicMs() > deadlineMs) throw error
       }
-      throw new QuorateError('overloaded', `group ${this.#group} changes all the time`)
-    })
+    }
   }
 
   /** The others get its partitions at once. */
   async leave(): Promise<void> {
-    this.#heartbeat?.cancel()
+    this.#hasLeft = true
+    this.#stopHeartbeats?.()
     if (this.#memberId === '') return
     const request = { groupId: this.#group, memberId: this.#memberId, members: [] }
     const broker = await this.#client.coordinator(this.#group)
@@ -68,85 +77,124 @@ export class GroupMember {
     if (!rejoinCodes.includes(errorCode)) check(errorCode, `leaving group ${this.#group}`)
   }
 
-  /** Undefined: again. */
-  async #tryJoin(broker: number): Promise<Generation | undefined> {
-    const joined = await this.#client.callBroker(
-      broker,
-      calls.joinGroup,
-      {
-        groupId: this.#group,
-        sessionTimeoutMs: sessionMs,
-        rebalanceTimeoutMs: rebalanceMs,
-        memberId: this.#memberId,
-        groupInstanceId: undefined,
-        protocolType,
-        protocols: [{ name: assignor, metadata: writeSubscription([this.#topic]) }],
-        reason: undefined,
-      },
-      2 * rebalanceMs,
-    )
-    this.#memberId = joined.errorCode === errorCodes.unknownMemberId ? '' : joined.memberId
-    if (rejoinCodes.includes(joined.errorCode)) return undefined
-    check(joined.errorCode, `joining group ${this.#group}`)
-
-    const { generationId: generation, memberId, leader, members } = joined
-    const isAssigning = leader === memberId && !joined.skipAssignment
-    const assignments = isAssigning ? assignRanges(members, await this.#client.topics()) : new Map()
-    const synced = await this.#client.callBroker(
-      broker,
-      calls.syncGroup,
-      {
-        groupId: this.#group,
-        generationId: generation,
-        memberId,
-        groupInstanceId: undefined,
-        protocolType,
-        protocolName: assignor,
-        assignments: [...assignments].map(([id, partitions]) => ({
-          memberId: id,
-          assignment: writeAssignment(partitions),
-        })),
-      },
-      2 * rebalanceMs,
-    )
-    if (rejoinCodes.includes(synced.errorCode)) return undefined
-    check(synced.errorCode, `joining group ${this.#group}`)
-    const ended = Promise.withResolvers<void>()
-    this.#beat(broker, { generation, memberId }, ended.resolve)
-    return { generation, memberId, partitions: readAssignment(synced.assignment), ended: ended.promise }
+  async #joinAt(broker: number): Promise<Generation> {
+    for (let i = 0; i < joinsMax; i++) {
+      if (this.#hasLeft) throw new QuorateError('cancelled', `the member has left group ${this.#group}`)
+      const joined = await this.#askToJoin(broker)
+      const generation = joined && (await this.#sync(broker, joined))
+      if (generation !== undefined) return generation
+    }
+    throw new QuorateError('overloaded', `group ${this.#group} changes all the time`)
   }
 
-  /** After any error, the member joins again: the coordinator may have moved, too. */
-  #beat(broker: number, committer: Committer, end: () => void): void {
-    const { generation, memberId } = committer
+  /** Undefined: again. */
+  async #askToJoin(broker: number): Promise<JoinGroupResponse | undefined> {
+    const metadata = writeSubscription(this.#topics)
+    const request = {
+      groupId: this.#group,
+      sessionTimeoutMs: this.#sessionMs,
+      rebalanceTimeoutMs: this.#rebalanceMs,
+      memberId: this.#memberId,
+      groupInstanceId: undefined,
+      protocolType,
+      protocols: [...assignors.keys()].map((name) => ({ name, metadata })),
+      reason: undefined,
+    }
+    const joined = await this.#client.callBroker(broker, calls.joinGroup, request, joinWaitMs)
+    const { errorCode, memberId } = joined
+    if (errorCode === errorCodes.unknownMemberId) this.#memberId = ''
+    else if (memberId !== '') this.#memberId = memberId
+    if (rejoinCodes.includes(errorCode)) return undefined
+    const what = `joining group ${this.#group}`
+    if (errorCode === errorCodes.inconsistentGroupProtocol) {
+      const offered = `the classic protocol with the assignors ${[...assignors.keys()].join(', ')}`
+      throw new QuorateError('invalid-argument', `${what}: its members do not accept ${offered}`)
+    }
+    check(errorCode, what)
+    return joined
+  }
+
+  /** Undefined: again. */
+  async #sync(broker: number, joined: JoinGroupResponse): Promise<Generation | undefined> {
+    const { generationId: generation, memberId, leader, members, protocolName } = joined
+    const isAssigning = leader === memberId && !joined.skipAssignment
+    const names = [...new Set(members.flatMap(({ metadata }) => readSubscription(metadata)))]
+    const topics = isAssigning ? await this.#existing(names) : []
+    const assigned = isAssigning ? assignors.get(protocolName ?? '')?.(members, topics) : undefined
+    const request = {
+      groupId: this.#group,
+      generationId: generation,
+      memberId,
+      groupInstanceId: undefined,
+      protocolType,
+      protocolName,
+      assignments: [...(assigned ?? [])].map(([id, partitions]) => ({
+        memberId: id,
+        assignment: writeAssignment(partitions),
+      })),
+    }
+    const synced = await this.#client.callBroker(broker, calls.syncGroup, request, joinWaitMs)
+    if (rejoinCodes.includes(synced.errorCode) || this.#hasLeft) return undefined
+    check(synced.errorCode, `joining group ${this.#group}`)
+    return {
+      ...{ generation, memberId, partitions: readAssignment(synced.assignment) },
+      ended: this.#startHeartbeats(broker, { generation, memberId }),
+      isOutdated: async () => isAssigning && shapeOf(await this.#existing(names)) !== shapeOf(topics),
+    }
+  }
+
+  /** Another member may want a topic that does not exist, or that this one may not see. */
+  async #existing(names: readonly string[]): Promise<readonly ClusterTopic[]> {
+    try {
+      return await this.#client.topics(names)
+    } catch (error) {
+      if (!isQuorateError(error, 'topic-not-found', 'permission-denied')) throw error
+      return (await this.#client.topics()).filter(({ name }) => names.includes(name))
+    }
+  }
+
+  /**
+   * Resolves when the generation has ended, or may have: a whole session has passed without a response. Heartbeats follow the
+   * coordinator when it moves. They go on during a rebalance, because the member may need long to finish its work.
+   */
+  #startHeartbeats(first: number, { generation, memberId }: Committer): Promise<void> {
+    const { time } = this.#client
+    const ended = Promise.withResolvers<void>()
+    const intervalMs = Math.min(heartbeatMsMax, this.#sessionMs / 5)
     const request = { groupId: this.#group, generationId: generation, memberId, groupInstanceId: undefined }
-    this.#heartbeat = this.#client.time.startTimer(heartbeatMs, () => {
-      this.#client.callBroker(broker, calls.heartbeat, request).then(({ errorCode }) => {
-        if (errorCode === errorCodes.none) this.#beat(broker, committer, end)
-        else end()
-      }, end)
-    })
+    let coordinator: number | undefined = first
+    let isStopped = false
+    let expiry = time.startTimer(this.#sessionMs, ended.resolve)
+    let next: Timer = time.startTimer(intervalMs, () => void beat())
+    const stop = (): void => {
+      isStopped = true
+      expiry.cancel()
+      next.cancel()
+      ended.resolve()
+    }
+    const beat = async (): Promise<void> => {
+      try {
+        coordinator ??= await this.#client.coordinator(this.#group)
+        const responseMs = this.#sessionMs / 3
+        const { errorCode } = await this.#client.callBroker(coordinator, calls.heartbeat, request, responseMs)
+        if (errorCode === errorCodes.rebalanceInProgress) ended.resolve()
+        else check(errorCode, `heartbeat in group ${this.#group}`)
+        if (isStopped) return
+        expiry.cancel()
+        expiry = time.startTimer(this.#sessionMs, ended.resolve)
+      } catch (error) {
+        // If it is more than a rebalance, the next join will say so.
+        if (!isRetriableError(error) || this.#client.isClosed) stop()
+        coordinator = undefined
+      }
+      const delayMs = coordinator === undefined ? heartbeatRetryMs : intervalMs
+      if (!isStopped) next = time.startTimer(delayMs, () => void beat())
+    }
+    this.#stopHeartbeats = stop
+    return ended.promise
   }
 }
 
-/** For each topic, the members that want it get adjacent partitions, in the order of their ids. The first may get one more. */
-export function assignRanges(
-  members: readonly JoinGroupResponseMember[],
-  topics: readonly ClusterTopic[],
-): ReadonlyMap<string, readonly TopicPartition[]> {
-  const sorted = [...members].sort((left, right) => (left.memberId < right.memberId ? -1 : 1))
-  const assignments = new Map<string, TopicPartition[]>(sorted.map(({ memberId }) => [memberId, []]))
-  const wanted = sorted.map(({ memberId, metadata }) => ({ memberId, topics: readSubscription(metadata) }))
-  for (const { name, partitions } of topics) {
-    const readers = wanted.filter((member) => member.topics.includes(name))
-    for (const [i, { memberId }] of readers.entries()) {
-      const rest = partitions.length % readers.length
-      const size = Math.floor(partitions.length / readers.length)
-      const first = i * size + Math.min(i, rest)
-      const end = first + size + (i < rest ? 1 : 0)
-      for (let partition = first; partition < end; partition++)
-        assignments.get(memberId)?.push({ topic: name, partition })
-    }
-  }
-  return assignments
+function shapeOf(topics: readonly ClusterTopic[]): string {
+  return topics.map(({ name, partitions }) => `${name} ${partitions.length}`).join()
 }

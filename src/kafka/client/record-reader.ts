@@ -1,12 +1,16 @@
 import { sleep } from '../../base/io/index.ts'
 import { concatBytes, QuorateError } from '../../base/util/index.ts'
 import {
+  batchFormat,
+  batchFormatOf,
   batchHeaderBytes,
   compressionCodec,
   errorCodes,
   type FetchRequest,
   type FetchResponsePartition,
+  isChecksumRight,
   type KafkaRecord,
+  lastOffsetOf,
   readBatchHeader,
   readRecords,
   splitBatches,
@@ -34,6 +38,13 @@ export interface ReadOptions {
   readonly partitionBytesMax?: number
   /** A server responds after this time, even if there are no new records. Below the timeout of the client. Default: 500. */
   readonly waitMs?: number
+  /**
+   * With it, the reader fetches the next records while the caller has the last ones, and holds at most this many bytes of them as
+   * they were sent. Each server may exceed its share by one batch.
+   */
+  readonly prefetchBytes?: number | undefined
+  /** Also returns the records of open and aborted transactions. */
+  readonly isUncommittedRead?: boolean | undefined
   /** Called for a batch that is damaged. The caller should then stop the reader. Without this method, `read` throws the error. */
   unreadable?(position: Position, error: QuorateError): void
   /** Called when reading is interrupted and continues by itself. */
@@ -61,17 +72,41 @@ export const fetchRequest: Omit<FetchRequest, 'maxWaitMs' | 'topics'> = {
   rackId: '',
 }
 
+/** What a reader meets. After `out-of-range` and `unreadable` it stays at the position, until the caller seeks or stops. */
+export type ReadEvent =
+  /** The records of one batch. */
+  | { readonly kind: 'records'; readonly records: readonly ReceivedRecord[] }
+  /** The response of a server has ended. They come at least once in `waitMs`, unless all servers are gone. */
+  | { readonly kind: 'fetched' }
+  | { readonly kind: 'out-of-range'; readonly position: Position; readonly error: QuorateError }
+  | {
+      readonly kind: 'unreadable'
+      readonly position: Position
+      /** The offset after the batch. */
+      readonly nextOffset: number
+      /** `data-damaged` or `format-unsupported`; `frame-malformed` or `unimplemented` if its producer wrote it that way. */
+      readonly error: QuorateError
+    }
+
 interface Place extends TopicPartition {
   offset: number
-  /** The leader that is being asked. */
-  requested: number | undefined
+  isPaused: boolean
+  /** It is part of a request whose response nobody has taken yet. */
+  isRequested: boolean
+}
+
+/** The response for one partition. It is of use only while the place is at `offset`. */
+interface Part {
+  readonly place: Place
+  readonly offset: number
+  readonly result: FetchResponsePartition
+  readonly batches: readonly Uint8Array[]
 }
 
 interface Fetched {
   readonly broker: number
-  /** The requested positions. */
   readonly places: readonly Place[]
-  readonly results: readonly { readonly place: Place; readonly result: FetchResponsePartition }[]
+  readonly parts: readonly Part[]
   readonly error: QuorateError | undefined
 }
 
@@ -85,48 +120,67 @@ export class RecordReader {
   readonly #places: readonly Place[]
   readonly #responses = new Map<number, Promise<Fetched>>()
   /** A new one for each response: a promise that stays open keeps some memory for every `Promise.race` with it. */
-  #stopped = Promise.withResolvers<undefined>()
+  #woken = Promise.withResolvers<undefined>()
   #isStopped = false
+  /** How often each server was asked. */
+  readonly #requests = new Map<number, number>()
 
   constructor(client: KafkaClient, positions: readonly Position[], options: ReadOptions) {
     this.#client = client
     this.#options = options
-    this.#places = positions.map((position) => ({ ...position, requested: undefined }))
+    this.#places = positions.map(({ topic, partition, offset }) => ({
+      ...{ topic, partition, offset },
+      isPaused: false,
+      isRequested: false,
+    }))
   }
 
-  /** The next positions to read: after everything that `read` has returned. */
+  /** The next positions to read: after everything that was returned. */
   get positions(): readonly Position[] {
     return this.#places
   }
 
-  /** `read` then ends. */
+  /** `read` and `events` then end. */
   stop(): void {
     this.#isStopped = true
-    this.#stopped.resolve(undefined)
+    this.#woken.resolve(undefined)
   }
 
-  /**
-   * The records of one batch at a time, and an empty array after each response of a server: at least once in `waitMs`, unless all
-   * are gone. Errors: `offset-out-of-range`, `topic-not-found`, and errors that have not passed after the timeout of the client.
-   */
+  /** The next records of the partition begin at this offset. */
+  seek(position: Position): void {
+    this.#placeOf(position).offset = position.offset
+  }
+
+  /** No records of a paused partition are returned or fetched. */
+  setPaused(partition: TopicPartition, isPaused: boolean): void {
+    this.#placeOf(partition).isPaused = isPaused
+    this.#woken.resolve(undefined)
+  }
+
+  /** The records of one batch at a time, and an empty array for `fetched`. Errors: `offset-out-of-range`, those of `events`. */
   async *read(): AsyncGenerator<readonly ReceivedRecord[], void, undefined> {
+    for await (const event of this.events()) {
+      if (event.kind === 'records') yield event.records
+      else if (event.kind === 'fetched') yield []
+      else if (event.kind === 'out-of-range' || this.#options.unreadable === undefined) throw event.error
+      else this.#options.unreadable(event.position, event.error)
+    }
+  }
+
+  /** Errors: `topic-not-found`, and errors that have not passed after the timeout of the client. A new call then continues. */
+  async *events(): AsyncGenerator<ReadEvent, void, undefined> {
     const { time, timeoutMs } = this.#client
     let failedSinceMs: number | undefined
     while (!this.#isStopped) {
-      this.#stopped = Promise.withResolvers()
+      this.#woken = Promise.withResolvers()
       let failure: QuorateError | undefined
       try {
-        await this.#ask()
-        const response = await Promise.race([this.#stopped.promise, ...this.#responses.values()])
-        if (response === undefined) return
-        this.#responses.delete(response.broker)
-        for (const place of response.places) place.requested = undefined
-        failure = response.error
-        for (const { place, result } of response.results) {
-          failure ??= refusalOfPartition(place, result)
-          yield* this.#take(place, result)
-        }
-        yield []
+        await Promise.race([this.#ask(), this.#woken.promise])
+        const response = await Promise.race([this.#woken.promise, ...this.#responses.values()])
+        if (response === undefined) continue
+        failure = this.#accept(response)
+        for (const part of response.parts) yield* this.#take(part)
+        yield { kind: 'fetched' }
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error
         failure = error
@@ -137,82 +191,135 @@ export class RecordReader {
       }
       if (this.#isStopped) return
       failedSinceMs ??= time.monotonicMs()
+      this.#client.forgetLeaders()
       if (!failure.retriable || time.monotonicMs() - failedSinceMs > timeoutMs) throw failure
       this.#options.interrupted?.(failure)
-      this.#client.forgetLeaders()
-      await Promise.race([sleep(time, backoffMs), this.#stopped.promise])
+      await Promise.race([sleep(time, backoffMs), this.#woken.promise])
     }
+  }
+
+  #placeOf({ topic, partition }: TopicPartition): Place {
+    const place = this.#places.find((each) => each.topic === topic && each.partition === partition)
+    if (place !== undefined) return place
+    throw new QuorateError('invalid-argument', `partition ${partition} of ${topic} is not being read`)
   }
 
   /** Asks the leaders of all partitions for which no request is under way. */
   async #ask(): Promise<void> {
-    const idle = this.#places.filter(({ requested }) => requested === undefined)
+    const isIdle = ({ isRequested, isPaused }: Place): boolean => !isRequested && !isPaused
+    const idle = this.#places.filter(isIdle)
     if (idle.length === 0) return
-    for (const [broker, places] of await this.#client.byLeader(idle)) {
+    for (const [broker, theirs] of await this.#client.byLeader(idle)) {
+      const places = theirs.filter(isIdle)
       // A partition without a leader waits, and so does one whose leader still has a request.
-      if (broker === undefined || this.#responses.has(broker)) continue
-      for (const place of places) place.requested = broker
-      this.#responses.set(broker, this.#fetch(broker, places))
+      if (broker === undefined || this.#responses.has(broker) || this.#isStopped) continue
+      if (places.length > 0) this.#request(broker, new Map(places.map((place) => [place, place.offset])))
     }
-    const [first] = idle
+    const first = idle.find(isIdle)
     if (this.#responses.size === 0 && first !== undefined)
       throw new QuorateError('no-leader', `partition ${first.partition} of ${first.topic} has no leader`)
   }
 
+  /** Returns the first refusal in the response. Without one, the server can prepare the next while the caller has this one. */
+  #accept({ broker, places, parts, error }: Fetched): QuorateError | undefined {
+    this.#responses.delete(broker)
+    for (const place of places) place.isRequested = false
+    const failure = error ?? parts.map(refusalOfPart).find((refusal) => refusal !== undefined)
+    // A partition that waits for its leader may belong to this server, and must get into its next request.
+    const isAnyLeftOut = this.#places.some(
+      (place) => !place.isRequested && !place.isPaused && !places.includes(place),
+    )
+    if (failure !== undefined || isAnyLeftOut || this.#options.prefetchBytes === undefined) return failure
+    const offsets = new Map(places.filter(({ isPaused }) => !isPaused).map((place) => [place, place.offset]))
+    for (const { place, offset, result, batches } of parts) {
+      const last = batches.at(-1)
+      if (result.errorCode !== errorCodes.none) return undefined
+      if (last !== undefined && this.#isAt(place, offset)) offsets.set(place, lastOffsetOf(last) + 1)
+    }
+    if (parts.some(({ batches }) => batches.length > 0) && offsets.size > 0) this.#request(broker, offsets)
+    return undefined
+  }
+
+  #request(broker: number, offsets: ReadonlyMap<Place, number>): void {
+    for (const place of offsets.keys()) place.isRequested = true
+    this.#responses.set(broker, this.#fetch(broker, offsets))
+  }
+
   /** Never rejects. */
-  async #fetch(broker: number, places: readonly Place[]): Promise<Fetched> {
+  async #fetch(broker: number, offsets: ReadonlyMap<Place, number>): Promise<Fetched> {
+    const { partitionBytesMax = partitionBytesDefault, waitMs = waitMsDefault, prefetchBytes } = this.#options
+    // A server fills its response in the order of the request, so each partition must come first at times.
+    const turn = this.#requests.get(broker) ?? 0
+    this.#requests.set(broker, turn + 1)
+    const places = [...offsets.keys()].sort((left, right) => left.partition - right.partition)
+    places.push(...places.splice(0, turn % places.length))
     const topics = byTopic(places).map(([topic, theirs]) => ({
       topic,
       topicId: zeroUuid,
-      partitions: theirs.map(({ partition, offset }) => ({
-        partition,
+      partitions: theirs.map((place) => ({
+        partition: place.partition,
         currentLeaderEpoch: -1,
-        fetchOffset: offset,
+        fetchOffset: offsets.get(place) ?? place.offset,
         lastFetchedEpoch: -1,
         logStartOffset: -1,
-        partitionMaxBytes: this.#options.partitionBytesMax ?? partitionBytesDefault,
+        partitionMaxBytes: partitionBytesMax,
         replicaDirectoryId: zeroUuid,
       })),
     }))
-    const request = { ...fetchRequest, maxWaitMs: this.#options.waitMs ?? waitMsDefault, topics }
+    // One response of each leader waits, and the caller has one more.
+    const shares = Math.min(this.#places.length, this.#client.brokerIds().length) + 1
+    const request = {
+      ...fetchRequest,
+      ...{ maxWaitMs: waitMs, topics, isolationLevel: this.#options.isUncommittedRead === true ? 0 : 1 },
+      maxBytes: Math.min(responseBytesMax, Math.ceil((prefetchBytes ?? Number.POSITIVE_INFINITY) / shares)),
+    }
     try {
       const { errorCode, responses } = await this.#client.callBroker(broker, calls.fetch, request)
-      const error = refusalOf(errorCode, 'reading records')
-      const results = responses.flatMap(({ topic, partitions }) =>
+      const asked = new Map([...offsets].map(([place, offset]) => [keyOf(place), { place, offset }]))
+      const parts = responses.flatMap(({ topic, partitions }) =>
         partitions.flatMap((result) => {
-          const place = places.find(
-            (each) => each.topic === topic && each.partition === result.partitionIndex,
-          )
-          return place === undefined ? [] : [{ place, result }]
+          const wanted = asked.get(keyOf({ topic, partition: result.partitionIndex }))
+          return wanted === undefined ? [] : [{ ...wanted, result, batches: splitBatches(bytesOf(result)) }]
         }),
       )
-      return { broker, places, results, error }
+      return { broker, places, parts, error: refusalOf(errorCode, 'reading records') }
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error
-      return { broker, places, results: [], error }
+      return { broker, places, parts: [], error }
     }
   }
 
-  /** Steps through the batches in a response, and moves the place with each of them. */
-  async *#take(
-    place: Place,
-    { records, abortedTransactions }: FetchResponsePartition,
-  ): AsyncGenerator<readonly ReceivedRecord[], void, undefined> {
-    const aborted = new AbortedTransactions(abortedTransactions ?? [])
+  #isAt(place: Place, offset: number): boolean {
+    return place.offset === offset && !place.isPaused && !this.#isStopped
+  }
+
+  /** Steps through the batches of a part, and moves the place with each of them. */
+  async *#take({ place, offset: first, result, batches }: Part): AsyncGenerator<ReadEvent, void, undefined> {
+    const { topic, partition } = place
+    let offset = first
+    if (result.errorCode === errorCodes.offsetOutOfRange && this.#isAt(place, offset)) {
+      const text = `partition ${partition} of ${topic} has no offset ${offset}: it is deleted already, or nobody has written it yet`
+      const error = new QuorateError('offset-out-of-range', text)
+      yield { kind: 'out-of-range', position: { topic, partition, offset }, error }
+    }
+    const aborted = new AbortedTransactions(result.abortedTransactions ?? [])
     let bytes = 0
-    for (const batch of splitBatches(concatBytes(records ?? []))) {
-      const { lastOffset } = readBatchHeader(batch)
-      let received: readonly ReceivedRecord[] = []
+    for (const batch of batches) {
+      if (!this.#isAt(place, offset)) return
+      const nextOffset = lastOffsetOf(batch) + 1
+      let records: readonly ReceivedRecord[] = []
       try {
-        if (!aborted.hides(batch)) received = await this.#recordsOf(batch, place)
+        checkBatch(batch, place)
+        if (!aborted.hides(batch)) records = await this.#recordsOf(batch, place)
       } catch (error) {
-        if (!(error instanceof QuorateError) || this.#options.unreadable === undefined) throw error
-        this.#options.unreadable(place, error)
+        if (!(error instanceof QuorateError)) throw error
+        yield { kind: 'unreadable', position: { topic, partition, offset }, nextOffset, error }
         return
       }
-      if (this.#isStopped) return
-      place.offset = lastOffset + 1
-      if (received.length > 0) yield received
+      if (!this.#isAt(place, offset)) return
+      offset = Math.max(offset, nextOffset)
+      place.offset = offset
+      if (records.length > 0) yield { kind: 'records', records }
       bytes += batch.length
       if (bytes < turnBytesMax) continue
       bytes = 0
@@ -221,24 +328,37 @@ export class RecordReader {
   }
 
   /** The first batch may begin before the place. */
-  async #recordsOf(
-    batch: Uint8Array,
-    { topic, partition, offset }: Place,
-  ): Promise<readonly ReceivedRecord[]> {
+  async #recordsOf(batch: Uint8Array, { topic, partition, offset: first }: Place): Promise<ReceivedRecord[]> {
     const { codec } = readBatchHeader(batch)
     const isPlain = codec === compressionCodec.none
     const decompressed = isPlain
       ? undefined
       : await this.#options.decompress(codec, batch.subarray(batchHeaderBytes))
-    const records = readRecords(batch, decompressed).filter((record) => record.offset >= offset)
-    return records.map((record) => ({ topic, partition, ...record }))
+    const records: ReceivedRecord[] = []
+    for (const { offset, timestamp, key, value, headers } of readRecords(batch, decompressed))
+      if (offset >= first) records.push({ topic, partition, offset, timestamp, key, value, headers })
+    return records
   }
 }
 
-function refusalOfPartition(place: Place, result: FetchResponsePartition): QuorateError | undefined {
-  const { topic, partition, offset } = place
-  const what = `partition ${partition} of ${topic}`
-  if (result.errorCode !== errorCodes.offsetOutOfRange) return refusalOf(result.errorCode, what)
-  const text = `${what} has no offset ${offset}: it is deleted already, or nobody has written it yet`
-  return new QuorateError('offset-out-of-range', text)
+/** Names a partition in a map. */
+export function keyOf({ topic, partition }: TopicPartition): string {
+  return `${topic}-${partition}`
+}
+
+function bytesOf({ records = [] }: FetchResponsePartition): Uint8Array {
+  return records.length === 1 ? (records[0] as Uint8Array) : concatBytes(records)
+}
+
+function checkBatch(batch: Uint8Array, { topic, partition, offset }: Position): void {
+  const isKnown = batchFormatOf(batch) === batchFormat
+  if (isKnown && isChecksumRight(batch)) return
+  const what = `the batch at offset ${offset} in partition ${partition} of ${topic}`
+  if (isKnown) throw new QuorateError('data-damaged', `${what} has a wrong checksum`)
+  throw new QuorateError('format-unsupported', `${what} has a format from before Kafka 0.11`)
+}
+
+function refusalOfPart({ place, result: { errorCode } }: Part): QuorateError | undefined {
+  if (errorCode === errorCodes.none || errorCode === errorCodes.offsetOutOfRange) return undefined
+  return refusalOf(errorCode, `partition ${place.partition} of ${place.topic}`)
 }

@@ -97,7 +97,7 @@ export class Delivery {
   async #run(): Promise<void> {
     const { time, logger } = this.#environment
     const { group, topic, webhook } = this.#plan
-    const member = new GroupMember(this.#client, group, topic)
+    const member = new GroupMember(this.#client, group, [topic])
     while (!this.#isStopped) {
       this.#stopping = Promise.withResolvers()
       try {

@@ -1,0 +1,59 @@
+import type { JoinGroupResponseMember } from '../codec/index.ts'
+import type { ClusterTopic, TopicPartition } from './client.ts'
+import { readSubscription } from './consumer-protocol.ts'
+
+/** Returns the partitions of each member. */
+type Assignor = (
+  members: readonly JoinGroupResponseMember[],
+  topics: readonly ClusterTopic[],
+) => ReadonlyMap<string, readonly TopicPartition[]>
+
+/**
+ * By name, the preferred one first. A group needs one that all its members offer: by default, Java's consumer and librdkafka offer
+ * `range`, @platformatic/kafka `roundrobin`, and kafkajs `RoundRobinAssigner`.
+ */
+export const assignors: ReadonlyMap<string, Assignor> = new Map([
+  ['range', assignRanges],
+  ['roundrobin', assignInTurn],
+  ['RoundRobinAssigner', assignInTurn],
+])
+
+/** For each topic, the members that want it get adjacent partitions, in the order of their ids. The first may get one more. */
+export function assignRanges(...[members, topics]: Parameters<Assignor>): ReturnType<Assignor> {
+  const seats = seatsOf(members)
+  for (const { name, partitions } of topics) {
+    const readers = seats.filter((seat) => seat.topics.includes(name))
+    for (const [i, { assigned }] of readers.entries()) {
+      const rest = partitions.length % readers.length
+      const size = Math.floor(partitions.length / readers.length)
+      const first = i * size + Math.min(i, rest)
+      const end = first + size + (i < rest ? 1 : 0)
+      for (let partition = first; partition < end; partition++) assigned.push({ topic: name, partition })
+    }
+  }
+  return new Map(seats.map(({ memberId, assigned }) => [memberId, assigned]))
+}
+
+/** The members that want a topic get its partitions in turn. */
+function assignInTurn(...[members, topics]: Parameters<Assignor>): ReturnType<Assignor> {
+  const seats = seatsOf(members)
+  let turn = 0
+  for (const { name, partitions } of topics) {
+    const readers = seats.filter((seat) => seat.topics.includes(name))
+    for (const partition of partitions.keys())
+      readers[turn++ % readers.length]?.assigned.push({ topic: name, partition })
+  }
+  return new Map(seats.map(({ memberId, assigned }) => [memberId, assigned]))
+}
+
+interface Seat {
+  readonly memberId: string
+  readonly topics: readonly string[]
+  readonly assigned: TopicPartition[]
+}
+
+function seatsOf(members: readonly JoinGroupResponseMember[]): readonly Seat[] {
+  return [...members]
+    .sort((left, right) => (left.memberId < right.memberId ? -1 : 1))
+    .map(({ memberId, metadata }) => ({ memberId, topics: readSubscription(metadata), assigned: [] }))
+}
