@@ -23,7 +23,7 @@ const sessions: readonly string[] = [
   'HELLO 3; SUBSCRIBE a; PUBLISH a b; MULTI; PUBLISH a c; EXEC; PUBSUB CHANNELS *; QUIT',
   "EVAL return{KEYS[1],ARGV[1],redis.call('incr',KEYS[1])} 1 a b; SCRIPT LOAD return(1); SCRIPT EXISTS a; SCRIPT FLUSH",
   'AUTH a b; ACL WHOAMI; CLIENT SETNAME a; CLIENT LIST; CONFIG GET *; COMMAND COUNT; COMMAND GETKEYS SET a b; INFO keyspace',
-  'SET a 1 NX PX 10000; VGET a; SCAN 0 MATCH * COUNT 10; WAIT 0 1; XREAD BLOCK 1 STREAMS s $; BZPOPMIN z 0',
+  'SET a 1 NX PX 10000; VGET a; PEEK a 0; SCAN 0 MATCH * COUNT 10; WAIT 0 1; XREAD BLOCK 1 STREAMS s $; BZPOPMIN z 0',
 ]
 
 const encode = (requests: Requests): Uint8Array =>

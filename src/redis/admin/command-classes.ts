@@ -13,7 +13,7 @@ const subjects: readonly (readonly [category: string, names: RegExp])[] = [
   ['scripting', /^(eval.*|fcall.*|function|script)$/],
   ['pubsub', /^([ps]?(un)?subscribe|s?publish|pubsub)$/],
   ['keyspace', /^(copy|dbsize|del|dump|exists|p?expire.*|flush.*|keys|migrate|move|object|persist|p?ttl)$/],
-  ['keyspace', /^(randomkey|rename.*|restore.*|scan|swapdb|touch|type|unlink)$/],
+  ['keyspace', /^(peek|randomkey|rename.*|restore.*|scan|swapdb|touch|type|unlink)$/],
   ['bitmap', /^(bit.*|[gs]etbit)$/],
   ['string', /^(append|decr.*|get.*|incr.*|lcs|mget|m?set.*|psetex|strlen|substr|v(get|set|del))$/],
   ['hyperloglog', /^pf/],

@@ -12,6 +12,8 @@ export interface Command {
   /** The type that all existing keys of the request must have. Any type if it is missing. */
   readonly type?: TypeName
   readonly isWrite?: boolean
+  /** A read that is neither a hit nor a miss. */
+  readonly isUncounted?: boolean
   /** It changes nothing in the always-writable database, where it replies with the remedy. */
   readonly isConsistentOnly?: boolean
   /** `args` has the arguments after the name. Work that grows with them or with the data is done in steps. */

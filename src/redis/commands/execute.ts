@@ -14,6 +14,7 @@ import { fitsName, type KeyCounts, type Keyspace } from './keyspace.ts'
 import { listCommands } from './list-commands.ts'
 import { moveCommands } from './move-commands.ts'
 import { objectCommands } from './object-commands.ts'
+import { peekCommands } from './peek-command.ts'
 import { scanCommands } from './scan-commands.ts'
 import { setCommands } from './set-commands.ts'
 import { sortCommands } from './sort-commands.ts'
@@ -57,6 +58,7 @@ const commands: ReadonlyMap<string, Command> = new Map(
     ...hyperLogLogCommands,
     ...versionCommands,
     ...dumpCommands,
+    ...peekCommands,
   }),
 )
 
@@ -139,8 +141,7 @@ function refusalOf(
   counts: KeyCounts,
 ): Reply | undefined {
   const { type, isWrite } = command
-  // The server itself asks for types, to serve blocked clients.
-  if (type === undefined && (isWrite || command === keyCommands.TYPE)) return undefined
+  if (type === undefined && (isWrite || command.isUncounted)) return undefined
   const found = type === undefined ? keyspace.peekType(key) : keyspace.typeOf(key)
   if (!isWrite && found === undefined) counts.misses++
   else if (!isWrite) counts.hits++

@@ -11,8 +11,8 @@
  *
  * Files in reading order: `command`, `keyspace`, `journal`, `crdt-keyspace`, `watches`, `execute`, `request-keys`, then the
  * commands of each type. They share `numbers`, `long-double`, `glob`, `reply-list`, `expiry-options` and `random-members`. Stream
- * commands begin with `stream`, and geographic ones with `geohash`. `version-commands` has VGET, VSET and VDEL, which Redis
- * lacks.
+ * commands begin with `stream`, and geographic ones with `geohash`. Redis lacks those of `version-commands` and
+ * `peek-command`.
  *
  * Source: the command reference of Redis.
  */

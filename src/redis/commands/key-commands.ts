@@ -32,6 +32,8 @@ export const keyCommands: Readonly<Record<string, Command>> = {
   TYPE: {
     arity: 2,
     keys: [1, 1, 1],
+    // The server itself asks for types, to serve blocked clients.
+    isUncounted: true,
     run: (keyspace, [key = '']) => {
       const type = keyspace.peekType(key)
       return { status: type === undefined ? 'none' : typeNames[type] }

@@ -67,7 +67,7 @@ function scanWith(
 }
 
 /** The cursor is the next hash. A field's hash never changes, so a full scan finds each field that existed throughout. */
-function* fieldsFrom(
+export function* fieldsFrom(
   keyspace: Keyspace,
   key: string,
   part: FieldsName,

@@ -70,9 +70,9 @@ function headOf(keyspace: Keyspace, key: string): readonly Reply[] {
   ]
 }
 
-function* describeGroups(keyspace: Keyspace, key: string): Steps<Reply> {
+export function* describeGroups(keyspace: Keyspace, key: string, countMax?: number): Steps<Reply> {
   const stream = countsOf(keyspace, key)
-  return yield* mapInSteps(yield* groupsOf(keyspace, key), ([name, group]) => {
+  return yield* mapInSteps((yield* groupsOf(keyspace, key)).slice(0, countMax), ([name, group]) => {
     const state = groupState(group)
     return {
       map: [

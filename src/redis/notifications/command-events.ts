@@ -46,9 +46,9 @@ export function* runWithEvents(command: ObservedCommand, classes: EventClasses):
   return reply
 }
 
-/** OBJECT only describes a key, so Redis reports no miss. */
+/** OBJECT only describes a key, so Redis reports no miss. So does PEEK. */
 function keysOfRead({ name, args }: ObservedCommand): readonly string[] {
-  return name === 'OBJECT' ? [] : (requestKeys(args) ?? [])
+  return name === 'OBJECT' || name === 'PEEK' ? [] : (requestKeys(args) ?? [])
 }
 
 /** TYPE leaves the idle time of a key as it is. */
