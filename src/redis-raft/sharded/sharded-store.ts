@@ -14,6 +14,7 @@ import {
   watchBroken,
 } from '../../redis/server/index.ts'
 import type { SlotTable } from '../../redis/slots/index.ts'
+import { slotCount } from '../../redis/structures/index.ts'
 import { type Answer, type OwnSlots, runOnOwnSlots } from './own-slots.ts'
 
 /** The ways to the shards. */
@@ -107,9 +108,15 @@ export class ShardedStore implements ConsistentStore {
     const ask = (slot: number, one: Request): Promise<Answer> =>
       this.#ask(slot, { requests: [one], isTransaction: false }, 'structured')
     if (request !== undefined && spansShards(request))
-      return [await runOnOwnSlots(request, this.#routes, ask)]
+      return [await runOnOwnSlots(request, this.#coveredSlots(), ask)]
     const named = request?.command.name === 'CLUSTER' ? Number(request.args[2]) : this.#lastSlot
     return [(await this.#ask(named ?? this.#routes.ownRanges()[0]?.first ?? 0, batch, form)).reply]
+  }
+
+  #coveredSlots(): OwnSlots {
+    const { scanned, random } = this.#routes
+    if (!this.#client.reachesAllSlots) return this.#routes
+    return { scanned, random, ownRanges: () => [{ first: 0, end: slotCount }] }
   }
 
   async #ask(slot: number, batch: Batch, form: Form): Promise<Answer> {

@@ -101,20 +101,9 @@ export class CatalogCluster implements AdminCluster {
     return responses.filter((response) => response !== undefined)
   }
 
-  /** It derives from the node's id. Of nodes with the same result, those with higher ids count on. Only a single node has 0. */
   nodeNumber(): number {
     const { self } = this.#options
-    if (this.#others().length === 0) return 0
-    const taken = new Set([0])
-    let number = 0
-    for (const id of [...this.#others().filter((other) => other < self), self].sort((a, b) =>
-      Number(a - b),
-    )) {
-      number = Number(id % BigInt(nodeNumberCount))
-      while (taken.has(number)) number = (number + 1) % nodeNumberCount
-      taken.add(number)
-    }
-    return number
+    return nodeNumbers([...this.#others(), self]).get(self) ?? 0
   }
 
   async #commit(changes: SettingTexts): Promise<void> {
@@ -147,6 +136,19 @@ export class CatalogCluster implements AdminCluster {
       throw error
     }
   }
+}
+
+/** A number derives from the node's id. Of nodes with the same result, those with higher ids count on. Only a single node has 0. */
+export function nodeNumbers(ids: readonly NodeId[]): ReadonlyMap<NodeId, number> {
+  const numbers = new Map<NodeId, number>()
+  const taken = new Set([0])
+  for (const id of ids.toSorted((a, b) => Number(a - b))) {
+    let number = Number(id % BigInt(nodeNumberCount))
+    while (taken.has(number)) number = (number + 1) % nodeNumberCount
+    taken.add(number)
+    numbers.set(id, ids.length === 1 ? 0 : number)
+  }
+  return numbers
 }
 
 function encode(strings: Strings): Uint8Array {

@@ -1,8 +1,8 @@
 import { type Entropy, type NodeBudget, type Time, unlimitedBudget } from '../../base/io/index.ts'
-import { hexFromBytes } from '../../base/util/index.ts'
+import { hexFromBytes, type NodeId } from '../../base/util/index.ts'
 import { Settings, type SettingTexts } from '../admin/index.ts'
 import { Activity } from './activity.ts'
-import { type AdminCluster, noCluster, type Responder } from './admin-cluster.ts'
+import { type AdminCluster, noCluster, nodeNumbers, type Responder } from './admin-cluster.ts'
 import { emptyDataBytes, type MeasuredData, MemoryLimit, type Removal } from './memory-limit.ts'
 import { Monitors } from './monitors.ts'
 import { Pause } from './pause.ts'
@@ -45,6 +45,11 @@ interface TrafficSample extends Traffic {
 const sampleMs = 1_000
 /** The ids of one node. With the 20 bits of its number, they are safe integers. */
 const idCount = 2 ** 33
+
+/** The one of `nodes` that has made this id with `uniqueId`. */
+export function makerOf(uniqueId: number, nodes: readonly NodeId[]): NodeId | undefined {
+  return [...nodeNumbers(nodes)].find(([, number]) => number === Math.floor(uniqueId / idCount))?.[0]
+}
 
 /** The state of one node that administrative commands read and change. */
 export class Administration {
@@ -137,11 +142,11 @@ export class Administration {
 
   /** Since the start, or since `resetStatistics`. */
   total(counter: keyof Totals): number {
-    return this.#totals()[counter] - (this.#base[counter] ?? 0)
+    return this.totals()[counter] - (this.#base[counter] ?? 0)
   }
 
   resetStatistics(): void {
-    this.#base = this.#totals()
+    this.#base = this.totals()
     this.#peakBytes = 0
     this.activity.reset()
   }
@@ -151,7 +156,8 @@ export class Administration {
     this.monitors.stop()
   }
 
-  #totals(): Totals {
+  /** Since the start. */
+  totals(): Totals {
     const sum = (count: (limit: MemoryLimit) => number): number =>
       this.allLimits.reduce((total, limit) => total + count(limit), 0)
     return {

@@ -9,7 +9,7 @@
  */
 export type { Denial } from './activity.ts'
 export { CatalogCluster, type Strings, settingsName } from './admin-cluster.ts'
-export { Administration, type AdministrationOptions } from './administration.ts'
+export { Administration, type AdministrationOptions, makerOf } from './administration.ts'
 export {
   type DatabaseSize,
   emptyDataBytes,

@@ -140,6 +140,8 @@ export class Client implements Subscriber {
   tracksScripts = false
   /** Its replies are read in this process, so they must not come `encoded`. */
   isSideSession = false
+  /** In the sharded database it gets no redirects, and its commands without keys cover all slots. */
+  reachesAllSlots = false
   name = ''
   library = { name: '', version: '' }
   lastCommand: CommandInfo | undefined

@@ -23,7 +23,7 @@
  * 10. A push never overtakes the reply to an earlier request, unless that is blocked.
  *
  * Files in reading order: `command-table`, `request`, `store`, `server`, `connection`, `client`, `session`, `executor`, `turns`.
- * Consistent databases: `pipeline`, `stand-in`. The sharded one: `sharding`, `cluster-command`.
+ * Consistent databases: `pipeline`, `stand-in`. The sharded one: `sharding`, `cluster-command`. The web console: `visit`.
  * Permissions: `login`, `needs`. Commands: `session-commands`, `channel-commands` with
  * `channels`, `blocking-commands` with `blocking-pops`, `blocking` and `waiting-clients`.
  * Scripts: `script-commands`, `script-cache-commands`, `function-commands`, `replicated-scripts`.
@@ -63,3 +63,4 @@ export {
   type Work,
   watchBroken,
 } from './store.ts'
+export type { Visit } from './visit.ts'

@@ -48,7 +48,7 @@ export class Pipeline {
   /** The replies to the first items. The leader may leave the others for the next call. */
   flush(): Replies {
     const batches = this.#items.filter(isBatch)
-    const replies = batches.length === 0 ? [] : this.#open().execute(batches)
+    const replies = batches.length === 0 ? [] : this.#open().execute(batches, this.#form())
     return isReady(replies) ? this.#take(replies) : replies.then((ready) => this.#take(ready), failPipeline)
   }
 
@@ -58,8 +58,7 @@ export class Pipeline {
     const [first] = requests
     if (first?.command.name === 'WATCH')
       this.#watchedBytes += first.heldBytes + watchedKeyBytes * first.args.length
-    const form = this.#client.isSideSession ? 'structured' : undefined
-    if (!isTransaction || !requests.some(usesConnection)) return this.#open().execute([batch], form)
+    if (!isTransaction || !requests.some(usesConnection)) return this.#open().execute([batch], this.#form())
     return this.#runMixed(requests)
   }
 
@@ -102,6 +101,10 @@ export class Pipeline {
     this.#items = this.#items.slice(itemCount)
     this.#itemBytes = this.#items.reduce((sum, item) => sum + bytesOf(item), 0)
     return taken
+  }
+
+  #form(): 'structured' | undefined {
+    return this.#client.isSideSession ? 'structured' : undefined
   }
 
   #open(): ConsistentStore {

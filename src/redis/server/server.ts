@@ -41,6 +41,7 @@ import {
 } from './store.ts'
 import { Tracking } from './tracking.ts'
 import { Turns } from './turns.ts'
+import { Visit } from './visit.ts'
 
 export interface RedisServerOptions extends AdministrationOptions {
   readonly network: Network
@@ -319,6 +320,15 @@ export class RedisServer {
     client.name = name
     client.isSideSession = true
     return new Session(client, storeFor(new Executor(client)))
+  }
+
+  /** `user` has proved who it is. The data must be open. */
+  visit(user: string | undefined): Visit {
+    const { server, storage, storeFor } = present(this.#data, 'the data is open')
+    const id = this.admin.uniqueId(++this.#lastId)
+    const link = { id, remote: '', push: nothing, close: nothing, measure: () => true }
+    const client = new Client(server, link, this.loginOf(user))
+    return new Visit(new Session(client, storeFor(new Executor(client))), storage)
   }
 
   /** Runs a batch in a session of its own, with the permissions of its user. The reply may leave when it is durable. */

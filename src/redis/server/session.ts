@@ -177,8 +177,7 @@ export class Session {
       return [{ error: `ERR Can't execute '${command.name.toLowerCase()}': only ${allowed}` }]
     }
     if (client.sharding !== undefined) {
-      const state = { isReadOnly: client.isReadOnly, isInTransaction: this.#transaction !== undefined }
-      const redirect = refusalAtNode(client.sharding, request, state)
+      const redirect = refusalAtNode(client.sharding, request, client, this.#transaction !== undefined)
       if (redirect !== undefined) return this.#refuse(request, redirect)
     }
     if (this.#transaction !== undefined && !command.flags.has('unqueued'))

@@ -21,7 +21,8 @@ export const crossSlot: Refusal = { error: "CROSSSLOT Keys in request don't hash
 export function refusalAtNode(
   sharding: Sharding,
   request: Request,
-  { isReadOnly, isInTransaction }: { readonly isReadOnly: boolean; readonly isInTransaction: boolean },
+  { isReadOnly, reachesAllSlots }: { readonly isReadOnly: boolean; readonly reachesAllSlots: boolean },
+  isInTransaction: boolean,
 ): Reply | undefined {
   if (request.problem !== undefined) return undefined
   const { slot, command } = request
@@ -33,7 +34,7 @@ export function refusalAtNode(
       ? notAtomic(request)
       : undefined
   const address = sharding.redirectOf(slot)
-  if (address === undefined) return undefined
+  if (address === undefined || reachesAllSlots) return undefined
   const mayFollow = command.name === 'SSUBSCRIBE' || (isReadOnly && command.access === 'read')
   return mayFollow && sharding.hasReplicaOf(slot) ? undefined : { error: `MOVED ${slot} ${address}` }
 }

@@ -24,6 +24,8 @@ export interface ServedRedis {
   readonly addresses: readonly Address[]
   /** Undefined if this node serves none. */
   readonly clients: RedisServer | undefined
+  /** Also those without an address. */
+  readonly servers: { readonly numbered: RedisServer; readonly sharded: RedisServer }
   readonly databases: Databases
   /** For the program that embeds this node. Its first request opens the data. */
   readonly local: Pick<LocalClient, 'run'>
@@ -150,7 +152,8 @@ export async function serveRedis(
   if (addresses.length > 0) await openLoaded()
   for (const { host, port } of addresses) logger.log('info', 'serving-redis', { host, port })
   for (const { host, port } of clusterAddresses) logger.log('info', 'serving-redis-cluster', { host, port })
-  return { addresses, clients: addresses.length === 0 ? undefined : server, databases, local, stop }
+  const servers = { numbered: server, sharded: clusterServer }
+  return { addresses, clients: addresses.length === 0 ? undefined : server, servers, databases, local, stop }
 }
 
 async function listen(

@@ -1,0 +1,48 @@
+import type { Reply } from '../codec/index.ts'
+import { Request } from './request.ts'
+import type { Session } from './session.ts'
+import type { Replies, Storage } from './store.ts'
+
+/**
+ * A session without a connection, for the web console. Its requests have the permissions and take the paths of any client's, but
+ * do not count as traffic. In the sharded database it reaches all slots from any node.
+ */
+export class Visit {
+  readonly #session: Session
+  readonly #storage: Storage
+
+  constructor(session: Session, storage: Storage) {
+    this.#session = session
+    this.#storage = storage
+    session.client.name = 'quorate-console'
+    session.client.isSideSession = true
+    session.client.reachesAllSlots = true
+  }
+
+  /**
+   * One reply for each request, unless the visit has ended meanwhile. Call it only after the previous call has settled. It may
+   * reject with a QuorateError.
+   */
+  async run(databaseNumber: number, requests: readonly (readonly string[])[]): Promise<readonly Reply[]> {
+    const session = this.#session
+    const { client, pipeline } = session
+    const waiting = requests.map((args) => new Request(args)).reverse()
+    const next = (): Replies => {
+      while (waiting.length > 0 && pipeline.hasRoom && session.gather(waiting.at(-1) as Request))
+        waiting.pop()
+      return pipeline.isEmpty ? session.run(waiting.pop() as Request) : session.flush()
+    }
+    client.databaseNumber = databaseNumber
+    const replies: Reply[] = []
+    while (replies.length < requests.length && !client.hasLeft)
+      replies.push(...(await client.server.turns.run(next)))
+    const storage = this.#storage
+    if (!client.isConsistent && !storage.isDurable && !storage.isStalled)
+      await new Promise<void>((resolve) => storage.whenDurable(resolve))
+    return replies
+  }
+
+  end(): void {
+    this.#session.end()
+  }
+}
