@@ -185,7 +185,7 @@ function testCluster(session: Session): void {
     await open('#cluster')
     await tab.sees('All 3 members work')
     await tab.until("document.querySelectorAll('.member.leader').length === 1")
-    await tab.until("document.querySelector('.chart .area-0')?.getAttribute('d')")
+    await tab.until("document.querySelector('.chart .stroke-0')?.getAttribute('d')")
     const own = [...tab.loaded].filter(([address]) => address !== 'about:blank')
     assert.deepEqual(
       own.filter(([address]) => !address.startsWith(`${url}/`)),

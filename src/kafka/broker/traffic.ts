@@ -13,10 +13,21 @@ export interface TrafficCounts {
 /** Counts what clients write to each topic and read from it through this node. The metrics show it. */
 export class Traffic {
   readonly #topics = new Map<string, TrafficCounts>()
+  readonly #forgotten = { recordsIn: 0, bytesOut: 0 }
 
   /** By the name of the topic. */
   get topics(): ReadonlyMap<string, TrafficCounts> {
     return this.#topics
+  }
+
+  /** Of all topics, also deleted ones. */
+  total(): Pick<TrafficCounts, 'recordsIn' | 'bytesOut'> {
+    const total = { ...this.#forgotten }
+    for (const { recordsIn, bytesOut } of this.#topics.values()) {
+      total.recordsIn += recordsIn
+      total.bytesOut += bytesOut
+    }
+    return total
   }
 
   appended(appends: readonly Pick<Append, 'topic' | 'batch'>[], results: readonly AppendResult[]): void {
@@ -40,7 +51,12 @@ export class Traffic {
   /** Forgets the topics that do not exist any more. */
   keep(topics: readonly Topic[]): void {
     const names = new Set(topics.map(({ name }) => name))
-    for (const name of this.#topics.keys()) if (!names.has(name)) this.#topics.delete(name)
+    for (const [name, { recordsIn, bytesOut }] of this.#topics) {
+      if (names.has(name)) continue
+      this.#topics.delete(name)
+      this.#forgotten.recordsIn += recordsIn
+      this.#forgotten.bytesOut += bytesOut
+    }
   }
 
   #countsOf({ name }: Topic): TrafficCounts {

@@ -1,5 +1,5 @@
 /**
- * console: the web console at `/` that shows the cluster, its replicas, log, keys, locks and topics in a browser. This module
+ * console: the web console at `/` that shows the cluster, its replicas, log, keys, locks, topics and Redis data in a browser. This module
  * serves the console and its data over HTTP/1. The program of the console is in the folder `page`, runs in the browser, and has
  * its own tsconfig.json.
  *
@@ -11,13 +11,18 @@
  * 1. Only a user who has logged in can change something through the console, and nobody at the addresses of `--listen-web-urls`.
  * 2. Another web site can neither read nor write through the browser of a visitor (page-rules).
  * 3. Keys come from the services of etcd, and topics through a Kafka client, so users see only what their permissions allow.
- * 4. A node that nobody looks at spends nothing on the console, neither memory nor time.
+ * 4. A node that nobody looks at spends nothing on the console but a sample for its charts every five seconds.
+ * 5. Redis data is read in an ordinary session of the user. Looking creates no group, and is neither a use of a key nor a hit.
  *
  * Files in reading order: page-server (routes), page-rules, page-files; page-data (what the browser gets); own-calls (the
- * services of etcd); key-level, level-reader (the tree); lock-finder; topic-reader, group-changes. In the browser: page/main,
+ * services of etcd); key-level, level-reader (the tree); lock-finder; topic-reader, group-changes; history-data; redis-data,
+ * redis-routes, redis-reader, redis-names, redis-visitor. In the browser: page/main,
  * which draws with Preact. The page at /patterns is built from testing/playground/page.
  */
+export type { Counter, Gauge, HistoryReport, Measure, NodeHistory } from './history-data.ts'
 export { type LeaseSource, LockFinder } from './lock-finder.ts'
 export type { ClusterReport, MemberReport, ReportedMember } from './page-data.ts'
 
 export { createPageHandler, type TopicSource } from './page-server.ts'
+export { RedisRoutes } from './redis-routes.ts'
+export type { KnownDatabase, RedisSource } from './redis-visitor.ts'

@@ -83,7 +83,8 @@ async function startPage(t: TestContext, keys: readonly string[], settings: Page
     groups: [],
     moves: [],
   })
-  const options = { rules, ...services, report, replicas, hasUsers: () => hasUsers }
+  const unused = { history: async () => ({ nodes: [] }), redis: { read: async () => null } }
+  const options = { rules, ...services, ...unused, report, replicas, hasUsers: () => hasUsers }
   const server = createServer(
     createPageHandler(options, (_, response) => response.writeHead(404).end('other'), { isReadOnly }),
   )

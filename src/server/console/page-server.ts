@@ -1,16 +1,19 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { TLSSocket } from 'node:tls'
+import { clientNameOf } from '../../base/platform/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import type { Gateway } from '../../etcd/gateway/index.ts'
 import { deleteGroup, type KafkaClient, type ReadOptions } from '../../kafka/client/index.ts'
 import { type Calls, GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import { moveGroup } from './group-changes.ts'
+import type { HistoryReport } from './history-data.ts'
 import { readLevel } from './level-reader.ts'
 import type { LockFinder } from './lock-finder.ts'
 import { VisitorCalls } from './own-calls.ts'
 import type { ClusterReport, ReplicasReport } from './page-data.ts'
 import { isPageFile, sendFile } from './page-files.ts'
 import { changeRefusalOf, type PageRules, refusalOf } from './page-rules.ts'
+import type { RedisRoutes } from './redis-routes.ts'
 import { readRecordsOf, readTopics } from './topic-reader.ts'
 
 export interface PageOptions {
@@ -23,6 +26,8 @@ export interface PageOptions {
   hasUsers(): boolean
   report(): Promise<ClusterReport>
   replicas(): Promise<ReplicasReport>
+  history(minutes: 1 | 60): Promise<HistoryReport>
+  readonly redis: Pick<RedisRoutes, 'read'>
   /** Undefined while the server has no address for Kafka clients. */
   topics(): TopicSource | undefined
 }
@@ -125,7 +130,7 @@ export function createPageHandler(
 }
 
 async function serve(
-  { calls, gateway, locks, report, replicas, topics }: PageOptions,
+  { calls, gateway, locks, report, replicas, history, redis, topics }: PageOptions,
   allowed: NonNullable<ClusterReport['changes']>,
   { pathname, searchParams }: URL,
   request: IncomingMessage,
@@ -152,6 +157,12 @@ async function serve(
   } else if (pathname === '/page/replicas') {
     await new VisitorCalls(calls, request.socket, token).checkUser()
     sendJson(response, 200, await replicas())
+  } else if (pathname === '/page/history') {
+    // These counters are for everybody, as at /metrics.
+    sendJson(response, 200, await history(searchParams.has('recent') ? 1 : 60))
+  } else if (pathname.startsWith('/page/redis/')) {
+    const proof = { token, certificateName: clientNameOf(request.socket) }
+    sendJson(response, 200, await redis.read(pathname, searchParams, proof))
   } else if (/^\/page\/(?:topics|records|groups\/\w+)$/.test(pathname)) {
     const source = topics()
     if (source === undefined) throw new GrpcError(grpcStatus.notFound, noKafkaText)

@@ -12,10 +12,11 @@ import {
   createPageHandler,
   type LeaseSource,
   LockFinder,
+  RedisRoutes,
   type TopicSource,
 } from '../console/index.ts'
 import type { HttpHandler, ServerMonitor } from '../monitor/index.ts'
-import { MemberReports, withSlowCallsLogged } from '../monitor/index.ts'
+import { HistoryReports, MemberReports, withSlowCallsLogged } from '../monitor/index.ts'
 import {
   etcdServicesOf,
   type Parts,
@@ -23,6 +24,7 @@ import {
   storageVersion,
   type WiredNode,
 } from '../wiring/index.ts'
+import { redisForConsole } from './console-redis.ts'
 import type { ServerEnvironment } from './environment.ts'
 import { openDownload } from './snapshot-download.ts'
 
@@ -54,10 +56,17 @@ export function createClientServer(
   const {
     isDataMember,
     node,
-    cluster: { rpc },
+    cluster: { rpc, nodes },
   } = wired
   const reports = new MemberReports({ group: node.group, rpc, monitor, time, dataDirectory })
-  rpc.handle(rpcKinds.report, () => reports.respond())
+  const histories = new HistoryReports({
+    self: node.group.nodeId,
+    nodes,
+    rpc,
+    history: monitor.history,
+    time,
+  })
+  rpc.handle(rpcKinds.report, (request) => histories.respond(request) ?? reports.respond())
   const all = new Map([
     ...etcdServicesOf(wired, downloadsOf(wired)),
     ...createHealthServices(wired.health.grpc),
@@ -101,6 +110,8 @@ export function createClientServer(
     hasUsers: () => wired.access.control.isEnabled,
     report: async () => ({ ...(await reports.read()), ...groupsForConsole(wired) }),
     replicas: () => monitor.placement(),
+    history: (minutes: 1 | 60) => histories.read(minutes),
+    redis: new RedisRoutes(redisForConsole(wired)),
     topics: () => topics,
   }
   let topics: TopicSource | undefined

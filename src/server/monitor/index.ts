@@ -8,7 +8,9 @@
  *   format of `metric-text`.
  * - `instruments`, `loop-lag`, `operation-counts`, `topic-measures`, `slow-calls`: measurements.
  * - `member-reports`: the RPC with which the web console collects the status of all members.
+ * - `history`, `history-reading`, `history-reports`: the last hour of each node, for the charts of the web console.
  */
+export { HistoryReports } from './history-reports.ts'
 export { Instruments, instrumented } from './instruments.ts'
 export { MemberReports } from './member-reports.ts'
 export { ServerMonitor } from './monitor.ts'

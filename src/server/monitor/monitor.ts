@@ -8,6 +8,8 @@ import type { MeasuredBudget } from '../budget/index.ts'
 import { etcdVersion, type WiredNode } from '../wiring/index.ts'
 import { budgetFamilies } from './budget-metrics.ts'
 import { damageFamilies, damageOf, damageProblems } from './damage.ts'
+import { History } from './history.ts'
+import { readingOf } from './history-reading.ts'
 import { addressText, type Instruments } from './instruments.ts'
 import { LoopLagWindow } from './loop-lag.ts'
 import { metricText, withoutNames } from './metric-text.ts'
@@ -35,6 +37,7 @@ export class ServerMonitor implements StatusSource {
   readonly health: WiredNode['health']
   readonly calls: CallCounts = new CallCounts()
   readonly probes: ProbeCounts = new ProbeCounts()
+  readonly history: History
   readonly #parts: MonitoredParts
   readonly #topics: TopicMeasures
   readonly #operations: OperationCounts
@@ -50,6 +53,7 @@ export class ServerMonitor implements StatusSource {
     this.#topics = new TopicMeasures(wired.broker, time, () => wired.served?.kafka)
     this.#operations = new OperationCounts(wired.core)
     this.#lag = new LoopLagWindow(time)
+    this.history = new History(time, () => readingOf(wired, this.calls))
     this.#startedMs = time.monotonicMs()
   }
 
@@ -139,6 +143,7 @@ export class ServerMonitor implements StatusSource {
 
   stop(): void {
     this.#lag.stop()
+    this.history.stop()
   }
 
   /** Undefined while a snapshot replaces the state. */

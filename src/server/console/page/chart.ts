@@ -1,113 +1,161 @@
 import { type ComponentChild, h } from 'preact'
-import { type Line, niceMaximum, type Point, shownMs } from './series.ts'
+import { listText } from './format.ts'
+import type { HistoryWatch } from './history-watch.ts'
+import { hourMs, type Line, lineOf, niceMaximum, type Point, type Summary, sampleMs } from './series.ts'
 
-export interface ChartOptions {
-  readonly id: string
+/** A chart with a line for each node. A sum would silently lack a node that is down or has restarted. */
+export interface Chart {
   readonly title: string
-  readonly lines: readonly Line[]
-  readonly nowMs: number
+  readonly summary: Summary
   /** The scale never ends below this value, so that noise stays small. */
   readonly least: number
   format(value: number): string
 }
 
-const height = 100
-/** A line ends where values are missing for longer. */
-const gapMs = 3_500
+/** The page is drawn every second, and the history changes less often. */
+interface Plot {
+  readonly nodes: HistoryWatch['nodes']
+  readonly spanMs: number
+  readonly lines: readonly Line[]
+  readonly top: number
+  readonly paths: readonly string[]
+}
 
-/** The time under the pointer, shared by all charts: milliseconds before now. */
-let pointedAgoMs: number | undefined
+const [width, height] = [1_000, 100]
+const pointCountMax = 240
+const colorCount = 5
+const spans: readonly (readonly [spanMs: number, name: string])[] = [
+  [300_000, '5 min'],
+  [900_000, '15 min'],
+  [hourMs, '1 hour'],
+]
+const plots = new WeakMap<Chart, Plot>()
+
+/** The place of the pointer, shared by all charts: 0 is the left edge, and 1 now. */
+let pointed: number | undefined
 let redraw: () => void = () => undefined
 
 export function onPointed(callback: () => void): void {
   redraw = callback
 }
 
-/** A line chart of the last two minutes. The SVG has only shapes; all text is HTML, which does not stretch with the width. */
-export function chart({ id, title, lines, nowMs, least, format }: ChartOptions): ComponentChild {
-  const top = niceMaximum(
-    lines.flatMap(({ points }) => points.map(({ value }) => value)),
-    least,
+/** The charts, and the choice of their time. */
+export function chartsView(history: HistoryWatch, charts: readonly Chart[]): ComponentChild {
+  const silent = history.nodes.filter(({ isSilent }) => isSilent).map(({ name }) => name)
+  const button = ([spanMs, name]: (typeof spans)[number]): ComponentChild => {
+    const onClick = (): void => {
+      history.spanMs = spanMs
+      redraw()
+    }
+    return h('button', { type: 'button', 'aria-pressed': String(history.spanMs === spanMs), onClick }, name)
+  }
+  return h(
+    'section',
+    { 'aria-label': 'Charts' },
+    h(
+      'div',
+      { class: 'charts-head' },
+      h('h2', {}, 'Activity'),
+      silent.length > 0 && h('p', { class: 'quiet-text' }, `No history from ${listText(silent)} now.`),
+      h('div', { class: 'choice', role: 'group', 'aria-label': 'Time of the charts' }, spans.map(button)),
+    ),
+    h(
+      'div',
+      { class: 'charts' },
+      charts.map((chart) => chartView(history, chart)),
+    ),
   )
-  const x = (atMs: number): number => ((atMs - nowMs + shownMs) / shownMs) * 1_000
-  const y = (value: number): number => height - (value / top) * height
-  const shownAtMs = nowMs - (pointedAgoMs ?? 0)
-  const legend = lines.map(({ name, points }, i) => {
-    const point = nearest(points, shownAtMs)
-    const value = point === undefined ? '–' : format(point.value)
+}
+
+/** The SVG has only shapes; all text is HTML, which does not stretch with the width. */
+function chartView(history: HistoryWatch, chart: Chart): ComponentChild {
+  const { title, format } = chart
+  const { spanMs, readMs } = history
+  const { lines, top, paths } = plotOf(history, chart)
+  const shownMs = (readMs ?? 0) - (1 - (pointed ?? 1)) * spanMs
+  const legend = lines.map((line, at) => {
+    const point = nearest(line, shownMs, stepOf(spanMs))
     return h(
       'li',
-      { class: `line-${i}` },
-      ...(lines.length === 1 ? [] : [h('span', { class: 'line-name' }, name)]),
-      h('strong', {}, value),
+      { class: `line-${at % colorCount}` },
+      lines.length > 1 && h('span', { class: 'line-name' }, line.name),
+      h('strong', {}, point === undefined ? '–' : format(point.value)),
     )
   })
   return h(
     'figure',
-    { class: 'chart', key: id },
+    { class: 'chart', key: title },
     h('figcaption', {}, h('h3', {}, title), h('ul', { class: 'legend' }, legend)),
     h(
       'div',
       { class: 'plot', onPointerMove: point, onPointerLeave: unpoint },
-      h('span', { class: 'scale top' }, format(top)),
-      h('span', { class: 'scale middle' }, format(top / 2)),
       h(
         'svg',
-        { viewBox: `0 0 1000 ${height}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
-        [0, height / 2, height].map((at) => h('line', { class: 'grid', x1: 0, x2: 1_000, y1: at, y2: at })),
-        lines.map(({ points }, i) => shape(points, i, lines.length === 1, x, y)),
-        pointedAgoMs !== undefined &&
-          h('line', { class: 'pointed', x1: x(shownAtMs), x2: x(shownAtMs), y1: 0, y2: height }),
+        { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
+        [0, height / 2, height].map((at) => h('line', { class: 'grid', x1: 0, x2: width, y1: at, y2: at })),
+        paths.map((d, at) => h('path', { class: `stroke stroke-${at % colorCount}`, d })),
+        pointed !== undefined &&
+          h('line', { class: 'pointed', x1: pointed * width, x2: pointed * width, y1: 0, y2: height }),
       ),
-      lines.every(({ points }) => points.length === 0) &&
-        h('p', { class: 'quiet-text' }, 'Nothing to measure in this time.'),
+      h('span', { class: 'scale top' }, format(top)),
+      h('span', { class: 'scale middle' }, format(top / 2)),
+      paths.every((path) => path === '') &&
+        h(
+          'p',
+          { class: 'quiet-text' },
+          readMs === undefined ? 'Reading …' : 'Nothing to measure in this time.',
+        ),
     ),
     h(
       'p',
       { class: 'times', 'aria-hidden': 'true' },
-      h('span', {}, '2 min ago'),
-      h('span', {}, pointedAgoMs === undefined ? 'now' : `${Math.round(pointedAgoMs / 1_000)} s ago`),
+      h('span', {}, `${spans.find(([ms]) => ms === spanMs)?.[1]} ago`),
+      h('span', {}, pointed === undefined ? 'now' : new Date(shownMs).toLocaleTimeString()),
     ),
   )
 }
 
-function shape(
-  points: readonly Point[],
-  i: number,
-  isFilled: boolean,
-  x: (atMs: number) => number,
-  y: (value: number) => number,
-): ComponentChild {
-  const runs: Point[][] = []
-  for (const point of points) {
-    const run = runs.at(-1)
-    const last = run?.at(-1)
-    if (run === undefined || last === undefined || point.atMs - last.atMs > gapMs) runs.push([point])
-    else run.push(point)
-  }
-  const place = ({ atMs, value }: Point): string => `${x(atMs).toFixed(1)} ${y(value).toFixed(1)}`
-  const path = runs.map((run) => `M${run.map(place).join('L')}`).join('')
-  const area = runs
-    .map((run) => `M${x(run[0]?.atMs ?? 0).toFixed(1)} ${height}L${run.map(place).join('L')}V${height}Z`)
-    .join('')
-  return [
-    isFilled && h('path', { class: `area-${i}`, d: area }),
-    h('path', { class: `stroke stroke-${i}`, d: path }),
-  ]
+function plotOf({ nodes, spanMs, readMs = 0 }: HistoryWatch, chart: Chart): Plot {
+  const known = plots.get(chart)
+  if (known?.nodes === nodes && known.spanMs === spanMs) return known
+  const startMs = readMs - spanMs
+  const lines = nodes.map((node) => {
+    const samples = node.samples.filter(({ endMs }) => endMs >= startMs)
+    return lineOf({ ...node, samples }, stepOf(spanMs), chart.summary)
+  })
+  const top = niceMaximum(
+    lines.flatMap(({ runs }) => runs.flat().map(({ value }) => value)),
+    chart.least,
+  )
+  const place = ({ atMs, value }: Point): string =>
+    `${(((atMs - startMs) / spanMs) * width).toFixed(1)} ${(height - (value / top) * height).toFixed(1)}`
+  // With `h0`, a run of one point is a dot.
+  const paths = lines.map(({ runs }) => runs.map((run) => `M${run.map(place).join('L')}h0`).join(''))
+  const plot = { nodes, spanMs, lines, top, paths }
+  plots.set(chart, plot)
+  return plot
 }
 
-function nearest(points: readonly Point[], atMs: number): Point | undefined {
-  const point = points.findLast((candidate) => candidate.atMs <= atMs + 500)
-  return point !== undefined && atMs - point.atMs <= gapMs ? point : undefined
+function stepOf(spanMs: number): number {
+  return spanMs / pointCountMax
+}
+
+/** The point whose time includes `atMs`, or the newest one if that is recent. */
+function nearest({ runs }: Line, atMs: number, stepMs: number): Point | undefined {
+  const points = runs.flat()
+  const next = points.find((point) => point.atMs >= atMs)
+  if (next !== undefined) return next.atMs - atMs <= Math.max(stepMs, sampleMs) * 1.5 ? next : undefined
+  const last = points.at(-1)
+  return last !== undefined && atMs - last.atMs <= 2 * sampleMs ? last : undefined
 }
 
 function point(event: PointerEvent): void {
-  const { left, width } = (event.currentTarget as Element).getBoundingClientRect()
-  pointedAgoMs = Math.min(Math.max(1 - (event.clientX - left) / width, 0), 1) * shownMs
+  const box = (event.currentTarget as Element).getBoundingClientRect()
+  pointed = Math.min(Math.max((event.clientX - box.left) / box.width, 0), 1)
   redraw()
 }
 
 function unpoint(): void {
-  pointedAgoMs = undefined
+  pointed = undefined
   redraw()
 }

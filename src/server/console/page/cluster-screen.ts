@@ -2,28 +2,26 @@ import type { ClusterReport } from '../page-data.ts'
 import { RequestError, readCluster } from './api.ts'
 import { clusterView, type Occurrence } from './cluster-view.ts'
 import { leaderOf, nameOfMember } from './health.ts'
-import type { Screen } from './screen.ts'
-import { type Sample, withSample } from './series.ts'
+import { HistoryWatch } from './history-watch.ts'
+import type { Screen, Shell } from './screen.ts'
+import { sampleMs } from './series.ts'
 
 const occurrencesMax = 50
 
 /** The reports of the members, which the page reads on every screen, and what has happened between them. */
 export class ClusterWatch {
-  samples: readonly Sample[] = []
+  readonly history: HistoryWatch = new HistoryWatch()
+  newest: ClusterReport | undefined
   occurrences: readonly Occurrence[] = []
   /** When the server responded last. */
   respondedMs: number = performance.now()
-
-  get newest(): ClusterReport | undefined {
-    return this.samples.at(-1)?.cluster
-  }
 
   async poll(): Promise<void> {
     try {
       const cluster = await readCluster()
       if (this.newest !== undefined) this.#note(this.newest, cluster)
       this.respondedMs = performance.now()
-      this.samples = withSample(this.samples, { atMs: this.respondedMs, cluster })
+      this.newest = cluster
     } catch (error) {
       if (!(error instanceof RequestError)) throw error
     }
@@ -55,12 +53,15 @@ export class ClusterWatch {
   }
 }
 
-export function clusterScreen(watch: ClusterWatch): Screen {
+export function clusterScreen({ render }: Shell, watch: ClusterWatch): Screen {
+  const poll = (): Promise<void> => watch.history.poll().then(render)
   return {
     words: ['cluster'],
     title: 'Cluster',
-    open: () => undefined,
+    pollMs: sampleMs,
+    open: () => void poll(),
+    poll,
     error: () => undefined,
-    view: () => clusterView(watch.samples, watch.occurrences),
+    view: () => clusterView(watch.newest, watch.history, watch.occurrences),
   }
 }

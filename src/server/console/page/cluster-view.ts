@@ -1,9 +1,11 @@
 import { type ComponentChild, h } from 'preact'
-import type { MemberReport, ReportedMember } from '../page-data.ts'
-import { chart } from './chart.ts'
+import type { ClusterReport, MemberReport, ReportedMember } from '../page-data.ts'
+import { type Chart, chartsView } from './chart.ts'
 import { countOf, countText, durationText, millisecondsText, sizeText } from './format.ts'
 import { type Finding, healthOf, lagOf, leaderOf, nameOfMember } from './health.ts'
-import { commitLine, diskLines, type Sample } from './series.ts'
+import type { HistoryWatch } from './history-watch.ts'
+import { commandsChart } from './redis-activity-view.ts'
+import { diskWriteMs, perSecond } from './series.ts'
 
 /** A change that was seen while the page was open. */
 export interface Occurrence {
@@ -11,10 +13,27 @@ export interface Occurrence {
   readonly text: string
 }
 
-export function clusterView(samples: readonly Sample[], occurrences: readonly Occurrence[]): ComponentChild {
-  const last = samples.at(-1)
-  if (last === undefined) return h('p', { class: 'quiet-text' }, 'Asking the members …')
-  const { cluster, atMs } = last
+const counted = { least: 10, format: countText }
+const charts: readonly Chart[] = [
+  { title: 'etcd calls per second', summary: perSecond('etcdCalls'), ...counted },
+  { title: 'Kafka records written per second', summary: perSecond('kafkaRecordsIn'), ...counted },
+  commandsChart,
+  { title: 'Log entries per second', summary: perSecond('entries'), ...counted },
+  {
+    title: 'Kafka bytes read per second',
+    summary: perSecond('kafkaBytesOut'),
+    least: 2_000,
+    format: (bytes) => sizeText(Math.round(bytes)),
+  },
+  { title: 'Time of a write to the disk', summary: diskWriteMs, least: 1, format: millisecondsText },
+]
+
+export function clusterView(
+  cluster: ClusterReport | undefined,
+  history: HistoryWatch,
+  occurrences: readonly Occurrence[],
+): ComponentChild {
+  if (cluster === undefined) return h('p', { class: 'quiet-text' }, 'Asking the members …')
   const { summary, findings } = healthOf(cluster)
   const leader = leaderOf(cluster)
   return [
@@ -36,26 +55,7 @@ export function clusterView(samples: readonly Sample[], occurrences: readonly Oc
         byName(cluster.members).map((member) => memberView(member, leader, member.id === cluster.memberId)),
       ),
     ),
-    h(
-      'section',
-      { class: 'charts', 'aria-label': 'The last two minutes' },
-      chart({
-        id: 'commits',
-        title: 'Log entries per second',
-        lines: [commitLine(samples)],
-        nowMs: atMs,
-        least: 10,
-        format: countText,
-      }),
-      chart({
-        id: 'disk',
-        title: 'Time of a write to the disk',
-        lines: diskLines(samples),
-        nowMs: atMs,
-        least: 1,
-        format: millisecondsText,
-      }),
-    ),
+    chartsView(history, charts),
     h(
       'section',
       { class: 'occurrences' },

@@ -6,6 +6,7 @@ import { LockList } from './lock-list.ts'
 import { locksView } from './locks-view.ts'
 import { LogBrowser } from './log-browser.ts'
 import { logView } from './log-view.ts'
+import { RedisScreen } from './redis-screen.ts'
 import { ReplicaList, replicasView } from './replicas-view.ts'
 import type { Screen, Shell } from './screen.ts'
 import { TopicBrowser } from './topic-browser.ts'
@@ -22,7 +23,7 @@ export function createScreens(shell: Shell, watch: ClusterWatch): readonly [Scre
   const { render } = shell
   const topics = new TopicBrowser(render)
   return [
-    clusterScreen(watch),
+    clusterScreen(shell, watch),
     polledScreen('Replicas', 1_000, new ReplicaList(render), replicasView),
     polledScreen('Log', 1_000, new LogBrowser(render), (log) => logView(log, shell.cluster())),
     keysScreen(shell),
@@ -32,6 +33,7 @@ export function createScreens(shell: Shell, watch: ClusterWatch): readonly [Scre
       words: ['topics', 'topic'],
       open: ({ name }) => topics.open(name),
     },
+    new RedisScreen(shell, watch.history),
   ]
 }
 

@@ -1,0 +1,34 @@
+import type { HistoryReport } from '../history-data.ts'
+import { get, RequestError } from './api.ts'
+import { hourMs, type NodeSamples, withReport } from './series.ts'
+
+/** A report of the last minute follows an earlier one without a hole. */
+const recentMs = 45_000
+
+/** The last hour of all nodes. The screens with charts share it. */
+export class HistoryWatch {
+  nodes: readonly NodeSamples[] = []
+  /** Undefined before the first report. */
+  readMs: number | undefined
+  /** The time that the charts show. */
+  spanMs: number = hourMs
+
+  /** A node that answers again may have more than the last minute to tell. */
+  async poll(): Promise<void> {
+    const isRecent = Date.now() - (this.readMs ?? 0) < recentMs
+    const known = this.nodes.filter(({ isSilent }) => !isSilent).map(({ name }) => name)
+    await this.#read(isRecent)
+    if (isRecent && this.nodes.some(({ name, isSilent }) => !isSilent && !known.includes(name)))
+      await this.#read(false)
+  }
+
+  async #read(isRecent: boolean): Promise<void> {
+    try {
+      const report = (await get(`/page/history${isRecent ? '?recent' : ''}`)) as HistoryReport
+      this.readMs = Date.now()
+      this.nodes = withReport(this.nodes, report, this.readMs)
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error
+    }
+  }
+}
