@@ -63,7 +63,7 @@ export type {
   TransactionInput,
   WatchOptions,
 } from './sdk/api/index.ts'
-export { type ClientOptions, type ClientTlsOptions, connect } from './sdk/client/index.ts'
+export { type BrokerClient, type ClientOptions, type ClientTlsOptions, connect } from './sdk/client/index.ts'
 export {
   type KeyVersions,
   openQuorate,
@@ -74,6 +74,7 @@ export {
   type VersionOptions,
   type Versions,
 } from './sdk/embedded/index.ts'
+export type { Messaging, SaslMechanism } from './sdk/messaging/index.ts'
 export type {
   Client,
   Coordination,
@@ -92,4 +93,14 @@ export type {
   TransactionKeys,
   WaitOptions,
 } from './sdk/recipes/index.ts'
+export type {
+  Codec,
+  CreateTopicOptions,
+  NewRecord,
+  Published,
+  PublishOptions,
+  RecordOptions,
+  Topic,
+  TopicOptions,
+} from './sdk/topics/index.ts'
 export type { FlagName, ServerStatus } from './server/main/index.ts'

@@ -175,15 +175,17 @@ function replaceLmdb({ onResolve }) {
 
 /**
  * What `quorate` exports is one file: the client, which is a tenth of the library, and the class of all errors. The library takes
- * that class from there, and is loaded when a node is opened. CommonJS, because it loads faster, every test runner takes it, and a
- * file can look at its Node before it asks for anything.
+ * that class from there, and is loaded when a node is opened; a third file with the first topic. CommonJS, because it loads
+ * faster, every test runner takes it, and a file can look at its Node before it asks for anything.
  */
 async function buildEntries() {
   const lazyNode = { name: 'the node when one is opened', setup: replaceNode }
+  const lazyMessaging = { name: 'topics when they are used', setup: replaceMessaging }
+  const sharedErrors = { name: 'errors of the entry', setup: shareErrors }
   const onlyWhatIsUsed = { name: 'only what is used', setup: dropUnused }
   await build({
     ...common,
-    plugins: [...common.plugins, lazyNode, onlyWhatIsUsed],
+    plugins: [...common.plugins, lazyNode, lazyMessaging, onlyWhatIsUsed],
     banner: { js: versionCheck() },
     // A plain object, whose functions tests can replace, and which is also the default export.
     footer: { js: 'module.exports = { ...module.exports }' },
@@ -194,9 +196,15 @@ async function buildEntries() {
     "export { openQuorate } from './src/sdk/embedded/index.ts'; export * as testing from './src/testing.ts'"
   await build({
     ...common,
-    plugins: [...common.plugins, { name: 'errors of the entry', setup: shareErrors }],
+    plugins: [...common.plugins, sharedErrors, lazyMessaging],
     stdin: { contents, resolveDir: '.' },
     outfile: 'dist/library.cjs',
+  })
+  await build({
+    ...common,
+    plugins: [...common.plugins, sharedErrors, onlyWhatIsUsed],
+    entryPoints: ['src/sdk/messaging/index.ts'],
+    outfile: 'dist/messaging.cjs',
   })
   writeFileSync('dist/testing.cjs', await testingText())
   writeFileSync('dist/LICENSES', ['preact', 'zstddec', ...lazyPackages].map(licenceOf).join('\n'))
@@ -219,6 +227,15 @@ function replaceNode({ onResolve, onLoad }) {
   const contents =
     "export const openQuorate = async (options) => require('./library.cjs').openQuorate(options)"
   onLoad({ filter: /^node$/, namespace: 'lazy' }, () => ({ contents }))
+}
+
+function replaceMessaging({ onResolve, onLoad }) {
+  onResolve({ filter: /^\.\.\/messaging\/index\.ts$/ }, () => ({ path: 'messaging', namespace: 'lazy' }))
+  onResolve({ filter: /^\.\/messaging\.cjs$/ }, ({ path }) => ({ path, external: true }))
+  const contents = ['openMessaging', 'remoteRoute']
+    .map((name) => `export const ${name} = (given) => require('./messaging.cjs').${name}(given)`)
+    .join('\n')
+  onLoad({ filter: /^messaging$/, namespace: 'lazy' }, () => ({ contents }))
 }
 
 function shareErrors({ onResolve }) {

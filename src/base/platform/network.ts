@@ -25,6 +25,8 @@ export interface NodeNetworkOptions {
    * certificate of the server, which must be valid for `host`.
    */
   readonly connectTls?: ((options: TcpNetConnectOpts, host: string) => Socket) | undefined
+  /** Connections that this side opens do not keep the program alive. */
+  readonly isQuiet?: boolean
   /** Default: from the system. */
   readonly listenAt?: ListenAt | undefined
 }
@@ -41,13 +43,15 @@ export function createNodeNetwork(options: NodeNetworkOptions): Network {
   const {
     acceptTls = (socket, onSecure) => onSecure(socket),
     connectTls,
+    isQuiet = false,
     listenAt: listenWith = listenAt,
   } = options
   const limits: SocketLimits = { highWaterMark: writeBufferBytesMax }
   return {
     listen: (address, onConnection) =>
       startListening({ address, onConnection, logger, limits, connectionCountMax, acceptTls, listenWith }),
-    connect: (address, timeoutMs) => openConnection(address, timeoutMs, { limits, logger, connectTls }),
+    connect: (address, timeoutMs) =>
+      openConnection(address, timeoutMs, { limits, logger, connectTls, isQuiet }),
   }
 }
 
@@ -99,7 +103,7 @@ async function startListening(parts: ListenParts): Promise<Listener> {
 function openConnection(
   address: Address,
   timeoutMs: number,
-  parts: Pick<ListenParts, 'limits' | 'logger'> & Pick<NodeNetworkOptions, 'connectTls'>,
+  parts: Pick<ListenParts, 'limits' | 'logger'> & Pick<NodeNetworkOptions, 'connectTls' | 'isQuiet'>,
 ): Promise<Connection> {
   const { limits, logger, connectTls } = parts
   const where = `${address.host}:${address.port}`
@@ -129,6 +133,7 @@ function openConnection(
       refuse(`no answer within ${timeoutMs} ms`)
       socket.destroy()
     }, timeoutMs)
+    if (parts.isQuiet === true) for (const handle of [socket, timer]) handle.unref()
     const onError = (error: Error): void => {
       clearTimeout(timer)
       const isCutOff = connectTls !== undefined && 'code' in error && error.code === 'ECONNRESET'

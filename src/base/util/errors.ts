@@ -1,3 +1,4 @@
+// The build shares this file between its bundles through the exports of the package, so it can have no other exports.
 import { codes, type ErrorCode } from './error-codes.ts'
 
 /** An expected failure. Callers test `code`. The text is for people and may change. */
@@ -24,20 +25,4 @@ export class QuorateError extends Error {
 /** Whether `error` is a QuorateError with one of the codes `wanted`, or with any code when none is given. */
 export function isQuorateError(error: unknown, ...wanted: ErrorCode[]): error is QuorateError {
   return error instanceof QuorateError && (wanted.length === 0 || wanted.includes(error.code))
-}
-
-/** The message of anything thrown. A connect that fails at each address of a name has one message per address. */
-export function messageOf(error: unknown): string {
-  if (error instanceof AggregateError) return error.errors.map(messageOf).join('; ')
-  return error instanceof Error ? error.message : String(error)
-}
-
-/** The stack trace of anything thrown, to log a bug. */
-export function stackOf(error: unknown): string {
-  return (error instanceof Error ? error.stack : undefined) ?? messageOf(error)
-}
-
-/** The code of a system error, such as `ENOENT`. Empty if it has none. */
-export function systemCodeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : ''
 }

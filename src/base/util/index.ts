@@ -27,7 +27,7 @@ export {
 export { crc32c } from './crc32c.ts'
 export { type ErrorCode, errorCodes } from './error-codes.ts'
 export { ErrorWithoutStack } from './error-without-stack.ts'
-export { isQuorateError, messageOf, QuorateError, stackOf, systemCodeOf } from './errors.ts'
+export { isQuorateError, QuorateError } from './errors.ts'
 export { freeMemory } from './free-memory.ts'
 export { type ClusterId, compareIds, formatId, type LeaseId, type NodeId, noNode } from './ids.ts'
 export { nearest } from './nearest.ts'
@@ -47,3 +47,4 @@ export {
   stepsOf,
 } from './steps.ts'
 export { StringMap, StringSet } from './string-map.ts'
+export { messageOf, stackOf, systemCodeOf } from './thrown.ts'

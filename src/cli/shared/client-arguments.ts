@@ -5,8 +5,8 @@ import { silentLogger } from '../../base/io/index.ts'
 import { createNodeNetwork, createNodeTime, type NodeNetworkOptions } from '../../base/platform/index.ts'
 import { messageOf, nearest, QuorateError } from '../../base/util/index.ts'
 import { type ClientLogin, KafkaClient, passwordLogin, tokenLogin } from '../../kafka/client/index.ts'
+import { scramLogin } from '../../sdk/messaging/index.ts'
 import { readPassword } from './passwords.ts'
-import { scramLogin } from './scram-login.ts'
 
 type Flag = { readonly type: 'string' | 'boolean'; readonly multiple?: boolean; readonly short?: string }
 export type Flags = Readonly<Record<string, Flag>>

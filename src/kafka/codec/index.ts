@@ -130,9 +130,11 @@ export {
   type TransactionMarker,
   withRecords,
   writeBatch,
+  writeBatchHeader,
   writeMarker,
 } from './record-batch.ts'
 export { RecordCursor } from './record-cursor.ts'
+export { type RecordParts, RecordsWriter } from './records-writer.ts'
 export type { AlterUserScramCredentialsRequestUpsertion } from './scram.ts'
 export type { ShareFetchRequestTopic, ShareFetchResponsePartition } from './share-fetch.ts'
 export type {

@@ -8,16 +8,10 @@
  * Record: varint size | i8 0 | varint timestamp delta | varint offset delta | key | value | varint count | headers.
  *         Keys and values have a varint size, which is -1 for null. These varints are signed (zigzag).
  */
-import {
-  ByteReader,
-  ByteWriter,
-  crc32c,
-  emptyBytes,
-  QuorateError,
-  utf8Encode,
-} from '../../base/util/index.ts'
+import { ByteReader, crc32c, emptyBytes, QuorateError } from '../../base/util/index.ts'
 import { errorCodes } from './error-codes.ts'
 import { int16At, int32At, int64At, putInt16, putInt32, putInt64 } from './numbers.ts'
+import { RecordsWriter } from './records-writer.ts'
 
 const at = {
   baseOffset: 0,
@@ -321,52 +315,42 @@ export interface BatchOptions {
 
 /** An uncompressed batch at offset 0, as a producer sends it. */
 export function writeBatch(records: readonly NewRecord[], options: BatchOptions): Uint8Array {
-  const whole = new ByteWriter(1024)
-  whole.raw(new Uint8Array(at.records))
-  const record = new ByteWriter()
+  const writer = new RecordsWriter(at.records, 1024)
   let maxTimestamp = absent
-  for (const [i, { key, value, headers = [], timestamp = options.timestamp }] of records.entries()) {
+  for (const record of records) {
+    const { timestamp = options.timestamp } = record
     maxTimestamp = Math.max(maxTimestamp, timestamp)
-    record.reset()
-    record.u8(0)
-    putSignedVarint(record, timestamp - options.timestamp)
-    putSignedVarint(record, i)
-    putNullableBytes(record, key)
-    putNullableBytes(record, value)
-    putSignedVarint(record, headers.length)
-    for (const header of headers) {
-      putNullableBytes(record, utf8Encode(header.key))
-      putNullableBytes(record, header.value)
-    }
-    putSignedVarint(whole, record.size)
-    whole.raw(record.view())
+    writer.add(record, timestamp - options.timestamp)
   }
+  const bytes = writer.finish().slice()
+  writeBatchHeader(bytes, {
+    ...options,
+    codec: compressionCodec.none,
+    maxTimestamp,
+    recordCount: records.length,
+  })
+  return bytes
+}
 
-  const bytes = whole.copy()
+/** Completes a batch at offset 0 whose records follow room for the header. */
+export function writeBatchHeader(
+  bytes: Uint8Array,
+  options: BatchOptions & Pick<BatchHeader, 'codec' | 'maxTimestamp' | 'recordCount'>,
+): void {
   const transactional = options.isTransactional === true ? attribute.transactional : 0
   const control = options.isControl === true ? attribute.control : 0
   putInt32(bytes, at.length, bytes.length - at.leaderEpoch)
   putInt32(bytes, at.leaderEpoch, absent)
   bytes[at.magic] = 2
-  putInt16(bytes, at.attributes, transactional | control)
-  putInt32(bytes, at.lastOffsetDelta, records.length - 1)
+  putInt16(bytes, at.attributes, options.codec | transactional | control)
+  putInt32(bytes, at.lastOffsetDelta, options.recordCount - 1)
   putInt64(bytes, at.baseTimestamp, options.timestamp)
-  putInt64(bytes, at.maxTimestamp, maxTimestamp)
+  putInt64(bytes, at.maxTimestamp, options.maxTimestamp)
   putInt64(bytes, at.producerId, options.producerId ?? absent)
   putInt16(bytes, at.producerEpoch, options.producerEpoch ?? absent)
   putInt32(bytes, at.baseSequence, options.baseSequence ?? absent)
-  putInt32(bytes, at.recordCount, records.length)
+  putInt32(bytes, at.recordCount, options.recordCount)
   putInt32(bytes, at.checksum, crc32c(bytes, 0, at.attributes))
-  return bytes
-}
-
-function putSignedVarint(writer: ByteWriter, value: number): void {
-  writer.varint(value >= 0 ? value * 2 : -value * 2 - 1)
-}
-
-function putNullableBytes(writer: ByteWriter, bytes: Uint8Array | undefined): void {
-  putSignedVarint(writer, bytes === undefined ? -1 : bytes.length)
-  if (bytes !== undefined) writer.raw(bytes)
 }
 
 // ---- transaction markers ----------------------------------------------------------------------------------

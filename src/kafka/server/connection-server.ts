@@ -75,10 +75,14 @@ export class ConnectionServer {
   }
 
   /** `isLoginRequired`: as in `ClientSession`. Errors: `address-in-use`, `address-invalid`. */
-  listen(address: Address, isLoginRequired = false): Promise<Listener> {
+  listen(
+    address: Address,
+    isLoginRequired = false,
+    network: Network = this.#options.network,
+  ): Promise<Listener> {
     return this.#listener.listen<Connection>({
       bind: (accept) =>
-        this.#options.network.listen(address, (connection) => {
+        network.listen(address, (connection) => {
           if (this.#admit(connection)) accept(connection)
         }),
       open: (connection, onClosed) => this.#open(connection, isLoginRequired, onClosed),

@@ -60,9 +60,9 @@ export interface KafkaServer {
   measureShares(): Promise<MeasuredShares>
   /**
    * Can be called for several addresses. `isLoginRequired`: clients there must authenticate, even while there is no access
-   * control. Errors: `address-in-use`, `address-invalid`.
+   * control. `network` replaces that of the options. Errors: `address-in-use`, `address-invalid`.
    */
-  listen(address: Address, isLoginRequired?: boolean): Promise<Listener>
+  listen(address: Address, isLoginRequired?: boolean, network?: Network): Promise<Listener>
   /** Responds to the requests that have arrived, and closes all connections. */
   stop(): Promise<void>
 }
@@ -114,7 +114,7 @@ export function createKafkaServer(options: KafkaServerOptions): KafkaServer {
   return {
     counts,
     measureShares: () => shares.measures.read(),
-    listen: (address, isLoginRequired) => connections.listen(address, isLoginRequired),
+    listen: (address, isLoginRequired, other) => connections.listen(address, isLoginRequired, other),
     async stop() {
       groups.stop()
       await connections.stop()

@@ -1,7 +1,15 @@
+import type { Address } from '../../base/io/index.ts'
 import { createNodeEntropy, createNodeTime } from '../../base/platform/index.ts'
-import { createQuietTime, describe, invalid, optional, readFields } from '../embedded/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
+import { describe, invalid, oneOf, optional, readFields } from '../arguments/index.ts'
+import { Calls, createQuietTime, Holdings, lazyMessaging } from '../embedded/index.ts'
+import { type Messaging, remoteRoute, type SaslMechanism } from '../messaging/index.ts'
 import { type Client, createCoordination } from '../recipes/index.ts'
-import type { ClientTlsOptions } from './dial.ts'
+import type { BrokerRoute } from '../topics/index.ts'
+import { readBrokers } from './brokers.ts'
+import type { Login } from './credentials.ts'
+import { type ClientTlsOptions, tlsOptionsOf } from './dial.ts'
+import { findAddresses } from './discovery.ts'
 import { readEndpoints } from './endpoints.ts'
 import { Members } from './members.ts'
 import { RemoteStore } from './remote-store.ts'
@@ -12,23 +20,39 @@ export interface ClientOptions {
   readonly password?: string | undefined
   /** Turns TLS on, as an address with `https:` does. `true`: with the CAs that Node trusts. */
   readonly tls?: boolean | ClientTlsOptions | undefined
+  /** "host:port" of Kafka brokers, for topics. Default: those that the cluster tells. */
+  readonly brokers?: string | readonly string[] | undefined
+  /** How brokers get the password. Default: SCRAM-SHA-256, which does not send it. */
+  readonly sasl?: SaslMechanism | undefined
 }
 
+/** A client of Kafka brokers. It has no keys. */
+export interface BrokerClient extends Messaging {
+  /** Sends the records that wait, and stops consumers. Later calls fail with `stopped`. */
+  close(): Promise<void>
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+type Addresses = string | URL | readonly (string | URL)[]
+
+/** Returns a client with topics only, for Kafka. */
+export function connect(
+  options: ClientOptions & { readonly brokers: string | readonly string[] },
+): BrokerClient
 /**
  * Returns a client of a Quorate cluster or of etcd. It connects with the first call. `members` are the addresses of one member or
  * of several: "host:port", "https://host:port", "unix:path". Errors: `address-invalid`, `invalid-argument`.
  */
-export function connect(members: string | URL | readonly (string | URL)[], options?: ClientOptions): Client {
-  const { user, password, tls } = readFields('connect', options, {
-    user: optional(text),
-    password: optional(text),
-    tls: readTls,
-  })
-  if ((user === undefined) !== (password === undefined)) {
-    throw invalid('connect: user and password are needed together')
+export function connect(members: Addresses, options?: ClientOptions): Client
+export function connect(members: Addresses | ClientOptions, options?: ClientOptions): Client | BrokerClient {
+  if (typeof members === 'object' && members !== null && 'brokers' in members) {
+    if (options !== undefined)
+      throw invalid('connect: with brokers, all options belong into the first argument')
+    return connectToBrokers(readOptions(members))
   }
+  const settings = readOptions(options)
+  const { tls, login } = settings
   const endpoints = readEndpoints(members, tls !== undefined)
-  const login = user === undefined || password === undefined ? undefined : { name: user, password }
   const closing = new AbortController()
   const store = new RemoteStore(new Members(endpoints, tls ?? {}), login, closing)
   const recipes = createCoordination({
@@ -38,7 +62,60 @@ export function connect(members: string | URL | readonly (string | URL)[], optio
     entropy: createNodeEntropy(),
     closing: closing.signal,
   })
-  return Object.assign(store, recipes)
+  const { calls, holdings, view } = RemoteStore.partsOf(store)
+  const route = async () =>
+    routeOf(settings, settings.brokers ?? (await findAddresses('kafka', { view, endpoints })))
+  return Object.assign(store, recipes, lazyMessaging({ route, calls, time: createQuietTime() }, holdings))
+}
+
+function connectToBrokers(settings: Settings): BrokerClient {
+  const { brokers } = settings
+  if (brokers === undefined) throw new QuorateError('address-invalid', 'connect: brokers has no address')
+  const calls = new Calls()
+  const holdings = new Holdings(calls, () => Promise.resolve(), new AbortController())
+  const route = async () => routeOf(settings, brokers)
+  const close = (): Promise<void> => holdings.close('this client is closed', () => undefined)
+  return {
+    ...lazyMessaging({ route, calls, time: createQuietTime() }, holdings),
+    close,
+    [Symbol.asyncDispose]: close,
+  }
+}
+
+function routeOf({ tls, login, sasl }: Settings, brokers: readonly Address[]): BrokerRoute {
+  return remoteRoute({ brokers, login, sasl, tls: () => tlsOptionsOf(tls ?? {}) })
+}
+
+interface Settings {
+  readonly login: Login | undefined
+  readonly tls: ClientTlsOptions | undefined
+  readonly brokers: readonly Address[] | undefined
+  readonly sasl: SaslMechanism
+}
+
+function readOptions(options: unknown): Settings {
+  const { user, password, tls, brokers, sasl } = readFields('connect', options, {
+    user: optional(text),
+    password: optional(text),
+    tls: readTls,
+    brokers: optional(readBrokers),
+    sasl: optional(readSasl),
+  })
+  if ((user === undefined) !== (password === undefined)) {
+    throw invalid('connect: user and password are needed together')
+  }
+  if (sasl !== undefined && user === undefined) throw invalid('connect: sasl needs a user and a password')
+  return {
+    login: user === undefined || password === undefined ? undefined : { name: user, password },
+    tls,
+    brokers: brokers?.map((broker) => (tls === undefined ? broker : { ...broker, isSecure: true })),
+    sasl: sasl ?? 'SCRAM-SHA-256',
+  }
+}
+
+function readSasl(given: unknown, name: string): SaslMechanism {
+  const mechanism = typeof given === 'string' ? given.toUpperCase() : given
+  return oneOf(['SCRAM-SHA-256', 'SCRAM-SHA-512', 'PLAIN'])(mechanism, name)
 }
 
 function text(given: unknown, name: string): string {

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
+import type { ConnectionOptions } from 'node:tls'
 import type { Endpoint } from './endpoints.ts'
 
 /**
@@ -28,16 +29,12 @@ export function dial(
 ): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const common = { ...at, noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs }
-    const { ca, cert, key, serverName } = tls
     // Loading TLS takes as long as everything else here, and many programs need none.
     const socket = isSecure
       ? process.getBuiltinModule('node:tls').connect({
           ...common,
           ALPNProtocols: ['h2'],
-          ...(ca !== undefined && { ca: pem(ca), allowPartialTrustChain: true }),
-          ...(cert !== undefined && { cert: pem(cert) }),
-          ...(key !== undefined && { key: pem(key) }),
-          ...(serverName !== undefined && { servername: serverName }),
+          ...tlsOptionsOf(tls),
         })
       : connect(common)
     opened(socket.unref())
@@ -56,6 +53,16 @@ export function dial(
       resolve(socket)
     })
   })
+}
+
+/** Reads the files. */
+export function tlsOptionsOf({ ca, cert, key, serverName }: ClientTlsOptions): ConnectionOptions {
+  return {
+    ...(ca !== undefined && { ca: pem(ca), allowPartialTrustChain: true }),
+    ...(cert !== undefined && { cert: pem(cert) }),
+    ...(key !== undefined && { key: pem(key) }),
+    ...(serverName !== undefined && { servername: serverName }),
+  }
 }
 
 function pem(given: string | Uint8Array | URL): string | Buffer {

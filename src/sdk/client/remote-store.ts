@@ -43,8 +43,10 @@ import {
   type WaitOptions,
   wholeNumber,
 } from '../embedded/index.ts'
+import type { Messaging } from '../messaging/index.ts'
 import type { Client, Coordination } from '../recipes/index.ts'
 import { Credentials, type Login } from './credentials.ts'
+import type { Discovery } from './discovery.ts'
 import { ClientLease } from './leases.ts'
 import { readLongList } from './long-list.ts'
 import type { Members } from './members.ts'
@@ -64,7 +66,7 @@ import { type CallKind, callMethod } from './unary-call.ts'
 import { Watch } from './watch.ts'
 
 /** The keys of a cluster that runs elsewhere. The calls check and copy their arguments like those of an embedded node. */
-export class RemoteStore implements Omit<Client, keyof Coordination> {
+export class RemoteStore implements Omit<Client, keyof Coordination | keyof Messaging> {
   readonly #members: Members
   readonly #credentials: Credentials
   readonly #calls = new Calls()
@@ -82,6 +84,13 @@ export class RemoteStore implements Omit<Client, keyof Coordination> {
     this.#credentials = new Credentials(login, async (user, wait) => {
       return (await callMethod(context, methods.authenticate, user, 'read', wait)).token
     })
+  }
+
+  /** What the other parts of a client need, and programs must not see. */
+  static partsOf(store: RemoteStore): { calls: Calls; holdings: Holdings; view: Discovery['view'] } {
+    const wait = readFields('topic', undefined, callFields)
+    const view = async () => await store.#call(methods.viewMembers, {}, 'localRead', wait)
+    return { calls: store.#calls, holdings: store.#holdings, view }
   }
 
   #call<Request, Response>(

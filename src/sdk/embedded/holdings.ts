@@ -14,13 +14,19 @@ interface OpenLease {
   end(reason: QuorateError): void
 }
 
-/** The watches and leases that a program holds at its node or client, and their end. */
+interface OpenLink {
+  close(): Promise<void>
+  end(): void
+}
+
+/** The watches, leases and topics that a program holds at its node or client, and their end. */
 export class Holdings {
   readonly #calls: Calls
   readonly #revokeLease: KeyStore['revokeLease']
   readonly #beforeClose: AbortController
   readonly #watches = new Set<OpenWatch>()
   readonly #leases = new Set<OpenLease>()
+  #link: OpenLink | undefined
   #closing: Promise<void> | undefined
 
   /** `beforeClose` is aborted when the program closes its node or client, which still accepts calls then. */
@@ -65,9 +71,15 @@ export class Holdings {
     return lease
   }
 
+  /** The program has begun to use topics. */
+  link(link: OpenLink): void {
+    this.#link = link
+  }
+
   /** Ends everything and rejects later calls. `failure` is the error for readers of watches; without it, their loops end. */
   end(text: string, cause?: unknown, failure?: QuorateError): void {
     this.#calls.end(text, cause)
+    this.#link?.end()
     for (const watch of this.#watches) watch.end(failure)
     for (const lease of this.#leases) lease.end(failure ?? stopped(text, cause))
   }
@@ -84,6 +96,8 @@ export class Holdings {
   }
 
   async #close(text: string, stop: () => void | Promise<void>): Promise<void> {
+    // The handlers of records that are still running may need keys and locks.
+    if (this.#link !== undefined) await this.#calls.track(this.#link.close())
     this.#beforeClose.abort()
     // Revoke held leases, so that other programs need not wait for their end. A lease that cannot be revoked ends by itself.
     for (const { id } of this.#leases) this.#revokeLease(id).catch(() => undefined)

@@ -3,7 +3,7 @@
  * directly, without a network protocol.
  *
  * Invariants:
- * 1. `fields` checks and copies every argument at run time, and rejects unknown names. So a caller may reuse its bytes as soon as
+ * 1. sdk/arguments checks and copies every argument at run time, and rejects unknown names. So a caller may reuse its bytes as soon as
  *    a call has returned.
  * 2. `copies` copies every result that contains bytes. So a caller can change a result without changing the state.
  * 3. Every call ends: with a result, by timeout, by its signal, or when the node stops. A stopped node rejects calls at once.
@@ -14,14 +14,23 @@
  *
  * Files in reading order:
  * - `contract`: the types that programs use. `node`: the implementation of each call.
- * - `fields`, `operations`, `store-arguments`, `records`, `settings`: check the arguments. `copies`: copies the results.
+ * - `operations`, `store-arguments`, `records`, `settings`: check the arguments. `copies`: copies the results.
  * - `requests`: runs reads and writes. `calls`: tracks pending calls. `watch`, `leases`: watches and held leases.
  *   `holdings`: all of a program, and their end. `versions`: the keys of Redis clients, through a session in this process.
- * - `environment`: the I/O of the server.
+ * - `environment`: the I/O of the server. `messaging`: loads the calls for topics.
  *
  * Locks, elections and everything else that is built on keys comes from `coordination`.
  */
 export type { TopicRecord } from '../../kafka/broker/index.ts'
+export {
+  callFields,
+  describe,
+  invalid,
+  leaseId,
+  optional,
+  readFields,
+  wholeNumber,
+} from '../arguments/index.ts'
 export { Calls, cancelled, stopped } from './calls.ts'
 export type {
   KeyVersions,
@@ -33,17 +42,9 @@ export type {
   Versions,
 } from './contract.ts'
 export { createEmbeddedEnvironment, createQuietTime } from './environment.ts'
-export {
-  callFields,
-  describe,
-  invalid,
-  leaseId,
-  optional,
-  readFields,
-  wholeNumber,
-} from './fields.ts'
 export { Holdings } from './holdings.ts'
 export { HeldLease } from './leases.ts'
+export { lazyMessaging } from './messaging.ts'
 export { openQuorate } from './node.ts'
 export {
   isReadOnly,

@@ -26,14 +26,16 @@ import type {
   WatchOptions,
 } from '../api/index.ts'
 import { warnOfIgnored } from '../api/index.ts'
+import { callFields, leaseId, readFields, wholeNumber } from '../arguments/index.ts'
+import type { Messaging } from '../messaging/index.ts'
 import { type Coordination, createCoordination } from '../recipes/index.ts'
 import { Calls, stopped } from './calls.ts'
 import type { Quorate, QuorateOptions, Versions } from './contract.ts'
 import { copyList, copyPair, copyPairs, copyTransactionResult } from './copies.ts'
 import { createEmbeddedEnvironment } from './environment.ts'
-import { callFields, leaseId, readFields, wholeNumber } from './fields.ts'
 import { Holdings } from './holdings.ts'
 import { HeldLease } from './leases.ts'
+import { lazyMessaging } from './messaging.ts'
 import { isReadOnly, transactionOperation } from './operations.ts'
 import { Requests, type WaitOptions } from './requests.ts'
 import { type Settings, settingsOf } from './settings.ts'
@@ -72,14 +74,14 @@ export async function openQuorate(options: QuorateOptions = {}): Promise<Quorate
       entropy: environment.entropy,
       closing: closing.signal,
     })
-    return Object.assign(node, recipes)
+    return Object.assign(node, recipes, EmbeddedNode.messagingOf(node))
   } catch (error) {
     calls.release()
     throw error
   }
 }
 
-class EmbeddedNode implements Omit<Quorate, keyof Coordination> {
+class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging> {
   readonly versions: Versions
   readonly #settings: Settings
   readonly #environment: ServerEnvironment
@@ -105,6 +107,11 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination> {
     // This wait never succeeds. It fails when the group stops, which is before the store closes, so that reads stop in time.
     const never = (): boolean => false
     server.node.group.waitApplied(never, { timeoutMs: Infinity }).catch(() => this.failed(undefined))
+  }
+
+  static messagingOf(node: EmbeddedNode): Messaging {
+    const owner = { route: node.#server.openKafkaRoute, calls: node.#calls, time: node.#environment.time }
+    return lazyMessaging(owner, node.#holdings)
   }
 
   get clientUrl(): string | undefined {

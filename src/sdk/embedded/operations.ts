@@ -25,7 +25,7 @@ import {
   type Reader,
   readFields,
   wholeNumber,
-} from './fields.ts'
+} from '../arguments/index.ts'
 import { topicRecord } from './records.ts'
 
 // ---- key ranges --------------------------------------------------------------------------------------------------

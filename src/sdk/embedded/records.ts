@@ -1,5 +1,5 @@
 import type { TopicRecord } from '../../kafka/broker/index.ts'
-import { bytes, describe, invalid, optional, readFields, wholeNumber } from './fields.ts'
+import { bytes, describe, invalid, optional, readFields, wholeNumber } from '../arguments/index.ts'
 
 /** Reads a record for a topic. */
 export function topicRecord(given: unknown, what: string): TopicRecord {

@@ -3,7 +3,7 @@ import type { Logger, LogLevel } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { configFromFlags, parseFlags, type ServerConfig } from '../../server/main/index.ts'
 import { type RedisMode, redisModes } from '../../server/redis-mode/index.ts'
-import { describe, invalid, optional, readFields } from './fields.ts'
+import { describe, invalid, optional, readFields } from '../arguments/index.ts'
 
 /** The checked options of `openQuorate`. */
 export interface Settings {

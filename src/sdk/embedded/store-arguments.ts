@@ -21,7 +21,7 @@ import {
   optionalLease,
   readFields,
   wholeNumber,
-} from './fields.ts'
+} from '../arguments/index.ts'
 import { intervalOf, keyFields, nextKey, orderOf, sortFields } from './operations.ts'
 import type { WaitOptions } from './requests.ts'
 

@@ -7,9 +7,17 @@ import {
   QuorateError,
 } from '../../base/util/index.ts'
 import type { Server } from '../../server/main/index.ts'
+import {
+  bytes,
+  callFields,
+  describe,
+  invalid,
+  optional,
+  readFields,
+  wholeNumber,
+} from '../arguments/index.ts'
 import type { Calls } from './calls.ts'
 import type { Versions } from './contract.ts'
-import { bytes, callFields, describe, invalid, optional, readFields, wholeNumber } from './fields.ts'
 import type { WaitOptions } from './requests.ts'
 
 export interface VersionsOptions {

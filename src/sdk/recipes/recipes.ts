@@ -10,6 +10,7 @@ import type {
   TransactionInput,
 } from '../api/index.ts'
 import { warnOfIgnored } from '../api/index.ts'
+import type { Messaging } from '../messaging/index.ts'
 import { barrier } from './barrier.ts'
 import type { CoordinationEnvironment } from './environment.ts'
 import { follow, type LiveMap } from './live-map.ts'
@@ -107,7 +108,7 @@ export interface Coordination {
 }
 
 /** A program's access to a cluster, whether it runs a member of it or not. */
-export interface Client extends KeyStore, Coordination {
+export interface Client extends KeyStore, Coordination, Messaging {
   /**
    * Also appends records to topics. Resolves when they can be read. Error `records-pending`: the transaction has happened, and
    * its records follow.

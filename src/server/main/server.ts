@@ -19,6 +19,7 @@ import {
 } from '../monitor/index.ts'
 import type { LocalReply } from '../redis/index.ts'
 import { createTlsServer } from '../tls/index.ts'
+import type { LocalRoute } from '../wiring/index.ts'
 import { Parts, WiredNode } from '../wiring/index.ts'
 import { createClientServer, listenForClients } from './client-server.ts'
 import { topicsForConsole } from './console-topics.ts'
@@ -49,6 +50,8 @@ export interface Server {
   readonly transact: TransactRecords
   /** Runs a request as a Redis client that needs no permission. It also works without an address for such clients. */
   runRedis(args: readonly string[], signal: AbortSignal): Promise<LocalReply>
+  /** For a Kafka client in this process. It also works without an address for such clients. */
+  openKafkaRoute(): Promise<LocalRoute>
   stop(): Promise<void>
 }
 
@@ -164,6 +167,7 @@ async function open(
     reserveSpace: (write) => wired.quota.reserve(costOf(write)),
     transact,
     runRedis: (args, signal) => redis.local.run(args, signal),
+    openKafkaRoute: kafka.openLocalRoute,
     stop: () => parts.stop(),
   }
 }

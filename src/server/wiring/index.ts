@@ -22,6 +22,7 @@ export type {
 export { etcdServicesOf, type SnapshotDownloads } from './etcd.ts'
 export { openGroupZero } from './group-zero.ts'
 export type { ServedKafka } from './kafka.ts'
+export type { LocalRoute } from './local-route.ts'
 export type { ProbedMember } from './member-health.ts'
 export { WiredNode } from './node.ts'
 export { isWildcard, type OwnBroker } from './own-broker.ts'

@@ -11,11 +11,13 @@ import {
   type KafkaServer,
 } from '../../kafka/server/index.ts'
 import type { KafkaAddress, NodeConfig, NodePlatform } from './contract.ts'
+import { type LocalRoute, openLocalRoute } from './local-route.ts'
 import { type OwnBroker, ownBroker } from './own-broker.ts'
 import { advertisedAs } from './told-addresses.ts'
 
 export interface ServedKafka extends Pick<KafkaServer, 'measureShares' | 'stop'> {
   readonly addresses: readonly Address[]
+  openLocalRoute(): Promise<LocalRoute>
   /** These three are undefined if this node serves no Kafka clients. */
   readonly advertised: KafkaAddress | undefined
   readonly counts: Readonly<KafkaCounts> | undefined
@@ -55,16 +57,22 @@ export async function serveKafka(
       logger.log('info', 'not-serving-kafka', { cause: error.message })
     }
   }
+  const served = (advertised: KafkaAddress | undefined) => ({
+    ...server,
+    addresses,
+    advertised,
+    openLocalRoute: () => openLocalRoute(config, platform, { broker, access, server, advertised }),
+  })
   const [first] = addresses
   if (first === undefined) {
     broker.register(undefined)
-    return { ...server, addresses, advertised: undefined, counts: undefined, own: undefined }
+    return { ...served(undefined), counts: undefined, own: undefined }
   }
   const { host, port } = advertisedAs(first, config.advertisedKafka)
   broker.register({ host, port, rack: config.zone || undefined })
   // Whether clients need TLS or a login depends on the listener.
   const advertised = { ...config.kafkaAddresses[0], host, port }
-  return { ...server, addresses, advertised, own: ownBroker(config, network, broker, first) }
+  return { ...served(advertised), own: ownBroker(config, network, broker, first) }
 }
 
 const tokenKeyBytes = 32

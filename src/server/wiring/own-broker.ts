@@ -1,5 +1,8 @@
 import type { Address, Network } from '../../base/io/index.ts'
+import { memberUser } from '../../cluster/auth/index.ts'
 import type { TopicBroker } from '../../kafka/broker/index.ts'
+import { type ClientLogin, tokenLogin } from '../../kafka/client/index.ts'
+import type { KafkaAccess } from '../../kafka/server/index.ts'
 import type { NodeConfig } from './contract.ts'
 
 /** The way from a Kafka client inside a node to the brokers, the node's own first. */
@@ -39,4 +42,10 @@ function withShortCut(network: Network, broker: TopicBroker, own: Address): Netw
 /** Whether the host stands for all addresses of the machine. A server can listen on it, but clients cannot connect to it. */
 export function isWildcard({ host }: Address): boolean {
   return host === '0.0.0.0' || host === '::'
+}
+
+/** The login with which a node proves that it belongs to the cluster. Undefined: there are no users yet. */
+export function memberLogin({ users, authenticator }: KafkaAccess): ClientLogin | undefined {
+  if (users.tokenKey === undefined) return undefined
+  return tokenLogin(async () => await authenticator.issueToken(memberUser, {}))
 }

@@ -1,10 +1,8 @@
-import { memberUser } from '../../cluster/auth/index.ts'
 import type { TopicBroker } from '../../kafka/broker/index.ts'
-import { type ClientLogin, tokenLogin } from '../../kafka/client/index.ts'
 import { groupSettingOf, type KafkaAccess, ownerProblem } from '../../kafka/server/index.ts'
 import { type WebhookCounts, type WebhookDirectory, Webhooks } from '../../kafka/webhooks/index.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
-import type { OwnBroker } from './own-broker.ts'
+import { memberLogin, type OwnBroker } from './own-broker.ts'
 
 const configureTimeoutMs = 10_000
 
@@ -44,12 +42,6 @@ export function serveWebhooks(
       endpoints.close()
     },
   }
-}
-
-/** The login with which a node proves that it belongs to the cluster. Undefined: there are no users yet. */
-function memberLogin({ users, authenticator }: KafkaAccess): ClientLogin | undefined {
-  if (users.tokenKey === undefined) return undefined
-  return tokenLogin(async () => await authenticator.issueToken(memberUser, {}))
 }
 
 function directoryOf(broker: TopicBroker, access: KafkaAccess): WebhookDirectory {

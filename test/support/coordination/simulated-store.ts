@@ -27,9 +27,9 @@ import type {
   TransactionInput,
   WatchOptions,
 } from '../../../src/sdk/api/index.ts'
+import { bytes, leaseId, optionalBytes } from '../../../src/sdk/arguments/index.ts'
 import type { Calls } from '../../../src/sdk/embedded/calls.ts'
 import { copyEvent, copyPair, copyTransactionResult } from '../../../src/sdk/embedded/copies.ts'
-import { bytes, leaseId, optionalBytes } from '../../../src/sdk/embedded/fields.ts'
 import {
   intervalOf,
   isReadOnly,

@@ -12,10 +12,10 @@ import {
   printableBytes,
   QuorateError,
 } from '../../../src/base/util/index.ts'
-import { scramLogin } from '../../../src/cli/shared/scram-login.ts'
 import { type ClientLogin, passwordLogin, tokenLogin } from '../../../src/kafka/client/index.ts'
 import * as codec from '../../../src/kafka/codec/index.ts'
 import { createKafkaServer, type KafkaServer } from '../../../src/kafka/server/index.ts'
+import { scramLogin } from '../../../src/sdk/messaging/index.ts'
 import type { CaseHandler } from '../testdata.ts'
 import { ManualTime } from './manual-time.ts'
 import { MemoryAccess } from './memory-access.ts'

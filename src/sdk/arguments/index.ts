@@ -1,0 +1,24 @@
+/**
+ * sdk/arguments: checks and copies the arguments of programs at run time, because they may use plain JavaScript. An unknown
+ * option is refused, so that a typing error does not select a default.
+ */
+export {
+  abortSignal,
+  booleanValue,
+  bound,
+  bytes,
+  callFields,
+  describe,
+  integer,
+  invalid,
+  leaseId,
+  listOf,
+  oneOf,
+  optional,
+  optionalBytes,
+  optionalLease,
+  type Reader,
+  readFields,
+  timeout,
+  wholeNumber,
+} from './fields.ts'

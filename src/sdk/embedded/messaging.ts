@@ -1,0 +1,19 @@
+import { type Messaging, type MessagingOwner, openMessaging } from '../messaging/index.ts'
+import type { TopicOptions } from '../topics/index.ts'
+import type { Holdings } from './holdings.ts'
+
+/** The calls for topics. The first one loads their code. */
+export function lazyMessaging(owner: MessagingOwner, holdings: Holdings): Messaging {
+  let opened: Messaging | undefined
+  const open = (): Messaging => {
+    if (opened === undefined) {
+      const { messaging, link } = openMessaging(owner)
+      holdings.link(link)
+      opened = messaging
+    }
+    return opened
+  }
+  return {
+    topic: <Value>(name: string, options?: TopicOptions<Value>) => open().topic(name, options),
+  }
+}

@@ -1,0 +1,44 @@
+import type { Time } from '../../base/io/index.ts'
+import { createNodeEntropy } from '../../base/platform/index.ts'
+import { recordCompression } from '../../server/main/index.ts'
+import {
+  type BrokerRoute,
+  KafkaLink,
+  OpenTopic,
+  type PendingCalls,
+  type Topic,
+  type TopicOptions,
+} from '../topics/index.ts'
+
+/** The calls that use the Kafka protocol. */
+export interface Messaging {
+  /** A topic, which need not exist yet. */
+  topic(name: string, options: TopicOptions<string> & { readonly format: 'text' }): Topic<string>
+  topic(name: string, options: TopicOptions<Uint8Array> & { readonly format: 'bytes' }): Topic<Uint8Array>
+  topic<Value = unknown>(name: string, options?: TopicOptions<Value>): Topic<Value>
+}
+
+/** The node or client whose calls these are. */
+export interface MessagingOwner {
+  route(): Promise<BrokerRoute>
+  readonly calls: PendingCalls
+  /** Its timers do not keep the program alive. */
+  readonly time: Time
+}
+
+/** The owner has to close or end `link`. */
+export function openMessaging(owner: MessagingOwner): {
+  readonly messaging: Messaging
+  readonly link: Pick<KafkaLink, 'close' | 'end'>
+} {
+  const link = new KafkaLink({
+    ...owner,
+    entropy: createNodeEntropy(),
+    compression: recordCompression,
+    warn: (text) => process.emitWarning(text, 'QuorateWarning'),
+  })
+  const messaging: Messaging = {
+    topic: <Value>(name: string, options?: TopicOptions<Value>) => new OpenTopic(link, name, options),
+  }
+  return { messaging, link }
+}

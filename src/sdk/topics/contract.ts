@@ -1,0 +1,70 @@
+/** Turns values into the bytes of records and back. A string is sent as UTF-8. */
+export interface Codec<Value> {
+  encode(value: Value): Uint8Array | string
+  decode(bytes: Uint8Array): Value
+}
+
+export interface TopicOptions<Value> {
+  /** How values are stored. Default: JSON, whose type is what the caller expects; it is not checked. */
+  readonly format?: 'json' | 'text' | 'bytes' | Codec<Value> | undefined
+  /** Of the batches that this program sends. Default: none. Before Node 22.15, `zstd` sends gzip. */
+  readonly compression?: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd' | undefined
+  /** A record is retried for this long. Default: 60 seconds. */
+  readonly deliveryTimeoutMs?: number | undefined
+}
+
+export interface CreateTopicOptions {
+  /** Both default to the settings of the cluster. */
+  readonly partitions?: number | undefined
+  readonly replicas?: number | undefined
+  /** Kafka's settings of a topic, such as `{ 'cleanup.policy': 'compact' }`. */
+  readonly settings?: Readonly<Record<string, string | number | boolean>> | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface RecordOptions {
+  /** Records with the same key go to the same partition, as with Java's producer, and so keep their order. */
+  readonly key?: string | Uint8Array | undefined
+  readonly headers?: Readonly<Record<string, string | Uint8Array | undefined>> | undefined
+  /** Default: by the key; without a key, any. */
+  readonly partition?: number | undefined
+  /** The timestamp, in milliseconds since 1970. Default: now. */
+  readonly timeMs?: number | undefined
+}
+
+export interface PublishOptions extends RecordOptions {
+  /** Ends the wait, with the error `cancelled`. The record may still be stored. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface NewRecord<Value> extends RecordOptions {
+  readonly value: Value
+}
+
+/** Where a record is stored. */
+export interface Published {
+  readonly partition: number
+  readonly offset: number
+}
+
+/** A topic with values of one type. */
+export interface Topic<Value> {
+  readonly name: string
+  /** Creates the topic, and resolves when it can be used. False: it exists, and stays as it is. */
+  create(options?: CreateTopicOptions): Promise<boolean>
+  /**
+   * Resolves when the record is durable. It is stored once, and behind those of earlier calls in its partition, awaited or not.
+   * After the error `outcome-unknown` it may be in the topic; after `timeout`, `overloaded` and refusals it is not.
+   */
+  publish(value: Value, options?: PublishOptions): Promise<Published>
+  /**
+   * Publishes any number of records, and takes the next ones only as fast as the cluster stores them. It stops at the first error,
+   * and then rejects when all that it has taken have an outcome.
+   */
+  publishAll(
+    records: Iterable<NewRecord<Value>> | AsyncIterable<NewRecord<Value>>,
+    options?: Pick<PublishOptions, 'signal'>,
+  ): Promise<void>
+  /** Publishes a record without a value, which deletes the key from a compacted topic. */
+  publishTombstone(key: string | Uint8Array, options?: Omit<PublishOptions, 'key'>): Promise<Published>
+}

@@ -1,0 +1,19 @@
+/**
+ * sdk/topics: typed topics for Node programs, on Quorate or Kafka. It checks arguments and converts values; the protocol is in
+ * kafka/client.
+ *
+ * Files in reading order: `contract` (the types that programs use), `topic`, `formats` (the codecs of values),
+ * `new-records`, `link` (the client that all topics of a program share, and its end).
+ */
+export type {
+  Codec,
+  CreateTopicOptions,
+  NewRecord,
+  Published,
+  PublishOptions,
+  RecordOptions,
+  Topic,
+  TopicOptions,
+} from './contract.ts'
+export { type BrokerRoute, KafkaLink, type PendingCalls } from './link.ts'
+export { OpenTopic } from './topic.ts'

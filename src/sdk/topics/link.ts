@@ -1,0 +1,142 @@
+import type { Address, Entropy, Network, Time } from '../../base/io/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
+import { type ClientLogin, KafkaClient } from '../../kafka/client/index.ts'
+import type { Delivery, OutgoingRecord, Receipt } from '../../kafka/client/outgoing-batch.ts'
+import { Publisher } from '../../kafka/client/publisher.ts'
+import type { RecordCompression } from '../../kafka/compression/index.ts'
+
+/** An operation other than publishing is retried for this long. Elections and restarts take less. */
+const timeoutMs = 30_000
+/** The time that `close` gives to the records that wait. */
+const flushMsMax = 10_000
+
+/** The way to the brokers. */
+export interface BrokerRoute {
+  readonly network: Network
+  /** At least one. */
+  readonly brokers: readonly Address[]
+  /** Called for each connection. Undefined: the client does not authenticate. */
+  login(): ClientLogin | undefined
+}
+
+/** The pending calls of a node or client. They keep the program alive; sockets and timers do not. */
+export interface PendingCalls {
+  /** Error `stopped`. */
+  assertOpen(): void
+  track<T>(work: Promise<T>): Promise<T>
+  /** Runs a call of the user. Errors: `stopped`, `cancelled`. */
+  run<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T>
+}
+
+export interface LinkOptions {
+  /** Called again after it has failed. */
+  route(): Promise<BrokerRoute>
+  readonly calls: PendingCalls
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly compression: RecordCompression
+  /** Tells the user of a problem that no call can report. */
+  warn(text: string): void
+}
+
+/** What all topics and job queues of a node or client share. It connects with the first call. */
+export class KafkaLink {
+  readonly calls: PendingCalls
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly compression: RecordCompression
+  readonly warn: LinkOptions['warn']
+  /** Add records through `publish`. */
+  readonly publisher: Publisher
+  readonly #route: LinkOptions['route']
+  readonly #beforeClose = new Set<() => Promise<void>>()
+  #client: Promise<KafkaClient> | undefined
+  /** A topic with a limit for its backlog makes requests with records wait. */
+  #publishingClient: KafkaClient | undefined
+  #isPublishing = false
+  #isEnded = false
+
+  constructor(options: LinkOptions) {
+    this.calls = options.calls
+    this.time = options.time
+    this.entropy = options.entropy
+    this.compression = options.compression
+    this.warn = options.warn
+    this.#route = options.route
+    const client = async (): Promise<KafkaClient> => {
+      const shared = await this.client()
+      if (this.#isEnded) throw closed()
+      this.#publishingClient ??= shared.fork()
+      return this.#publishingClient
+    }
+    this.publisher = new Publisher({ time: this.time, client, compress: this.compression.compress })
+  }
+
+  /** Adds a record, which keeps the program alive until it has an outcome. Errors: those of `Publisher.add`. */
+  publish(delivery: Delivery, record: OutgoingRecord, receipt: Receipt): void {
+    this.calls.assertOpen()
+    this.publisher.add(delivery, record, receipt)
+    if (!this.#isPublishing) void this.calls.track(this.#whilePublishing())
+  }
+
+  async #whilePublishing(): Promise<void> {
+    this.#isPublishing = true
+    while (!this.publisher.isIdle) await this.publisher.flush()
+    this.#isPublishing = false
+  }
+
+  /** The shared client. Requests that wait for long need a fork of it. Errors: `stopped`, those of the route. */
+  client(): Promise<KafkaClient> {
+    this.#client ??= this.#open().catch((error: unknown) => {
+      this.#client = undefined
+      throw error
+    })
+    return this.#client
+  }
+
+  async #open(): Promise<KafkaClient> {
+    const route = this.#isEnded ? undefined : await this.#route()
+    if (route === undefined || this.#isEnded) throw closed()
+    return new KafkaClient({ ...route, time: this.time, clientId: 'quorate', timeoutMs })
+  }
+
+  /**
+   * `stop` runs when the owner closes, while all its calls still work, and after the node has failed. It must end within seconds.
+   * Returns a function that removes it.
+   */
+  beforeClose(stop: () => Promise<void>): () => void {
+    this.#beforeClose.add(stop)
+    return () => this.#beforeClose.delete(stop)
+  }
+
+  /** Stops consumers and workers, sends the records that wait, and closes all connections. Never rejects. */
+  async close(): Promise<void> {
+    await this.#stopAll()
+    const timer = this.time.startTimer(flushMsMax, () => this.publisher.end(closed()))
+    await this.publisher.flush()
+    timer.cancel()
+    this.end()
+  }
+
+  /** Closes all connections at once. */
+  end(): void {
+    this.#isEnded = true
+    void this.#stopAll()
+    this.publisher.end(closed())
+    this.#publishingClient?.close()
+    this.#client?.then(
+      (client) => client.close(),
+      () => undefined,
+    )
+  }
+
+  async #stopAll(): Promise<void> {
+    const stops = [...this.#beforeClose]
+    this.#beforeClose.clear()
+    await Promise.allSettled(stops.map((stop) => stop()))
+  }
+}
+
+function closed(): QuorateError {
+  return new QuorateError('stopped', 'the client was closed')
+}
