@@ -1,4 +1,5 @@
 // Text that users pass in files and on standard input, as editors and shells of all systems save it.
+import { utf16Of } from '../../base/platform/index.ts'
 import { QuorateError, systemCodeOf } from '../../base/util/index.ts'
 
 const lineBytesMax = 128 * 1024 * 1024
@@ -7,15 +8,6 @@ const carriageReturn = 13
 const utf8Mark = Buffer.of(0xef, 0xbb, 0xbf)
 
 type Chunks = AsyncIterable<Buffer>
-
-/** The text without its byte order mark. Undefined: it is neither UTF-8, nor UTF-16 with a mark. */
-export function textOf(bytes: Uint8Array): string | undefined {
-  try {
-    return new TextDecoder(utf16Of(bytes) ?? 'utf-8', { fatal: true }).decode(bytes)
-  } catch {
-    return undefined
-  }
-}
 
 /**
  * The lines without their LF or CRLF, and without a byte order mark. UTF-16 with a mark becomes UTF-8; all other bytes stay as
@@ -74,11 +66,6 @@ function converterFrom(encoding: string): (bytes: Buffer | undefined) => Buffer 
       )
     }
   }
-}
-
-function utf16Of([first, second]: Uint8Array): 'utf-16le' | 'utf-16be' | undefined {
-  if (first === 0xff && second === 0xfe) return 'utf-16le'
-  return first === 0xfe && second === 0xff ? 'utf-16be' : undefined
 }
 
 async function* untilClosed(input: Chunks): Chunks {
