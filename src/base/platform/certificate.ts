@@ -1,4 +1,13 @@
-import { createPrivateKey, generateKeyPairSync, randomBytes, sign, type X509Certificate } from 'node:crypto'
+import {
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  type KeyObject,
+  randomBytes,
+  sign,
+  type X509Certificate,
+} from 'node:crypto'
 import { isIP, isIPv4, isIPv6 } from 'node:net'
 
 /** A certificate and its key, both in PEM. */
@@ -43,6 +52,7 @@ const isTrue = Buffer.of(1, 1, 255)
 export function createCertificate(options: CertificateOptions): KeyPair {
   const { name, authority, validFrom, validUntil } = options
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const signingKey = authority ? createPrivateKey(authority.key) : privateKey
   const algorithm = item(der.list, idOf('2a8648ce3d040302'))
   const content = item(
     der.list,
@@ -54,9 +64,9 @@ export function createCertificate(options: CertificateOptions): KeyPair {
     item(der.list, timeOf(validFrom), timeOf(validUntil)),
     nameOf(name),
     publicKey.export({ type: 'spki', format: 'der' }),
-    item(0xa3, item(der.list, ...extensionsOf(options))),
+    item(0xa3, item(der.list, ...extensionsOf(options), ...keyIdsOf(publicKey, createPublicKey(signingKey)))),
   )
-  const signature = sign('sha256', content, authority ? createPrivateKey(authority.key) : privateKey)
+  const signature = sign('sha256', content, signingKey)
   const certificate = item(der.list, content, algorithm, item(der.bits, Buffer.of(0), signature))
   const lines = certificate.toString('base64').match(/.{1,64}/g) ?? []
   return {
@@ -79,7 +89,7 @@ function extensionsOf({ use, hosts }: CertificateOptions): Buffer[] {
     // It signs certificates and lists of revoked ones.
     return [
       extension(keyUsage, item(der.bits, Buffer.of(1, 0b0000_0110))),
-      extension(basicConstraints, item(der.list, isTrue)),
+      extension(basicConstraints, item(der.list, isTrue), true),
     ]
   }
   const [server, client] = [idOf('2b06010505070301'), idOf('2b06010505070302')]
@@ -92,8 +102,21 @@ function extensionsOf({ use, hosts }: CertificateOptions): Buffer[] {
   ]
 }
 
-function extension(lastByte: string | undefined, value: Buffer): Buffer {
-  return item(der.list, idOf(`551d${lastByte}`), item(der.octets, value))
+/** The ids of both keys (RFC 5280, sections 4.2.1.2 and 4.2.1.1). Clients that verify strictly refuse a chain without them. */
+function keyIdsOf(subject: KeyObject, issuer: KeyObject): Buffer[] {
+  const keyId = (key: KeyObject): Buffer =>
+    createHash('sha256')
+      .update(key.export({ type: 'spki', format: 'der' }))
+      .digest()
+      .subarray(0, 20)
+  return [
+    extension('0e', item(der.octets, keyId(subject))),
+    extension('23', item(der.list, item(0x80, keyId(issuer)))),
+  ]
+}
+
+function extension(lastByte: string | undefined, value: Buffer, isCritical = false): Buffer {
+  return item(der.list, idOf(`551d${lastByte}`), ...(isCritical ? [isTrue] : []), item(der.octets, value))
 }
 
 function hostOf(host: string): Buffer {
