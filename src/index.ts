@@ -95,12 +95,16 @@ export type {
 } from './sdk/recipes/index.ts'
 export type {
   Codec,
+  ConsumedRecord,
+  ConsumeOptions,
   CreateTopicOptions,
   NewRecord,
   Published,
   PublishOptions,
   RecordOptions,
+  SkippedRecords,
   Topic,
+  TopicConsumer,
   TopicOptions,
 } from './sdk/topics/index.ts'
 export type { FlagName, ServerStatus } from './server/main/index.ts'

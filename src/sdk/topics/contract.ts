@@ -1,3 +1,5 @@
+import type { ConsumeOptions, TopicConsumer } from './consumer-contract.ts'
+
 /** Turns values into the bytes of records and back. A string is sent as UTF-8. */
 export interface Codec<Value> {
   encode(value: Value): Uint8Array | string
@@ -67,4 +69,7 @@ export interface Topic<Value> {
   ): Promise<void>
   /** Publishes a record without a value, which deletes the key from a compacted topic. */
   publishTombstone(key: string | Uint8Array, options?: Omit<PublishOptions, 'key'>): Promise<Published>
+  /** Returns the records for a `for await` loop. The consumer starts with that loop. */
+  consume(options?: ConsumeOptions & { readonly tombstones?: false | undefined }): TopicConsumer<Value>
+  consume(options: ConsumeOptions): TopicConsumer<Value | undefined>
 }

@@ -3,8 +3,10 @@
  * kafka/client.
  *
  * Files in reading order: `contract` (the types that programs use), `topic`, `formats` (the codecs of values),
- * `new-records`, `link` (the client that all topics of a program share, and its end).
+ * `new-records`, `link` (the client that all topics of a program share, and its end). Consuming: `consumer-contract`,
+ * `consume-options`, `consumer`, `consumed-records`, `sparse-warnings`.
  */
+export type { ConsumedRecord, ConsumeOptions, SkippedRecords, TopicConsumer } from './consumer-contract.ts'
 export type {
   Codec,
   CreateTopicOptions,

@@ -3,6 +3,8 @@ import { createTopic } from '../../kafka/client/index.ts'
 import { type Delivery, type OutgoingRecord, SharedReceipt } from '../../kafka/client/outgoing-batch.ts'
 import { compressionCodec } from '../../kafka/codec/index.ts'
 import { abortSignal, describe, invalid, oneOf, optional, readFields, timeout } from '../arguments/index.ts'
+import { OpenConsumer } from './consumer.ts'
+import type { ConsumeOptions, TopicConsumer } from './consumer-contract.ts'
 import type {
   Codec,
   CreateTopicOptions,
@@ -45,6 +47,10 @@ export class OpenTopic<Value> implements Topic<Value> {
     })
     this.codec = format as Codec<Value>
     this.delivery = { topic: name, codec: compressionCodec[compression], timeoutMs: deliveryTimeoutMs }
+  }
+
+  consume(options?: ConsumeOptions): TopicConsumer<Value> {
+    return new OpenConsumer(this.#link, this.name, this.codec, options)
   }
 
   async create(options?: CreateTopicOptions): Promise<boolean> {

@@ -1,0 +1,69 @@
+export interface ConsumeOptions {
+  /** Consumers of a group share the partitions, and continue where the group has committed. Without one, nothing is committed. */
+  readonly group?: string | undefined
+  /** Where to begin in a partition without a commit: also an offset, or a time. Default: `start`. */
+  readonly from?: 'start' | 'end' | number | Date | undefined
+  /** Reads only this partition. Not with a group. */
+  readonly partition?: number | undefined
+  /** Ends the loop, like `stop`. */
+  readonly signal?: AbortSignal | undefined
+  /** Returns records without a value, which delete their key in a compacted topic. Otherwise they are skipped. */
+  readonly tombstones?: boolean | undefined
+  /** Awaited for all records that the loop does not get. If it throws, so does the loop, and the group stays before them. Default: a warning. */
+  readonly onSkip?: ((skipped: SkippedRecords) => unknown) | undefined
+  /** Default: `committed`, which leaves out aborted transactions and waits for open ones. */
+  readonly isolation?: 'committed' | 'uncommitted' | undefined
+  /** The most that the consumer holds of records that the loop has not reached; a larger batch still comes. Default: 8 MiB. */
+  readonly prefetchBytes?: number | undefined
+  /** After this time without a heartbeat, the group gives the partitions to others. A slow loop does not matter. Default: 10,000. */
+  readonly sessionTimeoutMs?: number | undefined
+  /** When the group rebalances, it waits this long for the loop body to end. Default: 300,000. */
+  readonly rebalanceTimeoutMs?: number | undefined
+}
+
+export interface ConsumedRecord<Value> {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  /** The timestamp, in milliseconds since 1970. */
+  readonly timeMs: number
+  readonly key: string | undefined
+  /** Only for a key that is not UTF-8. `key` then has U+FFFD in place of some bytes. */
+  readonly keyBytes?: Uint8Array
+  readonly value: Value
+  /** Values that are not UTF-8 stay bytes. Of headers with the same name, the last one is here. */
+  readonly headers: Readonly<Record<string, string | Uint8Array | undefined>>
+}
+
+export interface SkippedRecords {
+  /**
+   * `undecodable`: the format of the topic refuses a value. `deleted`: retention was faster than the consumer. `unreadable`: a
+   * producer has written a malformed batch. `truncated`: the partition has lost its end, and is read again from its start.
+   */
+  readonly reason: 'undecodable' | 'tombstone' | 'deleted' | 'unreadable' | 'truncated'
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  /** Where the consumer continues. */
+  readonly nextOffset: number
+  readonly message: string
+  /** For `undecodable` and `tombstone`. */
+  readonly record?: ConsumedRecord<Uint8Array | undefined>
+}
+
+/**
+ * The records of a topic for one `for await` loop, in the order of each partition. A record is finished when the loop asks for the
+ * next one, and only finished records are committed. So the record in hand comes again after `break`, `return`, an exception or a
+ * crash. The loop throws only what will not pass: `topic-not-found`, `permission-denied`, `auth-failed`, `data-damaged`, and at its
+ * start `offset-out-of-range` or the failure to reach the cluster.
+ */
+export interface TopicConsumer<Value> extends AsyncIterable<ConsumedRecord<Value>> {
+  /** For a loop over the records that have arrived together, at most `maxRecords` (default: 1,000). They finish together. */
+  batches(options?: { readonly maxRecords?: number | undefined }): AsyncIterable<ConsumedRecord<Value>[]>
+  /** Starts the consumer before its loop, and resolves when it knows where it begins. From then on, `end` leaves out nothing. */
+  ready(): Promise<void>
+  /** Commits now, the record or batch in hand included. Error `session-expired`: the group has given its partition to another. */
+  commit(): Promise<void>
+  /** Ends the loop after its body has finished. When the loop is over, its records are committed and the group is left. */
+  stop(): void
+}

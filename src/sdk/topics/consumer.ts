@@ -1,0 +1,297 @@
+import { copyBytes, isQuorateError, messageOf } from '../../base/util/index.ts'
+import {
+  Consumer,
+  type ConsumerEvent,
+  type GroupOffsets,
+  type Position,
+  type ReceivedRecord,
+} from '../../kafka/client/index.ts'
+import { describe, invalid, optional, readFields } from '../arguments/index.ts'
+import { type ConsumeSettings, positive, readConsumeOptions } from './consume-options.ts'
+import { consumedRecord } from './consumed-records.ts'
+import type { ConsumedRecord, ConsumeOptions, SkippedRecords, TopicConsumer } from './consumer-contract.ts'
+import type { Codec } from './contract.ts'
+import type { KafkaLink } from './link.ts'
+import { SparseWarnings } from './sparse-warnings.ts'
+
+const batchRecordsDefault = 1_000
+/** A loop that awaits no I/O would keep heartbeats and an embedded node from running, so it is interrupted after this time. */
+const turnMs = 10
+const over: IteratorReturnResult<undefined> = { done: true, value: undefined }
+
+/** Turns the events of a `Consumer` into a loop over values, and tells it what the loop has finished. */
+export class OpenConsumer<Value> implements TopicConsumer<Value> {
+  readonly #link: KafkaLink
+  readonly #topic: string
+  readonly #codec: Codec<Value>
+  readonly #settings: ConsumeSettings
+  readonly #skipWarnings: SparseWarnings
+  readonly #stallWarnings: SparseWarnings
+  #consumer: Consumer | undefined
+  #events: AsyncGenerator<ConsumerEvent, void, undefined> | undefined
+  #started: Promise<void> | undefined
+  #closed: Promise<void> | undefined
+  #unregister: (() => void) | undefined
+  /** The batch that the loop is in, and its next record. */
+  #received: readonly ReceivedRecord[] = []
+  #at = 0
+  /** What is finished when the loop asks for more. Of the positions of a partition, the last one counts. */
+  readonly #inHand: Position[] = []
+  #turnEndMs = 0
+  #hasLoop = false
+  #isWaiting = false
+  #isStopped = false
+  #failure: unknown
+
+  /** It does no I/O. Error `invalid-argument`. */
+  constructor(link: KafkaLink, topic: string, codec: Codec<Value>, options: ConsumeOptions | undefined) {
+    this.#link = link
+    this.#topic = topic
+    this.#codec = codec
+    this.#settings = readConsumeOptions(options)
+    this.#skipWarnings = new SparseWarnings(link.time, link.warn)
+    this.#stallWarnings = new SparseWarnings(link.time, link.warn)
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<ConsumedRecord<Value>, undefined> {
+    const slowly = async (): Promise<IteratorResult<ConsumedRecord<Value>, undefined>> => {
+      const [value] = await this.#wait(1)
+      return value === undefined ? over : { done: false, value }
+    }
+    return this.#loop(() => {
+      const value = this.#takeAtOnce()
+      return value === undefined ? slowly() : Promise.resolve({ done: false, value })
+    })
+  }
+
+  batches(options?: { readonly maxRecords?: number | undefined }): AsyncIterable<ConsumedRecord<Value>[]> {
+    const { maxRecords } = readFields('batches', options, { maxRecords: optional(positive) })
+    const next = async (): Promise<IteratorResult<ConsumedRecord<Value>[], undefined>> => {
+      const value = await this.#wait(maxRecords ?? batchRecordsDefault)
+      return value.length === 0 ? over : { done: false, value }
+    }
+    return { [Symbol.asyncIterator]: () => this.#loop(next) }
+  }
+
+  ready(): Promise<void> {
+    this.#started ??= this.#link.calls.track(this.#start())
+    return this.#started
+  }
+
+  async commit(): Promise<void> {
+    await this.#link.calls.run(undefined, () => this.commitWith(undefined))
+  }
+
+  /** Commits all that the loop has got. `store` takes the place of the plain commit. */
+  async commitWith(store: ((offsets: GroupOffsets) => Promise<void>) | undefined): Promise<void> {
+    if (this.#settings.group === undefined) throw invalid('a consumer without a group commits nothing')
+    // While the loop waits, `inHand` has records that it has not seen.
+    if (this.#consumer === undefined || this.#isWaiting || this.#inHand.length === 0)
+      throw invalid('a consumer commits only from the body of its loop, which must await that')
+    const last = new Map(this.#inHand.map((position) => [position.partition, position]))
+    await this.#consumer.commitUpTo([...last.values()], store)
+  }
+
+  readonly stop = (): void => {
+    this.#isStopped = true
+    this.#consumer?.stop()
+    // No loop will come to its end.
+    if (!this.#hasLoop) this.#close().catch((error: unknown) => this.#link.warn(messageOf(error)))
+  }
+
+  /** `for await` calls `return` after `break` and after an exception alike. So the record in hand cannot count as finished. */
+  #loop<Item>(next: () => Promise<IteratorResult<Item, undefined>>): AsyncIterator<Item, undefined> {
+    if (this.#hasLoop) throw invalid('a consumer serves one loop; call consume again for another')
+    this.#hasLoop = true
+    return { next, return: () => this.#close().then(() => over) }
+  }
+
+  async #start(): Promise<void> {
+    const { calls, compression, warn } = this.#link
+    const { signal } = this.#settings
+    calls.assertOpen()
+    if (this.#isStopped || signal?.aborted === true) return
+    signal?.addEventListener('abort', this.stop)
+    this.#unregister = this.#link.beforeClose(() => this.#closeWithOwner())
+    try {
+      const client = await this.#link.client()
+      if (this.#isStopped) return
+      this.#consumer = new Consumer(client, {
+        ...{ ...this.#settings, topics: [this.#topic], decompress: compression.decompress, warn },
+        stalled: ({ message }) =>
+          this.#stallWarnings.add(`the consumer of ${this.#topic} keeps trying: ${message}`),
+      })
+      this.#events = this.#consumer.events()
+      await this.#events.next()
+    } catch (error) {
+      await this.#close().catch(() => undefined)
+      throw error
+    }
+  }
+
+  /** The calls of an owner that closes still work. If they do not, its node has failed, and the loop must say so. */
+  #closeWithOwner(): Promise<void> {
+    try {
+      this.#link.calls.assertOpen()
+    } catch (error) {
+      this.#failure = error
+    }
+    return this.#close()
+  }
+
+  #close(): Promise<void> {
+    this.#closed ??= this.#link.calls.track(this.#closeOnce())
+    return this.#closed
+  }
+
+  async #closeOnce(): Promise<void> {
+    this.#isStopped = true
+    this.#inHand.length = 0
+    this.#received = []
+    this.#settings.signal?.removeEventListener('abort', this.stop)
+    try {
+      await this.#consumer?.close()
+    } catch (error) {
+      if (!isQuorateError(error) || !error.retriable) throw error
+      this.#link.warn(`some records of ${this.#topic} will come again: ${error.message}`)
+    } finally {
+      this.#unregister?.()
+      this.#skipWarnings.end()
+      this.#stallWarnings.end()
+    }
+  }
+
+  #finish(): void {
+    for (const position of this.#inHand) this.#consumer?.finish(position)
+    this.#inHand.length = 0
+  }
+
+  /** The next record if the loop can have it without a wait, which is the usual case. */
+  #takeAtOnce(): ConsumedRecord<Value> | undefined {
+    const received = this.#received[this.#at]
+    if (received === undefined || this.#isWaiting || this.#consumer?.isRevoking !== false) return undefined
+    if (this.#link.time.monotonicMs() > this.#turnEndMs) return undefined
+    const record = this.#decode(received)
+    if ('reason' in record) return undefined
+    this.#finish()
+    this.#pass(received)
+    return record
+  }
+
+  #pass({ topic, partition, offset }: ReceivedRecord): void {
+    this.#at++
+    this.#inHand.push({ topic, partition, offset: offset + 1 })
+  }
+
+  /** At most `max` records. None: the loop is over. */
+  async #wait(max: number): Promise<ConsumedRecord<Value>[]> {
+    if (this.#isWaiting) throw invalid('a consumer returns one record or batch at a time; await each')
+    this.#isWaiting = true
+    try {
+      this.#finish()
+      await this.ready()
+      const taken = await this.#link.calls.track(this.#take(max))
+      if (this.#failure !== undefined) throw this.#failure
+      if (taken.length === 0) await this.#close()
+      return taken
+    } catch (error) {
+      await this.#close().catch(() => undefined)
+      throw error
+    } finally {
+      this.#isWaiting = false
+    }
+  }
+
+  async #take(max: number): Promise<ConsumedRecord<Value>[]> {
+    const { time } = this.#link
+    const taken: ConsumedRecord<Value>[] = []
+    let isComplete = false
+    while (!this.#isStopped && this.#events !== undefined) {
+      if (time.monotonicMs() > this.#turnEndMs) {
+        await time.yieldTurn()
+        this.#turnEndMs = time.monotonicMs() + turnMs
+      }
+      if (this.#consumer?.isRevoking === true) {
+        // The next owner gets these records.
+        taken.length = 0
+        this.#inHand.length = 0
+        this.#received = []
+      }
+      if (taken.length === max || (isComplete && taken.length > 0)) return taken
+      // What was skipped needs no loop.
+      if (taken.length === 0) this.#finish()
+      isComplete = false
+      if (this.#at < this.#received.length) {
+        await this.#takeReceived(taken, max)
+        continue
+      }
+      const { value: event } = await this.#events.next().catch((error: unknown) => this.#unlessStopped(error))
+      if (event === undefined) break
+      if (event.kind === 'records') [this.#received, this.#at] = [event.records, 0]
+      else if (event.kind === 'skipped') await this.#skip(event.gap)
+      else if (event.kind === 'fetched') {
+        for (const { topic, partition, offset } of event.positions)
+          this.#inHand.push({ topic, partition, offset })
+        isComplete = true
+      }
+    }
+    return []
+  }
+
+  /** After a stop, the error is that of the last commit, and `close` has it too. */
+  #unlessStopped(error: unknown): typeof over {
+    if (!this.#isStopped) throw error
+    return over
+  }
+
+  /** Takes records from the present batch, up to one that is skipped. */
+  async #takeReceived(taken: ConsumedRecord<Value>[], max: number): Promise<void> {
+    for (const received of this.#received.slice(this.#at, this.#at + max - taken.length)) {
+      const record = this.#decode(received)
+      if ('reason' in record) await this.#skip(record)
+      else taken.push(record)
+      this.#pass(received)
+      if ('reason' in record) return
+    }
+  }
+
+  async #skip(skipped: SkippedRecords): Promise<void> {
+    const { onSkip } = this.#settings
+    if (onSkip !== undefined) await onSkip(skipped)
+    else if (skipped.record === undefined) this.#link.warn(skipped.message)
+    else this.#skipWarnings.add(skipped.message)
+  }
+
+  #decode(received: ReceivedRecord): ConsumedRecord<Value> | SkippedRecords {
+    const { value } = received
+    if (value === undefined) {
+      if (this.#settings.hasTombstones) return consumedRecord(received, undefined as Value)
+      return skippedRecord(received, 'tombstone', 'it has no value, and the option "tombstones" is not set')
+    }
+    try {
+      return consumedRecord(received, this.#codec.decode(value))
+    } catch (error) {
+      return skippedRecord(received, 'undecodable', messageOf(error))
+    }
+  }
+}
+
+/** Lets a transaction commit what the loop of a consumer has got, the record or batch in hand included. */
+export function commitConsumed(
+  consumer: TopicConsumer<unknown>,
+  store: (offsets: GroupOffsets) => Promise<void>,
+): Promise<void> {
+  if (consumer instanceof OpenConsumer) return consumer.commitWith(store)
+  throw invalid(`a consumer must be a result of consume, not ${describe(consumer)}`)
+}
+
+function skippedRecord(
+  received: ReceivedRecord,
+  reason: SkippedRecords['reason'],
+  cause: string,
+): SkippedRecords {
+  const { topic, partition, offset, value } = received
+  const message = `the record at offset ${offset} in partition ${partition} of ${topic} was skipped: ${cause}`
+  const record = consumedRecord(received, value && copyBytes(value))
+  return { reason, topic, partition, offset, nextOffset: offset + 1, message, record }
+}
