@@ -118,11 +118,7 @@ function testData({ tab, open, call, put, url }: Session): void {
     await tab.sees('20 records behind')
     await tab.until("document.querySelectorAll('.records li').length === 50")
     await tab.read("document.querySelector('.records summary').click()")
-    await tab.until("document.querySelector('.records pre').innerText.includes('\"order\": 3')")
-    const offset = "Number(document.querySelector('.records summary span').innerText)"
-    const newest = await tab.read<number>(offset)
-    await tab.read("document.querySelector('.steps button').click()")
-    await tab.until(`${offset} === ${newest - 50}`)
+    await tab.until("document.querySelector('.records pre')?.innerText.includes('\"order\": 3')")
   })
 
   test('the key of a lock names its owner and who waits', async () => {
@@ -246,7 +242,7 @@ function testCluster(session: Session): void {
     await tab.sees('Name or password is wrong')
     await logIn('secret')
     await tab.sees('This user may not read this')
-    await tab.read("document.querySelector('[type=search]').focus()")
+    await tab.read("document.querySelector('main [type=search]').focus()")
     await tab.type('/config/')
     await tab.sees('/config/checkout/')
     await open('#log')

@@ -7,6 +7,10 @@ export interface SampleCluster {
   readonly cluster: ProcessCluster
   /** Of the first member. */
   readonly url: string
+  /** Its address for Kafka clients. */
+  readonly broker: string
+  /** Runs a command of `quorate` for topics. */
+  run(args: readonly string[], input?: string): void
   /** Calls a method of the JSON API. */
   call(path: string, body: unknown): Promise<Record<string, string>>
   put(key: string, value: string, lease?: string): Promise<void>
@@ -44,19 +48,19 @@ export async function startSampleCluster(): Promise<SampleCluster> {
   }
   for (const host of ['api-2', 'api-1', 'api-3']) await contend('/leaders/billing', host)
   await contend('/locks/nightly-report', 'worker-4')
-  fillTopic(cluster)
-  return { cluster, url, call, put }
+  const port = /"serving-kafka".*"port":(\d+)/.exec(cluster.nodes[0]?.lastLogLines(100) ?? '')?.[1]
+  const broker = `127.0.0.1:${port}`
+  const run = (args: readonly string[], input = ''): void => {
+    const options = { input, encoding: 'utf8', timeout: 30_000 } as const
+    const { status, stderr } = spawnSync(process.execPath, [program, ...args, '--brokers', broker], options)
+    if (status !== 0) throw new Error(`${args.join(' ')}: ${stderr}`)
+  }
+  fillTopic(run)
+  return { cluster, url, broker, run, call, put }
 }
 
 /** 300 orders in three partitions. The group `billing` has read all, and then came 20 more. */
-function fillTopic(cluster: ProcessCluster): void {
-  const port = /"serving-kafka".*"port":(\d+)/.exec(cluster.nodes[0]?.lastLogLines(100) ?? '')?.[1]
-  const run = (args: readonly string[], input = ''): void => {
-    const options = { input, encoding: 'utf8', timeout: 30_000 } as const
-    const servers = ['--brokers', `127.0.0.1:${port}`]
-    const { status, stderr } = spawnSync(process.execPath, [program, ...args, ...servers], options)
-    if (status !== 0) throw new Error(`${args.join(' ')}: ${stderr}`)
-  }
+function fillTopic(run: SampleCluster['run']): void {
   const orders = (first: number, count: number): string =>
     Array.from(
       { length: count },

@@ -2,8 +2,10 @@ import { QuorateError } from '../../base/util/index.ts'
 import {
   commitOffsets,
   describeGroup,
+  describeShareGroup,
   findOffsets,
   type KafkaClient,
+  moveShareGroup,
   offsetAt,
 } from '../../kafka/client/index.ts'
 
@@ -23,7 +25,8 @@ export async function moveGroup(client: KafkaClient, { group, topic, to }: Group
   if (to === '' || !Number.isSafeInteger(timestamp) || (to !== 'start' && to !== 'end' && timestamp < 0)) {
     throw new QuorateError('invalid-argument', `"${to}" is no place in a topic`)
   }
-  const found = await describeGroup(client, group)
+  const consumers = await describeGroup(client, group)
+  const found = consumers ?? (await describeShareGroup(client, group))
   if (found === undefined) throw new QuorateError('invalid-argument', `there is no group ${group}`)
   const { length } = found.members
   if (length > 0) throw new QuorateError('invalid-argument', `group ${group} has members; stop them first`)
@@ -31,5 +34,5 @@ export async function moveGroup(client: KafkaClient, { group, topic, to }: Group
   const partitions = (described?.partitions ?? []).map((_, partition) => ({ topic, partition }))
   const offsets = await findOffsets(client, partitions, timestamp)
   const positions = partitions.map((place, i) => ({ ...place, offset: offsets[i] ?? 0 }))
-  await commitOffsets(client, group, positions)
+  await (consumers === undefined ? moveShareGroup : commitOffsets)(client, group, positions)
 }

@@ -3,10 +3,17 @@
  * in one folder. These functions take keys in order and say what is on the level of a prefix.
  */
 
-const separator = 0x2f
-
-/** The folder directly below `prefix` that contains the key, or undefined if the key itself is on this level. */
-export function folderOf(prefix: Uint8Array, key: Uint8Array): Uint8Array | undefined {
+/**
+ * The folder directly below `prefix` that contains the key, or undefined if the key itself is on this level. The first of the
+ * `separators` that a key has is its only one. So "/web/10.0.0.7:80" does not fold at ":", and all keys of a folder fold alike.
+ */
+export function folderOf(
+  prefix: Uint8Array,
+  key: Uint8Array,
+  separators: Uint8Array,
+): Uint8Array | undefined {
+  const separator = key.find((byte) => separators.includes(byte))
+  if (separator === undefined) return undefined
   // A separator at the start of a name belongs to it: "/services/" is one folder, and so is "//".
   const at = key.indexOf(separator, prefix.length + 1)
   return at === -1 ? undefined : key.subarray(0, at + 1)

@@ -8,6 +8,8 @@ export interface LevelQuestion {
   /** The first key of the console; empty: that of the level. */
   readonly from: Uint8Array
   readonly limit: number
+  /** As in `folderOf`. */
+  readonly separators: Uint8Array
 }
 
 /** Keys that one call reads. A level with many keys needs few calls, and one with many folders reads few keys in vain. */
@@ -23,7 +25,7 @@ type ReadRange = (key: Uint8Array, end: Uint8Array, changes: Partial<RangeQuesti
  */
 export async function readLevel(
   calls: Pick<VisitorCalls, 'range'>,
-  { prefix, from, limit }: LevelQuestion,
+  { prefix, from, limit, separators }: LevelQuestion,
 ): Promise<Level> {
   const range: ReadRange = (key, end, changes) => calls.range(localRange(key, end, changes))
   const end = prefixEnd(prefix)
@@ -31,7 +33,7 @@ export async function readLevel(
   const found: (LevelEntry | { readonly folder: Uint8Array; readonly firstKey: Uint8Array })[] = []
   const finish = async (next?: Uint8Array): Promise<Level> => {
     const entries = await Promise.all(
-      found.map((entry) => ('firstKey' in entry ? describeFolder(entry, range) : entry)),
+      found.map((entry) => ('firstKey' in entry ? describeFolder(entry, separators, range) : entry)),
     )
     return next === undefined ? { entries } : { entries, next: base64(next) }
   }
@@ -42,7 +44,7 @@ export async function readLevel(
     for (const { key, modRevision, lease } of kvs) {
       if (folder !== undefined && hasPrefix(key, folder)) continue
       if (found.length === limit) return finish(key)
-      folder = folderOf(prefix, key)
+      folder = folderOf(prefix, key, separators)
       if (folder === undefined) {
         found.push({ key: base64(key), modRevision, hasLease: lease !== 0n })
         position = keyAfter(key)
@@ -57,6 +59,7 @@ export async function readLevel(
 
 async function describeFolder(
   { folder: outer, firstKey }: { readonly folder: Uint8Array; readonly firstKey: Uint8Array },
+  separators: Uint8Array,
   range: ReadRange,
 ): Promise<LevelEntry> {
   const countIn = async (prefix: Uint8Array): Promise<number> =>
@@ -64,7 +67,7 @@ async function describeFolder(
   const count = await countIn(outer)
   let folder = outer
   for (let depth = 1; depth < joinedFoldersMax; depth++) {
-    const inner = folderOf(folder, firstKey)
+    const inner = folderOf(folder, firstKey, separators)
     if (inner === undefined || (await countIn(inner)) !== count) break
     folder = inner
   }

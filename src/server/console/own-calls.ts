@@ -1,9 +1,26 @@
 import type { Socket } from 'node:net'
 import { clientNameOf } from '../../base/platform/index.ts'
-import { decodeRangeResponse, encodeRangeRequest, type RangeResponse } from '../../etcd/codec/index.ts'
+import {
+  decodeAuthRoleGetResponse,
+  decodeAuthRolesResponse,
+  decodeRangeResponse,
+  encodeAuthNameRequest,
+  encodeAuthRoleRequest,
+  encodeRangeRequest,
+  type RangeResponse,
+} from '../../etcd/codec/index.ts'
 import { type CallContext, type Calls, GrpcError, grpcStatus, startLocalCall } from '../../net/grpc/index.ts'
+import { keyAfter } from './key-level.ts'
 
 const timeoutMs = 5_000
+/** etcd's number for the permission to write without reading. */
+const writeOnly = 1
+
+/** From `key` on, before `end`. Undefined: to the end of all keys. */
+export interface KeyRange {
+  readonly key: Uint8Array
+  readonly end: Uint8Array | undefined
+}
 
 export type RangeQuestion = Parameters<typeof encodeRangeRequest>[0]
 
@@ -39,6 +56,21 @@ export class VisitorCalls {
   /** Errors: those of `Range`, as a GrpcError. */
   async range(question: RangeQuestion): Promise<RangeResponse> {
     return decodeRangeResponse(await this.#call('/etcdserverpb.KV/Range', encodeRangeRequest(question)))
+  }
+
+  /** The keys that the roles of a user may read. Users may ask that about themselves. It needs a leader. */
+  async readableRanges(name: string): Promise<readonly KeyRange[]> {
+    const user = await this.#call('/etcdserverpb.Auth/UserGet', encodeAuthNameRequest({ name }))
+    const ranges: KeyRange[] = []
+    for (const role of decodeAuthRolesResponse(user).roles) {
+      const found = await this.#call('/etcdserverpb.Auth/RoleGet', encodeAuthRoleRequest({ role }))
+      for (const { permType, key, rangeEnd } of decodeAuthRoleGetResponse(found).perm) {
+        const isEndless = rangeEnd.length === 1 && rangeEnd[0] === 0
+        const end = isEndless ? undefined : rangeEnd.length === 0 ? keyAfter(key) : rangeEnd
+        if (permType !== writeOnly) ranges.push({ key, end })
+      }
+    }
+    return ranges
   }
 
   /** Throws a GrpcError if the server demands a user and there is none. Every user may call `Status`. */

@@ -121,6 +121,17 @@ export interface Level {
   readonly next?: string
 }
 
+/** The response of /page/keys/search: one step of a search. Keys are base64. */
+export interface KeyMatches {
+  readonly keys: readonly string[]
+  /** Keys that it has looked at. */
+  readonly scanned: number
+  /** Where the next step begins. Absent after the last one. */
+  readonly next?: string
+  /** The user may read only some keys. */
+  readonly isRestricted?: true
+}
+
 /** The response of /page/locks: locks and elections by name. */
 export interface LocksReport {
   readonly locks: readonly ReportedLock[]
@@ -147,50 +158,4 @@ export interface ReportedContender {
   readonly createRevision: number
   /** Absent while no leader knows it. */
   readonly secondsLeft?: number
-}
-
-/** The response of /page/topics. */
-export interface TopicsReport {
-  readonly topics: readonly ReportedTopic[]
-  readonly groups: readonly ReportedGroup[]
-  /** There are more groups than one response has. */
-  readonly hasMoreGroups: boolean
-}
-
-export interface ReportedTopic {
-  readonly name: string
-  readonly partitions: readonly ReportedPartition[]
-}
-
-/** Records from `start` on, before `end`. Both are absent while the partition has no leader. */
-export interface ReportedPartition {
-  readonly start?: number
-  readonly end?: number
-}
-
-export interface ReportedGroup {
-  readonly name: string
-  /** Kafka's word for it, such as "Stable" or "Empty". */
-  readonly state: string
-  /** Records that the group has still to read, by topic. */
-  readonly lags: readonly { readonly topic: string; readonly records: number }[]
-}
-
-/** The response of /page/records: records of one partition in their order. Bytes are base64. */
-export interface RecordsReport {
-  readonly start: number
-  readonly end: number
-  readonly records: readonly ReportedRecord[]
-}
-
-export interface ReportedRecord {
-  readonly offset: number
-  /** Milliseconds since 1970. */
-  readonly timestamp: number
-  readonly key?: string
-  /** Only the beginning of a long one. Absent: the record deletes its key. */
-  readonly value?: string
-  /** Size of the whole value in bytes. */
-  readonly valueBytes: number
-  readonly headers: readonly { readonly name: string; readonly value: string }[]
 }

@@ -3,10 +3,10 @@ import type { TLSSocket } from 'node:tls'
 import { clientNameOf } from '../../base/platform/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import type { Gateway } from '../../etcd/gateway/index.ts'
-import { deleteGroup, type KafkaClient, type ReadOptions } from '../../kafka/client/index.ts'
 import { type Calls, GrpcError, grpcStatus } from '../../net/grpc/index.ts'
-import { moveGroup } from './group-changes.ts'
 import type { HistoryReport } from './history-data.ts'
+import { askKafka, kafkaRoutes, searchedText, type TopicSource } from './kafka-routes.ts'
+import { searchKeys } from './key-search.ts'
 import { readLevel } from './level-reader.ts'
 import type { LockFinder } from './lock-finder.ts'
 import { VisitorCalls } from './own-calls.ts'
@@ -14,7 +14,6 @@ import type { ClusterReport, ReplicasReport } from './page-data.ts'
 import { isPageFile, sendFile } from './page-files.ts'
 import { changeRefusalOf, type PageRules, refusalOf } from './page-rules.ts'
 import type { RedisRoutes } from './redis-routes.ts'
-import { readRecordsOf, readTopics } from './topic-reader.ts'
 
 export interface PageOptions {
   readonly rules: PageRules
@@ -30,12 +29,6 @@ export interface PageOptions {
   readonly redis: Pick<RedisRoutes, 'read'>
   /** Undefined while the server has no address for Kafka clients. */
   topics(): TopicSource | undefined
-}
-
-export interface TopicSource {
-  /** A client of this server for one request, with the token of the user. Error: a GrpcError without a needed token. */
-  connect(token: string | undefined): KafkaClient
-  readonly decompress: ReadOptions['decompress']
 }
 
 type HttpHandler = (request: IncomingMessage, response: ServerResponse) => void
@@ -85,7 +78,7 @@ const headers: readonly (readonly [string, string])[] = [
 ]
 
 const limitMax = 1_000
-const recordsDefault = 50
+const separatorsMax = 8
 const noKafkaText =
   'This member has no address for Kafka clients, so it cannot show topics. Open another one.'
 
@@ -142,6 +135,7 @@ async function serve(
     return
   }
   const token = request.headers.authorization
+  const kafkaRoute = kafkaRoutes.get(pathname)
   const method = changes.has(pathname) ? 'POST' : 'GET'
   if (request.method !== method && (method === 'POST' || request.method !== 'HEAD')) {
     response.setHeader('allow', method === 'POST' ? 'POST' : 'GET, HEAD')
@@ -163,10 +157,10 @@ async function serve(
   } else if (pathname.startsWith('/page/redis/')) {
     const proof = { token, certificateName: clientNameOf(request.socket) }
     sendJson(response, 200, await redis.read(pathname, searchParams, proof))
-  } else if (/^\/page\/(?:topics|records|groups\/\w+)$/.test(pathname)) {
+  } else if (kafkaRoute !== undefined) {
     const source = topics()
     if (source === undefined) throw new GrpcError(grpcStatus.notFound, noKafkaText)
-    sendJson(response, 200, await askKafka(source, pathname, searchParams, token))
+    sendJson(response, 200, await askKafka(source, kafkaRoute, searchParams, response))
   } else if (gateway === undefined) {
     const message = 'This server shows no keys, because it runs with --enable-grpc-gateway=false.'
     sendJson(response, 404, { code: grpcStatus.notFound, message })
@@ -175,8 +169,13 @@ async function serve(
       prefix: bytesOf(searchParams, 'prefix'),
       from: bytesOf(searchParams, 'from'),
       limit: Math.min(Math.max(Number(searchParams.get('limit')) || 100, 1), limitMax),
+      separators: Buffer.from(searchParams.get('separators') ?? '/').subarray(0, separatorsMax),
     }
     sendJson(response, 200, await readLevel(new VisitorCalls(calls, request.socket, token), question))
+  } else if (pathname === '/page/keys/search') {
+    const text = searchedText(searchParams, 'text')
+    const search = { text, from: bytesOf(searchParams, 'from'), user: searchParams.get('user') ?? undefined }
+    sendJson(response, 200, await searchKeys(new VisitorCalls(calls, request.socket, token), search))
   } else if (pathname === '/page/locks') {
     const visitor = new VisitorCalls(calls, request.socket, token)
     sendJson(response, 200, await locks.read(visitor, bytesOf(searchParams, 'prefix')))
@@ -187,38 +186,6 @@ async function serve(
 function withoutAddresses(cluster: ClusterReport): ClusterReport {
   const members = cluster.members.map((member) => ({ ...member, peerUrls: [], clientUrls: [] }))
   return { ...cluster, members }
-}
-
-async function askKafka(
-  { connect, decompress }: TopicSource,
-  path: string,
-  query: URLSearchParams,
-  token: string | undefined,
-): Promise<unknown> {
-  const client = connect(token)
-  try {
-    if (path === '/page/topics') return await readTopics(client)
-    const group = query.get('group') ?? ''
-    const topic = query.get('topic') ?? ''
-    if (path === '/page/groups/move') {
-      await moveGroup(client, { group, topic, to: query.get('to') ?? '' })
-      return {}
-    }
-    if (path === '/page/groups/delete') {
-      await deleteGroup(client, group)
-      return {}
-    }
-    const numberOf = (name: string): number => Math.max(Math.floor(Number(query.get(name))) || 0, 0)
-    const question = {
-      topic,
-      partition: numberOf('partition'),
-      from: query.has('from') ? numberOf('from') : undefined,
-      limit: Math.min(numberOf('limit') || recordsDefault, limitMax),
-    }
-    return await readRecordsOf(client, question, decompress)
-  } finally {
-    client.close()
-  }
 }
 
 function bytesOf(query: URLSearchParams, name: string): Uint8Array {

@@ -1,10 +1,12 @@
-import type { ReportedGroup, ReportedLock, ReportedTopic } from '../page-data.ts'
+import type { ReportedLock } from '../page-data.ts'
+import type { ListedGroup, ReportedTopic } from '../topic-data.ts'
 import { type KeyVersion, RequestError } from './api.ts'
 import { fromBase64, leaseName, nameOf } from './bytes.ts'
 import { deleteGroup, deleteKey, endLease, moveGroup, readLeaseKeys } from './changes.ts'
 import type { Action, Confirmations } from './confirmations.ts'
 import { countOf, countText, listText } from './format.ts'
 import type { KeyEditor } from './key-editor.ts'
+import { recordCountOf } from './topic-browser.ts'
 
 /** For the views of a user who may change something. Without it, they only show. */
 export interface Tools {
@@ -75,16 +77,18 @@ async function keysText(lease: string): Promise<string> {
 
 /** `to`: as in `moveGroup`. `records` counts what the group has not read. */
 export function moveGroupAction(
-  { group, topic, to }: { readonly group: ReportedGroup; readonly topic: ReportedTopic; readonly to: string },
+  { group, topic, to }: { readonly group: ListedGroup; readonly topic: ReportedTopic; readonly to: string },
   done: () => void,
 ): Action {
-  const all = topic.partitions.reduce((sum, { start = 0, end = 0 }) => sum + end - start, 0)
-  const unread = group.lags.find((lag) => lag.topic === topic.name)?.records ?? 0
+  const records = (count: number | undefined): string =>
+    count === undefined ? 'records' : countOf(count, 'record')
+  const all = recordCountOf(topic.partitions)
+  const unread = group.lags.find((lag) => lag.topic === topic.name)?.records
   const effect =
     to === 'start'
-      ? `${group.name} reads all ${countOf(all, 'record')} of ${topic.name} again.`
+      ? `${group.name} reads all ${records(all)} of ${topic.name} again.`
       : to === 'end'
-        ? `${group.name} never reads the ${countOf(unread, 'record')} of ${topic.name} that it has not read yet.`
+        ? `${group.name} never reads the ${records(unread)} of ${topic.name} that it has not read yet.`
         : `${group.name} continues with the records of ${topic.name} from ${new Date(Number(to)).toLocaleString()} on. ` +
           'It reads newer ones again, and leaves out older ones that it has not read.'
   return {
@@ -96,12 +100,11 @@ export function moveGroupAction(
   }
 }
 
-export function deleteGroupAction({ name, lags }: ReportedGroup, done: () => void): Action {
-  const topics = listText(lags.map(({ topic }) => topic))
+export function deleteGroupAction({ name }: ListedGroup, done: () => void): Action {
   return {
     id: `delete group ${name}`,
     label: 'Delete',
-    effect: `${name} forgets how far it has read ${topics}. If its program starts again, its settings say where it begins.`,
+    effect: `${name} forgets how far it has read each of its topics. If its program starts again, its settings say where it begins.`,
     confirm: 'Delete the group',
     run: () => deleteGroup(name).then(done),
   }

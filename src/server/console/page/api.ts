@@ -1,11 +1,4 @@
-import type {
-  ClusterReport,
-  Level,
-  LocksReport,
-  RecordsReport,
-  ReplicasReport,
-  TopicsReport,
-} from '../page-data.ts'
+import type { ClusterReport, Level, LocksReport, ReplicasReport } from '../page-data.ts'
 import { fromBase64, toAddress, toBase64 } from './bytes.ts'
 
 /** The login, and the requests that read. */
@@ -81,9 +74,15 @@ export async function readReplicas(): Promise<ReplicasReport> {
 }
 
 /** One page of what is directly below a prefix. `from`: the `next` of the page before. */
-export async function readLevel(prefix: Uint8Array, from: string | undefined): Promise<Level> {
+export async function readLevel(
+  prefix: Uint8Array,
+  separators: string,
+  from: string | undefined,
+): Promise<Level> {
   const place = from === undefined ? '' : `&from=${toAddress(fromBase64(from))}`
-  return (await get(`/page/keys?prefix=${toAddress(prefix)}${place}`)) as Level
+  return (await get(
+    `/page/keys?prefix=${toAddress(prefix)}&separators=${encodeURIComponent(separators)}${place}`,
+  )) as Level
 }
 
 /** The locks and elections whose names begin with the prefix. */
@@ -163,24 +162,6 @@ export async function readLease(id: string): Promise<Lease> {
     grantedTTL?: string
   }
   return { secondsLeft: Number(reply.TTL ?? 0), secondsGranted: Number(reply.grantedTTL ?? 0) }
-}
-
-export async function readTopics(): Promise<TopicsReport> {
-  return (await get('/page/topics')) as TopicsReport
-}
-
-export interface RecordsPlace {
-  readonly topic: string
-  readonly partition: number
-  /** Undefined: the newest records. */
-  readonly from: number | undefined
-  readonly limit: number
-}
-
-export async function readRecords({ topic, partition, from, limit }: RecordsPlace): Promise<RecordsReport> {
-  const start = from === undefined ? '' : `&from=${from}`
-  const place = `topic=${encodeURIComponent(topic)}&partition=${partition}&limit=${limit}${start}`
-  return (await get(`/page/records?${place}`)) as RecordsReport
 }
 
 export function get(path: string, signal?: AbortSignal): Promise<unknown> {

@@ -1,6 +1,7 @@
 import { type ComponentChild, h } from 'preact'
-import type { ReportedGroup, ReportedTopic } from '../page-data.ts'
+import type { ListedGroup, ReportedTopic } from '../topic-data.ts'
 import { deleteGroupAction, moveGroupAction, type Tools } from './actions.ts'
+import { countOf } from './format.ts'
 
 /** Where a group shall continue, as far as the user has chosen. By group and topic. */
 const choices = new Map<string, { readonly place: string; readonly time: string }>()
@@ -10,15 +11,27 @@ const places: Readonly<Record<string, string>> = {
   time: 'a time',
 }
 
-/** The form that moves a group without members to another place of the topic, and the button that deletes the group. */
-export function groupTools(group: ReportedGroup, topic: ReportedTopic, tools: Tools): ComponentChild {
-  if (group.state !== 'Empty') {
-    return h(
-      'p',
-      { class: 'group-tools quiet-text' },
-      'To move or delete this group, stop its members first.',
-    )
-  }
+export const busyGroupText = 'To move or delete this group, stop its members first.'
+
+/** Kafka's name of a state, such as "PreparingRebalance", in words. */
+export function stateText(state: string): string {
+  return state === 'Empty' ? 'no members' : state.replace(/\B[A-Z]/g, ' $&').toLowerCase()
+}
+
+export function lagText(records: number | undefined): string {
+  if (records === undefined) return 'lag not known'
+  return records === 0 ? 'up to date' : `${countOf(records, 'record')} behind`
+}
+
+/** The form that moves a group without members, and the button that deletes it. */
+export function groupTools(group: ListedGroup, topic: ReportedTopic, tools: Tools): ComponentChild {
+  if (group.state !== 'Empty') return h('p', { class: 'group-tools quiet-text' }, busyGroupText)
+  const remove = tools.confirmations.view(deleteGroupAction(group, tools.refresh))
+  return h('div', { class: 'group-tools actions' }, moveTools(group, topic, tools), remove)
+}
+
+/** The fields and the button that move a group to another place of the topic. */
+export function moveTools(group: ListedGroup, topic: ReportedTopic, tools: Tools): ComponentChild {
   const id = `${group.name} ${topic.name}`
   const { place, time } = choices.get(id) ?? { place: 'start', time: '' }
   const choose = (change: { readonly place?: string; readonly time?: string }): void => {
@@ -27,9 +40,7 @@ export function groupTools(group: ReportedGroup, topic: ReportedTopic, tools: To
   }
   const timeMs = new Date(time).getTime()
   const to = place === 'time' ? String(timeMs) : place
-  return h(
-    'div',
-    { class: 'group-tools actions' },
+  return [
     h(
       'label',
       {},
@@ -54,6 +65,5 @@ export function groupTools(group: ReportedGroup, topic: ReportedTopic, tools: To
       }),
     (place !== 'time' || timeMs > 0) &&
       tools.confirmations.view(moveGroupAction({ group, topic, to }, tools.refresh)),
-    tools.confirmations.view(deleteGroupAction(group, tools.refresh)),
-  )
+  ]
 }

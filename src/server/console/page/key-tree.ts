@@ -1,8 +1,10 @@
 import { type ComponentChild, h } from 'preact'
 import type { Level, LevelEntry } from '../page-data.ts'
+import { type Address, addressText } from './address.ts'
 import { mayChange, RequestError, readLevel } from './api.ts'
 import { fromBase64, nameOf, toAddress, toBase64 } from './bytes.ts'
 import { countOf, countText } from './format.ts'
+import { selectView } from './list-parts.ts'
 
 /** The loaded part of one folder. */
 interface Folder {
@@ -27,10 +29,18 @@ type Row = { readonly depth: number; readonly parent: string | undefined } & (
 
 const unread: Folder = { entries: [], next: undefined, isLoading: false, error: undefined }
 const searchDelayMs = 250
+/** The first of these characters that a key has is its separator. */
+const usualSeparators = '/:'
+const folds: readonly (readonly [string, string])[] = [
+  [usualSeparators, 'Fold at / or :'],
+  ...[...'/:.-_|'].map((separator) => [separator, `Fold at ${separator}`] as const),
+  ['none', 'Do not fold'],
+]
 
 /** The tree of keys. It reads a folder when it is opened, page by page. */
 export class KeyTree {
   readonly #changed: () => void
+  readonly #chosen: () => void
   /** By the base64 of the prefix. */
   readonly #folders = new Map<string, Folder>()
   readonly #open = new Set<string>()
@@ -40,9 +50,24 @@ export class KeyTree {
   #current = ''
   #searched = ''
   #searchTimer: number | undefined
+  #fold = usualSeparators
 
-  constructor(changed: () => void) {
+  /** `chosen` is called when the user has changed what `address` says. */
+  constructor(changed: () => void, chosen: () => void) {
     this.#changed = changed
+    this.#chosen = chosen
+  }
+
+  get address(): string {
+    const fold = this.#fold === usualSeparators ? undefined : this.#fold
+    return addressText('keys', undefined, { prefix: this.#searched, fold })
+  }
+
+  /** What the address does not name stays as it is, so the way back from a key leads to the same tree. */
+  open({ options }: Address): void {
+    this.#searched = options.get('prefix') ?? this.#searched
+    this.#root = toBase64(new TextEncoder().encode(this.#searched))
+    this.#foldAt(options.get('fold') ?? this.#fold)
   }
 
   /** Why nothing can be shown, if that is so. */
@@ -66,7 +91,7 @@ export class KeyTree {
       { class: 'tree-pane', 'aria-label': 'Keys' },
       h(
         'form',
-        { class: 'search', role: 'search', onSubmit: (event: Event) => event.preventDefault() },
+        { class: 'search key-search', role: 'search', onSubmit: (event: Event) => event.preventDefault() },
         h('input', {
           type: 'search',
           value: this.#searched,
@@ -76,6 +101,10 @@ export class KeyTree {
           autocapitalize: 'off',
           spellcheck: false,
           onInput: (event: Event) => this.#search((event.target as HTMLInputElement).value),
+        }),
+        selectView('Separator of folders', folds, this.#fold, (fold) => {
+          this.#foldAt(fold)
+          this.#chosen()
         }),
         h('button', { type: 'button', class: 'quiet', onClick: () => this.refresh() }, 'Refresh'),
         mayChange() && h('a', { class: 'button quiet', href: '#key-new' }, 'New key'),
@@ -90,6 +119,12 @@ export class KeyTree {
         },
         rows.map((row) => this.#row(row, selected)),
       ),
+      this.#searched !== '' &&
+        h(
+          'a',
+          { class: 'elsewhere', href: addressText('search', undefined, { q: this.#searched }) },
+          'Search all names for this, also in Redis',
+        ),
     )
   }
 
@@ -124,8 +159,8 @@ export class KeyTree {
 
   #emptyText(): string {
     return this.#root === ''
-      ? 'There are no keys yet. Try: etcdctl put hello world'
-      : 'No key begins with this.'
+      ? 'There are no etcd keys yet. Try: etcdctl put hello world'
+      : 'No etcd key begins with this.'
   }
 
   #row(row: Row, selected: string | undefined): ComponentChild {
@@ -199,9 +234,16 @@ export class KeyTree {
     this.#searched = text
     clearTimeout(this.#searchTimer)
     this.#searchTimer = setTimeout(() => {
-      this.#root = toBase64(new TextEncoder().encode(text))
-      this.#changed()
+      this.#root = toBase64(new TextEncoder().encode(this.#searched))
+      this.#chosen()
     }, searchDelayMs)
+  }
+
+  #foldAt(fold: string): void {
+    if (fold === this.#fold || !folds.some(([each]) => each === fold)) return
+    this.#fold = fold
+    this.#folders.clear()
+    this.#open.clear()
   }
 
   /** Reads the next page of a folder, or the first one again. The old entries stay until then. */
@@ -212,7 +254,11 @@ export class KeyTree {
     this.#folders.set(prefix, started)
     let result: Level | RequestError
     try {
-      result = await readLevel(fromBase64(prefix), isAgain ? undefined : before.next)
+      result = await readLevel(
+        fromBase64(prefix),
+        this.#fold === 'none' ? '' : this.#fold,
+        isAgain ? undefined : before.next,
+      )
     } catch (error) {
       if (!(error instanceof RequestError)) throw error
       result = error

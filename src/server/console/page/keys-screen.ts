@@ -1,21 +1,31 @@
 import { type ComponentChild, h } from 'preact'
+import type { KeyMatches } from '../page-data.ts'
 import type { Address } from './address.ts'
-import { fromAddress, toAddress, toBase64 } from './bytes.ts'
+import { currentUser, get } from './api.ts'
+import { fromAddress, fromBase64, nameOf, toAddress, toBase64 } from './bytes.ts'
+import { addressOf } from './changes.ts'
 import { newKeyView } from './editor-view.ts'
 import { focusSoon } from './focus.ts'
 import { KeyHistory } from './key-history.ts'
 import { KeyTree } from './key-tree.ts'
 import { type KeyChoice, keyView } from './key-view.ts'
-import type { Screen, Shell } from './screen.ts'
+import type { Finds, Screen, Shell } from './screen.ts'
 
 /** The tree of etcd's keys, and beside it one key or the form for a new one. */
-export function keysScreen({ render, tools }: Shell): Screen {
-  const tree = new KeyTree(render)
+export function keysScreen({ render, tools, replaceAddress }: Shell): Screen {
+  const tree = new KeyTree(render, () => {
+    if (showsOnlyTree) replaceAddress(tree.address)
+    render()
+  })
+  let showsOnlyTree = false
   let history: KeyHistory | undefined
   let choice: KeyChoice = { revision: 0, mode: 'value' }
   let wantsNew = false
 
   function open(address: Address): void {
+    tree.open(address)
+    showsOnlyTree = address.word === 'keys'
+    if (showsOnlyTree) replaceAddress(tree.address)
     const key = keyOf(address)
     if (key === undefined) history = undefined
     else if (history === undefined || toAddress(history.key) !== toAddress(key)) {
@@ -59,6 +69,7 @@ export function keysScreen({ render, tools }: Shell): Screen {
     open,
     close: () => {
       history = undefined
+      showsOnlyTree = false
     },
     poll: async () => history?.refresh(),
     refresh: () => {
@@ -67,6 +78,22 @@ export function keysScreen({ render, tools }: Shell): Screen {
     },
     error: () => tree.error ?? history?.error,
     view,
+    finder: { title: 'etcd keys', find: findKeys },
+  }
+}
+
+async function findKeys(text: string, from: string | undefined, signal: AbortSignal): Promise<Finds> {
+  const user = currentUser()
+  const query = new URLSearchParams({ text, from: from ?? '', ...(user !== undefined && { user }) })
+  const { keys, scanned, next, isRestricted } = (await get(
+    `/page/keys/search?${query}`,
+    signal,
+  )) as KeyMatches
+  return {
+    items: keys.map(fromBase64).map((key) => ({ name: nameOf(key), href: addressOf(key) })),
+    scanned,
+    ...(next !== undefined && { next: toAddress(fromBase64(next)) }),
+    ...(isRestricted && { gap: 'Keys that this user may not read were left out.' }),
   }
 }
 

@@ -17,6 +17,7 @@ import { KeyEditor } from './key-editor.ts'
 import { LoginForm } from './login-view.ts'
 import type { Screen, Shell } from './screen.ts'
 import { createScreens } from './screens.ts'
+import { searchScreen } from './search-screen.ts'
 
 const clusterMs = 1_000
 /** A member that responds late once is not worth a word. */
@@ -58,6 +59,7 @@ const loginScreen: Screen = {
 }
 
 let screens = createScreens(shell, watch)
+let search = searchScreen(shell, screens)
 let screen = loginScreen
 /** With whose permissions the screens read. */
 let reader = currentUser()
@@ -67,6 +69,7 @@ let isRenderPlanned = false
 /** The next user may not see what another one has read. */
 function forgetData(): void {
   screens = createScreens(shell, watch)
+  search = searchScreen(shell, screens)
   reader = currentUser()
   openAddress()
 }
@@ -104,6 +107,7 @@ function pageView(): ComponentChild[] {
         'Quorate',
       ),
       h('nav', { 'aria-label': 'Screens' }, screens.map(link)),
+      search.boxView(),
       h('div', { class: 'user' }, userView(cluster?.changes)),
     ),
     performance.now() - watch.respondedMs > silentMs &&
@@ -114,6 +118,12 @@ function pageView(): ComponentChild[] {
       ),
     // It takes the focus from a button that has done its work and is gone.
     h('main', { class: name, key: name, tabindex: -1 }, screenView()),
+    h(
+      'footer',
+      {},
+      h('a', { href: '/patterns' }, 'Playground'),
+      ': cut links and power off nodes of a cluster in your browser.',
+    ),
   ]
 }
 
@@ -150,7 +160,8 @@ function logOut(): void {
 
 function openAddress(): void {
   const address = parseAddress(location.hash)
-  const next = [...screens, loginScreen].find(({ words }) => words.includes(address.word)) ?? screens[0]
+  const next =
+    [...screens, search, loginScreen].find(({ words }) => words.includes(address.word)) ?? screens[0]
   if (next !== screen) {
     screen.close?.()
     screen = next
@@ -188,6 +199,14 @@ addEventListener('beforeunload', (event) => {
   if (tools.editor.hasDrafts) event.preventDefault()
 })
 addEventListener('hashchange', openAddress)
+addEventListener('keydown', (event) => {
+  const isTyping = (event.target as Element).matches('input, textarea, select')
+  if (event.key !== '/' || isTyping || event.ctrlKey || event.metaKey) return
+  event.preventDefault()
+  const box = document.querySelector<HTMLInputElement>('.everywhere input')
+  box?.focus()
+  box?.select()
+})
 document.addEventListener('visibilitychange', () => {
   // The server was not polled meanwhile.
   watch.respondedMs = performance.now()

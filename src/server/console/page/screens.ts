@@ -1,6 +1,7 @@
 import type { ComponentChild } from 'preact'
 import type { RequestError } from './api.ts'
 import { type ClusterWatch, clusterScreen } from './cluster-screen.ts'
+import { groupsScreen } from './groups-screen.ts'
 import { keysScreen } from './keys-screen.ts'
 import { LockList } from './lock-list.ts'
 import { locksView } from './locks-view.ts'
@@ -9,8 +10,7 @@ import { logView } from './log-view.ts'
 import { RedisScreen } from './redis-screen.ts'
 import { ReplicaList, replicasView } from './replicas-view.ts'
 import type { Screen, Shell } from './screen.ts'
-import { TopicBrowser } from './topic-browser.ts'
-import { topicsView } from './topics-view.ts'
+import { topicsScreen } from './topics-view.ts'
 
 /** Something that reads all that it shows with one call. */
 interface Polled {
@@ -21,18 +21,14 @@ interface Polled {
 /** The screens in the order of the navigation. An unknown address opens the first one. */
 export function createScreens(shell: Shell, watch: ClusterWatch): readonly [Screen, ...Screen[]] {
   const { render } = shell
-  const topics = new TopicBrowser(render)
   return [
     clusterScreen(shell, watch),
     polledScreen('Replicas', 1_000, new ReplicaList(render), replicasView),
     polledScreen('Log', 1_000, new LogBrowser(render), (log) => logView(log, shell.cluster())),
     keysScreen(shell),
     polledScreen('Locks', 2_000, new LockList(render), (locks) => locksView(locks, shell.tools())),
-    {
-      ...polledScreen('Topics', 5_000, topics, () => topicsView(topics, shell.tools())),
-      words: ['topics', 'topic'],
-      open: ({ name }) => topics.open(name),
-    },
+    topicsScreen(shell),
+    groupsScreen(shell),
     new RedisScreen(shell, watch.history),
   ]
 }

@@ -1,97 +1,124 @@
-import type { RecordsReport, ReportedTopic, TopicsReport } from '../page-data.ts'
-import { RequestError, readRecords, readTopics } from './api.ts'
+import type { ReportedPartition, TopicsReport } from '../topic-data.ts'
+import { type Address, addressText } from './address.ts'
+import { ListChoice } from './list-parts.ts'
+import { Reading } from './reading.ts'
+import { RecordBrowser } from './record-browser.ts'
+import { hasPlace, localTimeText, type RecordChoice, recordChoiceOf, scanQuery } from './record-choice.ts'
+import type { RecordForm } from './records-view.ts'
+import type { Shell } from './screen.ts'
+import { readTopics } from './topic-api.ts'
 
-/** Records of one step through a partition. */
-const recordsPerPage = 50
+/** A shorter time between two reports gives no useful rate. */
+const rateMsMin = 1_000
 
-/** The topics, and the records of one partition that the visitor looks at. `refresh` reads both again. */
+/** A page of the topics, and the one that the visitor looks at with its records. Its address says all of that. */
 export class TopicBrowser {
-  readonly #changed: () => void
-  report: TopicsReport | undefined
-  error: RequestError | undefined
-  /** Records per second, by topic, since the report before. */
-  rates: ReadonlyMap<string, number> = new Map()
-  topic: string | undefined
-  partition = 0
-  /** The first offset that is shown. Undefined: always the newest records. */
-  from: number | undefined
-  records: RecordsReport | undefined
-  #reportedMs = 0
+  readonly #shell: Shell
+  readonly list: ListChoice
+  /** `topic`: the one that the report was asked about. */
+  readonly reading: Reading<TopicsReport & { readonly topic: string | undefined }>
+  /** Undefined while no topic is selected. */
+  records: RecordBrowser | undefined
+  /** New records per second in the selected topic. */
+  rate: number | undefined
+  #counted: { readonly end: number; readonly atMs: number } | undefined
+  #draft = recordChoiceOf(new URLSearchParams())
 
-  constructor(changed: () => void) {
-    this.#changed = changed
+  constructor(shell: Shell) {
+    this.#shell = shell
+    this.reading = new Reading(shell.render)
+    this.list = new ListChoice(() => {
+      shell.replaceAddress(this.addressOf(this.records?.topic, this.records?.choice))
+      void this.#readTopics()
+    })
   }
 
-  open(topic: string | undefined): void {
-    if (topic === this.topic && this.report !== undefined) return
-    this.topic = topic
-    this.showPartition(fullestPartition(this.report?.topics.find(({ name }) => name === topic)))
-  }
-
-  showPartition(partition: number): void {
-    this.partition = partition
-    this.records = undefined
-    this.show(undefined)
-  }
-
-  /** Shows the records from an offset on; undefined: the newest ones. */
-  show(from: number | undefined): void {
-    this.from = from
-    void this.refresh()
-  }
-
-  older(): void {
-    const first = this.records?.records[0]?.offset ?? 0
-    this.show(Math.max(first - recordsPerPage, this.records?.start ?? 0))
-  }
-
-  newer(): void {
-    const next = (this.records?.records.at(-1)?.offset ?? 0) + 1
-    this.show(next + recordsPerPage >= (this.records?.end ?? 0) ? undefined : next)
-  }
-
-  async refresh(): Promise<void> {
-    const { topic, partition, from } = this
-    try {
-      const [report, records] = await Promise.all([
-        readTopics(),
-        topic === undefined ? undefined : readRecords({ topic, partition, from, limit: recordsPerPage }),
-      ])
-      this.#store(report)
-      // The visitor has gone on meanwhile.
-      if (topic === this.topic && partition === this.partition && from === this.from) this.records = records
-      this.error = undefined
-    } catch (error) {
-      if (!(error instanceof RequestError)) throw error
-      this.error = error
+  get form(): RecordForm {
+    return {
+      draft: this.#draft,
+      edit: (change) => {
+        this.#draft = { ...this.#draft, ...change }
+        this.#shell.render()
+      },
+      submit: () => this.#submit(),
     }
-    this.#changed()
   }
 
-  #store(report: TopicsReport): void {
-    const nowMs = performance.now()
-    const before = new Map(this.report?.topics.map((topic) => [topic.name, endOf(topic)]))
-    const seconds = (nowMs - this.#reportedMs) / 1_000
-    this.rates = new Map(
-      report.topics.flatMap((topic) => {
-        const end = before.get(topic.name)
-        return end === undefined ? [] : [[topic.name, Math.max(endOf(topic) - end, 0) / seconds]]
-      }),
-    )
-    this.report = report
-    this.#reportedMs = nowMs
+  /** With the present filter and page. */
+  addressOf(topic: string | undefined, choice?: RecordChoice): string {
+    return addressText(topic === undefined ? 'topics' : 'topic', topic, { ...this.list.options, ...choice })
+  }
+
+  open(address: Address): void {
+    this.list.open(address)
+    const topic = address.word === 'topic' ? address.name : undefined
+    if (topic !== this.records?.topic) this.rate = this.#counted = undefined
+    this.#show(topic, recordChoiceOf(address.options))
+    void this.#readTopics()
+  }
+
+  close(): void {
+    this.list.close()
+    this.records?.stop()
+  }
+
+  async poll(): Promise<void> {
+    await Promise.all([this.#readTopics(), this.records?.poll()])
+  }
+
+  #show(topic: string | undefined, choice: RecordChoice): void {
+    this.records?.stop()
+    this.records = topic === undefined ? undefined : new RecordBrowser(topic, choice, this.#shell.render)
+    const query = scanQuery(choice)
+    const time = typeof query === 'string' ? undefined : query.time
+    // As the browser spells it, or it would be set again each time the page is drawn.
+    const local =
+      time &&
+      localTimeText(Number(time))
+        .replace(' ', 'T')
+        .replace(/(:00)?\.000$/, '')
+    this.#draft = { ...choice, at: local ?? choice.at }
+  }
+
+  #submit(): void {
+    const draft = this.#draft
+    const time = draft.start === 'time' ? new Date(draft.at).toJSON() : null
+    const choice = { ...draft, at: hasPlace(draft) ? (time ?? draft.at) : '' }
+    const address = this.addressOf(this.records?.topic, choice)
+    if (location.hash === address) this.#show(this.records?.topic, choice)
+    else location.hash = address
+  }
+
+  async #readTopics(): Promise<void> {
+    const topic = this.records?.topic
+    const query = { ...this.list.query, ...(topic !== undefined && { selected: topic }) }
+    await this.reading.read(async (signal) => {
+      const report = await readTopics(query, signal)
+      if (!signal.aborted) this.#count(report.selected && sumOf(report.selected.partitions, ({ end }) => end))
+      return { ...report, topic }
+    })
+  }
+
+  #count(end: number | undefined): void {
+    const atMs = performance.now()
+    const before = this.#counted
+    if (before !== undefined && atMs - before.atMs < rateMsMin) return
+    this.#counted = end === undefined ? undefined : { end, atMs }
+    this.rate =
+      end === undefined ? undefined : before && (Math.max(end - before.end, 0) * 1_000) / (atMs - before.atMs)
   }
 }
 
-export function recordCountOf({ partitions }: ReportedTopic): number {
-  return partitions.reduce((sum, { start = 0, end = 0 }) => sum + end - start, 0)
+/** Undefined if the offsets of a partition are not known. */
+export function recordCountOf(partitions: readonly ReportedPartition[]): number | undefined {
+  return sumOf(partitions, ({ start = 0, end }) => (end === undefined ? undefined : end - start))
 }
 
-function endOf({ partitions }: ReportedTopic): number {
-  return partitions.reduce((sum, { end = 0 }) => sum + end, 0)
-}
-
-function fullestPartition(topic: ReportedTopic | undefined): number {
-  const counts = topic?.partitions.map(({ start = 0, end = 0 }) => end - start) ?? []
-  return Math.max(counts.indexOf(Math.max(...counts)), 0)
+/** Undefined if one part is. */
+export function sumOf<Item>(
+  items: readonly Item[],
+  partOf: (item: Item) => number | undefined,
+): number | undefined {
+  const sum = items.reduce((total, item) => total + (partOf(item) ?? Number.NaN), 0)
+  return Number.isNaN(sum) ? undefined : sum
 }

@@ -1,209 +1,199 @@
 import { type ComponentChild, h } from 'preact'
-import type { ReportedGroup, ReportedRecord, ReportedTopic } from '../page-data.ts'
+import type { ReportedTopic, TopicDetails, TopicsReport } from '../topic-data.ts'
 import type { Tools } from './actions.ts'
+import { addressText } from './address.ts'
 import { currentUser } from './api.ts'
-import { beginningOf, fromBase64, nameOf } from './bytes.ts'
-import { countOf, countText, sizeText } from './format.ts'
-import { groupTools } from './group-tools.ts'
-import { recordCountOf, type TopicBrowser } from './topic-browser.ts'
-import { valueText } from './value-text.ts'
+import { countOf, countText } from './format.ts'
+import { groupTools, lagText, stateText } from './group-tools.ts'
+import { arrowKeys, factsView, staleView, tableView, waitingView } from './list-parts.ts'
+import { recordsView } from './records-view.ts'
+import type { Screen, Shell } from './screen.ts'
+import { nameFinder } from './topic-api.ts'
+import { recordCountOf, TopicBrowser } from './topic-browser.ts'
 
-/** Bytes of a value in the list of records. Opening one shows it whole. */
-const previewMax = 200
+const partitionRowsMax = 1_000
 
-export function topicsView(browser: TopicBrowser, tools: Tools | undefined): ComponentChild {
-  const { report, error, topic: selected } = browser
-  if (report === undefined) {
-    return h('p', { class: error === undefined ? 'quiet-text' : 'notice bad' }, error?.message ?? 'Reading …')
+export function topicsScreen(shell: Shell): Screen {
+  const browser = new TopicBrowser(shell)
+  return {
+    words: ['topics', 'topic'],
+    title: 'Topics',
+    pollMs: 5_000,
+    open: (address) => browser.open(address),
+    close: () => browser.close(),
+    poll: () => browser.poll(),
+    error: () => browser.reading.error,
+    view: () => topicsView(browser, shell),
+    finder: nameFinder('Topics', 'topic'),
   }
-  const topic = report.topics.find(({ name }) => name === selected)
-  return h(
-    'div',
-    { class: selected === undefined ? 'panes' : 'panes with-key' },
+}
+
+function topicsView(browser: TopicBrowser, { tools, render }: Shell): ComponentChild {
+  const { reading, records } = browser
+  const { report, error } = reading
+  if (report === undefined) return waitingView(error)
+  const detailsView = (): ComponentChild => {
+    if (records === undefined || report.topic !== records.topic) return waitingView(undefined)
+    const topic = report.selected
+    if (topic === undefined)
+      return h('p', { class: 'notice warning' }, 'There is no such topic, or this user may not see it.')
+    return [
+      factsView({
+        Records: countText(recordCountOf(topic.partitions)),
+        'New per second': countText(browser.rate),
+        Partitions: countText(topic.partitions.length),
+      }),
+      h('div', { key: topic.name }, partitionsView(topic, browser), settingsView(topic)),
+      readersView(topic, report, tools()),
+      recordsView(records, browser.form, topic.partitions.length, render),
+    ]
+  }
+  return [
+    staleView(error),
     h(
-      'section',
-      { class: 'tree-pane', 'aria-label': 'Topics' },
-      h('h1', { class: 'pane-title' }, 'Topics'),
-      report.topics.length === 0
+      'div',
+      { class: records === undefined ? 'panes' : 'panes with-key' },
+      listView(browser, report),
+      records === undefined
         ? h(
             'p',
-            { class: 'quiet-text' },
-            currentUser() === undefined
-              ? 'There are no topics yet. Try: quorate topic create orders'
-              : 'There are no topics that you may see.',
+            { class: 'key-pane quiet-text nothing' },
+            'Choose a topic to see its groups and its records.',
           )
         : h(
-            'ul',
-            { class: 'tree' },
-            report.topics.map((each) => topicRow(each, report.groups, each === topic)),
+            'article',
+            { class: 'key-pane', 'aria-label': 'Selected topic' },
+            h('a', { class: 'back', href: browser.addressOf(undefined) }, '‹ All topics'),
+            h('h2', { class: 'key-name' }, records.topic),
+            detailsView(),
           ),
     ),
-    selected === undefined
-      ? h('p', { class: 'key-pane quiet-text nothing' }, 'Choose a topic to see its groups and its records.')
-      : h(
-          'article',
-          { class: 'key-pane', 'aria-label': 'Selected topic' },
-          h('a', { class: 'back', href: '#topics' }, '‹ All topics'),
-          h('h2', { class: 'key-name' }, selected),
-          error !== undefined && topic !== undefined && h('p', { class: 'notice bad' }, error.message),
-          topic === undefined
-            ? h('p', { class: 'notice warning' }, 'There is no such topic, or this user may not see it.')
-            : [
-                topicFacts(topic, browser.rates.get(topic.name)),
-                groupsView(topic, report.groups, tools),
-                recordsView(browser, topic),
-              ],
-        ),
-  )
+  ]
 }
 
-function topicRow(
-  topic: ReportedTopic,
-  groups: readonly ReportedGroup[],
-  isSelected: boolean,
-): ComponentChild {
-  const { name } = topic
-  const worst = Math.max(
-    0,
-    ...groups.flatMap(({ lags }) => lags.filter((lag) => lag.topic === name)).map((lag) => lag.records),
-  )
-  return h(
-    'li',
-    { key: name },
-    h(
-      'a',
-      {
-        class: `row${isSelected ? ' selected' : ''}`,
-        href: `#topic/${encodeURIComponent(name)}`,
-        'aria-current': isSelected ? 'true' : undefined,
-      },
-      h('span', { class: 'name' }, name),
-      worst > 0 && h('span', { class: 'tag' }, `lag ${countText(worst)}`),
+function listView(browser: TopicBrowser, { topics, total, groups }: TopicsReport): ComponentChild {
+  const { list } = browser
+  const worst = new Map<string, number>()
+  for (const { topic, records = 0 } of groups.flatMap(({ lags }) => lags))
+    worst.set(topic, Math.max(worst.get(topic) ?? 0, records))
+  const row = ({ name, partitions }: ReportedTopic): ComponentChild => {
+    const isSelected = name === browser.records?.topic
+    const [lag = 0, count] = [worst.get(name), recordCountOf(partitions)]
+    return h(
+      'li',
+      { key: name },
       h(
-        'span',
-        { class: 'count', 'aria-label': countOf(recordCountOf(topic), 'record') },
-        countText(recordCountOf(topic)),
+        'a',
+        {
+          class: `row${isSelected ? ' selected' : ''}`,
+          href: browser.addressOf(name),
+          'aria-current': isSelected ? 'true' : undefined,
+        },
+        h('span', { class: 'name' }, name),
+        lag > 0 && h('span', { class: 'tag' }, `lag ${countText(lag)}`),
+        h(
+          'span',
+          { class: 'count', title: count === undefined ? 'Not known now' : countOf(count, 'record') },
+          countText(count),
+        ),
       ),
-    ),
-  )
-}
-
-function topicFacts(topic: ReportedTopic, rate: number | undefined): ComponentChild {
-  const fact = (name: string, value: string): ComponentChild =>
-    h('div', {}, h('dt', {}, name), h('dd', {}, value))
+    )
+  }
+  const isUser = currentUser() !== undefined
+  const emptyText =
+    list.filter !== ''
+      ? `No topic ${isUser ? 'that you may see ' : ''}has this in its name.`
+      : isUser
+        ? 'There are no topics that you may see.'
+        : 'There are no topics yet. Try: quorate topic create orders'
   return h(
-    'dl',
-    { class: 'facts' },
-    fact('Records', countText(recordCountOf(topic))),
-    fact('New per second', countText(rate)),
-    fact('Partitions', countText(topic.partitions.length)),
+    'section',
+    { class: 'tree-pane', 'aria-label': 'Topics', onKeyDown: arrowKeys('.tree-pane :is(input, a.row)') },
+    h('h1', { class: 'pane-title' }, 'Topics'),
+    list.filterView('Filter topics'),
+    total === 0 ? h('p', { class: 'quiet-text' }, emptyText) : h('ul', { class: 'tree' }, topics.map(row)),
+    list.pagerView(total),
   )
 }
 
-function groupsView(
-  topic: ReportedTopic,
-  groups: readonly ReportedGroup[],
+function partitionsView({ partitions }: TopicDetails, { records, list }: TopicBrowser): ComponentChild {
+  const leaderless = partitions.filter(({ leader }) => leader === undefined).length
+  const short = partitions.filter(({ replicas, inSync }) => inSync.length < replicas.length).length
+  const rows = partitions
+    .slice(0, partitionRowsMax)
+    .map(({ start, end, leader, replicas, inSync }, partition) => [
+      h('a', { href: addressText('topic', records?.topic, { ...list.options, partition }) }, partition),
+      ...[countText(start), countText(end), leader ?? 'none', `${inSync.length} of ${replicas.length}`],
+    ])
+  return h(
+    'details',
+    { class: 'more' },
+    h(
+      'summary',
+      {},
+      'Partitions ',
+      leaderless > 0 && h('span', { class: 'tag bad' }, `${countText(leaderless)} without a leader`),
+      short > 0 && h('span', { class: 'tag warning' }, `${countText(short)} under-replicated`),
+    ),
+    tableView('Partitions', ['Partition', 'First offset', 'End offset', 'Leader', 'In sync'], rows),
+    partitions.length > rows.length &&
+      h('p', { class: 'quiet-text' }, `These are the first ${countText(rows.length)}.`),
+  )
+}
+
+function settingsView({ settings }: TopicDetails): ComponentChild {
+  const rowsOf = (all: Exclude<TopicDetails['settings'], string>): ComponentChild[][] =>
+    all
+      .toSorted(
+        (left, right) => Number(right.isOwn) - Number(left.isOwn) || left.name.localeCompare(right.name),
+      )
+      .map(({ name, value, isOwn }) => [
+        name,
+        [value, ' ', isOwn && h('span', { class: 'tag' }, 'set for this topic')],
+      ])
+  return h(
+    'details',
+    { class: 'more' },
+    h('summary', {}, 'Settings'),
+    typeof settings === 'string'
+      ? h('p', { class: 'quiet-text' }, `They cannot be read: ${settings}.`)
+      : tableView('Settings', ['Name', 'Value'], rowsOf(settings)),
+  )
+}
+
+function readersView(
+  topic: TopicDetails,
+  { groups, hasMoreGroups, groupsProblem }: TopicsReport,
   tools: Tools | undefined,
 ): ComponentChild {
   const readers = groups.flatMap((group) =>
     group.lags.filter((lag) => lag.topic === topic.name).map(({ records }) => ({ group, records })),
   )
+  const gap =
+    groupsProblem !== undefined
+      ? `Groups may be missing here: ${groupsProblem}.`
+      : hasMoreGroups
+        ? `Only the first ${countText(groups.length)} groups were looked at. The screen Groups has all.`
+        : undefined
+  const none = `No group ${currentUser() === undefined ? '' : 'that you may see '}has read from this topic.`
   return h(
     'section',
     {},
-    h('h3', {}, 'Consumer groups'),
-    readers.length === 0
-      ? h('p', { class: 'quiet-text' }, 'No group has read from this topic.')
-      : h(
-          'ul',
-          { class: 'lines' },
-          readers.map(({ group, records }) =>
-            h(
-              'li',
-              { key: group.name },
-              h('span', { class: 'name' }, group.name),
-              h('span', { class: 'quiet-text' }, stateText(group.state)),
-              h('strong', {}, records === 0 ? 'up to date' : `${countOf(records, 'record')} behind`),
-              tools !== undefined && groupTools(group, topic, tools),
-            ),
-          ),
-        ),
-  )
-}
-
-function stateText(state: string): string {
-  return state === 'Empty' ? 'no members' : state.toLowerCase()
-}
-
-function recordsView(browser: TopicBrowser, { partitions }: ReportedTopic): ComponentChild {
-  const { records: report, partition, from } = browser
-  const { records = [], start = 0, end = 0 } = report ?? {}
-  const button = (text: string, isDisabled: boolean, onClick: () => void): ComponentChild =>
-    h('button', { type: 'button', class: 'quiet', disabled: isDisabled, onClick }, text)
-  const first = records[0]?.offset ?? end
-  return h(
-    'section',
-    {},
-    h('h3', {}, 'Records'),
+    h('h3', {}, 'Groups'),
     h(
-      'div',
-      { class: 'steps' },
-      h(
-        'label',
-        {},
-        'Partition ',
+      'ul',
+      { class: 'lines' },
+      readers.map(({ group, records }) =>
         h(
-          'select',
-          {
-            onChange: (event: Event) =>
-              browser.showPartition(Number((event.target as HTMLSelectElement).value)),
-          },
-          partitions.map((_, i) => h('option', { value: i, selected: i === partition }, String(i))),
+          'li',
+          { key: group.name },
+          h('span', { class: 'name' }, h('a', { href: addressText('group', group.name) }, group.name)),
+          h('span', { class: 'quiet-text' }, stateText(group.state)),
+          h('strong', {}, lagText(records)),
+          tools !== undefined && groupTools(group, topic, tools),
         ),
       ),
-      button('Older', first <= start, () => browser.older()),
-      button('Newer', from === undefined, () => browser.newer()),
-      button('Newest', from === undefined, () => browser.show(undefined)),
     ),
-    records.length === 0
-      ? h(
-          'p',
-          { class: 'quiet-text' },
-          report === undefined ? 'Reading …' : 'This partition has no records here.',
-        )
-      : h('ol', { class: 'records' }, records.toReversed().map(recordView)),
-  )
-}
-
-function recordView({ offset, timestamp, key, value, valueBytes, headers }: ReportedRecord): ComponentChild {
-  const sent = value === undefined ? undefined : fromBase64(value)
-  // The server does not look where it cuts.
-  const bytes = sent && (sent.length < valueBytes ? beginningOf(sent, sent.length - 1) : sent)
-  const preview = bytes === undefined ? 'deletes its key' : nameOf(beginningOf(bytes, previewMax))
-  return h(
-    'li',
-    { key: String(offset) },
-    h(
-      'details',
-      {},
-      h(
-        'summary',
-        {},
-        h('span', { class: 'quiet-text' }, countText(offset)),
-        h('time', { class: 'quiet-text' }, new Date(timestamp).toLocaleTimeString()),
-        h(
-          'span',
-          { class: 'preview' },
-          key !== undefined && h('strong', {}, `${nameOf(fromBase64(key))} `),
-          preview,
-        ),
-      ),
-      h('p', { class: 'quiet-text' }, `${new Date(timestamp).toLocaleString()}, ${sizeText(valueBytes)}`),
-      headers.map((header) => h('p', {}, `${header.name}: ${nameOf(fromBase64(header.value))}`)),
-      bytes !== undefined && h('pre', { class: 'value' }, valueText(bytes)),
-      bytes !== undefined &&
-        bytes.length < valueBytes &&
-        h('p', { class: 'quiet-text' }, 'This is only its beginning.'),
-    ),
+    (gap !== undefined || readers.length === 0) && h('p', { class: 'quiet-text' }, gap ?? none),
   )
 }

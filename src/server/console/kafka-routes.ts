@@ -1,0 +1,158 @@
+import type { ServerResponse } from 'node:http'
+import { QuorateError } from '../../base/util/index.ts'
+import {
+  deleteGroup,
+  findOffsets,
+  type KafkaClient,
+  offsetAt,
+  type ReadOptions,
+} from '../../kafka/client/index.ts'
+import { moveGroup } from './group-changes.ts'
+import { groupNames, type ListQuestion, pageOf, readGroup, readGroups } from './group-reader.ts'
+import { searchedParts } from './record-match.ts'
+import { parsePlaces, type ScanQuestion, scanRecords } from './record-scan.ts'
+import { searchedLengthMax } from './text-pattern.ts'
+import { mergedPartitionsMax, type NamesReport, type RecordsReport } from './topic-data.ts'
+import { readTopics, userTopics } from './topic-reader.ts'
+
+export interface TopicSource {
+  /** A client of this server for one request, with the token of the user. Error: a GrpcError without a needed token. */
+  connect(token: string | undefined): KafkaClient
+  readonly decompress: ReadOptions['decompress']
+}
+
+type Route = (client: KafkaClient, query: URLSearchParams, source: TopicSource) => Promise<unknown>
+
+const recordsDefault = 50
+const recordsMax = 1_000
+const namesMax = 200
+/** Each holds records in memory. */
+const scansMax = 8
+
+const scanCounts = new WeakMap<TopicSource, number>()
+
+export const kafkaRoutes: ReadonlyMap<string, Route> = new Map<string, Route>([
+  [
+    '/page/topics',
+    (client, query) =>
+      readTopics(client, {
+        ...listQuestion(query, Number.POSITIVE_INFINITY),
+        selected: query.get('selected') ?? undefined,
+      }),
+  ],
+  ['/page/topics/names', async (client, query) => namesOf(await userTopics(client), query)],
+  ['/page/groups', (client, query) => readGroups(client, listQuestion(query, namesMax))],
+  ['/page/groups/names', async (client, query) => namesOf(await groupNames(client), query)],
+  ['/page/group', (client, query) => readGroup(client, query.get('group') ?? '')],
+  ['/page/scan', (client, query, source) => scan(client, scanQuestion(query), source)],
+  ['/page/records', readPartition],
+  [
+    '/page/groups/move',
+    (client, query) =>
+      moveGroup(client, {
+        group: query.get('group') ?? '',
+        topic: query.get('topic') ?? '',
+        to: query.get('to') ?? '',
+      }),
+  ],
+  ['/page/groups/delete', (client, query) => deleteGroup(client, query.get('group') ?? '')],
+])
+
+/** Runs a route with a client of its own. A read ends when the browser no longer waits for it. */
+export async function askKafka(
+  source: TopicSource,
+  route: Route,
+  query: URLSearchParams,
+  response: ServerResponse,
+): Promise<unknown> {
+  const { method, headers } = response.req
+  const client = source.connect(headers.authorization)
+  if (method !== 'POST') response.once('close', () => client.close())
+  try {
+    return (await route(client, query, source)) ?? {}
+  } finally {
+    client.close()
+  }
+}
+
+/** The text of a search. Error: `invalid-argument` if it is too long. */
+export function searchedText(query: URLSearchParams, name: string): string {
+  const text = query.get(name) ?? ''
+  if (text.length <= searchedLengthMax) return text
+  throw new QuorateError('invalid-argument', `A search has at most ${searchedLengthMax} characters.`)
+}
+
+async function scan(
+  client: KafkaClient,
+  question: ScanQuestion,
+  source: TopicSource,
+): ReturnType<typeof scanRecords> {
+  const count = (change: number): void => void scanCounts.set(source, (scanCounts.get(source) ?? 0) + change)
+  if (scanCounts.get(source) === scansMax)
+    throw new QuorateError('overloaded', `This node runs ${scansMax} searches already. Try again.`)
+  count(1)
+  return await scanRecords(client, question, source.decompress).finally(() => count(-1))
+}
+
+/** Records of one partition in their order: from the offset `from` on, or the newest ones. */
+async function readPartition(
+  client: KafkaClient,
+  query: URLSearchParams,
+  source: TopicSource,
+): Promise<RecordsReport> {
+  const lenient = (name: string): number => Math.max(Math.floor(Number(query.get(name))) || 0, 0)
+  const place = { topic: query.get('topic') ?? '', partition: lenient('partition') }
+  const limit = Math.min(lenient('limit') || recordsDefault, recordsMax)
+  const [start = 0] = await findOffsets(client, [place], offsetAt.start)
+  const [end = 0] = await findOffsets(client, [place], offsetAt.end)
+  const question = {
+    ...{
+      topic: place.topic,
+      first: place.partition,
+      count: 1,
+      isBackward: false,
+      places: [],
+      text: '',
+      limit,
+    },
+    start: { offset: query.has('from') ? lenient('from') : end - limit },
+    part: 'all' as const,
+  }
+  const { records, skipped } = await scan(client, question, source)
+  if (skipped[0] !== undefined) throw new QuorateError('no-leader', skipped[0].reason)
+  return { start, end, records }
+}
+
+function namesOf(items: readonly { readonly name: string }[], query: URLSearchParams): NamesReport {
+  const { page, total } = pageOf(items, listQuestion(query, namesMax))
+  return { names: page.map(({ name }) => name), total }
+}
+
+function listQuestion(query: URLSearchParams, limitMax: number): ListQuestion {
+  const limit = Math.min(numberOf(query, 'limit') ?? limitMax, limitMax)
+  return { filter: searchedText(query, 'filter'), skip: numberOf(query, 'skip') ?? 0, limit }
+}
+
+function scanQuestion(query: URLSearchParams): ScanQuestion {
+  const [offset, timeMs] = [numberOf(query, 'offset'), numberOf(query, 'time')]
+  const part = searchedParts.find((each) => each === (query.get('in') ?? 'all'))
+  const places = parsePlaces(query.get('next') ?? '')
+  if (part === undefined)
+    throw new QuorateError('invalid-argument', `"in" is one of ${searchedParts.join(', ')}.`)
+  if (places === undefined) throw new QuorateError('invalid-argument', '"next" comes from no response.')
+  return {
+    ...{ topic: query.get('topic') ?? '', text: searchedText(query, 'text'), part, places },
+    first: numberOf(query, 'first') ?? 0,
+    count: numberOf(query, 'count') ?? mergedPartitionsMax,
+    isBackward: query.has('backward'),
+    start: offset !== undefined ? { offset } : timeMs !== undefined ? { timeMs } : undefined,
+    limit: Math.min(numberOf(query, 'limit') || recordsDefault, recordsMax),
+  }
+}
+
+function numberOf(query: URLSearchParams, name: string): number | undefined {
+  const text = query.get(name)
+  if (text === null) return undefined
+  if (/^\d{1,15}$/.test(text)) return Number(text)
+  throw new QuorateError('invalid-argument', `"${name}" must be a whole number from 0 on.`)
+}

@@ -1,0 +1,204 @@
+import { type ComponentChild, h } from 'preact'
+import type { GroupDetails, GroupPartition, GroupReport, GroupSummary, GroupsReport } from '../topic-data.ts'
+import { deleteGroupAction, type Tools } from './actions.ts'
+import { addressText } from './address.ts'
+import { currentUser } from './api.ts'
+import { countText } from './format.ts'
+import { busyGroupText, lagText, moveTools, stateText } from './group-tools.ts'
+import { arrowKeys, factsView, ListChoice, staleView, tableView, waitingView } from './list-parts.ts'
+import { Reading } from './reading.ts'
+import type { Screen, Shell } from './screen.ts'
+import { nameFinder, readGroup, readGroups } from './topic-api.ts'
+import { sumOf } from './topic-browser.ts'
+
+const topicsNamedMax = 3
+/** Of the members, and of the partitions of all topics together. */
+const rowsMax = 1_000
+const none = '–'
+
+/** The consumer groups and share groups of the cluster, or one of them. */
+export function groupsScreen({ render, tools, replaceAddress }: Shell): Screen {
+  const groups = new Reading<GroupsReport>(render)
+  let selected: { readonly name: string; readonly reading: Reading<GroupReport> } | undefined
+  const list = new ListChoice(() => {
+    replaceAddress(addressText('groups', undefined, list.options))
+    void poll()
+  })
+
+  async function poll(): Promise<void> {
+    if (selected === undefined) return await groups.read((signal) => readGroups(list.query, signal))
+    const { name, reading } = selected
+    await reading.read((signal) => readGroup(name, signal))
+  }
+
+  function view(): ComponentChild {
+    if (selected === undefined) return listView(groups, list)
+    const { report, error } = selected.reading
+    return [
+      h(
+        'div',
+        {},
+        h('a', { class: 'up', href: addressText('groups', undefined, list.options) }, '‹ All groups'),
+        h('h1', { class: 'key-name' }, selected.name),
+      ),
+      report === undefined ? waitingView(error) : staleView(error),
+      report !== undefined &&
+        (report.group === undefined
+          ? h('p', { class: 'notice warning' }, 'There is no such group.')
+          : groupView(report.group, tools())),
+    ]
+  }
+
+  return {
+    words: ['groups', 'group'],
+    title: 'Groups',
+    pollMs: 3_000,
+    open: (address) => {
+      const name = address.word === 'group' ? address.name : undefined
+      selected = name === undefined ? undefined : { name, reading: new Reading(render) }
+      list.open(address)
+      void poll()
+    },
+    close: () => list.close(),
+    poll,
+    error: () => (selected?.reading ?? groups).error,
+    view,
+    finder: nameFinder('Groups', 'group'),
+  }
+}
+
+function listView({ report, error }: Reading<GroupsReport>, list: ListChoice): ComponentChild {
+  const row = ({ name, state, isShareGroup, members, lags, problem }: GroupSummary): ComponentChild[] => {
+    const topics = lags.slice(0, topicsNamedMax).map(({ topic }) => topic)
+    const others = lags.length > topics.length ? ` and ${lags.length - topics.length} more` : ''
+    return [
+      h('a', { class: 'group-link', href: addressText('group', name, list.options) }, name),
+      problem === undefined ? totalLagText(lags) : h('span', { class: 'obstacle' }, `not known: ${problem}`),
+      stateText(state),
+      countText(members),
+      isShareGroup === undefined ? none : kindText(isShareGroup),
+      `${topics.join(', ') || none}${others}`,
+    ]
+  }
+  const whose = currentUser() === undefined ? '' : ' that you may see'
+  const emptyText =
+    list.filter === '' ? `There are no groups${whose}.` : `No group${whose} has this in its name.`
+  return h(
+    'section',
+    { 'aria-label': 'Groups', onKeyDown: arrowKeys('main :is(input, .group-link)') },
+    h('h1', {}, 'Consumer groups and share groups'),
+    list.filterView('Filter groups'),
+    report === undefined ? waitingView(error) : staleView(error),
+    report !== undefined &&
+      (report.total === 0
+        ? error === undefined && h('p', { class: 'quiet-text' }, emptyText)
+        : tableView(
+            'Groups',
+            ['Group', 'Lag', 'State', 'Members', 'Kind', 'Topics'],
+            report.groups.map(row),
+          )),
+    report !== undefined && list.pagerView(report.total),
+  )
+}
+
+function groupView(group: GroupDetails, tools: Tools | undefined): ComponentChild {
+  const { state, isShareGroup, members, topics, lags } = group
+  const isEmpty = state === 'Empty'
+  let room = rowsMax
+  const sections = topics.flatMap((topic) => {
+    const rows = topic.partitions.slice(0, room).map((each, i) => partitionRow(group, topic.name, i, each))
+    room -= rows.length
+    if (rows.length === 0) return []
+    const lag = lags.find((each) => each.topic === topic.name)
+    const titles = ['Partition', 'Lag', isShareGroup ? 'First unfinished' : 'Committed', 'End offset']
+    return h(
+      'section',
+      { key: topic.name, class: 'group-topic' },
+      h(
+        'div',
+        { class: 'steps' },
+        h('h2', { class: 'key-name' }, h('a', { href: addressText('topic', topic.name) }, topic.name)),
+        h('span', { class: 'quiet-text' }, lag === undefined ? 'no offset yet' : lagText(lag.records)),
+      ),
+      tableView(`Partitions of ${topic.name}`, isShareGroup ? titles : [...titles, 'Member'], rows),
+      tools !== undefined &&
+        isEmpty &&
+        h('div', { class: 'group-tools actions' }, moveTools(group, topic, tools)),
+    )
+  })
+  const isCut =
+    topics.reduce((sum, { partitions }) => sum + partitions.length, 0) > rowsMax || members.length > rowsMax
+  return [
+    factsView({
+      Lag: totalLagText(lags),
+      State: stateText(state),
+      Members: countText(members.length),
+      Kind: kindText(isShareGroup),
+    }),
+    isCut &&
+      h('p', { class: 'notice' }, `Only the first ${countText(rowsMax)} partitions and members are shown.`),
+    topics.length === 0 &&
+      h(
+        'p',
+        { class: 'quiet-text' },
+        `It has read no topic${currentUser() === undefined ? '' : ' that you may see'}.`,
+      ),
+    sections,
+    members.length > 0 && h('section', {}, h('h2', {}, 'Members'), membersView(group)),
+    tools !== undefined &&
+      (isEmpty
+        ? h('div', { class: 'actions' }, tools.confirmations.view(deleteGroupAction(group, tools.refresh)))
+        : h('p', { class: 'quiet-text' }, busyGroupText)),
+  ]
+}
+
+function partitionRow(
+  { members, isShareGroup }: GroupDetails,
+  topic: string,
+  partition: number,
+  { position, end, lag, member }: GroupPartition,
+): ComponentChild[] {
+  const href = addressText('topic', topic, { partition, start: 'offset', at: position })
+  const owner = member === undefined ? undefined : members[member]
+  return [
+    partition,
+    position !== undefined && lag === undefined ? 'not known' : countText(lag),
+    position === undefined
+      ? none
+      : h('a', { href, title: 'Show the records from here on' }, countText(position)),
+    countText(end),
+    ...(isShareGroup
+      ? []
+      : [
+          owner === undefined
+            ? none
+            : h('span', { title: owner.id }, `${owner.clientId} at ${hostOf(owner.host)}`),
+        ]),
+  ]
+}
+
+function membersView({ members, isShareGroup }: GroupDetails): ComponentChild {
+  const rows = members
+    .slice(0, rowsMax)
+    .map(({ id, clientId, host, partitions }) => [
+      clientId,
+      hostOf(host),
+      ...(isShareGroup ? [] : [countText(partitions)]),
+      h('code', {}, id),
+    ])
+  return tableView('Members', ['Client', 'Host', ...(isShareGroup ? [] : ['Partitions']), 'Member id'], rows)
+}
+
+function totalLagText(lags: GroupSummary['lags']): string {
+  const sum = sumOf(lags, ({ records }) => records)
+  return lags.length === 0 ? none : sum === undefined ? 'not known' : countText(sum)
+}
+
+function kindText(isShareGroup: boolean): string {
+  return isShareGroup ? 'share group' : 'consumer group'
+}
+
+/** Kafka writes a slash before an address. */
+function hostOf(host: string): string {
+  return host.replace(/^\//, '')
+}

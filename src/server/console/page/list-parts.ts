@@ -1,0 +1,168 @@
+/** What the lists of topics, groups and search results have in common. */
+import { type ComponentChild, h } from 'preact'
+import { searchedLengthMax } from '../text-pattern.ts'
+import type { Address } from './address.ts'
+import type { RequestError } from './api.ts'
+import { countText } from './format.ts'
+
+const rowsPerPage = 50
+const typingMs = 200
+
+/** Which part of a long list is shown: a page of the names that contain a text. */
+export class ListChoice {
+  readonly #chosen: () => void
+  filter = ''
+  /** From 1 on. */
+  page = 1
+  #timer: number | undefined
+
+  /** `chosen` is called when the user has changed it. */
+  constructor(chosen: () => void) {
+    this.#chosen = chosen
+  }
+
+  /** For an address. */
+  get options(): { readonly filter: string; readonly page: number | undefined } {
+    return { filter: this.filter, page: this.page === 1 ? undefined : this.page }
+  }
+
+  /** For a request. */
+  get query(): Readonly<Record<string, string>> {
+    return { filter: this.filter, skip: String((this.page - 1) * rowsPerPage), limit: String(rowsPerPage) }
+  }
+
+  open({ options }: Address): void {
+    this.close()
+    this.filter = options.get('filter') ?? ''
+    this.page = /^[1-9]\d{0,8}$/.test(options.get('page') ?? '') ? Number(options.get('page')) : 1
+  }
+
+  close(): void {
+    clearTimeout(this.#timer)
+  }
+
+  filterView(label: string): ComponentChild {
+    const input = searchInput(label, this.filter, (text) => {
+      this.filter = text
+      this.page = 1
+      clearTimeout(this.#timer)
+      this.#timer = setTimeout(this.#chosen, typingMs)
+    })
+    return h('div', { class: 'search' }, input)
+  }
+
+  pagerView(total: number): ComponentChild {
+    if (total <= rowsPerPage && this.page === 1) return undefined
+    const last = Math.max(Math.ceil(total / rowsPerPage), 1)
+    const step = (text: string, page: number): ComponentChild => {
+      const onClick = (): void => {
+        this.page = page
+        this.#chosen()
+      }
+      // A disabled button would lose the focus.
+      return h(
+        'button',
+        { type: 'button', class: 'quiet', 'aria-disabled': page === this.page, onClick },
+        text,
+      )
+    }
+    const [from, to] = [(this.page - 1) * rowsPerPage + 1, Math.min(this.page * rowsPerPage, total)]
+    return h(
+      'div',
+      { class: 'steps pager' },
+      h(
+        'span',
+        { class: 'quiet-text' },
+        `${from > to ? 'None' : `${countText(from)}–${countText(to)}`} of ${countText(total)}`,
+      ),
+      step('Previous', Math.min(Math.max(this.page - 1, 1), last)),
+      step('Next', Math.min(this.page + 1, last)),
+    )
+  }
+}
+
+export function searchInput(label: string, value: string, typed: (text: string) => void): ComponentChild {
+  return h('input', {
+    ...{ type: 'search', value, 'aria-label': label, placeholder: label, maxlength: searchedLengthMax },
+    ...{ autocomplete: 'off', autocapitalize: 'off', spellcheck: false },
+    onInput: (event: Event) => typed((event.target as HTMLInputElement).value),
+  })
+}
+
+/** `choices`: texts by value. */
+export function selectView(
+  label: string,
+  choices: readonly (readonly [value: string, text: string])[],
+  chosen: string,
+  choose: (value: string) => void,
+): ComponentChild {
+  return h(
+    'select',
+    {
+      'aria-label': label,
+      value: chosen,
+      onChange: (event: Event) => choose((event.target as HTMLSelectElement).value),
+    },
+    choices.map(([value, text]) => h('option', { key: value, value }, text)),
+  )
+}
+
+/** A handler of `keydown` with which the arrow keys go through the elements of a selector. */
+export function arrowKeys(selector: string): (event: KeyboardEvent) => void {
+  return (event) => {
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
+    const all = [...document.querySelectorAll<HTMLElement>(selector)]
+    const at = all.indexOf(event.target as HTMLElement)
+    if (step === undefined || at === -1) return
+    event.preventDefault()
+    all[at + step]?.focus()
+  }
+}
+
+/** In place of a report that has not come. */
+export function waitingView(error: RequestError | undefined): ComponentChild {
+  return error === undefined
+    ? h('p', { class: 'quiet-text' }, 'Reading …')
+    : h('p', { class: 'notice bad' }, error.message)
+}
+
+/** Above a report that could not be read again. */
+export function staleView(error: RequestError | undefined): ComponentChild {
+  return (
+    error &&
+    h('p', { class: 'notice bad', role: 'alert' }, `${error.message} What you see may be out of date.`)
+  )
+}
+
+export function factsView(facts: Readonly<Record<string, ComponentChild>>): ComponentChild {
+  return h(
+    'dl',
+    { class: 'facts' },
+    Object.entries(facts).map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value))),
+  )
+}
+
+/** The first cell names its row. The table can take the focus, so that the keyboard scrolls it in a narrow window. */
+export function tableView(
+  label: string,
+  titles: readonly string[],
+  rows: readonly (readonly ComponentChild[])[],
+): ComponentChild {
+  const row = ([first, ...others]: readonly ComponentChild[]): ComponentChild =>
+    h(
+      'tr',
+      {},
+      h('th', { scope: 'row' }, first),
+      others.map((cell) => h('td', {}, cell)),
+    )
+  const head = h(
+    'tr',
+    {},
+    titles.map((text) => h('th', { scope: 'col' }, text)),
+  )
+  return h(
+    'div',
+    { class: 'table', role: 'group', 'aria-label': label, tabindex: 0 },
+    h('table', {}, h('thead', {}, head), h('tbody', {}, rows.map(row))),
+  )
+}

@@ -1,0 +1,117 @@
+import type { ReceivedRecord } from '../../kafka/client/index.ts'
+import type { Offsets } from './partial-reads.ts'
+import { reported, reportedBytes, sizeOf } from './record-match.ts'
+import type { ReportedRecord } from './topic-data.ts'
+
+/** A record that was read. Only one that matches keeps its content. */
+export interface Seen {
+  readonly offset: number
+  readonly timestamp: number
+  readonly bytes: number
+  readonly match: ReportedRecord | undefined
+}
+
+/** The batches of a partition from an offset on, each with the offset behind it. An empty one ends each response of the server. */
+export type ReadBatches = (
+  offset: number,
+) => AsyncIterable<{ readonly records: readonly ReceivedRecord[]; readonly next: number }>
+
+export interface LaneOptions {
+  readonly isBackward: boolean
+  readonly matches: (record: ReceivedRecord) => boolean
+  /** Offsets of the first window. */
+  readonly span: number
+  /** What a lane holds in memory, unless its only record is larger. */
+  readonly keptBytesMax: number
+}
+
+/** A window grows until it has about this many bytes. It is too large at four times as many. */
+const windowBytes = 512 * 1024
+const growth = 4
+/** Aborted transactions fill responses, but have no records. */
+const responsesMax = 16
+const seenBytes = 64
+
+/**
+ * The way through one partition, in either direction. Kafka reads only forward, so a lane reads *windows* of offsets. Sizes of
+ * records and gaps of compaction are not known before, so each window is sized by the one before.
+ */
+export class Lane {
+  readonly #read: ReadBatches
+  readonly #options: LaneOptions
+  /** Where the way ends. */
+  readonly #bound: number
+  /** The far edge of the last window. */
+  #edge: number
+  #span: number
+  /** The next record is the last one. */
+  #queue: Seen[] = []
+
+  /** `place`: as the getter says. It may lie outside of the partition. */
+  constructor(read: ReadBatches, { start, end }: Offsets, place: number, options: LaneOptions) {
+    this.#read = read
+    this.#options = options
+    this.#bound = options.isBackward ? start : end
+    this.#edge = Math.min(Math.max(place, start), end)
+    this.#span = options.span
+  }
+
+  get head(): Seen | undefined {
+    return this.#queue.at(-1)
+  }
+
+  /** The border between what was taken and the rest: forward the next offset, backward the one behind it. */
+  get place(): number {
+    const { head } = this
+    return head === undefined ? this.#edge : head.offset + Number(this.#options.isBackward)
+  }
+
+  /** Offsets that were not taken yet. */
+  get left(): number {
+    return Math.abs(this.#bound - this.place)
+  }
+
+  take(): void {
+    this.#queue.pop()
+  }
+
+  /** Reads a window, if `head` is undefined and something is `left`. It may find no record, and must then be called again. */
+  async fill(): Promise<void> {
+    const { isBackward } = this.#options
+    const span = Math.min(this.#span, this.left)
+    const [from, to] = isBackward ? [this.#edge - span, this.#edge] : [this.#edge, this.#edge + span]
+    const { seen, reached, load } = await this.#readWindow(from, to)
+    if (isBackward && reached < to) {
+      // The newest records of the window are missing, and they come first.
+      this.#span = Math.ceil(span / growth)
+      return
+    }
+    this.#queue = isBackward ? seen : seen.reverse()
+    this.#edge = isBackward ? from : reached
+    this.#span = Math.ceil((reached - from) / Math.max(load * growth, 1 / growth)) || 1
+  }
+
+  /** Stops before `to` when `load`, the share of its limits that the window has used, is over 1. */
+  async #readWindow(from: number, to: number): Promise<{ seen: Seen[]; reached: number; load: number }> {
+    const { matches, keptBytesMax } = this.#options
+    const seen: Seen[] = []
+    let [bytes, kept, responses, reached] = [0, 0, 0, from]
+    const load = (): number => Math.max(bytes / (growth * windowBytes), kept / keptBytesMax)
+    for await (const { records, next } of this.#read(from)) {
+      for (const record of records) {
+        const { offset, timestamp } = record
+        if (offset >= to) break
+        if (load() > 1) return { seen, reached: offset, load: load() }
+        const match = matches(record) ? reported(record) : undefined
+        const size = sizeOf(record)
+        seen.push({ offset, timestamp, bytes: size, match })
+        bytes += size
+        kept += seenBytes + (match === undefined ? 0 : reportedBytes(record))
+      }
+      if (records.length === 0 && next > reached) responses++
+      reached = Math.min(next, to)
+      if (reached === to || responses > responsesMax) break
+    }
+    return { seen, reached, load: load() }
+  }
+}

@@ -1,0 +1,187 @@
+/**
+ * Steps through the partitions of a topic, merged by time. The server keeps nothing between two steps: the response names the
+ * place in each partition, and the browser sends it back. Records of one partition keep their order, whatever their times are.
+ */
+import { present, QuorateError } from '../../base/util/index.ts'
+import { findOffsets, type KafkaClient, type ReadOptions, RecordReader } from '../../kafka/client/index.ts'
+import { atEachLeader, attempt, type LedPartition, partitionsOf, readOffsets } from './partial-reads.ts'
+import { Lane, type ReadBatches, type Seen } from './record-lane.ts'
+import { recordMatcher, type SearchedPart } from './record-match.ts'
+import { mergedPartitionsMax, type ReportedRecord, type ScanReport } from './topic-data.ts'
+
+export interface ScanQuestion {
+  readonly topic: string
+  /** These partitions, as far as the topic has them. */
+  readonly first: number
+  readonly count: number
+  readonly isBackward: boolean
+  /** The first record is at this offset or time, or the nearest one in the direction. Undefined: the newest or the oldest. */
+  readonly start: { readonly offset: number } | { readonly timeMs: number } | undefined
+  /** From the `next` of the step before, for each partition. Undefined: begin at `start`. */
+  readonly places: readonly (number | undefined)[]
+  /** Empty: every record matches. */
+  readonly text: string
+  readonly part: SearchedPart
+  readonly limit: number
+}
+
+/** A step ends after this much work. The time counts from when each partition has its first window. */
+const stepMs = 1_000
+const stepBytesMax = 16 * 1024 * 1024
+/** A step ends then, even if it has not reached a record. */
+const stepMsMax = 6_000
+const keptBytesMax = 16 * 1024 * 1024
+const fetchBytesMax = 256 * 1024
+const searchSpan = 256
+const recordsPerTurn = 1_024
+
+interface Way extends LedPartition {
+  /** Undefined: the partition is skipped, for `reason`. */
+  lane: Lane | undefined
+  /** Where it was then, if that is known. */
+  place: number | undefined
+  reason: string
+}
+
+/** Errors: `topic-not-found`, `permission-denied`. */
+export async function scanRecords(
+  client: KafkaClient,
+  question: ScanQuestion,
+  decompress: ReadOptions['decompress'],
+): Promise<ScanReport> {
+  const { time } = client
+  const lastMs = time.monotonicMs() + stepMsMax
+  const ways = await openWays(client, question, decompress)
+  const records: ReportedRecord[] = []
+  const scanned = { records: 0, bytes: 0 }
+  let endMs = Number.POSITIVE_INFINITY
+  let empty = ways.filter(needsWindow)
+  while (records.length < question.limit && scanned.bytes < stepBytesMax) {
+    if (empty.length > 0) {
+      if (time.monotonicMs() > (scanned.records === 0 ? lastMs : Math.min(endMs, lastMs))) break
+      await fill(client, empty)
+      empty = empty.filter(needsWindow)
+      continue
+    }
+    if (scanned.records === 0) endMs = time.monotonicMs() + stepMs
+    const way = firstOf(ways, question.isBackward)
+    if (way?.lane?.head === undefined) break
+    const { bytes, match } = way.lane.head
+    way.lane.take()
+    if (match !== undefined) records.push(match)
+    scanned.bytes += bytes
+    if (++scanned.records % recordsPerTurn === 0) await time.yieldTurn()
+    if (needsWindow(way)) empty = [way]
+  }
+  return {
+    ...{ records, scanned },
+    left: ways.reduce((sum, { lane }) => sum + (lane?.left ?? 0), 0),
+    next: ways.map(({ lane, place }) => lane?.place ?? place ?? '').join('_'),
+    skipped: ways.flatMap(({ lane, partition, reason }) =>
+      lane === undefined ? [{ partition, reason }] : [],
+    ),
+  }
+}
+
+/** The `places` of a question. Undefined if the text is no `next`. */
+export function parsePlaces(next: string): ScanQuestion['places'] | undefined {
+  const places = next.split('_')
+  if (!places.every((place) => /^\d{0,15}$/.test(place))) return undefined
+  return places.map((place) => (place === '' ? undefined : Number(place)))
+}
+
+async function openWays(
+  client: KafkaClient,
+  { topic, first, count, isBackward, start, places, text, part, limit }: ScanQuestion,
+  decompress: ReadOptions['decompress'],
+): Promise<readonly Way[]> {
+  const [found] = await client.topics([topic])
+  const ways = partitionsOf(present(found, 'a missing topic is an error'))
+    .slice(first, first + Math.min(count, mergedPartitionsMax))
+    .map((each, i): Way => {
+      const reason = each.leader === undefined ? 'no leader' : 'its leader does not respond'
+      return { ...each, lane: undefined, place: places[i], reason }
+    })
+  if (ways.length === 0) throw new QuorateError('topic-not-found', `topic ${topic} has no partition ${first}`)
+  const fresh = ways.filter(({ place, leader }) => place === undefined && leader !== undefined)
+  const [offsetsOf] = await Promise.all([
+    readOffsets(client, ways, { isCommittedOnly: true }),
+    start !== undefined && findPlaces(client, fresh, start, isBackward),
+  ])
+  const options = {
+    isBackward,
+    matches: recordMatcher(text, part),
+    // One more, for the marker at the end of a transaction.
+    span: text === '' ? Math.min(Math.ceil((2 * limit) / ways.length), limit) + 1 : searchSpan,
+    keptBytesMax: keptBytesMax / ways.length,
+  }
+  for (const way of ways) {
+    const offsets = offsetsOf(way)
+    const place = way.place ?? (start !== undefined ? undefined : isBackward ? offsets?.end : offsets?.start)
+    if (offsets !== undefined && place !== undefined)
+      way.lane = new Lane(batchesOf(client, way, decompress), offsets, place, options)
+  }
+  return ways
+}
+
+/** Backward, a place lies behind the first record. */
+async function findPlaces(
+  client: KafkaClient,
+  ways: readonly Way[],
+  start: NonNullable<ScanQuestion['start']>,
+  isBackward: boolean,
+): Promise<void> {
+  await atEachLeader(ways, async (theirs) => {
+    const found =
+      'offset' in start
+        ? theirs.map(() => start.offset + Number(isBackward))
+        : await attempt(client, findOffsets(client, theirs, start.timeMs + Number(isBackward), true))
+    if (!(found instanceof QuorateError)) for (const [i, way] of theirs.entries()) way.place = found[i]
+  })
+}
+
+function batchesOf(
+  client: KafkaClient,
+  { topic, partition }: LedPartition,
+  decompress: ReadOptions['decompress'],
+): ReadBatches {
+  return async function* (offset) {
+    const options = { decompress, partitionBytesMax: fetchBytesMax }
+    const reader = new RecordReader(client, [{ topic, partition, offset }], options)
+    for await (const records of reader.read()) yield { records, next: reader.positions[0]?.offset ?? offset }
+  }
+}
+
+function needsWindow({ lane }: Way): boolean {
+  return lane !== undefined && lane.head === undefined && lane.left > 0
+}
+
+/** One window at a time for each leader. After a timeout, its other partitions are skipped too. */
+async function fill(client: KafkaClient, ways: readonly Way[]): Promise<void> {
+  await atEachLeader(ways, async (theirs) => {
+    let silence: QuorateError | undefined
+    for (const way of theirs) {
+      if (way.lane === undefined) continue
+      const { place } = way.lane
+      const failure = silence ?? (await attempt(client, way.lane.fill()))
+      if (failure === undefined) continue
+      if (['permission-denied', 'topic-not-found', 'stopped'].includes(failure.code)) throw failure
+      Object.assign(way, { lane: undefined, place, reason: failure.message })
+      if (failure.code === 'timeout') silence = failure
+    }
+  })
+}
+
+/** The way with the next record. Backward is exactly the reverse order, also for records of one millisecond. */
+function firstOf(ways: readonly Way[], isBackward: boolean): Way | undefined {
+  let first: Way | undefined
+  let best: Seen | undefined
+  for (const way of ways) {
+    const head = way.lane?.head
+    if (head === undefined) continue
+    if (best !== undefined && head.timestamp < best.timestamp === isBackward) continue
+    first = way
+    best = head
+  }
+  return first
+}
