@@ -76,6 +76,7 @@ stage_browser() {
   TEST_PROGRAM=$program suite test/browser/acceptance.ts
   TEST_PROGRAM=$program suite test/browser/patterns.ts
   TEST_PROGRAM=$program suite test/browser/replicas.ts
+  TEST_PROGRAM=$program suite test/browser/topics.ts
 }
 
 stage_test_runners() { suite test/clients/test-runners.ts; }
