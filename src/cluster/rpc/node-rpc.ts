@@ -26,6 +26,7 @@ export const rpcKinds = {
   catalogOffer: 27,
   replicaReport: 30,
   controller: 31,
+  checkup: 32,
   topicBackup: 42,
   shardAdmin: 38,
   shardMessages: 39,

@@ -236,6 +236,8 @@ export {
 export { RangeResponseWriter } from './range-response-writer.ts'
 export { RangeStreamWriter } from './range-stream-writer.ts'
 export {
+  decodeCheckRequest,
+  decodeCheckResponse,
   decodeExpectMemberRequest,
   decodeExpectMemberResponse,
   decodeLogRequest,
@@ -250,6 +252,7 @@ export {
   decodeRedisBackupResponse,
   decodeTransactRequest,
   decodeTransactResponse,
+  encodeCheckResponse,
   encodeExpectMemberRequest,
   encodeExpectMemberResponse,
   encodeLogRequest,

@@ -717,6 +717,77 @@ export function writeExpectMemberResponse(to: MessageWriter, message: ExpectMemb
   }
 }
 
+/** CheckRequest {  } */
+export type CheckRequest = object
+
+export function decodeCheckRequest(bytes: Uint8Array): CheckRequest {
+  return readCheckRequest(new MessageReader(bytes))
+}
+const fieldsOfCheckRequest: readonly number[] = []
+export function readCheckRequest(reader: MessageReader): CheckRequest {
+  while (reader.position < reader.end) {
+    const tag = reader.tag()
+    switch (tag) {
+      default:
+        reader.skip(tag, fieldsOfCheckRequest)
+    }
+  }
+  return {}
+}
+
+export function encodeCheckRequest(message: CheckRequest): Uint8Array {
+  writer.begin()
+  writeCheckRequest(writer, message)
+  return writer.finish()
+}
+export function writeCheckRequest(_to: MessageWriter, _message: CheckRequest): void {}
+
+/** CheckResponse { header ResponseHeader=1, json string=2 } */
+export interface CheckResponse {
+  readonly header: ResponseHeader | undefined
+  readonly json: string
+}
+
+export function decodeCheckResponse(bytes: Uint8Array): CheckResponse {
+  return readCheckResponse(new MessageReader(bytes))
+}
+const fieldsOfCheckResponse: readonly number[] = [1, 2]
+export function readCheckResponse(reader: MessageReader): CheckResponse {
+  let header: ResponseHeader | undefined
+  let json: string = ''
+  while (reader.position < reader.end) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 0xa: {
+        const outer = reader.open()
+        header = readResponseHeader(reader)
+        reader.close(outer)
+        break
+      }
+      case 0x12:
+        json = reader.text()
+        break
+      default:
+        reader.skip(tag, fieldsOfCheckResponse)
+    }
+  }
+  return { header, json }
+}
+
+export function encodeCheckResponse(message: CheckResponse): Uint8Array {
+  writer.begin()
+  writeCheckResponse(writer, message)
+  return writer.finish()
+}
+export function writeCheckResponse(to: MessageWriter, message: CheckResponse): void {
+  to.text(0x12, message.json)
+  if (message.header !== undefined) {
+    const mark = to.mark()
+    writeResponseHeader(to, message.header)
+    to.embedded(0xa, mark)
+  }
+}
+
 /** LogRequest { first count=1, limit count=2, values bool=3, wait bool=4, redis bool=5 } */
 export interface LogRequest {
   readonly first: number

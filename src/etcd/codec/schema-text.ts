@@ -205,6 +205,9 @@ message ExpectMemberRequest
   string peer_url 1
 message ExpectMemberResponse
   ResponseHeader header 1
+message CheckRequest
+message CheckResponse
+  ResponseHeader header 1; string json 2
 message LogRequest
   int64 first 1; int64 limit 2; bool values 3; bool wait 4; bool redis 5
 message LogResponse
@@ -305,6 +308,7 @@ service quorate.Log
 service quorate.Members
   View MembersViewRequest MembersViewResponse quorate/members
   Expect ExpectMemberRequest ExpectMemberResponse
+  Check CheckRequest CheckResponse
 service quorate.Placement
   View PlacementViewRequest PlacementViewResponse
   Drain DrainRequest PlacementResponse

@@ -145,6 +145,7 @@ const otherMethods: Readonly<
   '/quorate.Log/Read': [[root, '']],
   '/quorate.Members/View': [[users, '']],
   '/quorate.Members/Expect': [[root, '']],
+  '/quorate.Members/Check': [[root, '']],
   '/quorate.Placement/View': [[users, '']],
   '/quorate.Placement/Drain': [[root, '']],
   '/quorate.Placement/Cancel': [[root, '']],

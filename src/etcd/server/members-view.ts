@@ -1,8 +1,10 @@
 import { QuorateError } from '../../base/util/index.ts'
 import type { GrpcMethod } from '../../net/grpc/index.ts'
 import {
+  decodeCheckRequest,
   decodeExpectMemberRequest,
   decodeMembersViewRequest,
+  encodeCheckResponse,
   encodeExpectMemberResponse,
   encodeMembersViewResponse,
 } from '../codec/index.ts'
@@ -24,8 +26,15 @@ export function membersViewService(node: EtcdNode): [string, GrpcMethod][] {
     await node.dataMembers.expect(peerUrl)
     return encodeExpectMemberResponse({ header: headerAt(node, 0) })
   }
+  const check = async (bytes: Uint8Array): Promise<Uint8Array> => {
+    decodeCheckRequest(bytes)
+    if (node.checkup === undefined) throw new QuorateError('unimplemented', 'this member checks no others')
+    const json = JSON.stringify(await node.checkup())
+    return encodeCheckResponse({ header: headerAt(node, 0), json })
+  }
   return [
     ['/quorate.Members/View', unary(node, localRules, view)],
     ['/quorate.Members/Expect', unary(node, writeRules, expect)],
+    ['/quorate.Members/Check', unary(node, localRules, check)],
   ]
 }

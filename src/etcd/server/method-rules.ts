@@ -59,6 +59,7 @@ const methodsByRule: Readonly<Record<MethodRule, readonly string[]>> = {
     'etcdserverpb.Maintenance/Hash',
     'etcdserverpb.Maintenance/HashKV',
     'quorate.Log/Read',
+    'quorate.Members/Check',
   ],
   checked: [
     'etcdserverpb.Auth/UserGet',

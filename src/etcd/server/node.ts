@@ -52,6 +52,8 @@ export interface EtcdNode {
   readonly redisLog?: () => ShownLog | undefined
   /** How this member sees all others. Default: it does not watch them. */
   readonly viewMembers?: () => MembersView
+  /** The facts of all nodes for `quorate doctor`, as a value for JSON. */
+  readonly checkup?: (() => Promise<object>) | undefined
   /** Resolves when a member may be added, because that takes nothing from Redis clients. Error: `cluster-unhealthy`. */
   readonly beforeGrowth?: () => Promise<void>
   /** Resolves when a member may be removed, because others have its data of Redis clients. Error: `cluster-unhealthy`. */

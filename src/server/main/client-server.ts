@@ -16,7 +16,7 @@ import {
   type TopicSource,
 } from '../console/index.ts'
 import type { HttpHandler, ServerMonitor } from '../monitor/index.ts'
-import { HistoryReports, MemberReports, withSlowCallsLogged } from '../monitor/index.ts'
+import { HistoryReports, MemberReports, serveCheckups, withSlowCallsLogged } from '../monitor/index.ts'
 import {
   etcdServicesOf,
   type Parts,
@@ -68,7 +68,7 @@ export function createClientServer(
   })
   rpc.handle(rpcKinds.report, (request) => histories.respond(request) ?? reports.respond())
   const all = new Map([
-    ...etcdServicesOf(wired, downloadsOf(wired)),
+    ...etcdServicesOf(wired, downloadsOf(wired), serveCheckups(config, wired, monitor)),
     ...createHealthServices(wired.health.grpc),
     ...createReflectionServices(),
   ])

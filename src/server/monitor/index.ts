@@ -9,7 +9,9 @@
  * - `instruments`, `loop-lag`, `operation-counts`, `topic-measures`, `slow-calls`: measurements.
  * - `member-reports`: the RPC with which the web console collects the status of all members.
  * - `history`, `history-reading`, `history-reports`: the last hour of each node, for the charts of the web console.
+ * - `checkups`, `node-facts`: the facts of all nodes, for `quorate doctor`.
  */
+export { serveCheckups } from './checkups.ts'
 export { HistoryReports } from './history-reports.ts'
 export { Instruments, instrumented } from './instruments.ts'
 export { MemberReports } from './member-reports.ts'

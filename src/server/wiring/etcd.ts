@@ -23,8 +23,12 @@ export type SnapshotDownloads = Pick<MaintenanceHooks, 'openSnapshot' | 'createS
  * The gRPC services of the etcd API, without a transport. Call it once. A data node forwards every call, and a data member
  * refuses it.
  */
-export function etcdServicesOf(wired: WiredNode, downloads: SnapshotDownloads): GrpcServices {
-  const services = createEtcdServices(etcdNodeOf(wired, downloads))
+export function etcdServicesOf(
+  wired: WiredNode,
+  downloads: SnapshotDownloads,
+  checkup?: EtcdNode['checkup'],
+): GrpcServices {
+  const services = createEtcdServices({ ...etcdNodeOf(wired, downloads), checkup })
   const { platform, node, cluster } = wired
   if (!wired.isDataMember) {
     wired.parts.add(new CallHost({ ...platform, services, group: node.group, rpc: cluster.rpc }))

@@ -1,0 +1,71 @@
+// Which advertised addresses are wrong as they stand, and which the command line must try.
+import type { Advertised, Checkup, Finding } from './contract.ts'
+import { addressText, isLoopback, isOnLoopback } from './hosts.ts'
+
+export interface AddressCheck extends Advertised {
+  readonly node: string
+}
+
+const flags: Readonly<Record<Advertised['protocol'], string>> = {
+  etcd: '--listen-client-urls and --advertise-client-urls',
+  Kafka: '--listen-kafka-urls and --advertise-kafka-urls',
+  Redis: '--listen-redis-urls and --advertise-redis-urls',
+  'Redis Cluster': '--listen-redis-cluster-urls and --advertise-redis-cluster-url',
+}
+
+/** `isNear`: the caller has reached the cluster on its own machine. The addresses of a node that is down are left out. */
+export function planAddresses(
+  checkup: Checkup,
+  isNear: boolean,
+): { readonly findings: readonly Finding[]; readonly attempts: readonly AddressCheck[] } {
+  const { nodes } = checkup
+  const all = nodes.flatMap(({ name, advertised, facts }) =>
+    facts === 'silent' ? [] : advertised.map((address) => ({ ...address, node: name })),
+  )
+  const isOneMachine =
+    isOnLoopback(checkup) || new Set(nodes.map(({ host }) => (isLoopback(host) ? '' : host))).size === 1
+  const shared = Map.groupBy(all, (address) => `${address.protocol} ${addressText(address)}`)
+  const findings: Finding[] = []
+  const attempts: AddressCheck[] = []
+  for (const address of all) {
+    const { node, protocol, host } = address
+    const add = (level: Finding['level'], check: string, problem: string): void =>
+      void findings.push({ level, check, nodes: [node], problem, remedy: remedyFor(address) })
+    const isShared = (shared.get(`${protocol} ${addressText(address)}`)?.length ?? 0) > 1
+    if (/^(?:0\.0\.0\.0|::)$/.test(host))
+      add(
+        'error',
+        'address-wildcard',
+        `${protocol} clients are told ${host}, which is the address of no machine.`,
+      )
+    else if (isLoopback(host) && !(isNear && isOneMachine))
+      add(
+        'warning',
+        'address-loopback',
+        `${protocol} clients are told ${host}, which works only on the node's own machine.`,
+      )
+    // Behind a load balancer, any node can serve the other protocols.
+    else if (isShared && (protocol === 'Kafka' || protocol === 'Redis Cluster'))
+      add(
+        'error',
+        'address-shared',
+        `${protocol} clients must reach each node, but are told ${addressText(address)} for several.`,
+      )
+    else attempts.push(address)
+  }
+  return { findings, attempts }
+}
+
+export function unreachableFinding(address: AddressCheck, cause: string): Finding {
+  return {
+    level: 'error',
+    check: 'address-unreachable',
+    nodes: [address.node],
+    problem: `${address.protocol} clients are told ${addressText(address)}, which fails from here: ${cause}.`,
+    remedy: `${remedyFor(address)} Check the firewall${address.isSecure ? ', the names in the certificate, and --ca-file' : ''}.`,
+  }
+}
+
+function remedyFor({ protocol }: Advertised): string {
+  return `Set ${flags[protocol]} to an address of the node that its clients reach.`
+}

@@ -1,0 +1,84 @@
+import type { PlacementView } from '../../cluster/controller/index.ts'
+
+/** The response of quorate.Members/Check, as JSON. A later release may add fields, and changes none. */
+export interface Checkup {
+  /** The responding voter knows a leader of group 0. */
+  readonly hasLeader: boolean
+  /** Access control is on. */
+  readonly hasUsers: boolean
+  readonly nodes: readonly CheckedNode[]
+  readonly placement: Pick<PlacementView, 'isActive' | 'groups'>
+}
+
+export interface CheckedNode {
+  /** Its id, until it has started. */
+  readonly name: string
+  readonly role: 'voter' | 'learner' | 'data'
+  readonly host: string
+  /** Empty: none. */
+  readonly zone: string
+  /** The release of Quorate. Empty: unknown. */
+  readonly version: string
+  readonly advertised: readonly Advertised[]
+  /** `old`: its release does not tell them, or it is still starting. */
+  readonly facts: NodeFacts | 'silent' | 'old'
+  /** How far its clock is ahead of that of the responding voter. The time of the call limits the precision. */
+  readonly clock?: { readonly aheadMsMin: number; readonly aheadMsMax: number }
+}
+
+export interface Advertised {
+  readonly protocol: 'etcd' | 'Kafka' | 'Redis' | 'Redis Cluster'
+  readonly host: string
+  readonly port: number
+  readonly isSecure: boolean
+}
+
+/** What a node tells about itself. */
+export interface NodeFacts {
+  readonly wallMs: number
+  /** Without Unix sockets and the listeners for metrics. */
+  readonly listeners: readonly Listener[]
+  /** The files of this node, by their flags. */
+  readonly certificates: readonly { readonly flag: string; readonly endMs: number }[]
+  readonly heartbeatMs: number
+  readonly electionMs: number
+  /** 0: replies do not wait for the clocks. */
+  readonly clockErrorMs: number
+  /** What it has logged about its flags. */
+  readonly notes: readonly string[]
+  readonly problems: readonly string[]
+  readonly alarms: readonly string[]
+  readonly fileSystem: 'memory' | 'overlay' | 'other'
+  readonly volume?: { readonly freeBytes: number; readonly totalBytes: number }
+  /** Within `--disk-budget`. Producers are refused when the free space falls to the reserve. */
+  readonly budget?: { readonly freeBytes: number; readonly reserveBytes: number }
+  /** `quotaBytes` 0: no quota. */
+  readonly store: { readonly usedBytes: number; readonly quotaBytes: number }
+  /** The durable writes to the log since the start. Those at place n took up to 2^n ms, and the last ones any time. */
+  readonly syncCounts: readonly number[]
+  /** Only while it has keys in an always-writable database. */
+  readonly alwaysWritable?: { readonly isAcknowledgedAlone: boolean }
+  /** Which inexact Redis commands its clients have used, and the risk. */
+  readonly inexactUses: readonly string[]
+}
+
+export interface Listener {
+  readonly flag: string
+  readonly host: string
+  readonly port: number
+  /** It accepts no connection without TLS. */
+  readonly isSecure: boolean
+  /** It demands a certificate or a login, also without access control. */
+  readonly checksCallers: boolean
+}
+
+export interface Finding {
+  /** `error`: something fails or is open to anybody now. `warning`: a risk. `note`: may be intended. */
+  readonly level: 'error' | 'warning' | 'note'
+  /** The name of the rule, for scripts. */
+  readonly check: string
+  /** Empty: the whole cluster. */
+  readonly nodes: readonly string[]
+  readonly problem: string
+  readonly remedy: string
+}

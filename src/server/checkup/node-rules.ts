@@ -1,0 +1,173 @@
+// The rules that look at one node.
+import type { CheckedNode, Checkup, Finding, NodeFacts } from './contract.ts'
+import { isLoopback, isOnLoopback } from './hosts.ts'
+
+type Own = Omit<Finding, 'nodes'>
+
+const dayMs = 86_400_000
+const certificateDaysMin = 30
+/** One write in a hundred may take longer. Fewer writes than that say nothing. */
+const syncMsMax = 32
+const syncCountMin = 100
+const freeShareMin = 0.1
+const quotaShareMax = 0.8
+const peerFlag = 'listen-peer-urls'
+
+export function nodeFindings({ name, facts }: CheckedNode, checkup: Checkup): Finding[] {
+  if (typeof facts === 'string') return []
+  const own = [
+    ...aboutListeners(facts, checkup),
+    ...aboutCertificates(facts),
+    ...aboutHealth(facts),
+    ...aboutFileSystem(facts, checkup),
+    ...aboutSpace(facts),
+    ...aboutSyncs(facts),
+    ...aboutRedis(facts, checkup),
+  ]
+  return own.map((finding) => ({ ...finding, nodes: [name] }))
+}
+
+function* aboutListeners({ listeners }: NodeFacts, { hasUsers }: Checkup): Iterable<Own> {
+  const exposed = listeners.filter(({ host }) => !isLoopback(host))
+  if (exposed.some(({ flag, checksCallers }) => flag === peerFlag && !checksCallers))
+    yield {
+      level: 'error',
+      check: 'peers-unchecked',
+      problem: 'Whoever reaches the peer port can act as a member, and so read and change all data.',
+      remedy:
+        'Use only https:// peer URLs, with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file.',
+    }
+  const forClients = exposed.filter(({ flag }) => flag !== peerFlag)
+  const flagsOf = (some: typeof forClients): string =>
+    [...new Set(some.map(({ flag }) => `--${flag}`))].join(', ')
+  const open = flagsOf(forClients.filter(({ checksCallers }) => !hasUsers && !checksCallers))
+  if (open !== '')
+    yield {
+      level: 'error',
+      check: 'no-users',
+      problem: `Other machines need no login at ${open}.`,
+      remedy: 'Run "quorate user add root" and "quorate auth enable", or listen only on 127.0.0.1.',
+    }
+  const plain = flagsOf(forClients.filter(({ isSecure }) => !isSecure))
+  if (plain !== '')
+    yield {
+      level: 'warning',
+      check: 'no-tls',
+      problem: `Data and passwords cross the network without TLS at ${plain}.`,
+      remedy: 'Set --cert-file and --key-file, and write https://, ssl:// or rediss:// in these flags.',
+    }
+}
+
+function* aboutCertificates({ certificates, wallMs }: NodeFacts): Iterable<Own> {
+  for (const { flag, endMs } of certificates) {
+    const days = Math.floor((endMs - wallMs) / dayMs)
+    if (days >= certificateDaysMin) continue
+    const end = days < 0 ? 'has expired' : days < 2 ? 'expires within two days' : `expires in ${days} days`
+    yield {
+      level: days < 0 ? 'error' : 'warning',
+      check: 'certificate',
+      problem: `The certificate in --${flag} ${end}.`,
+      remedy: 'Replace the file. The node reads it again without a restart.',
+    }
+  }
+}
+
+function* aboutHealth({ alarms, problems, notes }: NodeFacts): Iterable<Own> {
+  for (const alarm of alarms)
+    yield alarm === 'noSpace'
+      ? {
+          level: 'error',
+          check: 'alarm',
+          problem: 'The alarm NOSPACE is on, so writes of keys are refused.',
+          remedy: 'Enlarge the disk or --quota-backend-bytes, or delete keys and compact. It ends by itself.',
+        }
+      : {
+          level: 'error',
+          check: 'alarm',
+          problem: `The alarm ${alarm.toUpperCase()} is on.`,
+          remedy: 'Test the memory and the disk of the machine, and see docs/operate/recovery.md.',
+        }
+  for (const problem of problems)
+    yield {
+      level: 'error',
+      check: 'problem',
+      problem: `The node reports: ${problem}.`,
+      remedy: 'Read its log. docs/operate/monitoring.md has the remedy for each problem.',
+    }
+  for (const note of notes)
+    yield {
+      level: 'note',
+      check: 'flags',
+      problem: `The node has noted at its start: ${note}.`,
+      remedy: 'Change the flag and restart the node, unless this is intended.',
+    }
+}
+
+function* aboutFileSystem({ fileSystem }: NodeFacts, checkup: Checkup): Iterable<Own> {
+  if (fileSystem === 'other') return
+  yield {
+    level: isOnLoopback(checkup) ? 'note' : 'warning',
+    check: 'not-durable',
+    problem:
+      fileSystem === 'memory'
+        ? 'The data is only in memory, so a sync does nothing and a reboot loses it.'
+        : 'The data is in the file system of a container, and is deleted with it.',
+    remedy: 'Put --data-dir on a disk or a persistent volume.',
+  }
+}
+
+function* aboutSpace({ volume, budget, store }: NodeFacts): Iterable<Own> {
+  const remedy = 'Enlarge the disk or --disk-budget, shorten the retention of topics, or add data nodes.'
+  if (budget !== undefined && budget.freeBytes < budget.reserveBytes) {
+    const problem = `Producers are refused: only ${sizeText(budget.freeBytes)} of disk space are left.`
+    yield { level: 'error', check: 'disk-space', problem, remedy }
+  } else if (
+    (budget !== undefined && budget.freeBytes < 1.5 * budget.reserveBytes) ||
+    (volume !== undefined && volume.freeBytes < freeShareMin * volume.totalBytes)
+  ) {
+    const problem = `Only ${sizeText((budget ?? volume)?.freeBytes ?? 0)} of disk space are left.`
+    yield { level: 'warning', check: 'disk-space', problem, remedy }
+  }
+  if (store.quotaBytes > 0 && store.usedBytes > quotaShareMax * store.quotaBytes)
+    yield {
+      level: 'warning',
+      check: 'quota',
+      problem: `The keys use ${sizeText(store.usedBytes)} of their quota of ${sizeText(store.quotaBytes)}.`,
+      remedy: 'Set --auto-compaction-retention, delete keys, or raise --quota-backend-bytes.',
+    }
+}
+
+function* aboutSyncs({ syncCounts }: NodeFacts): Iterable<Own> {
+  const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0)
+  const [all, slow] = [sum(syncCounts), sum(syncCounts.slice(Math.log2(syncMsMax) + 1))]
+  if (all < syncCountMin || 100 * slow <= all) return
+  yield {
+    level: 'warning',
+    check: 'slow-disk',
+    problem: `${Math.ceil((100 * slow) / all)} % of the log writes since the start took more than ${syncMsMax} ms.`,
+    remedy: 'Give the node an SSD of its own, and enough CPU. Every write waits for such a sync.',
+  }
+}
+
+function* aboutRedis({ inexactUses, alwaysWritable }: NodeFacts, { nodes }: Checkup): Iterable<Own> {
+  for (const use of inexactUses)
+    yield {
+      level: 'warning',
+      check: 'redis-inexact',
+      problem: `${use}.`,
+      remedy: 'Use a database from 1 to 15, or start all nodes with --redis-mode consistent.',
+    }
+  if (alwaysWritable?.isAcknowledgedAlone === true && nodes.length > 1)
+    yield {
+      level: 'note',
+      check: 'redis-one-copy',
+      problem:
+        'Redis database 0 acknowledges a write when one node has it, so a lost disk takes the last ones.',
+      remedy: 'Unless it is a cache, set --redis-write-copies quorum or --redis-mode consistent.',
+    }
+}
+
+function sizeText(bytes: number): string {
+  const mebibytes = bytes / 2 ** 20
+  return mebibytes < 10_240 ? `${Math.floor(mebibytes)} MiB` : `${Math.floor(mebibytes / 1_024)} GiB`
+}

@@ -1,0 +1,104 @@
+// What a node tells `quorate doctor` about itself.
+import { X509Certificate } from 'node:crypto'
+import { readFile, statfs } from 'node:fs/promises'
+import type { Address } from '../../base/io/index.ts'
+import type { Listener, NodeFacts } from '../checkup/index.ts'
+import type { ServerConfig, TlsFile } from '../config/index.ts'
+import type { WiredNode } from '../wiring/index.ts'
+import type { ServerStatus } from './status.ts'
+
+/** By the magic numbers of statfs(2) on Linux: tmpfs, ramfs and overlayfs. */
+const fileSystems = new Map<number, NodeFacts['fileSystem']>([
+  [0x0102_1994, 'memory'],
+  [0x8584_58f6, 'memory'],
+  [0x794c_7630, 'overlay'],
+])
+
+export async function nodeFactsOf(
+  config: ServerConfig,
+  wired: WiredNode,
+  status: ServerStatus,
+): Promise<NodeFacts> {
+  const { group, store, budget, log, redis, redisDatabases: databases } = status
+  // A node in memory has no such directory.
+  const volume = await statfs(config.dataDirectory).catch(() => undefined)
+  const certificates = await certificatesOf(config)
+  const hasAlwaysWritableKeys = databases?.mode === 'always-writable' && (redis?.keys ?? 0) > 0
+  return {
+    wallMs: wired.platform.time.wallMs(),
+    listeners: listenersOf(config, wired),
+    certificates,
+    heartbeatMs: config.heartbeatMs,
+    electionMs: config.electionMs,
+    clockErrorMs: config.clockErrorMs ?? 0,
+    notes: config.notes,
+    problems: group.problems,
+    alarms: status.alarms.flatMap(({ memberId, kind }) => (memberId === status.memberId ? [kind] : [])),
+    fileSystem: fileSystems.get(volume?.type ?? 0) ?? 'other',
+    ...(volume && {
+      volume: { freeBytes: volume.bavail * volume.bsize, totalBytes: volume.blocks * volume.bsize },
+    }),
+    ...(budget.disk && { budget: budget.disk }),
+    store: { usedBytes: store.used, quotaBytes: store.quota },
+    syncCounts: log.writeTimes.counts,
+    ...(hasAlwaysWritableKeys && {
+      alwaysWritable: { isAcknowledgedAlone: ['one', 1].includes(config.redisCopies.writes) },
+    }),
+    // The remedy follows the last colon, and the rules have their own.
+    inexactUses: (wired.redis?.warnings ?? [])
+      .filter((warning) => warning !== databases?.conversion)
+      .map((warning) => warning.replace(/: [^:]*$/, '')),
+  }
+}
+
+function listenersOf(config: ServerConfig, { served, platform }: WiredNode): Listener[] {
+  const needsCertificate = config.tls?.authorities !== undefined
+  const of = (
+    flag: string,
+    addresses: readonly (Address & { socketPath?: string; isLoginRequired?: true })[],
+  ): Listener[] =>
+    addresses.flatMap(({ host, port, socketPath, isLoginRequired = false, ...tls }) => {
+      const isSecure = tls.isSecure === true && tls.isTlsOptional !== true
+      const checksCallers =
+        flag === 'listen-peer-urls'
+          ? platform.arePeersChecked === true
+          : isLoginRequired || (isSecure && needsCertificate)
+      return socketPath === undefined ? [{ flag, host, port, isSecure, checksCallers }] : []
+    })
+  // A default address that was in use is not served.
+  return [
+    ...of('listen-peer-urls', config.peerAddresses),
+    ...of('listen-client-urls', config.clientAddresses),
+    ...of('listen-client-http-urls', config.httpAddresses),
+    ...of('listen-web-urls', config.webAddresses),
+    ...of('listen-kafka-urls', served?.kafka.addresses.length === 0 ? [] : config.kafkaAddresses),
+    ...of('listen-redis-urls', served?.redis.addresses.length === 0 ? [] : config.redisAddresses),
+    ...of('listen-redis-cluster-urls', config.redisCluster?.addresses ?? []),
+  ]
+}
+
+/** A chain ends with its first certificate. A file of authorities keeps the old one during a rotation, so it ends with its last. */
+async function certificatesOf({ tls, peerTls }: ServerConfig): Promise<NodeFacts['certificates']> {
+  const endOf = async (
+    file: TlsFile | undefined,
+    choose: typeof Math.min,
+  ): Promise<NodeFacts['certificates']> => {
+    if (file === undefined) return []
+    try {
+      const blocks = (await readFile(file.path, 'latin1')).match(
+        /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g,
+      )
+      const ends = (blocks ?? []).map((block) => Date.parse(new X509Certificate(block).validTo))
+      return ends.length === 0 ? [] : [{ flag: file.flag, endMs: choose(...ends) }]
+    } catch {
+      // It is being replaced. The node logs a file that it cannot use.
+      return []
+    }
+  }
+  const ends = [tls, peerTls].flatMap((one) => [
+    endOf(one?.files?.certificate, Math.min),
+    endOf(one?.clientFiles?.certificate, Math.min),
+    endOf(one?.authorities, Math.max),
+  ])
+  return (await Promise.all(ends)).flat()
+}
