@@ -9,7 +9,7 @@ declare global {
     stackTraceLimit: number
   }
   var Buffer: { compare: typeof compare; from: typeof from }
-  var process: { nextTick(callback: () => void): void }
+  var process: { nextTick(callback: () => void): void; emitWarning(text: string, options: object): void }
 }
 
 const compare = (left: Uint8Array, right: Uint8Array): number => {
@@ -53,6 +53,6 @@ const nextTick = (callback: () => void): void => {
 }
 
 const ownBuffer: typeof Buffer = { compare, from }
-const ownProcess: typeof process = { nextTick }
+const ownProcess: typeof process = { nextTick, emitWarning: (text) => console.warn(text) }
 
 export { ownBuffer as Buffer, ownProcess as process }
