@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { type KafkaClient, ShareConsumer } from '../../kafka/client/index.ts'
+import { type HeldRecord, type KafkaClient, ShareConsumer } from '../../kafka/client/index.ts'
 import { onStop } from '../shared/output.ts'
 import { decompress } from './decompress.ts'
 import type { RecordPrinter } from './record-printer.ts'
@@ -18,7 +18,8 @@ export async function consumeQueue(
   await consumer.join()
   for await (const records of consumer.take(() => printer.left)) {
     const last = await printer.print(records)
-    consumer.accept(records.slice(0, last === undefined ? 0 : records.indexOf(last) + 1))
+    const count = last === undefined ? 0 : records.indexOf(last as HeldRecord) + 1
+    for (const record of records.slice(0, count)) void record.acknowledge('accept')
     if (printer.isFull) consumer.stop()
   }
   await consumer.leave()

@@ -155,7 +155,7 @@ test('a member of a share group gets each record while its partition splits off 
   const taking = (async () => {
     for await (const records of consumer.take(() => 10)) {
       offsets.push(...records.map(({ offset }) => offset))
-      consumer.accept(records)
+      for (const record of records) void record.acknowledge('accept')
       if (offsets.includes(2)) return
     }
   })()

@@ -15,6 +15,8 @@ import {
   type DeleteAclsResponse,
   type DeleteGroupsRequest,
   type DeleteGroupsResponse,
+  type DeleteRecordsRequest,
+  type DeleteRecordsResponse,
   type DeleteTopicsRequest,
   type DeleteTopicsResponse,
   type DescribeAclsRequest,
@@ -60,6 +62,7 @@ import {
   readCreateTopicsResponse,
   readDeleteAclsResponse,
   readDeleteGroupsResponse,
+  readDeleteRecordsResponse,
   readDeleteTopicsResponse,
   readDescribeAclsResponse,
   readDescribeConfigsResponse,
@@ -106,6 +109,7 @@ import {
   writeCreateTopicsRequest,
   writeDeleteAclsRequest,
   writeDeleteGroupsRequest,
+  writeDeleteRecordsRequest,
   writeDeleteTopicsRequest,
   writeDescribeAclsRequest,
   writeDescribeConfigsRequest,
@@ -183,6 +187,7 @@ interface Calls {
   readonly leaveGroup: KafkaCall<LeaveGroupRequest, LeaveGroupResponse>
   readonly offsetFetch: KafkaCall<OffsetFetchRequest, OffsetFetchResponse>
   readonly offsetCommit: KafkaCall<OffsetCommitRequest, OffsetCommitResponse>
+  readonly deleteRecords: KafkaCall<DeleteRecordsRequest, DeleteRecordsResponse>
   readonly shareGroupHeartbeat: KafkaCall<ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse>
   readonly shareGroupDescribe: KafkaCall<ShareGroupDescribeRequest, ShareGroupDescribeResponse>
   readonly shareFetch: KafkaCall<ShareFetchRequest, ShareFetchResponse>
@@ -238,6 +243,7 @@ export const calls: Calls = {
   leaveGroup: call(apiKeys.leaveGroup, writeLeaveGroupRequest, readLeaveGroupResponse, 2),
   offsetFetch: call(apiKeys.offsetFetch, writeOffsetFetchRequest, readOffsetFetchResponse, 7),
   offsetCommit: call(apiKeys.offsetCommit, writeOffsetCommitRequest, readOffsetCommitResponse, 9),
+  deleteRecords: call(apiKeys.deleteRecords, writeDeleteRecordsRequest, readDeleteRecordsResponse),
   shareGroupHeartbeat: call(
     apiKeys.shareGroupHeartbeat,
     writeShareGroupHeartbeatRequest,

@@ -48,6 +48,8 @@ const lanes: ReadonlyMap<number, string> = new Map([
   [apiKeys.fetch, 'fetch'],
   [apiKeys.joinGroup, 'join'],
   [apiKeys.syncGroup, 'join'],
+  [apiKeys.shareFetch, 'share'],
+  [apiKeys.shareAcknowledge, 'share'],
 ])
 
 /** The servers of a Kafka cluster: connections, leaders and coordinators, and retries until a deadline. */

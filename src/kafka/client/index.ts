@@ -11,7 +11,7 @@
  *
  * Files in reading order: `calls` (requests that the client knows), `refusals` (errors in responses), `broker-connection`,
  * `login`, `client` (leaders, retries), `topics`, `acls`, `producer`, `record-reader`, `groups`; `assignors`,
- * `group-member`, `progress`, `start-positions` and `consumer`; `share-consumer` and `share-groups`.
+ * `group-member`, `progress`, `start-positions` and `consumer`; `share-session`, `share-consumer`, `share-groups`; `delete-records`.
  *
  * Not included: transactions, and compression of what is sent. The caller supplies TLS with its network, SCRAM as a
  * `ClientLogin`, and decompression (`kafka/compression`).
@@ -21,6 +21,7 @@
 export { type AccessRule, accessRules, createAccessRule, deleteAccessRule } from './acls.ts'
 export { type ClusterTopic, KafkaClient, type TopicPartition } from './client.ts'
 export { Consumer, type ConsumerEvent, type ConsumerOptions } from './consumer.ts'
+export { deleteRecords } from './delete-records.ts'
 export { type Generation, GroupMember } from './group-member.ts'
 export { configureGroup, groupSettings } from './group-settings.ts'
 export {
@@ -38,6 +39,7 @@ export { Producer } from './producer.ts'
 export { type Position, type ReadOptions, type ReceivedRecord, RecordReader } from './record-reader.ts'
 export { ShareConsumer } from './share-consumer.ts'
 export { describeShareGroup, moveShareGroup, type ShareGroup } from './share-groups.ts'
+export type { HeldRecord } from './share-session.ts'
 export { positionsAt, type Start } from './start-positions.ts'
 export {
   configureTopic,

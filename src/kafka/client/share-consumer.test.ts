@@ -52,7 +52,7 @@ test('consumers of a queue share its records, and what one did not accept goes t
     for await (const records of consumer.take(() => count - taken.length)) {
       taken.push(...records.map(({ value = emptyBytes }) => latin1FromBytes(value)))
       const isLast = taken.length >= count
-      consumer.accept(isLast ? records.slice(0, -1) : records)
+      for (const record of isLast ? records.slice(0, -1) : records) void record.acknowledge('accept')
       if (isLast) consumer.stop()
     }
     await consumer.leave()
