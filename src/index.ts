@@ -74,6 +74,17 @@ export {
   type VersionOptions,
   type Versions,
 } from './sdk/embedded/index.ts'
+export type {
+  AddJobOptions,
+  DeadLetter,
+  DeadLetterOptions,
+  Job,
+  JobCounts,
+  Jobs,
+  JobsOptions,
+  JobWorker,
+  WorkOptions,
+} from './sdk/jobs/index.ts'
 export type { Messaging, SaslMechanism } from './sdk/messaging/index.ts'
 export type {
   Client,

@@ -15,5 +15,6 @@ export function lazyMessaging(owner: MessagingOwner, holdings: Holdings): Messag
   }
   return {
     topic: <Value>(name: string, options?: TopicOptions<Value>) => open().topic(name, options),
+    jobs: (name, options) => open().jobs(name, options),
   }
 }

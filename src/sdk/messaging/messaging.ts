@@ -1,6 +1,7 @@
 import type { Time } from '../../base/io/index.ts'
 import { createNodeEntropy } from '../../base/platform/index.ts'
 import { recordCompression } from '../../server/main/index.ts'
+import { type Jobs, type JobsOptions, OpenJobs } from '../jobs/index.ts'
 import {
   type BrokerRoute,
   KafkaLink,
@@ -16,6 +17,8 @@ export interface Messaging {
   topic(name: string, options: TopicOptions<string> & { readonly format: 'text' }): Topic<string>
   topic(name: string, options: TopicOptions<Uint8Array> & { readonly format: 'bytes' }): Topic<Uint8Array>
   topic<Value = unknown>(name: string, options?: TopicOptions<Value>): Topic<Value>
+  /** A queue of background jobs. It needs Quorate's share groups. */
+  jobs<Data = unknown>(name: string, options?: JobsOptions<Data>): Jobs<Data>
 }
 
 /** The node or client whose calls these are. */
@@ -39,6 +42,7 @@ export function openMessaging(owner: MessagingOwner): {
   })
   const messaging: Messaging = {
     topic: <Value>(name: string, options?: TopicOptions<Value>) => new OpenTopic(link, name, options),
+    jobs: (name, options) => new OpenJobs(link, name, options),
   }
   return { messaging, link }
 }

@@ -1,0 +1,33 @@
+/**
+ * sdk/jobs: job queues on share groups. The queue NAME has three topics without retention: NAME.jobs, NAME.jobs.delayed and
+ * NAME.jobs.dead. The suffix keeps workers, which delete what is done, away from the user's own topics.
+ *
+ * Invariants
+ * 1. A job is durable in its next place before it leaves the last. A failure in between repeats it, and never loses it.
+ * 2. A record runs at most once. A retry, or a delivery after an interruption, writes a new record with the counts in its headers.
+ *    So a job that waits holds no place in the share group, and uses none of its deliveries.
+ * 3. A worker holds no more jobs than it has slots, and for each level one delayed record, or one page while it moves them.
+ *
+ * Delays: a partition can be read only in order, so one topic for all delays would make a job wait behind a later one. Each
+ * partition of NAME.jobs.delayed is therefore a level that keeps every record equally long, twice as long as the level below. A job
+ * passes through one level for each bit of its delay. The first record of a level is also its lock, so no election is needed.
+ * Rejected: keys sorted by time (a million jobs would burden the core), and holding all delayed records in the share group (the
+ * limit of open records would stop the queue).
+ *
+ * Files in reading order: `contract` (the types that programs use), `rules` (headers, levels, back-off), `store` (the topics),
+ * `jobs` (the calls), `worker`, `mover`, `member` (a share consumer that never gives up).
+ *
+ * Sources: KIP-932 (share groups), KIP-1191 (dead letters).
+ */
+export type {
+  AddJobOptions,
+  DeadLetter,
+  DeadLetterOptions,
+  Job,
+  JobCounts,
+  Jobs,
+  JobsOptions,
+  JobWorker,
+  WorkOptions,
+} from './contract.ts'
+export { OpenJobs } from './jobs.ts'

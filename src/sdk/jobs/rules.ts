@@ -1,0 +1,133 @@
+/** What a record says about its job, and where the job goes next. No I/O: the time is an argument. */
+import { utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import type { KafkaRecord, NewRecord } from '../../kafka/codec/index.ts'
+
+/** Partition `level` of the topic for delayed jobs keeps each record for `firstLevelMs * 2 ** level`: the last one for 12 days. */
+export const levelCount = 24
+const firstLevelMs = 125
+/** A timestamp further ahead comes from a wrong clock. */
+const clockOffsetMsMax = 1_000
+const errorLengthMax = 1_000
+/** Runs without other jobs before a job is blamed for the end of its workers. */
+const runsAlone = 2
+
+/** The headers of a record, as text. Each may be missing, so that any record is a job. */
+const names = {
+  id: 'job.id',
+  /** Milliseconds since 1970. */
+  dueMs: 'job.due',
+  failures: 'job.failures',
+  interruptions: 'job.interruptions',
+  error: 'job.error',
+} as const
+/** The server's headers on a record that it has given up. */
+const serverPrefix = '__dlq.errors.'
+
+export interface JobState {
+  readonly id: string
+  /** 0: at once. */
+  readonly dueMs: number
+  readonly failures: number
+  readonly interruptions: number
+  /** Empty unless it is a dead letter. */
+  readonly error: string
+}
+
+/** A record and its destination. */
+export interface Move {
+  readonly to: 'ready' | 'delayed' | 'dead'
+  readonly partition?: number
+  readonly record: NewRecord
+}
+
+export type StoredJob = KafkaRecord & { readonly partition: number }
+
+export function newState(id: string, dueMs: number): JobState {
+  return { id, dueMs, failures: 0, interruptions: 0, error: '' }
+}
+
+export function stateOf({ headers, partition, offset }: StoredJob): JobState {
+  const text = (name: string): string | undefined => {
+    const value = headers.findLast(({ key }) => key === name)?.value
+    return value === undefined ? undefined : utf8Decode(value)
+  }
+  const number = (name: string): number => {
+    const found = Number(text(name))
+    return Number.isFinite(found) && found > 0 ? Math.ceil(found) : 0
+  }
+  const place = `${text(`${serverPrefix}partition`) ?? partition}-${text(`${serverPrefix}offset`) ?? offset}`
+  return {
+    id: text(names.id) ?? place,
+    dueMs: number(names.dueMs),
+    failures: number(names.failures),
+    interruptions: number(names.interruptions),
+    error: text(names.error) ?? text(`${serverPrefix}message`) ?? '',
+  }
+}
+
+/**
+ * Where a job with this state belongs. Key, value and the headers of others stay. A delayed job goes to the highest level whose
+ * time is not longer than its own.
+ */
+export function moveOf({ key, value, headers = [] }: NewRecord, state: JobState, nowMs: number): Move {
+  const leftMs = state.dueMs - nowMs
+  const to = state.error !== '' ? 'dead' : leftMs > 0 ? 'delayed' : 'ready'
+  // A job that was due once stays so, also for a worker whose clock is behind.
+  const values = { ...state, dueMs: to === 'delayed' ? state.dueMs : 0, error: shortened(state.error) }
+  const own = (Object.keys(names) as (keyof JobState)[])
+    .filter((field) => values[field] !== 0 && values[field] !== '')
+    .map((field) => ({ key: names[field], value: utf8Encode(String(values[field])) }))
+  const ownNames: readonly string[] = Object.values(names)
+  const others = headers.filter(({ key: name }) => !ownNames.includes(name) && !name.startsWith(serverPrefix))
+  const record = { key, value, headers: [...others, ...own], timestamp: Math.floor(nowMs) }
+  if (to !== 'delayed') return { to, record }
+  const level = Math.floor(Math.log2(leftMs / firstLevelMs))
+  return { to, partition: Math.min(Math.max(level, 0), levelCount - 1), record }
+}
+
+/** When a delayed record leaves its level. Records of one level leave in their order, so none waits for another. */
+export function releaseMs(record: StoredJob, nowMs: number): number {
+  if (record.timestamp > nowMs + clockOffsetMsMax) return nowMs
+  return Math.min(stateOf(record).dueMs, record.timestamp + firstLevelMs * 2 ** record.partition)
+}
+
+export interface RetryPolicy {
+  readonly attempts: number
+  readonly backoffMs: number
+  readonly backoffMsMax: number
+  readonly interruptions: number
+}
+
+/** `random` is in [0, 1). */
+export function afterFailure(
+  state: JobState,
+  failure: {
+    readonly message: string
+    readonly isPermanent: boolean
+    readonly nowMs: number
+    readonly random: number
+  },
+  { attempts, backoffMs, backoffMsMax }: RetryPolicy,
+): JobState {
+  const failures = state.failures + 1
+  if (failure.isPermanent || failures >= attempts)
+    return { ...state, failures, error: failure.message || 'the handler has thrown' }
+  const doubled = backoffMs * 2 ** Math.min(state.failures, 64)
+  const waitMs = Math.min(doubled * (1 + failure.random / 4), backoffMsMax)
+  return { ...state, failures, dueMs: waitMs === 0 ? 0 : Math.ceil(failure.nowMs + waitMs) }
+}
+
+export function afterInterruption(state: JobState, policy: RetryPolicy): JobState {
+  const interruptions = state.interruptions + 1
+  const isDead = interruptions >= policy.interruptions
+  const error = isDead ? `its worker died or lost the lock ${interruptions} times` : ''
+  return { ...state, interruptions, error }
+}
+
+export function runsOnItsOwn({ interruptions }: JobState, policy: RetryPolicy): boolean {
+  return interruptions > 0 && interruptions >= policy.interruptions - runsAlone
+}
+
+function shortened(text: string): string {
+  return text.slice(0, errorLengthMax).toWellFormed()
+}

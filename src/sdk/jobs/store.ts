@@ -1,0 +1,218 @@
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import {
+  configureGroup,
+  configureTopic,
+  createTopic,
+  deleteRecords,
+  describeShareGroup,
+  findOffsets,
+  groupSettings,
+  type KafkaClient,
+  offsetAt,
+  type Position,
+  type ReceivedRecord,
+  RecordReader,
+  type TopicPartition,
+} from '../../kafka/client/index.ts'
+import { compressionCodec } from '../../kafka/codec/index.ts'
+import type { KafkaLink } from '../topics/index.ts'
+import type { JobCounts } from './contract.ts'
+import { levelCount, type Move } from './rules.ts'
+
+/** A worker gets the whole batch with each of its jobs. */
+const batchBytesMax = 16 * 1024
+const writeTimeoutMs = 60_000
+const pageBytesMax = 256 * 1024
+
+/** Nothing expires: workers delete what is done, which frees whole segments. */
+const topicSettings: ReadonlyMap<string, string> = new Map([
+  ['cleanup.policy', 'delete'],
+  ['retention.ms', '-1'],
+  ['retention.bytes', '-1'],
+  ['segment.bytes', `${16 * 1024 * 1024}`],
+])
+const fromStart = { 'share.auto.offset.reset': 'earliest', 'share.isolation.level': 'read_committed' }
+
+export interface Page {
+  readonly records: readonly ReceivedRecord[]
+  /** The offset of the next page. */
+  readonly end: number
+}
+
+/** The three topics of a queue, and the share groups of the same names that read two of them. */
+export class JobStore {
+  readonly link: KafkaLink
+  readonly topics: Readonly<Record<Move['to'], string>>
+  #prepared: Promise<KafkaClient> | undefined
+
+  constructor(link: KafkaLink, name: string) {
+    this.link = link
+    this.topics = { ready: `${name}.jobs`, delayed: `${name}.jobs.delayed`, dead: `${name}.jobs.dead` }
+  }
+
+  /** Returns the shared client when the topics exist. */
+  prepare(): Promise<KafkaClient> {
+    this.#prepared ??= this.#prepare().catch((error: unknown) => {
+      this.#prepared = undefined
+      throw error
+    })
+    return this.#prepared
+  }
+
+  /** Runs a call of the user. If somebody has deleted a topic, the call fails, and the next one creates it again. */
+  run<T>(signal: AbortSignal | undefined, work: (client: KafkaClient) => Promise<T>): Promise<T> {
+    return this.link.calls.run(signal, async () => {
+      const client = await this.prepare()
+      try {
+        return await work(client)
+      } catch (error) {
+        if (isQuorateError(error, 'topic-not-found')) {
+          this.#prepared = undefined
+          client.forgetLeaders()
+        }
+        throw error
+      }
+    })
+  }
+
+  /** The topic of the levels comes last, so a program that finds it knows that the rest is done. */
+  async #prepare(): Promise<KafkaClient> {
+    const client = await this.link.client()
+    const { ready, delayed, dead } = this.topics
+    try {
+      await client.byLeader([ready, delayed, dead].map((topic) => ({ topic, partition: 0 })))
+    } catch (error) {
+      if (!isQuorateError(error, 'topic-not-found')) throw error
+      await this.configureGroups(client)
+      for (const name of [ready, dead, delayed]) await create(client, name, name === delayed ? levelCount : 1)
+    }
+    return client
+  }
+
+  /** Sets what the guarantees need. Operators may change the rest. */
+  async configureGroups(client: KafkaClient): Promise<void> {
+    const { ready, delayed, dead } = this.topics
+    const wanted = [
+      {
+        ...fromStart,
+        'errors.deadletterqueue.topic.name': dead,
+        'errors.deadletterqueue.copy.record.enable': 'true',
+        'share.partition.max.record.locks': '10000',
+        // Only for a record that no worker manages to write back.
+        'share.delivery.count.limit': '20',
+      },
+      {
+        ...fromStart,
+        'share.partition.max.record.locks': '1',
+        'share.delivery.count.limit': '1000',
+        'share.record.lock.duration.ms': '10000',
+      },
+    ]
+    const found = await groupSettings(client, [ready, delayed])
+    for (const [i, group] of [ready, delayed].entries()) {
+      const values = new Map(found[i]?.map(({ name, value }) => [name, value]))
+      if (!values.has('errors.deadletterqueue.topic.name'))
+        throw new QuorateError(
+          'unimplemented',
+          'jobs need share groups with dead letters, which this server lacks',
+        )
+      const changes = Object.entries(wanted[i] ?? {}).filter(([name, value]) => values.get(name) !== value)
+      if (changes.length > 0) await configureGroup(client, group, new Map(changes))
+    }
+  }
+
+  /** Resolves when the record is durable. */
+  write({ to, partition, record }: Move): Promise<void> {
+    const delivery = {
+      topic: this.topics[to],
+      codec: compressionCodec.none,
+      timeoutMs: writeTimeoutMs,
+      batchBytesMax,
+    }
+    return new Promise((resolve, reject) =>
+      this.link.publish(delivery, { ...record, partition }, { stored: () => resolve(), failed: reject }),
+    )
+  }
+
+  /** The position must be before the end of its partition. Error: `offset-out-of-range` if it was deleted. */
+  async read(client: KafkaClient, from: Position): Promise<Page> {
+    const { decompress } = this.link.compression
+    const reader = new RecordReader(client, [from], { decompress, partitionBytesMax: pageBytesMax })
+    const batches: (readonly ReceivedRecord[])[] = []
+    let end = from.offset
+    for await (const records of reader.read()) {
+      batches.push(records)
+      end = reader.positions[0]?.offset ?? end
+      if (records.length === 0 && end > from.offset) break
+    }
+    return { records: batches.flat(), end }
+  }
+
+  /** The dead letters that exist at the start of the call. The caller may delete a page before it takes the next. */
+  async *deadPages(client: KafkaClient): AsyncGenerator<Page & TopicPartition, void, undefined> {
+    const places = await partitionsOf(client, this.topics.dead)
+    const ends = await findOffsets(client, places, offsetAt.end)
+    for (const [i, place] of places.entries()) {
+      for (let offset = 0, end = ends[i] ?? 0; offset < end; ) {
+        offset = Math.max(offset, ...(await findOffsets(client, [place], offsetAt.start)))
+        if (offset >= end) break
+        const page = await this.read(client, { ...place, offset }).catch((error: unknown) => {
+          // Another program has just removed these.
+          if (!isQuorateError(error, 'offset-out-of-range')) throw error
+          return { records: [], end: offset + 1 }
+        })
+        offset = Math.min(page.end, end)
+        yield { ...place, records: page.records.filter((record) => record.offset < end), end: offset }
+      }
+    }
+  }
+
+  /** Deletes the jobs before the first one that is not done. */
+  async trim(client: KafkaClient): Promise<void> {
+    const { ready: topic } = this.topics
+    const partitions = (await describeShareGroup(client, topic))?.partitions ?? []
+    const done = partitions.filter((each) => each.topic === topic && each.start > 0)
+    await deleteRecords(
+      client,
+      done.map(({ partition, start }) => ({ topic, partition, offset: start })),
+    )
+  }
+
+  /** A job is written to its next place before it leaves the last. So none is missed if the ends are read after all else. */
+  async counts(client: KafkaClient): Promise<JobCounts> {
+    const { ready, delayed, dead } = this.topics
+    const places = await partitionsOf(client, ready, delayed, dead)
+    const [starts, endsBefore] = await Promise.all([
+      findOffsets(client, places, offsetAt.start),
+      findOffsets(client, places, offsetAt.end),
+    ])
+    const shared = (await describeShareGroup(client, ready))?.partitions ?? []
+    const ends = await findOffsets(client, places, offsetAt.end)
+    const countIn = (name: string): number =>
+      places.reduce((sum, { topic, partition }, i) => {
+        if (topic !== name) return sum
+        const lag = shared.find((each) => each.topic === topic && each.partition === partition)?.records
+        return sum + (ends[i] ?? 0) - (lag === undefined ? (starts[i] ?? 0) : (endsBefore[i] ?? 0) - lag)
+      }, 0)
+    return { pending: countIn(ready), delayed: countIn(delayed), dead: countIn(dead) }
+  }
+}
+
+/** A topic that a producer has created on the way would lose jobs to its retention. */
+async function create(client: KafkaClient, name: string, partitions: number): Promise<void> {
+  await client.retry(async () => {
+    try {
+      await createTopic(client, { name, partitions, replicas: undefined, configuration: topicSettings })
+    } catch (error) {
+      if (!isQuorateError(error, 'topic-exists')) throw error
+      await configureTopic(client, name, topicSettings)
+    }
+  })
+}
+
+async function partitionsOf(client: KafkaClient, ...names: readonly string[]): Promise<TopicPartition[]> {
+  const topics = await client.topics(names)
+  return topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map((_, partition) => ({ topic, partition })),
+  )
+}

@@ -1,0 +1,279 @@
+// Job queues on whole nodes, in virtual time.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { JobProgram } from '../../../test/support/job-cluster.ts'
+import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { present } from '../../base/util/index.ts'
+import { findOffsets, offsetAt, setPartitionCount } from '../../kafka/client/index.ts'
+import type { DeadLetter, JobCounts, Jobs } from './index.ts'
+
+const dayMs = 86_400_000
+const forever = new Promise<never>(() => undefined)
+/** Ticks would take most of the time. */
+const slowTicks = (): string[] => ['--heartbeat-interval=500', '--election-timeout=2500']
+
+class Story<Data> {
+  readonly cluster: WiredBrokers
+  readonly adder: JobProgram<Data>
+
+  static async start<Data>(nodes: number, dataNodes = 0): Promise<Story<Data>> {
+    return new Story(await WiredBrokers.start(nodes, dataNodes, slowTicks))
+  }
+
+  constructor(cluster: WiredBrokers) {
+    this.cluster = cluster
+    this.adder = this.program('adder')
+  }
+
+  get nowMs(): number {
+    return this.cluster.scheduler.now
+  }
+
+  program(name: string): JobProgram<Data> {
+    return new JobProgram(this.cluster, name)
+  }
+
+  complete<T>(work: Promise<T>): Promise<T> {
+    return this.cluster.scheduler.complete(work)
+  }
+
+  add(items: readonly Data[], delayMs = 0): Promise<{ readonly id: string }[]> {
+    return this.complete(Promise.all(items.map((item) => this.adder.jobs.add(item, { delayMs }))))
+  }
+
+  async worker(name: string, ...given: Parameters<Jobs<Data>['work']>) {
+    const program = this.program(name)
+    return { program, worker: await this.complete(program.jobs.work(...given)) }
+  }
+
+  async untilCounts(expected: JobCounts, limitMs = 60_000): Promise<void> {
+    let counts: JobCounts | undefined
+    for (const endMs = this.nowMs + limitMs; this.nowMs < endMs; await this.cluster.pass(500)) {
+      counts = await this.complete(this.adder.jobs.counts())
+      if (JSON.stringify(counts) === JSON.stringify(expected)) return
+    }
+    assert.deepEqual(counts, expected)
+  }
+
+  deadLetters(): Promise<DeadLetter<Data>[]> {
+    const read = async (): Promise<DeadLetter<Data>[]> => {
+      const letters: DeadLetter<Data>[] = []
+      for await (const letter of this.adder.jobs.deadLetters()) letters.push(letter)
+      return letters
+    }
+    return this.complete(read())
+  }
+}
+
+test('workers share the jobs of several leaders, run each once within their concurrency, and delete what is done', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<number>(3, 1)
+  const client = await story.complete(story.adder.link.client())
+  await story.complete(story.adder.jobs.create().then(() => setPartitionCount(client, 'mail.jobs', 6)))
+  const places = [0, 1, 2, 3, 4, 5].map((partition) => ({ topic: 'mail.jobs', partition }))
+  const items = Array.from({ length: 120 }, (_, i) => i)
+  for (let i = 0; i < items.length; i += 10) await story.add(items.slice(i, i + 10))
+  await story.untilCounts({ pending: 120, delayed: 0, dead: 0 })
+  const ran: number[] = []
+  const peaks = []
+  for (const concurrency of [1, 7]) {
+    const seen = { running: 0, peak: 0 }
+    const handler = async ({ data }: { data: number }): Promise<void> => {
+      seen.peak = Math.max(seen.peak, ++seen.running)
+      await story.cluster.scheduler.wait(400)
+      seen.running--
+      ran.push(data)
+    }
+    await story.worker(`w${concurrency}`, handler, { concurrency })
+    peaks.push(seen)
+  }
+  await story.untilCounts({ pending: 0, delayed: 0, dead: 0 })
+  assert.deepEqual(
+    ran.toSorted((left, right) => left - right),
+    items,
+  )
+  assert.deepEqual(
+    peaks.map(({ peak }) => peak),
+    [1, 7],
+  )
+  await story.cluster.pass(30_000)
+  const starts = await story.complete(findOffsets(client, places, offsetAt.start))
+  assert.equal(
+    starts.reduce((sum, start) => sum + start),
+    120,
+  )
+})
+
+test('a job for tomorrow outlasts many workers and holds up no other; no job runs early or much too late', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<string>(1)
+  await story.add(
+    Array.from({ length: 3_000 }, () => 'tomorrow'),
+    dayMs,
+  )
+  for (let i = 0; i < 104; i++) {
+    const { program } = await story.worker(`brief${i}`, () => assert.fail('nothing is due'))
+    await story.cluster.pass(100)
+    program.machine.kill()
+  }
+  // The workers could not use up the deliveries of the first record, because they wrote it anew.
+  const client = await story.complete(story.adder.link.client())
+  const level = [{ topic: 'mail.jobs.delayed', partition: 19 }]
+  assert.deepEqual(await story.complete(findOffsets(client, level, offsetAt.start)), [1])
+
+  const lateMs = new Map<string, number>()
+  const attempts = new Set<number>()
+  const startMs = story.nowMs + 1_000
+  const { program } = await story.worker(
+    'w',
+    ({ data, attempt }) => {
+      lateMs.set(data, story.nowMs - startMs - Number(data))
+      attempts.add(attempt)
+    },
+    { concurrency: 500 },
+  )
+  await story.cluster.pass(startMs - story.nowMs)
+  const delays = [31_900, 7_777, 4_000, 1_000, 240, 10, 0]
+  await story.complete(Promise.all(delays.map((delayMs) => story.adder.jobs.add(`${delayMs}`, { delayMs }))))
+  await story.untilCounts({ pending: 0, delayed: 3_000, dead: 0 })
+  assert.equal(lateMs.size, delays.length)
+  for (const [delayMs, ms] of lateMs) assert.ok(ms > -10 && ms < 250, `${delayMs}: ${ms} ms late`)
+
+  program.machine.clock.setWall(program.time.wallMs() + dayMs)
+  await story.untilCounts({ pending: 0, delayed: 0, dead: 0 }, 120_000)
+  assert.deepEqual([lateMs.has('tomorrow'), [...attempts], program.warnings], [true, [1], []])
+})
+
+test('a job that throws is retried with growing waits; dead letters can be read, retried and deleted', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<string>(1)
+  const runs: { data: string; attempt: number; atMs: number }[] = []
+  let isBroken = true
+  const { program } = await story.worker(
+    'w',
+    ({ data, attempt }) => {
+      runs.push({ data, attempt, atMs: story.nowMs })
+      if (isBroken) throw data === 'hopeless' ? Object.create(null) : new Error(`no ${data}`)
+    },
+    { attempts: 3, retryIf: (error) => error instanceof Error },
+  )
+  const [mail] = await story.add(['mail', 'hopeless'])
+  await story.cluster.produce('mail.jobs', 0, 'nonsense')
+  await story.untilCounts({ pending: 0, delayed: 0, dead: 3 })
+  const [first = 0, second = 0, third = 0] = runs
+    .filter(({ data }) => data === 'mail')
+    .map(({ atMs }) => atMs)
+  assert.deepEqual([Math.floor((second - first) / 1_000), Math.floor((third - second) / 1_000)], [1, 2])
+  assert.deepEqual(
+    (await story.deadLetters()).map(({ data, attempts, error }) => [data, attempts, error]),
+    [
+      ['hopeless', 1, 'the handler has thrown'],
+      [undefined, 0, 'its data cannot be decoded: the value is not JSON'],
+      ['mail', 3, 'no mail'],
+    ],
+  )
+  assert.equal(program.warnings.at(-1), `jobs mail: job ${mail?.id} is a dead letter: no mail`)
+
+  isBroken = false
+  const { jobs } = story.adder
+  assert.equal(await story.complete(jobs.retryDeadLetters({ where: ({ id }) => id === mail?.id })), 1)
+  await story.untilCounts({ pending: 0, delayed: 0, dead: 2 })
+  assert.deepEqual([runs.length, runs.at(-1)?.data, runs.at(-1)?.attempt], [5, 'mail', 1])
+  assert.deepEqual(
+    (await story.deadLetters()).map(({ attempts }) => attempts),
+    [1, 0],
+  )
+  assert.equal(await story.complete(jobs.deleteDeadLetters()), 2)
+  assert.deepEqual(await story.deadLetters(), [])
+})
+
+test('a job that kills its workers becomes a dead letter, and the jobs beside it do not', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<string>(1)
+  await story.add(['a', 'b', 'killer', 'c', 'd'])
+  const finished: string[] = []
+  let killCount = 0
+  const start = async (): Promise<void> => {
+    const program = story.program(`w${killCount}`)
+    const handler = async ({ data }: { data: string }): Promise<void> => {
+      await program.sleep(data === 'killer' ? 1_000 : 2_000)
+      if (data !== 'killer') return void finished.push(data)
+      program.machine.kill()
+      killCount++
+      void start()
+      await forever
+    }
+    await program.jobs.work(handler, { concurrency: 10 })
+  }
+  await story.complete(start())
+  await story.untilCounts({ pending: 0, delayed: 0, dead: 1 })
+  const letters = (await story.deadLetters()).map(({ data, error }) => [data, error])
+  assert.deepEqual(letters, [['killer', 'its worker died or lost the lock 6 times']])
+  assert.deepEqual([killCount, finished.sort()], [6, ['a', 'b', 'c', 'd']])
+})
+
+test('a long job keeps its lock; cut off from the cluster, its signal aborts before another worker gets it', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<string>(1)
+  const events: string[] = []
+  const workerOf = (name: string) =>
+    story.worker(name, ({ signal }) => {
+      events.push(`${name} runs`)
+      signal.addEventListener('abort', () => events.push(`${name}: ${signal.reason.code}`))
+      return name === 'first' ? forever : undefined
+    })
+  await story.add(['video'])
+  await workerOf('first')
+  await story.cluster.until(() => events.length === 1, 'the job runs')
+  await workerOf('second')
+  await story.cluster.pass(70_000)
+  assert.deepEqual(events, ['first runs'])
+  story.cluster.network.partition(['first'], ['n1'], 'both')
+  await story.untilCounts({ pending: 0, delayed: 0, dead: 0 })
+  assert.deepEqual(events, ['first runs', 'first: lease-not-found', 'second runs'])
+})
+
+test('stop waits for running jobs and takes no new ones; a job that takes too long returns unharmed', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<string>(1)
+  const events: string[] = []
+  const { worker } = await story.worker(
+    'first',
+    async ({ data, signal }) => {
+      signal.addEventListener('abort', () => events.push(`${data}: ${signal.reason.code}`))
+      events.push(`${data} begins`)
+      await (data === 'endless' ? forever : story.cluster.scheduler.wait(2_000))
+      events.push(`${data} ends`)
+    },
+    { concurrency: 3 },
+  )
+  await story.add(['short', 'endless'])
+  await story.cluster.until(() => events.length === 2, 'both run')
+  const stopped = worker.stop({ timeoutMs: 5_000 })
+  await story.add(['late'])
+  await story.complete(stopped)
+  assert.deepEqual(events, ['short begins', 'endless begins', 'short ends', 'endless: stopped'])
+  const next: string[] = []
+  await story.worker('second', ({ data, attempt }) => next.push(`${data} ${attempt}`), { interruptions: 1 })
+  await story.untilCounts({ pending: 0, delayed: 0, dead: 0 })
+  assert.deepEqual(next.sort(), ['endless 1', 'late 1'])
+})
+
+test('a worker whose cluster is gone warns once, goes on when it is back, and can be stopped without it', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<string>(1)
+  const node = present(story.cluster.nodes[0], 'there is a node')
+  const ran: string[] = []
+  const { program, worker } = await story.worker('w', ({ data }) => ran.push(data))
+  await story.add(['later'], 20_000)
+  story.cluster.crash(node)
+  await story.cluster.pass(120_000)
+  assert.equal(program.warnings.length, 2, 'one for each of its two groups')
+  await story.cluster.startAll()
+  await story.cluster.until(() => ran.length === 1, 'the job runs')
+  story.cluster.crash(node)
+  const startMs = story.nowMs
+  await story.complete(worker.stop())
+  assert.ok(story.nowMs - startMs < 5_100)
+})
