@@ -48,3 +48,4 @@ export {
 } from './steps.ts'
 export { StringMap, StringSet } from './string-map.ts'
 export { messageOf, stackOf, systemCodeOf } from './thrown.ts'
+export { readDurationMs, readSize } from './units.ts'

@@ -1,6 +1,6 @@
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
-import { QuorateError } from '../../base/util/index.ts'
+import { QuorateError, readDurationMs } from '../../base/util/index.ts'
 import {
   type AuthenticatorOptions,
   type WebTokenKeys,
@@ -8,7 +8,7 @@ import {
   webTokenMethods,
 } from '../../cluster/authenticator/index.ts'
 import { type FlagValues, invalid } from './flags.ts'
-import { readDurationMs, readWhole } from './go-values.ts'
+import { readWhole } from './go-values.ts'
 
 /** How users prove who they are: the flags --auth-token, --auth-token-ttl and --bcrypt-cost. */
 export interface AuthenticationConfig {
@@ -32,9 +32,14 @@ const webTokenOptions = ['sign-method', 'pub-key', 'priv-key', 'ttl']
 /** Error `flag-invalid`. */
 export function authenticationConfigOf(values: FlagValues): AuthenticationConfig {
   const iterations = iterationsOf(values)
-  const seconds = readWhole(values['auth-token-ttl'])
-  if (seconds === undefined || seconds > 1e9)
-    throw invalid(values, 'auth-token-ttl', `must be a number of seconds, not "${values['auth-token-ttl']}"`)
+  const ttl = values['auth-token-ttl']
+  const seconds = readWhole(ttl) ?? (readDurationMs(ttl) ?? -1) / 1_000
+  if (!Number.isInteger(seconds) || seconds < 0 || seconds > 1e9)
+    throw invalid(
+      values,
+      'auth-token-ttl',
+      `must be a number of seconds, or a duration such as 5m, not "${ttl}"`,
+    )
   // Zero stands for the default, as in etcd.
   const tokenTtlMs = (seconds || ttlSecondsDefault) * 1_000
   const [kind = '', ...parts] = values['auth-token'].split(',').map((part) => part.trim())

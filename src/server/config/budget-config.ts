@@ -1,6 +1,6 @@
+import { readSize } from '../../base/util/index.ts'
 import { machineMemoryBytes } from '../budget/index.ts'
 import { type FlagName, type FlagValues, invalid } from './flags.ts'
-import { readSize } from './go-values.ts'
 
 export interface BudgetConfig {
   readonly memoryBudgetBytes: number

@@ -84,7 +84,7 @@ test('a mistake is reported with its line and the nearest key', async () => {
   )
   assert.equal(
     await failureOf('election-timeout: soon'),
-    'etcd.yml:1: election-timeout: must be a whole number from 50 to 600000, not "soon"',
+    'etcd.yml:1: election-timeout: must be from 50 to 600000 milliseconds, such as 500 or 1s, not "soon"',
   )
   assert.match(await failureOf('name: n1', 'wal-dir: /wal'), /^etcd\.yml:2: wal-dir is a flag of etcd that/)
   assert.match(await failureOf('name: n1', 'name: n2'), /^etcd\.yml: Map keys must be unique at line 2/)

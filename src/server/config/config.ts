@@ -1,5 +1,6 @@
 import { networkInterfaces } from 'node:os'
 import type { Address, LogLevel } from '../../base/io/index.ts'
+import { readDurationMs, readSize } from '../../base/util/index.ts'
 import type { BrowserRules } from '../../etcd/gateway/index.ts'
 import type { BrokerSettings } from '../../kafka/server/index.ts'
 import { type IpNetwork, parseIpNetwork } from '../../kafka/webhook-rules/index.ts'
@@ -24,7 +25,7 @@ import {
 import { type AuthenticationConfig, authenticationConfigOf } from './authentication.ts'
 import { type BudgetConfig, budgetConfigOf } from './budget-config.ts'
 import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
-import { readDurationMs, readWhole } from './go-values.ts'
+import { readWhole } from './go-values.ts'
 import { withJoinDefaults } from './join-defaults.ts'
 import { placementSettingsOf } from './placement-flags.ts'
 import { redisSettingsOf } from './redis-settings.ts'
@@ -106,7 +107,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     'listen-client-http-urls': clientUrls(values, 'listen-client-http-urls'),
     'listen-web-urls': clientUrls(values, 'listen-web-urls'),
   }
-  const requestBytesMax = number(values, 'max-request-bytes', 1, 64 * 1024 * 1024)
+  const requestBytesMax = size(values, 'max-request-bytes', 1, 64 * 1024 * 1024)
   return {
     name: values.name,
     dataDirectory: values['data-dir'],
@@ -149,7 +150,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     compaction: compactionPolicy(values),
     // Zero stands for the default, as in etcd.
     snapshotCount: number(values, 'snapshot-count', 0, 1e12) || 10_000,
-    snapshotLogBytesMin: number(values, 'snapshot-log-bytes', 0, 1e12),
+    snapshotLogBytesMin: size(values, 'snapshot-log-bytes', 0, 1e12),
     heartbeatMs,
     electionMs,
     http2Library: choice(values, 'http2-library', ['own', 'node']),
@@ -162,7 +163,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     placement: placementSettingsOf(values),
     quotaBytes: values['quota-backend-bytes'].startsWith('-')
       ? 0
-      : number(values, 'quota-backend-bytes', 0, 1e15),
+      : size(values, 'quota-backend-bytes', 0, 1e15),
     requestBytesMax,
     // etcd's default is the largest number with 32 bits, and zero stands for it.
     streamCountMax: Math.min(number(values, 'max-concurrent-streams', 0, 2 ** 32 - 1) || 4_096, 4_096),
@@ -173,9 +174,9 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     transactionOperationsMax: number(values, 'max-txn-ops', 1, 1_000_000),
     learnersMax: number(values, 'max-learners', 0, 1_000),
     progressNotifyMs: progressNotifyMs(values),
-    segmentBytesMax: number(values, 'wal-segment-bytes', 64 * 1024, 1024 * 1024 * 1024),
+    segmentBytesMax: size(values, 'wal-segment-bytes', 64 * 1024, 1024 * 1024 * 1024),
     scrub: {
-      bytesPerSecond: number(values, 'scrub-bytes-per-second', 0, 2 ** 40),
+      bytesPerSecond: size(values, 'scrub-bytes-per-second', 0, 2 ** 40),
       intervalMs: Math.max(duration(values, 'scrub-interval'), 1_000),
     },
     notes: [
@@ -191,8 +192,8 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
 }
 
 function raftTimesOf(values: FlagValues): Pick<ServerConfig, 'heartbeatMs' | 'electionMs'> {
-  const heartbeatMs = number(values, 'heartbeat-interval', 10, 60_000)
-  const electionMs = number(values, 'election-timeout', 50, 600_000)
+  const heartbeatMs = milliseconds(values, 'heartbeat-interval', 10, 60_000)
+  const electionMs = milliseconds(values, 'election-timeout', 50, 600_000)
   if (electionMs < 5 * heartbeatMs) {
     throw invalid(
       values,
@@ -525,6 +526,26 @@ function number(values: FlagValues, name: FlagName, min: number, max: number): n
     throw invalid(values, name, `must be a whole number from ${min} to ${max}, not "${values[name]}"`)
   }
   return value
+}
+
+function size(values: FlagValues, name: FlagName, min: number, max: number): number {
+  const bytes = readWhole(values[name]) ?? readSize(values[name]) ?? -1
+  if (bytes >= min && bytes <= max) return bytes
+  throw invalid(
+    values,
+    name,
+    `must be a size such as 2MiB, from ${min} to ${max} bytes, not "${values[name]}"`,
+  )
+}
+
+function milliseconds(values: FlagValues, name: FlagName, min: number, max: number): number {
+  const ms = readWhole(values[name]) ?? readDurationMs(values[name]) ?? -1
+  if (Number.isInteger(ms) && ms >= min && ms <= max) return ms
+  throw invalid(
+    values,
+    name,
+    `must be from ${min} to ${max} milliseconds, such as 500 or 1s, not "${values[name]}"`,
+  )
 }
 
 function choice<Choice extends string>(

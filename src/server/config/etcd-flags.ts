@@ -1,4 +1,5 @@
-import { readBoolean, readDurationMs, readWhole } from './go-values.ts'
+import { readDurationMs } from '../../base/util/index.ts'
+import { readBoolean, readWhole } from './go-values.ts'
 
 /**
  * The flags of etcd 3.4 to 3.6 that Quorate does not have. A value is accepted if Quorate already behaves that way. This is

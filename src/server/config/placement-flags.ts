@@ -1,6 +1,6 @@
-import { QuorateError } from '../../base/util/index.ts'
+import { QuorateError, readDurationMs, readSize } from '../../base/util/index.ts'
 import { type SettingChanges, settingProblem } from '../../cluster/controller/index.ts'
-import { readDurationMs, readSize, readWhole } from './go-values.ts'
+import { readWhole } from './go-values.ts'
 
 type PlacementFlag = 'replicas' | 'repair-after' | 'move-rate' | 'split-bytes' | 'split-writes'
 
