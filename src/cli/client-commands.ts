@@ -4,10 +4,12 @@
  */
 import { isQuorateError, QuorateError } from '../base/util/index.ts'
 import type { KafkaClient } from '../kafka/client/index.ts'
+import { accessHelp } from './access/help.ts'
 import { runBackup } from './backup/backup.ts'
 import { backupHelp, snapshotHelp } from './backup/help.ts'
 import { runSnapshot } from './backup/snapshot.ts'
 import { completionScript } from './completion.ts'
+import { contextHelp, runContext } from './context/context-commands.ts'
 import { clusterHelpText, helpText } from './help.ts'
 import { importHelp } from './import/help.ts'
 import { runImport } from './import/import.ts'
@@ -21,12 +23,14 @@ import {
   membersHelp,
   placementHelp,
 } from './keys/help.ts'
+import { redisHelp, runRedis } from './redis/redis-command.ts'
 import { endWithError } from './report-error.ts'
 import { ClientArguments, type Flags } from './shared/client-arguments.ts'
 import * as acl from './topics/acl.ts'
 import { runConsume } from './topics/consume.ts'
 import * as group from './topics/group.ts'
 import { aclHelp, consumeHelp, groupHelp, produceHelp, topicHelp, webhookHelp } from './topics/help.ts'
+import { openKafkaClient } from './topics/kafka-client.ts'
 import { runProduce } from './topics/produce.ts'
 import * as topic from './topics/topic.ts'
 import * as webhook from './topics/webhook.ts'
@@ -93,6 +97,8 @@ const backupCommands: ReadonlyMap<string, (args: readonly string[]) => Promise<v
   ['backup', runBackup],
   ['snapshot', runSnapshot],
   ['import', runImport],
+  ['context', runContext],
+  ['redis', runRedis],
 ])
 
 const helpTexts: ReadonlyMap<string, string> = new Map([
@@ -113,6 +119,11 @@ const helpTexts: ReadonlyMap<string, string> = new Map([
   ['members', membersHelp],
   ['placement', placementHelp],
   ['log', logHelp],
+  ['user', accessHelp],
+  ['role', accessHelp],
+  ['auth', accessHelp],
+  ['redis', redisHelp],
+  ['context', contextHelp],
   ['backup', backupHelp],
   ['snapshot', snapshotHelp],
   ['import', importHelp],
@@ -126,7 +137,8 @@ export async function runClientCommand(args: readonly string[]): Promise<void> {
   try {
     await run(args)
   } catch (error) {
-    endWithError(error)
+    const isAnonymous = isQuorateError(error) && error.message.endsWith('user name is empty')
+    endWithError(isAnonymous ? new QuorateError(error.code, `${error.message}; log in with --user`) : error)
   }
   // Flush the output before the exit.
   process.stdout.write('', () => process.exit())
@@ -168,7 +180,7 @@ async function run(args: readonly string[]): Promise<void> {
     throw new QuorateError('flag-invalid', `${problem}; there are: ${known}`)
   }
   const parsed = new ClientArguments(rest, command.flags)
-  const client = parsed.openClient()
+  const client = await openKafkaClient(parsed)
   try {
     await command.run(client, parsed)
   } catch (error) {

@@ -22,7 +22,8 @@ export function completionScript(shell: string | undefined, helpTexts: ReadonlyM
 }
 
 function commandOf(first: string, help: string): Command {
-  const usage = first === '' ? [] : [...help.matchAll(new RegExp(`^ {2}quorate ${first} ([a-z]+)`, 'gm'))]
+  const usage =
+    first === '' ? [] : [...help.matchAll(new RegExp(`^ {2}quorate ${first} ([a-z][a-z-]*)`, 'gm'))]
   const flags = help.matchAll(/(?<![\w-])--[a-z][a-z-]*/g)
   return {
     words: unique(usage.map(([, word = '']) => word)),

@@ -6,7 +6,8 @@ export function helpText(): string {
 Usage:
   quorate [flags]            run one node; by default a cluster of one on 127.0.0.1:2379
   quorate cluster [flags]    run three nodes on this machine and restart them when they die; see quorate cluster --help
-  quorate status, members    show the health of the members of a cluster; see quorate status --help
+  quorate context            save the address and the login of a cluster for the commands below; see quorate context --help
+  quorate status, members    show the health of a cluster, add and remove members; see quorate status --help
   quorate placement          pause balancing, cancel a move, change the number of replicas; see quorate placement --help
   quorate get, put, del      read and change keys; see quorate get --help
   quorate watch              print changes as they happen; see quorate watch --help
@@ -14,6 +15,8 @@ Usage:
   quorate lock, elect        run a command on one machine at a time; see quorate lock --help
   quorate topic, group       show and change topics and consumer groups of a cluster; see quorate topic --help
   quorate webhook            deliver the records of a topic to an HTTP endpoint; see quorate webhook --help
+  quorate redis              run commands of Redis; see quorate redis --help
+  quorate user, role, auth   manage users, permissions and access control; see quorate user --help
   quorate acl                manage the ACLs of topics and groups; see quorate acl --help
   quorate produce, consume   write and read the records of a topic; see quorate consume --help
   quorate log                show the entries of the replicated log; see quorate log --help

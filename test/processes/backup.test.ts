@@ -246,8 +246,13 @@ test('one command restores the nodes of quorate cluster from members that have n
     await eventually('key', () => quorate('get', 'setting', '--endpoints', `${clients}`), commandMs),
     /on/,
   )
+  const again = ['backup', 'restore', backup, '--cluster', ...flags]
+  await assert.rejects(quorate(...again, '--replace'), /stop the cluster first/)
   cluster.send('SIGTERM')
   await cluster.ended()
+  await assert.rejects(quorate(...again), /--replace moves the old data aside/)
+  const [, aside = ''] = /moved the old data to (.*)/.exec(await quorate(...again, '--replace')) ?? []
+  for (const place of [aside, data]) assert.ok(existsSync(join(place, 'n3/identity')), place)
 })
 
 test('the shards of Redis Cluster have TLS and users, and a backup restores them with their functions', async (t) => {

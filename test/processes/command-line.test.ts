@@ -25,8 +25,8 @@ const examples = [
 
 test('the commands for keys and locks print what the manual shows', async (t) => {
   if (isLeftOut(t)) return
-  assert.ok(examples.length > 10)
-  const cluster = await planCluster(t, 1)
+  assert.ok(examples.length >= 10)
+  const cluster = await planCluster(t, 1, ['--listen-redis-urls=127.0.0.1:0'])
   await cluster.node(0).startReady()
   const programs = temporaryDirectory(t)
   writeFileSync(join(programs, 'quorate'), `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 })
@@ -53,9 +53,13 @@ test('the commands for keys and locks print what the manual shows', async (t) =>
     )
   }
 
+  assert.equal(run("printf 'two\\nlines' | quorate put note && quorate get note"), 'two\nlines')
+  assert.equal(run('quorate get --prefix "" --keys --limit 1'), '/services/web/1\n')
+  assert.equal(run('quorate get --prefx /'), "quorate: Unknown option '--prefx'; did you mean --prefix?\n")
+
   const { members, lease } = {
     members: run('quorate status --json'),
-    lease: run('quorate lease grant 60').trim(),
+    lease: run('quorate lease grant 1m').trim(),
   }
   assert.match(members, /"role":"leader".*"problems":\[\]\}\n$/)
   run(`quorate put leased x --lease ${lease}`)

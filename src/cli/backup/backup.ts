@@ -1,15 +1,17 @@
 /** `quorate backup`: saves, checks and restores everything. docs/operate/recovery.md explains it to operators. */
 import { existsSync } from 'node:fs'
-import { QuorateError } from '../../base/util/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { TopicBackup } from '../../kafka/backup/index.ts'
 import { restoredRedisGroup } from '../../redis-leaderless/backup/index.ts'
-import { configFromFlags, parseFlags } from '../../server/main/index.ts'
+import { configFromFlags, parseFlags, type ServerConfig } from '../../server/main/index.ts'
 import { restoredImages, restoredRedisCatalog } from '../../server/redis/index.ts'
 import { nodeArguments } from '../node/cluster.ts'
+import { readDataNodes } from '../node/data-nodes.ts'
 import { ClientArguments } from '../shared/client-arguments.ts'
 import { etcdClientFlags } from '../shared/member-flags.ts'
 import { printJson } from '../shared/output.ts'
 import { type Manifest, partPaths, readManifest } from './manifest.ts'
+import { setAside } from './old-cluster.ts'
 import { checkRedis, type RedisParts, type RedisPaths, readRedis } from './redis-part.ts'
 import {
   memberArguments,
@@ -28,7 +30,12 @@ export async function runBackup([verb = '', ...args]: readonly string[]): Promis
   if (verb === 'save') await runSave(new ClientArguments(args, { ...etcdClientFlags, json: isSet }, {}))
   else if (verb === 'status') await runStatus(new ClientArguments(args, { json: isSet }, {}))
   else if (verb === 'restore') {
-    const flags = { ...restoreFlags, cluster: isSet, 'listen-peer-urls': { type: 'string' } } as const
+    const flags = {
+      ...restoreFlags,
+      cluster: isSet,
+      replace: isSet,
+      'listen-peer-urls': { type: 'string' },
+    } as const
     await runRestore(new ClientArguments(args, flags, {}))
   } else {
     const problem = verb === '' ? 'quorate backup needs one more word' : `unknown command "backup ${verb}"`
@@ -54,13 +61,19 @@ async function runStatus(args: ClientArguments): Promise<void> {
 async function runRestore(args: ClientArguments): Promise<void> {
   const directory = args.name('the directory')
   const own = memberArguments(args, ['listen-peer-urls'])
+  if (args.has('replace') && !args.has('cluster'))
+    throw new QuorateError('flag-invalid', '--replace is a flag of --cluster')
   const members = args.has('cluster') ? nodeArguments(own) : [own]
   const configs = members.map((flags) => configFromFlags(parseFlags(flags, process.env)))
   const { manifest, topics } = await checkBackup(directory)
   const { keys, redis } = manifest.parts
   const paths = partPaths(directory, manifest.number)
-  // After an interruption, two empty members would be a majority.
-  if (configs.length > 1) for (const config of configs) await reserveDirectory(config)
+  if (args.has('cluster'))
+    await reserveCluster(
+      args,
+      { directory: parseFlags(own, process.env)['data-dir'], backup: directory },
+      configs,
+    )
   for (const config of configs) {
     const parts = { topics, redis: restoredRedis(manifest.parts, paths) }
     await withBackup(paths.keys, 'required', (backup, file) => {
@@ -74,6 +87,26 @@ async function runRestore(args: ClientArguments): Promise<void> {
     print([
       'The Redis data has lists or streams. Start the members with --redis-mode consistent, or they cannot change them.',
     ])
+}
+
+/** After an interruption, two empty members would be a majority. So all directories are reserved before the first is filled. */
+async function reserveCluster(
+  args: ClientArguments,
+  { directory, backup }: { readonly directory: string; readonly backup: string },
+  configs: readonly ServerConfig[],
+): Promise<void> {
+  const aside = args.has('replace') ? await setAside(directory, backup) : undefined
+  if (aside !== undefined) print([`moved the old data to ${aside}`])
+  try {
+    // They would start with the new cluster.
+    const [dataNode] = readDataNodes([`--data-dir=${directory}`], {}).dataNodes
+    if (dataNode !== undefined)
+      throw new QuorateError('flag-invalid', `${directory} has the data node ${dataNode.name}`)
+    for (const config of configs) await reserveDirectory(config)
+  } catch (error) {
+    if (!isQuorateError(error, 'flag-invalid')) throw error
+    throw new QuorateError(error.code, `${error.message}; --replace moves the old data aside`)
+  }
 }
 
 function restoredRedis({ redis, consistent }: RedisParts, paths: RedisPaths): RestoredRedis {

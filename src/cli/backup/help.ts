@@ -1,10 +1,5 @@
 /** The texts of `--help` for `quorate backup` and `quorate snapshot`. */
-const connectionFlags = `  --ca-file FILE, --cert-file FILE, --key-file FILE
-        For a server with TLS: the CA that signed its certificate, and the certificate and key of this client
-  --user NAME, --password-file FILE
-        For a cluster with access control: a user with the role root, and a file whose first line is the password
-  --timeout SECONDS
-        How long to wait for a server that does not respond (default: 30)`
+import { connectionHelp } from '../shared/connection-help.ts'
 
 const restoreFlags = `  --bump-revision N --mark-compacted
         Continue N revisions later, so that clients which saw later revisions than the saved one notice the restore
@@ -18,16 +13,13 @@ Usage:
   quorate backup save DIRECTORY [--endpoints URL]     while clients go on; it needs a majority of the members
   quorate backup status DIRECTORY [--json]            reads all files, and summarizes them
   quorate backup restore DIRECTORY --data-dir PATH    creates the data directory of one member
-  quorate backup restore DIRECTORY --cluster          creates those of the three nodes of "quorate cluster"
+  quorate backup restore DIRECTORY --cluster          creates those of all three nodes of "quorate cluster"
 
 The next save into the same directory replaces the backup when the new one is complete, and reads only the new records of topics.
 Run restore once for each member of the new cluster, with the same backup. Then start the members with the same flags.
 
-save:
-  --endpoints URL,URL
-        Members of the cluster; the first one that responds is used (default: QUORATE_ENDPOINTS, or http://127.0.0.1:2379)
-${connectionFlags}
-  --json
+save, which needs the role root:
+${connectionHelp(30)}  --json
         Print the manifest
 
 restore:
@@ -35,6 +27,8 @@ restore:
         As for a node; see quorate --help
   --cluster
         Restore three nodes. --data-dir, --listen-peer-urls and --initial-cluster-token are then as for quorate cluster
+  --replace
+        With --cluster: first move the data of the stopped cluster into a folder "replaced-..." beside it
 ${restoreFlags}
 `
 
@@ -56,11 +50,8 @@ A snapshot has all keys with their revisions and leases, and all users and roles
 
 Run restore once for each member of the new cluster, with the same file. Then start the members with the same flags.
 
-save:
-  --endpoints URL
-        The member whose state is saved (default: the first of QUORATE_ENDPOINTS, or http://127.0.0.1:2379)
-${connectionFlags}
-
+save, which needs the role root:
+${connectionHelp(30)}
 restore:
   --name, --data-dir, --initial-cluster, --initial-cluster-token, --initial-advertise-peer-urls
         As for a node; see quorate --help

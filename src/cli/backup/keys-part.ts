@@ -36,6 +36,6 @@ export function passwordWarning(backup: Backup): string | undefined {
   const others = locked.length > names.length ? ` and ${locked.length - names.length} more` : ''
   return (
     `etcd cannot check the passwords of these users: ${names.join(', ')}${others}. Before a restore into etcd, ` +
-    'set them again with "etcdctl user passwd NAME", and save again.'
+    'set them again with "quorate user passwd NAME", and save again.'
   )
 }

@@ -159,6 +159,6 @@ function checkRootPassword({ isAccessControlled, hasRootPassword }: RestoredStat
   if (!isAccessControlled || isGiven || hasRootPassword === true) return
   const text =
     'the backup has users, but no password of root that can be checked. Give root a new one with --root-password-file FILE, ' +
-    'the same on all members. Then set those of other users who cannot log in with "etcdctl user passwd"'
+    'the same on all members. Then set those of other users who cannot log in with "quorate user passwd"'
   throw new QuorateError('flag-invalid', text)
 }

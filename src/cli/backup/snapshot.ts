@@ -1,10 +1,10 @@
 /** `quorate snapshot`: saves, checks and restores keys in etcd's format, and topics. See docs/operate/recovery.md. */
 
-import { QuorateError } from '../../base/util/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { backupStatus } from '../../etcd/backup/index.ts'
 import { configFromFlags, parseFlags } from '../../server/main/index.ts'
-import { ClientArguments } from '../shared/client-arguments.ts'
-import { connectMember, etcdClientFlags } from '../shared/member-flags.ts'
+import { ClientArguments, withoutEtcdctl } from '../shared/client-arguments.ts'
+import { connectMember, endpointsOf, etcdClientFlags, findEndpoint } from '../shared/member-flags.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { passwordWarning } from './keys-part.ts'
 import { hasManifest } from './manifest.ts'
@@ -19,7 +19,8 @@ const noRedis = 'Redis data is not in it. "quorate backup save DIRECTORY" saves 
 const noTopics = 'Topics are not in it: no records, groups or webhooks.'
 
 export async function runSnapshot([verb = '', ...args]: readonly string[]): Promise<void> {
-  if (verb === 'save') await runSave(new ClientArguments(args, { ...etcdClientFlags, topics: text }, {}))
+  if (verb === 'save')
+    await runSave(new ClientArguments(args, { ...etcdClientFlags, topics: text }, {}, withoutEtcdctl))
   else if (verb === 'status') await runStatus(new ClientArguments(args, { json: isSet, topics: text }, {}))
   else if (verb === 'restore')
     await runRestore(
@@ -35,9 +36,12 @@ export async function runSnapshot([verb = '', ...args]: readonly string[]): Prom
 async function runSave(args: ClientArguments): Promise<void> {
   const path = args.name('the file')
   const topics = args.text('topics')
-  const client = connectMember(args, {
-    address: args.text('endpoints') ?? (process.env.QUORATE_ENDPOINTS?.split(',')[0] || undefined),
+  // A member without a majority can be saved, too.
+  const address = await findEndpoint(args).catch((error: unknown) => {
+    if (!isQuorateError(error)) throw error
+    return endpointsOf(args)[0]
   })
+  const client = connectMember(args, { address })
   try {
     const lines: string[] = []
     await saveSnapshot(client, path, async (partPath) => {

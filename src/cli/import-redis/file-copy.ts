@@ -1,6 +1,6 @@
 import { formatDouble } from '../../redis/codec/index.ts'
 import type { FileItem, Part } from '../../redis/rdb/index.ts'
-import type { Command } from './connection.ts'
+import type { Command } from '../shared/redis-connection.ts'
 import type { HeldTtls } from './held-ttls.ts'
 import type { Visitor } from './rdb-file.ts'
 import type { Survey } from './survey.ts'

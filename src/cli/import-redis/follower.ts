@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/util/index.ts'
 import { RequestReader } from '../../redis/codec/index.ts'
-import type { Command } from './connection.ts'
+import type { Command } from '../shared/redis-connection.ts'
 import type { HeldTtls } from './held-ttls.ts'
 import { translate } from './replicated-commands.ts'
 import type { Abilities, Target } from './target.ts'

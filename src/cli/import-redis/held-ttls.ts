@@ -2,7 +2,7 @@
  * A replica must not expire keys itself: a command that is still on its way may extend the TTL, or read the key. The source sends
  * a DEL when it is time. So the import adds a constant to each expiry while it follows, and subtracts it at the end.
  */
-import type { Answer, Command } from './connection.ts'
+import type { Answer, Command } from '../shared/redis-connection.ts'
 import { databaseCount, type Target } from './target.ts'
 
 /** Held expiries lie in [shift, heldEnd): the years 3085 to 3642. That is below Redis' limit for fields, 2^46. */
@@ -91,7 +91,8 @@ async function releaseFields(target: Target, database: number, keys: readonly st
 /** The names whose time is held, with their own. */
 function* released(names: readonly string[], times: readonly Answer[]): Iterable<readonly [string, string]> {
   for (const [at, name] of names.entries()) {
-    const time = BigInt(times[at] as number)
+    const answer = times[at] as number | { readonly digits: string }
+    const time = BigInt(typeof answer === 'number' ? answer : answer.digits)
     if (time >= shift && time < heldEnd) yield [name, `${time - shift}`]
   }
 }

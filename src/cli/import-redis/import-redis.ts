@@ -6,7 +6,7 @@
  * 2. No command of the source runs twice. If the outcome of one is unknown, the import ends.
  * 3. It acknowledges to the source only what the target has acknowledged.
  *
- * Files in reading order: `connection`, `target`, `rdb-file`, `survey`, `file-copy`; for a running source `replica`, `spool`,
+ * Files in reading order: `target`, `rdb-file`, `survey`, `file-copy`; for a running source `replica`, `spool`,
  * `command-stream`, `follower`, `replicated-commands`, `held-ttls`.
  */
 import { closeSync, openSync, readSync, statSync } from 'node:fs'
@@ -16,8 +16,9 @@ import { isRdbFile } from '../../redis/rdb/index.ts'
 import { exitCode } from '../exit-codes.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { onStop, Progress } from '../shared/output.ts'
+import { findRedis, isRedisUrl, redisAddress } from '../shared/redis-address.ts'
+import type { RedisAddress } from '../shared/redis-connection.ts'
 import { CommandStream } from './command-stream.ts'
-import { isRedisUrl, type RedisAddress, redisAddress } from './connection.ts'
 import { FileCopy } from './file-copy.ts'
 import { Follower } from './follower.ts'
 import { HeldTtls } from './held-ttls.ts'
@@ -57,10 +58,13 @@ export async function runRedisImport(args: ClientArguments): Promise<void> {
       'flag-invalid',
       '--continue deletes the keys of the target and --merge keeps them: give one',
     )
-  const source = isRedisUrl(from) ? redisAddress(args, 'from', from, 'from-') : undefined
+  const source = isRedisUrl(from)
+    ? redisAddress(args, { flag: 'from', url: from, prefix: 'from-', title: 'the source' })
+    : undefined
   if (source === undefined && from !== '' && statSync(from, { throwIfNoEntry: false })?.isFile() !== true)
     throw new QuorateError('file-not-found', '--from is neither a redis:// URL nor a regular file')
-  const address = redisAddress(args, 'endpoints', args.text('endpoints') ?? defaultTarget, '')
+  const { address, connection } = await findRedis(args, 'the target', args.servers?.text ?? defaultTarget)
+  connection.close()
   const target = await Target.open(address)
   const stopping = new AbortController()
   try {

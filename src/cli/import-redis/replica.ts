@@ -7,7 +7,7 @@
 import type { FileHandle } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isQuorateError, messageOf, QuorateError } from '../../base/util/index.ts'
-import { type RedisAddress, RedisConnection } from './connection.ts'
+import { type RedisAddress, RedisConnection } from '../shared/redis-connection.ts'
 import { type Spool, writeAt } from './spool.ts'
 
 /** Redis' `repl-timeout`. An idle source pings every 10 s. */

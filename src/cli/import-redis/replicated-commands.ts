@@ -1,5 +1,5 @@
 /** The commands that Redis 5 to 8 and Valkey send to a replica, as commands for Quorate. */
-import type { Command } from './connection.ts'
+import type { Command } from '../shared/redis-connection.ts'
 import type { HeldTtls } from './held-ttls.ts'
 
 /** How each option gives an expiry: its milliseconds for each unit, and whether it counts from now. */

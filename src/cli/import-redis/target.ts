@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/util/index.ts'
 import { shownText } from '../shared/key-arguments.ts'
-import { type Answer, type Command, type RedisAddress, RedisConnection } from './connection.ts'
+import { type Answer, type Command, type RedisAddress, RedisConnection } from '../shared/redis-connection.ts'
 
 export const databaseCount = 16
 /** A batch is sent when it has so many bytes. At most two are on their way. */

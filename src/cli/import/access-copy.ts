@@ -55,13 +55,13 @@ async function copyUsersAndRoles(source: ImportSource, target: MemberClient): Pr
   const { enabled } = decodeAuthStatusResponse(await call('AuthStatus', emptyBytes))
   return [
     `Users and roles are copied (${users.length} and ${roles.length})${lost.length === 0 ? '.' : lostText(lost)}`,
-    ...(enabled ? [] : ['Everybody may do everything until you run "etcdctl auth enable".']),
+    ...(enabled ? [] : ['Everybody may do everything until you run "quorate auth enable".']),
   ]
 }
 
 function lostText(names: readonly string[]): string {
   const text = names.slice(0, namesMax).join(', ') + (names.length > namesMax ? ', ...' : '')
-  return `, but not these passwords. Set them with "etcdctl user passwd NAME": ${text}`
+  return `, but not these passwords. Set them with "quorate user passwd NAME": ${text}`
 }
 
 /** A user who is created without a password can never get one. So an unknown password is replaced by a random one. */

@@ -1,3 +1,5 @@
+import { connectionHelp } from '../shared/connection-help.ts'
+
 export const importHelp: string = `Copies the data of etcd, Redis or Valkey into a running cluster of Quorate.
 
 Usage:
@@ -19,8 +21,6 @@ A running etcd does not export password hashes. Its users need new ones, and the
 
   --from URL or PATH
         What to copy
-  --endpoints URL
-        A member of the cluster to copy to (default: http://127.0.0.1:2379, or redis://127.0.0.1:6379). It must have no keys
   --continue
         Go on after an interruption. The target gets exactly the keys of the source, and all others are deleted
   --merge
@@ -29,8 +29,8 @@ A running etcd does not export password hashes. Its users need new ones, and the
         Instead of --from, after an import from a running Redis was killed: give the keys their own TTLs back
   --skip-hash-check
         Accept a file without a checksum, and the directory of an etcd that was killed and cannot start
-  --ca-file FILE, --cert-file FILE, --key-file FILE, --user NAME, --password-file FILE
-        For a target with TLS or access control. The same flags with --from-, such as --from-ca-file, are for the source
-  --timeout SECONDS
-        How long to wait for a server that does not respond (default: 30)
-`
+  --from-ca-file FILE, --from-cert-file FILE, --from-key-file FILE, --from-user NAME, --from-password-file FILE
+        For a source with TLS or access control
+
+The cluster to copy to, which must have no keys. For Redis data, --endpoints may also be a redis:// URL:
+${connectionHelp(30)}`

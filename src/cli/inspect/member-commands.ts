@@ -1,60 +1,86 @@
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
 import {
-  decodeMembersResponse,
-  decodeMembersViewResponse,
-  decodeStatusResponse,
   encodeExpectMemberRequest,
   encodeMemberIdRequest,
   type Member,
   type MembersViewResponse,
-  type StatusResponse,
 } from '../../etcd/codec/index.ts'
+import type { Flags } from '../shared/client-arguments.ts'
 import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
-import { callMember } from '../shared/member-flags.ts'
+import { atFirstMember, callMember, findEndpoint, memberList } from '../shared/member-flags.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { livenessCells, livenessOf } from './member-liveness.ts'
 import { activePlacement, placementOf, printPlacement } from './member-placement.ts'
 import { drainForRemoval, runDrain } from './placement-commands.ts'
+import { viewOf } from './status.ts'
+import { memberNamed, runAddVoter, runMoveLeader, runPromote, runUpdate } from './voter-commands.ts'
 
-const mebibyte = 1024 * 1024
+const wordsOfFlags = { undo: 'drain', 'no-wait': 'drain', force: 'remove', learner: 'add-voter' }
 
-/** Lists the members, with their liveness as one of them sees it. etcd has no such failure detector. */
+/** `peer-urls` is a flag of etcdctl, and only gets advice. */
+export const membersFlags: Flags = {
+  ...Object.fromEntries(Object.keys(wordsOfFlags).map((flag) => [flag, { type: 'boolean' }])),
+  'peer-urls': { type: 'string' },
+}
+
+const commands = new Map<string, (args: KeyArguments) => Promise<void>>([
+  ['add', runAdd],
+  ['add-voter', runAddVoter],
+  ['promote', runPromote],
+  ['update', runUpdate],
+  ['move-leader', runMoveLeader],
+  ['drain', (args) => runDrain(args, args.exactly('drain', 'NAME')[1] ?? '')],
+  ['remove', runRemove],
+])
+const voterAdvice = 'A member with a vote needs "quorate members add-voter NAME PEER_URL"'
+
 export async function runMembers(args: KeyArguments): Promise<void> {
-  const [word, name, unexpected] = args.names
-  if (word !== 'drain' && (args.has('undo') || args.has('no-wait')))
-    throw new QuorateError('flag-invalid', '--undo and --no-wait are flags of members drain')
-  if (word !== 'remove' && args.has('force'))
-    throw new QuorateError('flag-invalid', '--force is a flag of members remove')
-  if (word === undefined) {
-    await printMembers(args)
-    return
+  const [word] = args.names
+  if (args.text('peer-urls') !== undefined)
+    throw new QuorateError('flag-invalid', `the peer URL is an argument, not a flag. ${voterAdvice}`)
+  for (const [flag, own] of Object.entries(wordsOfFlags)) {
+    if (args.has(flag) && word !== own)
+      throw new QuorateError('flag-invalid', `--${flag} is a flag of members ${own}`)
   }
-  if (name === undefined || unexpected !== undefined || !['add', 'drain', 'remove'].includes(word))
+  const run = word === undefined || word === 'list' ? printMembers : commands.get(word)
+  if (run !== undefined) return await run(args)
+  const known = [...commands.keys()].join(', ')
+  throw new QuorateError('flag-invalid', `unknown command "members ${word}"; there are: ${known}`)
+}
+
+async function runAdd(args: KeyArguments): Promise<void> {
+  const [, peerUrl, unexpected] = args.names
+  if (peerUrl === undefined || unexpected !== undefined)
     throw new QuorateError(
       'flag-invalid',
-      'there are: members, members add URL, members drain NAME, members remove NAME',
+      `members add takes the peer URL of a node without a vote. ${voterAdvice}`,
     )
-  if (word === 'drain') return await runDrain(args, name)
-  const [path, request] =
-    word === 'add'
-      ? (['/quorate.Members/Expect', encodeExpectMemberRequest({ peerUrl: name })] as const)
-      : ([
-          '/etcdserverpb.Cluster/MemberRemove',
-          encodeMemberIdRequest({ id: memberId((await drainForRemoval(args, name)) ?? name) }),
-        ] as const)
+  await callMember(
+    args,
+    await findEndpoint(args),
+    '/quorate.Members/Expect',
+    encodeExpectMemberRequest({ peerUrl }),
+  )
+  if (process.stderr.isTTY)
+    process.stderr.write(`That node may now start with --join, and gets no vote. ${voterAdvice}.\n`)
+}
+
+async function runRemove(args: KeyArguments): Promise<void> {
+  const [, name = ''] = args.exactly('remove', 'NAME')
+  const drained = await drainForRemoval(args, name)
+  const { members, view } = await readMembers(args)
+  const all = [...members, ...dataMembersIn(view)]
+  // The server also knows the ids that this list is too old for.
+  const isId = /^[0-9a-f]{1,16}$/i.test(name) && all.every((member) => member.name !== name)
+  const id = drained !== undefined || isId ? BigInt(`0x${drained ?? name}`) : memberNamed(all, name).id
   // Send the change to one member, and never retry it: its outcome can be unknown.
-  const { endpoint } = await listMembers(args)
-  await callMember(args, endpoint, path, request)
+  const endpoint = await findEndpoint(args)
+  await callMember(args, endpoint, '/etcdserverpb.Cluster/MemberRemove', encodeMemberIdRequest({ id }))
 }
 
-function memberId(text: string): bigint {
-  if (/^[0-9a-f]{1,16}$/i.test(text)) return BigInt(`0x${text}`)
-  throw new QuorateError('flag-invalid', `"${text}" is not the id of a member: 1 to 16 hexadecimal digits`)
-}
-
+/** Lists the members, with their liveness as one of them sees it. etcd has no such failure detector. */
 async function printMembers(args: KeyArguments): Promise<void> {
-  const { members, endpoint } = await listMembers(args)
-  const view = await viewFrom(args, endpoint)
+  const { members, view } = await readMembers(args)
   const placement = view && (await activePlacement(args))
   const seen = new Map(view?.members.map((member) => [member.id, member]))
   // etcd has neither a failure detector nor data members.
@@ -84,56 +110,6 @@ async function printMembers(args: KeyArguments): Promise<void> {
   if (placement !== undefined && !args.isJson) printPlacement(placement)
 }
 
-/** Prints each member's own status. Error `connection-lost` after the table if one does not respond. */
-export async function runStatus(args: KeyArguments): Promise<void> {
-  const { members } = await listMembers(args)
-  const reports = await Promise.all(
-    members.map(async (member) => ({ member, ...(await statusOf(args, member)) })),
-  )
-  if (args.isJson) {
-    for (const { member, status, problem } of reports) printJson(statusJson(member, status, problem))
-  } else
-    printTable(
-      ['NAME', 'ID', 'ROLE', 'VERSION', 'TERM', 'INDEX', 'MIB', 'PROBLEMS'],
-      reports.map(({ member, status, problem }) => [
-        ...[member.name || undefined, hexId(member.id), roleOf(member, status), status?.version],
-        ...[status?.raftTerm, status?.raftAppliedIndex, status && Math.ceil(status.dbSize / mebibyte)],
-        [...(status?.errors ?? []), ...(problem === undefined ? [] : [problem])].join('; ') || undefined,
-      ]),
-    )
-  const silent = reports.filter(({ status }) => status === undefined).length
-  if (silent > 0)
-    throw new QuorateError('connection-lost', `${silent} of ${members.length} members did not answer`)
-}
-
-function statusJson(member: Member, status: StatusResponse | undefined, problem: string | undefined): object {
-  const common = { id: hexId(member.id), name: member.name, role: roleOf(member, status) }
-  if (status === undefined) return { ...common, problems: [problem] }
-  const { version, raftTerm: term, raftAppliedIndex: appliedIndex, dbSize: bytes, errors: problems } = status
-  return { ...common, version, term, appliedIndex, bytes, problems }
-}
-
-function roleOf(member: Member, status: StatusResponse | undefined): string | undefined {
-  if (member.isLearner) return 'learner'
-  if (status === undefined) return undefined
-  return status.leader === member.id ? 'leader' : 'follower'
-}
-
-async function statusOf(
-  args: KeyArguments,
-  member: Member,
-): Promise<{ status?: StatusResponse; problem?: string }> {
-  const [url] = member.clientUrls
-  if (url === undefined) return { problem: 'has not started yet' }
-  try {
-    const response = await callMember(args, url, '/etcdserverpb.Maintenance/Status')
-    return { status: decodeStatusResponse(response) }
-  } catch (error) {
-    if (!isQuorateError(error)) throw error
-    return { problem: error.message }
-  }
-}
-
 /** Data members have neither a vote nor the log, so etcd's MemberList omits them. */
 function dataMembersIn(view: MembersViewResponse | undefined): readonly Member[] {
   return (view?.members ?? []).flatMap(({ id, entries }) => {
@@ -144,28 +120,11 @@ function dataMembersIn(view: MembersViewResponse | undefined): readonly Member[]
   })
 }
 
-/** Tries the endpoints in turn until one responds. */
-async function listMembers(
+function readMembers(
   args: KeyArguments,
-): Promise<{ readonly members: readonly Member[]; readonly endpoint: string }> {
-  let failure: unknown
-  for (const endpoint of args.endpoints) {
-    try {
-      const response = await callMember(args, endpoint, '/etcdserverpb.Cluster/MemberList')
-      return { members: decodeMembersResponse(response).members, endpoint }
-    } catch (error) {
-      failure = error
-    }
-  }
-  throw failure
-}
-
-/** Undefined if the member runs etcd or an older version. */
-async function viewFrom(args: KeyArguments, endpoint: string): Promise<MembersViewResponse | undefined> {
-  try {
-    return decodeMembersViewResponse(await callMember(args, endpoint, '/quorate.Members/View'))
-  } catch (error) {
-    if (!isQuorateError(error, 'unimplemented')) throw error
-    return undefined
-  }
+): Promise<{ readonly members: readonly Member[]; readonly view: MembersViewResponse | undefined }> {
+  return atFirstMember(args, async (client) => ({
+    members: await memberList(client, false),
+    view: await viewOf(client),
+  }))
 }

@@ -1,7 +1,11 @@
 import type { Client } from '../../sdk/recipes/index.ts'
+import { accessCommand } from '../access/auth-calls.ts'
+import * as roles from '../access/role-commands.ts'
+import * as users from '../access/user-commands.ts'
 import { runLog } from '../inspect/log-commands.ts'
-import { runMembers, runStatus } from '../inspect/member-commands.ts'
+import { membersFlags, runMembers } from '../inspect/member-commands.ts'
 import { runCancel, runPause, runSettings, settingFlags } from '../inspect/placement-commands.ts'
+import { runStatus } from '../inspect/status.ts'
 import type { Flags } from '../shared/client-arguments.ts'
 import { KeyArguments } from '../shared/key-arguments.ts'
 import * as keys from './key-commands.ts'
@@ -16,6 +20,8 @@ export interface KeyCommand {
 const text = { type: 'string' } as const
 const isSet = { type: 'boolean' } as const
 const ownerFlags: Flags = { ttl: text, wait: text }
+const passwordFlags: Flags = { 'new-password-file': text }
+const rangeFlags: Flags = { prefix: isSet, 'from-key': isSet }
 const logFlags: Flags = {
   count: { ...text, short: 'n' },
   follow: { ...isSet, short: 'f' },
@@ -24,7 +30,7 @@ const logFlags: Flags = {
   values: isSet,
 }
 
-/** The commands for keys, leases, locks and members, by name. */
+/** The commands for keys, leases, locks, members and users, by name. */
 export const keyCommands: ReadonlyMap<string, KeyCommand> = new Map<string, KeyCommand>([
   ['get', withClient({ prefix: isSet, revision: text, keys: isSet, limit: text }, keys.runGet)],
   ['put', withClient({ lease: text, 'if-absent': isSet }, keys.runPut)],
@@ -38,11 +44,30 @@ export const keyCommands: ReadonlyMap<string, KeyCommand> = new Map<string, KeyC
   ['lock', withClient(ownerFlags, runLock)],
   ['elect', withClient(ownerFlags, runElect)],
   ['status', { flags: {}, run: runStatus }],
-  ['members', { flags: { undo: isSet, 'no-wait': isSet, force: isSet }, run: runMembers }],
+  ['members', { flags: membersFlags, run: runMembers }],
   ['placement settings', { flags: settingFlags, run: runSettings }],
   ['placement pause', { flags: {}, run: (args) => runPause(args, true) }],
   ['placement resume', { flags: {}, run: (args) => runPause(args, false) }],
   ['placement cancel', { flags: {}, run: runCancel }],
+  ['user list', accessCommand({}, users.list)],
+  [
+    'user add',
+    accessCommand({ ...passwordFlags, 'no-password': isSet, role: { ...text, multiple: true } }, users.add),
+  ],
+  ['user describe', accessCommand({}, users.describe)],
+  ['user passwd', accessCommand(passwordFlags, users.passwd)],
+  ['user grant', accessCommand({}, users.grant)],
+  ['user revoke', accessCommand({}, users.revoke)],
+  ['user delete', accessCommand({}, users.remove)],
+  ['role list', accessCommand({}, roles.list)],
+  ['role add', accessCommand({}, roles.add)],
+  ['role describe', accessCommand({}, roles.describe)],
+  ['role grant', accessCommand(rangeFlags, roles.grant)],
+  ['role revoke', accessCommand(rangeFlags, roles.revoke)],
+  ['role delete', accessCommand({}, roles.remove)],
+  ['auth status', accessCommand({}, users.authStatus)],
+  ['auth enable', accessCommand({}, users.enable)],
+  ['auth disable', accessCommand({}, users.disable)],
   ['log', { flags: logFlags, run: runLog }],
 ])
 

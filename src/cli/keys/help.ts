@@ -1,16 +1,7 @@
 /** The texts of `--help` for the commands for keys, leases, locks and members. */
-const common = `  --json
-        Prints one JSON value per line
-  --endpoints HOST:PORT,...
-        Members of the cluster; one is enough (default: 127.0.0.1:2379, or the variable QUORATE_ENDPOINTS)
-  --ca-file FILE, --cert-file FILE, --key-file FILE
-        For servers with TLS: the CA that signed their certificate, and the certificate and key of this client
-  --user NAME, --password-file FILE
-        For a cluster with access control: the user, and a file whose first line is the password (or the variables QUORATE_USER
-        and QUORATE_PASSWORD)
-  --timeout SECONDS
-        How long to wait for a response (default: 10)
-`
+import { connectionHelp, jsonHelp } from '../shared/connection-help.ts'
+
+const common = jsonHelp + connectionHelp(10)
 
 export const keysHelp: string = `Reads and changes keys. Works with Quorate and etcd.
 
@@ -46,7 +37,7 @@ ${common}`
 export const leaseHelp: string = `Creates and shows leases. A lease deletes its keys when it expires. Works with Quorate and etcd.
 
 Usage:
-  quorate lease grant SECONDS        print the id of a new lease, with this TTL
+  quorate lease grant TTL            print the id of a new lease; the TTL is in seconds, or such as 10m
   quorate lease keep ID [--once]     renew it until Ctrl-C
   quorate lease show ID
   quorate lease list
@@ -64,24 +55,39 @@ Usage:
 Without a command, the lock is kept until Ctrl-C. The command finds the fencing token in QUORATE_FENCING_TOKEN: a number that
 grows with each owner. It gets SIGTERM when the lock is lost. Its exit code is also that of quorate.
 
-  --ttl SECONDS
-        TTL of the lock's lease: how long others wait if this program dies or loses its connection (default: 10)
-  --wait SECONDS
+  --ttl DURATION
+        TTL of the lock's lease: how long others wait if this program dies or loses its connection (default: 10s)
+  --wait DURATION
         How long to wait for the lock (default: without a limit)
 ${common}`
 
-export const membersHelp: string = `Shows the members of a cluster. Works with Quorate and etcd.
+export const membersHelp: string = `Shows and changes the members of a cluster. Works with Quorate and etcd.
 
 Usage:
-  quorate status                     each member's own status; exit code 1 if one does not respond
+  quorate status                     the role, release, addresses and problems of each node; exit code 1 if a voter or
+                                     learner does not respond
   quorate members                    the members, with their addresses and liveness; with data nodes, also replicas and moves
-  quorate members add URL            let a node with this peer URL join as a learner; see --join in quorate --help
   quorate members drain NAME         move its replicas to other nodes, and show the progress
-  quorate members remove NAME        drain a member if it runs, and remove it for good; NAME may be its id
+  quorate members remove NAME        drain a member if it runs, and remove it for good
+
+Members with a vote, which hold the keys and make the cluster tolerate more failures:
+  quorate members add-voter NAME PEER_URL [--learner]     add one, and print the flags to start it with
+  quorate members promote NAME                            give a learner its vote, as soon as it has caught up
+  quorate members update NAME PEER_URL                    tell the others its new peer URL
+  quorate members move-leader NAME                        make it the leader for the keys
+
+Nodes without a vote, which add capacity for topics and Redis data:
+  quorate members add PEER_URL       let one start with --join; see quorate --help
+
+NAME may also be the id of a member.
 
 The members of Quorate monitor each other by gossip, and "quorate members" shows the view of the one that responds. SUSPICION is
 the phi of an accrual failure detector: 1 means that heartbeats are this late in one of ten cases, 8 in one of a hundred million.
 The member with the longest uptime coordinates the tasks that must run only once. That is independent of the Raft leader.
+
+Flags of add-voter:
+  --learner
+        It votes only after promote. Otherwise Quorate promotes it when it has caught up, and etcd counts it at once
 
 Flags of drain:
   --no-wait

@@ -1,6 +1,7 @@
 import { QuorateError, utf8Decode } from '../../base/util/index.ts'
 import type { KeyValue, WatchEvent } from '../../etcd/mvcc/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
+import { readInput } from '../shared/input-text.ts'
 import { hexId, type KeyArguments, shownText } from '../shared/key-arguments.ts'
 import { onStop, printBytes, printJson } from '../shared/output.ts'
 import { bytesJson } from '../shared/record-json.ts'
@@ -74,12 +75,6 @@ export async function runPut(client: Client, args: KeyArguments): Promise<void> 
   }
   const { revision } = await client.put(name, content, options)
   if (args.isJson) printJson({ key: name, revision })
-}
-
-async function readInput(): Promise<Uint8Array> {
-  const parts: Buffer[] = []
-  for await (const part of process.stdin) parts.push(part)
-  return Buffer.concat(parts)
 }
 
 export async function runDelete(client: Client, args: KeyArguments): Promise<void> {

@@ -2,8 +2,9 @@ import { QuorateError } from '../../base/util/index.ts'
 import { decodeLeaseLeasesResponse } from '../../etcd/codec/index.ts'
 import type { CallOptions } from '../../sdk/api/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
+import { wholeSeconds } from '../shared/client-arguments.ts'
 import { hexId, type KeyArguments, shownText } from '../shared/key-arguments.ts'
-import { callMember } from '../shared/member-flags.ts'
+import { callMember, findEndpoint } from '../shared/member-flags.ts'
 import { onStop, printJson, printTable } from '../shared/output.ts'
 
 const renewalsPerTtl = 3
@@ -11,13 +12,8 @@ const renewalsPerTtl = 3
 const callOptions = ({ timeoutMs }: KeyArguments): CallOptions => ({ timeoutMs })
 
 export async function runGrant(client: Client, args: KeyArguments): Promise<void> {
-  const [text, unexpected] = args.names
-  const ttlSeconds = Number(text)
-  if (!Number.isSafeInteger(ttlSeconds) || ttlSeconds < 1 || unexpected !== undefined)
-    throw new QuorateError(
-      'flag-invalid',
-      `give the lifetime of the lease in whole seconds, not "${text ?? ''}"`,
-    )
+  const [text = ''] = args.exactly('TTL')
+  const ttlSeconds = wholeSeconds('the TTL of the lease', text)
   const id = hexId(await client.grantLease(ttlSeconds, callOptions(args)))
   if (args.isJson) printJson({ id, ttlSeconds })
   else process.stdout.write(`${id}\n`)
@@ -68,7 +64,7 @@ export async function runShow(client: Client, args: KeyArguments): Promise<void>
 }
 
 export async function runList(client: Client, args: KeyArguments): Promise<void> {
-  const response = await callMember(args, args.endpoints[0], '/etcdserverpb.Lease/LeaseLeases')
+  const response = await callMember(args, await findEndpoint(args), '/etcdserverpb.Lease/LeaseLeases')
   const leases = await Promise.all(
     decodeLeaseLeasesResponse(response).leases.map(({ id }) => client.getLease(id, callOptions(args))),
   )

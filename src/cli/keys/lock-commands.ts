@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { constants } from 'node:os'
 import { QuorateError } from '../../base/util/index.ts'
 import type { Client, Lock } from '../../sdk/recipes/index.ts'
+import { wholeSeconds } from '../shared/client-arguments.ts'
 import { type KeyArguments, shownText } from '../shared/key-arguments.ts'
 import { onStop, printJson } from '../shared/output.ts'
 
@@ -45,8 +46,9 @@ async function own(
 ): Promise<void> {
   const stop = new AbortController()
   onStop(() => stop.abort())
-  const [ttlSeconds, waitSeconds] = [args.count('ttl', 1), args.count('wait', 0)]
-  const waitMs = waitSeconds === undefined ? Number.POSITIVE_INFINITY : waitSeconds * 1_000
+  const ttl = args.text('ttl')
+  const ttlSeconds = ttl === undefined ? undefined : wholeSeconds('--ttl', ttl)
+  const waitMs = args.durationMs('wait', 0) ?? Number.POSITIVE_INFINITY
   await using lock = await acquire({
     waitMs,
     signal: stop.signal,

@@ -1,18 +1,16 @@
 import { readFileSync } from 'node:fs'
 import { type ParseArgsConfig, parseArgs } from 'node:util'
-import type { Address } from '../../base/io/index.ts'
-import { silentLogger } from '../../base/io/index.ts'
-import { createNodeNetwork, createNodeTime, type NodeNetworkOptions } from '../../base/platform/index.ts'
-import { messageOf, nearest, QuorateError } from '../../base/util/index.ts'
-import { type ClientLogin, KafkaClient, passwordLogin, tokenLogin } from '../../kafka/client/index.ts'
-import { scramLogin } from '../../sdk/messaging/index.ts'
-import { readPassword } from './passwords.ts'
+import { messageOf, nearest, QuorateError, readDurationMs } from '../../base/util/index.ts'
+import { contextFlags, contextsPath, readContexts, type Variables } from './contexts.ts'
+import { chooseTarget, type Servers, type Target } from './target.ts'
 
 type Flag = { readonly type: 'string' | 'boolean'; readonly multiple?: boolean; readonly short?: string }
 export type Flags = Readonly<Record<string, Flag>>
 
 /** The flags of every command that connects to a server. */
 export const connectionFlags: Flags = {
+  endpoints: { type: 'string' },
+  context: { type: 'string' },
   timeout: { type: 'string' },
   user: { type: 'string' },
   'password-file': { type: 'string' },
@@ -35,18 +33,31 @@ interface TlsFiles {
   readonly key?: Buffer
 }
 
-const defaultBrokers = '127.0.0.1:9092'
-const defaultPort = 9092
-const defaultTimeoutSeconds = 30
+/** For commands that etcdctl's variable must not steer: during a move, it usually names the etcd. */
+export const withoutEtcdctl: Variables = { ...process.env, ETCDCTL_ENDPOINTS: undefined }
+
+const timeoutMsDefault = 30_000
+/** With a longer delay, a timer of Node fires at once. */
+const timerMsMax = 2 ** 31 - 1
 
 /** The arguments of a command. Methods throw `flag-invalid` for a value of the wrong form. */
 export class ClientArguments {
   readonly names: readonly string[]
   readonly #values: Readonly<Record<string, unknown>>
+  readonly #flags: Flags
+  readonly #variables: Variables
+  #target: Target | undefined
 
   /** `common` are the flags of all commands of the same kind. Errors: `flag-unknown`, `flag-invalid`. */
-  constructor(args: readonly string[], flags: Flags, common: Flags = commonFlags) {
+  constructor(
+    args: readonly string[],
+    flags: Flags,
+    common: Flags = commonFlags,
+    variables: Variables = process.env,
+  ) {
     const options = { ...common, ...flags } as ParseArgsConfig['options']
+    this.#flags = { ...common, ...flags }
+    this.#variables = variables
     try {
       const parsed = parseArgs({ args: [...args], ...(options && { options }), allowPositionals: true })
       this.names = parsed.positionals
@@ -70,13 +81,45 @@ export class ClientArguments {
     return name
   }
 
+  /** The names, which must be as many as the `words` of the usage. */
+  exactly(...words: readonly string[]): readonly string[] {
+    const { names } = this
+    if (names.length === words.length) return names
+    const text =
+      names.length < words.length
+        ? `${words[names.length]} is missing`
+        : `unexpected argument "${names[words.length]}"`
+    throw new QuorateError('flag-invalid', text)
+  }
+
   has(flag: string): boolean {
     return this.#values[flag] === true
   }
 
+  /** The flags of the login and of TLS have their defaults from the context. */
   text(flag: string): string | undefined {
+    const ofContext = 'context' in this.#flags && contextFlags.find((name) => name === flag)
+    return this.#given(flag) ?? (ofContext ? this.#chosenTarget().defaults[ofContext] : undefined)
+  }
+
+  #given(flag: string): string | undefined {
     const value = this.#values[flag]
     return typeof value === 'string' ? value : undefined
+  }
+
+  /** From the flags, the environment or the context. Undefined if none of them has an address. */
+  get servers(): Servers | undefined {
+    return this.#chosenTarget().servers
+  }
+
+  #chosenTarget(): Target {
+    this.#target ??= chooseTarget({
+      flag: (name) => this.#given(name),
+      variables: this.#variables,
+      takesBrokers: 'brokers' in this.#flags,
+      saved: () => readContexts(contextsPath(this.#variables)),
+    })
+    return this.#target
   }
 
   texts(flag: string): readonly string[] {
@@ -96,6 +139,24 @@ export class ClientArguments {
     )
   }
 
+  /** A duration of at least `minMs`. A number means seconds. */
+  durationMs(flag: string, minMs: number): number | undefined {
+    const text = this.text(flag)
+    if (text === undefined) return undefined
+    const ms = Math.ceil(secondsOrDurationMs(text))
+    if (ms >= minMs && Number.isSafeInteger(ms)) return ms
+    const forms = `a number of seconds, or a duration such as 500ms or 2m${minMs > 0 ? ', and not 0' : ''}`
+    throw new QuorateError('flag-invalid', `--${flag} is "${text}", but must be ${forms}`)
+  }
+
+  get timeoutMs(): number {
+    return this.timeoutOr(timeoutMsDefault)
+  }
+
+  timeoutOr(defaultMs: number): number {
+    return Math.min(this.durationMs('timeout', 1) ?? defaultMs, timerMsMax)
+  }
+
   get isJson(): boolean {
     return this.has('json')
   }
@@ -112,35 +173,10 @@ export class ClientArguments {
 
   /** Whether the client has credentials. */
   get hasLogin(): boolean {
-    return this.#login() !== undefined || this.text('cert-file') !== undefined
-  }
-
-  /** No password is on the command line, where other users of the machine could read it. */
-  #login(): ClientLogin | undefined {
     const user = this.text('user') ?? process.env.QUORATE_USER
-    const mechanism = this.text('sasl-mechanism') ?? 'SCRAM-SHA-256'
-    if (!user && mechanism !== 'OAUTHBEARER') return undefined
-    const file = this.text('password-file')
-    const secret = file === undefined ? process.env.QUORATE_PASSWORD : readPassword(file)
-    if (!secret)
-      throw new QuorateError(
-        'flag-invalid',
-        'the password is missing: set --password-file or QUORATE_PASSWORD',
-      )
-    switch (mechanism) {
-      case 'SCRAM-SHA-256':
-      case 'SCRAM-SHA-512':
-        return scramLogin(mechanism, user ?? '', secret)
-      case 'PLAIN':
-        return passwordLogin(user ?? '', secret)
-      case 'OAUTHBEARER':
-        return tokenLogin(async () => secret)
-      default:
-        throw new QuorateError(
-          'flag-invalid',
-          `--sasl-mechanism is "${mechanism}"; there are SCRAM-SHA-256, SCRAM-SHA-512, PLAIN and OAUTHBEARER`,
-        )
-    }
+    return (
+      Boolean(user || this.text('cert-file')) || this.text('sasl-mechanism')?.toUpperCase() === 'OAUTHBEARER'
+    )
   }
 
   /** The files that the flags name. Undefined without any. `prefix` is that of the flags, if there are several servers. */
@@ -159,38 +195,18 @@ export class ClientArguments {
     if (ca === undefined && cert === undefined) return undefined
     return { ...(ca && { ca }), ...(cert && key && { cert, key }) }
   }
-
-  /** Any file for TLS turns it on. */
-  #tls(): Pick<NodeNetworkOptions, 'connectTls'> {
-    const files = this.tlsFiles()
-    if (files === undefined) return {}
-    return {
-      connectTls: (options) =>
-        process.getBuiltinModule('node:tls').connect({ ...options, ...files, allowPartialTrustChain: true }),
-    }
-  }
-
-  openClient(): KafkaClient {
-    const login = this.#login()
-    const brokers = this.text('brokers') ?? (process.env.QUORATE_BROKERS || defaultBrokers)
-    return new KafkaClient({
-      network: createNodeNetwork({ logger: silentLogger, ...this.#tls() }),
-      time: createNodeTime(),
-      clientId: 'quorate',
-      brokers: brokers.split(',').map(parseBroker),
-      login: () => login,
-      timeoutMs: (this.count('timeout', 1) ?? defaultTimeoutSeconds) * 1_000,
-    })
-  }
 }
 
-/** The form is HOST:PORT, HOST or [IPV6]:PORT. Users also copy URLs from the flags of the server. */
-function parseBroker(text: string): Address {
-  const url = URL.parse(`kafka://${text.trim().replace(/^[a-z+]+:\/\//i, '')}`)
-  const isAddress = url !== null && url.hostname !== '' && url.pathname === '' && url.username === ''
-  if (!isAddress)
-    throw new QuorateError('address-invalid', `"${text}" in --brokers is not of the form HOST:PORT`)
-  return { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || defaultPort) }
+/** A number means seconds. Error: `flag-invalid`. */
+export function wholeSeconds(what: string, text: string): number {
+  const seconds = secondsOrDurationMs(text) / 1_000
+  if (Number.isSafeInteger(seconds) && seconds >= 1) return seconds
+  throw new QuorateError('flag-invalid', `${what} is "${text}", but must be whole seconds, such as 60 or 10m`)
+}
+
+/** Negative for any other text. */
+function secondsOrDurationMs(text: string): number {
+  return readDurationMs(text) ?? (Number(text.trim() || Number.NaN) * 1_000 || -1)
 }
 
 /** Parses arguments of the form NAME=VALUE. Error: `flag-invalid`. */

@@ -35,6 +35,19 @@ export async function* linesOf(input: Chunks): AsyncGenerator<Buffer, void, unde
   if (parts.length > 0) yield Buffer.concat(parts)
 }
 
+/** All bytes of standard input. Error: `request-too-large`. */
+export async function readInput(): Promise<Buffer> {
+  const parts: Buffer[] = []
+  let bytes = 0
+  for await (const part of process.stdin) {
+    parts.push(part)
+    bytes += part.length
+    if (bytes > lineBytesMax)
+      throw new QuorateError('request-too-large', `the input is longer than ${lineBytesMax} bytes`)
+  }
+  return Buffer.concat(parts)
+}
+
 async function* withoutMark(input: Chunks): Chunks {
   /** The first bytes, while they are too few to tell. A complete line never waits. */
   let head: Buffer | undefined = Buffer.alloc(0)

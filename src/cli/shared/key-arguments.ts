@@ -1,11 +1,12 @@
-import { QuorateError, utf8Decode } from '../../base/util/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
 import { connect } from '../../sdk/client/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
 import { ClientArguments, type Flags } from './client-arguments.ts'
 import { endpointsOf, etcdClientFlags, loginOf } from './member-flags.ts'
 
-const defaultEndpoints = '127.0.0.1:2379'
-const defaultTimeoutSeconds = 10
+export { shownText } from './shown-text.ts'
+
+const timeoutMsDefault = 10_000
 
 /** The arguments of a command for keys, leases, locks or members. */
 export class KeyArguments extends ClientArguments {
@@ -14,11 +15,11 @@ export class KeyArguments extends ClientArguments {
   }
 
   get endpoints(): readonly string[] {
-    return endpointsOf(this, defaultEndpoints)
+    return endpointsOf(this)
   }
 
-  get timeoutMs(): number {
-    return (this.count('timeout', 1) ?? defaultTimeoutSeconds) * 1_000
+  override get timeoutMs(): number {
+    return this.timeoutOr(timeoutMsDefault)
   }
 
   openStore(): Client {
@@ -43,16 +44,6 @@ export class KeyArguments extends ClientArguments {
       `"${text ?? ''}" is not the id of a lease: 1 to 16 hexadecimal digits`,
     )
   }
-}
-
-/** Escapes control characters and invalid UTF-8, so that data cannot manipulate the terminal. */
-export function shownText(bytes: Uint8Array): string {
-  const text = utf8Decode(bytes)
-  if (text === undefined) return `0x${Buffer.from(bytes).toString('hex')}`
-  return text.replaceAll(/\p{Cc}|\p{Cf}/gu, (sign) => {
-    const code = sign.codePointAt(0) ?? 0
-    return code === 0x0a ? '\\n' : code === 0x09 ? '\\t' : `\\u{${code.toString(16)}}`
-  })
 }
 
 /** Formats the id of a lease or member as etcdctl does. */

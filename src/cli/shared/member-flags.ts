@@ -1,13 +1,14 @@
-import { emptyBytes, QuorateError } from '../../base/util/index.ts'
-import { type Endpoint, MemberClient } from '../../sdk/client/index.ts'
+import { readPassword } from '../../base/platform/index.ts'
+import { emptyBytes, isQuorateError, present, QuorateError } from '../../base/util/index.ts'
+import { decodeMembersResponse, encodeMemberListRequest, type Member } from '../../etcd/codec/index.ts'
+import { type Endpoint, MemberClient, readEndpoints } from '../../sdk/client/index.ts'
 import { type ClientArguments, connectionFlags, type Flags } from './client-arguments.ts'
-import { readPassword } from './passwords.ts'
 
-const defaultEndpoint = 'http://127.0.0.1:2379'
-const defaultTimeoutSeconds = 30
+const defaultEndpoint = '127.0.0.1:2379'
+const timeoutMsDefault = 30_000
 
 /** The flags of commands that connect to a server of etcd's API. */
-export const etcdClientFlags: Flags = { endpoints: { type: 'string' }, ...connectionFlags }
+export const etcdClientFlags: Flags = connectionFlags
 
 interface MemberFlags {
   readonly server?: string
@@ -19,18 +20,15 @@ interface MemberFlags {
  * Returns a client for `address`, by default for the member that the flag `server` names. The flags for TLS and the user begin
  * with `prefix`. Errors: `flag-invalid`, `address-invalid`.
  */
-export function connectMember(
-  args: ClientArguments,
-  { server = 'endpoints', prefix = '', address = args.text(server) ?? defaultEndpoint }: MemberFlags = {},
-): MemberClient {
-  const timeoutSeconds = args.count('timeout', 1) ?? defaultTimeoutSeconds
-  const tls = args.tlsFiles(prefix)
+export function connectMember(args: ClientArguments, flags: MemberFlags = {}): MemberClient {
+  const { server = 'endpoints', prefix = '', address = args.text(server) ?? defaultEndpoint } = flags
+  const timeoutMs = args.timeoutOr(timeoutMsDefault)
   return new MemberClient({
-    tls,
+    tls: args.tlsFiles(prefix),
     login: loginOf(args, prefix),
-    endpoint: endpointOf(server, address, tls === undefined ? 'http' : 'https'),
-    timeoutMs: timeoutSeconds * 1_000,
-    timeoutText: `no answer for ${timeoutSeconds} s (--timeout)`,
+    endpoint: endpointOf(args, address, flags),
+    timeoutMs,
+    timeoutText: `no answer for ${timeoutMs / 1_000} s (--timeout)`,
   })
 }
 
@@ -45,14 +43,58 @@ export function callMember(
   return member.call(path, request).finally(() => member.close())
 }
 
-/** The members from --endpoints or the environment. etcdctl's variable counts, too. */
-export function endpointsOf(args: ClientArguments, fallback: string = defaultEndpoint): readonly string[] {
-  const { QUORATE_ENDPOINTS, ETCDCTL_ENDPOINTS } = process.env
-  const text = args.text('endpoints') ?? (QUORATE_ENDPOINTS || ETCDCTL_ENDPOINTS || fallback)
-  return text.split(',').map((part) => part.trim())
+/** Reads from all endpoints at once, so that one which hangs costs no time, and resolves with the first result. */
+export async function atFirstMember<Result>(
+  args: ClientArguments,
+  read: (member: MemberClient, address: string) => Promise<Result>,
+): Promise<Result> {
+  const members = endpointsOf(args).map((address) => [connectMember(args, { address }), address] as const)
+  try {
+    return await Promise.any(members.map(([member, address]) => read(member, address)))
+  } catch (error) {
+    const errors: Error[] = error instanceof AggregateError ? error.errors : []
+    // A refusal says more than a member that is down.
+    const refusal = errors.find((each) => !isQuorateError(each, 'connection-lost'))
+    throw refusal ?? new QuorateError('connection-lost', errors.map(({ message }) => message).join('; '))
+  } finally {
+    for (const [member] of members) member.close()
+  }
 }
 
-/** Returns the credentials from the flags or, without a prefix, from the environment. Error: `flag-invalid`. */
+/** The only endpoint, or one of a voter that has a majority. */
+export async function findEndpoint(args: ClientArguments): Promise<string> {
+  const [first, other] = endpointsOf(args)
+  return first !== undefined && other === undefined ? first : (await findVoter(args)).address
+}
+
+/** Runs `work` once, at a voter that has a majority. */
+export async function withMember<Result>(
+  args: ClientArguments,
+  work: (member: MemberClient, members: readonly Member[]) => Promise<Result>,
+): Promise<Result> {
+  const { address, members } = await findVoter(args)
+  const member = connectMember(args, { address })
+  return await work(member, members).finally(() => member.close())
+}
+
+function findVoter(args: ClientArguments): Promise<{ address: string; members: readonly Member[] }> {
+  return atFirstMember(args, async (member, address) => ({
+    address,
+    members: await memberList(member, true),
+  }))
+}
+
+export async function memberList(member: MemberClient, linearizable: boolean): Promise<readonly Member[]> {
+  const request = encodeMemberListRequest({ linearizable })
+  return decodeMembersResponse(await member.call('/etcdserverpb.Cluster/MemberList', request)).members
+}
+
+/** The members from --endpoints, the environment or the context. */
+export function endpointsOf(args: ClientArguments): readonly string[] {
+  return (args.servers?.text ?? defaultEndpoint).split(',').map((part) => part.trim())
+}
+
+/** Returns the credentials from the flags or, without a prefix, from the environment or the context. Error: `flag-invalid`. */
 export function loginOf(
   args: ClientArguments,
   prefix: string,
@@ -62,16 +104,25 @@ export function loginOf(
   const name = args.text(`${prefix}user`) ?? (QUORATE_USER || undefined)
   const password = file === undefined ? QUORATE_PASSWORD || undefined : readPassword(file)
   if ((name === undefined) !== (password === undefined)) {
-    throw new QuorateError('flag-invalid', `--${prefix}user and --${prefix}password-file are needed together`)
+    const variables = prefix === '' ? ' (or QUORATE_USER and QUORATE_PASSWORD)' : ''
+    const text = `--${prefix}user and --${prefix}password-file are needed together${variables}`
+    throw new QuorateError('flag-invalid', text)
   }
   return name === undefined || password === undefined ? undefined : { name, password }
 }
 
-function endpointOf(flag: string, text: string, defaultScheme: string): Endpoint {
-  if (text.includes(',')) throw new QuorateError('flag-invalid', `--${flag} must name one member`)
-  const url = URL.parse(text.includes('://') ? text : `${defaultScheme}://${text}`)
+/** A URL has the default port of its scheme, and a bare host that of etcd. Errors: `flag-invalid`, `address-invalid`. */
+export function endpointOf(
+  args: ClientArguments,
+  text: string,
+  { server = 'endpoints', prefix = '' }: MemberFlags = {},
+): Endpoint {
+  if (text.includes(',')) throw new QuorateError('flag-invalid', `--${server} must name one member`)
+  if (!text.includes('://') || /^unixs?:/.test(text))
+    return present(readEndpoints(text, args.tlsFiles(prefix) !== undefined)[0], 'a text has an address')
+  const url = URL.parse(text)
   if (url === null || !['http:', 'https:'].includes(url.protocol) || url.pathname.length > 1)
-    throw new QuorateError('address-invalid', `"${text}" in --${flag} is not of the form http://HOST:PORT`)
+    throw new QuorateError('address-invalid', `"${text}" in --${server} is not of the form http://HOST:PORT`)
   const isSecure = url.protocol === 'https:'
   const port = Number(url.port || (isSecure ? 443 : 80))
   return { text: url.host, isSecure, at: { host: url.hostname.replace(/^\[|\]$/g, ''), port } }

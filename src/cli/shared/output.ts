@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { fstatSync } from 'node:fs'
 import { exitCode } from '../exit-codes.ts'
-import { shownText } from './key-arguments.ts'
+import { shownText } from './shown-text.ts'
 import { onStopRequest } from './stop-requests.ts'
 
 const progressMs = 200
@@ -24,6 +24,17 @@ export function printTable(titles: readonly string[], rows: readonly (readonly C
     })
     process.stdout.write(`${cells.join('  ').trimEnd()}\n`)
   }
+}
+
+/** Control characters are written out, because the line may have names from other clients. */
+export function printLine(text: string): void {
+  process.stdout.write(`${shownText(Buffer.from(text))}\n`)
+}
+
+/** Prints what a command has done, as a line or as JSON. */
+export function printResult({ isJson }: { readonly isJson: boolean }, text: string, json: object): void {
+  if (isJson) printJson(json)
+  else printLine(text)
 }
 
 /** Prints one JSON value on a line of its own. */

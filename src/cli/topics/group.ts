@@ -15,16 +15,23 @@ import {
   positionsAt,
   type ShareGroup,
 } from '../../kafka/client/index.ts'
-import { type ClientArguments, namedValues } from '../shared/client-arguments.ts'
+import type { ClientArguments } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { checkEmptyList } from './empty-list.ts'
+import { totalLags } from './group-lags.ts'
+import { settingsOf } from './settings.ts'
 import { parseStart, partitionsOf } from './start-position.ts'
 
 export async function runList(client: KafkaClient, args: ClientArguments): Promise<void> {
   const groups = await listGroups(client)
   if (groups.length === 0) await checkEmptyList(client, args, 'group')
-  if (args.isJson) for (const group of groups) printJson(group)
-  else printTable(['GROUP', 'STATE'], groups.map(Object.values))
+  const lags = await totalLags(
+    client,
+    groups.map(({ name }) => name),
+  )
+  const rows = groups.map(({ name, state }, i) => ({ name, state, lag: lags[i] }))
+  if (args.isJson) for (const row of rows) printJson(row)
+  else printTable(['GROUP', 'STATE', 'LAG'], rows.map(Object.values))
 }
 
 /** Shows the group's committed offsets and assignments, with the lag of each partition. */
@@ -100,7 +107,7 @@ export async function runReset(client: KafkaClient, args: ClientArguments): Prom
 /** The group need not exist yet. Shows the settings that differ from the defaults. */
 export async function runConfigure(client: KafkaClient, args: ClientArguments): Promise<void> {
   const [name = '', ...settings] = args.names
-  const changes = new Map<string, string | undefined>(namedValues(settings))
+  const changes = new Map<string, string | undefined>(settingsOf(settings))
   for (const setting of args.texts('default')) changes.set(setting, undefined)
   if (name === '' || name.includes('='))
     throw new QuorateError('flag-invalid', 'the name of the group is missing')

@@ -1,17 +1,12 @@
 /** The texts of `--help` for the commands for topics. */
+import { connectionHelp } from '../shared/connection-help.ts'
+
 const common = `
-  --brokers HOST:PORT,...
-        Servers of the cluster; one is enough (default: 127.0.0.1:9092, or the environment variable QUORATE_BROKERS)
-  --ca-file FILE, --cert-file FILE, --key-file FILE
-        For servers with TLS: the CA that signed their certificate, and the certificate and key of this client
-  --user NAME
-        The user of this client (or the environment variable QUORATE_USER)
-  --password-file FILE
-        Its password, or a token for OAUTHBEARER (or the environment variable QUORATE_PASSWORD)
+${connectionHelp(30)}  --brokers HOST:PORT,...
+        Kafka addresses, in place of --endpoints (or the variable QUORATE_BROKERS; without any address: 127.0.0.1:9092)
   --sasl-mechanism SCRAM-SHA-256|SCRAM-SHA-512|PLAIN|OAUTHBEARER
-        The authentication mechanism (default: SCRAM-SHA-256). PLAIN sends the password, so use it only with TLS
-  --timeout SECONDS
-        How long to retry failed requests, for example while a leader is elected (default: 30)
+        How to log in (default: SCRAM-SHA-256). PLAIN sends the password, so use it only with TLS. For OAUTHBEARER, the
+        password is the token
 `
 
 const position = `start, end, an offset, a date such as 2026-12-24T08:00Z, or a time ago such as 10m`
@@ -30,7 +25,7 @@ Usage:
   --replicas N
         Replication factor (default: that of the server)
   --config NAME=VALUE
-        A setting with Kafka's name, such as retention.ms=86400000
+        A setting with Kafka's name, such as retention.ms=7d or retention.bytes=1GiB. A number means milliseconds or bytes
   --default NAME
         Restores the default of this setting
   --json
@@ -40,7 +35,7 @@ ${common}`
 export const groupHelp: string = `Shows and changes consumer groups and share groups. Works with Quorate and Kafka.
 
 Usage:
-  quorate group list
+  quorate group list                 with the records that each group has yet to read
   quorate group describe NAME        its committed offsets, and its lag in records and seconds; also share groups
   quorate group reset NAME --topic TOPIC --to POSITION [--partition N]
   quorate group configure NAME [NAME=VALUE]... [--default NAME]...
@@ -74,7 +69,7 @@ Usage:
         The secret for the signatures: whsec_ and 24 to 64 bytes in base64. While a new secret replaces an old one, the file has
         both, one a line. create makes a secret if there is no file
   --config NAME=VALUE
-        A setting such as webhook.timeout.ms=5000
+        A setting such as webhook.timeout.ms=5s
   --default NAME
         Restores the default of this setting
   --json

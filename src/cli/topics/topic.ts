@@ -10,9 +10,10 @@ import {
   setPartitionCount,
   topicConfiguration,
 } from '../../kafka/client/index.ts'
-import { type ClientArguments, namedValues } from '../shared/client-arguments.ts'
+import type { ClientArguments } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { checkEmptyList } from './empty-list.ts'
+import { settingsOf } from './settings.ts'
 
 export async function runList(client: KafkaClient, args: ClientArguments): Promise<void> {
   const topics = await client.topics()
@@ -32,7 +33,7 @@ export async function runCreate(client: KafkaClient, args: ClientArguments): Pro
     name,
     partitions: args.count('partitions', 1),
     replicas: args.count('replicas', 1),
-    configuration: namedValues(args.texts('config')),
+    configuration: settingsOf(args.texts('config')),
   })
   await describe(client, args, name)
 }
@@ -50,7 +51,7 @@ export async function runDelete(client: KafkaClient, args: ClientArguments): Pro
 
 export async function runConfigure(client: KafkaClient, args: ClientArguments): Promise<void> {
   const [name = '', ...settings] = args.names
-  const changes = new Map<string, string | undefined>(namedValues(settings))
+  const changes = new Map<string, string | undefined>(settingsOf(settings))
   for (const setting of args.texts('default')) changes.set(setting, undefined)
   const partitions = args.count('partitions', 1)
   if (name === '' || name.includes('='))

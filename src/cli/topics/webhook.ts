@@ -23,9 +23,10 @@ import {
   urlProblem,
   webhookNameProblem,
 } from '../../kafka/webhook-rules/index.ts'
-import { type ClientArguments, namedValues } from '../shared/client-arguments.ts'
+import type { ClientArguments } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { checkEmptyList } from './empty-list.ts'
+import { settingsOf } from './settings.ts'
 import { parseStart, partitionsOf } from './start-position.ts'
 
 const secretBytes = 32
@@ -65,7 +66,7 @@ export async function runCreate(client: KafkaClient, args: ClientArguments): Pro
   await checkUnused(client, name)
   // Nothing is delivered before the group has its position.
   const settings = [
-    ...namedValues(args.texts('config')),
+    ...settingsOf(args.texts('config')),
     ['webhook.topic', topic],
     ['webhook.url', url],
     ['webhook.secret', secret],
@@ -113,7 +114,7 @@ export async function runDescribe(client: KafkaClient, args: ClientArguments): P
 
 export async function runConfigure(client: KafkaClient, args: ClientArguments): Promise<void> {
   const [name = '', ...texts] = args.names
-  const changes = new Map<string, string | undefined>(namedValues(texts))
+  const changes = new Map<string, string | undefined>(settingsOf(texts))
   for (const setting of args.texts('default')) changes.set(setting, undefined)
   const secret = secretFromFile(args)
   if (secret !== undefined) changes.set('webhook.secret', secret)

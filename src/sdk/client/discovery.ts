@@ -118,6 +118,6 @@ async function isOnThisMachine({ at }: Endpoint): Promise<boolean> {
 }
 
 /** A connection to a wildcard address also stays on the machine. */
-function isLoopback(host: string): boolean {
+export function isLoopback(host: string): boolean {
   return /^(?:localhost|::1?|0\.0\.0\.0|127(?:\.\d+){3})$/i.test(host)
 }

@@ -24,6 +24,12 @@
  */
 export { type BrokerClient, type ClientOptions, connect } from './connect.ts'
 export type { ClientTlsOptions } from './dial.ts'
-export { findAddresses, nodeAddressesOf, type ServedAddress } from './discovery.ts'
-export type { Endpoint } from './endpoints.ts'
+export {
+  findAddresses,
+  isLoopback,
+  type NodeAddresses,
+  nodeAddressesOf,
+  type ServedAddress,
+} from './discovery.ts'
+export { type Endpoint, readEndpoints } from './endpoints.ts'
 export { MemberClient } from './member-client.ts'

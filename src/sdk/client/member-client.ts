@@ -10,6 +10,8 @@ import { methods } from './methods.ts'
 
 /** Above this many unread bytes, a call stops extending the server's flow-control window. */
 const unreadBytesMax = 4 * 1024 * 1024
+/** The login goes on without a token then. */
+const authOffText = 'etcdserver: authentication is not enabled'
 
 export interface MemberClientOptions {
   readonly endpoint: Endpoint
@@ -87,6 +89,7 @@ export class MemberClient {
     if (end.kind === 'lost') throw this.#error('connection-lost', end.text)
     if (end.status === grpcStatus.ok) return
     const text = end.detail === undefined ? end.text : `${end.text}: ${end.detail}`
+    if (end.text === authOffText) throw this.#error('auth-not-enabled', text)
     throw this.#error(errorCodeOf(end.status), text || `status ${end.status}`)
   }
 

@@ -5,29 +5,17 @@ import type { Setting } from './settings.ts'
 /** Commands that are clients of a cluster. All others run nodes. */
 export const clientCommands: readonly string[] = [
   ...['status', 'members', 'placement', 'get', 'put', 'del', 'watch', 'lease', 'lock', 'elect', 'log'],
+  ...['context', 'user', 'role', 'auth', 'redis'],
   ...['topic', 'group', 'webhook', 'acl', 'produce', 'consume', 'backup', 'snapshot', 'import', 'completion'],
 ]
 const commands: readonly string[] = ['cluster', 'serve', 'help', 'version', ...clientCommands]
 /** Commands of etcdctl, which users type after `quorate` by mistake. */
-const etcdctlCommands: readonly string[] = [
-  ...[
-    'txn',
-    'compaction',
-    'member',
-    'endpoint',
-    'alarm',
-    'defrag',
-    'move-leader',
-    'check',
-    'user',
-    'role',
-    'auth',
-  ],
-]
+const etcdctlCommands: readonly string[] = ['txn', 'compaction', 'endpoint', 'alarm', 'defrag', 'check']
 
 /** Commands that are clients read these. A server that starts in the same shell ignores them. */
 const clientVariables: readonly string[] = [
   'QUORATE_BROKERS',
+  'QUORATE_CONTEXT',
   'QUORATE_ENDPOINTS',
   'QUORATE_USER',
   'QUORATE_PASSWORD',
@@ -79,6 +67,7 @@ function textForWord(word: string): string {
   }
   const near = nearest(word, commands)
   let hint = near === undefined ? 'see quorate --help' : `did you mean quorate ${near}?`
+  if (word === 'move-leader') hint = 'did you mean quorate members move-leader?'
   if (etcdctlCommands.includes(word)) hint = `use a client: etcdctl ${word} ...`
   return `"${word}" is neither a flag nor a command; ${hint}`
 }

@@ -2,11 +2,21 @@ import { once } from 'node:events'
 import { connect, isIP, type Socket } from 'node:net'
 import { messageOf, QuorateError } from '../../base/util/index.ts'
 import { writeReply } from '../../redis/codec/index.ts'
-import type { ClientArguments } from '../shared/client-arguments.ts'
-import { readPassword } from '../shared/passwords.ts'
+import type { ClientArguments } from './client-arguments.ts'
 
-/** A reply of RESP2. A status is a string. */
-export type Answer = string | number | null | Error | readonly Answer[]
+/** A reply. A status is a string, and a number has `digits` if a double would change it. The last three need RESP3. */
+export type Answer =
+  | string
+  | number
+  | null
+  | Error
+  | readonly Answer[]
+  | { readonly digits: string }
+  | boolean
+  | { readonly pairs: readonly (readonly [Answer, Answer])[] }
+  | { readonly push: readonly Answer[] }
+/** It yields when it needs more bytes. */
+type Parser<Result> = Generator<void, Result, void>
 export type Command = readonly string[]
 
 export interface RedisAddress {
@@ -20,52 +30,11 @@ export interface RedisAddress {
   readonly timeoutMs: number
 }
 
-const defaultPort = 6379
-const defaultTimeoutSeconds = 30
 /** The longest line of a reply. Another protocol may never end one. */
 const lineSizeMax = 64 * 1024
-
-export function isRedisUrl(text: string): boolean {
-  return /^(redis|valkey)s?:\/\//i.test(text)
-}
-
-/**
- * The server that `url` names. Its flags for TLS and the login begin with `prefix`. Errors: `address-invalid`, `flag-invalid`.
- */
-export function redisAddress(args: ClientArguments, flag: string, url: string, prefix: string): RedisAddress {
-  const parsed = isRedisUrl(url) ? URL.parse(url) : null
-  if (parsed === null || parsed.hostname === '')
-    throw new QuorateError(
-      'address-invalid',
-      `--${flag} must have the form redis://[USER:PASSWORD@]HOST:PORT, or rediss:// for TLS`,
-    )
-  if (!/^(\/0?)?$/.test(parsed.pathname))
-    throw new QuorateError(
-      'address-invalid',
-      `--${flag} cannot name a database: all are copied, and keep their numbers`,
-    )
-  const { QUORATE_USER, QUORATE_PASSWORD } = prefix === '' ? process.env : {}
-  const file = args.text(`${prefix}password-file`)
-  const user = bytesOf(args.text(`${prefix}user`)) || unescaped(parsed.username) || bytesOf(QUORATE_USER)
-  const password =
-    bytesOf(file && readPassword(file)) || unescaped(parsed.password) || bytesOf(QUORATE_PASSWORD)
-  if (user !== '' && password === '')
-    throw new QuorateError(
-      'flag-invalid',
-      `the password for --${flag} is missing: set --${prefix}password-file`,
-    )
-  const port = Number(parsed.port || defaultPort)
-  return {
-    name: `the ${prefix === '' ? 'target' : 'source'} ${parsed.hostname}:${port}`,
-    host: parsed.hostname.replace(/^\[|\]$/g, ''),
-    port,
-    tls:
-      args.tlsFiles(prefix) ??
-      (parsed.protocol.endsWith('ss:') || parsed.protocol === 'valkeys:' ? {} : undefined),
-    login: [user, password].filter((part) => part !== ''),
-    timeoutMs: (args.count('timeout', 1) ?? defaultTimeoutSeconds) * 1_000,
-  }
-}
+/** V8's longest string has a few bytes less than 512 MiB. */
+const stringSizeMax = 511 * 1024 * 1024
+const depthMax = 200
 
 /** A connection to Redis or Quorate. It reads only on demand, and its strings have a character for each byte. */
 export class RedisConnection {
@@ -122,18 +91,13 @@ export class RedisConnection {
     return answer
   }
 
-  async answers(count: number): Promise<readonly Answer[]> {
-    const answers: Answer[] = []
-    while (answers.length < count) {
-      const start = this.#at
-      const answer = this.#parse()
-      if (answer !== undefined) answers.push(answer)
-      else {
-        this.#at = start
-        await this.#readMore(this.#address.timeoutMs)
-      }
-    }
-    return answers
+  answers(count: number): Promise<readonly Answer[]> {
+    return this.#read(this.#items(count, 0), this.#address.timeoutMs)
+  }
+
+  /** The next reply. The timeout may be infinite. */
+  next(timeoutMs: number): Promise<Answer> {
+    return this.#read(this.#parse(0), timeoutMs)
   }
 
   /** The next line that is not empty. A Redis that prepares its file sends empty ones. */
@@ -158,27 +122,45 @@ export class RedisConnection {
     this.#socket.destroy()
   }
 
-  /** Undefined if it is incomplete. */
-  #parse(): Answer | undefined {
-    const line = this.#nextLine()
-    if (line === undefined) return undefined
+  async #read<Result>(parser: Parser<Result>, timeoutMs: number): Promise<Result> {
+    for (let step = parser.next(); ; step = parser.next()) {
+      if (step.done) return step.value
+      await this.#readMore(timeoutMs)
+    }
+  }
+
+  *#parse(depth: number): Parser<Answer> {
+    let line = this.#nextLine()
+    for (; line === undefined; line = this.#nextLine()) yield
     const [type, rest] = [line[0], line.slice(1)]
     if (type === '+') return rest
     if (type === '-') return new Error(rest)
-    if (!/^[:$*]-?[0-9]+$/.test(line)) throw this.#failure('it does not speak the Redis protocol')
+    if (line === '_') return null
+    if (type === '#') return rest === 't'
     const number = Number(rest)
-    if (type === ':') return number
+    if (type === ',') return Number.isFinite(number) ? number : { digits: rest }
+    if (!/^[:($=!*~>%]-?[0-9]+$/.test(line) || depth > depthMax)
+      throw this.#failure('it does not speak the Redis protocol')
+    if (type === ':' || type === '(') return Number.isSafeInteger(number) ? number : { digits: rest }
     if (number < 0) return null
-    if (type === '$') {
-      this.#at += number + 2
-      return this.#at > this.#text.length ? undefined : this.#text.slice(this.#at - number - 2, this.#at - 2)
+    if (type === '*' || type === '~') return yield* this.#items(number, depth + 1)
+    if (type === '>') return { push: yield* this.#items(number, depth + 1) }
+    if (type === '%') {
+      const pairs: [Answer, Answer][] = []
+      while (pairs.length < number) pairs.push([yield* this.#parse(depth + 1), yield* this.#parse(depth + 1)])
+      return { pairs }
     }
+    if (number > stringSizeMax) throw this.#failure(`a string has more than ${stringSizeMax} bytes`)
+    while (this.#text.length < this.#at + number + 2) yield
+    const text = this.#text.slice(this.#at, this.#at + number)
+    this.#at += number + 2
+    // A verbatim string begins with its format, such as "txt:".
+    return type === '!' ? new Error(text) : type === '=' ? text.slice(4) : text
+  }
+
+  *#items(count: number, depth: number): Parser<Answer[]> {
     const items: Answer[] = []
-    while (items.length < number) {
-      const item = this.#parse()
-      if (item === undefined) return undefined
-      items.push(item)
-    }
+    while (items.length < count) items.push(yield* this.#parse(depth))
     return items
   }
 
@@ -192,7 +174,9 @@ export class RedisConnection {
   }
 
   async #readMore(timeoutMs: number): Promise<void> {
-    this.#text = this.#text.slice(this.#at) + (await this.#nextChunk(timeoutMs)).toString('latin1')
+    const chunk = await this.#nextChunk(timeoutMs)
+    // A slice would copy the parts of a long string again for each chunk.
+    this.#text = (this.#at === 0 ? this.#text : this.#text.slice(this.#at)) + chunk.toString('latin1')
     this.#at = 0
   }
 
@@ -203,10 +187,8 @@ export class RedisConnection {
   }
 
   async #within<Result>(wait: Promise<Result>, timeoutMs: number): Promise<Result> {
-    const timer = setTimeout(
-      () => this.#socket.destroy(new Error(`no answer for ${timeoutMs / 1_000} s`)),
-      timeoutMs,
-    )
+    const expire = (): void => void this.#socket.destroy(new Error(`no answer for ${timeoutMs / 1_000} s`))
+    const timer = Number.isFinite(timeoutMs) ? setTimeout(expire, timeoutMs) : undefined
     try {
       return await wait
     } catch (error) {
@@ -219,12 +201,4 @@ export class RedisConnection {
   #failure(problem: string): QuorateError {
     return new QuorateError('connection-lost', `${this.#address.name}: ${problem}`)
   }
-}
-
-function bytesOf(text = ''): string {
-  return Buffer.from(text).toString('latin1')
-}
-
-function unescaped(text: string): string {
-  return text.replace(/%([0-9a-f]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
 }

@@ -1,0 +1,100 @@
+import { emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import {
+  decodeMembersViewResponse,
+  decodeStatusResponse,
+  type Member,
+  type MembersViewResponse,
+  type StatusResponse,
+} from '../../etcd/codec/index.ts'
+import { type MemberClient, type NodeAddresses, nodeAddressesOf } from '../../sdk/client/index.ts'
+import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
+import { atFirstMember, connectMember, memberList } from '../shared/member-flags.ts'
+import { printJson, printTable } from '../shared/output.ts'
+
+interface Report {
+  readonly id: bigint
+  readonly name: string
+  readonly role: string | undefined
+  readonly status?: StatusResponse
+  /** From the node itself, or else the last that another one has heard. Undefined for etcd. */
+  readonly told: NodeAddresses | undefined
+  readonly problems: readonly string[]
+}
+
+const mebibyte = 1024 * 1024
+
+/** Prints each member's own status, then the data nodes. Error `connection-lost` after the table if a member does not respond. */
+export async function runStatus(args: KeyArguments): Promise<void> {
+  const { members, nodes } = await atFirstMember(args, async (client) => ({
+    members: await memberList(client, false),
+    nodes: await nodesOf(client),
+  }))
+  const ofMembers = await Promise.all(members.map((member) => reportOf(args, member, nodes)))
+  const ofOthers = nodes.flatMap((told): Report[] => {
+    const { id, joined, isUp } = told
+    return joined ? [{ id, name: joined.name, role: 'data', told, problems: isUp ? [] : ['is down'] }] : []
+  })
+  const reports = [...ofMembers, ...ofOthers]
+  if (args.isJson) for (const report of reports) printJson(jsonOf(report))
+  else
+    printTable(
+      ['NAME', 'ID', 'ROLE', 'VERSION', 'TERM', 'INDEX', 'MIB', 'KAFKA', 'REDIS', 'PROBLEMS'],
+      reports.map(({ id, name, role, status, told, problems }) => [
+        ...[name || undefined, hexId(id), role, told?.version ?? status?.version],
+        ...[status?.raftTerm, status?.raftAppliedIndex, status && Math.ceil(status.dbSize / mebibyte)],
+        ...[told?.kafka, told?.redis].map((address) => address?.url.replace(/^(?:plaintext|redis):\/\//, '')),
+        problems.join('; ') || undefined,
+      ]),
+    )
+  const silent = ofMembers.filter(({ status }) => status === undefined).length
+  if (silent > 0)
+    throw new QuorateError('connection-lost', `${silent} of ${members.length} members did not answer`)
+}
+
+/** Undefined if the member runs etcd or an older version. */
+export async function viewOf(client: MemberClient): Promise<MembersViewResponse | undefined> {
+  try {
+    return decodeMembersViewResponse(await client.call('/quorate.Members/View', emptyBytes))
+  } catch (error) {
+    if (!isQuorateError(error, 'unimplemented')) throw error
+    return undefined
+  }
+}
+
+async function nodesOf(client: MemberClient): Promise<readonly NodeAddresses[]> {
+  const view = await viewOf(client)
+  return view === undefined ? [] : nodeAddressesOf(view)
+}
+
+async function reportOf(
+  args: KeyArguments,
+  member: Member,
+  heard: readonly NodeAddresses[],
+): Promise<Report> {
+  const { id, name, isLearner, clientUrls } = member
+  const ownOf = (nodes: readonly NodeAddresses[]) => nodes.find((node) => node.id === id)
+  const known = { id, name, role: isLearner ? 'learner' : undefined, told: ownOf(heard) }
+  const [address] = clientUrls
+  if (address === undefined) return { ...known, problems: ['has not started yet'] }
+  let client: MemberClient | undefined
+  try {
+    client = connectMember(args, { address })
+    const status = decodeStatusResponse(await client.call('/etcdserverpb.Maintenance/Status', emptyBytes))
+    const role = known.role ?? (status.leader === id ? 'leader' : 'follower')
+    return { ...known, role, status, told: ownOf(await nodesOf(client)), problems: status.errors }
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return { ...known, problems: [error.message] }
+  } finally {
+    client?.close()
+  }
+}
+
+/** `version` is that of etcd's API. */
+function jsonOf({ id, name, role, status, told, problems }: Report): object {
+  return {
+    ...{ id: hexId(id), name, role, version: status?.version, quorateVersion: told?.version },
+    ...{ term: status?.raftTerm, appliedIndex: status?.raftAppliedIndex, bytes: status?.dbSize },
+    ...{ kafka: told?.kafka?.url, redis: told?.redis?.url, problems },
+  }
+}

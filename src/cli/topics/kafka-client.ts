@@ -1,0 +1,94 @@
+import { type Address, silentLogger } from '../../base/io/index.ts'
+import { createNodeNetwork, createNodeTime, readPassword } from '../../base/platform/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { type ClientLogin, KafkaClient, passwordLogin, tokenLogin } from '../../kafka/client/index.ts'
+import { scramLogin } from '../../sdk/messaging/index.ts'
+import type { ClientArguments } from '../shared/client-arguments.ts'
+import { servedAddresses } from '../shared/served-addresses.ts'
+
+const defaultBrokers = '127.0.0.1:9092'
+const defaultPort = 9092
+const mechanisms = ['SCRAM-SHA-256', 'SCRAM-SHA-512', 'PLAIN', 'OAUTHBEARER'] as const
+
+/** Errors: `flag-invalid`, `address-invalid`, and those of `servedAddresses`. */
+export async function openKafkaClient(args: ClientArguments): Promise<KafkaClient> {
+  const [login, files, timeoutMs] = [loginOf(args), args.tlsFiles(), args.timeoutMs]
+  const { brokers, isSecure } = await findBrokers(args, login)
+  return new KafkaClient({
+    network: createNodeNetwork({
+      logger: silentLogger,
+      connectTls: isSecure
+        ? (options) =>
+            process
+              .getBuiltinModule('node:tls')
+              .connect({ ...options, ...files, allowPartialTrustChain: true })
+        : undefined,
+    }),
+    time: createNodeTime(),
+    clientId: 'quorate',
+    brokers,
+    login: () => login,
+    timeoutMs,
+  })
+}
+
+/** The cluster tells whether its brokers have TLS. For those that the user names, any file for TLS turns it on. */
+async function findBrokers(
+  args: ClientArguments,
+  login: ClientLogin | undefined,
+): Promise<{ readonly brokers: readonly Address[]; readonly isSecure: boolean }> {
+  const { servers } = args
+  const named = (text: string) => ({ brokers: brokersOf(text), isSecure: args.tlsFiles() !== undefined })
+  if (servers?.kind !== 'endpoints') return named(servers?.text ?? defaultBrokers)
+  const mechanism = login?.mechanism ?? ''
+  try {
+    const brokers = await servedAddresses(args, 'kafka', ['PLAIN', 'OAUTHBEARER'].includes(mechanism))
+    return { brokers, isSecure: brokers[0]?.isSecure === true }
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    // Earlier releases ignored these variables here, and scripts may have set them for an etcd beside their Kafka.
+    const isForOthers =
+      error.code === 'unimplemented' ||
+      servers.variable === 'ETCDCTL_ENDPOINTS' ||
+      mechanism === 'OAUTHBEARER'
+    if (servers.variable === undefined || !isForOthers)
+      throw error.code === 'unimplemented'
+        ? new QuorateError(error.code, `${error.message}; give --brokers`)
+        : error
+    process.stderr.write(`quorate: using ${defaultBrokers}, because ${servers.variable} tells no brokers\n`)
+    return named(defaultBrokers)
+  }
+}
+
+/** Error: `flag-invalid`. */
+export function mechanismOf(args: ClientArguments): (typeof mechanisms)[number] {
+  const text = args.text('sasl-mechanism') ?? 'SCRAM-SHA-256'
+  const mechanism = mechanisms.find((known) => known === text.toUpperCase())
+  if (mechanism !== undefined) return mechanism
+  const known = 'SCRAM-SHA-256, SCRAM-SHA-512, PLAIN and OAUTHBEARER'
+  throw new QuorateError('flag-invalid', `--sasl-mechanism is "${text}"; there are ${known}`)
+}
+
+/** No password is on the command line, where other users of the machine could read it. */
+function loginOf(args: ClientArguments): ClientLogin | undefined {
+  const user = args.text('user') ?? process.env.QUORATE_USER ?? ''
+  if (user === '' && args.text('sasl-mechanism')?.toUpperCase() !== 'OAUTHBEARER') return undefined
+  const file = args.text('password-file')
+  const secret = file === undefined ? process.env.QUORATE_PASSWORD : readPassword(file)
+  if (!secret)
+    throw new QuorateError('flag-invalid', 'the password is missing: set --password-file or QUORATE_PASSWORD')
+  const mechanism = mechanismOf(args)
+  if (mechanism === 'OAUTHBEARER') return tokenLogin(async () => secret)
+  return mechanism === 'PLAIN' ? passwordLogin(user, secret) : scramLogin(mechanism, user, secret)
+}
+
+/** Each has the form HOST:PORT, HOST or [IPV6]:PORT. Users also copy URLs from the server. Error: `address-invalid`. */
+export function brokersOf(list: string): readonly Address[] {
+  return list.split(',').map((text) => {
+    const url = URL.parse(`kafka://${text.trim().replace(/^[a-z_+]+:\/\//i, '')}`)
+    const isAddress = url !== null && url.hostname !== '' && url.pathname === '' && url.username === ''
+    if (!isAddress)
+      throw new QuorateError('address-invalid', `"${text}" in --brokers is not of the form HOST:PORT`)
+    return { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || defaultPort) }
+  })
+}
