@@ -23,6 +23,7 @@ import {
   membersHelp,
   placementHelp,
 } from './keys/help.ts'
+import { certificatesHelp, runCertificates } from './node/certificates.ts'
 import { redisHelp, runRedis } from './redis/redis-command.ts'
 import { endWithError } from './report-error.ts'
 import { ClientArguments, type Flags } from './shared/client-arguments.ts'
@@ -97,6 +98,7 @@ const backupCommands: ReadonlyMap<string, (args: readonly string[]) => Promise<v
   ['backup', runBackup],
   ['snapshot', runSnapshot],
   ['import', runImport],
+  ['certificates', runCertificates],
   ['context', runContext],
   ['redis', runRedis],
 ])
@@ -127,6 +129,7 @@ const helpTexts: ReadonlyMap<string, string> = new Map([
   ['backup', backupHelp],
   ['snapshot', snapshotHelp],
   ['import', importHelp],
+  ['certificates', certificatesHelp],
   ['completion', completionHelp],
 ])
 

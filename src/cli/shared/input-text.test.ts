@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import test from 'node:test'
+import { readPassword } from '../../base/platform/index.ts'
 import { linesOf } from './input-text.ts'
-import { readPassword } from './passwords.ts'
 
 /** The same text as several systems save it. */
 function savedForms(text: string): Buffer[] {

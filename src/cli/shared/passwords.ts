@@ -3,8 +3,6 @@ import { readPassword } from '../../base/platform/index.ts'
 import type { Credentials, ScramMechanism, ScramVerifier } from '../../cluster/auth/index.ts'
 import { saltPassword, scramVerifier } from '../../cluster/authenticator/index.ts'
 
-export { readPassword }
-
 const iterations = 100_000
 
 /**
