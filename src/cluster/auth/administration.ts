@@ -17,11 +17,13 @@ import {
 } from './entries.ts'
 import type { KeyInterval } from './key-operation.ts'
 
-const rootUser = 'root'
+export const rootUser = 'root'
 
 /** A change of users, roles or permissions that an administrator asks for. */
 export type AccessRequest =
   | { readonly kind: 'enable' | 'disable' }
+  /** Adds the user root with the role root, and switches access control on. Does nothing if that user exists. */
+  | { readonly kind: 'createRoot'; readonly credentials: Credentials }
   | { readonly kind: 'addUser'; readonly user: string; readonly credentials: Credentials | undefined }
   | { readonly kind: 'changePassword'; readonly user: string; readonly credentials: Credentials }
   | { readonly kind: 'deleteUser'; readonly user: string }
@@ -63,6 +65,8 @@ export function planAccessChange(
       return directory.enable()
     case 'disable':
       return directory.disable()
+    case 'createRoot':
+      return directory.createRoot(request.credentials)
     case 'addUser':
       return directory.addUser(request.user, request.credentials)
     case 'changePassword':
@@ -137,6 +141,11 @@ class Directory {
 
   disable(): AccessPlan {
     return this.#isEnabled ? this.#plan([], { isEnabled: false }) : nothingToDo
+  }
+
+  createRoot(credentials: Credentials): AccessPlan {
+    if (this.#value(userPrefix + rootUser) !== undefined) return nothingToDo
+    return this.#plan([this.#putUser(rootUser, { roles: [rootRole], credentials })], { isEnabled: true })
   }
 
   addUser(user: string, credentials: Credentials | undefined): AccessPlan {

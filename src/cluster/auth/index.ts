@@ -36,7 +36,7 @@ export {
   type ResourceType,
 } from './acls.ts'
 export { AclDirectory, aclChanges, credentialsChange, readAcls } from './acls-catalog.ts'
-export { type AccessRequest, planAccessChange, verifierChanges } from './administration.ts'
+export { type AccessRequest, planAccessChange, rootUser, verifierChanges } from './administration.ts'
 export {
   type Authenticator,
   type Credentials,

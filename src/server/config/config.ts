@@ -30,6 +30,7 @@ import { withJoinDefaults } from './join-defaults.ts'
 import { placementSettingsOf } from './placement-flags.ts'
 import { redisSettingsOf } from './redis-settings.ts'
 import { nodeDescriptionOf, withoutOtherRoles } from './roles.ts'
+import { initialRootOf, withTlsDirectory } from './secure-start.ts'
 import { peerTlsConfigOf, type TlsConfig, tlsConfigOf } from './tls-config.ts'
 
 /** The configuration of one server: checked, and with all defaults filled in. */
@@ -66,7 +67,7 @@ const timerMsMax = 2 ** 31 - 1
 
 /** Checks the flags and fills in defaults. Error `flag-invalid` names the flag and the values that it accepts. */
 export function configFromFlags(flags: FlagValues): ServerConfig {
-  const values = withoutOtherRoles(withJoinDefaults(flags, networkInterfaces()))
+  const values = withTlsDirectory(withoutOtherRoles(withJoinDefaults(flags, networkInterfaces())))
   const description = nodeDescriptionOf(values)
   const clientAddresses = clientUrls(values, 'listen-client-urls')
   if (clientAddresses.length === 0) throw invalid(values, 'listen-client-urls', 'at least one URL is needed')
@@ -134,6 +135,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
       join: joinAddresses,
     }),
     authentication: authenticationConfigOf(values),
+    ...initialRootOf(values),
     kafkaAddresses: kafkaListen,
     isKafkaRequired: !values['listen-kafka-urls'].includes('?optional'),
     advertisedKafka: kafka.urls.map(parseAddress)[0],

@@ -45,6 +45,8 @@ export type FlagName =
   | 'redis-split-rule'
   | 'clock-error'
   | 'webhook-allow-networks'
+  | 'tls-dir'
+  | 'initial-root-password-file'
   | 'cert-file'
   | 'key-file'
   | 'trusted-ca-file'

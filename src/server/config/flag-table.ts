@@ -314,6 +314,20 @@ export const flagSpecs: readonly FlagSpec[] = [
     'NETWORKS',
     'Networks that Redis MIGRATE may reach, and webhooks besides public addresses, such as 10.1.0.0/16,127.0.0.1/32.',
   ),
+  flag(
+    'tls-dir',
+    '',
+    'Security',
+    'PATH',
+    'Has tls.crt, tls.key and ca.crt, for all URLs with TLS. Any certificate from ca.crt can act as a member.',
+  ),
+  flag(
+    'initial-root-password-file',
+    '',
+    'Security',
+    'PATH',
+    'Without a user root, create it with this password and switch access control on, before any client is served.',
+  ),
   flag('cert-file', '', 'Security', 'PATH', 'Certificate for client URLs that begin with https, in PEM.'),
   flag('key-file', '', 'Security', 'PATH', 'Key of that certificate, in PEM and not encrypted.'),
   flag(

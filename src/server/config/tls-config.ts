@@ -28,6 +28,8 @@ export interface TlsConfig {
   readonly validityYears: number
   /** A client or peer needs a certificate from one of the authorities in this file. Undefined: none is needed. */
   readonly authorities: TlsFile | undefined
+  /** Verifies the other nodes when this one connects to their client ports. Default: `authorities`. */
+  readonly serverAuthorities?: TlsFile
   /** A file with serial numbers of certificates that are refused. */
   readonly revocationList: TlsFile | undefined
   /** The certificates of others must be valid for one of these hosts, or have one of these common names. Empty: for any. */
@@ -77,7 +79,13 @@ export function tlsConfigOf(
   }
   if (!needsTls(values, listeners, files !== undefined || values['auto-tls'] === 'true', '')) return undefined
   const reachable = [...Object.values(listeners).flat(), ...advertised.map(parseClientUrl)]
-  return { ...common, ...createdPairOf(values, files, reachable) }
+  const members = fileOf(values, 'peer-trusted-ca-file')
+  const isShared = values['tls-dir'] !== '' && values['cert-file'] === values['peer-cert-file']
+  return {
+    ...common,
+    ...createdPairOf(values, files, reachable),
+    ...(isShared && members && { serverAuthorities: members }),
+  }
 }
 
 /**

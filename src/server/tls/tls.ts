@@ -50,6 +50,7 @@ class TlsSource {
     const config = this.#config
     const versions = await this.#currentVersions()
     const authorities = config.authorities && (await readCertificate(config.authorities))
+    const ofServers = config.serverAuthorities && (await readCertificate(config.serverAuthorities))
     const refusalOf = await this.#check()
     const settings: TlsSettings = {
       ...(config.files === undefined ? this.#createPair() : await this.#readPair(config.files)),
@@ -57,7 +58,7 @@ class TlsSource {
       refusalOf,
       usesClientNames: config.usesClientNames,
       clientPair: config.clientFiles && (await this.#readPair(config.clientFiles)),
-      servers: this.#serverCheck(authorities, refusalOf),
+      servers: this.#serverCheck(ofServers ?? authorities, refusalOf),
       ...(config.checksAddress && { addressRefusalOf }),
       ...{ ciphers: config.ciphers, minVersion: config.minVersion, maxVersion: config.maxVersion },
     }
@@ -99,9 +100,9 @@ class TlsSource {
 
   /** Changes whenever a file is replaced or written. */
   async #currentVersions(): Promise<string> {
-    const { files, clientFiles, authorities, revocationList } = this.#config
+    const { files, clientFiles, authorities, serverAuthorities, revocationList } = this.#config
     const pairs = [files?.certificate, files?.key, clientFiles?.certificate, clientFiles?.key]
-    const versions = [...pairs, authorities, revocationList].map(async (file) => {
+    const versions = [...pairs, authorities, serverAuthorities, revocationList].map(async (file) => {
       if (file === undefined) return ''
       const { ino, size, mtimeMs } = await stat(file.path)
       return `${ino}-${size}-${mtimeMs}`

@@ -62,6 +62,8 @@ export interface NodeConfig extends Required<Omit<GroupZeroConfig, 'joinDescript
   readonly progressNotifyMs: number
   /** The cost of a password hash. */
   readonly authentication: { readonly iterations: number }
+  /** Gives a cluster without a user root its first one. Default: access control stays as it is. Error `flag-invalid`. */
+  readonly readInitialRootPassword?: () => string
   readonly kafkaAddresses: readonly KafkaAddress[]
   /** The start fails if one of these addresses is in use. */
   readonly isKafkaRequired: boolean

@@ -10,6 +10,7 @@
  * - `contract`, `node`, `parts`: the inputs of a node, the steps of its start, and its stop.
  * - `group-zero`, `etcd`, `kafka`, `webhooks`: one layer each. `own-broker` connects Kafka clients inside the node.
  * - `member-health`, `condition`, `store-quota`: alarms and health.
+ * - `initial-root`: the first user of a cluster, before any client is served.
  * - `auto-compaction`, `token-key`: background work of the leader.
  */
 export type { Condition } from './condition.ts'

@@ -15,6 +15,7 @@ import { modeRecordName } from '../redis-mode/index.ts'
 import { compactAutomatically } from './auto-compaction.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
 import { type GroupZero, openGroupZero } from './group-zero.ts'
+import { awaitInitialRoot } from './initial-root.ts'
 import { kafkaAccess, type ServedKafka, serveKafka } from './kafka.ts'
 import { MemberHealth } from './member-health.ts'
 import { migrateTargets } from './migrate-targets.ts'
@@ -159,6 +160,7 @@ export class WiredNode implements GroupZero {
   /**
    * Resolves when the node is up to date and the cluster knows its data directory. From then on, the cluster notices if this node
    * loses an acknowledged write. After ten seconds without a leader it resolves anyway, and the node serves what it can.
+   * With an initial password, it waits for the user root without a limit.
    * Errors: `stopped`; `no-leader` for a new data member; `flag-invalid` if `--redis-mode` contradicts the cluster.
    */
   async ready(): Promise<void> {
@@ -180,6 +182,9 @@ export class WiredNode implements GroupZero {
     }
     await this.cluster.ready()
     checkRedisMode(this.config.redisMode, this.catalog)
+    const { config, platform, catalog, access, isDataMember } = this
+    if (config.readInitialRootPassword !== undefined)
+      await awaitInitialRoot(config.readInitialRootPassword, { ...platform, catalog, access, isDataMember })
   }
 
   /** Listens for Kafka and Redis clients, and starts webhooks and gossip. Errors: `address-in-use`, `address-invalid`. */
