@@ -117,5 +117,7 @@ export type {
   Topic,
   TopicConsumer,
   TopicOptions,
+  TopicTransaction,
+  TopicTransactionOptions,
 } from './sdk/topics/index.ts'
 export type { FlagName, ServerStatus } from './server/main/index.ts'

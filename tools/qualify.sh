@@ -13,7 +13,7 @@ slow-tests       3600  slow tests, with rolling upgrades from every release, and
 etcd-clients     1200  etcdctl 3.6, the Go client 3.7, Patroni and jetcd against three nodes
 kafka-clients     900  Kafka clients with @confluentinc/kafka-javascript, and the tools of Kafka, against three nodes
 snapshots         900  snapshots from Quorate to etcd and back, and an import
-sdk               600  the client of the package at Quorate and etcd
+sdk               900  the client of the package at Quorate, etcd and Kafka
 browser           600  the console and the cluster in slow motion, in Chromium
 test-runners      180  test clusters in node:test, Vitest and Jest
 order-flow        240  orders while everything is killed
@@ -69,6 +69,7 @@ stage_snapshots() {
 stage_sdk() {
   need_newer_etcd
   TEST_PROGRAM=$program suite test/clients/client.ts
+  TEST_PROGRAM=$program suite test/clients/topics.ts
 }
 
 stage_browser() {

@@ -1,4 +1,8 @@
 import {
+  type AddOffsetsToTxnRequest,
+  type AddOffsetsToTxnResponse,
+  type AddPartitionsToTxnRequest,
+  type AddPartitionsToTxnResponse,
   type AlterShareGroupOffsetsRequest,
   type AlterShareGroupOffsetsResponse,
   apiKeys,
@@ -27,6 +31,8 @@ import {
   type DescribeGroupsResponse,
   type DescribeShareGroupOffsetsRequest,
   type DescribeShareGroupOffsetsResponse,
+  type EndTxnRequest,
+  type EndTxnResponse,
   type FetchRequest,
   type FetchResponse,
   type FindCoordinatorRequest,
@@ -55,6 +61,8 @@ import {
   type OffsetFetchResponse,
   type ProduceRequest,
   type ProduceResponse,
+  readAddOffsetsToTxnResponse,
+  readAddPartitionsToTxnResponse,
   readAlterShareGroupOffsetsResponse,
   readConsumerGroupDescribeResponse,
   readCreateAclsResponse,
@@ -68,6 +76,7 @@ import {
   readDescribeConfigsResponse,
   readDescribeGroupsResponse,
   readDescribeShareGroupOffsetsResponse,
+  readEndTxnResponse,
   readFetchResponse,
   readFindCoordinatorResponse,
   readHeartbeatResponse,
@@ -88,6 +97,7 @@ import {
   readShareGroupDescribeResponse,
   readShareGroupHeartbeatResponse,
   readSyncGroupResponse,
+  readTxnOffsetCommitResponse,
   type SaslAuthenticateRequest,
   type SaslAuthenticateResponse,
   type SaslHandshakeRequest,
@@ -102,6 +112,10 @@ import {
   type ShareGroupHeartbeatResponse,
   type SyncGroupRequest,
   type SyncGroupResponse,
+  type TxnOffsetCommitRequest,
+  type TxnOffsetCommitResponse,
+  writeAddOffsetsToTxnRequest,
+  writeAddPartitionsToTxnRequest,
   writeAlterShareGroupOffsetsRequest,
   writeConsumerGroupDescribeRequest,
   writeCreateAclsRequest,
@@ -115,6 +129,7 @@ import {
   writeDescribeConfigsRequest,
   writeDescribeGroupsRequest,
   writeDescribeShareGroupOffsetsRequest,
+  writeEndTxnRequest,
   writeFetchRequest,
   writeFindCoordinatorRequest,
   writeHeartbeatRequest,
@@ -135,6 +150,7 @@ import {
   writeShareGroupDescribeRequest,
   writeShareGroupHeartbeatRequest,
   writeSyncGroupRequest,
+  writeTxnOffsetCommitRequest,
 } from '../codec/index.ts'
 
 /** A kind of request with its response. */
@@ -171,6 +187,11 @@ interface Calls {
   readonly fetch: KafkaCall<FetchRequest, FetchResponse>
   readonly listOffsets: KafkaCall<ListOffsetsRequest, ListOffsetsResponse>
   readonly initProducerId: KafkaCall<InitProducerIdRequest, InitProducerIdResponse>
+  readonly produceInTransaction: KafkaCall<ProduceRequest, ProduceResponse>
+  readonly addOffsetsToTxn: KafkaCall<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>
+  readonly addPartitionsToTxn: KafkaCall<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>
+  readonly endTxn: KafkaCall<EndTxnRequest, EndTxnResponse>
+  readonly txnOffsetCommit: KafkaCall<TxnOffsetCommitRequest, TxnOffsetCommitResponse>
   readonly createTopics: KafkaCall<CreateTopicsRequest, CreateTopicsResponse>
   readonly deleteTopics: KafkaCall<DeleteTopicsRequest, DeleteTopicsResponse>
   readonly createPartitions: KafkaCall<CreatePartitionsRequest, CreatePartitionsResponse>
@@ -215,6 +236,21 @@ export const calls: Calls = {
   fetch: call(apiKeys.fetch, writeFetchRequest, readFetchResponse, 12),
   listOffsets: call(apiKeys.listOffsets, writeListOffsetsRequest, readListOffsetsResponse),
   initProducerId: call(apiKeys.initProducerId, writeInitProducerIdRequest, readInitProducerIdResponse, 5),
+  // Later versions belong to the second protocol for transactions (KIP-890), which servers before Kafka 4.0 lack.
+  produceInTransaction: call(apiKeys.produce, writeProduceRequest, readProduceResponse, 11),
+  addPartitionsToTxn: call(
+    apiKeys.addPartitionsToTxn,
+    writeAddPartitionsToTxnRequest,
+    readAddPartitionsToTxnResponse,
+    3,
+  ),
+  addOffsetsToTxn: call(apiKeys.addOffsetsToTxn, writeAddOffsetsToTxnRequest, readAddOffsetsToTxnResponse, 3),
+  endTxn: call(apiKeys.endTxn, writeEndTxnRequest, readEndTxnResponse, 3),
+  // Earlier versions do not name the member, so nothing would fence it.
+  txnOffsetCommit: {
+    ...call(apiKeys.txnOffsetCommit, writeTxnOffsetCommitRequest, readTxnOffsetCommitResponse, 3),
+    versionMin: 3,
+  },
   createTopics: call(apiKeys.createTopics, writeCreateTopicsRequest, readCreateTopicsResponse),
   deleteTopics: call(apiKeys.deleteTopics, writeDeleteTopicsRequest, readDeleteTopicsResponse, 5),
   createPartitions: call(

@@ -8,6 +8,8 @@ import { check, isRetriableError, refusalOf } from './refusals.ts'
 export interface KafkaClientOptions extends ConnectionOptions {
   /** The bootstrap brokers. The servers then say where the others are. */
   readonly brokers: readonly Address[]
+  /** Called when no known server can be reached: the cluster may have moved to others. */
+  findBrokers?(): Promise<readonly Address[]>
   /** An operation that fails is retried for this long, if its error is retriable. */
   readonly timeoutMs: number
 }
@@ -64,6 +66,9 @@ export class KafkaClient {
   #lastResponder: Address | undefined
   /** Servers whose last call failed are asked last: to wait for one that is cut off takes seconds. */
   readonly #failed = new Set<string>()
+  /** The last result of `findBrokers`. */
+  #found: readonly Address[] = []
+  #isFinding = false
   #isClosed = false
   /** Connections that servers closed before their first response. */
   #refusedCount = 0
@@ -128,11 +133,11 @@ export class KafkaClient {
     return [...this.#brokers.keys()]
   }
 
-  /** The server that manages a consumer group. */
-  async coordinator(group: string): Promise<number> {
-    const request = { key: group, keyType: 0, coordinatorKeys: [] }
+  /** The server that manages a consumer group or a transactional id. */
+  async coordinator(key: string, kind: 'group' | 'transaction' = 'group'): Promise<number> {
+    const request = { key, keyType: kind === 'group' ? 0 : 1, coordinatorKeys: [] }
     const { errorCode, errorMessage, nodeId, host, port } = await this.callAny(calls.findCoordinator, request)
-    check(errorCode, `coordinator of group ${group}`, errorMessage)
+    check(errorCode, `coordinator of ${kind} ${key}`, errorMessage)
     this.#brokers = new Map([...this.#brokers, [nodeId, { host, port }]])
     return nodeId
   }
@@ -213,7 +218,7 @@ export class KafkaClient {
 
   /** Asks any server that can be reached. */
   async callAny<Request, Response>(call: KafkaCall<Request, Response>, request: Request): Promise<Response> {
-    const known = [this.#lastResponder, ...this.#brokers.values(), ...this.#options.brokers]
+    const known = [this.#lastResponder, ...this.#brokers.values(), ...this.#options.brokers, ...this.#found]
     const addresses = new Map(known.flatMap((address) => (address ? [[nameOf(address), address]] : [])))
     let failure: unknown
     const rank = (address: Address): number => Number(this.#failed.has(nameOf(address)))
@@ -227,7 +232,15 @@ export class KafkaClient {
         failure = error
       }
     }
+    void this.#findBrokers()
     throw failure
+  }
+
+  async #findBrokers(): Promise<void> {
+    if (this.#isFinding || this.#isClosed) return
+    this.#isFinding = true
+    this.#found = (await this.#options.findBrokers?.().catch(() => undefined)) ?? this.#found
+    this.#isFinding = false
   }
 
   /** Retries `attempt` while its error is retriable. The last error is thrown when the time is over. */

@@ -4,19 +4,21 @@
  *
  * Invariants
  * 1. Every request has a deadline. A failed request is retried until then if its error is retriable and a retry is harmless.
- * 2. A record that `Producer` acknowledged is in the topic exactly once.
+ * 2. A record that `Publisher` acknowledged is in the topic exactly once. One that failed is not, unless the error says
+ *    `outcome-unknown`. The same holds for all of a transaction.
  * 3. `RecordReader` returns the records of a partition in their order, without gaps and without those of aborted transactions.
  * 4. `Consumer` commits only what its caller has finished, and reports each record that it leaves out. It gives up partitions only
  *    when the caller asks for the next event, so a transaction can still commit their offsets.
  *
  * Files in reading order: `calls` (requests that the client knows), `refusals` (errors in responses), `broker-connection`,
- * `login`, `client` (leaders, retries), `topics`, `acls`, `producer`, `record-reader`, `groups`; `assignors`,
+ * `login`, `client` (leaders, retries), `topics`, `acls`, `outgoing-batch`, `send-queue`, `publisher`, `producer`,
+ * `transactional-producer`; `record-reader`, `groups`; `assignors`,
  * `group-member`, `progress`, `start-positions` and `consumer`; `share-session`, `share-consumer`, `share-groups`; `delete-records`.
  *
- * Not included: transactions, and compression of what is sent. The caller supplies TLS with its network, SCRAM as a
- * `ClientLogin`, and decompression (`kafka/compression`).
+ * The caller supplies TLS with its network, SCRAM as a `ClientLogin`, and compression (`kafka/compression`).
  *
- * Sources: the protocol guide of Apache Kafka 4.2; KIP-98 (idempotent producers, aborted transactions), KIP-447 (stable offsets).
+ * Sources: the protocol guide of Apache Kafka 4.2; KIP-98 (idempotent producers, aborted transactions), KIP-360 (new epochs),
+ * KIP-447 (stable offsets).
  */
 export { type AccessRule, accessRules, createAccessRule, deleteAccessRule } from './acls.ts'
 export { type ClusterTopic, KafkaClient, type TopicPartition } from './client.ts'
@@ -35,7 +37,16 @@ export {
   listGroups,
 } from './groups.ts'
 export { type ClientLogin, passwordLogin, tokenLogin } from './login.ts'
+export {
+  copyOf,
+  costOf,
+  type Delivery,
+  type OutgoingRecord,
+  type Receipt,
+  SharedReceipt,
+} from './outgoing-batch.ts'
 export { Producer } from './producer.ts'
+export { Publisher } from './publisher.ts'
 export { type Position, type ReadOptions, type ReceivedRecord, RecordReader } from './record-reader.ts'
 export { ShareConsumer } from './share-consumer.ts'
 export { describeShareGroup, moveShareGroup, type ShareGroup } from './share-groups.ts'
@@ -50,3 +61,4 @@ export {
   setPartitionCount,
   topicConfiguration,
 } from './topics.ts'
+export { type Transaction, TransactionalProducer } from './transactional-producer.ts'

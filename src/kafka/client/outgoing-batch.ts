@@ -1,4 +1,4 @@
-import { QuorateError } from '../../base/util/index.ts'
+import { copyBytes, QuorateError } from '../../base/util/index.ts'
 import {
   batchHeaderBytes,
   compressionCodec,
@@ -9,7 +9,7 @@ import {
 } from '../codec/index.ts'
 
 /** The memory of a record besides its bytes: its receipt, and usually a promise. */
-export const recordCostBytes = 128
+const recordCostBytes = 128
 
 export interface OutgoingRecord extends RecordParts {
   /** Default: by the key as in Java's producer; without a key, any. */
@@ -178,5 +178,24 @@ export class SharedReceipt implements Receipt {
 
   #count(): void {
     if (++this.#settledCount === this.addedCount) this.#onSettled?.()
+  }
+}
+
+/** The memory of a record that waits. */
+export function costOf(record: RecordParts): number {
+  return sizeOf(record) + recordCostBytes
+}
+
+/** A record that shares no memory with this one, and has a timestamp. */
+export function copyOf(
+  { key, value, headers, partition, timestamp }: OutgoingRecord,
+  nowMs: number,
+): OutgoingRecord {
+  return {
+    key: key && copyBytes(key),
+    value: typeof value === 'object' ? copyBytes(value) : value,
+    headers: headers?.map((header) => ({ key: header.key, value: header.value && copyBytes(header.value) })),
+    partition,
+    timestamp: timestamp ?? Math.floor(nowMs),
   }
 }

@@ -1,16 +1,17 @@
 import type { Time, Timer } from '../../base/io/index.ts'
-import { assert, copyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { type ProduceResponse, partitionOfKey } from '../codec/index.ts'
 import type { RecordCompression } from '../compression/index.ts'
 import { calls } from './calls.ts'
 import type { ClusterTopic, KafkaClient } from './client.ts'
 import {
+  copyOf,
+  costOf,
   type Delivery,
   type OutgoingBatch,
   type OutgoingRecord,
   type ProducerIdentity,
   type Receipt,
-  recordCostBytes,
   sizeOf,
 } from './outgoing-batch.ts'
 import { refusalOf } from './refusals.ts'
@@ -30,7 +31,7 @@ const serverTimeoutMs = 8_000
 const tickMs = 25
 const lookUpAgainMs = 100
 /** New partitions are noticed after this time. */
-const metadataAgeMsMax = 60_000
+export const metadataAgeMsMax = 60_000
 /** A server may learn of a new topic a little later than the one that created it. */
 const missingMsMax = 1_000
 
@@ -129,7 +130,7 @@ export class Publisher {
     else {
       const copy = copyOf(record, this.#time.wallMs())
       topic.unplaced.push({ delivery, record: copy, receipt, addedMs: this.#time.monotonicMs() })
-      this.#owner.costBytes += size + recordCostBytes
+      this.#owner.costBytes += costOf(record)
     }
     if (!this.#isScheduled) void this.#sendSoon()
   }
@@ -192,7 +193,7 @@ export class Publisher {
   #takeUnplaced(topic: TopicState, isTaken: (unplaced: Unplaced) => boolean = () => true): Unplaced[] {
     const taken = topic.unplaced.filter(isTaken)
     if (taken.length > 0) topic.unplaced = topic.unplaced.filter((each) => !isTaken(each))
-    for (const { record } of taken) this.#owner.costBytes -= sizeOf(record) + recordCostBytes
+    for (const { record } of taken) this.#owner.costBytes -= costOf(record)
     return taken
   }
 
@@ -351,8 +352,9 @@ export class Publisher {
     try {
       assert(this.#client !== undefined, 'a leader was looked up')
       const timeoutMs = Math.min(serverTimeoutMs, this.#client.timeoutMs)
+      const call = transactionalId === undefined ? calls.produce : calls.produceInTransaction
       const produce = { transactionalId, acks: -1, timeoutMs, topicData }
-      outcomes = outcomesOf(await this.#client.callBroker(broker, calls.produce, produce))
+      outcomes = outcomesOf(await this.#client.callBroker(broker, call, produce))
     } catch (error) {
       if (!isQuorateError(error)) throw error
       outcomes = error
@@ -404,20 +406,6 @@ function outcomesOf({ responses }: ProduceResponse): ReadonlyMap<string, Produce
       partitionResponses.map((each) => [`${each.index} ${name}`, each] as const),
     ),
   )
-}
-
-/** A record that shares no memory with this one, and has a timestamp. */
-export function copyOf(
-  { key, value, headers, partition, timestamp }: OutgoingRecord,
-  nowMs: number,
-): OutgoingRecord {
-  return {
-    key: key && copyBytes(key),
-    value: typeof value === 'object' ? copyBytes(value) : value,
-    headers: headers?.map((header) => ({ key: header.key, value: header.value && copyBytes(header.value) })),
-    partition,
-    timestamp: timestamp ?? Math.floor(nowMs),
-  }
 }
 
 function noPartition({ name }: TopicState, partition: number): QuorateError {

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../base/util/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { errorCodes } from '../codec/index.ts'
 import { calls } from './calls.ts'
 import type { KafkaClient, TopicPartition } from './client.ts'
@@ -36,7 +36,10 @@ export async function createTopic(client: KafkaClient, topic: NewTopic): Promise
   })
   // The other servers learn of it a little later, and elect leaders.
   const started = client.retry(async () => {
-    const [created] = await client.topics([name])
+    const [created] = await client.topics([name]).catch((error: unknown) => {
+      if (isQuorateError(error, 'topic-not-found')) return []
+      throw error
+    })
     const hasLeaders = created?.partitions.every(({ leader }) => leader !== undefined)
     if (hasLeaders !== true) throw new QuorateError('no-leader', `topic ${name} has no leaders yet`)
   })

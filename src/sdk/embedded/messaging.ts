@@ -14,6 +14,7 @@ export function lazyMessaging(owner: MessagingOwner, holdings: Holdings): Messag
     return opened
   }
   return {
+    topicTransaction: (work, options) => open().topicTransaction(work, options),
     topic: <Value>(name: string, options?: TopicOptions<Value>) => open().topic(name, options),
     jobs: (name, options) => open().jobs(name, options),
   }

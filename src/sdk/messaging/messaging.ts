@@ -9,6 +9,9 @@ import {
   type PendingCalls,
   type Topic,
   type TopicOptions,
+  type TopicTransaction,
+  type TopicTransactionOptions,
+  TopicTransactions,
 } from '../topics/index.ts'
 
 /** The calls that use the Kafka protocol. */
@@ -17,6 +20,15 @@ export interface Messaging {
   topic(name: string, options: TopicOptions<string> & { readonly format: 'text' }): Topic<string>
   topic(name: string, options: TopicOptions<Uint8Array> & { readonly format: 'bytes' }): Topic<Uint8Array>
   topic<Value = unknown>(name: string, options?: TopicOptions<Value>): Topic<Value>
+  /**
+   * Runs `work` once, and commits its records together with the progress of `options.consumer`: all or nothing. False: the group
+   * has given the partitions to others meanwhile, and they get the records again. After the error `outcome-unknown` it may be
+   * committed; after other errors, those of `work` included, it is not.
+   */
+  topicTransaction(
+    work: (transaction: TopicTransaction) => unknown,
+    options?: TopicTransactionOptions,
+  ): Promise<boolean>
   /** A queue of background jobs. It needs Quorate's share groups. */
   jobs<Data = unknown>(name: string, options?: JobsOptions<Data>): Jobs<Data>
 }
@@ -40,7 +52,9 @@ export function openMessaging(owner: MessagingOwner): {
     compression: recordCompression,
     warn: (text) => process.emitWarning(text, 'QuorateWarning'),
   })
+  const transactions = new TopicTransactions(link)
   const messaging: Messaging = {
+    topicTransaction: (work, options) => transactions.run(work, options),
     topic: <Value>(name: string, options?: TopicOptions<Value>) => new OpenTopic(link, name, options),
     jobs: (name, options) => new OpenJobs(link, name, options),
   }

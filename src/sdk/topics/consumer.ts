@@ -82,6 +82,10 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     await this.#link.calls.run(undefined, () => this.commitWith(undefined))
   }
 
+  isOf(link: KafkaLink): boolean {
+    return this.#link === link
+  }
+
   /** Commits all that the loop has got. `store` takes the place of the plain commit. */
   async commitWith(store: ((offsets: GroupOffsets) => Promise<void>) | undefined): Promise<void> {
     if (this.#settings.group === undefined) throw invalid('a consumer without a group commits nothing')

@@ -73,3 +73,23 @@ export interface Topic<Value> {
   consume(options?: ConsumeOptions & { readonly tombstones?: false | undefined }): TopicConsumer<Value>
   consume(options: ConsumeOptions): TopicConsumer<Value | undefined>
 }
+
+/** Collects records. They are sent when the function of the transaction has ended. */
+export interface TopicTransaction {
+  publish<Value>(topic: Topic<Value>, value: Value, options?: RecordOptions): void
+  publishTombstone<Value>(
+    topic: Topic<Value>,
+    key: string | Uint8Array,
+    options?: Omit<RecordOptions, 'key'>,
+  ): void
+}
+
+export interface TopicTransactionOptions {
+  /** Also commits what its loop has got, the record or batch in hand included. Await the transaction in the body of that loop. */
+  readonly consumer?: TopicConsumer<unknown> | undefined
+  /**
+   * The name of a writer that must exist only once. Its first transaction fences earlier clients with this id: theirs fail with
+   * `session-expired`. A consumer needs none. Default: a random one that begins with "quorate-".
+   */
+  readonly id?: string | undefined
+}

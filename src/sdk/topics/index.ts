@@ -3,7 +3,7 @@
  * kafka/client.
  *
  * Files in reading order: `contract` (the types that programs use), `topic`, `formats` (the codecs of values),
- * `new-records`, `link` (the client that all topics of a program share, and its end). Consuming: `consumer-contract`,
+ * `new-records`, `transactions`, `link` (the client that all topics of a program share, and its end). Consuming: `consumer-contract`,
  * `consume-options`, `consumer`, `consumed-records`, `sparse-warnings`.
  */
 export type { ConsumedRecord, ConsumeOptions, SkippedRecords, TopicConsumer } from './consumer-contract.ts'
@@ -16,6 +16,9 @@ export type {
   RecordOptions,
   Topic,
   TopicOptions,
+  TopicTransaction,
+  TopicTransactionOptions,
 } from './contract.ts'
 export { type BrokerRoute, KafkaLink, type PendingCalls } from './link.ts'
 export { OpenTopic } from './topic.ts'
+export { TopicTransactions } from './transactions.ts'

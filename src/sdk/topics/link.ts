@@ -1,8 +1,7 @@
 import type { Address, Entropy, Network, Time } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
-import { type ClientLogin, KafkaClient } from '../../kafka/client/index.ts'
-import type { Delivery, OutgoingRecord, Receipt } from '../../kafka/client/outgoing-batch.ts'
-import { Publisher } from '../../kafka/client/publisher.ts'
+import type { Delivery, OutgoingRecord, Receipt } from '../../kafka/client/index.ts'
+import { type ClientLogin, KafkaClient, Publisher } from '../../kafka/client/index.ts'
 import type { RecordCompression } from '../../kafka/compression/index.ts'
 
 /** An operation other than publishing is retried for this long. Elections and restarts take less. */
@@ -15,6 +14,8 @@ export interface BrokerRoute {
   readonly network: Network
   /** At least one. */
   readonly brokers: readonly Address[]
+  /** Asks the cluster for its brokers again. */
+  findBrokers?(): Promise<readonly Address[]>
   /** Called for each connection. Undefined: the client does not authenticate. */
   login(): ClientLogin | undefined
 }
@@ -51,8 +52,8 @@ export class KafkaLink {
   readonly #route: LinkOptions['route']
   readonly #beforeClose = new Set<() => Promise<void>>()
   #client: Promise<KafkaClient> | undefined
-  /** A topic with a limit for its backlog makes requests with records wait. */
-  #publishingClient: KafkaClient | undefined
+  readonly #forks = new Map<string, KafkaClient>()
+  readonly #commits = new Set<Promise<unknown>>()
   #isPublishing = false
   #isEnded = false
 
@@ -63,12 +64,7 @@ export class KafkaLink {
     this.compression = options.compression
     this.warn = options.warn
     this.#route = options.route
-    const client = async (): Promise<KafkaClient> => {
-      const shared = await this.client()
-      if (this.#isEnded) throw closed()
-      this.#publishingClient ??= shared.fork()
-      return this.#publishingClient
-    }
+    const client = (): Promise<KafkaClient> => this.fork('records')
     this.publisher = new Publisher({ time: this.time, client, compress: this.compression.compress })
   }
 
@@ -94,6 +90,21 @@ export class KafkaLink {
     return this.#client
   }
 
+  /** The client for one purpose. Responses keep their order, and a topic with a full backlog makes those for its records wait. */
+  async fork(purpose: 'records' | 'transactions'): Promise<KafkaClient> {
+    const shared = await this.client()
+    if (this.#isEnded) throw closed()
+    const forked = this.#forks.get(purpose) ?? shared.fork()
+    this.#forks.set(purpose, forked)
+    return forked
+  }
+
+  /** `close` gives this commit as much time as the records that wait. */
+  beforeEnd<Result>(commit: Promise<Result>): Promise<Result> {
+    this.#commits.add(commit)
+    return commit.finally(() => this.#commits.delete(commit))
+  }
+
   async #open(): Promise<KafkaClient> {
     const route = this.#isEnded ? undefined : await this.#route()
     if (route === undefined || this.#isEnded) throw closed()
@@ -112,8 +123,9 @@ export class KafkaLink {
   /** Stops consumers and workers, sends the records that wait, and closes all connections. Never rejects. */
   async close(): Promise<void> {
     await this.#stopAll()
-    const timer = this.time.startTimer(flushMsMax, () => this.publisher.end(closed()))
-    await this.publisher.flush()
+    const late = Promise.withResolvers<void>()
+    const timer = this.time.startTimer(flushMsMax, late.resolve)
+    await Promise.race([Promise.allSettled([this.publisher.flush(), ...this.#commits]), late.promise])
     timer.cancel()
     this.end()
   }
@@ -123,7 +135,7 @@ export class KafkaLink {
     this.#isEnded = true
     void this.#stopAll()
     this.publisher.end(closed())
-    this.#publishingClient?.close()
+    for (const forked of this.#forks.values()) forked.close()
     this.#client?.then(
       (client) => client.close(),
       () => undefined,

@@ -1,23 +1,25 @@
 import { isUint8Array } from 'node:util/types'
 import { utf8Encode } from '../../base/util/index.ts'
-import type { OutgoingRecord } from '../../kafka/client/outgoing-batch.ts'
+import type { OutgoingRecord } from '../../kafka/client/index.ts'
 import type { RecordHeader } from '../../kafka/codec/index.ts'
 import { describe, invalid, optional, type Reader, wholeNumber } from '../arguments/index.ts'
 
 /** Up to this length, V8 keeps bytes on its heap, and a loop is several times faster than the native encoder. */
 const shortTextMax = 64
 
-/** The readers of `RecordOptions`. Their results share memory with the argument; the publisher copies them. */
-export const recordFields: {
-  readonly key: Reader<Uint8Array | undefined>
+/** The readers of `RecordOptions`, without and with the key. Their results share memory with the argument; the publisher copies them. */
+export const keylessFields: {
   readonly headers: Reader<RecordHeader[] | undefined>
   readonly partition: Reader<number | undefined>
   readonly timeMs: Reader<number | undefined>
 } = {
-  key: optional(bytesOf),
   headers: optional(headersOf),
   partition: optional(wholeNumber),
   timeMs: optional(wholeNumber),
+}
+export const recordFields: typeof keylessFields & { readonly key: Reader<Uint8Array | undefined> } = {
+  key: optional(bytesOf),
+  ...keylessFields,
 }
 
 type RecordFields = { [Name in keyof typeof recordFields]: ReturnType<(typeof recordFields)[Name]> }

@@ -1,6 +1,5 @@
-import { isQuorateError } from '../../base/util/index.ts'
-import { createTopic } from '../../kafka/client/index.ts'
-import { type Delivery, type OutgoingRecord, SharedReceipt } from '../../kafka/client/outgoing-batch.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { createTopic, type Delivery, type OutgoingRecord, SharedReceipt } from '../../kafka/client/index.ts'
 import { compressionCodec } from '../../kafka/codec/index.ts'
 import { abortSignal, describe, invalid, oneOf, optional, readFields, timeout } from '../arguments/index.ts'
 import { OpenConsumer } from './consumer.ts'
@@ -16,11 +15,12 @@ import type {
 } from './contract.ts'
 import { readFormat } from './formats.ts'
 import type { KafkaLink } from './link.ts'
-import { bytesOf, recordFields, recordOf } from './new-records.ts'
+import { bytesOf, keylessFields, recordFields, recordOf } from './new-records.ts'
 
 const deliveryTimeoutMsDefault = 60_000
 const signalField = { signal: optional(abortSignal) }
 const publishFields = { ...recordFields, ...signalField }
+const tombstoneFields = { ...keylessFields, ...signalField }
 const newRecordFields = { ...recordFields, value: (given: unknown) => given }
 /** `publishAll` lets other work run after this many records. */
 const recordsPerTurn = 4_096
@@ -30,11 +30,11 @@ export class OpenTopic<Value> implements Topic<Value> {
   readonly name: string
   readonly codec: Codec<Value>
   readonly delivery: Delivery
-  readonly #link: KafkaLink
+  readonly link: KafkaLink
 
   /** It does no I/O. Error `invalid-argument`. */
   constructor(link: KafkaLink, name: string, options?: TopicOptions<Value>) {
-    this.#link = link
+    this.link = link
     this.name = topicName(name, 'topic: the name')
     const {
       format,
@@ -50,7 +50,7 @@ export class OpenTopic<Value> implements Topic<Value> {
   }
 
   consume(options?: ConsumeOptions): TopicConsumer<Value> {
-    return new OpenConsumer(this.#link, this.name, this.codec, options)
+    return new OpenConsumer(this.link, this.name, this.codec, options)
   }
 
   async create(options?: CreateTopicOptions): Promise<boolean> {
@@ -61,15 +61,18 @@ export class OpenTopic<Value> implements Topic<Value> {
       ...signalField,
     })
     const { name } = this
-    return await this.#link.calls.run(signal, async () => {
-      const client = await this.#link.client()
-      try {
-        await createTopic(client, { name, partitions, replicas, configuration: settings })
-        return true
-      } catch (error) {
-        if (!isQuorateError(error, 'topic-exists')) throw error
-        return false
-      }
+    return await this.link.calls.run(signal, async () => {
+      const client = await this.link.client()
+      return await client.retry(async () => {
+        try {
+          await createTopic(client, { name, partitions, replicas, configuration: settings })
+          return true
+        } catch (error) {
+          if (isQuorateError(error, 'topic-exists')) return false
+          // A second attempt finds the topic of the first one.
+          throw isQuorateError(error, 'outcome-unknown') ? new QuorateError('timeout', error.message) : error
+        }
+      })
     })
   }
 
@@ -86,16 +89,15 @@ export class OpenTopic<Value> implements Topic<Value> {
     key: string | Uint8Array,
     options?: Omit<PublishOptions, 'key'>,
   ): Promise<Published> {
-    const { key: _, ...readers } = publishFields
-    const fields = readFields('publishTombstone', options, readers)
+    const fields = readFields('publishTombstone', options, tombstoneFields)
     const record = recordOf({ ...fields, key: bytesOf(key, 'publishTombstone: the key') }, undefined)
     return await this.#publish(record, fields.signal)
   }
 
   #publish(record: OutgoingRecord, signal: AbortSignal | undefined): Promise<Published> {
-    if (signal !== undefined) return this.#link.calls.run(signal, () => this.#publish(record, undefined))
+    if (signal !== undefined) return this.link.calls.run(signal, () => this.#publish(record, undefined))
     return new Promise((resolve, failed) => {
-      this.#link.publish(this.delivery, record, {
+      this.link.publish(this.delivery, record, {
         stored: (partition, offset) => resolve({ partition, offset }),
         failed,
       })
@@ -110,7 +112,7 @@ export class OpenTopic<Value> implements Topic<Value> {
     const isObject = typeof records === 'object' && records !== null
     if (!isObject || !(Symbol.iterator in records || Symbol.asyncIterator in records))
       throw invalid(`publishAll needs an array or another iterable of records, not ${describe(records)}`)
-    await this.#link.calls.run(signal, async () => {
+    await this.link.calls.run(signal, async () => {
       const receipt = new SharedReceipt()
       try {
         await this.#addAll(records, receipt, () => receipt.failure !== undefined || signal?.aborted === true)
@@ -126,10 +128,10 @@ export class OpenTopic<Value> implements Topic<Value> {
     receipt: SharedReceipt,
     isOver: () => boolean,
   ): Promise<void> {
-    const { publisher, time } = this.#link
+    const { publisher, time } = this.link
     const add = (record: NewRecord<Value>): void => {
       const fields = readFields('publishAll: a record', record, newRecordFields)
-      this.#link.publish(this.delivery, recordOf(fields, this.codec.encode(fields.value as Value)), receipt)
+      this.link.publish(this.delivery, recordOf(fields, this.codec.encode(fields.value as Value)), receipt)
       receipt.addedCount++
     }
     const mustWait = (): boolean =>

@@ -1,0 +1,173 @@
+import { randomU64 } from '../../base/io/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import {
+  copyOf,
+  costOf,
+  type OutgoingRecord,
+  type Transaction,
+  TransactionalProducer,
+} from '../../kafka/client/index.ts'
+import { describe, invalid, optional, readFields } from '../arguments/index.ts'
+import { commitConsumed, OpenConsumer } from './consumer.ts'
+import type { TopicTransaction, TopicTransactionOptions } from './contract.ts'
+import type { KafkaLink } from './link.ts'
+import { bytesOf, keylessFields, recordFields, recordOf } from './new-records.ts'
+import { OpenTopic } from './topic.ts'
+
+/** The memory of the records of one transaction. */
+const transactionBytesMax = 64 * 1024 * 1024
+/** Transactions without an id that commit at the same time. */
+const ownIdsMax = 8
+/** Transactions that wait for their turn, and ids that a client remembers. */
+const waitingMax = 1_000
+const namedIdsMax = 1_000
+
+/** The transactions of one id. */
+interface Line {
+  readonly id: string
+  readonly isShared: boolean
+  producer: TransactionalProducer | undefined
+  last: Promise<unknown>
+  waitingCount: number
+}
+
+/** Runs the transactions on topics of a node or client. */
+export class TopicTransactions {
+  readonly #link: KafkaLink
+  readonly #named = new Map<string, Line>()
+  readonly #own: Line[] = []
+  #waitingCount = 0
+
+  constructor(link: KafkaLink) {
+    this.#link = link
+  }
+
+  async run(
+    work: (transaction: TopicTransaction) => unknown,
+    options?: TopicTransactionOptions,
+  ): Promise<boolean> {
+    const { consumer, id } = readFields('topicTransaction', options, {
+      consumer: optional((given, name) => readConsumer(this.#link, given, name)),
+      id: optional(readId),
+    })
+    if (typeof work !== 'function') throw invalid(`topicTransaction needs a function, not ${describe(work)}`)
+    return await this.#link.calls.run(undefined, async () => {
+      const records = await collect(this.#link, work)
+      const commit = (offsets?: Transaction['offsets']): Promise<void> =>
+        this.#link.beforeEnd(this.#commit(id, { records, offsets }))
+      try {
+        await (consumer === undefined ? commit() : commitConsumed(consumer, commit))
+        return true
+      } catch (error) {
+        const isFenced = id !== undefined && this.#named.get(id)?.producer?.isFenced === true
+        if (isQuorateError(error, 'session-expired') && !isFenced) return false
+        throw error
+      }
+    })
+  }
+
+  async #commit(id: string | undefined, transaction: Transaction): Promise<void> {
+    if (this.#waitingCount >= waitingMax)
+      throw new QuorateError(
+        'overloaded',
+        `${waitingMax} transactions wait for their commit; await some of them`,
+      )
+    const line = id === undefined ? this.#ownLine() : this.#namedLine(id)
+    const done = line.last.then(async () => {
+      const client = await this.#link.fork('transactions')
+      line.producer ??= new TransactionalProducer({
+        ...line,
+        client,
+        compress: this.#link.compression.compress,
+      })
+      await line.producer.commit(transaction)
+    })
+    line.last = done.catch(() => undefined)
+    line.waitingCount++
+    this.#waitingCount++
+    try {
+      await done
+    } finally {
+      line.waitingCount--
+      this.#waitingCount--
+    }
+  }
+
+  #ownLine(): Line {
+    const [shortest] = this.#own.toSorted((left, right) => left.waitingCount - right.waitingCount)
+    if (shortest !== undefined && (shortest.waitingCount === 0 || this.#own.length === ownIdsMax))
+      return shortest
+    const line = newLine(`quorate-${randomU64(this.#link.entropy).toString(16)}`, false)
+    this.#own.push(line)
+    return line
+  }
+
+  /** An id cannot be forgotten: the next transaction would take it back from a client that has fenced this one. */
+  #namedLine(id: string): Line {
+    const line = this.#named.get(id) ?? newLine(id, true)
+    if (!this.#named.has(id) && this.#named.size === namedIdsMax)
+      throw invalid(
+        `topicTransaction: a client can use ${namedIdsMax} ids; an id names a writer, not a transaction`,
+      )
+    this.#named.set(id, line)
+    return line
+  }
+}
+
+function newLine(id: string, isShared: boolean): Line {
+  return { id, isShared, producer: undefined, last: Promise.resolve(), waitingCount: 0 }
+}
+
+/** Runs `work`, and returns copies of the records that it has published. */
+async function collect(
+  link: KafkaLink,
+  work: (transaction: TopicTransaction) => unknown,
+): Promise<Transaction['records']> {
+  const records: Transaction['records'][number][] = []
+  let bytes = 0
+  let isOpen = true
+  const add = ({ delivery }: OpenTopic<unknown>, record: OutgoingRecord): void => {
+    if (!isOpen) throw invalid('the function of this transaction has ended; it has to await all its work')
+    if (bytes + costOf(record) > transactionBytesMax)
+      throw new QuorateError(
+        'request-too-large',
+        `the records of a transaction need more than ${transactionBytesMax} bytes`,
+      )
+    bytes += costOf(record)
+    records.push({ delivery, record: copyOf(record, link.time.wallMs()) })
+  }
+  const own = (topic: unknown): OpenTopic<unknown> => {
+    if (topic instanceof OpenTopic && topic.link === link) return topic
+    throw invalid(
+      `a transaction needs a result of topic() of the same node or client, not ${describe(topic)}`,
+    )
+  }
+  try {
+    await work({
+      publish(topic, value, options) {
+        add(
+          own(topic),
+          recordOf(readFields('publish', options, recordFields), own(topic).codec.encode(value)),
+        )
+      },
+      publishTombstone(topic, key, options) {
+        const fields = readFields('publishTombstone', options, keylessFields)
+        add(own(topic), recordOf({ ...fields, key: bytesOf(key, 'publishTombstone: the key') }, undefined))
+      },
+    })
+  } finally {
+    isOpen = false
+  }
+  return records
+}
+
+function readConsumer(link: KafkaLink, given: unknown, name: string): OpenConsumer<unknown> {
+  if (given instanceof OpenConsumer && given.isOf(link)) return given
+  throw invalid(`${name} must be a result of consume() of the same node or client, not ${describe(given)}`)
+}
+
+function readId(given: unknown, name: string): string {
+  if (typeof given === 'string' && given.length > 0 && given.length <= 249 && given.isWellFormed())
+    return given
+  throw invalid(`${name} must be a string of 1 to 249 characters, not ${describe(given)}`)
+}
