@@ -32,7 +32,7 @@ test('an invalid setting is an error that names it', () => {
     ['--auth-token=jwt,sign-method=HS256,sign-method=HS512', /"sign-method" is there twice/],
     ['--auth-token=jwt,sign', /"sign" must have the form name=value/],
     ['--auth-token=jwt,key=x', /"key" is none of sign-method, pub-key, priv-key, ttl/],
-    ['--auth-token-ttl=5x', /must be a number of seconds, not "5m"/],
+    ['--auth-token-ttl=5x', /must be a number of seconds, or a duration such as 5m, not "5x"/],
     ['--bcrypt-cost=high', /must be a whole number from 4 to 31, not "high"/],
   ]
   for (const [flag, message] of cases)
