@@ -140,7 +140,7 @@ export async function runClientCommand(args: readonly string[]): Promise<void> {
   try {
     await run(args)
   } catch (error) {
-    const isAnonymous = isQuorateError(error) && error.message.endsWith('user name is empty')
+    const isAnonymous = isQuorateError(error) && error.message.includes('user name is empty')
     endWithError(isAnonymous ? new QuorateError(error.code, `${error.message}; log in with --user`) : error)
   }
   // Flush the output before the exit.
