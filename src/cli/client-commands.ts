@@ -16,6 +16,7 @@ import { runImport } from './import/import.ts'
 import { keyCommands, runKeyCommand } from './keys/command-table.ts'
 import {
   completionHelp,
+  doctorHelp,
   keysHelp,
   leaseHelp,
   lockHelp,
@@ -118,6 +119,7 @@ const helpTexts: ReadonlyMap<string, string> = new Map([
   ['lock', lockHelp],
   ['elect', lockHelp],
   ['status', membersHelp],
+  ['doctor', doctorHelp],
   ['members', membersHelp],
   ['placement', placementHelp],
   ['log', logHelp],

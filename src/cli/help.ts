@@ -8,6 +8,7 @@ Usage:
   quorate cluster [flags]    run three nodes on this machine and restart them when they die; see quorate cluster --help
   quorate context            save the address and the login of a cluster for the commands below; see quorate context --help
   quorate status, members    show the health of a cluster, add and remove members; see quorate status --help
+  quorate doctor             find unsafe settings and addresses that clients cannot reach; see quorate doctor --help
   quorate placement          pause balancing, cancel a move, change the number of replicas; see quorate placement --help
   quorate get, put, del      read and change keys; see quorate get --help
   quorate watch              print changes as they happen; see quorate watch --help

@@ -2,6 +2,7 @@ import type { Client } from '../../sdk/recipes/index.ts'
 import { accessCommand } from '../access/auth-calls.ts'
 import * as roles from '../access/role-commands.ts'
 import * as users from '../access/user-commands.ts'
+import { runDoctor } from '../inspect/doctor.ts'
 import { runLog } from '../inspect/log-commands.ts'
 import { membersFlags, runMembers } from '../inspect/member-commands.ts'
 import { runCancel, runPause, runSettings, settingFlags } from '../inspect/placement-commands.ts'
@@ -44,6 +45,7 @@ export const keyCommands: ReadonlyMap<string, KeyCommand> = new Map<string, KeyC
   ['lock', withClient(ownerFlags, runLock)],
   ['elect', withClient(ownerFlags, runElect)],
   ['status', { flags: {}, run: runStatus }],
+  ['doctor', { flags: {}, run: runDoctor }],
   ['members', { flags: membersFlags, run: runMembers }],
   ['placement settings', { flags: settingFlags, run: runSettings }],
   ['placement pause', { flags: {}, run: (args) => runPause(args, true) }],

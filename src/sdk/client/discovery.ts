@@ -107,7 +107,7 @@ async function reachable(
   )
 }
 
-async function isOnThisMachine({ at }: Endpoint): Promise<boolean> {
+export async function isOnThisMachine({ at }: Endpoint): Promise<boolean> {
   if ('path' in at || isLoopback(at.host)) return true
   const own = Object.values(process.getBuiltinModule('node:os').networkInterfaces()).flat()
   const found = await process

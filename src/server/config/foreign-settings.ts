@@ -5,7 +5,7 @@ import type { Setting } from './settings.ts'
 /** Commands that are clients of a cluster. All others run nodes. */
 export const clientCommands: readonly string[] = [
   ...['status', 'members', 'placement', 'get', 'put', 'del', 'watch', 'lease', 'lock', 'elect', 'log'],
-  ...['context', 'user', 'role', 'auth', 'redis'],
+  ...['context', 'user', 'role', 'auth', 'redis', 'doctor'],
   ...['topic', 'group', 'webhook', 'acl', 'produce', 'consume', 'backup', 'snapshot', 'import', 'completion'],
   'certificates',
 ]
