@@ -208,6 +208,25 @@ export const storeClaims: readonly StoreClaim[] = [
     },
   },
   {
+    claim: 'a key with a TTL is deleted, and a later put without one keeps it',
+    async run(store, at) {
+      const deletions = store.watch(at, { prefix: true })
+      const value = new TextEncoder().encode('old')
+      const first = store.put(`${at}kept`, value, { ttlSeconds: 1 })
+      value.fill(0)
+      await first
+      assert.equal(text((await store.put(`${at}kept`, 'new', { previous: true })).previous?.value), 'old')
+      await store.put(`${at}gone`, 'x', { ttlSeconds: 1 })
+      for await (const { kind } of deletions) if (kind === 'delete') break
+      assert.deepEqual(textsOf(await store.list(at)), ['new'])
+      await assert.rejects(
+        store.put(at, 'x', { ttlSeconds: 0 }),
+        /ttlSeconds must be a number of seconds above 0/,
+      )
+      await assert.rejects(store.put(at, 'x', { ttlSeconds: 5, lease: 1n }), /excludes lease/)
+    },
+  },
+  {
     claim: 'after a compaction, reads and watches of older revisions are refused',
     async run(store, at) {
       const { revision } = await store.put(at, 'one')

@@ -28,3 +28,4 @@ export type {
   WatchOptions,
 } from './contract.ts'
 export { optionHint, warnOfIgnored } from './unknown-options.ts'
+export type { KeyVersions, PutVersionOptions, Version, VersionOptions, Versions } from './versions.ts'

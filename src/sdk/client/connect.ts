@@ -1,8 +1,8 @@
 import type { Address } from '../../base/io/index.ts'
 import { createNodeEntropy, createNodeTime } from '../../base/platform/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
-import { describe, invalid, oneOf, optional, readFields } from '../arguments/index.ts'
-import { Calls, createQuietTime, Holdings, lazyMessaging } from '../embedded/index.ts'
+import { callFields, describe, invalid, oneOf, optional, readFields } from '../arguments/index.ts'
+import { Calls, createQuietTime, createVersions, Holdings, lazyMessaging } from '../embedded/index.ts'
 import { type Messaging, remoteRoute, type SaslMechanism } from '../messaging/index.ts'
 import { type Client, createCoordination } from '../recipes/index.ts'
 import type { BrokerRoute } from '../topics/index.ts'
@@ -12,6 +12,7 @@ import { type ClientTlsOptions, tlsOptionsOf } from './dial.ts'
 import { findAddresses } from './discovery.ts'
 import { readEndpoints } from './endpoints.ts'
 import { Members } from './members.ts'
+import { RemoteRedis } from './redis.ts'
 import { RemoteStore } from './remote-store.ts'
 
 export interface ClientOptions {
@@ -54,7 +55,7 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
   const { tls, login } = settings
   const endpoints = readEndpoints(members, tls !== undefined)
   const closing = new AbortController()
-  const store = new RemoteStore(new Members(endpoints, tls ?? {}), login, closing)
+  const store = new RemoteStore(new Members(endpoints, tls ?? {}), login, closing, () => redis.close())
   const recipes = createCoordination({
     store,
     time: createNodeTime(),
@@ -65,7 +66,14 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
   const { calls, holdings, view } = RemoteStore.partsOf(store)
   const route = async () =>
     routeOf(settings, settings.brokers ?? (await findAddresses('kafka', { view, endpoints })))
-  return Object.assign(store, recipes, lazyMessaging({ route, calls, time: createQuietTime() }, holdings))
+  const time = createQuietTime()
+  const redis: RemoteRedis = new RemoteRedis({ view, endpoints, login, tls: tls ?? {} })
+  const redisCalls: Pick<Client, 'versions' | 'findRedisUrl'> = {
+    versions: createVersions({ run: (words, signal) => redis.run(words, signal), calls, time }),
+    findRedisUrl: async (given) =>
+      calls.run(readFields('findRedisUrl', given, { signal: callFields.signal }).signal, () => redis.url()),
+  }
+  return Object.assign(store, recipes, redisCalls, lazyMessaging({ route, calls, time }, holdings))
 }
 
 function connectToBrokers(settings: Settings): BrokerClient {

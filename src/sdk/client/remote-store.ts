@@ -44,7 +44,7 @@ import {
   wholeNumber,
 } from '../embedded/index.ts'
 import type { Messaging } from '../messaging/index.ts'
-import type { Client, Coordination } from '../recipes/index.ts'
+import { type Client, type Coordination, TtlLeases } from '../recipes/index.ts'
 import { Credentials, type Login } from './credentials.ts'
 import type { Discovery } from './discovery.ts'
 import { ClientLease } from './leases.ts'
@@ -66,17 +66,22 @@ import { type CallKind, callMethod } from './unary-call.ts'
 import { Watch } from './watch.ts'
 
 /** The keys of a cluster that runs elsewhere. The calls check and copy their arguments like those of an embedded node. */
-export class RemoteStore implements Omit<Client, keyof Coordination | keyof Messaging> {
+export class RemoteStore
+  implements Omit<Client, keyof Coordination | keyof Messaging | 'versions' | 'findRedisUrl'>
+{
   readonly #members: Members
   readonly #credentials: Credentials
   readonly #calls = new Calls()
   readonly #holdings: Holdings
   readonly #time = createQuietTime()
+  readonly #ttlLeases = new TtlLeases(this, this.#time)
+  readonly #closed: () => void
   /** Settles when all watches so far have begun. Later calls wait for it, so that a watch sees their changes. */
   #earlierWatches: Promise<void> | undefined
 
   /** `beforeClose` is aborted when the store is about to close, while it still accepts calls. */
-  constructor(members: Members, login: Login | undefined, beforeClose: AbortController) {
+  constructor(members: Members, login: Login | undefined, beforeClose: AbortController, closed: () => void) {
+    this.#closed = closed
     this.#members = members
     this.#holdings = new Holdings(this.#calls, (id, options) => this.revokeLease(id, options), beforeClose)
     const anonymous = new Credentials(undefined, () => Promise.resolve(''))
@@ -114,7 +119,13 @@ export class RemoteStore implements Omit<Client, keyof Coordination | keyof Mess
   // ---- keys ------------------------------------------------------------------------------------------------------
 
   async put(key: Key, value: Key, options?: PutOptions): Promise<{ revision: number; previous?: KeyValue }> {
-    const { wait, put } = readPut(key, value, options)
+    const { wait, put, ttlSeconds } = readPut(key, value, options)
+    if (ttlSeconds !== undefined) {
+      const { previous } = put
+      return this.#ttlLeases.use([ttlSeconds], wait, ([lease]) =>
+        this.put(put.key, put.value, { ...wait, lease, previous }),
+      )
+    }
     const { header, prevKv } = await this.#call(methods.put, putRequest(put), 'write', wait)
     const revision = revisionOf(header)
     return prevKv === undefined ? { revision } : { revision, previous: pairOf(prevKv) }
@@ -284,7 +295,10 @@ export class RemoteStore implements Omit<Client, keyof Coordination | keyof Mess
 
   close(ignored?: unknown): Promise<void> {
     warnOfIgnored('close', ignored)
-    return this.#holdings.close('this client is closed', () => this.#members.close())
+    return this.#holdings.close('this client is closed', () => {
+      this.#closed()
+      return this.#members.close()
+    })
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -34,6 +34,7 @@ test('the client uses TLS, and trusts only a server with the right name and auth
   const node = await openQuorate({
     listen: 'https://127.0.0.1:0',
     listenKafka: false,
+    listenRedis: 'rediss://127.0.0.1:0',
     flags: {
       'cert-file': file('server.pem', server.certificate),
       'key-file': file('server-key.pem', server.key),
@@ -58,6 +59,9 @@ test('the client uses TLS, and trusts only a server with the right name and auth
     if (error === undefined) assert.ok((await store.put('a', 'b')).revision > 0)
     else await assert.rejects(store.put('a', 'b'), { code: 'connect-failed', message: error })
   }
+  await using trusting = connect(host, cases[0]?.[1])
+  assert.equal(await trusting.findRedisUrl(), node.redisUrl)
+  assert.deepEqual(await trusting.versions.put('a', 'b', { context: '' }), { count: 1 })
 })
 
 test('the client connects to a Unix socket', async (t) => {

@@ -2,7 +2,6 @@
 
 import type { Logger } from '../../base/io/index.ts'
 import type { FlagName, ServerStatus } from '../../server/main/index.ts'
-import type { CallOptions, Key } from '../api/index.ts'
 import type { Client } from '../recipes/index.ts'
 
 export interface QuorateOptions {
@@ -35,47 +34,7 @@ export interface Quorate extends Client {
   readonly kafkaBroker?: string | undefined
   /** The URL for Redis clients, such as "redis://127.0.0.1:6379"; undefined if the node does not listen for them. */
   readonly redisUrl?: string | undefined
-  /** The keys of Redis clients with all their concurrent values. The node need not listen for such clients. */
-  readonly versions: Versions
   status(): ServerStatus
   /** Ends watches and leases, lets pending calls finish, and stops the node. Later calls fail with `stopped`. */
   close(): Promise<void>
-}
-
-/**
- * Keys that each member writes without asking the others. Values that were written without knowledge of each other all stay,
- * until a write has seen them. A write resolves when it is durable.
- */
-export interface Versions {
-  get(key: Key, options?: CallOptions): Promise<KeyVersions>
-  /**
-   * Replaces the versions that the context has seen. `count`: how many the key has now. Error `conflict`: they would be more than
-   * 100, or have more than 2 MiB together.
-   */
-  put(key: Key, value: Key, options: PutVersionOptions): Promise<{ count: number }>
-  /** Removes the versions that the context has seen. `count`: how many the key has now. */
-  delete(key: Key, options: VersionOptions): Promise<{ count: number }>
-}
-
-export interface KeyVersions {
-  /** From the earliest to the latest, which Redis clients get with GET. Empty if there is no such key. */
-  readonly versions: readonly Version[]
-  /** Stands for these versions in a later write of this key. */
-  readonly context: string
-}
-
-export interface Version {
-  readonly value: Uint8Array
-  /** When it was written, in milliseconds since 1970. */
-  readonly timeMs: number
-}
-
-export interface VersionOptions extends CallOptions {
-  /** From `get`, or '' for a write that has seen nothing. */
-  readonly context: string
-}
-
-export interface PutVersionOptions extends VersionOptions {
-  /** The key ends after this time, with all its versions. Default: its end stays as it is. */
-  readonly ttlMs?: number | undefined
 }

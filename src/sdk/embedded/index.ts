@@ -22,6 +22,7 @@
  * Locks, elections and everything else that is built on keys comes from `coordination`.
  */
 export type { TopicRecord } from '../../kafka/broker/index.ts'
+export type { KeyVersions, PutVersionOptions, Version, VersionOptions, Versions } from '../api/index.ts'
 export {
   callFields,
   describe,
@@ -32,15 +33,7 @@ export {
   wholeNumber,
 } from '../arguments/index.ts'
 export { Calls, cancelled, stopped } from './calls.ts'
-export type {
-  KeyVersions,
-  PutVersionOptions,
-  Quorate,
-  QuorateOptions,
-  Version,
-  VersionOptions,
-  Versions,
-} from './contract.ts'
+export type { Quorate, QuorateOptions } from './contract.ts'
 export { createEmbeddedEnvironment, createQuietTime } from './environment.ts'
 export { Holdings } from './holdings.ts'
 export { HeldLease } from './leases.ts'

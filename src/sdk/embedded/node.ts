@@ -23,14 +23,15 @@ import type {
   RecordTransactionInput,
   RecordTransactionResult,
   TransactionInput,
+  Versions,
   WatchOptions,
 } from '../api/index.ts'
 import { warnOfIgnored } from '../api/index.ts'
 import { callFields, leaseId, readFields, wholeNumber } from '../arguments/index.ts'
 import type { Messaging } from '../messaging/index.ts'
-import { type Coordination, createCoordination } from '../recipes/index.ts'
+import { type Coordination, createCoordination, TtlLeases } from '../recipes/index.ts'
 import { Calls, stopped } from './calls.ts'
-import type { Quorate, QuorateOptions, Versions } from './contract.ts'
+import type { Quorate, QuorateOptions } from './contract.ts'
 import { copyList, copyPair, copyPairs, copyTransactionResult } from './copies.ts'
 import { createEmbeddedEnvironment } from './environment.ts'
 import { Holdings } from './holdings.ts'
@@ -89,6 +90,7 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
   readonly #calls: Calls
   readonly #requests: Requests
   readonly #holdings: Holdings
+  readonly #ttlLeases: TtlLeases
 
   constructor(
     settings: Settings,
@@ -98,6 +100,7 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
     beforeClose: AbortController,
   ) {
     this.#holdings = new Holdings(calls, (id, options) => this.revokeLease(id, options), beforeClose)
+    this.#ttlLeases = new TtlLeases(this, environment.time)
     this.#settings = settings
     this.#environment = environment
     this.#server = server
@@ -129,6 +132,16 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
     return address === undefined ? undefined : localUrl(address).replace(/^http/, 'redis')
   }
 
+  async findRedisUrl(options?: Pick<CallOptions, 'signal'>): Promise<string> {
+    const { signal } = readFields('findRedisUrl', options, { signal: callFields.signal })
+    return this.#calls.run(signal, async () => {
+      if (this.redisUrl !== undefined) return this.redisUrl
+      const text =
+        'this node has no Redis port: open it with listenRedis, such as { listenRedis: 0 } for a free one'
+      throw new QuorateError('connect-failed', text)
+    })
+  }
+
   status(): ServerStatus {
     this.#calls.assertOpen()
     return this.#server.status()
@@ -137,7 +150,13 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
   // ---- keys ------------------------------------------------------------------------------------------------------
 
   async put(key: Key, value: Key, options?: PutOptions): Promise<{ revision: number; previous?: KeyValue }> {
-    const { wait, put } = readPut(key, value, options)
+    const { wait, put, ttlSeconds } = readPut(key, value, options)
+    if (ttlSeconds !== undefined) {
+      const { previous } = put
+      return this.#ttlLeases.use([ttlSeconds], wait, ([lease]) =>
+        this.put(put.key, put.value, { ...wait, lease, previous }),
+      )
+    }
     const { revision, result } = await this.#requests.write(wait, put, 'put')
     return result.previous === undefined ? { revision } : { revision, previous: copyPair(result.previous) }
   }

@@ -22,6 +22,7 @@ import {
   readFields,
   wholeNumber,
 } from '../arguments/index.ts'
+import { ttlSecondsOf } from '../recipes/index.ts'
 import { intervalOf, keyFields, nextKey, orderOf, sortFields } from './operations.ts'
 import type { WaitOptions } from './requests.ts'
 
@@ -39,10 +40,11 @@ export function readPut(
   key: Key,
   value: Key,
   options: PutOptions | undefined,
-): { readonly wait: WaitOptions; readonly put: PutOperation } {
-  const { signal, timeoutMs, ...rest } = readFields('put', options, putFields)
+): { readonly wait: WaitOptions; readonly put: PutOperation; readonly ttlSeconds: number | undefined } {
+  const { signal, timeoutMs, ttlSeconds: ttl, ...rest } = readFields('put', options, putFields)
+  const ttlSeconds = ttl === undefined ? undefined : ttlSecondsOf('put', options ?? {})
   const given = { key: bytes(key, 'put: key'), value: bytes(value, 'put: value'), ...rest }
-  return { wait: { signal, timeoutMs }, put: { kind: 'put', ...given, ignoreValue: false } }
+  return { wait: { signal, timeoutMs }, put: { kind: 'put', ...given, ignoreValue: false }, ttlSeconds }
 }
 
 export function readGet(key: Key, options: ReadOptions | undefined): Reading {
@@ -122,7 +124,13 @@ function listInterval(key: Uint8Array, rangeEnd: Uint8Array): KeyInterval {
   return intervalOf('list', { key, rangeEnd, prefix: rangeEnd.length === 0 })
 }
 
-const putFields = { lease: optionalLease, ignoreLease: booleanValue, previous: booleanValue, ...callFields }
+const putFields = {
+  ttlSeconds: (given: unknown) => given,
+  lease: optionalLease,
+  ignoreLease: booleanValue,
+  previous: booleanValue,
+  ...callFields,
+}
 const readOptionFields = { revision: wholeNumber, serializable: booleanValue, ...callFields }
 const listFields = {
   limit: bound,

@@ -7,6 +7,7 @@ import {
   QuorateError,
 } from '../../base/util/index.ts'
 import type { Server } from '../../server/main/index.ts'
+import type { Versions } from '../api/index.ts'
 import {
   bytes,
   callFields,
@@ -17,7 +18,6 @@ import {
   wholeNumber,
 } from '../arguments/index.ts'
 import type { Calls } from './calls.ts'
-import type { Versions } from './contract.ts'
 import type { WaitOptions } from './requests.ts'
 
 export interface VersionsOptions {
@@ -35,6 +35,8 @@ const errorCodes: readonly (readonly [pattern: RegExp, code: ErrorCode])[] = [
   [/^(OVERLOADED|ERR max number of clients) /, 'overloaded'],
   [/^(NOQUORUM|TRYAGAIN|CLUSTERDOWN No majority) /, 'timeout'],
   [/^MISCONF /, 'disk-full'],
+  [/^NOAUTH /, 'auth-failed'],
+  [/^NOPERM /, 'permission-denied'],
 ]
 
 /** The commands VGET, VSET and VDEL as calls. */

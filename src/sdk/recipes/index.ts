@@ -14,7 +14,7 @@
  * - `recipes`: the functions that programs use. `environment`: their dependencies, retries and waits.
  * - `kept-lease`: a lease with a deadline. `contender`: the line for a lock. `lock`: locks and elections.
  * - `semaphore`, `queue`: a line whose first one waits for something else. `barrier`, `once`.
- * - `values`: text and JSON. `transaction`: functions that are retried after a conflict.
+ * - `values`: text and JSON. `ttl-leases`: keys with a TTL. `transaction`: functions that are retried after a conflict.
  * - `live-map`: keys that follow every change. `settings` and `services` use it.
  *
  * Sources: etcd's package `concurrency` (the keys of locks and elections).
@@ -29,3 +29,4 @@ export { type Client, type Coordination, createCoordination } from './recipes.ts
 export type { RegisterOptions, Registration } from './services.ts'
 export type { LiveSettings } from './settings.ts'
 export type { TransactionKeys } from './transaction.ts'
+export { TtlLeases, ttlSecondsOf } from './ttl-leases.ts'

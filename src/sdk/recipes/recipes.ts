@@ -8,6 +8,7 @@ import type {
   RecordTransactionInput,
   RecordTransactionResult,
   TransactionInput,
+  Versions,
 } from '../api/index.ts'
 import { warnOfIgnored } from '../api/index.ts'
 import type { Messaging } from '../messaging/index.ts'
@@ -32,6 +33,7 @@ import { semaphore } from './semaphore.ts'
 import { type RegisterOptions, type Registration, register } from './services.ts'
 import { followSettings, type LiveSettings } from './settings.ts'
 import { runTransaction, type TransactionKeys } from './transaction.ts'
+import { TtlLeases } from './ttl-leases.ts'
 import { jsonBytes, jsonOf, putIf, textOf } from './values.ts'
 
 /** Coordination primitives on the keys of one cluster. */
@@ -54,8 +56,8 @@ export interface Coordination {
   ): Promise<boolean>
   /**
    * Runs `work` as an optimistic transaction: its changes commit if the keys that it has read are unchanged. Otherwise it is
-   * retried, so it must change nothing but keys. Errors: `conflict` after the last attempt, and whatever `work` throws; then
-   * nothing was changed.
+   * retried, so it must have no other effects. Errors: `conflict` after the last attempt, and whatever `work` throws; then
+   * nothing was changed. After `records-pending` it has committed, and its records follow.
    */
   runTransaction<T>(
     work: (keys: TransactionKeys) => Promise<T>,
@@ -109,6 +111,13 @@ export interface Coordination {
 
 /** A program's access to a cluster, whether it runs a member of it or not. */
 export interface Client extends KeyStore, Coordination, Messaging {
+  /** The keys of Redis clients with all their concurrent values. An embedded node needs no Redis port for them. */
+  readonly versions: Versions
+  /**
+   * Returns the URL for a Redis client: that of a running node, with the user and the password of this client. Errors:
+   * `connect-failed` if no node has a Redis port; `unimplemented` from etcd.
+   */
+  findRedisUrl(options?: Pick<CallOptions, 'signal'>): Promise<string>
   /**
    * Also appends records to topics. Resolves when they can be read. Error `records-pending`: the transaction has happened, and
    * its records follow.
@@ -120,6 +129,7 @@ export interface Client extends KeyStore, Coordination, Messaging {
 /** Returns a plain object, so that a store can add the functions to its own. */
 export function createCoordination(environment: CoordinationEnvironment): Coordination {
   const { store } = environment
+  const leases = new TtlLeases(store, environment.time)
   return {
     async getText(key, options) {
       const pair = await store.get(key, options)
@@ -130,9 +140,9 @@ export function createCoordination(environment: CoordinationEnvironment): Coordi
       return pair === undefined ? undefined : jsonOf<T>(pair)
     },
     putJson: async (key, value, options) => store.put(key, jsonBytes(value), options),
-    putIfAbsent: (key, value, options) => putIf(store, { key, modRevision: 0 }, value, options),
-    putIfUnchanged: (pair, value, options) => putIf(store, pair, value, options),
-    runTransaction: (work, options) => runTransaction(environment, work, options),
+    putIfAbsent: (key, value, options) => putIf(store, leases, { key, modRevision: 0 }, value, options),
+    putIfUnchanged: (pair, value, options) => putIf(store, leases, pair, value, options),
+    runTransaction: (work, options) => runTransaction(environment, leases, work, options),
     lock: (name, options) => lock(environment, name, options),
     withLock: (name, work, options) => withLock(environment, name, work, options),
     semaphore: (name, countMax, options) => semaphore(environment, name, countMax, options),

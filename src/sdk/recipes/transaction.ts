@@ -1,6 +1,7 @@
 import {
   copyBytes,
   isQuorateError,
+  type LeaseId,
   latin1FromBytes,
   QuorateError,
   utf8Encode,
@@ -9,15 +10,18 @@ import type { KeyValue } from '../../etcd/mvcc/index.ts'
 import type {
   CallOptions,
   CompareInput,
+  DeleteInput,
   Key,
-  LeaseReference,
-  OperationInput,
+  PutInput,
+  PutOptions,
   RangeInput,
+  RecordInput,
 } from '../api/index.ts'
 import { warnOfIgnored } from '../api/index.ts'
 import { type CoordinationEnvironment, pause, randomUnit, Wait } from './environment.ts'
-import { checkOptions } from './options.ts'
-import { hasModRevision, jsonBytes, jsonOf, textOf } from './values.ts'
+import { checkOptions, invalid } from './options.ts'
+import { type TtlLeases, ttlSecondsOf } from './ttl-leases.ts'
+import { copyOf, hasModRevision, jsonBytes, jsonOf, textOf } from './values.ts'
 
 /** The keys as a transaction sees them: as they were at its first read, with its own changes. */
 export interface TransactionKeys {
@@ -27,9 +31,11 @@ export interface TransactionKeys {
   getJson<T>(key: Key): Promise<T | undefined>
   /** Returns the pairs whose keys have the prefix, ordered by key. */
   list(prefix: Key): Promise<readonly KeyValue[]>
-  put(key: Key, value: Key, options?: { readonly lease?: LeaseReference | undefined }): void
-  putJson(key: Key, value: unknown): void
+  put(key: Key, value: Key, options?: Pick<PutOptions, 'lease' | 'ttlSeconds'>): void
+  putJson(key: Key, value: unknown, options?: Pick<PutOptions, 'lease' | 'ttlSeconds'>): void
   delete(key: Key): void
+  /** Appends a record to a topic if the transaction commits, atomically with its keys. Not with etcd. */
+  append(record: RecordInput): void
 }
 
 const attemptsMax = 30
@@ -39,6 +45,7 @@ const delayMsMax = 500
 
 export async function runTransaction<T>(
   environment: CoordinationEnvironment,
+  leases: TtlLeases,
   work: (keys: TransactionKeys) => Promise<T>,
   options: Pick<CallOptions, 'signal'> = {},
 ): Promise<T> {
@@ -52,7 +59,7 @@ export async function runTransaction<T>(
       const attempted = new Attempt(environment, signal)
       try {
         const result = await work(attempted)
-        if (await attempted.commit()) return result
+        if (await attempted.commit(leases)) return result
       } catch (error) {
         signal.throwIfAborted()
         // The state of the first read is gone. The next attempt reads a newer one.
@@ -73,7 +80,8 @@ const unstored = { createRevision: 0, modRevision: 0, version: 0, lease: 0n }
 interface Change {
   /** Undefined if the key is deleted. */
   readonly pair: KeyValue | undefined
-  readonly operation: OperationInput
+  readonly operation: PutInput | DeleteInput
+  readonly ttlSeconds?: number | undefined
 }
 
 /** One run of the function. It records what was read, and keeps the changes until the end. */
@@ -88,6 +96,7 @@ class Attempt implements TransactionKeys {
   readonly #prefixesRead = new Map<string, CompareInput>()
   /** By key. */
   readonly #changes = new Map<string, Change>()
+  readonly #records: RecordInput[] = []
 
   constructor(environment: CoordinationEnvironment, signal: AbortSignal) {
     this.#environment = environment
@@ -142,19 +151,19 @@ class Attempt implements TransactionKeys {
     return [...pairs].sort(([left], [right]) => (left < right ? -1 : 1)).map(([, pair]) => pair)
   }
 
-  put(key: Key, value: Key, options: { readonly lease?: LeaseReference | undefined } = {}): void {
-    warnOfIgnored('runTransaction: put', options, ['lease'])
+  put(key: Key, value: Key, options: Pick<PutOptions, 'lease' | 'ttlSeconds'> = {}): void {
+    warnOfIgnored('runTransaction: put', options, ['lease', 'ttlSeconds'])
     const { lease } = options
     const pair = { key: bytesOf(key), value: bytesOf(value) }
     this.#changes.set(latin1FromBytes(pair.key), {
       pair: { ...unstored, ...pair },
       operation: { kind: 'put', ...pair, lease },
+      ttlSeconds: ttlSecondsOf('runTransaction: put', { lease, ttlSeconds: options.ttlSeconds }),
     })
   }
 
-  putJson(key: Key, value: unknown, ignored?: unknown): void {
-    warnOfIgnored('runTransaction: putJson', ignored)
-    this.put(key, jsonBytes(value))
+  putJson(key: Key, value: unknown, options?: Pick<PutOptions, 'lease' | 'ttlSeconds'>): void {
+    this.put(key, jsonBytes(value), options ?? {})
   }
 
   delete(key: Key, ignored?: unknown): void {
@@ -166,18 +175,36 @@ class Attempt implements TransactionKeys {
     })
   }
 
+  /** The commit checks its fields. */
+  append(record: RecordInput): void {
+    if (typeof record !== 'object' || record === null) throw invalid('runTransaction: append needs a record')
+    const { key, value, headers } = record
+    const isPlain = Object.prototype.toString.call(headers) === '[object Object]'
+    const copies = isPlain
+      ? Object.fromEntries(Object.entries(headers ?? {}).map(([name, each]) => [name, copyOf(each)]))
+      : headers
+    this.#records.push({ ...record, key: copyOf(key), value: copyOf(value), headers: copies })
+  }
+
   /** Returns false if the read set has changed. A read-only transaction saw one revision and needs no check. */
-  async commit(): Promise<boolean> {
-    this.#signal.throwIfAborted()
-    if (this.#changes.size === 0) return true
-    const { succeeded } = await this.#environment.store.transaction(
-      {
+  async commit(leases: TtlLeases): Promise<boolean> {
+    const call = { signal: this.#signal }
+    call.signal.throwIfAborted()
+    if (this.#changes.size === 0 && this.#records.length === 0) return true
+    const changes = [...this.#changes.values()]
+    const ttls = changes.flatMap(({ ttlSeconds }) => ttlSeconds ?? [])
+    const write = async (ids: readonly LeaseId[]): Promise<boolean> => {
+      let used = 0
+      const transaction = {
         compare: [...this.#keysRead.values(), ...this.#prefixesRead.values()],
-        success: [...this.#changes.values()].map(({ operation }) => operation),
-      },
-      { signal: this.#signal },
-    )
-    return succeeded
+        success: changes.map(({ operation, ttlSeconds }) =>
+          ttlSeconds === undefined ? operation : { ...operation, lease: ids[used++] },
+        ),
+        ...(this.#records.length > 0 && { records: this.#records }),
+      }
+      return (await this.#environment.store.transaction(transaction, call)).succeeded
+    }
+    return ttls.length === 0 ? write([]) : leases.use(ttls, call, write)
   }
 
   async #read(range: RangeInput): Promise<readonly KeyValue[]> {

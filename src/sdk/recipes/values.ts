@@ -1,6 +1,7 @@
-import { printableBytes, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import { copyBytes, printableBytes, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { KeyValue } from '../../etcd/mvcc/index.ts'
-import type { CompareInput, Key, KeyStore, PutOptions } from '../api/index.ts'
+import type { CompareInput, Key, KeyStore, PutInput, PutOptions } from '../api/index.ts'
+import { type TtlLeases, ttlSecondsOf } from './ttl-leases.ts'
 
 export type WriteOptions = Omit<PutOptions, 'ignoreLease' | 'previous'>
 
@@ -31,18 +32,29 @@ export function jsonBytes(value: unknown): Uint8Array {
 /** Puts the value if the key still has this modRevision; 0 means that it does not exist. Returns whether it did. */
 export async function putIf(
   store: KeyStore,
-  { key, modRevision }: { readonly key: Key; readonly modRevision: number },
+  leases: TtlLeases,
+  pair: { readonly key: Key; readonly modRevision: number },
   value: Key,
-  { lease, ...call }: WriteOptions = {},
+  { lease, ttlSeconds: givenTtl, ...call }: WriteOptions = {},
 ): Promise<boolean> {
-  const { succeeded } = await store.transaction(
-    {
-      compare: [hasModRevision(key, modRevision)],
-      success: [{ kind: 'put', key, value, lease }],
-    },
-    call,
-  )
-  return succeeded
+  const ttlSeconds = ttlSecondsOf('put', { ttlSeconds: givenTtl, lease })
+  const { modRevision } = pair
+  const put = async (
+    written: Pick<PutInput, 'value' | 'lease'> & { readonly key: Key },
+  ): Promise<boolean> => {
+    const compare = [hasModRevision(written.key, modRevision)]
+    return (await store.transaction({ compare, success: [{ kind: 'put', ...written }] }, call)).succeeded
+  }
+  if (ttlSeconds === undefined) return put({ key: pair.key, value, lease })
+  const copies = { key: copyOf(pair.key), value: copyOf(value) }
+  return leases.use([ttlSeconds], call, ([id]) => put({ ...copies, lease: id }))
+}
+
+/** For bytes that are used after the call has returned. Anything else stays, for the checks of the store. */
+export function copyOf<Given>(given: Given): Given {
+  return Object.prototype.toString.call(given) === '[object Uint8Array]'
+    ? (copyBytes(given as Uint8Array) as Given)
+    : given
 }
 
 export function hasModRevision(key: Key, modRevision: number): CompareInput {

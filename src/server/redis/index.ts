@@ -9,13 +9,12 @@
  * 3. A backup has database 0 in the mode that its record names.
  *
  * Files in reading order: `redis-member` (listeners), `databases`, `mode-keeper`, `fenced-store`, `converter`, `mode-calls`,
- * `flush-all`, `shard-status`, `backup`, and `local-client` for the program that embeds the node.
+ * `flush-all`, `shard-status`, `backup`, and `local-client` and `reply-reader` for the program that embeds the node.
  */
 export { describePart } from '../../redis-raft/log/index.ts'
 export { redisGroupNumber } from '../../redis-raft/service/index.ts'
 export { type BackupSummary, type ImageSummary, restoredImages, restoredRedisCatalog } from './backup.ts'
 export type { Databases, DatabasesStatus } from './databases.ts'
-export type { LocalReply } from './local-client.ts'
 export { checkRedisMode } from './mode-keeper.ts'
 export {
   type RedisClusterConfig,
@@ -23,3 +22,4 @@ export {
   type ServedRedis,
   serveRedis,
 } from './redis-member.ts'
+export { type LocalReply, readReply } from './reply-reader.ts'

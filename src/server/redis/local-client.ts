@@ -1,9 +1,7 @@
 import type { Address, Connection, ConnectionHandlers, Listener, Network } from '../../base/io/index.ts'
-import { assert, bytesFromLatin1, latin1FromBytes, present, QuorateError } from '../../base/util/index.ts'
+import { bytesFromLatin1, latin1FromBytes, present, QuorateError } from '../../base/util/index.ts'
 import type { RedisAccess } from '../../redis/server/index.ts'
-
-/** A RESP2 reply. Each character of a string is a byte. */
-export type LocalReply = string | number | null | { readonly error: string } | readonly LocalReply[]
+import { type LocalReply, readReply } from './reply-reader.ts'
 
 /** Half of a surrogate pair: no name in UTF-8 decodes to it, so neither a password nor a certificate leads to this user. */
 const programUser = 'program\ud800'
@@ -163,34 +161,4 @@ class LocalConnection implements Connection {
 
 function lost(): QuorateError {
   return new QuorateError('connection-lost', 'the session of the request was ended before its reply')
-}
-
-/** The reply that begins at `start`, and where it ends. Undefined if a part is missing. */
-function readReply(
-  text: string,
-  start: number,
-): { readonly reply: LocalReply; readonly end: number } | undefined {
-  const lineEnd = text.indexOf('\r\n', start)
-  if (lineEnd < 0) return undefined
-  const [type, line] = [text[start], text.slice(start + 1, lineEnd)]
-  let end = lineEnd + 2
-  if (type === '+') return { reply: line, end }
-  if (type === '-') return { reply: { error: line }, end }
-  const number = Number(line)
-  if (type === ':') return { reply: number, end }
-  if (number < 0) return { reply: null, end }
-  if (type === '$') {
-    return text.length < end + number + 2
-      ? undefined
-      : { reply: text.slice(end, end + number), end: end + number + 2 }
-  }
-  assert(type === '*', 'a session begins with version 2 of the protocol')
-  const items: LocalReply[] = []
-  while (items.length < number) {
-    const item = readReply(text, end)
-    if (item === undefined) return undefined
-    items.push(item.reply)
-    end = item.end
-  }
-  return { reply: items, end }
 }

@@ -1,0 +1,111 @@
+import type { Time } from '../../base/io/index.ts'
+import { isQuorateError, type LeaseId, QuorateError } from '../../base/util/index.ts'
+import type { CallOptions, KeyStore } from '../api/index.ts'
+import { Wait } from './environment.ts'
+import { invalid } from './options.ts'
+
+/** A key may outlive its TTL by this share, and by at least a second. */
+const slackShare = 0.01
+/** The cluster deletes all keys of a lease in one step. */
+const usesMax = 1_000
+const leaseCountMax = 64
+
+interface SharedLease {
+  readonly id: Promise<LeaseId>
+  readonly seconds: number
+  /** When it was requested. */
+  readonly sinceMs: number
+  readonly sinceWallMs: number
+  uses: number
+}
+
+/** Checks the option `ttlSeconds` of a write. */
+export function ttlSecondsOf(
+  call: string,
+  options: { readonly ttlSeconds?: unknown; readonly lease?: unknown; readonly ignoreLease?: unknown },
+): number | undefined {
+  const { ttlSeconds, lease, ignoreLease } = options
+  if (ttlSeconds === undefined) return undefined
+  if (typeof ttlSeconds !== 'number' || !(ttlSeconds > 0) || !Number.isFinite(ttlSeconds))
+    throw invalid(`${call}: ttlSeconds must be a number of seconds above 0`)
+  if (lease !== undefined || ignoreLease === true)
+    throw invalid(`${call}: ttlSeconds excludes lease and ignoreLease`)
+  return ttlSeconds
+}
+
+/**
+ * The leases of keys with a TTL. Keys that end at about the same time share one. With a lease for each write, a put would take two
+ * writes, and a key that is written often would leave a lease behind each time.
+ */
+export class TtlLeases {
+  readonly #store: Pick<KeyStore, 'grantLease'>
+  readonly #time: Time
+  /** The oldest first. */
+  #leases: SharedLease[] = []
+
+  constructor(store: Pick<KeyStore, 'grantLease'>, time: Time) {
+    this.#store = store
+    this.#time = time
+  }
+
+  /** Calls `write` with a lease for each TTL; once more with new ones if somebody has revoked one. */
+  async use<T>(
+    ttlsSeconds: readonly number[],
+    call: CallOptions,
+    write: (leases: readonly LeaseId[]) => Promise<T>,
+  ): Promise<T> {
+    for (let isRetry = false; ; isRetry = true) {
+      const leases = ttlsSeconds.map((ttlSeconds) => this.#leaseFor(ttlSeconds, call))
+      const ids = await this.#granted(leases, call)
+      try {
+        return await write(ids)
+      } catch (error) {
+        if (isRetry || !isQuorateError(error, 'lease-not-found')) throw error
+        this.#forget(leases)
+      }
+    }
+  }
+
+  #leaseFor(ttlSeconds: number, { timeoutMs }: CallOptions): SharedLease {
+    const [nowMs, wallMs] = [this.#time.monotonicMs(), this.#time.wallMs()]
+    const grantedSeconds = Math.ceil(ttlSeconds) + Math.max(1, Math.floor(ttlSeconds * slackShare))
+    let lease = this.#leases.find(({ seconds, sinceMs, sinceWallMs, uses }) => {
+      // The monotonic clock stands still while the machine sleeps.
+      const leftSeconds = seconds - Math.max(nowMs - sinceMs, wallMs - sinceWallMs) / 1000
+      return ttlSeconds <= leftSeconds && leftSeconds <= grantedSeconds && uses < usesMax
+    })
+    if (lease === undefined) {
+      const id = this.#store.grantLease(grantedSeconds, { timeoutMs })
+      const granted = { id, seconds: grantedSeconds, sinceMs: nowMs, sinceWallMs: wallMs, uses: 0 }
+      id.catch(() => this.#forget([granted]))
+      this.#leases = [...this.#leases.slice(1 - leaseCountMax), granted]
+      lease = granted
+    }
+    lease.uses++
+    return lease
+  }
+
+  /** The signal of one caller must not end a grant that others wait for. */
+  async #granted(leases: readonly SharedLease[], { signal, timeoutMs }: CallOptions): Promise<LeaseId[]> {
+    const wait = new Wait(this.#time, signal)
+    wait.endAfter(timeoutMs ?? Number.POSITIVE_INFINITY, 'no lease was granted')
+    try {
+      return await new Promise((resolve, reject) => {
+        wait.signal.throwIfAborted()
+        wait.signal.addEventListener('abort', () => reject(wait.signal.reason))
+        Promise.all(leases.map(({ id }) => id)).then(resolve, reject)
+      })
+    } catch (error) {
+      if (!isQuorateError(error, 'outcome-unknown')) throw error
+      throw new QuorateError('timeout', `no lease was granted, so nothing was written: ${error.message}`, {
+        cause: error,
+      })
+    } finally {
+      wait.done()
+    }
+  }
+
+  #forget(leases: readonly SharedLease[]): void {
+    this.#leases = this.#leases.filter((lease) => !leases.includes(lease))
+  }
+}
