@@ -8,7 +8,7 @@ import {
 } from '../../etcd/codec/index.ts'
 import { type MemberClient, type NodeAddresses, nodeAddressesOf } from '../../sdk/client/index.ts'
 import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
-import { atFirstMember, connectMember, memberList } from '../shared/member-flags.ts'
+import { atFirstMember, clientUrlOf, connectMember, memberList } from '../shared/member-flags.ts'
 import { printJson, printTable } from '../shared/output.ts'
 
 interface Report {
@@ -71,10 +71,10 @@ async function reportOf(
   member: Member,
   heard: readonly NodeAddresses[],
 ): Promise<Report> {
-  const { id, name, isLearner, clientUrls } = member
+  const { id, name, isLearner } = member
   const ownOf = (nodes: readonly NodeAddresses[]) => nodes.find((node) => node.id === id)
   const known = { id, name, role: isLearner ? 'learner' : undefined, told: ownOf(heard) }
-  const [address] = clientUrls
+  const address = clientUrlOf(args, member)
   if (address === undefined) return { ...known, problems: ['has not started yet'] }
   let client: MemberClient | undefined
   try {

@@ -11,7 +11,7 @@ import {
   type Member,
 } from '../../etcd/codec/index.ts'
 import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
-import { callMember, withMember } from '../shared/member-flags.ts'
+import { callMember, clientUrlOf, withMember } from '../shared/member-flags.ts'
 import { printJson, printLine, printResult } from '../shared/output.ts'
 
 const pollMs = 500
@@ -81,7 +81,8 @@ export async function runMoveLeader(args: KeyArguments): Promise<void> {
     const { leader, header } = decodeStatusResponse(
       await client.call('/etcdserverpb.Maintenance/Status', emptyBytes),
     )
-    const [url] = members.find((member) => member.id === leader)?.clientUrls ?? []
+    const leading = members.find((member) => member.id === leader)
+    const url = leading && clientUrlOf(args, leading)
     const [path, request] = [
       '/etcdserverpb.Maintenance/MoveLeader',
       encodeMoveLeaderRequest({ targetId: id }),

@@ -89,6 +89,12 @@ export async function memberList(member: MemberClient, linearizable: boolean): P
   return decodeMembersResponse(await member.call('/etcdserverpb.Cluster/MemberList', request)).members
 }
 
+/** A member may have URLs with and without TLS, and the login should travel as it does to the endpoints. */
+export function clientUrlOf(args: ClientArguments, { clientUrls }: Member): string | undefined {
+  const isSecure = endpointsOf(args).some((text) => endpointOf(args, text).isSecure)
+  return clientUrls.find((url) => /^(?:https|unixs):/.test(url) === isSecure) ?? clientUrls[0]
+}
+
 /** The members from --endpoints, the environment or the context. */
 export function endpointsOf(args: ClientArguments): readonly string[] {
   return (args.servers?.text ?? defaultEndpoint).split(',').map((part) => part.trim())

@@ -49,7 +49,7 @@ function rolesOf(values: FlagValues): readonly NodeRole[] | undefined {
   const isJoining = listOf(values, 'join').length > 0
   if (isJoining && words.includes('etcd')) {
     const text =
-      'a node with --join has no vote, and forwards etcd calls in any case. "etcdctl member add" adds a voter'
+      'a node with --join has no vote, and forwards etcd calls in any case. "quorate members add-voter" adds a voter'
     throw invalid(values, 'roles', text)
   }
   if (!isJoining && !words.includes('etcd'))
