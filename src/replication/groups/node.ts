@@ -1,4 +1,4 @@
-import { type Logger, randomU32 } from '../../base/io/index.ts'
+import { randomU32 } from '../../base/io/index.ts'
 import {
   assert,
   emptyBytes,
@@ -29,6 +29,7 @@ import { clearForcedMark, forceGroup, forceNewCluster, requireMemberData } from 
 import { ReplicatedGroup } from './group.ts'
 import { type GroupBasics, limitsOf } from './group-context.ts'
 import { GroupHost } from './group-host.ts'
+import { groupLogger } from './group-logger.ts'
 import { type Identity, writeIdentity } from './identity.ts'
 import { idsWithData } from './member-ids.ts'
 import type { CatalogedGroups } from './member-removal.ts'
@@ -327,9 +328,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     const { log, group: first } = this
     const isLocal = number >= localGroupFirst
     const isFavoured = this.seeds.starting(number)
-    const logger: Logger = {
-      log: (level, event, fields) => nodeLogger.log(level, event, { group: number, ...fields }),
-    }
+    const logger = groupLogger(nodeLogger, number)
     const limits = { ...this.#options.limits, ...definition.limits }
     // The first batch after a restore says what the files must have, so they are not cleared before.
     const backend = files && {

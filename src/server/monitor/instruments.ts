@@ -114,12 +114,12 @@ function countedConnection(connection: Connection, counts: Instruments): Connect
   return connection
 }
 
-/** Counts leader changes from the log lines `role`: the group reports such a change only there. */
+/** Counts the leader changes of group 0 from its log lines `role`: it reports such a change only there. */
 function leaderCountingLogger(logger: Logger, counts: Instruments): Logger {
   let last: unknown
   return {
     log(level, event, fields) {
-      if (event === 'role') {
+      if (event === 'role' && fields?.group === undefined) {
         const leader = fields?.leader
         if (leader !== 'none' && leader !== last) counts.leaderChanges++
         last = leader
