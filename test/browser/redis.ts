@@ -13,18 +13,20 @@ import { fillRedis, redisAt, redisFlag } from './sample-redis.ts'
 const keyCount = Number(process.env.KEYS ?? 120_000)
 
 if (chromium === undefined) test('Redis in Chromium', (t) => t.skip('there is no Chromium'))
-else await testRedis(await BrowserTab.open(chromium))
+else await testRedis(chromium)
 
-async function testRedis(tab: BrowserTab): Promise<void> {
-  const extraFlags = [redisFlag, '--listen-kafka-urls=kafka://127.0.0.1:0']
+async function testRedis(browser: string): Promise<void> {
+  // The browser and the large database must not cause elections.
+  const extraFlags = [redisFlag, '--election-timeout=4000']
   const cluster = await startCluster(command, { label: 'page-redis', size: 3, extraFlags })
   const redis = await redisAt(cluster, 1)
+  await fillRedis(redis)
+  const tab = await BrowserTab.open(browser)
   after(async () => {
     redis.close()
     await tab.close()
     await cluster.stop()
   })
-  await fillRedis(redis)
   const url = `http://${cluster.endpoints[0]}`
   const shows = (selector: string, pattern: RegExp): Promise<unknown> =>
     eventually(`${pattern} in the console`, async () => {
@@ -43,7 +45,7 @@ async function testRedis(tab: BrowserTab): Promise<void> {
     const directory = process.env.PICTURES
     if (directory !== undefined) writeFileSync(join(directory, `${name}.png`), await tab.picture(true))
   }
-  const [list, pane, match] = ['.tree-pane', '.key-pane', 'Show keys that match']
+  const [list, pane, match] = ['.tree-pane', '.key-pane', 'A beginning, or a pattern: user:*:cart']
 
   test('databases show their mode, and keys fold at colons and follow a pattern and a type', async () => {
     await tab.show({ width: 1200, height: 760 })

@@ -1,12 +1,15 @@
 // Redis data as people have it, for the page.
-import type { ProcessCluster } from '../processes/harness.ts'
+import { eventually, type ProcessCluster } from '../processes/harness.ts'
 import { RedisClient } from '../support/redis-client.ts'
 
 export const redisFlag = '--listen-redis-urls=redis://127.0.0.1:0'
 
 /** A client of a node that was started with `redisFlag`. */
-export function redisAt(cluster: ProcessCluster, index: number): Promise<RedisClient> {
-  const port = /"serving-redis".*"port":(\d+)/.exec(cluster.node(index).program.stderr)?.[1]
+export async function redisAt(cluster: ProcessCluster, index: number): Promise<RedisClient> {
+  const port = await eventually(
+    'port for Redis',
+    () => /"serving-redis".*"port":(\d+)/.exec(cluster.node(index).lastLogLines(1_000))?.[1],
+  )
   return RedisClient.connect({ host: '127.0.0.1', redisPort: Number(port) })
 }
 

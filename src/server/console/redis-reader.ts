@@ -13,6 +13,7 @@ import type {
 } from './redis-data.ts'
 import { anyCasePattern, Folding, literalPattern, nameBytesMax } from './redis-names.ts'
 import type { KnownDatabase, RedisVisitor } from './redis-visitor.ts'
+import { searchedLengthMax, textPattern } from './text-pattern.ts'
 
 export interface LevelQuestion {
   readonly database: string
@@ -44,8 +45,6 @@ const scanCountMax = 1_000
 const lineCountMax = 2_000
 const keysPerTurn = 10_000
 const matchCountMax = 20
-/** A pattern can have only so many classes. */
-const searchedSizeMax = 250
 const slowCountMax = 128
 
 export async function readDatabases(visitor: RedisVisitor): Promise<RedisDatabases> {
@@ -102,11 +101,12 @@ export async function readRedisValue(
  * first step of a database finds the key with exactly this name.
  */
 export async function searchKeys(visitor: RedisVisitor, text: string, from: string): Promise<RedisMatches> {
-  if (text.length > searchedSizeMax)
-    throw new QuorateError('invalid-argument', `The text is longer than ${searchedSizeMax} characters.`)
+  if (text.length > searchedLengthMax)
+    throw new QuorateError('invalid-argument', `The text is longer than ${searchedLengthMax} characters.`)
   const bytes = Buffer.from(text).toString('latin1')
+  const wanted = textPattern(text)
   const isMatch = (key: string): boolean =>
-    key !== bytes && Buffer.from(key, 'latin1').toString().toLowerCase().includes(text.toLowerCase())
+    key !== bytes && wanted.test(Buffer.from(key, 'latin1').toString())
   const all = visitor.source.databases()
   const [first = '', firstCursor = '0'] = (from || '0').split('.')
   const keys: RedisMatches['keys'][number][] = []

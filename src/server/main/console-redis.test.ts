@@ -149,7 +149,7 @@ test('looking creates neither the consistent databases nor shards, and a wrong q
     await assert.rejects(list(database), /no such Redis database/)
   await assert.rejects(get('keys', { cursor: 'x' }), /invalid cursor/)
   await assert.rejects(get('value', { cursor: 'x' }), /invalid cursor/)
-  await assert.rejects(search('x'.repeat(251)), /longer than 250/)
+  await assert.rejects(search('x'.repeat(201)), /longer than 200/)
   const { consistent, sharded } = present(cluster.node(0).wired?.redis, 'it runs')
   assert.deepEqual([consistent.exists, sharded.table], [false, undefined])
 })

@@ -5,7 +5,7 @@ import { fromBase64, nameOf } from './bytes.ts'
 import { type Chart, chartsView } from './chart.ts'
 import { countText, listText, millisecondsText, sizeText } from './format.ts'
 import type { HistoryWatch } from './history-watch.ts'
-import { table } from './redis-value-view.ts'
+import { tableView } from './list-parts.ts'
 import { hitPercent, latest, type NodeSamples, perSecond, type Sample, totalOf } from './series.ts'
 
 export const commandsChart: Chart = {
@@ -50,7 +50,11 @@ export function activityView(history: HistoryWatch, settings: RedisDatabases | u
       'section',
       { 'aria-label': 'Nodes' },
       h('h2', {}, 'Nodes'),
-      table(columns, nodes.length > 1 ? [...rows, [h('strong', {}, total), ...figuresOf(nodes)]] : rows),
+      tableView(
+        'Figures',
+        columns,
+        nodes.length > 1 ? [...rows, [h('strong', {}, total), ...figuresOf(nodes)]] : rows,
+      ),
       h(
         'p',
         { class: 'quiet-text note' },
@@ -94,7 +98,7 @@ export function slowLogView(
       h('p', { class: 'notice warning' }, `The entries of ${listText(silent)} may be missing.`),
     rows.length === 0
       ? h('p', {}, 'No command was slow.')
-      : table(['Time', 'Duration', 'Command', 'Node', 'Client'], rows),
+      : tableView('Slow commands', ['Time', 'Duration', 'Command', 'Node', 'Client'], rows),
   )
 }
 

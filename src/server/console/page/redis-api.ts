@@ -1,6 +1,7 @@
 import type { RedisDatabases, RedisLevel, RedisMatches, RedisSlowLog, RedisValue } from '../redis-data.ts'
-import { get, RequestError } from './api.ts'
+import { get, type RequestError } from './api.ts'
 import { toAddress } from './bytes.ts'
+import { requestErrorOf } from './reading.ts'
 import { type KeyFilter, patternOf } from './redis-place.ts'
 
 /** The requests about Redis. */
@@ -39,8 +40,5 @@ export async function readSlowLog(): Promise<RedisSlowLog> {
 
 /** The response, or why there is none. */
 export function orError<Result>(request: Promise<Result>): Promise<Result | RequestError> {
-  return request.catch((error: unknown) => {
-    if (!(error instanceof RequestError)) throw error
-    return error
-  })
+  return request.catch(requestErrorOf)
 }

@@ -2,6 +2,7 @@ import { type ComponentChild, h } from 'preact'
 import type { RedisDatabase } from '../redis-data.ts'
 import { nameOf, toBase64 } from './bytes.ts'
 import { countOf, countText, sizeText } from './format.ts'
+import { arrowKeys, searchInput, selectView } from './list-parts.ts'
 import { colon, databaseText, linkTo, type Place, wholeDatabase } from './redis-place.ts'
 import { type Line, lineCountMax, type Order, type RedisScan } from './redis-scan.ts'
 import { ttlText, typeTag, typeTexts } from './redis-value-view.ts'
@@ -28,42 +29,21 @@ export function filterView({ place, databases, typed, type, refresh }: ListState
   const go = (next: Place): void => {
     location.hash = linkTo(next)
   }
-  const entered = (event: Event): string => (event.target as HTMLInputElement).value
-  const option = ({ name, keyCount }: Pick<RedisDatabase, 'name' | 'keyCount'>): ComponentChild => {
+  const choiceOf = ({ name, keyCount }: Pick<RedisDatabase, 'name' | 'keyCount'>): [string, string] => {
     const count = keyCount === undefined ? '' : ` · ${keyCount === 0 ? 'empty' : countOf(keyCount, 'key')}`
-    return h('option', { key: name, value: name }, databaseText(name) + count)
+    return [name, databaseText(name) + count]
   }
   const current = databases.find(({ name }) => name === place.database)
+  const shown = current === undefined ? [...databases, { name: place.database }] : databases
   return h(
     'form',
     { class: 'redis-filter', role: 'search', onSubmit: (event: Event) => event.preventDefault() },
-    h(
-      'select',
-      {
-        'aria-label': 'Database',
-        value: place.database,
-        onChange: (event: Event) => go({ ...place, ...wholeDatabase(entered(event)), key: undefined }),
-      },
-      (current === undefined ? [...databases, { name: place.database }] : databases).map(option),
-    ),
+    selectView('Database', shown.map(choiceOf), place.database, (name) => go(wholeDatabase(name))),
     current &&
       h('span', { class: 'tag mode', title: modeTexts[current.mode] }, current.mode.replace('-', ' ')),
-    h('input', {
-      type: 'search',
-      value: typed,
-      'aria-label': 'Show keys that match',
-      placeholder: 'A beginning, or a pattern: user:*:cart',
-      ...{ autocomplete: 'off', autocapitalize: 'off', spellcheck: false },
-      onInput: (event: Event) => type(entered(event)),
-    }),
-    h(
-      'select',
-      {
-        'aria-label': 'Type',
-        value: place.type,
-        onChange: (event: Event) => go({ ...place, type: entered(event) }),
-      },
-      Object.entries({ '': 'all types', ...typeTexts }).map(([value, text]) => h('option', { value }, text)),
+    searchInput('A beginning, or a pattern: user:*:cart', typed, type),
+    selectView('Type', [['', 'all types'], ...Object.entries(typeTexts)], place.type, (type) =>
+      go({ ...place, type }),
     ),
     h(
       'label',
@@ -100,7 +80,7 @@ export function listView({ place, scan, order, sort }: ListState): ComponentChil
       ]),
     h(
       'div',
-      { class: 'tree' },
+      { class: 'tree', onKeyDown: arrowKeys('.tree .row') },
       lines.map((line) => lineView(line, place, scan.isComplete, line.id === selected)),
     ),
     progressView(scan, lines),

@@ -3,6 +3,7 @@ import type { RedisStreamGroup } from '../redis-data.ts'
 import { fromBase64, hexLines, nameOf, textOf } from './bytes.ts'
 import { countOf, countText, durationText, sizeText } from './format.ts'
 import { indentJson } from './json-text.ts'
+import { factsView, tableView } from './list-parts.ts'
 import type { Cell, RedisPages, ValuePage } from './redis-pages.ts'
 
 export const typeTexts: Readonly<Record<string, string>> = {
@@ -47,21 +48,17 @@ export function valueView(pages: RedisPages, back: string): ComponentChild {
     error !== undefined && h('p', { class: 'notice bad' }, error.message),
     page === null && h('p', { class: 'notice warning' }, 'This key does not exist, or has expired.'),
     page === undefined && error === undefined && h('p', { class: 'quiet-text' }, 'Reading …'),
-    page && [factsView(page), groupsView(page.groups), stepsView(pages, page), contentOf(page)],
+    page && [keyFactsView(page), groupsView(page.groups), stepsView(pages, page), contentOf(page)],
   )
 }
 
-function factsView({ type, ttlMs, bytes, length }: ValuePage): ComponentChild {
-  const fact = (name: string, value: string): ComponentChild =>
-    h('div', {}, h('dt', {}, name), h('dd', {}, value))
-  return h(
-    'dl',
-    { class: 'facts four' },
-    fact('Type', typeTexts[type] ?? type),
-    fact(layouts[type]?.[0] ?? 'Length', type === 'string' ? sizeText(length) : countText(length)),
-    fact('Expires', ttlMs === undefined ? 'never' : `in ${ttlText(ttlMs)}`),
-    fact('Memory', sizeText(bytes)),
-  )
+function keyFactsView({ type, ttlMs, bytes, length }: ValuePage): ComponentChild {
+  return factsView({
+    Type: typeTexts[type] ?? type,
+    [layouts[type]?.[0] ?? 'Length']: type === 'string' ? sizeText(length) : countText(length),
+    Expires: ttlMs === undefined ? 'never' : `in ${ttlText(ttlMs)}`,
+    Memory: sizeText(bytes),
+  })
 }
 
 function stepsView(pages: RedisPages, { next }: ValuePage): ComponentChild {
@@ -86,7 +83,10 @@ function groupsView(groups: readonly RedisStreamGroup[]): ComponentChild {
     ...[consumerCount, pendingCount, lag].map(countText),
     lastId,
   ])
-  return rows.length > 0 && table(['Consumer group', 'Consumers', 'Pending', 'Lag', 'Last delivered'], rows)
+  return (
+    rows.length > 0 &&
+    tableView('Consumer groups', ['Consumer group', 'Consumers', 'Pending', 'Lag', 'Last delivered'], rows)
+  )
 }
 
 function contentOf(page: ValuePage): ComponentChild {
@@ -103,15 +103,13 @@ function contentView({ type, rows, length }: ValuePage): ComponentChild {
   }
   if (rows.length === 0) return h('p', { class: 'quiet-text' }, 'Nothing is here.')
   const columns = layouts[type]?.slice(1) ?? []
-  if (type === 'stream') return table(columns, rows.map(entryCells), type)
+  const table = (cells: readonly (readonly ComponentChild[])[]): ComponentChild =>
+    h('div', { class: `redis-rows of-${type}` }, tableView('Value', columns, cells))
+  if (type === 'stream') return table(rows.map(entryCells))
   const label = (row: readonly Cell[]): string => nameOf(row[0]?.bytes.subarray(0, 64) ?? new Uint8Array(0))
   const isOrdered = type === 'list' || type === 'zset'
   const sorted = isOrdered ? rows : rows.toSorted((one, other) => byName.compare(label(one), label(other)))
-  return table(
-    columns,
-    sorted.map((row) => row.map(cellView)),
-    type,
-  )
+  return table(sorted.map((row) => row.map(cellView)))
 }
 
 function entryCells([id, count, ...cells]: readonly Cell[]): readonly ComponentChild[] {
@@ -156,31 +154,4 @@ function wholeCharacters(bytes: Uint8Array): Uint8Array {
   while (start < 3 && (bytes[start] ?? 0) >> 6 === 0b10) start++
   const candidates = [0, 1, 2, 3].map((cut) => bytes.subarray(start, bytes.length - cut))
   return candidates.find((part) => textOf(part) !== undefined) ?? bytes
-}
-
-export function table(
-  columns: readonly string[],
-  rows: readonly (readonly ComponentChild[])[],
-  type?: string,
-): ComponentChild {
-  const row = (tag: string, cells: readonly ComponentChild[]): ComponentChild =>
-    h(
-      'tr',
-      {},
-      cells.map((cell) => h(tag, null, cell)),
-    )
-  return h(
-    'div',
-    { class: type === undefined ? 'table' : `table redis-rows of-${type}` },
-    h(
-      'table',
-      {},
-      h('thead', {}, row('th', columns)),
-      h(
-        'tbody',
-        {},
-        rows.map((cells) => row('td', cells)),
-      ),
-    ),
-  )
 }
