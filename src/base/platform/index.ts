@@ -12,8 +12,8 @@
  * 5. At most one process uses a data directory. This holds across containers and machines, however the last owner ended.
  *
  * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `listen`; `tls-server`, `certificate-trust`,
- * `certificate`, `der`; `time`, `entropy`, `json-logger`, `password-file`. The lock: `directory-lock`, `kernel-lock`, `lock-file`,
- * `lock-owner`, `foreign-directory`.
+ * `certificate`, `der`; `time`, `entropy`, `stream-logger`, `readable-log`, `password-file`. The lock: `directory-lock`,
+ * `kernel-lock`, `lock-file`, `lock-owner`, `foreign-directory`.
  *
  * Sources: open(2) on O_DSYNC, fsync(2), proc_pid_stat(5), the Node documentation of fs and net.
  *
@@ -27,10 +27,11 @@ export { confirmOwnership, createNodeDisk } from './disk.ts'
 export { createNodeEntropy } from './entropy.ts'
 export { availableBytes } from './file-system.ts'
 export { refuseForeignDirectory } from './foreign-directory.ts'
-export { createJsonLogger } from './json-logger.ts'
 export { type ListenAt, listenAt } from './listen.ts'
 export { createMemoryDisk, type DiskImage, MemoryDisk } from './memory-disk.ts'
 export { createNodeNetwork, type NodeNetworkOptions } from './network.ts'
 export { readPassword, utf16Of } from './password-file.ts'
+export { type LogLine, type ReadableStyle, readableLine, styleFor } from './readable-log.ts'
+export { createStreamLogger } from './stream-logger.ts'
 export { createNodeTime } from './time.ts'
 export { checkTlsSettings, clientNameOf, TlsServer, type TlsSettings } from './tls-server.ts'

@@ -8,6 +8,7 @@ import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { configFromFlags, type FlagName, type FlagValues, parseFlags } from '../../server/main/index.ts'
 import { exitCode, isRestartable } from '../exit-codes.ts'
 import { onStopRequest } from '../shared/stop-requests.ts'
+import { ClusterLog } from './cluster-log.ts'
 import { type DataNodes, dataNodeUrl, readDataNodes } from './data-nodes.ts'
 
 /** One node of the cluster. */
@@ -99,10 +100,14 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
   // Not an argument, which every user of the machine could read.
   if (dataNodes.length > 0) process.env.QUORATE_JOIN_TOKEN ||= randomUUID()
   // Check all flags before any node starts, so that an error appears once and not three times.
-  for (const plan of plans) configFromFlags(parseFlags(plan.args, process.env))
+  const [{ logFormat = 'auto' } = {}] = plans.map((plan) =>
+    configFromFlags(parseFlags(plan.args, process.env)),
+  )
+  const isLogShown = logFormat === 'console' || (logFormat === 'auto' && process.stdout.isTTY)
+  const log = isLogShown ? new ClusterLog(process.stdout) : undefined
   mkdirSync(dataDirectory, { recursive: true, mode: 0o700 })
   await refuseForeignDirectory(dataDirectory, 'cluster')
-  const nodes = plans.map((plan) => new SupervisedNode(plan, dataDirectory, exitIfAllFailed))
+  const nodes = plans.map((plan) => new SupervisedNode(plan, dataDirectory, log, exitIfAllFailed))
   let isStopping = false
   function exitIfAllFailed(): void {
     if (nodes.every((node) => node.hasFailed)) process.exit(nodes[0]?.exitCode ?? exitCode.failed)
@@ -110,6 +115,7 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
   onStopRequest(() => {
     if (isStopping) return
     isStopping = true
+    if (log !== undefined) log.showsAll = false
     print('stopping ...')
     Promise.all(nodes.map((node) => node.stop())).then(
       () => process.exit(exitCode.ok),
@@ -127,6 +133,7 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
   }
   const serving = plans.filter((_, i) => !nodes[i]?.hasFailed)
   print(welcome(serving, plans, silentUrls))
+  if (log !== undefined) log.showsAll = true
 }
 
 /** The arguments of each node of `quorate cluster` with these arguments. Error `flag-invalid`. */
@@ -301,6 +308,7 @@ function print(text: string): void {
 class SupervisedNode {
   readonly #plan: NodePlan
   readonly #dataDirectory: string
+  readonly #shownLog: ClusterLog | undefined
   readonly #onFailed: () => void
   /** Resolves when the node serves for the first time or has failed. */
   readonly ready: Promise<void>
@@ -317,7 +325,8 @@ class SupervisedNode {
   exitCode: number | undefined
 
   /** `onFailed` is called after `hasFailed` was set. */
-  constructor(plan: NodePlan, dataDirectory: string, onFailed: () => void) {
+  constructor(plan: NodePlan, dataDirectory: string, shownLog: ClusterLog | undefined, onFailed: () => void) {
+    this.#shownLog = shownLog
     this.#plan = plan
     this.#dataDirectory = dataDirectory
     this.#onFailed = onFailed
@@ -343,6 +352,7 @@ class SupervisedNode {
     for (const stream of [child.stdout, child.stderr]) {
       stream?.setEncoding('utf8')
       stream?.on('data', (text: string) => this.#write(text))
+      if (this.#shownLog !== undefined) stream?.on('data', this.#shownLog.reader(name))
     }
     child.on('error', (error) => print(`${name} could not be started: ${error.message}`))
     // Use `close`, not `exit`: it comes after the last output of the node.

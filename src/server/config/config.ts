@@ -48,6 +48,8 @@ export interface ServerConfig extends NodeConfig, BudgetConfig {
   readonly authentication: AuthenticationConfig
   readonly kafkaSettings: BrokerSettings
   readonly logLevel: LogLevel
+  /** `auto`: `console` for a terminal, else `json`. */
+  readonly logFormat: 'auto' | 'json' | 'console'
   /** `stderr`, `stdout` or paths of files. */
   readonly logOutputs: readonly string[]
   readonly http2Library: 'own' | 'node'
@@ -148,6 +150,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     ),
     webhookNetworks: webhookNetworks(values),
     logLevel: logLevel(values),
+    logFormat: choice(values, 'log-format', ['auto', 'json', 'console']),
     logOutputs: logOutputs(values),
     compaction: compactionPolicy(values),
     // Zero stands for the default, as in etcd.

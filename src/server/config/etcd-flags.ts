@@ -58,7 +58,7 @@ const ownGateway = 'the JSON gateway calls the server without a connection'
 const noTracing = 'there is no tracing'
 const noBbolt = 'it tunes a part of etcd that Quorate does not have'
 const noSlowLog = '--warning-unary-request-duration logs slow calls'
-const jsonLog = 'the log is JSON; --log-level and --log-outputs say which lines go where'
+const ownLog = '--log-level, --log-format and --log-outputs say which lines go where, and how'
 const silentPeers = '--election-timeout decides when a member counts as silent'
 const comparedStates = 'members always compare their states'
 const keptLeases = 'the remaining time of leases is always replicated'
@@ -125,12 +125,11 @@ export const etcdFlags: readonly EtcdFlag[] = [
   ...settings('ca-file', only(''), 'the name of this flag is --trusted-ca-file'),
   ...settings('peer-ca-file', only(''), 'the name of this flag is --peer-trusted-ca-file'),
   // Logs, metrics and profiles
-  ...settings('logger', only('zap'), jsonLog),
-  ...settings('log-format', only('json'), jsonLog),
+  ...settings('logger', only('zap'), ownLog),
   ...settings('log-output', only('default', 'stderr'), 'the name of this flag is --log-outputs'),
-  ...settings('log-package-levels', only(''), jsonLog),
-  ...settings('log-rotation-config-json', anything, jsonLog),
-  ...toggles('enable-log-rotation debug', only('false'), jsonLog),
+  ...settings('log-package-levels', only(''), ownLog),
+  ...settings('log-rotation-config-json', anything, ownLog),
+  ...toggles('enable-log-rotation debug', only('false'), ownLog),
   ...settings('warning-apply-duration', time(100, infinite), noSlowLog),
   ...settings('metrics', only('basic', 'extensive'), 'all metrics are always there'),
   ...optional(toggles('enable-pprof', only('false'), "profile with Node's tools instead")),

@@ -76,6 +76,7 @@ export type FlagName =
   | 'cors'
   | 'host-whitelist'
   | 'log-level'
+  | 'log-format'
   | 'log-outputs'
   | 'auto-compaction-mode'
   | 'auto-compaction-retention'

@@ -473,6 +473,13 @@ export const flagSpecs: readonly FlagSpec[] = [
   ),
   flag('log-level', 'info', 'Running', 'debug|info|warn|error', 'Lowest level of log lines to write.'),
   flag(
+    'log-format',
+    'auto',
+    'Running',
+    'auto|json|console',
+    'console is for people. auto: console in a terminal, else json.',
+  ),
+  flag(
     'log-outputs',
     'stderr',
     'Running',

@@ -2,20 +2,24 @@ import { openSync, writeSync } from 'node:fs'
 import { Writable } from 'node:stream'
 import type { Disk, Entropy, Logger, Network, NodeBudget, Time } from '../../base/io/index.ts'
 import {
-  createJsonLogger,
   createNodeDisk,
   createNodeEntropy,
   createNodeNetwork,
   createNodeTime,
+  createStreamLogger,
   type DirectoryLock,
   type ListenAt,
   type LockOptions,
   lockDirectory,
+  styleFor,
 } from '../../base/platform/index.ts'
-import { QuorateError } from '../../base/util/index.ts'
+import { formatId, type NodeId, QuorateError } from '../../base/util/index.ts'
 import { openLmdbStore } from '../../replication/lmdb/index.ts'
 import type { StoreBackend } from '../../replication/tables/index.ts'
 import type { ServerConfig } from '../config/index.ts'
+
+type LogConfig = Pick<ServerConfig, 'logLevel' | 'logOutputs' | 'logFormat'>
+type Members = () => readonly { readonly id: NodeId; readonly name: string }[]
 
 /** The I/O of a server. `createEnvironment` returns the real one; an embedded node in memory replaces the disk. */
 export interface ServerEnvironment {
@@ -26,6 +30,8 @@ export interface ServerEnvironment {
   readonly time: Time
   readonly entropy: Entropy
   readonly logger: Logger
+  /** Tells a readable log where it finds the names of members. */
+  nameMembers?(members: Members): void
   /** `startServer` sets it for the parts that it starts. Default: no limits. */
   readonly budget?: NodeBudget | undefined
   /** Gives the listeners for etcd clients their ports. Default: from the system. */
@@ -35,21 +41,33 @@ export interface ServerEnvironment {
 }
 
 /** Error `flag-invalid`: a file for the log cannot be opened. */
-export function createEnvironment(config: Pick<ServerConfig, 'logLevel' | 'logOutputs'>): ServerEnvironment {
-  const logger = openLog(config)
+export function createEnvironment(config: LogConfig): ServerEnvironment {
+  let members: Members = () => []
+  const logger = openLog(config, (id) => members().find((member) => formatId(member.id) === id)?.name)
   return {
     disk: createNodeDisk(),
     network: createNodeNetwork({ logger }),
     time: createNodeTime(),
     entropy: createNodeEntropy(),
     logger,
+    nameMembers: (given) => {
+      members = given
+    },
     lock: lockDirectory,
     openBackend: (directory, wasClosedCleanly) => openLmdbStore(directory, { wasClosedCleanly }),
   }
 }
 
-function openLog({ logLevel, logOutputs }: Parameters<typeof createEnvironment>[0]): Logger {
-  const loggers = logOutputs.map((output) => createJsonLogger(streamOf(output), logLevel))
+function openLog(
+  { logLevel, logOutputs, logFormat }: LogConfig,
+  nameOf: (id: string) => string | undefined,
+): Logger {
+  const loggers = logOutputs.map((output) => {
+    const stream = streamOf(output)
+    const style = styleFor(stream, nameOf)
+    const isReadable = logFormat === 'console' || (logFormat === 'auto' && style.isTerminal)
+    return createStreamLogger(stream, logLevel, isReadable ? style : undefined)
+  })
   return {
     log(level, event, fields) {
       for (const logger of loggers) logger.log(level, event, fields)
@@ -57,7 +75,7 @@ function openLog({ logLevel, logOutputs }: Parameters<typeof createEnvironment>[
   }
 }
 
-function streamOf(output: string): Writable {
+function streamOf(output: string): Writable & { readonly isTTY?: boolean } {
   if (output === 'stderr') return process.stderr
   if (output === 'stdout') return process.stdout
   try {

@@ -115,6 +115,7 @@ async function open(
   }
 
   const wired = await WiredNode.open(config, platform, parts)
+  environment.nameMembers?.(() => wired.cluster.nodes.all())
   const { node, core, catalog, broker, transact } = wired
   const { placements, replicas } = wired.cluster
   await budget.start({

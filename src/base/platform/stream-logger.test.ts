@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { Writable } from 'node:stream'
 import test from 'node:test'
-import { createJsonLogger } from './index.ts'
+import { createStreamLogger } from './index.ts'
 
 /** A stream that accepts no data until `open` is called. */
 function stalledStream() {
@@ -29,7 +29,7 @@ function stalledStream() {
 test('the logger writes one JSON object a line, with ids in hexadecimal, and omits lower levels', () => {
   const { stream, lines, open } = stalledStream()
   open()
-  const logger = createJsonLogger(stream, 'info')
+  const logger = createStreamLogger(stream, 'info')
   logger.log('debug', 'not-wanted')
   logger.log('info', 'started', { id: 255n, count: 3, name: 'a"b\n', missing: undefined, nothing: null })
   assert.equal(lines.length, 1)
@@ -48,7 +48,7 @@ test('the logger writes one JSON object a line, with ids in hexadecimal, and omi
 
 test('lines beyond the backlog are dropped, and their number is logged later', async () => {
   const { stream, lines, open } = stalledStream()
-  const logger = createJsonLogger(stream, 'info')
+  const logger = createStreamLogger(stream, 'info')
   const filler = 'x'.repeat(10_000)
   const total = 300
   for (let i = 0; i < total; i++) logger.log('info', 'event', { i, filler })
@@ -70,7 +70,7 @@ test('lines beyond the backlog are dropped, and their number is logged later', a
 
 test('a log without a reader causes no error', async () => {
   const { stream } = stalledStream()
-  const logger = createJsonLogger(stream, 'info')
+  const logger = createStreamLogger(stream, 'info')
   const closed = new Promise((resolve) => stream.once('close', resolve))
   stream.destroy(new Error('EPIPE'))
   await closed
@@ -80,7 +80,7 @@ test('a log without a reader causes no error', async () => {
 test('loggers of one stream share its event handlers and the count of dropped lines', async () => {
   const { stream, lines, open } = stalledStream()
   const before = stream.eventNames().length
-  const loggers = Array.from({ length: 20 }, () => createJsonLogger(stream, 'info'))
+  const loggers = Array.from({ length: 20 }, () => createStreamLogger(stream, 'info'))
   for (const event of ['error', 'drain']) assert.equal(stream.listenerCount(event), 1, event)
   assert.equal(stream.eventNames().length, before + 2)
   const filler = 'x'.repeat(100_000)

@@ -1,6 +1,7 @@
 import type { Writable } from 'node:stream'
 import type { LogFields, Logger, LogLevel } from '../io/index.ts'
 import { formatId } from '../util/index.ts'
+import { type ReadableStyle, readableLine } from './readable-log.ts'
 
 /** Characters that may wait for a slow reader. Beyond that, lines are dropped. */
 const backlogCharactersMax = 1024 * 1024
@@ -9,14 +10,15 @@ const ranks: Record<LogLevel, number> = { debug: 0, info: 1, warn: 2, error: 3 }
 
 /**
  * Writes each event of `level` and above as one line of JSON: {"ts", "level", "event", ...fields}. A bigint is an id and is
- * printed as 16 hexadecimal digits. A slow reader never blocks the process or fills its memory: lines beyond the backlog are
- * dropped, and their number is logged as `log-lines-dropped` as soon as there is space.
+ * printed as 16 hexadecimal digits. With `style`, the lines are for people instead. A slow reader never blocks the process or
+ * fills its memory: lines beyond the backlog are dropped, and their number is logged as `log-lines-dropped` as soon as there is
+ * space.
  */
-export function createJsonLogger(stream: Writable, level: LogLevel): Logger {
+export function createStreamLogger(stream: Writable, level: LogLevel, style?: ReadableStyle): Logger {
   const writer = writerOf(stream)
   return {
     log(lineLevel, event, fields) {
-      if (ranks[lineLevel] >= ranks[level]) writer.write(lineLevel, event, fields)
+      if (ranks[lineLevel] >= ranks[level]) writer.write(lineLevel, event, fields, style)
     },
   }
 }
@@ -36,6 +38,8 @@ function writerOf(stream: Writable): LineWriter {
 class LineWriter {
   readonly #stream: Writable
   #dropped = 0
+  /** That of the last line. */
+  #style: ReadableStyle | undefined
 
   constructor(stream: Writable) {
     this.#stream = stream
@@ -44,24 +48,31 @@ class LineWriter {
     stream.on('error', () => undefined)
   }
 
-  write(level: LogLevel, event: string, fields: LogFields | undefined): void {
+  write(
+    level: LogLevel,
+    event: string,
+    fields: LogFields | undefined,
+    style: ReadableStyle | undefined,
+  ): void {
+    this.#style = style
     if (!this.#stream.writable || this.#stream.writableLength > backlogCharactersMax) {
       this.#dropped++
       return
     }
     this.#writeDropped()
-    this.#stream.write(formatLine(level, event, fields))
+    this.#stream.write(formatLine(level, event, fields, style))
   }
 
   #writeDropped(): void {
     if (this.#dropped === 0) return
-    const line = formatLine('warn', 'log-lines-dropped', { count: this.#dropped })
+    const line = formatLine('warn', 'log-lines-dropped', { count: this.#dropped }, this.#style)
     this.#dropped = 0
     this.#stream.write(line)
   }
 }
 
-function formatLine(level: LogLevel, event: string, fields: LogFields | undefined): string {
+function formatLine(level: LogLevel, event: string, fields: LogFields = {}, style?: ReadableStyle): string {
+  if (style !== undefined) return `${readableLine({ time: new Date(), level, event, fields }, style)}\n`
   const line = { ts: new Date().toISOString(), level, event, ...fields }
   return `${JSON.stringify(line, formatValue)}\n`
 }

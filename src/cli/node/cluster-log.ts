@@ -1,0 +1,54 @@
+import { type LogLine, type ReadableStyle, readableLine, styleFor } from '../../base/platform/index.ts'
+
+/** A node that writes no line end must not fill the memory. */
+const lineSizeMax = 64 * 1024
+/** So much may wait for a terminal that is paused. The files have everything. */
+const backlogSizeMax = 1024 * 1024
+
+type Output = Parameters<typeof styleFor>[0] & { readonly writableLength: number; write(text: string): void }
+
+/** Shows the logs of all nodes of `quorate cluster` in one terminal. */
+export class ClusterLog {
+  /** False while the cluster starts and stops: then only warnings and errors are shown. */
+  showsAll = false
+  readonly #output: Output
+  readonly #style: ReadableStyle
+  /** By id. Each node logs its own when it opens. */
+  readonly #names = new Map<string, string>()
+
+  constructor(output: Output) {
+    this.#output = output
+    this.#style = styleFor(output, (id) => this.#names.get(id))
+  }
+
+  /** Returns the function that takes the text of one stream of a node. */
+  reader(node: string): (text: string) => void {
+    let rest = ''
+    return (text) => {
+      const lines = (rest + text).split('\n')
+      rest = (lines.pop() ?? '').slice(0, lineSizeMax)
+      for (const line of lines) this.#show(node, line)
+    }
+  }
+
+  #show(node: string, line: string): void {
+    const parsed = parseLine(line)
+    if (parsed?.event === 'node-open') this.#names.set(String(parsed.fields.member), node)
+    // With --log-format=console, the nodes write readable lines themselves.
+    const level = parsed?.level ?? /^\S+Z (DEBUG|INFO|WARN|ERROR) /.exec(line)?.[1]?.toLowerCase()
+    const isWanted = level === 'warn' || level === 'error' || (level !== undefined && this.showsAll)
+    if (!isWanted || this.#output.writableLength > backlogSizeMax) return
+    this.#output.write(`${node} ${parsed === undefined ? line : readableLine(parsed, this.#style)}\n`)
+  }
+}
+
+/** Undefined for other output, such as the last words of a node, which the supervisor reports itself. */
+function parseLine(line: string): LogLine | undefined {
+  try {
+    const { ts, level, event, ...fields } = JSON.parse(line)
+    const time = new Date(ts)
+    return typeof event === 'string' && time.getTime() > 0 ? { time, level, event, fields } : undefined
+  } catch {
+    return undefined
+  }
+}
