@@ -177,14 +177,17 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     if (this.#link.time.monotonicMs() > this.#turnEndMs) return undefined
     const record = this.#decode(received)
     if ('reason' in record) return undefined
-    this.#finish()
+    // All that is in hand is the record before it, whose place it takes.
+    for (const position of this.#inHand) this.#consumer.finish(position)
     this.#pass(received)
     return record
   }
 
   #pass({ topic, partition, offset }: ReceivedRecord): void {
+    const { length } = this.#inHand
+    const isSame = length > 0 && this.#inHand[length - 1]?.partition === partition
+    this.#inHand[isSame ? length - 1 : length] = { topic, partition, offset: offset + 1 }
     this.#at++
-    this.#inHand.push({ topic, partition, offset: offset + 1 })
   }
 
   /** At most `max` records. None: the loop is over. */

@@ -1,8 +1,9 @@
 import { isUint8Array } from 'node:util/types'
-import { copyBytes, messageOf, QuorateError, utf8Decode } from '../../base/util/index.ts'
+import { copyBytes, messageOf, QuorateError } from '../../base/util/index.ts'
 import { describe, invalid } from '../arguments/index.ts'
 import type { Codec } from './contract.ts'
 import { wellFormed } from './new-records.ts'
+import { decodeText } from './text.ts'
 
 const text: Codec<unknown> = {
   encode(value) {
@@ -72,7 +73,7 @@ function checked(own: Codec<unknown>): Codec<unknown> {
 }
 
 function textOf(encoded: Uint8Array): string {
-  const decoded = utf8Decode(encoded)
+  const decoded = decodeText(encoded)
   if (decoded === undefined) throw invalid('the value is not text in UTF-8')
   return decoded
 }
