@@ -71,7 +71,7 @@ test('a client finds web servers, and forgets one that was killed', async (t) =>
   await client.printed(`1 found: hello from process ${two.pid}`)
 })
 
-test('a Kafka client gets the event of each new order once', async (t) => {
+test('a consumer gets the event of each new order once', async (t) => {
   if (isLeftOut(t)) return
   const program = start(t, undefined, 'outbox')
   assert.equal((await program.ended(60_000)).code, 0, program.stderr)

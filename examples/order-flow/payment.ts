@@ -1,6 +1,5 @@
 // Pays each order. Start several: they share the work.
-import { ask, client } from './common.ts'
-import { forEachEvent, forever } from './events.ts'
+import { ask, client, forever, paidOrders, placedOrders, sessionTimeoutMs } from './common.ts'
 
 async function pay(order: string, item: string): Promise<void> {
   // The bank pays once for each key. If a program died after an earlier request, the answer is the receipt of that one.
@@ -11,9 +10,13 @@ async function pay(order: string, item: string): Promise<void> {
   const { succeeded } = await client.transaction({
     compare: [{ key, target: 'version' }],
     success: [{ kind: 'put', key, value: String(receipt) }],
-    records: [{ topic: 'paid-orders', key: order, value: item }],
+    records: [{ topic: paidOrders.name, key: order, value: item }],
   })
   if (succeeded) console.log('paid order', order)
 }
 
-await forever(() => forEachEvent('placed-orders', 'payment', pay))
+// An event whose loop body has not ended comes again, here or at another program. So it can come twice, but none is left out.
+await forever(async () => {
+  for await (const { key = '', value } of placedOrders.consume({ group: 'payment', sessionTimeoutMs }))
+    await pay(key, value)
+})

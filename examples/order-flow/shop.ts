@@ -2,7 +2,7 @@
 // The customer chooses the number, and sends the same order again if no answer comes.
 import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { client } from './common.ts'
+import { client, placedOrders } from './common.ts'
 
 async function accept(order: string, item: string): Promise<string> {
   const key = `/orders/${order}`
@@ -10,7 +10,7 @@ async function accept(order: string, item: string): Promise<string> {
   const { succeeded } = await client.transaction({
     compare: [{ key, target: 'version' }], // The order does not exist yet.
     success: [{ kind: 'put', key, value: item }],
-    records: [{ topic: 'placed-orders', key: order, value: item }],
+    records: [{ topic: placedOrders.name, key: order, value: item }],
   })
   return succeeded ? 'accepted' : `accepted before: ${await client.getText(key)}`
 }

@@ -1,5 +1,5 @@
-// The programs of examples/order-flow while `kill -9` hits each of them and each node, in a random order and at random moments.
-// Every accepted order must be paid once and shipped once.
+// The programs of examples/order-flow, and then examples/service.ts, while `kill -9` hits each of them and each node, in a random
+// order and at random moments.
 //   node --test test/clients/order-flow.ts
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -7,11 +7,10 @@ import { join, resolve } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SeededRandom } from '../../src/base/util/index.ts'
-import { connect } from '../../src/sdk/client/index.ts'
+import { connect } from '../../src/index.ts'
 import { type Program, SupervisedCluster, startProgram } from '../processes/harness.ts'
 import { freePorts } from '../support/ports.ts'
 import { Arrivals } from './kafka/arrivals.ts'
-import { createTopic } from './kafka/kafkajs.ts'
 
 const customerCount = 2
 const pauseMsMax = 100
@@ -40,7 +39,7 @@ class Service {
   }
 
   start(): void {
-    this.#program = startProgram([], this.#environment, [], resolve(`examples/order-flow/${this.name}.ts`))
+    this.#program = startProgram([], this.#environment, [], resolve(`examples/${this.name}.ts`))
   }
 
   /** The end of what it has printed since its last start. */
@@ -100,23 +99,22 @@ test('every accepted order is paid once and shipped once, whatever is killed', {
   const random = new SeededRandom(seed)
   const cluster = await SupervisedCluster.start('bin/quorate cluster')
   t.after(() => cluster.stop(false))
-  for (const topic of ['placed-orders', 'paid-orders']) await createTopic(cluster.brokers, topic, 3)
+  const client = connect(cluster.endpoints)
+  t.after(() => client.close())
+  for (const topic of ['placed-orders', 'paid-orders']) await client.topic(topic).create({ partitions: 3 })
 
   const [shopPort, partnersPort] = await freePorts(2)
   const file = join(cluster.directory, 'partners.json')
   const environment = {
     QUORATE_ENDPOINTS: cluster.endpoints.join(),
-    QUORATE_BROKERS: cluster.brokers.join(),
     SHOP_PORT: `${shopPort}`,
     PARTNERS_PORT: `${partnersPort}`,
     PARTNERS_FILE: file,
     NODE_OPTIONS: endWithParent,
   }
   const names = ['shop', 'partners', 'payment', 'payment', 'shipping', 'shipping']
-  const services = names.map((name) => new Service(t, name, environment))
+  const services = names.map((name) => new Service(t, `order-flow/${name}`, environment))
 
-  const client = connect(cluster.endpoints)
-  t.after(() => client.close())
   const keys = await client.follow('/orders/')
   const isShipped = (order: string) => keys.has(`/orders/${order}/parcel`)
 
@@ -133,7 +131,7 @@ test('every accepted order is paid once and shipped once, whatever is killed', {
   // All programs have begun to work.
   await keys.until(() => accepted.all.some(isShipped), { waitMs: startDeadlineMs })
   const startedMs = performance.now()
-  await pauseOwner(services.filter(({ name }) => name === 'shipping'))
+  await pauseOwner(services.filter(({ name }) => name === 'order-flow/shipping'))
   const late = { method: 'POST', body: JSON.stringify({ fencingToken: 1, parcels: [] }) }
   assert.equal((await fetch(`http://127.0.0.1:${partnersPort}/parcels`, late)).status, 409)
   console.log(`the lock has another owner, ${secondsSince(startedMs)} s`)
@@ -170,7 +168,7 @@ async function pauseOwner(shipping: readonly Service[]): Promise<void> {
   owner?.send('SIGSTOP')
   await next?.printed('shipped order')
   owner?.send('SIGCONT')
-  // Its next request is refused, or fails because the warehouse has closed the connection.
+  // It learns that the lock is lost, or the warehouse refuses its next request.
   await owner?.printed('beginning again after')
 }
 
@@ -180,3 +178,79 @@ function notOnce(orders: readonly string[], entries: readonly { readonly order: 
   for (const { order } of entries) counts.set(order, (counts.get(order) ?? 0) + 1)
   return [...counts].filter(([, count]) => count !== 1).map(([order, count]) => `${order}: ${count} times`)
 }
+
+/** Repeats a request at each service in turn until one of them has an answer. */
+async function request(urls: readonly string[], method: string, name: string): Promise<string> {
+  for (let turn = 0; ; turn++) {
+    const answer = await fetch(`${urls[turn % urls.length]}/${name}`, { method })
+      .then((response) => (response.status === 503 ? undefined : response.text()))
+      .catch(() => undefined)
+    if (answer !== undefined) return answer
+    await sleep(pauseMsMax)
+  }
+}
+
+test('the service keeps each session and sends each mail, whatever is killed', {
+  timeout: 150_000,
+}, async (t) => {
+  const seed = Number(process.env.SEED ?? Date.now() % 1_000_000)
+  console.log(`SEED=${seed}`)
+  const random = new SeededRandom(seed)
+  const cluster = await SupervisedCluster.start('bin/quorate cluster')
+  t.after(() => cluster.stop(false))
+  const client = connect(cluster.endpoints)
+  t.after(() => client.close())
+  const mails = await client.follow('/service/mails/')
+  const ports = await freePorts(2)
+  const environment = { QUORATE_ENDPOINTS: cluster.endpoints.join(), NODE_OPTIONS: endWithParent }
+  const services = ports.map((port) => new Service(t, 'service', { ...environment, PORT: `${port}` }))
+  const urls = ports.map((port) => `http://127.0.0.1:${port}`)
+
+  /** By user. */
+  const sessions = new Map<string, string>()
+  const signedUp = new Arrivals<string>()
+  const closing = new AbortController()
+  t.after(() => closing.abort())
+  const signingUp = (async () => {
+    for (let number = 0; !closing.signal.aborted; number++) {
+      sessions.set(`user${number}`, await request(urls, 'POST', `user${number}`))
+      signedUp.add(`user${number}`)
+      await sleep(pauseMsMax * random.unit())
+    }
+  })()
+  const mailOf = (user: string): string | undefined => mails.get(`/service/mails/${user}`)
+  await mails.until(() => mailOf('user0') !== undefined, { waitMs: startDeadlineMs })
+  await client.putJson('/service/settings', { greeting: 'Hello' })
+
+  const leading = async (): Promise<Service | undefined> => {
+    await Promise.any(services.map((service) => service.printed('mails:')))
+    return services.find((service) => service.has('mails:'))
+  }
+  const [leader, follower] = (await leading()) === services[0] ? services : services.toReversed()
+  assert.equal(follower?.has('mails:'), false, 'one of them leads')
+  await leader?.kill()
+  await follower?.printed('mails:')
+  const kills = [
+    async () => await follower?.kill(),
+    ...cluster.brokers.map((broker) => () => cluster.kill(broker)),
+  ]
+  while (kills.length > 0) {
+    await signedUp.count(signedUp.all.length + random.between(1, quietOrdersMax))
+    await kills.splice(random.between(0, kills.length), 1)[0]?.()
+  }
+  closing.abort()
+  await signingUp
+
+  await mails
+    .until(() => signedUp.all.every(mailOf), { waitMs: endDeadlineMs })
+    .catch((error: unknown) => {
+      for (const service of services) console.log(service.report)
+      throw new Error(`no mail for ${signedUp.all.filter((user) => !mailOf(user))}`, { cause: error })
+    })
+  const last = signedUp.all.at(-1) ?? ''
+  assert.deepEqual([mailOf('user0'), mailOf(last)], ['Welcome, user0!', `Hello, ${last}!`])
+  for (const url of urls)
+    for (const [user, session] of sessions) assert.equal(await request([url], 'GET', session), user)
+  await leading()
+  console.log(`${sessions.size} users have their session and their mail`)
+})
