@@ -29,11 +29,11 @@ const requestsMax = { withOpenBatches: 2, all: 5 } as const
 const serverTimeoutMs = 8_000
 /** While records wait, timeouts and retries are looked at this often. */
 const tickMs = 25
-const lookUpAgainMs = 100
+export const lookUpAgainMs = 100
 /** New partitions are noticed after this time. */
 export const metadataAgeMsMax = 60_000
 /** A server may learn of a new topic a little later than the one that created it. */
-const missingMsMax = 1_000
+export const missingMsMax = 1_000
 
 export interface PublisherOptions {
   readonly time: Time

@@ -5,7 +5,13 @@ import { calls } from './calls.ts'
 import type { KafkaClient, TopicPartition } from './client.ts'
 import { checkMember, type GroupOffsets } from './groups.ts'
 import { type Delivery, type OutgoingRecord, type ProducerIdentity, SharedReceipt } from './outgoing-batch.ts'
-import { metadataAgeMsMax, Publisher, type PublisherOptions } from './publisher.ts'
+import {
+  lookUpAgainMs,
+  metadataAgeMsMax,
+  missingMsMax,
+  Publisher,
+  type PublisherOptions,
+} from './publisher.ts'
 import { check, isRetriableError } from './refusals.ts'
 import { byTopic } from './topics.ts'
 
@@ -75,6 +81,18 @@ export class TransactionalProducer {
    * fenced, or the generation of the offsets is over. The next call must wait for this one.
    */
   async commit(transaction: Transaction): Promise<void> {
+    const { time } = this.#client
+    for (const untilMs = time.monotonicMs() + missingMsMax; ; await sleep(time, lookUpAgainMs)) {
+      const isLast = time.monotonicMs() >= untilMs
+      try {
+        return await this.#commit(transaction)
+      } catch (error) {
+        if (isLast || !isQuorateError(error, 'topic-not-found')) throw error
+      }
+    }
+  }
+
+  async #commit(transaction: Transaction): Promise<void> {
     for (let isFirst = true; ; isFirst = false) {
       if (this.#fenced !== undefined) throw this.#fenced
       const records = await this.#place(transaction.records)

@@ -9,7 +9,7 @@ import type { BrokerRoute } from '../topics/index.ts'
 import { readBrokers } from './brokers.ts'
 import type { Login } from './credentials.ts'
 import { type ClientTlsOptions, tlsOptionsOf } from './dial.ts'
-import { findAddresses } from './discovery.ts'
+import { type Discovery, findAddresses } from './discovery.ts'
 import { readEndpoints } from './endpoints.ts'
 import { Members } from './members.ts'
 import { RemoteRedis } from './redis.ts'
@@ -64,8 +64,9 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
     closing: closing.signal,
   })
   const { calls, holdings, view } = RemoteStore.partsOf(store)
-  const route = async () =>
-    routeOf(settings, settings.brokers ?? (await findAddresses('kafka', { view, endpoints })))
+  const findBrokers = async (): Promise<readonly Address[]> =>
+    settings.brokers ?? (await toldBrokers({ view, endpoints }))
+  const route = async () => ({ ...routeOf(settings, await findBrokers()), findBrokers })
   const time = createQuietTime()
   const redis: RemoteRedis = new RemoteRedis({ view, endpoints, login, tls: tls ?? {} })
   const redisCalls: Pick<Client, 'versions' | 'findRedisUrl'> = {
@@ -90,6 +91,15 @@ function connectToBrokers(settings: Settings): BrokerClient {
   }
 }
 
+/** A program that asks for TLS must not send its records and its password without it, unless it says so. */
+async function toldBrokers(discovery: Discovery): Promise<readonly Address[]> {
+  const brokers = await findAddresses('kafka', discovery)
+  if (brokers.some(({ isSecure }) => isSecure) || !discovery.endpoints.some(({ isSecure }) => isSecure))
+    return brokers
+  const urls = brokers.map(({ url }) => url).join()
+  throw invalid(`the cluster serves topics without TLS; to accept that, connect with { brokers: '${urls}' }`)
+}
+
 function routeOf({ tls, login, sasl }: Settings, brokers: readonly Address[]): BrokerRoute {
   return remoteRoute({ brokers, login, sasl, tls: () => tlsOptionsOf(tls ?? {}) })
 }
@@ -106,7 +116,7 @@ function readOptions(options: unknown): Settings {
     user: optional(text),
     password: optional(text),
     tls: readTls,
-    brokers: optional(readBrokers),
+    brokers: (given) => given,
     sasl: optional(readSasl),
   })
   if ((user === undefined) !== (password === undefined)) {
@@ -116,7 +126,7 @@ function readOptions(options: unknown): Settings {
   return {
     login: user === undefined || password === undefined ? undefined : { name: user, password },
     tls,
-    brokers: brokers?.map((broker) => (tls === undefined ? broker : { ...broker, isSecure: true })),
+    brokers: brokers === undefined ? undefined : readBrokers(brokers, 'connect: brokers', tls !== undefined),
     sasl: sasl ?? 'SCRAM-SHA-256',
   }
 }

@@ -18,6 +18,10 @@ test('addresses of brokers have the forms of the flags', () => {
     { host: 'b', port: 1 },
     { host: '::1', port: 2, isSecure: true },
   ])
+  assert.deepEqual(
+    readBrokers('a,plaintext://b', 'it', true).map(({ isSecure }) => isSecure),
+    [true, undefined],
+  )
   for (const wrong of [[], '', 'a,', 'http://a', 'a:b', 'ann@a', 'a/path', 5])
     assert.throws(() => readBrokers(wrong, 'it'), { code: 'address-invalid' }, `${wrong}`)
 })
@@ -61,6 +65,17 @@ test('a node without any listener has topics, with copies of values in a format 
   assert.deepEqual(values, [1, 2, 3, 4])
 })
 
+test('a node that is opened again with another address, or with none, has its topics at once', async (t) => {
+  if (isLeftOut(t)) return
+  const directory = mkdtempSync(join(tmpdir(), 'quorate-topics-'))
+  t.after(() => rmSync(directory, { recursive: true, force: true }))
+  for (const [i, listenKafka] of ([0, false, false] as const).entries()) {
+    await using node = await openQuorate({ directory, listen: false, listenKafka })
+    await node.topic('orders').create()
+    assert.equal((await node.topic('orders').publish(i)).offset, i)
+  }
+})
+
 test('a record keeps a program alive until it is stored, and idle connections do not', async (t) => {
   if (isLeftOut(t)) return
   await using node = await openQuorate()
@@ -91,12 +106,12 @@ test('topics use the TLS options and the user of keys, with each mechanism', asy
     authority,
     ...validity,
   })
+  const certificate = {
+    'cert-file': file('server.pem', server.certificate),
+    'key-file': file('key.pem', server.key),
+  }
   await using node = await openQuorate({
-    flags: {
-      'listen-kafka-urls': 'SASL_SSL://127.0.0.1:0',
-      'cert-file': file('server.pem', server.certificate),
-      'key-file': file('key.pem', server.key),
-    },
+    flags: { 'listen-kafka-urls': 'SASL_SSL://127.0.0.1:0', ...certificate },
   })
   const administer = async (method: string, request: object): Promise<void> => {
     const response = await fetch(`${node.clientUrl}/v3/auth/${method}`, {
@@ -135,4 +150,10 @@ test('topics use the TLS options and the user of keys, with each mechanism', asy
   // The cluster tells that its brokers use TLS, and Node does not trust their authority.
   await using found = connect(`${node.clientUrl}`, { user: 'root', password })
   await assert.rejects(found.topic('orders').publish(1), { code: 'connect-failed', message: /certificate/ })
+
+  await using mixed = await openQuorate({ listen: 'https://127.0.0.1:0', flags: certificate })
+  await using careful = connect(`${mixed.clientUrl}`, { tls })
+  await assert.rejects(careful.topic('orders').create(), { message: /without TLS; .*plaintext:\/\/127/ })
+  await using accepting = connect(`${mixed.clientUrl}`, { tls, brokers: `plaintext://${mixed.kafkaBroker}` })
+  assert.equal(await accepting.topic('orders').create(), true)
 })

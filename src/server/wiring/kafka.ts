@@ -65,7 +65,8 @@ export async function serveKafka(
   })
   const [first] = addresses
   if (first === undefined) {
-    broker.register(undefined)
+    // Only other nodes would send clients here. Without any, it could overtake the registration of `openLocalRoute`.
+    if (config.peerAddresses.length > 0) broker.register(undefined)
     return { ...served(undefined), counts: undefined, own: undefined }
   }
   const { host, port } = advertisedAs(first, config.advertisedKafka)

@@ -42,6 +42,8 @@ export async function openLocalRoute(
   if (advertised === undefined) broker.register(inProcess)
   const pipes = createPipeNetwork(time)
   await server.listen(own, false, pipes)
+  // Until its registration is applied, the node still tells the address of its last run.
+  if (config.peerAddresses.length === 0) return { network: pipes, brokers: [own], login }
   const network: Network = {
     listen: (address, onConnection) => kafkaNetwork.listen(address, onConnection),
     connect: (address, timeoutMs) =>
