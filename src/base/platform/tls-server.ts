@@ -163,6 +163,13 @@ export class TlsServer {
     return secure
   }
 
+  /** The settings that a new connection would get. */
+  async currentSettings(): Promise<TlsSettings> {
+    this.#renewWhenDue()
+    await this.#renewal
+    return this.#settings
+  }
+
   #renewWhenDue(): void {
     const nowMs = performance.now()
     if (nowMs - this.#renewalMs < renewEveryMs) return

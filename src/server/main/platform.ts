@@ -5,7 +5,7 @@ import { createAuthenticator } from '../../cluster/authenticator/index.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { readTokenKeys } from '../config/index.ts'
 import { type Instruments, instrumented } from '../monitor/index.ts'
-import { createTlsServer, peerNetwork, secureNetwork } from '../tls/index.ts'
+import { certificateEndsOf, createTlsServer, peerNetwork, secureNetwork } from '../tls/index.ts'
 import type { NodePlatform } from '../wiring/index.ts'
 import { NodeEndpointClient } from './endpoint-client.ts'
 import type { ServerEnvironment } from './environment.ts'
@@ -50,6 +50,10 @@ export async function createPlatform(
     },
     createAuthenticator: (cluster) =>
       createAuthenticator({ ...config.authentication, ...cluster, time, tokens, hashesForEtcd: true }),
+    certificateEnds: async () => [
+      ...(await certificateEndsOf(tls, config.tls)),
+      ...(await certificateEndsOf(peerTls, config.peerTls)),
+    ],
     roundTrip: (leader, seconds) => instruments.roundTrip(leader, seconds),
   }
 }

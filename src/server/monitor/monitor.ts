@@ -18,6 +18,7 @@ import { OperationCounts } from './operation-counts.ts'
 import { placementFamilies } from './placement-metrics.ts'
 import { ProbeCounts } from './probes.ts'
 import { keyCountsOf, redisFamilies } from './redis-metrics.ts'
+import { securityFamilies } from './security-metrics.ts'
 import type { ServerStatus } from './status.ts'
 import type { StatusSource } from './status-http.ts'
 import { TopicMeasures } from './topic-measures.ts'
@@ -114,6 +115,7 @@ export class ServerMonitor implements StatusSource {
     const ofTopics = metricText(
       wired.access.control.isEnabled && !isForOperators ? withoutNames(families) : families,
     )
+    const ofSecurity = await securityFamilies(wired)
     const status = this.status()
     const ofRedis = metricText(redisFamilies(redis?.clients, status.redisDatabases))
     const keys = this.keyCount()
@@ -135,6 +137,7 @@ export class ServerMonitor implements StatusSource {
         ...budgetFamilies(status.budget),
         ...damageFamilies(damageOf(wired)),
         ...placementFamilies(wired),
+        ...ofSecurity,
       ]) +
       ofTopics +
       ofRedis

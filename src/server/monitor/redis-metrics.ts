@@ -4,7 +4,7 @@ import type { DatabasesStatus } from '../redis/index.ts'
 import type { Family } from './metric-text.ts'
 
 /** The counters of this member's Redis server. */
-type ServedClients = Pick<RedisServer, 'counts' | 'keyCount'>
+type ServedClients = Pick<RedisServer, 'counts' | 'keyCount' | 'admin'>
 
 /** `clients` is undefined if this member serves none, and `databases` while it starts. */
 export function redisFamilies(
@@ -58,7 +58,8 @@ function modeFamilies({ mode, group, shards, forwardedCalls }: DatabasesStatus):
 
 /** The names are those of `redis_exporter`, so that its dashboards work. */
 function clientFamilies(clients: ServedClients, databases: DatabasesStatus | undefined): readonly Family[] {
-  const { counts } = clients
+  const { counts, admin } = clients
+  const { hits, misses, expired, evicted } = admin.totals()
   const family =
     (type: Family['type']) =>
     (name: string, help: string, value: number): Family => ({
@@ -81,6 +82,12 @@ function clientFamilies(clients: ServedClients, databases: DatabasesStatus | und
     counter('total_error_replies', 'Error replies to Redis clients.', counts.errors),
     counter('net_input_bytes_total', 'Bytes from Redis clients.', counts.bytesReceived),
     counter('net_output_bytes_total', 'Bytes to Redis clients.', counts.bytesSent),
+    counter('keyspace_hits_total', 'Reads that found their key.', hits),
+    counter('keyspace_misses_total', 'Reads that did not.', misses),
+    counter('expired_keys_total', 'Keys that were deleted after their TTL.', expired),
+    counter('evicted_keys_total', 'Keys that were deleted for lack of memory.', evicted),
+    gauge('memory_used_bytes', 'An estimate of the memory of all databases.', admin.memory().usedBytes),
+    gauge('memory_max_bytes', 'The setting maxmemory; 0: none.', admin.settings.current.maxmemory),
     {
       ...gauge('db_keys', 'Keys of Redis clients.', 0),
       samples: keyCountsOf(clients, databases).flatMap((value, number) =>

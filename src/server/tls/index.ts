@@ -1,7 +1,9 @@
 /**
  * tls: certificates for clients and peers, which are reloaded when their files change.
  *
- * Files in reading order: `tls`, `revocation-list`, `tls-networks` (connections), `tls-addresses` (where a peer may come from).
+ * Files in reading order: `tls`, `revocation-list`, `tls-networks` (connections), `tls-addresses` (where a peer may come from),
+ * `expiry`.
  */
+export { certificateEndsOf } from './expiry.ts'
 export { createTlsServer } from './tls.ts'
 export { peerNetwork, secureNetwork } from './tls-networks.ts'

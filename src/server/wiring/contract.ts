@@ -136,6 +136,8 @@ export interface NodePlatform extends GroupZeroPlatform {
     readonly users: AccessControl
     keepVerifiers(user: string, credentials: Credentials): Promise<void>
   }): Authenticator
+  /** When the certificates in use expire, by the flags of their files. Default: there are none. */
+  certificateEnds?(): Promise<readonly { readonly flag: string; readonly endMs: number }[]>
   /** Records the time in which the leader responded to an RPC. */
   roundTrip?(leader: bigint, seconds: number): void
 }

@@ -1,0 +1,14 @@
+import type { WiredNode } from '../wiring/index.ts'
+import { type Family, gauge } from './metric-text.ts'
+
+export async function securityFamilies({ platform, access }: WiredNode): Promise<readonly Family[]> {
+  const ends = (await platform.certificateEnds?.()) ?? []
+  return [
+    gauge(
+      'quorate_certificate_expiry_timestamp_seconds',
+      'When a certificate in use expires, by the flag of its file.',
+      ends.map(({ flag, endMs }) => ({ labels: { flag }, value: endMs / 1_000 })),
+    ),
+    gauge('quorate_access_control_enabled', 'Whether clients need a user.', Number(access.control.isEnabled)),
+  ]
+}
