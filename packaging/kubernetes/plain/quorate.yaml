@@ -1,4 +1,4 @@
-# Three members, in the namespace of your choice: kubectl apply -k packaging/kubernetes/plain
+# Three members without TLS and users, which ../production adds: kubectl apply -k packaging/kubernetes/plain
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,6 +9,7 @@ spec: # Clients connect here, to the members that are ready.
   ports:
     - { name: client, port: 2379 }
     - { name: kafka, port: 9092 }
+    - { name: redis, port: 6379 }
 ---
 apiVersion: v1
 kind: Service
@@ -24,6 +25,7 @@ spec: # Gives each member a name. Members must find each other before any of the
     - { name: member, port: 2380 }
     - { name: metrics, port: 2381 }
     - { name: kafka, port: 9092 }
+    - { name: redis, port: 6379 }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -98,11 +100,15 @@ spec:
                 name: QUORATE_ADVERTISE_KAFKA_URLS,
                 value: "kafka://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:9092",
               }
+            - { name: QUORATE_LISTEN_REDIS_URLS, value: "redis://0.0.0.0:6379" }
+            - name: QUORATE_ADVERTISE_REDIS_URLS
+              value: redis://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:6379
           ports:
             - { name: client, containerPort: 2379 }
             - { name: member, containerPort: 2380 }
             - { name: metrics, containerPort: 2381 }
             - { name: kafka, containerPort: 9092 }
+            - { name: redis, containerPort: 6379 }
           startupProbe: # a start reads the whole state before the port opens
             httpGet: { path: /livez, port: metrics }
             periodSeconds: 5
@@ -116,7 +122,7 @@ spec:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 5
             timeoutSeconds: 3
-          resources: # 256 MiB and the memory for the keys
+          resources: # 256 MiB and the memory for key names and Redis data
             requests: { cpu: 250m, memory: 512Mi }
             limits: { memory: 1Gi }
           securityContext:

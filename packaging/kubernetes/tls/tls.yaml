@@ -1,5 +1,7 @@
-# What TLS changes. The secrets have the keys tls.crt, tls.key and ca.crt, as cert-manager writes them. Clients need a certificate
-# from ca.crt in quorate-client-tls, members one from ca.crt in quorate-member-tls: use two authorities.
+# TLS with client certificates instead of users. The secrets have the keys tls.crt, tls.key and ca.crt, as cert-manager writes
+# them, valid for servers and clients. Use two authorities: clients need a certificate from the first, members from the second.
+#   quorate-client-tls: quorate, quorate.NAMESPACE.svc, *.quorate-members.NAMESPACE.svc
+#   quorate-member-tls: quorate-0.quorate-members, quorate-1.quorate-members, quorate-2.quorate-members
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -35,6 +37,9 @@ spec:
                 name: QUORATE_ADVERTISE_KAFKA_URLS,
                 value: "SSL://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:9092",
               }
+            - { name: QUORATE_LISTEN_REDIS_URLS, value: "rediss://0.0.0.0:6379" }
+            - name: QUORATE_ADVERTISE_REDIS_URLS
+              value: rediss://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:6379
           volumeMounts:
             - { name: client-tls, mountPath: /etc/quorate/client, readOnly: true }
             - { name: member-tls, mountPath: /etc/quorate/member, readOnly: true }

@@ -1,0 +1,301 @@
+# Alert rules for Prometheus. They need one job for each cluster, with "quorate" in its name: see prometheus.yaml.
+# critical: clients fail now, or very soon. warning: act within hours.
+groups:
+  - name: quorate-nodes
+    rules:
+      - alert: QuorateNodeDown
+        expr: up{job=~".*quorate.*"} == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not respond."
+          description: >-
+            Start the node with its old flags and data. If it exits, its last log line has the cause and the remedy. Restart no
+            other node meanwhile.
+      - alert: QuorateNoNodeResponds
+        expr: absent(up{job=~".*quorate.*"} == 1)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus reaches no node."
+          description: >-
+            Check that the nodes run, that Prometheus reaches their --listen-metrics-urls, and that the name of the job contains
+            "quorate".
+      - alert: QuorateMemberLost
+        expr: count by (job, member) (quorate_member_state{state=~"failed|left"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The nodes of {{ $labels.job }} have lost the member {{ $labels.member }}."
+          description: >-
+            Find it with "quorate members". Start it, or check the network and the certificate of its peer port. Replace it if
+            its disk is lost: docs/operate/members.md.
+      - alert: QuorateShortOfCpu
+        expr: quorate_loop_lag_seconds_max > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} pauses for {{ $value | humanizeDuration }} at a time."
+          description: >-
+            Give the node a core of its own, raise its CPU limit, or stop the machine from swapping. Longer pauses cause
+            elections.
+      - alert: QuorateShortOfMemory
+        expr: quorate_memory_budget_used_ratio > 0.65 unless rate(redis_evicted_keys_total{job=~".*quorate.*"}[15m]) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory budget."
+          description: >-
+            Redis writes are refused from 75 %. Delete Redis keys, set maxmemory with an eviction policy, or give all nodes more
+            memory.
+      - alert: QuorateShortOfFiles
+        expr: process_open_fds{job=~".*quorate.*"} / process_max_fds{job=~".*quorate.*"} > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its files and connections open."
+          description: >-
+            Look for a client that does not close its connections, or raise the limit (LimitNOFILE).
+      - alert: QuorateWritesRefused
+        expr: quorate_write_shortage == 2
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} refuses {{ $labels.protocol }} writes for lack of {{ $labels.resource }}."
+          description: >-
+            Delete Redis keys, lower the retention of topics, or add memory or disk space. Writes resume without a restart.
+
+  - name: quorate-disks
+    rules:
+      - alert: QuorateDiskLow
+        expr: quorate_disk_free_bytes < 2 * quorate_disk_reserve_bytes
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left."
+          description: >-
+            Producers will soon be refused. Enlarge the disk, lower the retention of topics, or add data nodes:
+            docs/operate/grow.md.
+      - alert: QuorateDiskFillsUp
+        expr: predict_linear(quorate_disk_free_bytes[6h], 86400) < quorate_disk_reserve_bytes
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within a day."
+          description: >-
+            Find the topic that grows in the dashboard, and set its retention.bytes. For keys, set --auto-compaction-retention.
+            Otherwise enlarge the disk.
+      - alert: QuorateDiskSlow
+        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*quorate.*"}[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "One in a hundred log writes of {{ $labels.instance }} takes over {{ $value | humanizeDuration }}."
+          description: >-
+            Writes of all three protocols wait for this disk. Move other programs off it, or use a faster one.
+      - alert: QuorateDiskDamagesFiles
+        expr: increase(quorate_scrub_damaged_files_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged files."
+          description: >-
+            The node repairs them from other replicas. Check the disk and the kernel log, and replace the disk if it happens
+            again.
+      - alert: QuorateDamageNotRepaired
+        expr: quorate_unrepaired_files + quorate_incomplete_logs > 0
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot repair its data."
+          description: >-
+            Start all other nodes: it needs their replicas. "quorate status" names the file or group. See
+            docs/operate/recovery.md.
+
+  - name: quorate-replicas
+    rules:
+      - alert: QuorateGroupsWithoutLeader
+        expr: quorate_groups_leaderless > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reaches no leader for {{ $value }} groups of topics or Redis data."
+          description: >-
+            Their data is unavailable. Start the nodes that are down, or repair the network. The screen Replicas of the web
+            console shows which nodes they need.
+      - alert: QuorateReplicasMissing
+        expr: max by (job) (quorate_groups_under_replicated) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} groups of {{ $labels.job }} lack a replica."
+          description: >-
+            One more failure can stop them. Start the node that is down, or replace it, and restart no other node meanwhile.
+      - alert: QuorateMovesStalled
+        expr: max by (job) (quorate_moves{state="running"}) > 0 and sum by (job) (rate(quorate_moved_bytes_total[10m])) == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replicas of {{ $labels.job }} are moving, but no data is copied."
+          description: >-
+            "quorate placement" shows the moves. Check that their nodes run and have disk space, or cancel them.
+
+  - name: quorate-etcd
+    rules:
+      - alert: QuorateNoLeader
+        expr: etcd_server_has_leader{job=~".*quorate.*"} == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reaches no majority of the voters."
+          description: >-
+            It cannot change keys, topics or users. Start the voters that are down, or repair the network. Do not restart the
+            others. If most disks are lost: docs/operate/recovery.md.
+      - alert: QuorateFrequentElections
+        expr: max by (job) (increase(etcd_server_leader_changes_seen_total{job=~".*quorate.*"}[15m])) > 5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The leader of {{ $labels.job }} keeps changing."
+          description: >-
+            Look in the dashboard for a slow disk, pauses or a slow network. Between data centres, raise --election-timeout on
+            all members.
+      - alert: QuorateAlarm
+        expr: max by (job, server_id, alarm_type) (etcd_debugging_server_alarms{job=~".*quorate.*"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The member {{ $labels.server_id }} has the alarm {{ $labels.alarm_type }}."
+          description: >-
+            NOSPACE: free disk space, or delete and compact keys if the quota is reached. CORRUPT: the member repairs itself;
+            check its disk and memory. Both end by themselves.
+      - alert: QuorateKeysNearQuota
+        expr: |-
+          etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*quorate.*"} / etcd_server_quota_backend_bytes{job=~".*quorate.*"} > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The keys of {{ $labels.instance }} use {{ $value | humanizePercentage }} of their quota."
+          description: >-
+            Delete keys, shorten --auto-compaction-retention, or raise --quota-backend-bytes.
+      - alert: QuorateEtcdCallsFail
+        expr: |-
+          sum by (job, instance) (rate(grpc_server_handled_total{job=~".*quorate.*", grpc_type="unary", grpc_code=~"Unavailable|ResourceExhausted|Internal|DataLoss"}[5m]))
+          / sum by (job, instance) (rate(grpc_server_handled_total{job=~".*quorate.*", grpc_type="unary"}[5m])) > 0.05
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the etcd calls at {{ $labels.instance }} fail."
+          description: >-
+            Run "quorate status". Unavailable means no leader or a slow disk; ResourceExhausted means too many requests or no
+            space.
+
+  - name: quorate-kafka
+    rules:
+      - alert: QuorateKafkaRequestsFail
+        expr: |-
+          sum by (job, error) (rate(kafka_network_requestmetrics_errors_total{job=~".*quorate.*", error=~"KAFKA_STORAGE_ERROR|NOT_ENOUGH_REPLICAS|REQUEST_TIMED_OUT|UNKNOWN_SERVER_ERROR"}[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Kafka clients of {{ $labels.job }} get {{ $labels.error }}."
+          description: >-
+            Run "quorate status", and look for a node that is short of disk space or memory, a slow disk, or a topic that has
+            reached quorate.backlog.bytes.
+      - alert: QuorateConsumersFallBehind
+        expr: |-
+          sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum{job=~".*quorate.*"}) > 1000
+          and sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum{job=~".*quorate.*"})
+          > sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum{job=~".*quorate.*"} offset 10m)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The group {{ $labels.consumergroup }} is {{ $value }} records behind in {{ $labels.topic }}, and the lag grows."
+          description: >-
+            "quorate group describe" shows its members. Start or add consumers before the retention deletes unread records, or
+            delete the group if nobody needs it.
+      - alert: QuorateUnreadRecordsDropped
+        expr: sum by (job, topic) (increase(quorate_topic_dropped_records_total{topic!=""}[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The topic {{ $labels.topic }} deletes records that a group has not read."
+          description: >-
+            Add consumers, raise quorate.backlog.bytes, or set quorate.backlog.policy to block.
+      - alert: QuorateDeadLetters
+        expr: |-
+          sum by (job, consumergroup, topic) (increase(kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total{job=~".*quorate.*"}[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The share group {{ $labels.consumergroup }} gives up records of {{ $labels.topic }}."
+          description: >-
+            Read them in the dead-letter topic of the group, fix the consumer, and publish them again.
+      - alert: QuorateWebhookFails
+        expr: |-
+          sum by (job, webhook) (rate(quorate_webhook_failures_total[10m])) > 0
+          and sum by (job, webhook) (rate(quorate_webhook_deliveries_total[10m])) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The webhook {{ $labels.webhook }} delivers nothing."
+          description: >-
+            The log of the nodes has the error. Repair the endpoint; then "quorate webhook replay" sends the dead letters again.
+
+  - name: quorate-redis
+    rules:
+      - alert: QuorateRedisWithoutLeader
+        expr: quorate_redis_has_leader == 0 or quorate_redis_shards_without_leader > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Redis clients of {{ $labels.instance }} reach no leader."
+          description: >-
+            Start the nodes that are down, or repair the network. "quorate status" shows the state of each.
+      - alert: QuorateRedisNearMaxmemory
+        expr: |-
+          redis_memory_used_bytes{job=~".*quorate.*"} / (redis_memory_max_bytes{job=~".*quorate.*"} > 0) > 0.9
+          unless rate(redis_evicted_keys_total{job=~".*quorate.*"}[15m]) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The Redis data of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of maxmemory."
+          description: >-
+            Without eviction, writes will get OOM. Delete keys, or use CONFIG SET to raise maxmemory or to choose a
+            maxmemory-policy.
+      - alert: QuorateRedisClientsTurnedAway
+        expr: |-
+          increase(redis_rejected_connections_total{job=~".*quorate.*"}[10m])
+          + increase(redis_evicted_clients_total{job=~".*quorate.*"}[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} refuses or disconnects Redis clients."
+          description: >-
+            Use CLIENT LIST to find a program that opens too many connections, or that does not read its replies.
+
+  - name: quorate-security
+    rules:
+      - alert: QuorateCertificateExpires
+        expr: quorate_certificate_expiry_timestamp_seconds - time() < 21 * 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate in --{{ $labels.flag }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          description: >-
+            Run "quorate certificates" again, and replace the files on each node; no restart is needed. For an authority, first
+            add its successor to ca.crt on all nodes and clients.
+      - alert: QuorateCertificateExpiresNow
+        expr: quorate_certificate_expiry_timestamp_seconds - time() < 3 * 86400
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "The certificate in --{{ $labels.flag }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          description: >-
+            Replace the files now: afterwards no client or member can connect. If you have replaced them, look for
+            tls-files-not-renewed in the log.
+      - alert: QuorateAccessControlOff
+        expr: min by (job) (quorate_access_control_enabled) == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Every client of {{ $labels.job }} may read and change everything."
+          description: >-
+            Create users and switch access control on: docs/operate/security.md. Delete this rule if client certificates or the
+            network protect the cluster.
