@@ -42,6 +42,8 @@ export class ShareConsumer {
   #turn = 0
   #arrivedMs = Number.NEGATIVE_INFINITY
   #isStopped = false
+  /** Fetches that have succeeded. */
+  responseCount = 0
 
   constructor(client: KafkaClient, options: ShareConsumerOptions) {
     this.#client = client
@@ -209,6 +211,7 @@ export class ShareConsumer {
   async #receive(broker: number, fetched: Promise<readonly HeldRecord[]>): Promise<void> {
     try {
       const records = await fetched
+      this.responseCount++
       this.#arrived = this.#arrived.concat(records)
       if (records.length > 0) this.#arrivedMs = this.#client.time.monotonicMs()
     } catch (error) {

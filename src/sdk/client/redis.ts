@@ -45,6 +45,7 @@ export class RemoteRedis {
     await this.#takeTurn()
     try {
       for (let retries = words[0] === 'VGET' ? 2 : 0; ; retries--) {
+        if (signal.aborted) throw new QuorateError('timeout', 'the request has waited for too long')
         const [idle] = this.#idle
         if (idle !== undefined) this.#idle.delete(idle)
         const socket = idle ?? (await this.#connect(signal))

@@ -1,7 +1,7 @@
 // Jobs under random faults of workers, nodes and the network, in virtual time. SIMULATION_SEED selects one run.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { JobProgram } from '../../../test/support/job-cluster.ts'
+import { JobProgram } from '../../../test/support/kafka/job-programs.ts'
 import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { isQuorateError, SeededRandom } from '../../base/util/index.ts'

@@ -62,8 +62,10 @@ export class Member {
   /** After a failure it pauses, unless `stopping` is aborted, and returns nothing. */
   async poll(countMax: number, stopping: AbortSignal): Promise<readonly HeldRecord[]> {
     try {
+      const { responseCount } = this.consumer
       const records = await this.consumer.poll(countMax)
-      this.#failures.succeeded()
+      // A silent leader is no success.
+      if (this.consumer.responseCount > responseCount) this.#failures.succeeded()
       return records
     } catch (error) {
       await this.#failures.failed(error, stopping)

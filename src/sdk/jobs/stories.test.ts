@@ -1,7 +1,7 @@
 // Job queues on whole nodes, in virtual time.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { JobProgram } from '../../../test/support/job-cluster.ts'
+import { JobProgram } from '../../../test/support/kafka/job-programs.ts'
 import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present } from '../../base/util/index.ts'
@@ -138,9 +138,10 @@ test('a job for tomorrow outlasts many workers and holds up no other; no job run
   await story.complete(Promise.all(delays.map((delayMs) => story.adder.jobs.add(`${delayMs}`, { delayMs }))))
   await story.untilCounts({ pending: 0, delayed: 3_000, dead: 0 })
   assert.equal(lateMs.size, delays.length)
+  assert.ok(program.receivedBytes < 150_000, `${program.receivedBytes} bytes: it reads jobs that are not due`)
   for (const [delayMs, ms] of lateMs) assert.ok(ms > -10 && ms < 250, `${delayMs}: ${ms} ms late`)
 
-  program.machine.clock.setWall(program.time.wallMs() + dayMs)
+  program.machine.clock.setWall(program.link.time.wallMs() + dayMs)
   await story.untilCounts({ pending: 0, delayed: 0, dead: 0 }, 120_000)
   assert.deepEqual([lateMs.has('tomorrow'), [...attempts], program.warnings], [true, [1], []])
 })

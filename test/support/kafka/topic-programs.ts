@@ -15,9 +15,12 @@ export class TopicProgram {
   readonly warnings: string[] = []
   receivedBytes = 0
 
-  constructor({ scheduler, network, nodes }: WiredBrokers) {
-    const name = `program-${++programCount}`
-    this.machine = new SimulatedMachine({ name, scheduler, network, random: new SeededRandom(programCount) })
+  constructor(
+    { scheduler, network, nodes }: WiredBrokers,
+    name = `program-${++programCount}`,
+    seed = programCount,
+  ) {
+    this.machine = new SimulatedMachine({ name, scheduler, network, random: new SeededRandom(seed) })
     const world = this.machine.boot()
     const brokers = nodes.map(({ name: host }) => ({ host, port: 9092 }))
     this.link = new KafkaLink({
