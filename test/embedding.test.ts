@@ -25,7 +25,9 @@ for (const name of ['@platformatic', '@types', 'kafkajs'])
   symlinkSync(join(root, 'node_modules', name), join(project, 'node_modules', name))
 const manual = [
   'README.md',
-  ...['embedding', 'coordination', 'client', 'topics', 'migrating'].map((page) => `docs/use/${page}.md`),
+  ...['embedding', 'coordination', 'client', 'topics', 'jobs', 'migrating'].map(
+    (page) => `docs/use/${page}.md`,
+  ),
 ]
   .map((path) => readFileSync(path, 'utf8'))
   .join('\n')
