@@ -17,8 +17,8 @@ export class TopicProgram {
 
   constructor(
     { scheduler, network, nodes }: WiredBrokers,
-    name = `program-${++programCount}`,
-    seed = programCount,
+    name: string = `program-${++programCount}`,
+    seed: number = programCount,
   ) {
     this.machine = new SimulatedMachine({ name, scheduler, network, random: new SeededRandom(seed) })
     const world = this.machine.boot()
