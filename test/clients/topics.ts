@@ -16,7 +16,7 @@ const claims: readonly TopicClaim[] = [...publishClaims, ...consumeClaims, ...tr
 const { TOPIC_SERVERS: selected = 'quorate kafka' } = process.env
 
 test('topics at three nodes of Quorate', { skip: !selected.includes('quorate') }, async (t) => {
-  const cluster = await SupervisedCluster.start(`${process.execPath} ${program} cluster --listen-redis-urls=`)
+  const cluster = await SupervisedCluster.start(`${process.execPath} ${program} cluster`)
   t.after(() => cluster.stop(false))
   const { brokers, endpoints } = cluster
   let kills = 0

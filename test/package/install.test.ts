@@ -45,6 +45,14 @@ assert.equal(require('quorate/testing').simulate, simulate)
 
 const cluster = await startTestCluster()
 await assert.rejects(() => cluster.client.put('', 'x'), QuorateError)
+await assert.rejects(() => openQuorate({ listen: cluster.endpoints[0] }), { code: 'address-in-use' })
+const isLoaded = () => Object.keys(require.cache).some((path) => path.endsWith('messaging.cjs'))
+assert.equal(isLoaded(), false, 'a program with only keys does not load the code for topics')
+const orders = cluster.client.topic('orders', { compression: 'zstd' })
+assert.equal(isLoaded(), true)
+await orders.create()
+assert.equal((await orders.publish('apples')).offset, 0)
+await assert.rejects(() => orders.publish(undefined), QuorateError)
 await cluster.close()
 `
 

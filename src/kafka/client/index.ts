@@ -7,13 +7,13 @@
  * 2. A record that `Publisher` acknowledged is in the topic exactly once. One that failed is not, unless the error says
  *    `outcome-unknown`. The same holds for all of a transaction.
  * 3. `RecordReader` returns the records of a partition in their order, without gaps and without those of aborted transactions.
- * 4. `Consumer` commits only what its caller has finished, and reports each record that it leaves out. It gives up partitions only
- *    when the caller asks for the next event, so a transaction can still commit their offsets.
+ * 4. `Consumer` commits only what its caller has finished, and reports each record that it leaves out. It gives up partitions
+ *    only when the caller asks for the next event, so a transaction can still commit their offsets.
  *
  * Files in reading order: `calls` (requests that the client knows), `refusals` (errors in responses), `broker-connection`,
  * `login`, `client` (leaders, retries), `topics`, `acls`, `outgoing-batch`, `send-queue`, `publisher`, `producer`,
- * `transactional-producer`; `record-reader`, `groups`; `assignors`,
- * `group-member`, `progress`, `start-positions` and `consumer`; `share-session`, `share-consumer`, `share-groups`; `delete-records`.
+ * `transactional-producer`; `record-reader`, `groups`; `assignors`, `group-member`, `progress`, `start-positions` and
+ * `consumer`; `share-session`, `share-consumer`, `share-groups`; `delete-records`.
  *
  * The caller supplies TLS with its network, SCRAM as a `ClientLogin`, and compression (`kafka/compression`).
  *

@@ -18,7 +18,7 @@ import { refusalOf } from './refusals.ts'
 import { lateError, type ProduceOutcome, type QueueOwner, SendQueue } from './send-queue.ts'
 import { noResponse } from './topics.ts'
 
-/** The memory of records without an outcome. Above the first, `isFull` asks the caller to wait; above the second, `add` refuses. */
+/** The memory of records without an outcome. Above the first, callers should wait; above the second, `add` refuses. */
 const bufferBytes = { full: 8 * 1024 * 1024, max: 64 * 1024 * 1024 } as const
 /** A server closes the connection after a request of 100 MiB, which would delay all other records. */
 const recordBytesMax = 64 * 1024 * 1024

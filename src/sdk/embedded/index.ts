@@ -3,8 +3,8 @@
  * directly, without a network protocol.
  *
  * Invariants:
- * 1. sdk/arguments checks and copies every argument at run time, and rejects unknown names. So a caller may reuse its bytes as soon as
- *    a call has returned.
+ * 1. sdk/arguments checks and copies every argument at run time, and rejects unknown names. So a caller may reuse its bytes as
+ *    soon as a call has returned.
  * 2. `copies` copies every result that contains bytes. So a caller can change a result without changing the state.
  * 3. Every call ends: with a result, by timeout, by its signal, or when the node stops. A stopped node rejects calls at once.
  * 4. A watch starts in the call that creates it. It can be ended at any time, even while its reader waits. Events that the reader

@@ -60,8 +60,8 @@ export interface Topic<Value> {
    */
   publish(value: Value, options?: PublishOptions): Promise<Published>
   /**
-   * Publishes any number of records, and takes the next ones only as fast as the cluster stores them. It stops at the first error,
-   * and then rejects when all that it has taken have an outcome.
+   * Publishes any number of records, and takes the next ones only as fast as the cluster stores them. It stops at the first
+   * error, and then rejects when all that it has taken have an outcome.
    */
   publishAll(
     records: Iterable<NewRecord<Value>> | AsyncIterable<NewRecord<Value>>,

@@ -47,7 +47,7 @@ const json: Codec<unknown> = {
   },
 }
 
-/** Reads the option `format`. The errors of the built-in codecs are `invalid-argument`; those of the user's own stay as they are. */
+/** Reads the option `format`. Built-in codecs throw `invalid-argument`; the errors of the user's own stay as they are. */
 export function readFormat(given: unknown, name: string): Codec<unknown> {
   if (given === undefined || given === 'json') return json
   if (given === 'text') return text

@@ -3,8 +3,8 @@
  * kafka/client.
  *
  * Files in reading order: `contract` (the types that programs use), `topic`, `formats` (the codecs of values),
- * `new-records`, `transactions`, `link` (the client that all topics of a program share, and its end). Consuming: `consumer-contract`,
- * `consume-options`, `consumer`, `consumed-records`, `text`, `sparse-warnings`.
+ * `new-records`, `transactions`, `link` (the client that all topics of a program share, and its end).
+ * Consuming: `consumer-contract`, `consume-options`, `consumer`, `consumed-records`, `text`, `sparse-warnings`.
  */
 export type { ConsumedRecord, ConsumeOptions, SkippedRecords, TopicConsumer } from './consumer-contract.ts'
 export type {

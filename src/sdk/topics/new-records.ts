@@ -7,7 +7,7 @@ import { describe, invalid, optional, type Reader, wholeNumber } from '../argume
 /** Up to this length, V8 keeps bytes on its heap, and a loop is several times faster than the native encoder. */
 const shortTextMax = 64
 
-/** The readers of `RecordOptions`, without and with the key. Their results share memory with the argument; the publisher copies them. */
+/** The readers of `RecordOptions`, without and with the key. They copy nothing, because the publisher does. */
 export const keylessFields: {
   readonly headers: Reader<RecordHeader[] | undefined>
   readonly partition: Reader<number | undefined>

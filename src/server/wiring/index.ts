@@ -9,6 +9,7 @@
  * Files in reading order:
  * - `contract`, `node`, `parts`: the inputs of a node, the steps of its start, and its stop.
  * - `group-zero`, `etcd`, `kafka`, `webhooks`: one layer each. `own-broker` connects Kafka clients inside the node.
+ * - `local-route`, `pipe-network`: the same for a program that embeds the node, without a socket.
  * - `member-health`, `condition`, `store-quota`: alarms and health.
  * - `initial-root`: the first user of a cluster, before any client is served.
  * - `auto-compaction`, `token-key`: background work of the leader.

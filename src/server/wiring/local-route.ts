@@ -1,10 +1,11 @@
-import { type Address, createPipeNetwork, type Network } from '../../base/io/index.ts'
+import type { Address, Network } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import type { TopicBroker } from '../../kafka/broker/index.ts'
 import type { ClientLogin } from '../../kafka/client/index.ts'
 import type { KafkaAccess, KafkaServer } from '../../kafka/server/index.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
 import { memberLogin, type OwnBroker } from './own-broker.ts'
+import { createPipeNetwork } from './pipe-network.ts'
 
 /** The address under which a node without any listener is a broker. No name server knows it (RFC 2606). */
 const inProcess: Address = { host: 'embedded.invalid', port: 9092 }
@@ -22,7 +23,7 @@ interface Parts {
   readonly advertised: Address | undefined
 }
 
-/** Reaches this node without a socket, and the others by their addresses. Error `connect-failed`: no node serves Kafka clients. */
+/** Reaches this node without a socket, and the others by their addresses. Error `connect-failed`: none serves Kafka clients. */
 export async function openLocalRoute(
   config: Pick<NodeConfig, 'peerAddresses'>,
   { kafkaNetwork, time }: NodePlatform,

@@ -1,6 +1,5 @@
-import { assert, concatBytes, QuorateError } from '../util/index.ts'
-import type { Connection, ConnectionHandlers, Network } from './network.ts'
-import type { Time } from './time.ts'
+import type { Connection, ConnectionHandlers, Network, Time } from '../../base/io/index.ts'
+import { assert, concatBytes, QuorateError } from '../../base/util/index.ts'
 
 /** `write` returns false while more bytes than this wait in one direction. */
 const bufferedBytesMax = 1024 * 1024
