@@ -11,6 +11,7 @@ const log4jVersion = '2.25.3'
 const artifacts = [
   ['org.apache.kafka', 'kafka_2.13', kafkaVersion],
   ['org.apache.kafka', 'kafka-tools', kafkaVersion],
+  ['org.apache.kafka', 'connect-mirror', kafkaVersion],
   ['org.apache.logging.log4j', 'log4j-api', log4jVersion],
   ['org.apache.logging.log4j', 'log4j-core', log4jVersion],
   ['org.apache.logging.log4j', 'log4j-slf4j-impl', log4jVersion],
@@ -25,7 +26,8 @@ export function kafkaClassPath(): string {
   const path = join(directory, 'class-path')
   if (existsSync(path)) {
     const classPath = readFileSync(path, 'utf8').trim()
-    if (classPath.split(':').every((file) => existsSync(file))) return classPath
+    const isComplete = artifacts.every(([, name, version]) => classPath.includes(`${name}-${version}.jar`))
+    if (isComplete && classPath.split(':').every((file) => existsSync(file))) return classPath
   }
   requireProgram('mvn', 'fetching Kafka needs Maven; or pass --class-path with the files of Kafka')
   mkdirSync(directory, { recursive: true })

@@ -8,7 +8,7 @@ import type { KubernetesApi, KubernetesObject } from './api.ts'
 export interface Pod extends KubernetesObject {
   readonly spec: { readonly containers: readonly { readonly env: readonly Variable[] }[] }
 }
-interface Variable {
+export interface Variable {
   readonly name: string
   readonly value?: string
   readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } }
@@ -48,13 +48,21 @@ export async function templateWith(api: KubernetesApi, namespace: string, file: 
 
 /** The configuration that a member has in this pod. Throws if the server would refuse it. */
 export function configIn(pod: Pod, fields: Readonly<Record<string, string>>): ServerConfig {
+  return configFromFlags(parseFlags([], variablesIn(variablesOf(pod), fields)))
+}
+
+/** The environment of a container. `fields` are those of its pod. */
+export function variablesIn(
+  env: readonly Variable[],
+  fields: Readonly<Record<string, string>>,
+): Record<string, string> {
   const variables: Record<string, string> = {}
-  for (const { name, value = '', valueFrom } of variablesOf(pod)) {
+  for (const { name, value = '', valueFrom } of env) {
     // As in Kubernetes, a variable is known only after its own line.
     const expanded = value.replaceAll(/\$\((\w+)\)/g, (text, other: string) => variables[other] ?? text)
     variables[name] = valueFrom === undefined ? expanded : (fields[valueFrom.fieldRef.fieldPath] ?? '')
   }
-  return configFromFlags(parseFlags([], variables))
+  return variables
 }
 
 function variablesOf(pod: Pod): readonly Variable[] {

@@ -1,0 +1,264 @@
+// The files in packaging/monitoring, with promtool, and with a Prometheus that scrapes three nodes:
+//   node --test --test-force-exit test/clients/production/monitoring.ts
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { join } from 'node:path'
+import test, { type TestContext } from 'node:test'
+import { stringify } from 'yaml'
+import { connect } from '../../../src/index.ts'
+import {
+  eventually,
+  type ProcessCluster,
+  Program,
+  planCluster,
+  runToEnd,
+  temporaryDirectory,
+} from '../../processes/harness.ts'
+import { freePorts } from '../../support/ports.ts'
+import { RedisClient } from '../../support/redis-client.ts'
+import { connectKafkajs } from '../kafka/kafkajs.ts'
+import { folder, missingFor, panelQueries, read, ruleQueries, rules } from './promql.ts'
+
+type Query = (expression: string) => Promise<{ metric: Record<string, string>; value: [number, string] }[]>
+
+const deadlineMs = 120_000
+const host = '127.0.0.1'
+
+/** For each alert that the cluster below does not raise: series, a sample each minute, for which it fires after two hours. */
+const causes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  ShortOfCpu: { quorate_loop_lag_seconds_max: '0.5+0' },
+  ShortOfMemory: { quorate_memory_budget_used_ratio: '0.7+0', redis_evicted_keys_total: '5+0' },
+  ShortOfFiles: { process_open_fds: '900+0', process_max_fds: '1000+0' },
+  WritesRefused: { quorate_write_shortage: '2+0' },
+  DiskLow: { quorate_disk_free_bytes: '150+0', quorate_disk_reserve_bytes: '100+0' },
+  DiskFillsUp: { quorate_disk_free_bytes: '10000-10', quorate_disk_reserve_bytes: '100+0' },
+  DiskSlow: {
+    'etcd_disk_wal_fsync_duration_seconds_bucket le="0.128"': '0+90',
+    'etcd_disk_wal_fsync_duration_seconds_bucket le="+Inf"': '0+100',
+  },
+  DiskDamagesFiles: { quorate_scrub_damaged_files_total: '0+1' },
+  DamageNotRepaired: { quorate_unrepaired_files: '1+0', quorate_incomplete_logs: '0+0' },
+  MovesStalled: { 'quorate_moves state="running"': '1+0', quorate_moved_bytes_total: '7+0' },
+  FrequentElections: { etcd_server_leader_changes_seen_total: '0+1' },
+  KeysNearQuota: {
+    etcd_mvcc_db_total_size_in_use_in_bytes: '90+0',
+    etcd_server_quota_backend_bytes: '100+0',
+  },
+  EtcdCallsFail: {
+    'grpc_server_handled_total grpc_type="unary",grpc_code="OK"': '0+9',
+    'grpc_server_handled_total grpc_type="unary",grpc_code="Unavailable"': '0+1',
+  },
+  KafkaRequestsFail: { 'kafka_network_requestmetrics_errors_total error="KAFKA_STORAGE_ERROR"': '0+1' },
+  ConsumersFallBehind: { kafka_consumergroup_lag_sum: '0+100' },
+  UnreadRecordsDropped: { 'quorate_topic_dropped_records_total topic="a"': '0+1' },
+  DeadLetters: { kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total: '0+1' },
+  WebhookFails: { quorate_webhook_failures_total: '0+1', quorate_webhook_deliveries_total: '3+0' },
+  RedisNearMaxmemory: { redis_memory_used_bytes: '95+0', redis_memory_max_bytes: '100+0' },
+  RedisClientsTurnedAway: { redis_rejected_connections_total: '0+1', redis_evicted_clients_total: '0+0' },
+  CertificateExpiresNow: { quorate_certificate_expiry_timestamp_seconds: '86400+0' },
+}
+/** What the cluster raises, in the order of its troubles. */
+const raised = {
+  atFirst: ['AccessControlOff', 'CertificateExpires'],
+  atQuota: ['Alarm'],
+  withOneDown: ['MemberLost', 'NodeDown', 'ReplicasMissing'],
+  withTwoDown: ['GroupsWithoutLeader', 'NoLeader', 'RedisWithoutLeader'],
+  withAllDown: ['NoNodeResponds'],
+}
+/** A busy machine can raise these. */
+const ofSlowMachines = [
+  'ShortOfCpu',
+  'DiskSlow',
+  'DiskLow',
+  'DiskFillsUp',
+  'FrequentElections',
+  'KafkaRequestsFail',
+  'EtcdCallsFail',
+]
+
+test('promtool accepts the rules, and each fires for its cause', (t) => {
+  execFileSync('promtool', ['check', 'config', join(folder, 'prometheus.yaml')])
+  const tested = [...Object.keys(causes), ...Object.values(raised).flat()].map((name) => `Quorate${name}`)
+  assert.deepEqual(rules.map(({ alert }) => alert).sort(), tested.sort())
+  // Each cause is in a cluster of its own.
+  const input_series = Object.entries(causes).flatMap(([name, series]) =>
+    Object.entries(series).map(([selector, values]) => {
+      const [metric, labels = ''] = selector.split(' ')
+      return { series: `${metric}{job="quorate-${name}",instance="n1",${labels}}`, values: `${values}x120` }
+    }),
+  )
+  const promql_expr_test = Object.keys(causes).map((name) => ({
+    expr: `count(ALERTS{alertname="Quorate${name}",alertstate="firing",job="quorate-${name}"})`,
+    eval_time: '2h',
+    exp_samples: [{ labels: '{}', value: 1 }],
+  }))
+  const tests = [{ interval: '1m', input_series, promql_expr_test }]
+  const file = join(temporaryDirectory(t), 'tests.yaml')
+  writeFileSync(
+    file,
+    stringify({ rule_files: [join(folder, 'alerts.yaml')], evaluation_interval: '5m', tests }),
+  )
+  execFileSync('promtool', ['test', 'rules', file], { stdio: 'inherit' })
+})
+
+test('the dashboard shows a real cluster, and alerts fire when it fails', async (t) => {
+  const { cluster, load } = await startCluster(t)
+  const query = await startPrometheus(t, cluster)
+  const firing = async (): Promise<string[]> => {
+    const alerts = await query('count by (alertname) (ALERTS{alertstate="firing"})')
+    return alerts.map(({ metric }) => metric.alertname?.replace('Quorate', '') ?? '').sort()
+  }
+  const until = (what: string, check: () => Promise<void>) =>
+    eventually(what, () => check().then(() => true), deadlineMs)
+  const expectAlerts = (names: readonly string[]) =>
+    until(names.join(), async () => {
+      const now = await firing()
+      assert.deepEqual(
+        names.filter((name) => !now.includes(name)),
+        [],
+      )
+    })
+
+  await until('data in every panel', async () => {
+    await load()
+    for (const { title, expression } of panelQueries)
+      assert.ok(
+        (await query(expression)).some(({ value }) => Number.isFinite(Number(value[1]))),
+        `${title}: ${expression}`,
+      )
+  })
+  await until('quiet alerts', async () =>
+    assert.deepEqual(
+      (await firing()).filter((name) => !ofSlowMachines.includes(name)),
+      raised.atFirst,
+    ),
+  )
+
+  const keys = connect(cluster.endpoints)
+  t.after(() => keys.close())
+  await assert.rejects(async () => {
+    for (let i = 0; i < 100; i++) await keys.put(`large/${i}`, 'x'.repeat(500_000))
+  }, /space/)
+  await expectAlerts(raised.atQuota)
+  const texts = cluster.nodes.map(async ({ metricsPort }) =>
+    (await fetch(`http://${host}:${metricsPort}/metrics`)).text(),
+  )
+  const metrics = (await Promise.all(texts)).join('')
+  assert.deepEqual(
+    [...ruleQueries, ...panelQueries].flatMap((each) => missingFor(each, metrics)),
+    [],
+  )
+  const wrong = { title: 'wrong', expression: 'sum by (a) (up{b="1"} + c)', template: '{{job}}' }
+  assert.deepEqual(missingFor(wrong, metrics), ['wrong: up{b}', 'wrong: c', 'wrong: a', 'wrong: job'])
+
+  await cluster.node(0).end('SIGKILL')
+  await expectAlerts(raised.withOneDown)
+  await until('new leaders', async () =>
+    assert.deepEqual(
+      (await firing()).filter((name) => raised.withTwoDown.includes(name)),
+      [],
+    ),
+  )
+  await cluster.node(1).end('SIGKILL')
+  await expectAlerts(raised.withTwoDown)
+  await cluster.node(2).end('SIGKILL')
+  await expectAlerts(raised.withAllDown)
+})
+
+/** With one use of everything that has metrics. `load` makes the counters of all three protocols grow. */
+async function startCluster(t: TestContext): Promise<{ cluster: ProcessCluster; load(): Promise<void> }> {
+  const cluster = await planCluster(t, 3, [
+    '--redis-mode=consistent',
+    '--quota-backend-bytes=4000000',
+    `--webhook-allow-networks=${host}/32`,
+  ])
+  const command = async (...args: string[]): Promise<void> => {
+    const { code, stderr } = await runToEnd(args)
+    assert.equal(code, 0, stderr)
+  }
+  const tls = `--tls-dir=${join(cluster.directory, 'tls')}`
+  await command('certificates', host, '--days=10', tls, `--authority=${join(cluster.directory, 'authority')}`)
+  const [endpointPort = 0, ...ports] = await freePorts(10)
+  for (const [i, node] of cluster.nodes.entries()) {
+    const listeners = ['kafka', 'redis', 'redis-cluster'].map(
+      (name, at) => `--listen-${name}-urls=${host}:${ports[3 * i + at]}`,
+    )
+    node.flags = [...node.flags, tls, ...listeners]
+  }
+  await cluster.start()
+  const [kafkaPort, redisPort = 0, shardPort = 0] = ports
+  const brokers = `--brokers=${host}:${kafkaPort}`
+  const endpoint = createServer((_, response) => response.end()).listen(endpointPort, host)
+  t.after(() => endpoint.close())
+  await once(endpoint, 'listening')
+
+  const keys = connect(cluster.endpoints)
+  const producer = connectKafkajs([`${host}:${kafkaPort}`]).producer({ idempotent: true })
+  const [redis, shards] = await Promise.all([
+    RedisClient.connect({ host, redisPort }),
+    RedisClient.connect({ host, redisPort: shardPort }),
+  ])
+  t.after(() => Promise.all([keys.close(), redis.close(), shards.close()]))
+  const load = async (): Promise<void> => {
+    await keys.put('color', 'blue')
+    await assert.rejects(keys.put('color', 'red', { lease: 1n }))
+    await producer.send({ topic: 'orders', messages: [{ value: '2 plums' }] })
+    await redis.must('SET color blue')
+    await redis.must('MGET color missing')
+  }
+  await command('topic', 'create', 'orders', brokers)
+  await producer.connect()
+  await load()
+  await shards.must('CLUSTER SLOTS')
+  await command('group', 'configure', 'workers', 'share.auto.offset.reset=earliest', brokers)
+  await command(
+    'webhook',
+    'create',
+    'mail',
+    '--topic=orders',
+    '--from=start',
+    `--url=http://${host}:${endpointPort}`,
+    brokers,
+  )
+  for (const reader of ['--group=billing', '--queue=workers'])
+    await command('consume', 'orders', reader, '--count=1', brokers)
+  assert.equal((await runToEnd(['topic', 'describe', 'missing', brokers])).code, 1)
+  return { cluster, load }
+}
+
+/** With the files as they are, but for the addresses and the waiting times. */
+async function startPrometheus(t: TestContext, cluster: ProcessCluster): Promise<Query> {
+  const directory = temporaryDirectory(t)
+  const config = read('prometheus.yaml')
+    .replace('15s', '1s')
+    .replace(
+      /10\.0\.0\.(\d):2381/g,
+      (_, number: string) => `${host}:${cluster.node(Number(number) - 1).metricsPort}`,
+    )
+  writeFileSync(join(directory, 'prometheus.yaml'), `${config}global: { evaluation_interval: 1s }\n`)
+  writeFileSync(join(directory, 'alerts.yaml'), read('alerts.yaml').replace(/ for: \w+/g, ' for: 2s'))
+  const address = `${host}:${(await freePorts(1))[0]}`
+  const flags = [
+    `--config.file=${directory}/prometheus.yaml`,
+    `--storage.tsdb.path=${directory}/data`,
+    `--web.listen-address=${address}`,
+  ]
+  const prometheus = new Program(['prometheus', ...flags], { environment: process.env })
+  t.after(() => prometheus.kill())
+  await prometheus.printed('ready to receive web requests')
+  t.after(() =>
+    assert.doesNotMatch(prometheus.stderr, /Evaluating rule failed|Expanding alert template failed/),
+  )
+  return async (query) => {
+    const response = await fetch(`http://${address}/api/v1/query?${new URLSearchParams({ query })}`)
+    const { data, error } = (await response.json()) as {
+      data?: { result: Awaited<ReturnType<Query>> }
+      error?: string
+    }
+    assert.ok(data, `${query}: ${error}`)
+    return data.result
+  }
+}
