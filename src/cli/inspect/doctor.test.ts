@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
-import { eventually, temporaryDirectory } from '../../../test/processes/harness.ts'
+import { eventually, startProgram, temporaryDirectory } from '../../../test/processes/harness.ts'
 import { freePorts } from '../../../test/support/ports.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { silentLogger } from '../../base/io/index.ts'
@@ -157,6 +157,16 @@ test('the doctor reads the certificates of a node, and verifies those at its add
     refused.map(({ problem }) => problem.split(' ')[0]),
     ['etcd', 'Kafka', 'Redis'],
   )
+  const command = startProgram([
+    'doctor',
+    '--json',
+    `--endpoints=${secure}`,
+    `--ca-file=${certificate}`,
+    '--timeout=60',
+  ])
+  t.after(() => command.kill())
+  assert.equal((await command.ended(120_000)).code, 1, command.stderr)
+  assert.deepEqual(shown(JSON.parse(command.stdout).findings), shown(trusted.findings))
   renew(400)
   await eventually('renewal', async () => (await ask(`--ca-file=${certificate}`)).isHealthy || undefined)
 })

@@ -102,12 +102,12 @@ Flags of remove:
 
 ${common}`
 
-export const doctorHelp: string = `Checks all nodes of a running cluster, and prints each finding with its remedy. It changes nothing.
+export const doctorHelp: string = `Checks all nodes of a running cluster, and prints each finding with its remedy.
 
 Usage:
   quorate doctor
 
-It needs one node that responds, and the role root while there is access control. It checks:
+It changes nothing. It needs one node that responds, and the role root while there is access control. It checks:
   security     listeners that other machines reach without TLS, a login or a peer certificate; certificates that end in 30 days
   failures     nodes that are down, missing replicas, too few or an even number of voters, a majority on one host or in one zone
   disks        alarms, little space, data in memory or inside a container, more than 1 % of the syncs above 32 ms

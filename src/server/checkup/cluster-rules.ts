@@ -100,6 +100,8 @@ function* aboutDomains(checkup: Checkup): Iterable<Finding> {
     ...placed.map(({ voters }) => voters.flatMap((name) => byName.get(name) ?? [])),
   ]
   const zoneCount = new Set(nodes.map(({ zone }) => zone).filter((zone) => zone !== '')).size
+  const shareOf = (count: number): string =>
+    count === groups.length ? 'all data' : `${count} of ${groups.length} groups`
   for (const kind of ['host', 'zone'] as const) {
     const stopped = new Map<string, { readonly count: number; readonly names: readonly string[] }>()
     for (const replicas of groups) {
@@ -119,7 +121,7 @@ function* aboutDomains(checkup: Checkup): Iterable<Finding> {
         level: isIntended ? 'note' : 'warning',
         check: `one-${kind}`,
         nodes: names,
-        problem: `The loss of ${kind} ${domain} would stop ${count === groups.length ? 'all data' : `${count} of ${groups.length} groups`}.`,
+        problem: `The loss of ${kind} ${domain} would stop ${shareOf(count)}.`,
         remedy: `Spread the voters and the data nodes over at least three ${kind}s, and name them with --${kind}.`,
       }
   }

@@ -77,7 +77,7 @@ function listenersOf(config: ServerConfig, { served, platform }: WiredNode): Lis
   ]
 }
 
-/** A chain ends with its first certificate. A file of authorities keeps the old one during a rotation, so it ends with its last. */
+/** A chain ends with its first certificate. A file of authorities may keep an old one, so it ends with its last. */
 async function certificatesOf({ tls, peerTls }: ServerConfig): Promise<NodeFacts['certificates']> {
   const endOf = async (
     file: TlsFile | undefined,
