@@ -1,6 +1,7 @@
 import { connectionHelp, jsonHelp } from '../shared/connection-help.ts'
 
-export const accessHelp: string = `Manages the users and roles of all three protocols, and access control. Works with Quorate and etcd.
+export const accessHelp: string = `Manages the users and roles of all three protocols, and access control.
+Works with Quorate and etcd.
 
 Usage:
   quorate user list                          with their roles

@@ -21,7 +21,7 @@ import { addressVariables } from '../shared/target.ts'
 import { askForPassword } from '../shared/typed-password.ts'
 import { brokersOf, mechanismOf } from '../topics/kafka-client.ts'
 
-export const contextHelp: string = `Saves the addresses and credentials of a cluster under a name, so that other commands need no flags.
+export const contextHelp: string = `Saves the addresses and credentials of a cluster under a name, for all other commands.
 
 Usage:
   quorate context add NAME --endpoints HOST:PORT,... [flags]     save a context, or replace it

@@ -1,4 +1,4 @@
-/** The changes of group 0's members. Each goes to one member that has a majority, and is not repeated if its outcome is unknown. */
+/** Changes of the voters. Each goes to one member that has a majority, and is not repeated if its outcome is unknown. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { emptyBytes, isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import {

@@ -13,7 +13,8 @@ import { type Answer, type Command, type RedisAddress, RedisConnection } from '.
 import { shownText } from '../shared/shown-text.ts'
 import { bytesOf, errorText, isList, replyJson, replyLines } from './reply-text.ts'
 
-export const redisHelp: string = `Runs commands of Redis. Works with Quorate, and with --endpoints redis://HOST:PORT also with Redis and Redis Cluster.
+export const redisHelp: string = `Runs commands of Redis.
+Works with Quorate, and with --endpoints redis://HOST:PORT also with Redis and Redis Cluster.
 
 Usage:
   quorate redis COMMAND [ARGUMENT]...     for example: quorate redis set greeting hello EX 60

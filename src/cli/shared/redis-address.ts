@@ -11,8 +11,8 @@ export function isRedisUrl(text: string): boolean {
 }
 
 /**
- * Connects to the Redis URL in --endpoints, or to the first node of the cluster that responds. `title` begins the name in messages.
- * Errors: those of `redisAddress`, `servedAddresses` and `RedisConnection`.
+ * Connects to the Redis URL in --endpoints, or to the first node of the cluster that responds. `title` begins the name in
+ * messages. Errors: those of `redisAddress`, `servedAddresses` and `RedisConnection`.
  */
 export async function findRedis(
   args: ClientArguments,

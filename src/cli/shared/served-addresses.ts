@@ -5,8 +5,8 @@ import type { ClientArguments } from './client-arguments.ts'
 import { atFirstMember, endpointOf, endpointsOf } from './member-flags.ts'
 
 /**
- * Asks the endpoints where the cluster serves a protocol. A client that `sendsPassword` and reaches the endpoints with TLS gets no
- * address of another machine without TLS. Errors: those of `findAddresses`; `flag-invalid`.
+ * Asks the endpoints where the cluster serves a protocol. A client that `sendsPassword` and reaches the endpoints with TLS
+ * gets no address of another machine without TLS. Errors: those of `findAddresses`; `flag-invalid`.
  */
 export async function servedAddresses(
   args: ClientArguments,

@@ -12,8 +12,8 @@ import {
 const batchSize = 32
 
 /**
- * The records that each group has yet to read, in the partitions for which it has an offset. Undefined if it has none, or if a part
- * of the sum is unknown: a partition has no leader, or the user may not see it.
+ * The records that each group has yet to read, in the partitions for which it has an offset. Undefined if it has none, or
+ * if a part of the sum is unknown: a partition has no leader, or the user may not see it.
  */
 export async function totalLags(
   client: KafkaClient,

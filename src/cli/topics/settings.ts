@@ -2,8 +2,8 @@ import { QuorateError, readDurationMs, readSize } from '../../base/util/index.ts
 import { namedValues } from '../shared/client-arguments.ts'
 
 /**
- * Parses arguments of the form NAME=VALUE. Servers take only numbers, so a value with a unit is converted if the name has the word
- * `ms` or `bytes`. Error: `flag-invalid`.
+ * Parses arguments of the form NAME=VALUE. Servers take only numbers, so a value with a unit is converted if the name has
+ * the word `ms` or `bytes`. Error: `flag-invalid`.
  */
 export function settingsOf(texts: readonly string[]): ReadonlyMap<string, string> {
   return new Map([...namedValues(texts)].map(([name, value]) => [name, withoutUnit(name, value)]))

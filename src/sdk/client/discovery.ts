@@ -37,9 +37,9 @@ const retryMs = 200
 const retriesMax = 50
 
 /**
- * The addresses of a protocol, at least one: first that of the member that responded, last those of nodes that are down. Soon after
- * a start some may be missing, so ask again when all have failed. Errors: `unimplemented` from etcd or an older release;
- * `connect-failed` if no node serves the protocol to this machine; those of `view`.
+ * The addresses of a protocol, at least one: first that of the member that responded, last those of nodes that are down.
+ * Soon after a start some may be missing, so ask again when all have failed. Errors: `unimplemented` from etcd or an older
+ * release; `connect-failed` if no node serves the protocol to this machine; those of `view`.
  */
 export async function findAddresses(protocol: Protocol, discovery: Discovery): Promise<ServedAddress[]> {
   const title = titles[protocol]
