@@ -108,9 +108,9 @@ async function testRedis(browser: string): Promise<void> {
     await tab.read("location.hash = '#redis/2'")
     await shows(list, new RegExp(`item:\\s+${keyCount.toLocaleString('en')} keys\\s+rare:\\s+1 key`))
     await click('.folder', 'item:')
-    await shows('.redis-progress', /^[23]\d\d keys in 0 % of the database\s+Scan more/)
+    await shows('.redis-progress', /^[23]\d\d keys in less than 1 % of the database\s+Scan more/)
     await click('.redis-progress button', 'Scan more')
-    await shows('.redis-progress', /^[4-7]\d\d keys in 0 % of the database\s+Scan more/)
+    await shows('.redis-progress', /^[4-7]\d\d keys in less than 1 % of the database\s+Scan more/)
     await picture('large')
   })
 

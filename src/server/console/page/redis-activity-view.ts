@@ -8,6 +8,9 @@ import type { HistoryWatch } from './history-watch.ts'
 import { tableView } from './list-parts.ts'
 import { hitPercent, latest, type NodeSamples, perSecond, type Sample, totalOf } from './series.ts'
 
+/** A longer command is folded. */
+const commandSizeMax = 56
+
 export const commandsChart: Chart = {
   title: 'Redis commands per second',
   summary: perSecond('redisCommands'),
@@ -79,7 +82,7 @@ export function slowLogView(
   const rows = log.entries.map(({ second, durationMs, args, client, node, isSharded }) => [
     new Date(second * 1_000).toLocaleString(),
     millisecondsText(durationMs),
-    h('code', {}, args.map(argumentText).join(' ')),
+    commandView(args.map(argumentText).join(' ')),
     isSharded ? `${node}, sharded` : node,
     client,
   ])
@@ -99,6 +102,16 @@ export function slowLogView(
     rows.length === 0
       ? h('p', {}, 'No command was slow.')
       : tableView('Slow commands', ['Time', 'Duration', 'Command', 'Node', 'Client'], rows),
+  )
+}
+
+function commandView(text: string): ComponentChild {
+  if (text.length <= commandSizeMax) return h('code', {}, text)
+  return h(
+    'details',
+    {},
+    h('summary', {}, h('code', {}, `${text.slice(0, commandSizeMax - 4)} …`)),
+    h('code', {}, text),
   )
 }
 

@@ -131,7 +131,7 @@ function progressView(scan: RedisScan, lines: readonly Line[]): ComponentChild {
   const count = lines.reduce((sum, line) => sum + ('count' in line ? line.count : 1), omittedCount)
   const isFiltered = filter.text !== '' || filter.type !== '' || filter.folder.length > 0
   const isFull = !isComplete && lines.length >= lineCountMax
-  const share = `${Math.floor(scan.progress * 100)} %`
+  const share = scan.progress < 0.01 ? 'less than 1 %' : `${Math.floor(scan.progress * 100)} %`
   const button = (text: string, onClick: () => void): ComponentChild =>
     h('button', { type: 'button', class: 'quiet', onClick }, text)
   const none = isFiltered ? 'No key matches.' : 'This database is empty. Try: redis-cli set hello world'

@@ -64,7 +64,7 @@ export class RedisScreen implements Screen {
     const isNew = address.word !== this.#word
     this.#word = address.word
     clearTimeout(this.#typingTimer)
-    if (isNew) void this.#readDatabases()
+    if (isNew || placeOf(address).database !== this.#place.database) void this.#readDatabases()
     if (address.word !== 'redis') void this.poll()
     else {
       this.#typed = placeOf(address).text
@@ -128,7 +128,7 @@ export class RedisScreen implements Screen {
       },
       refresh: () => this.refresh(),
     }
-    const hint = 'Choose a key to see its value. Looking does not count as a use of the key.'
+    const hint = 'Choose a key to see its value. Looking does not count as a use.'
     return h(
       'div',
       { class: this.#pages === undefined ? undefined : 'with-key' },
