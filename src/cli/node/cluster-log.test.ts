@@ -14,7 +14,7 @@ test('the terminal of a cluster shows whole lines with the names of nodes, and a
   one(lost.slice(0, 30))
   two(`${ts} INFO  serving\n${ts} ERROR failed\n`)
   one(lost.slice(30))
-  log.showsAll = true
+  log.level = 'debug'
   one(`quorate: ready to serve client requests\nnull\n${json('info', 'role', { term: 2 })}`)
   assert.deepEqual(lines, [
     `n2 ${ts} ERROR failed\n`,

@@ -1,5 +1,7 @@
+import type { LogLevel } from '../../base/io/index.ts'
 import { type LogLine, type ReadableStyle, readableLine, styleFor } from '../../base/platform/index.ts'
 
+const levels: readonly string[] = ['debug', 'info', 'warn', 'error']
 /** A node that writes no line end must not fill the memory. */
 const lineSizeMax = 64 * 1024
 /** So much may wait for a terminal that is paused. The files have everything. */
@@ -9,8 +11,8 @@ type Output = Parameters<typeof styleFor>[0] & { readonly writableLength: number
 
 /** Shows the logs of all nodes of `quorate cluster` in one terminal. */
 export class ClusterLog {
-  /** False while the cluster starts and stops: then only warnings and errors are shown. */
-  showsAll = false
+  /** The lowest level that is shown. It is higher while the cluster starts and stops. */
+  level: LogLevel = 'warn'
   readonly #output: Output
   readonly #style: ReadableStyle
   /** By id. Each node logs its own when it opens. */
@@ -36,7 +38,7 @@ export class ClusterLog {
     if (parsed?.event === 'node-open') this.#names.set(String(parsed.fields.member), node)
     // With --log-format=console, the nodes write readable lines themselves.
     const level = parsed?.level ?? /^\S+Z (DEBUG|INFO|WARN|ERROR) /.exec(line)?.[1]?.toLowerCase()
-    const isWanted = level === 'warn' || level === 'error' || (level !== undefined && this.showsAll)
+    const isWanted = levels.indexOf(level ?? '') >= levels.indexOf(this.level)
     if (!isWanted || this.#output.writableLength > backlogSizeMax) return
     this.#output.write(`${node} ${parsed === undefined ? line : readableLine(parsed, this.#style)}\n`)
   }

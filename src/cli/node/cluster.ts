@@ -115,7 +115,8 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
   onStopRequest(() => {
     if (isStopping) return
     isStopping = true
-    if (log !== undefined) log.showsAll = false
+    // Nodes warn that nobody takes over from them.
+    if (log !== undefined) log.level = 'error'
     print('stopping ...')
     Promise.all(nodes.map((node) => node.stop())).then(
       () => process.exit(exitCode.ok),
@@ -133,7 +134,7 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
   }
   const serving = plans.filter((_, i) => !nodes[i]?.hasFailed)
   print(welcome(serving, plans, silentUrls))
-  if (log !== undefined) log.showsAll = true
+  if (log !== undefined) log.level = 'debug'
 }
 
 /** The arguments of each node of `quorate cluster` with these arguments. Error `flag-invalid`. */

@@ -1,6 +1,6 @@
 import { openSync, writeSync } from 'node:fs'
 import { Writable } from 'node:stream'
-import type { Disk, Entropy, Logger, Network, NodeBudget, Time } from '../../base/io/index.ts'
+import type { Disk, Entropy, LogFields, Logger, Network, NodeBudget, Time } from '../../base/io/index.ts'
 import {
   createNodeDisk,
   createNodeEntropy,
@@ -62,15 +62,20 @@ function openLog(
   { logLevel, logOutputs, logFormat }: LogConfig,
   nameOf: (id: string) => string | undefined,
 ): Logger {
+  /** A node that is alone elects itself before it knows the members. */
+  let own: LogFields | undefined
+  const ownName = (id: string): string | undefined =>
+    typeof own?.member === 'bigint' && formatId(own.member) === id ? String(own.name) : undefined
   const loggers = logOutputs.map((output) => {
     const stream = streamOf(output)
-    const style = styleFor(stream, nameOf)
+    const style = styleFor(stream, (id) => ownName(id) ?? nameOf(id))
     const isReadable = logFormat === 'console' || (logFormat === 'auto' && style.isTerminal)
     return createStreamLogger(stream, logLevel, isReadable ? style : undefined)
   })
   return {
     log(level, event, fields) {
       for (const logger of loggers) logger.log(level, event, fields)
+      if (event === 'node-open') own = fields
     },
   }
 }
