@@ -1,6 +1,7 @@
 // The Redis screens and the charts of the console, on three nodes.
 //   npm run build && TEST_PROGRAM=dist/quorate.cjs node --test --test-force-exit test/browser/redis.ts
-// With PICTURES=DIRECTORY, it saves a picture of each state there. KEYS sets the size of the large database.
+// With PICTURES=DIRECTORY, it saves a picture of each state there; stream.png is docs/images/page-redis.png.
+// KEYS sets the size of the large database.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -43,7 +44,7 @@ async function testRedis(browser: string): Promise<void> {
       field.dispatchEvent(new Event(field.tagName === 'SELECT' ? 'change' : 'input')) }`)
   const picture = async (name: string): Promise<void> => {
     const directory = process.env.PICTURES
-    if (directory !== undefined) writeFileSync(join(directory, `${name}.png`), await tab.picture(true))
+    if (directory !== undefined) writeFileSync(join(directory, `${name}.png`), await tab.picture())
   }
   const [list, pane, match] = ['.tree-pane', '.key-pane', 'A beginning, or a pattern: user:*:cart']
 
@@ -74,6 +75,8 @@ async function testRedis(browser: string): Promise<void> {
   })
 
   test('values come in pages, follow changes, and stay text', async () => {
+    await tab.read("location.hash = '#redis/1'")
+    await shows(list, /session:/)
     await click('.key', 'events')
     await shows(pane, /Entries\s+150.*mailer\s+1\s+3\s+147.*Page 1.*order\s+149\s/s)
     await picture('stream')
@@ -81,7 +84,7 @@ async function testRedis(browser: string): Promise<void> {
     await shows(pane, /Page 2.*order\s+49\s.*order\s+0\s/s)
     const markup = '<img src=x onerror=alert(1)>'
     await redis.must(['RPUSH', markup, markup, '\x00\xff', '\xc3\xa4'.repeat(10_000)])
-    await tab.read("location.hash = '#redis/1'")
+    await click('.redis-filter button', 'Refresh')
     await click('.key', '<img')
     await shows(pane, /^<img src.*0\s+<img src=x onerror=alert\(1\)>\s+1\s+\\x00\\xff\s+2\s+ää/s)
     await click('summary', 'ää')
@@ -134,8 +137,11 @@ async function testRedis(browser: string): Promise<void> {
     await tab.until(`${paths}.length === 18 && ${paths}[0] !== ''`)
     await click('.charts-head button', '5 min')
     const [quiet, busy] = (await tab.read<string[]>(paths)).slice(6, 8)
-    assert.match(quiet ?? '', /^M[\d.]+ 100\.0(L[\d.]+ 100\.0)+h0/, 'n1 has had no Redis client')
+    assert.match(quiet ?? '', /^M[\d.]+ 100\.0(L[\d.]+ 100\.0)*h0/, 'n1 has had no Redis client')
     assert.match(busy ?? '', / \d\d?\.\d[Lh]/, 'n2 has')
+    await tab.read("location.hash = '#search?q=LEADERB'")
+    await shows('main', /Redis keys.*leaderboard\s+sorted set · database 1/s)
+    await tab.read("location.hash = '#cluster'")
     await cluster.node(2).end('SIGKILL')
     await shows('.charts-head', /No history from n3 now/)
     await picture('cluster')

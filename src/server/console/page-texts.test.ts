@@ -140,6 +140,7 @@ test('the first contender has a lock, or all who share it, or all with a permit'
 })
 
 test('numbers are written for people', () => {
+  assert.equal(sizeText(821), '821 bytes')
   assert.deepEqual([0, 1, 999, 1_500, 999_600, 74e9].map(sizeText), [
     '0 bytes',
     '1 byte',

@@ -205,7 +205,8 @@ async function countKeys(
   { name, isUsed }: KnownDatabase,
 ): Promise<number | undefined> {
   try {
-    return isUsed ? Number(await visitor.run(name, [['DBSIZE']])) : 0
+    const [count] = isUsed ? await visitor.run(name, [['DBSIZE']]) : [0]
+    return count as number
   } catch (error) {
     if (!isQuorateError(error)) throw error
     return undefined

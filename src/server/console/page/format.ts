@@ -21,10 +21,9 @@ export function sizeText(bytes: number | undefined): string {
     value /= 1000
     unit++
   }
-  return `${unit === 0 ? value : value.toPrecision(value < 9.95 ? 2 : 3)} ${units[unit]}`.replace(
-    '1 bytes',
-    '1 byte',
-  )
+  return bytes === 1
+    ? '1 byte'
+    : `${unit === 0 ? value : value.toPrecision(value < 9.95 ? 2 : 3)} ${units[unit]}`
 }
 
 /** The largest two units that matter: "3 d 4 h", "12 min", "40 s". */
