@@ -27,7 +27,7 @@ export interface PageOptions {
   replicas(): Promise<ReplicasReport>
   history(minutes: 1 | 60): Promise<HistoryReport>
   readonly redis: Pick<RedisRoutes, 'read'>
-  /** Undefined while the server has no address for Kafka clients. */
+  /** Undefined while the server starts. */
   topics(): TopicSource | undefined
 }
 
@@ -79,8 +79,7 @@ const headers: readonly (readonly [string, string])[] = [
 
 const limitMax = 1_000
 const separatorsMax = 8
-const noKafkaText =
-  'This member has no address for Kafka clients, so it cannot show topics. Open another one.'
+const noKafkaText = 'This member is still starting.'
 
 /**
  * Serves the console and its data, and everything else with `other`. `isReadOnly`: nobody can change anything through the

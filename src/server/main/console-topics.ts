@@ -1,27 +1,54 @@
-import type { Time } from '../../base/io/index.ts'
-import type { AccessControl } from '../../cluster/auth/index.ts'
+import type { Network } from '../../base/io/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
+import { membersViewOf } from '../../cluster/nodes/index.ts'
 import { KafkaClient, tokenLogin } from '../../kafka/client/index.ts'
 import { GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import type { TopicSource } from '../console/index.ts'
-import type { OwnBroker } from '../wiring/index.ts'
+import type { OwnBroker, WiredNode } from '../wiring/index.ts'
 import { recordCompression } from './record-compression.ts'
 
 const timeoutMs = 5_000
 
-/** Topics for the web console. It reads them as a Kafka client with its user's token, so the usual access rules apply. */
+/** `secure`: TLS with the node's certificate for clients, if it has one. */
+interface Networks {
+  readonly plain: Network
+  readonly secure: Network | undefined
+}
+
+/**
+ * Topics for the web console. It reads them as a Kafka client with its user's token, so the usual access rules apply. Without an
+ * `own` broker, it asks those of the other nodes.
+ */
 export function topicsForConsole(
-  broker: OwnBroker,
-  time: Time,
-  { control }: { readonly control: Pick<AccessControl, 'isEnabled'> },
+  wired: WiredNode,
+  own: OwnBroker | undefined,
+  networks: Networks,
 ): TopicSource {
+  const { time } = wired.platform
   return {
     decompress: recordCompression.decompress,
     connect(token) {
-      if (token === undefined && control.isEnabled) {
+      if (token === undefined && wired.access.control.isEnabled) {
         throw new GrpcError(grpcStatus.invalidArgument, 'etcdserver: user name is empty')
       }
       const login = token === undefined ? undefined : tokenLogin(async () => token)
-      return new KafkaClient({ ...broker, time, timeoutMs, clientId: 'quorate-page', login: () => login })
+      const route = own ?? otherBrokers(wired, networks)
+      return new KafkaClient({ ...route, time, timeoutMs, clientId: 'quorate-page', login: () => login })
     },
   }
+}
+
+function otherBrokers({ broker, cluster }: WiredNode, { plain, secure }: Networks): OwnBroker {
+  const offline = broker.offlineBrokers()
+  const brokers = broker.brokers().flatMap(({ id, host, port }) => (offline.has(id) ? [] : [{ host, port }]))
+  if (brokers.length === 0)
+    throw new QuorateError('no-leader', 'No running node has an address for Kafka clients.')
+  const entries = membersViewOf(cluster.gossip, cluster.nodes).members.flatMap((member) => member.entries)
+  const needsTls = entries.some(({ name, value }) => name === 'kafka' && /^\w*ssl:/.test(value))
+  const network = needsTls ? secure : plain
+  if (network !== undefined) return { network, brokers }
+  throw new QuorateError(
+    'connect-failed',
+    'The brokers need TLS, and this member has no --cert-file. Open another one.',
+  )
 }

@@ -104,7 +104,7 @@ async function open(
   environment: ServerEnvironment & ServerEvents & { readonly budget: MeasuredBudget },
   parts: Parts,
 ): Promise<Server> {
-  const { disk, time, logger, budget } = environment
+  const { disk, logger, budget } = environment
   const instruments = new Instruments()
   const tls = config.tls && (await createTlsServer(config.tls, logger))
   const ports = parts.add(new ReservedPorts(environment.network))
@@ -153,7 +153,8 @@ async function open(
   await ports.release('listen-redis-cluster-urls')
   await ports.release('listen-kafka-urls')
   const { kafka, redis } = await wired.serve()
-  if (kafka.own !== undefined) clients.showTopics(topicsForConsole(kafka.own, time, wired.access))
+  const networks = { plain: environment.network, secure: platform.redis.secureNetwork }
+  clients.showTopics(topicsForConsole(wired, kafka.own, networks))
   const urls = withChosenPorts(config.advertisedClientUrls, clientAddresses)
   if (urls !== config.advertisedClientUrls) wired.cluster.advertise(urls)
   return {
