@@ -102,10 +102,10 @@ async function fill({ broker, run, put }: SampleCluster): Promise<void> {
   }))
   await producer.send({ topic: 'events', messages, compression: kafkajs.CompressionTypes.GZIP })
   await Promise.all([admin.disconnect(), producer.disconnect()])
-  run(['group', 'configure', 'order-mailers', 'share.auto.offset.reset=earliest'])
-  run(['consume', 'orders', '--queue', 'order-mailers', '--count', '20'])
   for (const key of ['order:7:state', 'order:8:state', 'report.daily', 'report.weekly', '/config/orders'])
     await put(key, 'x')
+  run(['group', 'configure', 'order-mailers', 'share.auto.offset.reset=earliest'])
+  run(['consume', 'orders', '--queue', 'order-mailers', '--count', '20'])
 }
 
 function testRecords(visitor: Visitor): void {
@@ -206,7 +206,7 @@ function testLists(visitor: Visitor): void {
       'main',
       /audit\/eu 60 stable 1 consumer group events billing 20 no members 0 consumer group orders/,
     )
-    await visitor.shows('main', /order-mailers 300 no members 0 share group orders/)
+    await visitor.shows('main', /order-mailers (at least \d+|300) no members 0 share group orders/)
     await visitor.picture('groups')
     await visitor.fill('Filter groups', 'aud')
     await tab.until("location.hash === '#groups?filter=aud'")
@@ -307,6 +307,8 @@ function testTrouble(visitor: Visitor): void {
     await call('auth/user/grant', { user: 'alice', role: 'app' })
     run(['acl', 'allow', 'alice', 'describe', 'topic', 'orders'])
     run(['acl', 'allow', 'alice', 'describe', 'group', 'billing'])
+    // Connections that the server has closed during these commands are noticed meanwhile.
+    await tab.go('about:blank')
     await call('auth/enable', {})
     await visitor.visit('#search?q=order')
     await tab.until(

@@ -12,7 +12,7 @@ import {
 } from '../../kafka/client/index.ts'
 import { attempt, type Offsets, partitionsOf, placeName, readOffsets } from './partial-reads.ts'
 import { textPattern } from './text-pattern.ts'
-import type { GroupDetails, GroupReport, GroupsReport, ListedGroup } from './topic-data.ts'
+import type { GroupDetails, GroupReport, GroupsReport, TopicLag } from './topic-data.ts'
 
 /** One page of the names that contain `filter`. */
 export interface ListQuestion {
@@ -123,16 +123,21 @@ export async function readProgress(client: KafkaClient, name: string): Promise<r
 /** The lag in each of these topics that the group has read. One unknown partition makes the sum unknown. */
 export function lagsOf(
   progress: readonly Progress[],
-  topics: readonly { readonly name: string }[],
+  topics: readonly ClusterTopic[],
   offsetsOf: OffsetsOf,
-): ListedGroup['lags'] {
-  const sums = new Map<string, number>()
-  for (const at of progress)
-    sums.set(at.topic, (sums.get(at.topic) ?? 0) + (lagOf(at, offsetsOf(at)) ?? Number.NaN))
-  return topics.flatMap(({ name: topic }) => {
-    const records = sums.get(topic)
-    return records === undefined ? [] : [{ topic, ...(!Number.isNaN(records) && { records }) }]
-  })
+): readonly TopicLag[] {
+  const names = new Set(progress.map(({ topic }) => topic))
+  const positions = new Map(progress.map((at) => [placeName(at), at]))
+  const lagIn = (topic: ClusterTopic): TopicLag => {
+    let [records, isPartial] = [0, false]
+    for (const place of partitionsOf(topic)) {
+      const [at, offsets] = [positions.get(placeName(place)), offsetsOf(place)]
+      if (at === undefined) isPartial ||= offsets === undefined || offsets.end > offsets.start
+      else records += lagOf(at, offsets) ?? Number.NaN
+    }
+    return { topic: topic.name, ...(!Number.isNaN(records) && { records }), ...(isPartial && { isPartial }) }
+  }
+  return topics.filter(({ name }) => names.has(name)).map(lagIn)
 }
 
 /** Records that retention has deleted do not count. */

@@ -97,16 +97,17 @@ test('topics, groups and records are read from a cluster in which no node has al
       client.close()
       const lags = async (): Promise<string[]> =>
         (await ask<GroupsReport>('groups')).groups.map(
-          (each) => `${each.name} ${each.isShareGroup} ${each.lags[0]?.records}`,
+          ({ name, isShareGroup, lags: [lag] }) =>
+            `${name} ${isShareGroup} ${lag?.records}${lag?.isPartial ? '+' : ''}`,
         )
-      assert.deepEqual(await lags(), ['billing false 22', 'workers true 10'])
+      assert.deepEqual(await lags(), ['billing false 22+', 'workers true 10+'])
       const { group } = await ask<GroupReport>('group', 'group=billing')
       assert.deepEqual(
         group?.topics[0]?.partitions.map(({ lag }) => lag),
         [12, 10, undefined, undefined],
       )
       await ask('groups/move', 'group=workers&topic=orders&to=start')
-      assert.deepEqual(await lags(), ['billing false 22', 'workers true 400'])
+      assert.deepEqual(await lags(), ['billing false 22+', 'workers true 400'])
       const { topics, total, groups } = await ask<TopicsReport>('topics', 'filter=pay&selected=orders')
       assert.deepEqual(
         [topics.map(({ name }) => name), total, groups.map((each) => each.lags[0]?.records)],

@@ -44,8 +44,15 @@ export interface ListedGroup {
   readonly name: string
   /** Kafka's word for it, such as "Stable" or "Empty". */
   readonly state: string
-  /** Records that the group has still to read, by topic. Absent if the end of a partition is not known. */
-  readonly lags: readonly { readonly topic: string; readonly records?: number }[]
+  readonly lags: readonly TopicLag[]
+}
+
+export interface TopicLag {
+  readonly topic: string
+  /** That the group has still to read. Absent if the end of a partition is not known. */
+  readonly records?: number
+  /** It has no offset in a partition with records. Its program decides where it begins there, so they are not counted. */
+  readonly isPartial?: true
 }
 
 /** The response of /page/groups: one page of the groups whose names contain a text. */

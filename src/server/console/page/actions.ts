@@ -6,7 +6,7 @@ import { deleteGroup, deleteKey, endLease, moveGroup, readLeaseKeys } from './ch
 import type { Action, Confirmations } from './confirmations.ts'
 import { countOf, countText, listText } from './format.ts'
 import type { KeyEditor } from './key-editor.ts'
-import { recordCountOf } from './topic-browser.ts'
+import { recordCountOf } from './sums.ts'
 
 /** For the views of a user who may change something. Without it, they only show. */
 export interface Tools {
@@ -83,7 +83,8 @@ export function moveGroupAction(
   const records = (count: number | undefined): string =>
     count === undefined ? 'records' : countOf(count, 'record')
   const all = recordCountOf(topic.partitions)
-  const unread = group.lags.find((lag) => lag.topic === topic.name)?.records
+  const lag = group.lags.find((each) => each.topic === topic.name)
+  const unread = lag?.isPartial ? undefined : lag?.records
   const effect =
     to === 'start'
       ? `${group.name} reads all ${records(all)} of ${topic.name} again.`

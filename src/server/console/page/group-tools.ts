@@ -1,5 +1,5 @@
 import { type ComponentChild, h } from 'preact'
-import type { ListedGroup, ReportedTopic } from '../topic-data.ts'
+import type { ListedGroup, ReportedTopic, TopicLag } from '../topic-data.ts'
 import { deleteGroupAction, moveGroupAction, type Tools } from './actions.ts'
 import { countOf } from './format.ts'
 
@@ -18,9 +18,10 @@ export function stateText(state: string): string {
   return state === 'Empty' ? 'no members' : state.replace(/\B[A-Z]/g, ' $&').toLowerCase()
 }
 
-export function lagText(records: number | undefined): string {
+export function lagText({ records, isPartial }: TopicLag): string {
   if (records === undefined) return 'lag not known'
-  return records === 0 ? 'up to date' : `${countOf(records, 'record')} behind`
+  if (records === 0) return isPartial ? 'not begun in all partitions' : 'up to date'
+  return `${isPartial ? 'at least ' : ''}${countOf(records, 'record')} behind`
 }
 
 /** The form that moves a group without members, and the button that deletes it. */

@@ -8,8 +8,8 @@ import { busyGroupText, lagText, moveTools, stateText } from './group-tools.ts'
 import { arrowKeys, factsView, ListChoice, staleView, tableView, waitingView } from './list-parts.ts'
 import { Reading } from './reading.ts'
 import type { Screen, Shell } from './screen.ts'
+import { sumOf } from './sums.ts'
 import { nameFinder, readGroup, readGroups } from './topic-api.ts'
-import { sumOf } from './topic-browser.ts'
 
 const topicsNamedMax = 3
 /** Of the members, and of the partitions of all topics together. */
@@ -118,7 +118,7 @@ function groupView(group: GroupDetails, tools: Tools | undefined): ComponentChil
         'div',
         { class: 'steps' },
         h('h2', { class: 'key-name' }, h('a', { href: addressText('topic', topic.name) }, topic.name)),
-        h('span', { class: 'quiet-text' }, lag === undefined ? 'no offset yet' : lagText(lag.records)),
+        h('span', { class: 'quiet-text' }, lag === undefined ? 'no offset yet' : lagText(lag)),
       ),
       tableView(`Partitions of ${topic.name}`, isShareGroup ? titles : [...titles, 'Member'], rows),
       tools !== undefined &&
@@ -191,7 +191,8 @@ function membersView({ members, isShareGroup }: GroupDetails): ComponentChild {
 
 function totalLagText(lags: GroupSummary['lags']): string {
   const sum = sumOf(lags, ({ records }) => records)
-  return lags.length === 0 ? none : sum === undefined ? 'not known' : countText(sum)
+  const least = lags.some(({ isPartial }) => isPartial) ? 'at least ' : ''
+  return lags.length === 0 ? none : sum === undefined ? 'not known' : `${least}${countText(sum)}`
 }
 
 function kindText(isShareGroup: boolean): string {

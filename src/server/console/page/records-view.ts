@@ -66,6 +66,12 @@ export function recordsView(
       h('p', { class: 'quiet-text', role: 'status' }, statusText(browser, partitions)),
       (choice.q !== '' || records.length === 0) && button,
     ),
+    records.length > 0 &&
+      h(
+        'p',
+        { class: 'record-columns quiet-text', 'aria-hidden': 'true' },
+        ['Time', 'Partition · offset', 'Key and value'].map((title) => h('span', {}, title)),
+      ),
     h(
       'ol',
       { class: 'records', onKeyDown: arrowKeys('.records summary') },

@@ -49,7 +49,7 @@ export function searchScreen(
           onSubmit: submit,
           onKeyDown: moveFocus,
         },
-        searchInput('Search names', typed, (next) => {
+        searchInput('Search', typed, (next) => {
           typed = next
         }),
         h('kbd', { 'aria-hidden': 'true' }, '/'),

@@ -1,4 +1,4 @@
-import type { ReportedPartition, TopicsReport } from '../topic-data.ts'
+import type { TopicsReport } from '../topic-data.ts'
 import { type Address, addressText } from './address.ts'
 import { ListChoice } from './list-parts.ts'
 import { Reading } from './reading.ts'
@@ -6,6 +6,7 @@ import { RecordBrowser } from './record-browser.ts'
 import { hasPlace, localTimeText, type RecordChoice, recordChoiceOf, scanQuery } from './record-choice.ts'
 import type { RecordForm } from './records-view.ts'
 import type { Shell } from './screen.ts'
+import { sumOf } from './sums.ts'
 import { readTopics } from './topic-api.ts'
 
 /** A shorter time between two reports gives no useful rate. */
@@ -107,18 +108,4 @@ export class TopicBrowser {
     this.rate =
       end === undefined ? undefined : before && (Math.max(end - before.end, 0) * 1_000) / (atMs - before.atMs)
   }
-}
-
-/** Undefined if the offsets of a partition are not known. */
-export function recordCountOf(partitions: readonly ReportedPartition[]): number | undefined {
-  return sumOf(partitions, ({ start = 0, end }) => (end === undefined ? undefined : end - start))
-}
-
-/** Undefined if one part is. */
-export function sumOf<Item>(
-  items: readonly Item[],
-  partOf: (item: Item) => number | undefined,
-): number | undefined {
-  const sum = items.reduce((total, item) => total + (partOf(item) ?? Number.NaN), 0)
-  return Number.isNaN(sum) ? undefined : sum
 }

@@ -8,8 +8,9 @@ import { groupTools, lagText, stateText } from './group-tools.ts'
 import { arrowKeys, factsView, staleView, tableView, waitingView } from './list-parts.ts'
 import { recordsView } from './records-view.ts'
 import type { Screen, Shell } from './screen.ts'
+import { recordCountOf } from './sums.ts'
 import { nameFinder } from './topic-api.ts'
-import { recordCountOf, TopicBrowser } from './topic-browser.ts'
+import { TopicBrowser } from './topic-browser.ts'
 
 const partitionRowsMax = 1_000
 
@@ -40,7 +41,7 @@ function topicsView(browser: TopicBrowser, { tools, render }: Shell): ComponentC
     return [
       factsView({
         Records: countText(recordCountOf(topic.partitions)),
-        'New per second': countText(browser.rate),
+        'Per second': countText(browser.rate),
         Partitions: countText(topic.partitions.length),
       }),
       h('div', { key: topic.name }, partitionsView(topic, browser), settingsView(topic)),
@@ -135,7 +136,7 @@ function partitionsView({ partitions }: TopicDetails, { records, list }: TopicBr
       leaderless > 0 && h('span', { class: 'tag bad' }, `${countText(leaderless)} without a leader`),
       short > 0 && h('span', { class: 'tag warning' }, `${countText(short)} under-replicated`),
     ),
-    tableView('Partitions', ['Partition', 'First offset', 'End offset', 'Leader', 'In sync'], rows),
+    tableView('Partitions', ['Partition', 'First offset', 'End offset', 'Leading broker', 'In sync'], rows),
     partitions.length > rows.length &&
       h('p', { class: 'quiet-text' }, `These are the first ${countText(rows.length)}.`),
   )
@@ -167,7 +168,7 @@ function readersView(
   tools: Tools | undefined,
 ): ComponentChild {
   const readers = groups.flatMap((group) =>
-    group.lags.filter((lag) => lag.topic === topic.name).map(({ records }) => ({ group, records })),
+    group.lags.filter((lag) => lag.topic === topic.name).map((lag) => ({ group, lag })),
   )
   const gap =
     groupsProblem !== undefined
@@ -183,13 +184,13 @@ function readersView(
     h(
       'ul',
       { class: 'lines' },
-      readers.map(({ group, records }) =>
+      readers.map(({ group, lag }) =>
         h(
           'li',
           { key: group.name },
           h('span', { class: 'name' }, h('a', { href: addressText('group', group.name) }, group.name)),
           h('span', { class: 'quiet-text' }, stateText(group.state)),
-          h('strong', {}, lagText(records)),
+          h('strong', {}, lagText(lag)),
           tools !== undefined && groupTools(group, topic, tools),
         ),
       ),
