@@ -29,23 +29,7 @@ async function testRedis(browser: string): Promise<void> {
     await cluster.stop()
   })
   const url = `http://${cluster.endpoints[0]}`
-  const shows = (selector: string, pattern: RegExp): Promise<unknown> =>
-    eventually(`${pattern} in the console`, async () => {
-      assert.match(await tab.read<string>(`document.querySelector('${selector}')?.innerText ?? ''`), pattern)
-      return true
-    })
-  const click = async (selector: string, text: string): Promise<void> => {
-    const found = `[...document.querySelectorAll('${selector}')].find((one) => one.innerText.startsWith('${text}'))`
-    await tab.until(found)
-    await tab.read(`${found}.click()`)
-  }
-  const choose = (label: string, value: string): Promise<unknown> =>
-    tab.read(`{ const field = document.querySelector('[aria-label="${label}"]'); field.value = '${value}'
-      field.dispatchEvent(new Event(field.tagName === 'SELECT' ? 'change' : 'input')) }`)
-  const picture = async (name: string): Promise<void> => {
-    const directory = process.env.PICTURES
-    if (directory !== undefined) writeFileSync(join(directory, `${name}.png`), await tab.picture())
-  }
+  const { shows, click, choose, picture } = stepsIn(tab)
   const [list, pane, match] = ['.tree-pane', '.key-pane', 'A beginning, or a pattern: user:*:cart']
 
   test('databases show their mode, and keys fold at colons and follow a pattern and a type', async () => {
@@ -150,4 +134,25 @@ async function testRedis(browser: string): Promise<void> {
     await shows(pane, /Member\s+Score\s+player-0\s+0\s+player-1\s+12.5/)
     assert.deepEqual(tab.complaints, [])
   })
+}
+
+function stepsIn(tab: BrowserTab) {
+  const shows = (selector: string, pattern: RegExp): Promise<unknown> =>
+    eventually(`${pattern} in the console`, async () => {
+      assert.match(await tab.read<string>(`document.querySelector('${selector}')?.innerText ?? ''`), pattern)
+      return true
+    })
+  const click = async (selector: string, text: string): Promise<void> => {
+    const found = `[...document.querySelectorAll('${selector}')].find((one) => one.innerText.startsWith('${text}'))`
+    await tab.until(found)
+    await tab.read(`${found}.click()`)
+  }
+  const choose = (label: string, value: string): Promise<unknown> =>
+    tab.read(`{ const field = document.querySelector('[aria-label="${label}"]'); field.value = '${value}'
+      field.dispatchEvent(new Event(field.tagName === 'SELECT' ? 'change' : 'input')) }`)
+  const picture = async (name: string): Promise<void> => {
+    const directory = process.env.PICTURES
+    if (directory !== undefined) writeFileSync(join(directory, `${name}.png`), await tab.picture())
+  }
+  return { shows, click, choose, picture }
 }

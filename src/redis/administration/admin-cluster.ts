@@ -138,7 +138,7 @@ export class CatalogCluster implements AdminCluster {
   }
 }
 
-/** A number derives from the node's id. Of nodes with the same result, those with higher ids count on. Only a single node has 0. */
+/** A number derives from the id. Of nodes with the same result, those with higher ids count on. Only a single node has 0. */
 export function nodeNumbers(ids: readonly NodeId[]): ReadonlyMap<NodeId, number> {
   const numbers = new Map<NodeId, number>()
   const taken = new Set([0])

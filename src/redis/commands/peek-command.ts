@@ -1,4 +1,4 @@
-// PEEK, which Redis does not have. It describes a key for the web console and other tools, and is no access: the key keeps its idle
+// PEEK, which Redis does not have. It describes a key, as for the web console, and is no access: the key keeps its idle
 // time and frequency, and there is no hit or miss. A command of its own needs no flag on the path of the others, wherever it is
 // forwarded, and can cut long elements before they travel.
 //

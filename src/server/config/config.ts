@@ -149,9 +149,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
       networkInterfaces(),
     ),
     webhookNetworks: webhookNetworks(values),
-    logLevel: logLevel(values),
-    logFormat: choice(values, 'log-format', ['auto', 'json', 'console']),
-    logOutputs: logOutputs(values),
+    ...logConfigOf(values),
     compaction: compactionPolicy(values),
     // Zero stands for the default, as in etcd.
     snapshotCount: number(values, 'snapshot-count', 0, 1e12) || 10_000,
@@ -160,10 +158,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     electionMs,
     http2Library: choice(values, 'http2-library', ['own', 'node']),
     hasGateway: values['enable-grpc-gateway'] === 'true',
-    browserRules: {
-      origins: new Set(listOf(values, 'cors')),
-      hosts: new Set(listOf(values, 'host-whitelist')),
-    },
+    browserRules: browserRulesOf(values),
     ...budgetConfigOf(values),
     placement: placementSettingsOf(values),
     quotaBytes: values['quota-backend-bytes'].startsWith('-')
@@ -180,10 +175,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     learnersMax: number(values, 'max-learners', 0, 1_000),
     progressNotifyMs: progressNotifyMs(values),
     segmentBytesMax: size(values, 'wal-segment-bytes', 64 * 1024, 1024 * 1024 * 1024),
-    scrub: {
-      bytesPerSecond: size(values, 'scrub-bytes-per-second', 0, 2 ** 40),
-      intervalMs: Math.max(duration(values, 'scrub-interval'), 1_000),
-    },
+    scrub: scrubOf(values),
     notes: [
       ...values.notes,
       ...advertised.notes,
@@ -193,6 +185,28 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
       ...notesOnSharedAuthority(values),
       ...notesOnWriteSize(requestBytesMax),
     ],
+  }
+}
+
+function logConfigOf(values: FlagValues): Pick<ServerConfig, 'logLevel' | 'logFormat' | 'logOutputs'> {
+  return {
+    logLevel: logLevel(values),
+    logFormat: choice(values, 'log-format', ['auto', 'json', 'console']),
+    logOutputs: logOutputs(values),
+  }
+}
+
+function browserRulesOf(values: FlagValues): ServerConfig['browserRules'] {
+  return {
+    origins: new Set(listOf(values, 'cors')),
+    hosts: new Set(listOf(values, 'host-whitelist')),
+  }
+}
+
+function scrubOf(values: FlagValues): NonNullable<ServerConfig['scrub']> {
+  return {
+    bytesPerSecond: size(values, 'scrub-bytes-per-second', 0, 2 ** 40),
+    intervalMs: Math.max(duration(values, 'scrub-interval'), 1_000),
   }
 }
 

@@ -1,7 +1,7 @@
 /**
- * console: the web console at `/` that shows the cluster, its replicas, log, keys, locks, topics, groups and Redis data in a browser.
- * This module serves the console and its data over HTTP/1. The program of the console is in the folder `page`, runs in the browser,
- * and has its own tsconfig.json.
+ * console: the web console at `/` that shows the cluster, its replicas, log, keys, locks, topics, groups and Redis data in a
+ * browser. This module serves the console and its data over HTTP/1. The program of the console is in the folder `page`, runs in
+ * the browser, and has its own tsconfig.json.
  *
  * Terms
  * - A *report* is what a member says about itself: its role, its log, its disk.

@@ -119,6 +119,10 @@ for (const database of ['0', '3']) {
     ])
     assert.equal(await value('missing'), null)
     assert.equal(usesOf(cluster), uses)
+    const peeks = ['PEEK list 999', 'PEEK list 1-1', 'PEEK list 0 0', 'PEEK missing']
+    const [, beyond, ...others] = await cluster.run(node, `SELECT ${database}`, ...peeks)
+    assert.deepEqual((beyond as unknown[]).toSpliced(2, 1), ['list', -1, 251, '0', [], []])
+    assert.deepEqual(others, [{ error: 'ERR invalid cursor' }, { error: 'ERR syntax error' }, null])
     const keys = ['a:text', 'a:b:hash', 'list', 's[e]t:1', 'zset', 'stream']
     const [, ...idle] = await cluster.run(
       node,

@@ -10,7 +10,7 @@ export interface Reading {
 const sampleMs = 5_000
 const sampleCountMax = 720
 
-/** The last hour of this node, for the charts of the web console. It reads counters that exist anyway, and is lost at a restart. */
+/** The last hour of this node, for the charts of the web console. It reads existing counters, and is lost at a restart. */
 export class History {
   readonly #time: Time
   readonly #read: () => Reading
