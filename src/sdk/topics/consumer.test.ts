@@ -4,8 +4,10 @@ import test, { type TestContext } from 'node:test'
 import { TopicProgram } from '../../../test/support/kafka/topic-programs.ts'
 import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
+import { bytesFromLatin1, type Latin1Bytes, latin1FromBytes } from '../../base/util/index.ts'
 import {
   Consumer,
+  commitOffsets,
   deleteTopic,
   describeGroup,
   offsetAt,
@@ -254,6 +256,31 @@ story('a consumer that retention has overtaken says so, and goes on', 1, 10, asy
     'the offsets 2 to 6 in partition 0 of orders were deleted before they were read',
   ])
 })
+
+story(
+  'a group that is ahead of its partition says so, and begins again',
+  1,
+  2,
+  async ({ program, orders }) => {
+    await commitOffsets(await program.link.client(), 'g', [{ topic: 'orders', partition: 0, offset: 9 }])
+    assert.deepEqual(await take(orders.consume({ group: 'g' }), 1), [0])
+    assert.match(program.warnings.join(), /ends at offset 2, before the position 9/)
+    assert.deepEqual(await program.committed('g'), [1])
+  },
+)
+
+story(
+  'a batch with a wrong checksum ends the loop, and is not given up',
+  1,
+  0,
+  async ({ program, orders }) => {
+    await orders.publish(77777)
+    program.damage = (bytes) =>
+      bytesFromLatin1(latin1FromBytes(bytes).replace('77777', '77778') as Latin1Bytes)
+    await assert.rejects(take(orders.consume({ group: 'g' }), 1), { code: 'data-damaged' })
+    assert.deepEqual(await program.committed('g'), [0])
+  },
+)
 
 story('a slow loop has few bytes fetched ahead, from all partitions in turn', 4, 0, async (scene) => {
   const value = 'x'.repeat(10_000)

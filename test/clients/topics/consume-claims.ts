@@ -138,6 +138,7 @@ export const consumeClaims: readonly TopicClaim[] = [
       try {
         await topic.publishAll(['read', 'deleted'].map((value) => ({ value })))
         await take(topic.consume({ group: name }), 1)
+        await admin.fetchTopicOffsets(name) // Otherwise kafkajs does not know the topic.
         await admin.deleteTopicRecords({ topic: name, partitions: [{ partition: 0, offset: '2' }] })
         for (const end of ['abort', 'commit'] as const) {
           const transaction = await producer.transaction()

@@ -14,6 +14,8 @@ export class TopicProgram {
   readonly link: KafkaLink
   readonly warnings: string[] = []
   receivedBytes = 0
+  /** Changes what arrives from now on. */
+  damage = (bytes: Uint8Array): Uint8Array => bytes
 
   constructor(
     { scheduler, network, nodes }: WiredBrokers,
@@ -58,7 +60,7 @@ export class TopicProgram {
             ...handlers,
             onData: (bytes) => {
               this.receivedBytes += bytes.length
-              handlers.onData(bytes)
+              handlers.onData(this.damage(bytes))
             },
           })
         return connection
