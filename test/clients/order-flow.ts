@@ -60,6 +60,13 @@ class Service {
     this.#program?.send(signal)
   }
 
+  /** A program can fail by itself when a node dies during its start. */
+  startIfEnded(): void {
+    if (typeof this.#program?.exit?.code !== 'number') return
+    console.log(this.report)
+    this.start()
+  }
+
   async kill(): Promise<void> {
     const program = this.#program
     program?.send('SIGKILL')
@@ -204,6 +211,8 @@ test('the service keeps each session and sends each mail, whatever is killed', {
   const ports = await freePorts(2)
   const environment = { QUORATE_ENDPOINTS: cluster.endpoints.join(), NODE_OPTIONS: endWithParent }
   const services = ports.map((port) => new Service(t, 'service', { ...environment, PORT: `${port}` }))
+  const supervisor = setInterval(() => services.map((service) => service.startIfEnded()), 500)
+  t.after(() => clearInterval(supervisor))
   const urls = ports.map((port) => `http://127.0.0.1:${port}`)
 
   /** By user. */
