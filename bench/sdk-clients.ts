@@ -38,7 +38,7 @@ type Handle = (key: string | undefined, value: Order) => void
 interface Client {
   publishOne(topic: string, record: Keyed): Promise<unknown>
   publishMany(topic: string, records: Generator<Keyed>): Promise<unknown>
-  /** Resolves when it has joined a new group, with a function that leaves it. `isEach`: it could await the work for each record. */
+  /** Resolves when it has joined a new group, with a function that leaves it. `isEach`: it awaits each record. */
   consume(topic: string, isEach: boolean, handle: Handle): Promise<() => Promise<unknown>>
 }
 

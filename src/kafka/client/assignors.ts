@@ -9,8 +9,8 @@ type Assignor = (
 ) => ReadonlyMap<string, readonly TopicPartition[]>
 
 /**
- * By name, the preferred one first. A group needs one that all its members offer: by default, Java's consumer and librdkafka offer
- * `range`, @platformatic/kafka `roundrobin`, and kafkajs `RoundRobinAssigner`.
+ * By name, the preferred one first. A group needs one that all its members offer: by default, Java's consumer and librdkafka
+ * offer `range`, @platformatic/kafka `roundrobin`, and kafkajs `RoundRobinAssigner`.
  */
 export const assignors: ReadonlyMap<string, Assignor> = new Map([
   ['range', assignRanges],

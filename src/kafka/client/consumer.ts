@@ -152,8 +152,8 @@ export class Consumer {
   }
 
   /**
-   * Commits `positions` with all that is finished. A transaction passes its own `store`; no other commit runs meanwhile. Errors: as
-   * for `commit`, and `invalid-argument` without a group.
+   * Commits `positions` with all that is finished. A transaction passes its own `store`; no other commit runs meanwhile. Errors:
+   * as for `commit`, and `invalid-argument` without a group.
    */
   async commitUpTo(
     positions: readonly Position[],

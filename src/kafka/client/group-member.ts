@@ -33,7 +33,7 @@ const joinWaitMs = 15_000
 const joinsMax = 20
 const protocolType = 'consumer'
 
-/** A member of a consumer group. It uses the classic protocol, which every server has, and gives up all partitions to rebalance. */
+/** A member of a consumer group. It uses the classic protocol, which every server has, with eager rebalancing. */
 export class GroupMember {
   readonly #client: KafkaClient
   readonly #group: string

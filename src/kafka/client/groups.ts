@@ -173,7 +173,7 @@ export function checkMember(errorCode: number, what: string): void {
   check(errorCode, what)
 }
 
-/** Errors: `session-expired` if the generation of `committer` is over; without one, `invalid-argument` if the group has members. */
+/** Errors: `session-expired` if `committer` is out of date; without one, `invalid-argument` if the group has members. */
 export async function commitOffsets(
   client: KafkaClient,
   group: string,

@@ -13,7 +13,7 @@ interface Mark {
 /** Stores positions for the group. Error `session-expired`: the generation is over. */
 type Commit = (positions: readonly Position[]) => Promise<void>
 
-/** How far a consumer has come in the partitions of one assignment. One commit runs at a time, so that none overtakes a later one. */
+/** How far a consumer has come in one assignment. One commit runs at a time, so that none overtakes a later one. */
 export class Progress {
   readonly #marks: readonly Mark[]
   readonly #byTopic = new Map<string, Mark[]>()

@@ -298,7 +298,8 @@ export class RecordReader {
     const { topic, partition } = place
     let offset = first
     if (result.errorCode === errorCodes.offsetOutOfRange && this.#isAt(place, offset)) {
-      const text = `partition ${partition} of ${topic} has no offset ${offset}: it is deleted already, or nobody has written it yet`
+      const what = `partition ${partition} of ${topic}`
+      const text = `${what} has no offset ${offset}: it is deleted already, or nobody has written it yet`
       const error = new QuorateError('offset-out-of-range', text)
       yield { kind: 'out-of-range', position: { topic, partition, offset }, error }
     }

@@ -9,13 +9,16 @@ export interface ConsumeOptions {
   readonly signal?: AbortSignal | undefined
   /** Returns records without a value, which delete their key in a compacted topic. Otherwise they are skipped. */
   readonly tombstones?: boolean | undefined
-  /** Awaited for all records that the loop does not get. If it throws, so does the loop, and the group stays before them. Default: a warning. */
+  /**
+   * Awaited for all records that the loop does not get. If it throws, so does the loop, and the group stays before them.
+   * Default: a warning.
+   */
   readonly onSkip?: ((skipped: SkippedRecords) => unknown) | undefined
   /** Default: `committed`, which leaves out aborted transactions and waits for open ones. */
   readonly isolation?: 'committed' | 'uncommitted' | undefined
   /** The most that the consumer holds of records that the loop has not reached; a larger batch still comes. Default: 8 MiB. */
   readonly prefetchBytes?: number | undefined
-  /** After this time without a heartbeat, the group gives the partitions to others. A slow loop does not matter. Default: 10,000. */
+  /** After this time without a heartbeat, others get the partitions. A slow loop does not matter. Default: 10,000. */
   readonly sessionTimeoutMs?: number | undefined
   /** When the group rebalances, it waits this long for the loop body to end. Default: 300,000. */
   readonly rebalanceTimeoutMs?: number | undefined
@@ -52,10 +55,10 @@ export interface SkippedRecords {
 }
 
 /**
- * The records of a topic for one `for await` loop, in the order of each partition. A record is finished when the loop asks for the
- * next one, and only finished records are committed. So the record in hand comes again after `break`, `return`, an exception or a
- * crash. The loop throws only what will not pass: `topic-not-found`, `permission-denied`, `auth-failed`, `data-damaged`, and at its
- * start `offset-out-of-range` or the failure to reach the cluster.
+ * The records of a topic for one `for await` loop, in the order of each partition. A record is finished when the loop asks for
+ * the next one, and only finished records are committed. So the record in hand comes again after `break`, `return`, an exception
+ * or a crash. The loop throws only what will not pass: `topic-not-found`, `permission-denied`, `auth-failed`, `data-damaged`,
+ * and at its start `offset-out-of-range` or the failure to reach the cluster.
  */
 export interface TopicConsumer<Value> extends AsyncIterable<ConsumedRecord<Value>> {
   /** For a loop over the records that have arrived together, at most `maxRecords` (default: 1,000). They finish together. */
