@@ -4,7 +4,6 @@ import test, { type TestContext } from 'node:test'
 import { TopicProgram } from '../../../test/support/kafka/topic-programs.ts'
 import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { bytesFromLatin1, type Latin1Bytes, latin1FromBytes } from '../../base/util/index.ts'
 import {
   Consumer,
   commitOffsets,
@@ -276,7 +275,7 @@ story(
   async ({ program, orders }) => {
     await orders.publish(77777)
     program.damage = (bytes) =>
-      bytesFromLatin1(latin1FromBytes(bytes).replace('77777', '77778') as Latin1Bytes)
+      Buffer.from(Buffer.from(bytes).toString('latin1').replace('77777', '77778'), 'latin1')
     await assert.rejects(take(orders.consume({ group: 'g' }), 1), { code: 'data-damaged' })
     assert.deepEqual(await program.committed('g'), [0])
   },
