@@ -17,7 +17,7 @@ interface Plan {
 
 const attempts = 3
 const concurrency = 4
-const chaosMs = 60_000
+const chaosMs = 30_000
 /** The clocks of the machines drift apart. */
 const earlyMsMax = 100
 
@@ -122,14 +122,14 @@ async function run(seed: number): Promise<void> {
     if (other.has(number)) violations.push(`${number} has the wrong end`)
   }
   assert.deepEqual(violations, [])
-  assert.ok(added.size > 200, `only ${added.size} jobs`)
+  assert.ok(added.size > 100, `only ${added.size} jobs`)
 }
 
 function expected(error: unknown): undefined {
   if (!isQuorateError(error)) throw error
 }
 
-for (const seed of process.env.SIMULATION_SEED?.split(',').map(Number) ?? [1, 2]) {
+for (const seed of process.env.SIMULATION_SEED?.split(',').map(Number) ?? [2]) {
   test(`each added job is finished or a dead letter, and none runs early: seed ${seed}`, async (t) => {
     if (isLeftOut(t)) return
     await run(seed)

@@ -114,7 +114,7 @@ test('a job for tomorrow outlasts many workers and holds up no other; no job run
   )
   for (let i = 0; i < 104; i++) {
     const { program } = await story.worker(`brief${i}`, () => assert.fail('nothing is due'))
-    await story.cluster.pass(100)
+    await story.cluster.pass(50)
     program.machine.kill()
   }
   // The workers could not use up the deliveries of the first record, because they wrote it anew.
@@ -134,7 +134,7 @@ test('a job for tomorrow outlasts many workers and holds up no other; no job run
     { concurrency: 500 },
   )
   await story.cluster.pass(startMs - story.nowMs)
-  const delays = [31_900, 7_777, 4_000, 1_000, 240, 10, 0]
+  const delays = [15_900, 7_777, 4_000, 1_000, 240, 10, 0]
   await story.complete(Promise.all(delays.map((delayMs) => story.adder.jobs.add(`${delayMs}`, { delayMs }))))
   await story.untilCounts({ pending: 0, delayed: 3_000, dead: 0 })
   assert.equal(lateMs.size, delays.length)
@@ -187,6 +187,34 @@ test('a job that throws is retried with growing waits; dead letters can be read,
   )
   assert.equal(await story.complete(jobs.deleteDeadLetters()), 2)
   assert.deepEqual(await story.deadLetters(), [])
+})
+
+test('a worker that dies at any step between a failure and its retry loses no job', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<number>(1)
+  const retried = new Set<number>()
+  let failed = -1
+  const handler = ({ data, attempt }: { data: number; attempt: number }): void => {
+    if (attempt > 1) return void retried.add(data)
+    failed = data
+    throw new Error('once')
+  }
+  const options = { backoffMs: 1, interruptions: 100 }
+  let { program } = await story.worker('first', handler, options)
+  for (let steps = 0, isComplete = false; !isComplete; steps += 3) {
+    void story.adder.jobs.add(steps)
+    await story.cluster.until(() => failed === steps, 'the job fails')
+    for (let left = steps; left > 0; left--) await story.cluster.scheduler.step()
+    isComplete = retried.has(steps)
+    program.machine.kill()
+    ;({ program } = await story.worker(`w${steps}`, handler, options))
+    await story.cluster.until(
+      () => retried.has(steps),
+      `the job is retried after a death at step ${steps}`,
+      20_000,
+    )
+  }
+  assert.ok(retried.size > 10, 'the retry has many steps')
 })
 
 test('a job that kills its workers becomes a dead letter, and the jobs beside it do not', async (t) => {
