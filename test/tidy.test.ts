@@ -69,7 +69,7 @@ const worldRules: Rule[] = [
   {
     name: 'process',
     pattern:
-      /(?<![.\w$#])process\.(nextTick|env|argv|exit|hrtime|memoryUsage|std\w+|on|once|kill|pid|cwd|uptime|platform|emitWarning)\b/g,
+      /(?<![.\w$#])process\.(nextTick|env|argv|exit|hrtime|memoryUsage|std\w+|on|once|kill|pid|cwd|uptime|platform|emit\w*)\b/g,
   },
   { name: 'Math.random', pattern: /\bMath\.random\b/g },
   { name: 'AbortSignal.timeout', pattern: /\bAbortSignal\.timeout\b/g },

@@ -54,7 +54,7 @@ export interface WorkOptions<Data> {
   readonly concurrency?: number | undefined
   /** A job that has thrown this often is a dead letter. Default: 5. */
   readonly attempts?: number | undefined
-  /** The wait after the first failure. It doubles with each further one, and gets up to a quarter more at random. Default: 1,000. */
+  /** The wait after the first failure. It doubles each time, and gets up to a quarter more at random. Default: 1,000. */
   readonly backoffMs?: number | undefined
   /** The longest such wait. Default: an hour, or `backoffMs` if that is longer. */
   readonly backoffMsMax?: number | undefined

@@ -4,12 +4,12 @@
  *
  * Invariants
  * 1. A job is durable in its next place before it leaves the last. A failure in between repeats it, and never loses it.
- * 2. A record runs at most once. A retry, or a delivery after an interruption, writes a new record with the counts in its headers.
+ * 2. A record runs at most once. A retry, or a delivery after a crash, writes a new record with the counts in its headers.
  *    So a job that waits holds no place in the share group, and uses none of its deliveries.
  * 3. A worker holds no more jobs than it has slots, and for each level one delayed record, or one page while it moves them.
  *
  * Delays: a partition can be read only in order, so one topic for all delays would make a job wait behind a later one. Each
- * partition of NAME.jobs.delayed is therefore a level that keeps every record equally long, twice as long as the level below. A job
+ * partition of NAME.jobs.delayed is therefore a level that keeps every record equally long, twice as long as the one below. A job
  * passes through one level for each bit of its delay. The first record of a level is also its lock, so no election is needed.
  * Rejected: keys sorted by time (a million jobs would burden the core), and holding all delayed records in the share group (the
  * limit of open records would stop the queue).

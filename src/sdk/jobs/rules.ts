@@ -2,7 +2,7 @@
 import { utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { KafkaRecord, NewRecord } from '../../kafka/codec/index.ts'
 
-/** Partition `level` of the topic for delayed jobs keeps each record for `firstLevelMs * 2 ** level`: the last one for 12 days. */
+/** Partition `level` of the delayed jobs keeps each record for `firstLevelMs * 2 ** level`: the last one for 12 days. */
 export const levelCount = 24
 const firstLevelMs = 125
 /** A timestamp further ahead comes from a wrong clock. */

@@ -34,8 +34,8 @@ export function ttlSecondsOf(
 }
 
 /**
- * The leases of keys with a TTL. Keys that end at about the same time share one. With a lease for each write, a put would take two
- * writes, and a key that is written often would leave a lease behind each time.
+ * The leases of keys with a TTL. Keys that end at about the same time share one. With a lease for each write, a put would take
+ * two writes, and a key that is written often would leave a lease behind each time.
  */
 export class TtlLeases {
   readonly #store: Pick<KeyStore, 'grantLease'>
