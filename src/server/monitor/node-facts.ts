@@ -1,9 +1,8 @@
 // What a node tells `quorate doctor` about itself.
-import { X509Certificate } from 'node:crypto'
-import { readFile, statfs } from 'node:fs/promises'
+import { statfs } from 'node:fs/promises'
 import type { Address } from '../../base/io/index.ts'
 import type { Listener, NodeFacts } from '../checkup/index.ts'
-import type { ServerConfig, TlsFile } from '../config/index.ts'
+import type { ServerConfig } from '../config/index.ts'
 import type { WiredNode } from '../wiring/index.ts'
 import type { ServerStatus } from './status.ts'
 
@@ -22,7 +21,7 @@ export async function nodeFactsOf(
   const { group, store, budget, log, redis, redisDatabases: databases } = status
   // A node in memory has no such directory.
   const volume = await statfs(config.dataDirectory).catch(() => undefined)
-  const certificates = await certificatesOf(config)
+  const certificates = (await wired.platform.certificateEnds?.()) ?? []
   const hasAlwaysWritableKeys = databases?.mode === 'always-writable' && (redis?.keys ?? 0) > 0
   return {
     wallMs: wired.platform.time.wallMs(),
@@ -75,30 +74,4 @@ function listenersOf(config: ServerConfig, { served, platform }: WiredNode): Lis
     ...of('listen-redis-urls', served?.redis.addresses.length === 0 ? [] : config.redisAddresses),
     ...of('listen-redis-cluster-urls', config.redisCluster?.addresses ?? []),
   ]
-}
-
-/** A chain ends with its first certificate. A file of authorities may keep an old one, so it ends with its last. */
-async function certificatesOf({ tls, peerTls }: ServerConfig): Promise<NodeFacts['certificates']> {
-  const endOf = async (
-    file: TlsFile | undefined,
-    choose: typeof Math.min,
-  ): Promise<NodeFacts['certificates']> => {
-    if (file === undefined) return []
-    try {
-      const blocks = (await readFile(file.path, 'latin1')).match(
-        /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g,
-      )
-      const ends = (blocks ?? []).map((block) => Date.parse(new X509Certificate(block).validTo))
-      return ends.length === 0 ? [] : [{ flag: file.flag, endMs: choose(...ends) }]
-    } catch {
-      // It is being replaced. The node logs a file that it cannot use.
-      return []
-    }
-  }
-  const ends = [tls, peerTls].flatMap((one) => [
-    endOf(one?.files?.certificate, Math.min),
-    endOf(one?.clientFiles?.certificate, Math.min),
-    endOf(one?.authorities, Math.max),
-  ])
-  return (await Promise.all(ends)).flat()
 }
