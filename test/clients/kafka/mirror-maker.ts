@@ -37,6 +37,8 @@ test('MirrorMaker copies records, settings and offsets while a node is killed', 
     await transaction[end]()
   }
   await send(orders(0, 30))
+  // kafkajs deletes only in topics that it has looked up.
+  await from.fetchTopicOffsets('orders')
   await from.deleteTopicRecords({
     topic: 'orders',
     partitions: partitions.map((partition) => ({ partition, offset: '11' })),

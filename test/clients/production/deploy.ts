@@ -1,7 +1,7 @@
 // Follows docs/operate/deploy.md in each of its three ways, with the commands of the page and the files of the built package:
 //   node --test --test-force-exit test/clients/production/deploy.ts
-// Needs root, etcdctl, kcat, redis-cli, kubectl and docker-compose. The last two only render the files; `launches.ts` then does the
-// work of systemd, Docker and the kubelet.
+// Needs root, etcdctl, kcat, redis-cli, kubectl and docker-compose. The last two only render the files; `launches.ts` then does
+// the work of systemd, Docker and the kubelet.
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -113,7 +113,7 @@ test('Kubernetes', async (t) => {
   })
 })
 
-/** Starts the members, adds the user of the page, and uses all three protocols while the last member is down and after it is back. */
+/** Starts the members, adds the user of the page, and uses all three protocols, also while the last member is down. */
 async function serveWithOneDown(
   members: readonly Member[],
   client: Machine,

@@ -1,5 +1,5 @@
-// Machines or containers on one private network, made of namespaces. Each has its own address, /etc and /var/lib, and the files of
-// the built package in /opt/quorate. Needs root.
+// Machines or containers on one private network, made of namespaces. Each has its own address, /etc and /var/lib, and the files
+// of the built package in /opt/quorate. Needs root.
 import assert from 'node:assert/strict'
 import { execFile, execFileSync } from 'node:child_process'
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'

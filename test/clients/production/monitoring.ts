@@ -141,7 +141,7 @@ test('the dashboard shows a real cluster, and alerts fire when it fails', async 
   t.after(() => keys.close())
   await assert.rejects(async () => {
     for (let i = 0; i < 100; i++) await keys.put(`large/${i}`, 'x'.repeat(500_000))
-  }, /space/)
+  }, /quota-backend-bytes/)
   await expectAlerts(raised.atQuota)
   const texts = cluster.nodes.map(async ({ metricsPort }) =>
     (await fetch(`http://${host}:${metricsPort}/metrics`)).text(),
@@ -212,7 +212,7 @@ async function startCluster(t: TestContext): Promise<{ cluster: ProcessCluster; 
   await command('topic', 'create', 'orders', brokers)
   await producer.connect()
   await load()
-  await shards.must('CLUSTER SLOTS')
+  await eventually('shards', () => shards.must('CLUSTER SLOTS'), deadlineMs)
   await command('group', 'configure', 'workers', 'share.auto.offset.reset=earliest', brokers)
   await command(
     'webhook',
