@@ -11,7 +11,7 @@ source "$(dirname "$0")/stages.sh"
 stages='
 slow-tests       3600  slow tests, with rolling upgrades from every release, and more seeds
 etcd-clients     1200  etcdctl 3.6, the Go client 3.7, Patroni and jetcd against three nodes
-kafka-clients     900  Kafka clients with @confluentinc/kafka-javascript, and the tools of Kafka, against three nodes
+kafka-clients    1300  Kafka clients with @confluentinc/kafka-javascript, and the tools of Kafka, against three nodes
 snapshots         900  snapshots from Quorate to etcd and back, and an import
 sdk               900  the client of the package at Quorate, etcd and Kafka
 browser           600  the console and the cluster in slow motion, in Chromium
@@ -24,7 +24,7 @@ redis-apps        600  BullMQ, Sidekiq, Celery, RQ, Django, redlock and others, 
 redis-failover    900  BullMQ while the leader is killed, paused and cut off; also on Sentinel and Redis Cluster
 tls               120  real clients with TLS
 kafka-logins      600  Kafka clients that authenticate
-kubernetes        600  a Kubernetes control plane on one node, and on three that are killed
+kubernetes       1500  a Kubernetes control plane on one node, and on three that are killed; the files in packaging
 kafka-kill        240  kill -9 of nodes while Kafka clients write and read
 kafka-packages    240  the package index through Kafka clients
 kafka-overload    240  more records than are read, with each policy
@@ -59,6 +59,7 @@ stage_kafka_clients() {
   suite test/clients/kafka/acceptance.ts
   KAFKA_CLIENTS=java suite test/clients/kafka/acceptance.ts
   TEST_PROGRAM=$program suite test/clients/kafka/splitting.ts
+  TEST_PROGRAM=$program suite test/clients/kafka/mirror-maker.ts
 }
 
 stage_snapshots() {
@@ -115,6 +116,12 @@ stage_kafka_logins() { KAFKA_CLIENTS=java suite test/clients/kafka/logins.ts; }
 stage_kubernetes() {
   cached kubernetes-1.34 micromamba create -y -q -c conda-forge kubernetes-server=1.34 -p
   KUBERNETES_BIN=$tools/kubernetes-1.34/bin suite test/clients/kubernetes/acceptance.ts
+  cached kubectl-1.34-compose-5.5 micromamba create -y -q -c conda-forge kubernetes-client=1.34 docker-compose=5.5 -p
+  cached prometheus-debian unpack_prometheus
+  need_redis
+  export PATH=$tools/kubectl-1.34-compose-5.5/bin:$tools/prometheus-debian/usr/bin:$PATH
+  suite test/clients/production/deploy.ts
+  TEST_PROGRAM=$program suite test/clients/production/monitoring.ts
 }
 
 stage_kafka_kill() { npm run kafka:kill-test -- --seconds 40; }
@@ -174,6 +181,14 @@ build_etcd() {
     (cd "$source" && GOFLAGS=-mod=mod go build -o "$2/${name/server/etcd}" .)
   done
 }
+
+# Only the programs: the package would also start a server. That of conda-forge lacks promtool.
+unpack_prometheus() (
+  mkdir "$1" && cd "$1"
+  update_debian
+  apt-get download -q prometheus
+  dpkg -x prometheus_*.deb .
+)
 
 need_kafka_javascript() {
   local node=$(npx node -p 'process.versions.node.split(".")[0]')

@@ -141,7 +141,9 @@ async function serveWithOneDown(
   assert.match(await client.run(at(first, `${redisCli} set a 1`)), /NOAUTH/)
   await assert.rejects(client.run(at(first, `${kcat} -L -m 1`)), /Failed to acquire metadata/)
 
-  await administer(`${addUser}\nquorate topic create shop.orders --partitions 6`)
+  await administer(addUser)
+  // An attempt that timed out may have created it.
+  await administer('quorate topic create shop.orders --partitions 6 || quorate topic describe shop.orders')
   assert.equal(await client.run(at(last, write)), 'OK\n1\n')
   programs[2]?.kill()
   await eventually('a leader', () => administer('quorate put probe 1'), startDeadlineMs)

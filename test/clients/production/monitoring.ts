@@ -139,9 +139,9 @@ test('the dashboard shows a real cluster, and alerts fire when it fails', async 
 
   const keys = connect(cluster.endpoints)
   t.after(() => keys.close())
-  await assert.rejects(async () => {
-    for (let i = 0; i < 100; i++) await keys.put(`large/${i}`, 'x'.repeat(500_000))
-  }, /quota-backend-bytes/)
+  await until('a full store', () =>
+    assert.rejects(keys.put('large', 'x'.repeat(500_000)), /quota-backend-bytes/),
+  )
   await expectAlerts(raised.atQuota)
   const texts = cluster.nodes.map(async ({ metricsPort }) =>
     (await fetch(`http://${host}:${metricsPort}/metrics`)).text(),
