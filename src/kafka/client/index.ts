@@ -22,7 +22,7 @@
  */
 export { type AccessRule, accessRules, createAccessRule, deleteAccessRule } from './acls.ts'
 export { type ClusterTopic, KafkaClient, type TopicPartition } from './client.ts'
-export { Consumer, type ConsumerEvent, type ConsumerOptions } from './consumer.ts'
+export { Consumer, type ConsumerEvent } from './consumer.ts'
 export { deleteRecords } from './delete-records.ts'
 export { type Generation, GroupMember } from './group-member.ts'
 export { configureGroup, groupSettings } from './group-settings.ts'
