@@ -203,7 +203,7 @@ export function testRemovals(session: Session): void {
     await tab.sees('320 records behind')
     await operator.click('Delete')
     await operator.click('Delete the group')
-    await tab.sees('No group has read from this topic')
+    await tab.sees('No group that you may see has read from this topic')
   })
 
   test('the next user of a tab sees nothing that the one before has read', async () => {
