@@ -252,6 +252,7 @@ export {
   decodeRedisBackupResponse,
   decodeTransactRequest,
   decodeTransactResponse,
+  encodeCheckRequest,
   encodeCheckResponse,
   encodeExpectMemberRequest,
   encodeExpectMemberResponse,
