@@ -128,6 +128,8 @@ function runList(args: ClientArguments, path: string): void {
       ]),
     )
   warnOfVariables()
+  // After a change by hand, the current one may not exist.
+  contextNamed({ current, byName }, current ?? defaultContext)
 }
 
 async function runRemove(args: ClientArguments, path: string): Promise<void> {

@@ -73,7 +73,8 @@ export function contextNamed({ byName }: Contexts, name: string): Context | unde
 /** A misspelt field is an error, because a command without it could reach another cluster. */
 function parseContexts(text: string, directory: string): Contexts {
   const { current, contexts = {} } = fieldsOf(JSON.parse(text), 'the file', ['current', 'contexts'])
-  if (current !== undefined && typeof current !== 'string') throw new Error('"current" must be a string')
+  if (current !== undefined && (typeof current !== 'string' || current === ''))
+    throw new Error('"current" must be the name of a context')
   const entries = Object.entries(fieldsOf(contexts, '"contexts"')).map(([name, fields]) => {
     const settings = Object.entries(fieldsOf(fields, `"${name}"`, contextFlags)).map(([flag, value]) => {
       if (typeof value !== 'string' || value.trim() === '')
