@@ -53,7 +53,7 @@ export function missingFor({ title, expression, template }: Query, metrics: stri
     const known = labelsByName.get(name) ?? ['job', 'instance']
     labelsByName.set(name, new Set([...known, ...groupsOf(pairs, /(\w+)="/g)]))
   }
-  const grouping = / by \(([^)]*)\)/g
+  const grouping = / by \(([^)]*)\) /g
   const bare = expression.replace(/"[^"]*"|\[\w+\]|offset \w+/g, '').replace(grouping, '')
   const selectors = [...bare.matchAll(/\b(?!(?:and|or|unless)\b)([a-z]\w*)\b(?!\()(\{[^}]*\})?/g)]
   const missing = selectors.flatMap(([, name = '', matchers = '']) => {
