@@ -1,4 +1,5 @@
-// Makes the pictures of the page for the documentation, all or the named ones: npm run build && node test/browser/pictures.ts [NAME...]
+// Makes the pictures of the page for the documentation, all or the named ones:
+//   npm run build && node test/browser/pictures.ts [NAME...]
 import { statSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BrowserTab, chromium } from './browser.ts'

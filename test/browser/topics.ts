@@ -49,7 +49,8 @@ class Visitor {
   }
 
   async click(text: string): Promise<void> {
-    const found = `[...document.querySelectorAll('main :is(button, a, summary)')].find((one) => one.innerText.startsWith('${text}'))`
+    const all = "[...document.querySelectorAll('main :is(button, a, summary)')]"
+    const found = `${all}.find((one) => one.innerText.startsWith('${text}'))`
     await this.tab.until(`${found} && !${found}.click()`)
   }
 

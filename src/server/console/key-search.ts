@@ -24,7 +24,7 @@ const matchesMax = 20
 const zero = Uint8Array.of(0)
 const decoder = new TextDecoder()
 
-/** One step of the search for keys that contain a text, in any case. etcd has no such call, so it reads the keys in their order. */
+/** One step of the search for keys that contain a text, in any case. etcd has no such call, so it reads all keys. */
 export async function searchKeys(calls: Calls, search: KeySearch): Promise<KeyMatches> {
   try {
     return await searchRanges(calls, [{ key: zero, end: undefined }], search)

@@ -11,7 +11,7 @@ export interface Seen {
   readonly match: ReportedRecord | undefined
 }
 
-/** The batches of a partition from an offset on, each with the offset behind it. An empty one ends each response of the server. */
+/** The batches of a partition from an offset on, each with the offset behind it. An empty one ends each response. */
 export type ReadBatches = (
   offset: number,
 ) => AsyncIterable<{ readonly records: readonly ReceivedRecord[]; readonly next: number }>

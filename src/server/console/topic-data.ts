@@ -1,4 +1,4 @@
-/** What the console gets as JSON about topics, groups and records. The server and the program in the browser share these types. */
+/** What the console gets as JSON about topics, groups and records. The server and the browser share these types. */
 
 /** The response of /page/topics: one page of the topics whose names contain a text. */
 export interface TopicsReport {

@@ -105,7 +105,7 @@ export function deleteGroupAction({ name }: ListedGroup, done: () => void): Acti
   return {
     id: `delete group ${name}`,
     label: 'Delete',
-    effect: `${name} forgets how far it has read each of its topics. If its program starts again, its settings say where it begins.`,
+    effect: `${name} forgets how far it has read its topics. If its program starts again, its settings say where it begins.`,
     confirm: 'Delete the group',
     run: () => deleteGroup(name).then(done),
   }

@@ -1,6 +1,6 @@
 /**
- * The program of the page: the frame around the screens. It asks the server for the members once a second, and lets the open screen
- * poll, but only while the page is visible. Everything that changes leads to `render`, which draws the whole page again with Preact.
+ * The program of the page: the frame around the screens. It asks for the members once a second, and lets the open screen
+ * poll, but only while the page is visible. Everything that changes leads to `render`, which draws the page again with Preact.
  */
 
 import { type ComponentChild, h, render as renderInto } from 'preact'
