@@ -124,7 +124,7 @@ test('a job for tomorrow outlasts many workers and holds up no other; no job run
 
   const lateMs = new Map<string, number>()
   const attempts = new Set<number>()
-  const startMs = story.nowMs + 1_000
+  let startMs = 0
   const { program } = await story.worker(
     'w',
     ({ data, attempt }) => {
@@ -133,7 +133,8 @@ test('a job for tomorrow outlasts many workers and holds up no other; no job run
     },
     { concurrency: 500 },
   )
-  await story.cluster.pass(startMs - story.nowMs)
+  await story.cluster.pass(1_000)
+  startMs = story.nowMs
   const delays = [15_900, 7_777, 4_000, 1_000, 240, 10, 0]
   await story.complete(Promise.all(delays.map((delayMs) => story.adder.jobs.add(`${delayMs}`, { delayMs }))))
   await story.untilCounts({ pending: 0, delayed: 3_000, dead: 0 })
