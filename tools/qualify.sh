@@ -79,6 +79,7 @@ stage_browser() {
   TEST_PROGRAM=$program suite test/browser/patterns.ts
   TEST_PROGRAM=$program suite test/browser/replicas.ts
   TEST_PROGRAM=$program suite test/browser/topics.ts
+  TEST_PROGRAM=$program suite test/browser/redis.ts
 }
 
 stage_test_runners() { suite test/clients/test-runners.ts; }
