@@ -63,7 +63,13 @@ export type {
   TransactionInput,
   WatchOptions,
 } from './sdk/api/index.ts'
-export { type BrokerClient, type ClientOptions, type ClientTlsOptions, connect } from './sdk/client/index.ts'
+export {
+  type Addresses,
+  type BrokerClient,
+  type ClientOptions,
+  type ClientTlsOptions,
+  connect,
+} from './sdk/client/index.ts'
 export {
   type KeyVersions,
   openQuorate,

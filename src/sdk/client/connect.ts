@@ -34,7 +34,7 @@ export interface BrokerClient extends Messaging {
   [Symbol.asyncDispose](): Promise<void>
 }
 
-type Addresses = string | URL | readonly (string | URL)[]
+export type Addresses = string | URL | readonly (string | URL)[]
 
 /** Returns a client with topics only, for Kafka. */
 export function connect(
