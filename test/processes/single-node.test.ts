@@ -109,7 +109,7 @@ const badFlags: readonly { args: readonly string[]; environment?: Record<string,
   },
   {
     args: ['--quota-backend-bytes', 'much'],
-    says: /--quota-backend-bytes: must be a whole number .*, not "much"/,
+    says: /--quota-backend-bytes: must be a size .*, not "much"/,
   },
   { args: [], environment: { ETCD_WAL_DIR: 'a' }, says: /ETCD_WAL_DIR sets a flag of etcd/ },
   {
