@@ -172,7 +172,7 @@ async function commandFlagsOf(build: string | undefined, commands: readonly stri
   const facts: string[] = []
   for (const command of [[], ...commands.map((name) => [name])]) {
     const text = (await help(build, ...command)).replaceAll(/etcdctl .*/g, '')
-    const names = text.match(/--[a-z][a-z\d-]+/g) ?? []
+    const names = text.match(/--[a-z][a-z\d-]*[a-z\d](?![a-z\d-])/g) ?? []
     facts.push(...names.map((flag) => ['quorate', ...command, flag].join(' ')))
   }
   return facts
