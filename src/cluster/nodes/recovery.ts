@@ -229,7 +229,7 @@ async function untilApplied(node: QuorateNode<unknown>): Promise<void> {
     try {
       return await node.group.readBarrier({ timeoutMs })
     } catch (error) {
-      if (!isQuorateError(error, 'timeout', 'revision-wait-timeout')) throw error
+      if (!isQuorateError(error, 'timeout', 'revision-wait-timeout', 'overloaded')) throw error
     }
   }
 }
