@@ -19,7 +19,7 @@ export type Task = { readonly topic: string; readonly valueBytes: number } & (
 export interface Sample {
   readonly count: number
   readonly perSecond: number
-  /** Processor time of the client for a record. */
+  /** CPU time of the client for a record. */
   readonly microseconds: number
 }
 
