@@ -13,7 +13,10 @@ const [part, executable = 'dist/quorate.cjs'] = process.argv.slice(2)
 /** Few nodes use these packages. Each is a file of its own, which is loaded when one of its exports is first used. */
 const lazyPackages = ['re2js']
 
-const { build } = await import('esbuild').catch(endWithoutTools)
+/** A plain object, whose functions tests can replace, and which is also the default export. */
+const plainExports = 'module.exports = { ...module.exports }'
+
+const { build, transform } = await import('esbuild').catch(endWithoutTools)
 const common = {
   bundle: true,
   // Only a server with a configuration file loads it.
@@ -187,28 +190,39 @@ async function buildEntries() {
     ...common,
     plugins: [...common.plugins, lazyNode, lazyMessaging, onlyWhatIsUsed],
     banner: { js: versionCheck() },
-    // A plain object, whose functions tests can replace, and which is also the default export.
-    footer: { js: 'module.exports = { ...module.exports }' },
+    footer: { js: plainExports },
     entryPoints: ['src/index.ts'],
     outfile: 'dist/index.cjs',
   })
-  const contents =
-    "export { openQuorate } from './src/sdk/embedded/index.ts'; export * as testing from './src/testing.ts'"
-  await build({
-    ...common,
-    plugins: [...common.plugins, sharedErrors, lazyMessaging],
-    stdin: { contents, resolveDir: '.' },
-    outfile: 'dist/library.cjs',
-  })
+  await buildLibrary([...common.plugins, sharedErrors, lazyMessaging, onlyWhatIsUsed])
   await build({
     ...common,
     plugins: [...common.plugins, sharedErrors, onlyWhatIsUsed],
     entryPoints: ['src/sdk/messaging/index.ts'],
     outfile: 'dist/messaging.cjs',
   })
-  writeFileSync('dist/testing.cjs', await testingText())
   writeFileSync('dist/LICENSES', ['preact', 'zstddec', ...lazyPackages].map(licenceOf).join('\n'))
   writeFileSync('dist/package.json', '{ "type": "commonjs" }\n')
+}
+
+/**
+ * Parsing takes most of the time to load, so the simulator is no part of what `openQuorate` loads. Both share one copy of the node.
+ * esbuild splits only ES modules, so each part is converted afterwards.
+ */
+async function buildLibrary(plugins) {
+  const { outputFiles } = await build({
+    ...{ ...common, plugins, format: 'esm', splitting: true, write: false },
+    entryPoints: { embedded: 'src/sdk/embedded/index.ts', testing: 'src/testing.ts' },
+    ...{ outdir: 'dist', chunkNames: 'library', outExtension: { '.js': '.cjs' } },
+  })
+  for (const { path, text } of outputFiles) {
+    const { code } = await transform(text, {
+      ...{ format: 'cjs', platform: 'node', target: common.target, footer: plainExports },
+      // That file checks the version of Node.
+      banner: `'use strict'; require('./index.cjs');`,
+    })
+    writeFileSync(path, code)
+  }
 }
 
 function versionCheck() {
@@ -223,9 +237,9 @@ function versionCheck() {
 
 function replaceNode({ onResolve, onLoad }) {
   onResolve({ filter: /^\.\/sdk\/embedded\/index\.ts$/ }, () => ({ path: 'node', namespace: 'lazy' }))
-  onResolve({ filter: /^\.\/library\.cjs$/ }, ({ path }) => ({ path, external: true }))
+  onResolve({ filter: /^\.\/embedded\.cjs$/ }, ({ path }) => ({ path, external: true }))
   const contents =
-    "export const openQuorate = async (options) => require('./library.cjs').openQuorate(options)"
+    "export const openQuorate = async (options) => require('./embedded.cjs').openQuorate(options)"
   onLoad({ filter: /^node$/, namespace: 'lazy' }, () => ({ contents }))
 }
 
@@ -240,24 +254,6 @@ function replaceMessaging({ onResolve, onLoad }) {
 
 function shareErrors({ onResolve }) {
   onResolve({ filter: /\/errors\.ts$/ }, () => ({ path: './index.cjs', external: true }))
-}
-
-/** Node finds the names for `import` in the last line without running it. */
-async function testingText() {
-  const { metafile } = await build({
-    ...common,
-    entryPoints: ['src/testing.ts'],
-    outdir: '.',
-    format: 'esm',
-    write: false,
-    metafile: true,
-  })
-  const names = metafile.outputs['testing.js'].exports.join(', ')
-  return `'use strict'
-require('./index.cjs')
-const { ${names} } = require('./library.cjs').testing
-module.exports = { ${names} }
-`
 }
 
 /** No module of src/ does anything when it is loaded, so one without a used export can be left out. */

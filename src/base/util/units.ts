@@ -20,7 +20,7 @@ const unitMs: ReadonlyMap<string, number> = new Map([
 export function readDurationMs(text: string): number | undefined {
   const [, sign, amounts = ''] = /^([+-]?)(.+)$/s.exec(text) ?? []
   if (amounts === '0') return 0
-  if (!/^(?:(?:\d+(?:\.\d*)?|\.\d+) ?(?:[nuµμm]?s|[mhdw]) ?)+$/.test(amounts)) return undefined
+  if (!/^(?:(?:\d+(?:\.\d*)?|\.\d+) ?(?:[nu\u00b5\u03bcm]?s|[mhdw]) ?)+$/.test(amounts)) return undefined
   let totalMs = 0
   for (const [, amount, unit = ''] of amounts.matchAll(/([\d.]+) ?([^\d. ]+)/g)) {
     totalMs += Number(amount) * (unitMs.get(unit) ?? 0)
