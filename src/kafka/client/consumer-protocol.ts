@@ -14,8 +14,18 @@ import { byTopic } from './topics.ts'
 /** The size of a frame, before its first byte. */
 const framePrefixBytes = 4
 
-export function writeSubscription(topics: readonly string[]): Uint8Array {
-  return written((writer) => writer.array(topics, (_, topic) => writer.string(topic)))
+export function writeSubscription(topics: readonly string[], userData?: Uint8Array): Uint8Array {
+  return written((writer) => writer.array(topics, (_, topic) => writer.string(topic)), userData)
+}
+
+/** What the member tells its assignor. */
+export function readUserData(subscription: Uint8Array): Uint8Array {
+  let userData = emptyBytes
+  readKnown(subscription, (reader) => {
+    reader.array('topics', () => reader.string('topic'))
+    userData = reader.bytes('userData')
+  })
+  return userData
 }
 
 export function readSubscription(bytes: Uint8Array): readonly string[] {
@@ -58,11 +68,11 @@ function readKnown(bytes: Uint8Array, read: (reader: KafkaReader) => void): void
   }
 }
 
-function written(write: (writer: KafkaWriter) => void): Uint8Array {
+function written(write: (writer: KafkaWriter) => void, userData = emptyBytes): Uint8Array {
   const writer = new KafkaWriter()
   writer.begin()
   writer.int16(0)
   write(writer)
-  writer.bytes(emptyBytes)
+  writer.bytes(userData)
   return concatBytes(writer.finish().parts).subarray(framePrefixBytes)
 }

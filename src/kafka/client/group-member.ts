@@ -4,7 +4,13 @@ import { errorCodes, type JoinGroupResponse } from '../codec/index.ts'
 import { assignors } from './assignors.ts'
 import { calls } from './calls.ts'
 import type { ClusterTopic, KafkaClient, TopicPartition } from './client.ts'
-import { readAssignment, readSubscription, writeAssignment, writeSubscription } from './consumer-protocol.ts'
+import {
+  readAssignment,
+  readSubscription,
+  readUserData,
+  writeAssignment,
+  writeSubscription,
+} from './consumer-protocol.ts'
 import { type Committer, rejoinCodes } from './groups.ts'
 import { check, isRetriableError } from './refusals.ts'
 
@@ -22,6 +28,21 @@ export interface MemberOptions {
   readonly sessionMs?: number | undefined
   /** In a rebalance, the coordinator waits this long for the member. Default: 30,000. */
   readonly rebalanceMs?: number | undefined
+  /** The member learns of a rebalance within this time. Default: a fifth of the session, and at most 2,000. */
+  readonly heartbeatMs?: number | undefined
+  /** Default: the usual ones of consumers. */
+  readonly assignor?: OwnAssignor | undefined
+}
+
+/** The only assignor of a group. The coordinator refuses members that have another. */
+export interface OwnAssignor {
+  readonly name: string
+  /** What this member tells the one that assigns. Called for each join. */
+  userData(): Uint8Array
+  /** Gets the user data of each member, and returns the partitions of each. */
+  assign(members: ReadonlyMap<string, Uint8Array>): ReadonlyMap<string, readonly TopicPartition[]>
+  /** The message of the error if the group has another. */
+  readonly refusal: string
 }
 
 const sessionMsDefault = 10_000
@@ -40,6 +61,8 @@ export class GroupMember {
   readonly #topics: readonly string[]
   readonly #sessionMs: number
   readonly #rebalanceMs: number
+  readonly #heartbeatMs: number
+  readonly #assignor: OwnAssignor | undefined
   /** The coordinator chooses it. */
   #memberId = ''
   #stopHeartbeats: (() => void) | undefined
@@ -51,6 +74,8 @@ export class GroupMember {
     this.#topics = topics
     this.#sessionMs = options.sessionMs ?? sessionMsDefault
     this.#rebalanceMs = options.rebalanceMs ?? rebalanceMsDefault
+    this.#heartbeatMs = options.heartbeatMs ?? Math.min(heartbeatMsMax, this.#sessionMs / 5)
+    this.#assignor = options.assignor
   }
 
   /** Resolves when the member has its partitions; there may be none for it. Error `cancelled`: it has left. */
@@ -89,7 +114,8 @@ export class GroupMember {
 
   /** Undefined: again. */
   async #askToJoin(broker: number): Promise<JoinGroupResponse | undefined> {
-    const metadata = writeSubscription(this.#topics)
+    const own = this.#assignor
+    const metadata = writeSubscription(this.#topics, own?.userData())
     const request = {
       groupId: this.#group,
       sessionTimeoutMs: this.#sessionMs,
@@ -97,7 +123,7 @@ export class GroupMember {
       memberId: this.#memberId,
       groupInstanceId: undefined,
       protocolType,
-      protocols: [...assignors.keys()].map((name) => ({ name, metadata })),
+      protocols: (own === undefined ? [...assignors.keys()] : [own.name]).map((name) => ({ name, metadata })),
       reason: undefined,
     }
     const joined = await this.#client.callBroker(broker, calls.joinGroup, request, joinWaitMs)
@@ -108,7 +134,10 @@ export class GroupMember {
     const what = `joining group ${this.#group}`
     if (errorCode === errorCodes.inconsistentGroupProtocol) {
       const offered = `the classic protocol with the assignors ${[...assignors.keys()].join(', ')}`
-      throw new QuorateError('invalid-argument', `${what}: its members do not accept ${offered}`)
+      throw new QuorateError(
+        'invalid-argument',
+        own?.refusal ?? `${what}: its members do not accept ${offered}`,
+      )
     }
     check(errorCode, what)
     return joined
@@ -120,7 +149,7 @@ export class GroupMember {
     const isAssigning = leader === memberId && !joined.skipAssignment
     const names = [...new Set(members.flatMap(({ metadata }) => readSubscription(metadata)))]
     const topics = isAssigning ? await this.#existing(names) : []
-    const assigned = isAssigning ? assignors.get(protocolName ?? '')?.(members, topics) : undefined
+    const assigned = isAssigning ? this.#assign(joined, topics) : undefined
     const request = {
       groupId: this.#group,
       generationId: generation,
@@ -143,6 +172,16 @@ export class GroupMember {
     }
   }
 
+  #assign(
+    { members, protocolName = '' }: JoinGroupResponse,
+    topics: readonly ClusterTopic[],
+  ): ReturnType<OwnAssignor['assign']> | undefined {
+    if (this.#assignor === undefined) return assignors.get(protocolName)?.(members, topics)
+    return this.#assignor.assign(
+      new Map(members.map(({ memberId, metadata }) => [memberId, readUserData(metadata)])),
+    )
+  }
+
   /** Another member may want a topic that does not exist, or that this one may not see. */
   async #existing(names: readonly string[]): Promise<readonly ClusterTopic[]> {
     try {
@@ -160,7 +199,7 @@ export class GroupMember {
   #startHeartbeats(first: number, { generation, memberId }: Committer): Promise<void> {
     const { time } = this.#client
     const ended = Promise.withResolvers<void>()
-    const intervalMs = Math.min(heartbeatMsMax, this.#sessionMs / 5)
+    const intervalMs = this.#heartbeatMs
     const request = { groupId: this.#group, generationId: generation, memberId, groupInstanceId: undefined }
     let coordinator: number | undefined = first
     let isStopped = false

@@ -155,7 +155,7 @@ const nobody: Committer = { generation: -1, memberId: '' }
 /** What a transaction commits for a member of a group. */
 export interface GroupOffsets extends Committer {
   readonly group: string
-  readonly positions: readonly Position[]
+  readonly positions: readonly CommittedPosition[]
 }
 
 /** The member has to join again, because the group has changed or no longer knows it. */

@@ -27,6 +27,7 @@ export { deleteRecords } from './delete-records.ts'
 export { type Generation, GroupMember } from './group-member.ts'
 export { configureGroup, groupSettings } from './group-settings.ts'
 export {
+  type CommittedPosition,
   commitOffsets,
   committedOffsets,
   deleteGroup,

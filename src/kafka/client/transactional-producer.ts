@@ -4,7 +4,13 @@ import { errorCodes, partitionOfKey } from '../codec/index.ts'
 import { calls } from './calls.ts'
 import type { KafkaClient, TopicPartition } from './client.ts'
 import { checkMember, type GroupOffsets } from './groups.ts'
-import { type Delivery, type OutgoingRecord, type ProducerIdentity, SharedReceipt } from './outgoing-batch.ts'
+import {
+  type Delivery,
+  type OutgoingRecord,
+  type ProducerIdentity,
+  type Receipt,
+  SharedReceipt,
+} from './outgoing-batch.ts'
 import {
   lookUpAgainMs,
   metadataAgeMsMax,
@@ -16,9 +22,9 @@ import { check, isRetriableError } from './refusals.ts'
 import { byTopic } from './topics.ts'
 
 /** The coordinator aborts a transaction after this time. So long the transaction of a dead program holds up its readers. */
-const transactionTimeoutMs = 30_000
-/** The client gives up before that. */
-const openMsMax = 25_000
+const transactionMsDefault = 30_000
+/** The client gives up after this part of it. */
+const openShare = 5 / 6
 /** The caller of a failed transaction waits at most this long for its abort. */
 const abortMsMax = 5_000
 /** A coordinator usually needs a few milliseconds to finish the last transaction. */
@@ -35,6 +41,8 @@ const staleCodes: readonly number[] = [
 export interface Transaction {
   readonly records: readonly { readonly delivery: Delivery; readonly record: OutgoingRecord }[]
   readonly offsets?: GroupOffsets | undefined
+  /** Called with the place of each record, before the outcome is known. An attempt that is repeated calls it again. */
+  stored?(topic: string, partition: number, offset: number): void
 }
 
 export interface TransactionalOptions extends Pick<PublisherOptions, 'compress'> {
@@ -42,6 +50,8 @@ export interface TransactionalOptions extends Pick<PublisherOptions, 'compress'>
   readonly id: string
   /** Other programs may use the id. Once one of them has begun, this producer must never take the id back. */
   readonly isShared: boolean
+  /** Default: 30,000. */
+  readonly transactionMs?: number
 }
 
 type PlacedRecord = TopicPartition & Transaction['records'][number]
@@ -59,6 +69,7 @@ class StaleProducer extends QuorateError {}
 export class TransactionalProducer {
   readonly #options: TransactionalOptions
   readonly #client: KafkaClient
+  readonly #transactionMs: number
   /** By kind and key. */
   readonly #coordinators = new Map<string, number>()
   readonly #partitionCounts = new Map<string, { readonly count: number; readonly atMs: number }>()
@@ -70,6 +81,7 @@ export class TransactionalProducer {
   constructor(options: TransactionalOptions) {
     this.#options = options
     this.#client = options.client
+    this.#transactionMs = options.transactionMs ?? transactionMsDefault
   }
 
   get isFenced(): boolean {
@@ -98,7 +110,7 @@ export class TransactionalProducer {
       const records = await this.#place(transaction.records)
       if (this.#needsEpoch) await this.#renew(this.#client.timeoutMs)
       try {
-        return await this.#attempt(records, transaction.offsets)
+        return await this.#attempt(records, transaction)
       } catch (error) {
         if (!isQuorateError(error)) throw error
         this.#needsEpoch = true
@@ -135,12 +147,12 @@ export class TransactionalProducer {
     })
   }
 
-  async #attempt(records: readonly PlacedRecord[], offsets: GroupOffsets | undefined): Promise<void> {
+  async #attempt(records: readonly PlacedRecord[], { offsets, stored }: Transaction): Promise<void> {
     const hasOffsets = offsets !== undefined && offsets.positions.length > 0
     if (records.length === 0 && !hasOffsets) return
-    const untilMs = this.#client.time.monotonicMs() + openMsMax
+    const untilMs = this.#client.time.monotonicMs() + openShare * this.#transactionMs
     const steps = await Promise.allSettled([
-      records.length > 0 && this.#addRecords(records, untilMs),
+      records.length > 0 && this.#addRecords(records, untilMs, stored),
       hasOffsets && this.#addOffsets(offsets, untilMs),
     ])
     for (const step of steps) {
@@ -154,7 +166,11 @@ export class TransactionalProducer {
     await this.#end()
   }
 
-  async #addRecords(records: readonly PlacedRecord[], untilMs: number): Promise<void> {
+  async #addRecords(
+    records: readonly PlacedRecord[],
+    untilMs: number,
+    stored: Transaction['stored'],
+  ): Promise<void> {
     const topics = byTopic(records).map(([name, theirs]) => ({
       name,
       partitions: [...new Set(theirs.map(({ partition }) => partition))],
@@ -169,10 +185,21 @@ export class TransactionalProducer {
     const { publisher } = present(this.#session, 'a transaction has a producer')
     const timeoutMs = Math.ceil(untilMs - this.#client.time.monotonicMs())
     const receipt = new SharedReceipt()
+    let last: { readonly given: Delivery; readonly delivery: Delivery; readonly receipt: Receipt } | undefined
     for (const { delivery, record, partition } of records) {
       if (publisher.isFull) await publisher.hasRoom()
       if (receipt.failure !== undefined) break
-      publisher.add({ ...delivery, timeoutMs }, { ...record, partition }, receipt)
+      if (last?.given !== delivery)
+        last = {
+          given: delivery,
+          delivery: { ...delivery, timeoutMs },
+          receipt: telling(receipt, delivery, stored),
+        }
+      publisher.add(
+        last.delivery,
+        record.partition === partition ? record : { ...record, partition },
+        last.receipt,
+      )
       receipt.addedCount++
     }
     await receipt.settled()
@@ -190,11 +217,11 @@ export class TransactionalProducer {
     })
     const topics = byTopic(positions).map(([name, theirs]) => ({
       name,
-      partitions: theirs.map(({ partition, offset }) => ({
+      partitions: theirs.map(({ partition, offset, metadata = '' }) => ({
         partitionIndex: partition,
         committedOffset: offset,
         committedLeaderEpoch: -1,
-        committedMetadata: '',
+        committedMetadata: metadata,
       })),
     }))
     const commit = { ...request, generationId: generation, memberId, groupInstanceId: undefined, topics }
@@ -245,7 +272,7 @@ export class TransactionalProducer {
     }
     const producer = await this.#atCoordinator(untilMs, async (broker): Promise<ProducerIdentity> => {
       const known = (isShared && this.#session?.producer) || { producerId: -1, producerEpoch: -1 }
-      const request = { transactionalId: id, transactionTimeoutMs, ...known }
+      const request = { transactionalId: id, transactionTimeoutMs: this.#transactionMs, ...known }
       const { errorCode, producerId, producerEpoch } = await client.callBroker(
         broker,
         calls.initProducerId,
@@ -305,5 +332,16 @@ export class TransactionalProducer {
       }
       await sleep(time, waitMs)
     }
+  }
+}
+
+function telling(receipt: Receipt, { topic }: Delivery, stored: Transaction['stored']): Receipt {
+  if (stored === undefined) return receipt
+  return {
+    stored(partition, offset) {
+      stored(topic, partition, offset)
+      receipt.stored(partition, offset)
+    },
+    failed: (error) => receipt.failed(error),
   }
 }
