@@ -111,6 +111,7 @@ export type {
   WaitOptions,
 } from './sdk/recipes/index.ts'
 export type {
+  BatchOptions,
   Codec,
   ConsumedRecord,
   ConsumeOptions,

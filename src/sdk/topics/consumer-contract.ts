@@ -1,3 +1,10 @@
+export interface BatchOptions {
+  /** Default: 1,000. */
+  readonly maxRecords?: number | undefined
+  /** A batch ends with the record that brings its encoded values to this size. Default: 256 KiB. */
+  readonly maxBytes?: number | undefined
+}
+
 export interface ConsumeOptions {
   /** Consumers of a group share the partitions, and continue where the group has committed. Without one, nothing is committed. */
   readonly group?: string | undefined
@@ -61,8 +68,8 @@ export interface SkippedRecords {
  * and at its start `offset-out-of-range` or the failure to reach the cluster.
  */
 export interface TopicConsumer<Value> extends AsyncIterable<ConsumedRecord<Value>> {
-  /** For a loop over the records that have arrived together, at most `maxRecords` (default: 1,000). They finish together. */
-  batches(options?: { readonly maxRecords?: number | undefined }): AsyncIterable<ConsumedRecord<Value>[]>
+  /** For a loop over the records that have arrived together. They finish together. */
+  batches(options?: BatchOptions): AsyncIterable<ConsumedRecord<Value>[]>
   /** Starts the consumer before its loop, and resolves when it knows where it begins. From then on, `end` leaves out nothing. */
   ready(): Promise<void>
   /** Commits now, the record or batch in hand included. Error `session-expired`: the group has given its partition to another. */

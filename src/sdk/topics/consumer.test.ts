@@ -333,3 +333,11 @@ story(
     assert.deepEqual(await program.committed('g'), [2, 0])
   },
 )
+
+story('a batch ends with the record that fills its bytes', 1, 14, async ({ orders }) => {
+  const consumer = orders.consume({ from: 7 })
+  const batches: number[][] = []
+  for await (const batch of consumer.batches({ maxBytes: 4 }))
+    if (batches.push(batch.map(({ value }) => value)) === 3) break
+  assert.deepEqual(batches, [[7, 8, 9, 10], [11, 12], [13]])
+})

@@ -9,12 +9,26 @@ import {
 import { describe, invalid, optional, readFields } from '../arguments/index.ts'
 import { type ConsumeSettings, positive, readConsumeOptions } from './consume-options.ts'
 import { consumedRecord } from './consumed-records.ts'
-import type { ConsumedRecord, ConsumeOptions, SkippedRecords, TopicConsumer } from './consumer-contract.ts'
+import type {
+  BatchOptions,
+  ConsumedRecord,
+  ConsumeOptions,
+  SkippedRecords,
+  TopicConsumer,
+} from './consumer-contract.ts'
 import type { Codec } from './contract.ts'
 import type { KafkaLink } from './link.ts'
 import { SparseWarnings } from './sparse-warnings.ts'
 
-const batchRecordsDefault = 1_000
+/** A batch is full with this many records, or bytes of their values. */
+interface BatchLimits {
+  readonly maxRecords: number
+  readonly maxBytes: number
+}
+
+/** The values of a larger batch survive collections of young garbage, which costs a fifth more CPU time. */
+const batchDefaults: BatchLimits = { maxRecords: 1_000, maxBytes: 256 * 1024 }
+const oneRecord: BatchLimits = { ...batchDefaults, maxRecords: 1 }
 /** A loop that awaits no I/O would keep heartbeats and an embedded node from running, so it is interrupted after this time. */
 const turnMs = 10
 const over: IteratorReturnResult<undefined> = { done: true, value: undefined }
@@ -55,7 +69,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
 
   [Symbol.asyncIterator](): AsyncIterator<ConsumedRecord<Value>, undefined> {
     const slowly = async (): Promise<IteratorResult<ConsumedRecord<Value>, undefined>> => {
-      const [value] = await this.#wait(1)
+      const [value] = await this.#wait(oneRecord)
       return value === undefined ? over : { done: false, value }
     }
     return this.#loop(() => {
@@ -64,10 +78,14 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     })
   }
 
-  batches(options?: { readonly maxRecords?: number | undefined }): AsyncIterable<ConsumedRecord<Value>[]> {
-    const { maxRecords } = readFields('batches', options, { maxRecords: optional(positive) })
+  batches(options?: BatchOptions): AsyncIterable<ConsumedRecord<Value>[]> {
+    const { maxRecords = batchDefaults.maxRecords, maxBytes = batchDefaults.maxBytes } = readFields(
+      'batches',
+      options,
+      { maxRecords: optional(positive), maxBytes: optional(positive) },
+    )
     const next = async (): Promise<IteratorResult<ConsumedRecord<Value>[], undefined>> => {
-      const value = await this.#wait(maxRecords ?? batchRecordsDefault)
+      const value = await this.#wait({ maxRecords, maxBytes })
       return value.length === 0 ? over : { done: false, value }
     }
     return { [Symbol.asyncIterator]: () => this.#loop(next) }
@@ -190,14 +208,14 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     this.#at++
   }
 
-  /** At most `max` records. None: the loop is over. */
-  async #wait(max: number): Promise<ConsumedRecord<Value>[]> {
+  /** No records: the loop is over. */
+  async #wait(limits: BatchLimits): Promise<ConsumedRecord<Value>[]> {
     if (this.#isWaiting) throw invalid('a consumer returns one record or batch at a time; await each')
     this.#isWaiting = true
     try {
       this.#finish()
       await this.ready()
-      const taken = await this.#link.calls.track(this.#take(max))
+      const taken = await this.#link.calls.track(this.#take(limits))
       if (this.#failure !== undefined) throw this.#failure
       if (taken.length === 0) await this.#close()
       return taken
@@ -209,9 +227,10 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     }
   }
 
-  async #take(max: number): Promise<ConsumedRecord<Value>[]> {
+  async #take({ maxRecords, maxBytes }: BatchLimits): Promise<ConsumedRecord<Value>[]> {
     const { time } = this.#link
     const taken: ConsumedRecord<Value>[] = []
+    let bytes = 0
     let isComplete = false
     while (!this.#isStopped && this.#events !== undefined) {
       if (time.monotonicMs() > this.#turnEndMs) {
@@ -221,15 +240,16 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
       if (this.#consumer?.isRevoking === true) {
         // The next owner gets these records.
         taken.length = 0
+        bytes = 0
         this.#inHand.length = 0
         this.#received = []
       }
-      if (taken.length === max || (isComplete && taken.length > 0)) return taken
+      if (taken.length === maxRecords || bytes >= maxBytes || (isComplete && taken.length > 0)) return taken
       // What was skipped needs no loop.
       if (taken.length === 0) this.#finish()
       isComplete = false
       if (this.#at < this.#received.length) {
-        await this.#takeReceived(taken, max)
+        bytes += await this.#takeReceived(taken, maxRecords - taken.length, maxBytes - bytes)
         continue
       }
       const { value: event } = await this.#events.next().catch((error: unknown) => this.#unlessStopped(error))
@@ -251,15 +271,19 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     return over
   }
 
-  /** Takes records from the present batch, up to one that is skipped. */
-  async #takeReceived(taken: ConsumedRecord<Value>[], max: number): Promise<void> {
-    for (const received of this.#received.slice(this.#at, this.#at + max - taken.length)) {
+  /** Takes records from the present batch, up to one that is skipped. Returns the bytes of their values. */
+  async #takeReceived(taken: ConsumedRecord<Value>[], maxRecords: number, maxBytes: number): Promise<number> {
+    let bytes = 0
+    for (const received of this.#received.slice(this.#at, this.#at + maxRecords)) {
       const record = this.#decode(received)
       if ('reason' in record) await this.#skip(record)
       else taken.push(record)
       this.#pass(received)
-      if ('reason' in record) return
+      if ('reason' in record) break
+      bytes += received.value?.length ?? 0
+      if (bytes >= maxBytes) break
     }
+    return bytes
   }
 
   async #skip(skipped: SkippedRecords): Promise<void> {

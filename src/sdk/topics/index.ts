@@ -6,7 +6,13 @@
  * `new-records`, `transactions`, `link` (the client that all topics of a program share, and its end).
  * Consuming: `consumer-contract`, `consume-options`, `consumer`, `consumed-records`, `text`, `sparse-warnings`.
  */
-export type { ConsumedRecord, ConsumeOptions, SkippedRecords, TopicConsumer } from './consumer-contract.ts'
+export type {
+  BatchOptions,
+  ConsumedRecord,
+  ConsumeOptions,
+  SkippedRecords,
+  TopicConsumer,
+} from './consumer-contract.ts'
 export type {
   Codec,
   CreateTopicOptions,
