@@ -1,0 +1,81 @@
+/** Attributes that do not change the encoding, such as `logicalType`. */
+export type Attributes = Readonly<Record<string, unknown>>
+
+export const primitives = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const
+
+export interface Decimal {
+  readonly precision: number
+  readonly scale: number
+}
+
+interface Common {
+  readonly attributes: Attributes
+  readonly decimal?: Decimal | undefined
+}
+
+interface Named extends Common {
+  /** With the namespace, as are the aliases. */
+  readonly name: string
+  readonly aliases: readonly string[]
+  readonly doc: unknown
+}
+
+export interface Field {
+  readonly name: string
+  readonly type: AvroType
+  readonly aliases: readonly string[]
+  readonly doc: unknown
+  /** As JSON. It may not fit the type: Confluent accepts such schemas, so they exist. */
+  readonly default: unknown
+  readonly order: unknown
+  readonly attributes: Attributes
+}
+
+export interface RecordType extends Named {
+  readonly kind: 'record'
+  readonly isError: boolean
+  readonly fields: Map<string, Field>
+}
+
+export interface EnumType extends Named {
+  readonly kind: 'enum'
+  readonly symbols: readonly string[]
+  readonly indexes: ReadonlyMap<string, number>
+  readonly default: string | undefined
+}
+
+export interface UnionType extends Common {
+  readonly kind: 'union'
+  readonly branches: readonly AvroType[]
+  /** By `nameOf`. */
+  readonly indexes: ReadonlyMap<string, number>
+  /** By `shapeOf`. Undefined if two branches look alike: then a value is wrapped as `{ [name of the branch]: value }`. */
+  readonly shapes: ReadonlyMap<string, number> | undefined
+}
+
+export type NamedType = RecordType | EnumType | (Named & { readonly kind: 'fixed'; readonly size: number })
+
+export type AvroType =
+  | (Common & { readonly kind: (typeof primitives)[number] })
+  | (Common & { readonly kind: 'array' | 'map'; readonly items: AvroType })
+  | UnionType
+  | NamedType
+
+export function nameOf(type: AvroType): string {
+  return 'name' in type ? type.name : type.kind
+}
+
+export function lastName(name: string): string {
+  return name.slice(name.lastIndexOf('.') + 1)
+}
+
+export function namespaceOf(name: string): string {
+  return name.slice(0, Math.max(0, name.lastIndexOf('.')))
+}
+
+/** What the values of a type are in JSON. */
+export function shapeOf({ kind }: AvroType): string {
+  if (kind === 'int' || kind === 'long' || kind === 'float' || kind === 'double') return 'number'
+  if (kind === 'bytes' || kind === 'fixed' || kind === 'enum') return 'string'
+  return kind === 'record' || kind === 'map' ? 'object' : kind
+}

@@ -1,0 +1,41 @@
+/**
+ * schemas/values: what the three schema languages share.
+ *
+ * Invariant: no value changes silently. An integer beyond 2^53 is a bigint, and a value that its type cannot hold is refused.
+ *
+ * Files in reading order: `contract` (what a schema can do, and the limits), `walk` (paths and bounds), `scalars`, `json`.
+ */
+export {
+  type DecodeOptions,
+  type EncodeOptions,
+  type Schema,
+  type SchemaImport,
+  type SchemaSource,
+  type SchemaType,
+  schemaLimits,
+} from './contract.ts'
+export { base64Of, bytesFromBase64, compactJson, isBytes, parseJson, printJson } from './json.ts'
+export {
+  bytesOf,
+  floatOf,
+  type Integer,
+  integerOf,
+  narrow,
+  ScalarReader,
+  utf8Of,
+  writeFloat,
+  writeVarint,
+  writeZigzag,
+} from './scalars.ts'
+export {
+  inImport,
+  invalid,
+  isPlainObject,
+  otherType,
+  own,
+  reasonsOf,
+  setOwn,
+  show,
+  tagOf,
+  Walk,
+} from './walk.ts'

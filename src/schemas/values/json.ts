@@ -1,0 +1,107 @@
+/** JSON that keeps every digit of an integer. */
+import { bytesFromLatin1, latin1FromBytes, messageOf } from '../../base/util/index.ts'
+import { schemaLimits } from './contract.ts'
+import { invalid, isPlainObject, tagOf } from './walk.ts'
+
+/** Of valid JSON: a string, with the colon that makes it a key, or a number. */
+const literals = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|-?\d[\d.eE+-]*/g
+/** A longer integer is rounded, because the conversion to a bigint takes quadratic time. */
+const longInteger = /^-?\d{16,310}$/
+
+/** An integer that a number cannot hold becomes a bigint. Error: `invalid-argument`. */
+export function parseJson(given: string): unknown {
+  const text = given.charCodeAt(0) === 0xfeff ? given.slice(1) : given
+  checkDepth(text)
+  let value: unknown
+  try {
+    value = JSON.parse(text)
+  } catch (error) {
+    throw invalid(`it is not JSON: ${messageOf(error)}`)
+  }
+  if (!/\d{16}/.test(text)) return value
+  // Each string gets a first letter, by which long integers can travel as strings too.
+  const marked = text.replace(literals, (literal, string?: string, colon?: string) => {
+    if (string !== undefined) return colon === undefined ? `"s${string.slice(1)}` : literal
+    return longInteger.test(literal) && !Number.isSafeInteger(Number(literal)) ? `"n${literal}"` : literal
+  })
+  return JSON.parse(marked, (_, part: unknown) => {
+    if (typeof part !== 'string') return part
+    return part.startsWith('n') ? BigInt(part.slice(1)) : part.slice(1)
+  })
+}
+
+/** Valid JSON without its layout. Numbers stay as they are written. */
+export function compactJson(text: string): string {
+  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\s+/g, (part) =>
+    part.startsWith('"') ? JSON.stringify(JSON.parse(part)) : '',
+  )
+}
+
+export interface PrintOptions {
+  readonly isSorted?: boolean
+  /** Error `invalid-argument` beyond it. */
+  readonly lengthMax?: number
+}
+
+/** JSON of a decoded value. A bigint has all its digits, bytes are in base64, and NaN and Infinity are strings. */
+export function printJson(value: unknown, { isSorted, lengthMax = Infinity }: PrintOptions = {}): string {
+  let text = ''
+  const print = (part: unknown): void => {
+    if (Array.isArray(part)) {
+      text += '['
+      for (const [i, item] of part.entries()) {
+        if (i > 0) text += ','
+        print(item)
+      }
+      text += ']'
+    } else if (isPlainObject(part)) {
+      const names = Object.keys(part).filter((name) => part[name] !== undefined)
+      text += '{'
+      for (const [i, name] of (isSorted ? names.sort() : names).entries()) {
+        text += `${i > 0 ? ',' : ''}${JSON.stringify(name)}:`
+        print(part[name])
+      }
+      text += '}'
+    } else text += scalarJson(part)
+    if (text.length > lengthMax) throw invalid(`its JSON has more than ${lengthMax} characters`)
+  }
+  print(value)
+  return text
+}
+
+function scalarJson(value: unknown): string {
+  if (typeof value === 'bigint') return String(value)
+  if (typeof value === 'number' && !Number.isFinite(value)) return `"${value}"`
+  if (Object.is(value, -0)) return '-0'
+  return isBytes(value) ? `"${base64Of(value)}"` : JSON.stringify(value)
+}
+
+export function isBytes(value: unknown): value is Uint8Array {
+  return ArrayBuffer.isView(value) && tagOf(value) === 'Uint8Array'
+}
+
+export function base64Of(bytes: Uint8Array): string {
+  return btoa(latin1FromBytes(bytes))
+}
+
+/** Undefined if the text is not base64. */
+export function bytesFromBase64(text: string): Uint8Array | undefined {
+  try {
+    return bytesFromLatin1(atob(text))
+  } catch {
+    return undefined
+  }
+}
+
+function checkDepth(text: string): void {
+  let depth = 0
+  let isInString = false
+  for (let i = 0; i < text.length; i++) {
+    const character = text[i]
+    if (character === '"') isInString = !isInString
+    else if (isInString) i += character === '\\' ? 1 : 0
+    else if (character === '}' || character === ']') depth--
+    else if ((character === '{' || character === '[') && ++depth > schemaLimits.depthMax)
+      throw invalid(`it is nested more than ${schemaLimits.depthMax} levels deep`)
+  }
+}
