@@ -9,7 +9,7 @@ import { specifiersOf } from './source.ts'
 type Graph = ReadonlyMap<string, readonly string[]>
 
 /** Files that something outside the import graph starts. */
-const entryPoint = /^src\/(index|testing|.*\/(main|node-parts|[a-z-]*worker))\.ts$/
+const entryPoint = /^src\/(index|testing|streams|.*\/(main|node-parts|[a-z-]*worker))\.ts$/
 
 const imports: Graph = new Map(
   sourceFiles.map((path) => [
@@ -24,7 +24,7 @@ test('every file is in a module of its layer, and every module has files', () =>
   assert.ok(modules.length >= 50, `only ${modules.length} modules`)
   assert.deepEqual(
     sourceFiles.filter((path) => moduleOf(path) === undefined),
-    ['src/index.ts', 'src/testing.ts'],
+    ['src/index.ts', 'src/streams.ts', 'src/testing.ts'],
   )
   assert.deepEqual(
     modules.filter(({ folder }) => !existsSync(folder)),

@@ -25,6 +25,8 @@ export type {
   TopicTransaction,
   TopicTransactionOptions,
 } from './contract.ts'
+export { readFormat } from './formats.ts'
 export { type BrokerRoute, KafkaLink, type PendingCalls } from './link.ts'
+export { recordFields, recordOf } from './new-records.ts'
 export { OpenTopic } from './topic.ts'
 export { TopicTransactions } from './transactions.ts'

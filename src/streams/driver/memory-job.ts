@@ -1,0 +1,148 @@
+import { latin1FromBytes, present, utf8Encode } from '../../base/util/index.ts'
+import { type KafkaRecord, partitionOfKey } from '../../kafka/codec/index.ts'
+import type { Plan, Stage } from '../plan/index.ts'
+import {
+  createTask,
+  type OutputRecord,
+  type StateChange,
+  type Store,
+  type StoreEntry,
+  type Task,
+} from '../task/index.ts'
+
+/** A task with what a cluster would keep for it. */
+export interface Slot {
+  readonly stage: Stage
+  readonly partition: number
+  readonly store: MemoryStore
+  task: Task
+  /** The next record to feed. */
+  offset: number
+  committedOffset: number
+}
+
+/** All tasks and topics of a program in memory. The caller decides which task reads, commits or crashes next. */
+export class MemoryJob {
+  nowMs: number
+  readonly slots: readonly Slot[]
+  readonly partitionCountOf: (topic: string) => number
+  readonly #plan: Plan
+  readonly #isBatch: boolean
+  readonly #partitions = new Map<string, KafkaRecord[][]>()
+  readonly #topics = new Map<string, KafkaRecord[]>()
+
+  constructor(plan: Plan, partitionCountOf: (topic: string) => number, isBatch: boolean, nowMs: number) {
+    this.nowMs = nowMs
+    this.partitionCountOf = partitionCountOf
+    this.#plan = plan
+    this.#isBatch = isBatch
+    this.slots = plan.stages.flatMap((stage) =>
+      Array.from({ length: partitionCountOf(stage.topic) }, (_, partition) => {
+        const place = { stage, partition, store: new MemoryStore() }
+        return { ...place, task: this.#taskOf(place), offset: 0, committedOffset: 0 }
+      }),
+    )
+  }
+
+  append({ topic, partition, key, value, headers = [], timestamp = this.nowMs }: OutputRecord): void {
+    const log = this.#logOf(topic, partition ?? (key ? partitionOfKey(key, this.partitionCountOf(topic)) : 0))
+    const bytes = typeof value === 'string' ? utf8Encode(value) : value
+    const record = { offset: log.length, timestamp, key, value: bytes, headers }
+    log.push(record)
+    this.#topics.get(topic)?.push(record)
+  }
+
+  /** Those of all partitions, in the order in which they were appended. */
+  recordsOf(topic: string): readonly KafkaRecord[] {
+    return this.#topics.get(topic) ?? []
+  }
+
+  unreadCount({ stage, partition, offset }: Slot): number {
+    return this.#logOf(stage.topic, partition).length - offset
+  }
+
+  /** Feeds the next record, which must exist. */
+  feed(slot: Slot): Promise<void> | undefined {
+    const record = this.#logOf(slot.stage.topic, slot.partition)[slot.offset++]
+    return slot.task.feed(present(record, 'an unread record'), this.nowMs)
+  }
+
+  /** True: more is due. */
+  advance(slot: Slot): Promise<boolean> {
+    return slot.task.advance(this.nowMs, this.unreadCount(slot) === 0)
+  }
+
+  async commit(slot: Slot): Promise<void> {
+    const { records, changes } = await slot.task.drain()
+    for (const record of records) this.append(record)
+    slot.store.apply(changes)
+    slot.committedOffset = slot.offset
+  }
+
+  crash(slot: Slot): void {
+    slot.task = this.#taskOf(slot)
+    slot.offset = slot.committedOffset
+  }
+
+  /** Runs until no task has anything left to do. */
+  async settle(): Promise<void> {
+    do {
+      for (const slot of this.slots) {
+        while (this.unreadCount(slot) > 0) await this.feed(slot)
+        while (await this.advance(slot));
+        await this.commit(slot)
+      }
+    } while (this.slots.some((slot) => this.unreadCount(slot) > 0))
+  }
+
+  #taskOf({ stage, partition, store }: Pick<Slot, 'stage' | 'partition' | 'store'>): Task {
+    const { partitionCountOf } = this
+    return createTask({ plan: this.#plan, stage, partition, partitionCountOf, store, isBatch: this.#isBatch })
+  }
+
+  #logOf(topic: string, partition: number): KafkaRecord[] {
+    let logs = this.#partitions.get(topic)
+    if (logs === undefined) {
+      logs = Array.from({ length: this.partitionCountOf(topic) }, () => [])
+      this.#partitions.set(topic, logs)
+      this.#topics.set(topic, [])
+    }
+    return present(logs[partition], 'the partition exists')
+  }
+}
+
+export class MemoryStore implements Store {
+  readonly entries: Map<string, StoreEntry> = new Map()
+  /** Undefined after a change. */
+  #sortedKeys: string[] | undefined
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    return this.entries.get(latin1FromBytes(key))?.value
+  }
+
+  range(first: Uint8Array, end: Uint8Array, countMax: number): StoreEntry[] {
+    this.#sortedKeys ??= [...this.entries.keys()].sort()
+    const at = this.#indexOf(first)
+    const keys = this.#sortedKeys.slice(at, Math.min(at + countMax, this.#indexOf(end)))
+    return keys.map((key) => this.entries.get(key) as StoreEntry)
+  }
+
+  apply(changes: readonly StateChange[]): void {
+    for (const { key, value } of changes) {
+      if (value === undefined) this.entries.delete(latin1FromBytes(key))
+      else this.entries.set(latin1FromBytes(key), { key, value })
+      this.#sortedKeys = undefined
+    }
+  }
+
+  #indexOf(bytes: Uint8Array): number {
+    const [keys, key] = [this.#sortedKeys ?? [], latin1FromBytes(bytes)]
+    let [low, high] = [0, keys.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if ((keys[middle] as string) < key) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}

@@ -1,0 +1,151 @@
+import { present, QuorateError } from '../../base/util/index.ts'
+import type { Graph, KeyedNode, Outlet, SourceNode, Step } from './graph.ts'
+import { type Grid, panesOf } from './windows.ts'
+
+const topicLengthMax = 249
+const everyMillisecond: Grid = { stepMs: 1, offsetMs: 0 }
+/** Enough for a table, which needs the watermark only to forget tombstones. */
+const hourly: Grid = { stepMs: 3_600_000, offsetMs: 0 }
+
+interface StageBase {
+  /** Unique in its plan. For a table, it is the name in queries. */
+  readonly name: string
+  /** Its only input. The stage has a task for each partition. */
+  readonly topic: string
+  /** A compacted topic with as many partitions. */
+  readonly changelog: string
+  readonly receivers: readonly ShuffleStage[]
+}
+
+export interface SourceStage extends StageBase {
+  readonly kind: 'source'
+  readonly node: SourceNode
+  readonly isTableSource: boolean
+}
+
+export interface ShuffleStage extends StageBase {
+  readonly kind: 'shuffle'
+  readonly node: KeyedNode
+  readonly senders: readonly Stage[]
+  /** `readRow` finds its rows. */
+  readonly isTable: boolean
+  /** Senders round their watermarks down to it, so they send none that would change nothing. */
+  readonly grid: Grid
+}
+
+export type Stage = SourceStage | ShuffleStage
+
+export interface Plan {
+  /** The prefix of the internal topics. */
+  readonly name: string
+  /** Each comes behind its senders. */
+  readonly stages: readonly Stage[]
+  /** The topics that the program names in `to`. */
+  readonly sinks: readonly string[]
+  readonly lateTopic: string | undefined
+  /** Without it, a record that fails stops the job. */
+  readonly deadLetterTopic: string | undefined
+  /** All three. */
+  readonly outputs: readonly string[]
+  /** A line for each stage. State and shuffle records fit only a plan with the same text. */
+  readonly signature: string
+}
+
+/** `name` is the prefix of shuffle topics and changelogs. Error `invalid-argument`. */
+export function compile(graph: Graph, name: string): Plan {
+  if (graph.sources.length === 0) throw refusal(`the program ${graph.name} reads no topic`)
+  const receiverOf = new Map<KeyedNode, ShuffleStage & { senders: Stage[] }>()
+  const steps = new Map<Stage, Step[]>()
+  const common = (stage: string, own: Step[]): Omit<StageBase, 'topic'> => ({
+    name: stage,
+    changelog: `${name}.${stage}.changelog`,
+    receivers: [
+      ...new Set(
+        own.flatMap((step) => (step.kind === 'send' ? present(receiverOf.get(step.to), 'receiver') : [])),
+      ),
+    ],
+  })
+  for (const node of graph.keyed.toReversed()) {
+    const own = stepsOf([...node.next, ...node.late])
+    const base = common(node.name, own)
+    const isTable = node.operator.kind === 'table' || node.operator.kind === 'aggregate'
+    const topic = `${name}.${node.name}.shuffle`
+    const grid = gridOf(node, base.receivers)
+    const stage = { kind: 'shuffle' as const, ...base, topic, node, senders: [], isTable, grid }
+    receiverOf.set(node, stage)
+    steps.set(stage, own)
+  }
+  for (const node of graph.sources.toReversed()) {
+    const own = stepsOf(node.next)
+    const { topic, isTable: isTableSource } = node
+    steps.set({ kind: 'source', ...common(`from-${topic}`, own), topic, node, isTableSource }, own)
+  }
+  const stages = [...steps.keys()].reverse()
+  for (const stage of stages)
+    for (const { node } of stage.receivers) receiverOf.get(node)?.senders.push(stage)
+
+  const sinks = [
+    ...new Set([...steps.values()].flat().flatMap((step) => (step.kind === 'sink' ? step.topic : []))),
+  ]
+  const hasLate = graph.keyed.some((node) => canBeLate(node) && node.late.length === 0)
+  const lateTopic = hasLate ? `${graph.name}.late` : undefined
+  const deadLetterTopic = graph.onError === 'dead-letter' ? `${graph.name}.dead` : undefined
+  const outputs = [...new Set([...sinks, lateTopic ?? [], deadLetterTopic ?? []].flat())]
+  checkNames(stages)
+  const signature = stages.map((stage) => signatureOf(stage, steps)).join('\n')
+  return { name, stages, sinks, lateTopic, deadLetterTopic, outputs, signature }
+}
+
+/** A table takes every change, however old. */
+function canBeLate({ operator: { kind }, isOrdered }: KeyedNode): boolean {
+  return kind === 'window' || (isOrdered && kind !== 'table' && kind !== 'aggregate' && kind !== 'table-join')
+}
+
+function gridOf({ operator, isOrdered }: KeyedNode, receivers: readonly ShuffleStage[]): Grid {
+  if (operator.kind === 'window') return panesOf(operator.windows)
+  const needsTime = isOrdered || operator.kind === 'process' || receivers.some(({ grid }) => grid !== hourly)
+  return needsTime ? everyMillisecond : hourly
+}
+
+/** All steps that a record can reach without a shuffle. */
+function stepsOf(outlet: Outlet): Step[] {
+  const found = new Set(outlet)
+  for (const step of found) {
+    if ('next' in step) for (const next of step.next) found.add(next)
+    if ('rest' in step) for (const next of step.rest) found.add(next)
+  }
+  return [...found]
+}
+
+function checkNames(stages: readonly Stage[]): void {
+  const names = new Set<string>()
+  for (const { name, changelog } of stages) {
+    if (names.has(name)) throw refusal(`two operators have the name ${name}`)
+    if (changelog.length > topicLengthMax)
+      throw refusal(`the name of the topic ${changelog} has more than ${topicLengthMax} characters`)
+    names.add(name)
+  }
+}
+
+function signatureOf(stage: Stage, steps: ReadonlyMap<Stage, Step[]>): string {
+  if (stage.kind === 'source') return `${stage.name}: ${stage.isTableSource ? 'table' : 'stream'}`
+  const { operator, isOrdered } = stage.node
+  const words: (string | number)[] = [operator.kind]
+  if ('fold' in operator) words.push(operator.fold.name, operator.fold.merge ? 'combined' : 'uncombined')
+  if ('join' in operator) words.push(operator.join)
+  if ('gapMs' in operator) words.push(operator.gapMs)
+  if ('withinMs' in operator) words.push(operator.withinMs)
+  if ('windows' in operator)
+    words.push(operator.windows.sizeMs, operator.windows.stepMs, operator.windows.offsetMs)
+  if (isOrdered) words.push('ordered')
+  const inputs = stage.senders.flatMap((sender) =>
+    (steps.get(sender) ?? []).flatMap((step) =>
+      step.kind === 'send' && step.to === stage.node ? `${sender.name}>${step.port}` : [],
+    ),
+  )
+  return `${stage.name}: ${words.join(' ')} of ${inputs.sort().join(' ')}`
+}
+
+function refusal(text: string): QuorateError {
+  return new QuorateError('invalid-argument', text)
+}

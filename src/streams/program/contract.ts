@@ -1,0 +1,190 @@
+import type { TopicOptions } from '../../sdk/topics/index.ts'
+import type { Awaitable, Processor, RecordInfo } from '../plan/index.ts'
+
+export type Handler<Value, Result> = (value: Value, record: RecordInfo) => Awaitable<Result>
+
+/** A number stands for its digits. */
+export type Key = string | number | bigint
+
+export interface ProgramOptions {
+  /**
+   * For a record that cannot be decoded, has no valid time, or makes a handler throw. Default: `stop`, before that record.
+   * `dead-letter` sends it to the topic `NAME.dead` and goes on.
+   */
+  readonly onError?: 'stop' | 'dead-letter' | undefined
+}
+
+export interface FormatOptions<Value> {
+  /** As for a topic. Default: JSON. */
+  readonly format?: TopicOptions<Value>['format']
+}
+
+export interface SourceOptions<Value> extends FormatOptions<Value> {
+  /** The event time: milliseconds since 1970, a date, or an ISO text with a zone. Default: the timestamp of the record. */
+  readonly time?: Handler<Value, number | bigint | Date | string> | undefined
+  /** A partition that is read to its end and silent for this long no longer holds the watermark back. Default: 10,000. */
+  readonly idleMs?: number | undefined
+  /** A record that is further ahead of the clock is an error. Default: 600,000. */
+  readonly aheadMsMax?: number | undefined
+}
+
+export interface StreamOptions<Value> extends SourceOptions<Value> {
+  /** The watermark of a partition is its greatest event time minus this. Default: 5,000. */
+  readonly delayMs?: number | undefined
+}
+
+export interface SinkOptions<Value> extends FormatOptions<Value> {
+  /** Default: the key that the record has. */
+  readonly key?: Handler<Value, Key> | undefined
+}
+
+export interface NameOptions {
+  /** Names the operator in its topics, in errors and in queries. Default: its kind and a number, such as `count-1`. */
+  readonly name?: string | undefined
+}
+
+export interface WindowOptions {
+  readonly sizeMs: number
+  /** A window begins this often. Default: `sizeMs`, so that they do not overlap. */
+  readonly stepMs?: number | undefined
+  /** Shifts the windows from multiples of `stepMs` since 1970, for example into a time zone. */
+  readonly offsetMs?: number | undefined
+}
+
+/** The result for one key and the times in [startMs, endMs). */
+export interface WindowResult<Value> {
+  readonly key: string
+  readonly startMs: number
+  readonly endMs: number
+  readonly value: Value
+}
+
+export interface Aggregation<Value, Total> extends NameOptions {
+  initial(): Total
+  /** It may change `total` in place. Records of one partition come in their order, those of several in any. */
+  add(total: Total, value: Value, record: RecordInfo): Awaitable<Total>
+  /** With it, records are combined before the shuffle, which is much faster. `initial()` must then change no total. */
+  readonly merge?: ((earlier: Total, later: Total) => Awaitable<Total>) | undefined
+}
+
+/** A graph of operators. Building it runs nothing. */
+export interface Program {
+  readonly name: string
+  /** The records of a topic, without tombstones. */
+  stream<Value>(topic: string, options?: StreamOptions<Value>): Stream<Value>
+  /** The last value of each key of a topic. A tombstone deletes the key. The name defaults to that of the topic. */
+  table<Value>(topic: string, options?: SourceOptions<Value> & NameOptions): StoredTable<Value>
+}
+
+export interface Stream<Value> {
+  map<Result>(change: Handler<Value, Result>): Stream<Result>
+  filter<Kept extends Value>(test: (value: Value, record: RecordInfo) => value is Kept): Stream<Kept>
+  filter(test: Handler<Value, unknown>): Stream<Value>
+  flatMap<Result>(expand: Handler<Value, Iterable<Result>>): Stream<Result>
+  /** A record goes to the stream of the first test that it passes, or else to `rest`. */
+  branch<Name extends string>(
+    tests: Record<Name, Handler<Value, unknown>>,
+  ): Record<Name | 'rest', Stream<Value>>
+  merge<Other>(other: Stream<Other>, ...more: Stream<Other>[]): Stream<Value | Other>
+  /** Default: by the key of the record. */
+  groupBy(key?: Handler<Value, Key>): Grouped<Value>
+  /** Publishes each record with its event time. The value undefined is a tombstone. */
+  to(topic: string, options?: SinkOptions<Value>): void
+}
+
+/** The results of an operator that waits for the watermark. */
+export interface TimedStream<Value, Late> extends Stream<Value> {
+  /** The records that came too late for it. Unless this stream is used, they go to the topic `NAME.late`. */
+  late(): Stream<Late>
+}
+
+export interface Grouped<Value> {
+  count(options?: NameOptions): StoredTable<number>
+  sum(amount: Handler<Value, number>, options?: NameOptions): StoredTable<number>
+  reduce(combine: (total: Value, value: Value) => Awaitable<Value>, options?: NameOptions): StoredTable<Value>
+  aggregate<Total>(aggregation: Aggregation<Value, Total>): StoredTable<Total>
+  /** The last value of each key, where undefined deletes it. */
+  latest(options?: NameOptions): StoredTable<Exclude<Value, undefined>>
+  /** Tumbling or hopping windows. */
+  window(options: WindowOptions): Windowed<Value>
+  /** A session ends `gapMs` after its last record. */
+  session(options: { readonly gapMs: number }): Windowed<Value>
+  /** State and timers for each key. */
+  process<State, Out>(processor: Processor<Value, State, Out> & NameOptions): TimedStream<Out, Value>
+  /** Joins each record with the row that its key had at its event time. */
+  join<Row, Result>(
+    table: Table<Row>,
+    join: (value: Value, row: Row, key: string) => Awaitable<Result>,
+    options?: NameOptions,
+  ): TimedStream<Result, Value>
+  leftJoin<Row, Result>(
+    table: Table<Row>,
+    join: (value: Value, row: Row | undefined, key: string) => Awaitable<Result>,
+    options?: NameOptions,
+  ): TimedStream<Result, Value>
+  /** For a join with the records of another stream that are at most this far away in event time. */
+  within(distanceMs: number): Within<Value>
+}
+
+/** Each window has one result, when the watermark has reached its end. */
+export interface Windowed<Value> {
+  count(options?: NameOptions): TimedStream<WindowResult<number>, Value>
+  sum(amount: Handler<Value, number>, options?: NameOptions): TimedStream<WindowResult<number>, Value>
+  reduce(
+    combine: (total: Value, value: Value) => Awaitable<Value>,
+    options?: NameOptions,
+  ): TimedStream<WindowResult<Value>, Value>
+  aggregate<Total>(aggregation: Aggregation<Value, Total>): TimedStream<WindowResult<Total>, Value>
+}
+
+/** A record without a partner has its result when none can come any more. */
+export interface Within<Left> {
+  join<Right, Result>(
+    other: Grouped<Right>,
+    join: (left: Left, right: Right, key: string) => Awaitable<Result>,
+    options?: NameOptions,
+  ): TimedStream<Result, Left | Right>
+  leftJoin<Right, Result>(
+    other: Grouped<Right>,
+    join: (left: Left, right: Right | undefined, key: string) => Awaitable<Result>,
+    options?: NameOptions,
+  ): TimedStream<Result, Left | Right>
+  outerJoin<Right, Result>(
+    other: Grouped<Right>,
+    join: (left: Left | undefined, right: Right | undefined, key: string) => Awaitable<Result>,
+    options?: NameOptions,
+  ): TimedStream<Result, Left | Right>
+}
+
+/** A value for each key. */
+export interface Table<Value> {
+  map<Result>(change: (value: Value, key: string) => Awaitable<Result>): Table<Result>
+  /** A row that no longer passes is deleted. */
+  filter(test: (value: Value, key: string) => unknown): Table<Value>
+  join<Right, Result>(
+    other: Table<Right>,
+    join: (left: Value, right: Right, key: string) => Awaitable<Result>,
+    options?: NameOptions,
+  ): Table<Result>
+  leftJoin<Right, Result>(
+    other: Table<Right>,
+    join: (left: Value, right: Right | undefined, key: string) => Awaitable<Result>,
+    options?: NameOptions,
+  ): Table<Result>
+  outerJoin<Right, Result>(
+    other: Table<Right>,
+    join: (left: Value | undefined, right: Right | undefined, key: string) => Awaitable<Result>,
+    options?: NameOptions,
+  ): Table<Result>
+  /** Keeps the rows, so that they can be queried. */
+  store(options?: NameOptions): StoredTable<Value>
+  /** New values, and undefined for a deleted key. Of several changes in quick succession, only the last may appear. */
+  changes(): Stream<Value | undefined>
+  /** Publishes the changes, with a tombstone for a deleted key. */
+  to(topic: string, options?: FormatOptions<Value>): void
+}
+
+/** A table that can be queried by key. */
+export interface StoredTable<Value> extends Table<Value> {
+  readonly name: string
+}

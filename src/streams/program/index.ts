@@ -1,0 +1,25 @@
+/**
+ * streams/program: the typed API. It checks arguments and builds the graph of streams/plan; nothing here runs a record.
+ *
+ * Files in reading order: `contract` (the types that programs use), `program`, `options`.
+ */
+export type {
+  Aggregation,
+  FormatOptions,
+  Grouped,
+  NameOptions,
+  Program,
+  ProgramOptions,
+  SinkOptions,
+  SourceOptions,
+  StoredTable,
+  Stream,
+  StreamOptions,
+  Table,
+  TimedStream,
+  Windowed,
+  WindowOptions,
+  WindowResult,
+  Within,
+} from './contract.ts'
+export { isProgram, planOf, program } from './program.ts'

@@ -1,0 +1,122 @@
+import { describe, integer, invalid, optional, type Reader, readFields } from '../../sdk/arguments/index.ts'
+import { readFormat } from '../../sdk/topics/index.ts'
+import type { Fold, Handler, SourceNode, Windows } from '../plan/index.ts'
+
+/** A hundred years. */
+const durationMsMax = 3_155_760_000_000
+const windowsPerRecordMax = 1_000
+
+export type Callable = (...values: unknown[]) => unknown
+
+export function callable(given: unknown, name: string): Callable {
+  if (typeof given === 'function') return given as Callable
+  throw invalid(`${name} must be a function, not ${describe(given)}`)
+}
+
+/** It has no dot, which separates the parts of an internal topic's name. */
+export function plainName(given: unknown, name: string): string {
+  if (typeof given === 'string' && /^[\w-]{1,100}$/.test(given)) return given
+  throw invalid(`${name} must have 1 to 100 letters, digits, "_" or "-"`)
+}
+
+export function topicName(given: unknown, name: string): string {
+  if (typeof given === 'string' && /^[\w.-]{1,249}$/.test(given)) return given
+  throw invalid(`${name} must be the name of a topic: 1 to 249 letters, digits, ".", "_" or "-"`)
+}
+
+export function duration(leastMs: number, defaultMs?: number): Reader<number> {
+  return (given, name) => {
+    const ms = given === undefined ? defaultMs : given
+    if (typeof ms === 'number' && Number.isInteger(ms) && ms >= leastMs && ms <= durationMsMax) return ms
+    throw invalid(
+      `${name} must be whole milliseconds from ${leastMs} to a hundred years, not ${describe(given)}`,
+    )
+  }
+}
+
+function durationOrNever(leastMs: number, defaultMs: number): Reader<number> {
+  return (given, name) =>
+    given === Number.POSITIVE_INFINITY ? given : duration(leastMs, defaultMs)(given, name)
+}
+
+export const nameField: { readonly name: Reader<string | undefined> } = { name: optional(plainName) }
+
+export function readName(what: string, options: unknown): string | undefined {
+  return readFields(what, options, nameField).name
+}
+
+/** A table has no delay: its records count in the order of their partition. */
+export function readSource(
+  topic: unknown,
+  options: unknown,
+  isTable: boolean,
+): SourceNode & { name: string | undefined } {
+  const what = isTable ? 'table' : 'stream'
+  const common = {
+    format: readFormat,
+    time: optional(callable),
+    idleMs: durationOrNever(1, 10_000),
+    aheadMsMax: durationOrNever(0, 600_000),
+  }
+  const { format, ...fields } = isTable
+    ? { ...readFields(what, options, { ...common, ...nameField }), delayMs: 0 }
+    : { ...readFields(what, options, { ...common, delayMs: duration(0, 5_000) }), name: undefined }
+  return { ...fields, topic: topicName(topic, `${what}: topic`), codec: format, isTable, next: [] }
+}
+
+export function readWindows(options: unknown): Windows {
+  const fields = readFields('window', options, {
+    sizeMs: duration(1),
+    stepMs: optional(duration(1)),
+    offsetMs: integer,
+  })
+  const { sizeMs, stepMs = sizeMs, offsetMs } = fields
+  if (stepMs > sizeMs) throw invalid('window: stepMs is above sizeMs, so some records would be in no window')
+  if (sizeMs > stepMs * windowsPerRecordMax)
+    throw invalid(`window: a record would be in more than ${windowsPerRecordMax} windows; raise stepMs`)
+  return { sizeMs, stepMs, offsetMs: offsetMs % stepMs }
+}
+
+/** The four ways to aggregate. `build` makes an operator of one. */
+export function folds<Result>(build: (fold: Fold, name: string | undefined) => Result): {
+  count(options?: unknown): Result
+  sum(amount: unknown, options?: unknown): Result
+  reduce(combine: unknown, options?: unknown): Result
+  aggregate(aggregation: unknown): Result
+} {
+  const numeric = { initial: () => 0, merge: (a: unknown, b: unknown) => (a as number) + (b as number) }
+  return {
+    count: (options) =>
+      build({ name: 'count', ...numeric, add: (total) => (total as number) + 1 }, readName('count', options)),
+    sum(given, options) {
+      const amountOf: Handler = callable(given, 'the amount of sum')
+      const add: Fold['add'] = (total, value, record) => plus(total as number, amountOf(value, record))
+      return build({ name: 'sum', ...numeric, add }, readName('sum', options))
+    },
+    // It is not combined, because its function need not be associative.
+    reduce(given, options) {
+      const combine = callable(given, 'the function of reduce')
+      const add: Fold['add'] = (total, value) => (total === undefined ? value : combine(total, value))
+      return build(
+        { name: 'reduce', initial: () => undefined, add, merge: undefined },
+        readName('reduce', options),
+      )
+    },
+    aggregate(given) {
+      const readers = { initial: callable, add: callable, merge: optional(callable), ...nameField }
+      const { name, ...functions } = readFields('aggregate', given, readers)
+      return build({ name: 'aggregate', ...functions }, name)
+    },
+  }
+}
+
+function plus(total: number, amount: unknown): unknown {
+  if (Number.isFinite(amount)) return total + (amount as number)
+  if (typeof (amount as PromiseLike<unknown> | undefined)?.then === 'function')
+    return plusLater(total, amount)
+  throw invalid(`the amount of sum must be a finite number, not ${describe(amount)}`)
+}
+
+async function plusLater(total: number, amount: unknown): Promise<unknown> {
+  return plus(total, await amount)
+}

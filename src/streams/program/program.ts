@@ -1,0 +1,311 @@
+import { describe, invalid, oneOf, optional, readFields } from '../../sdk/arguments/index.ts'
+import { readFormat } from '../../sdk/topics/index.ts'
+import {
+  compile,
+  type Fold,
+  type Graph,
+  type Handler,
+  type JoinKind,
+  type KeyedNode,
+  type Operator,
+  type Outlet,
+  type Plan,
+  type Step,
+} from '../plan/index.ts'
+import type { Program, ProgramOptions } from './contract.ts'
+import {
+  callable,
+  duration,
+  folds,
+  nameField,
+  plainName,
+  readName,
+  readSource,
+  readWindows,
+  topicName,
+} from './options.ts'
+
+/** By a global symbol, so that a command finds the plan of a program that has its own copy of this package. */
+const planKey = Symbol.for('quorate.streams.plan')
+
+/** What stands behind a stream or table of the API. */
+interface Part {
+  readonly kind: 'stream' | 'grouped stream' | 'table'
+  readonly builder: Builder
+  readonly outlet: Outlet
+  /** For a table: the operators that its rows have passed. */
+  readonly tables: readonly KeyedNode[]
+}
+
+const parts = new WeakMap<object, Part>()
+
+/** Begins a program. Workers with the same name share the work, and the name begins those of its internal topics. */
+export function program(name: string, options?: ProgramOptions): Program {
+  const { onError } = readFields('program', options, { onError: oneOf(['stop', 'dead-letter']) })
+  const builder = new Builder({
+    name: plainName(name, 'the name of a program'),
+    onError,
+    sources: [],
+    keyed: [],
+  })
+  const built = {
+    name,
+    stream: (topic: unknown, given?: unknown) => streamOf(builder, builder.source(topic, given, false).next),
+    table(topic: unknown, given?: unknown) {
+      const source = builder.source(topic, given, true)
+      return storedTableOf(
+        builder,
+        builder.keyed({ kind: 'table' }, source.name ?? source.topic, [source.next]),
+        [],
+      )
+    },
+    [planKey]: (prefix: string) => builder.plan(prefix),
+  }
+  // The types of values exist only in the contract.
+  return built as unknown as Program
+}
+
+export function isProgram(value: unknown): value is Program {
+  return typeof value === 'object' && value !== null && planKey in value
+}
+
+/** `name` is the prefix of the internal topics. The program cannot be changed afterwards. Error `invalid-argument`. */
+export function planOf(given: Program, name?: string): Plan {
+  if (!isProgram(given)) throw invalid(`a program must be the result of program(), not ${describe(given)}`)
+  return (given as unknown as { [planKey](prefix: string): Plan })[planKey](name ?? given.name)
+}
+
+class Builder {
+  readonly #graph: Graph
+  readonly #counts = new Map<string, number>()
+  #isSealed = false
+
+  constructor(graph: Graph) {
+    this.#graph = graph
+  }
+
+  source(topic: unknown, options: unknown, isTable: boolean): ReturnType<typeof readSource> {
+    this.#checkOpen()
+    const source = readSource(topic, options, isTable)
+    if (this.#graph.sources.some((other) => other.topic === source.topic))
+      throw invalid(`the program reads ${source.topic} already; use that stream or table again`)
+    this.#graph.sources.push(source)
+    return source
+  }
+
+  add(outlet: Outlet, step: Step): void {
+    this.#checkOpen()
+    outlet.push(step)
+  }
+
+  /** Returns the outlet of the new step. */
+  step(outlet: Outlet, kind: 'map' | 'filter' | 'flatMap' | 'key', handler: Handler): Outlet {
+    const next: Outlet = []
+    this.add(outlet, { kind, handler, next })
+    return next
+  }
+
+  keyed(
+    operator: Operator,
+    name: string | undefined,
+    inputs: readonly Outlet[],
+    isOrdered = false,
+  ): KeyedNode {
+    const word = 'fold' in operator ? operator.fold.name : 'join' in operator ? 'join' : operator.kind
+    if (name === undefined) this.#counts.set(word, (this.#counts.get(word) ?? 0) + 1)
+    const node = {
+      name: name ?? `${word}-${this.#counts.get(word)}`,
+      operator,
+      isOrdered,
+      next: [],
+      late: [],
+    }
+    for (const [port, input] of inputs.entries())
+      this.add(input, { kind: 'send', to: node, port: port as 0 | 1 })
+    this.#graph.keyed.push(node)
+    return node
+  }
+
+  register<Api extends object>(
+    api: Api,
+    kind: Part['kind'],
+    outlet: Outlet,
+    tables: Part['tables'] = [],
+  ): Api {
+    parts.set(api, { kind, builder: this, outlet, tables })
+    return api
+  }
+
+  partOf(given: unknown, kind: Part['kind'], call: string): Part {
+    const part = parts.get(given as object)
+    if (part?.kind !== kind)
+      throw invalid(`${call} needs a ${kind}, not ${part ? `a ${part.kind}` : describe(given)}`)
+    if (part.builder !== this) throw invalid(`${call} has got a ${kind} of another program`)
+    return part
+  }
+
+  plan(name: string): Plan {
+    const plan = compile(this.#graph, name)
+    this.#isSealed = true
+    return plan
+  }
+
+  #checkOpen(): void {
+    if (this.#isSealed)
+      throw invalid(`the program ${this.#graph.name} has been started, and cannot be changed`)
+  }
+}
+
+function streamOf(builder: Builder, outlet: Outlet): object {
+  const stepOf = (kind: 'map' | 'filter' | 'flatMap') => (handler: unknown) =>
+    streamOf(builder, builder.step(outlet, kind, callable(handler, `the argument of ${kind}`)))
+  const keyed = (key: Handler | undefined): Outlet =>
+    key === undefined ? outlet : builder.step(outlet, 'key', key)
+  const api = {
+    map: stepOf('map'),
+    filter: stepOf('filter'),
+    flatMap: stepOf('flatMap'),
+    branch(tests: unknown) {
+      if (typeof tests !== 'object' || tests === null || 'rest' in tests)
+        throw invalid('branch needs an object with a test for each name other than "rest"')
+      let rest = outlet
+      const branches = Object.entries(tests).map(([name, test]) => {
+        const step = { kind: 'branch' as const, test: callable(test, `branch: ${name}`), next: [], rest: [] }
+        builder.add(rest, step)
+        rest = step.rest
+        return [name, streamOf(builder, step.next)]
+      })
+      return { ...Object.fromEntries(branches), rest: streamOf(builder, rest) }
+    },
+    merge(...others: unknown[]) {
+      const next: Outlet = []
+      for (const each of [outlet, ...others.map((other) => builder.partOf(other, 'stream', 'merge').outlet)])
+        builder.add(each, { kind: 'merge', next })
+      return streamOf(builder, next)
+    },
+    groupBy: (key?: unknown) => groupedOf(builder, keyed(optional(callable)(key, 'the argument of groupBy'))),
+    to(topic: unknown, options?: unknown) {
+      const { format: codec, key } = readFields('to', options, {
+        format: readFormat,
+        key: optional(callable),
+      })
+      const step = { kind: 'sink' as const, topic: topicName(topic, 'to: topic'), codec }
+      builder.add(keyed(key), step)
+    },
+  }
+  return builder.register(api, 'stream', outlet)
+}
+
+function timedOf(builder: Builder, node: KeyedNode, outlet: Outlet = node.next): object {
+  return Object.assign(streamOf(builder, outlet), { late: () => streamOf(builder, node.late) })
+}
+
+function groupedOf(builder: Builder, outlet: Outlet): object {
+  const windowed = (operatorOf: (fold: Fold) => Operator, isOrdered: boolean): object =>
+    folds((fold, name) => timedOf(builder, builder.keyed(operatorOf(fold), name, [outlet], isOrdered)))
+  const lookup = (join: JoinKind) => (table: unknown, handler: unknown, options?: unknown) => {
+    const other = builder.partOf(table, 'table', 'a join without within()')
+    const joined = joinedBy(handler)
+    const node = builder.keyed(
+      { kind: 'lookup', join },
+      readName('join', options),
+      [other.outlet, outlet],
+      true,
+    )
+    for (const each of other.tables) each.isOrdered = true
+    return timedOf(builder, node, builder.step(node.next, 'map', joined))
+  }
+  const api = {
+    ...folds((fold, name) =>
+      storedTableOf(builder, builder.keyed({ kind: 'aggregate', fold }, name, [outlet]), []),
+    ),
+    latest: (options?: unknown) =>
+      storedTableOf(builder, builder.keyed({ kind: 'table' }, readName('latest', options), [outlet]), []),
+    window(options: unknown) {
+      const windows = readWindows(options)
+      return windowed((fold) => ({ kind: 'window', fold, windows }), false)
+    },
+    session(options: unknown) {
+      const { gapMs } = readFields('session', options, { gapMs: duration(1) })
+      return windowed((fold) => ({ kind: 'session', fold, gapMs }), true)
+    },
+    process(given: unknown) {
+      const readers = { onRecord: callable, onTimer: optional(callable), order: oneOf(['time', 'arrival']) }
+      const { name, ...processor } = readFields('process', given, { ...readers, ...nameField })
+      return timedOf(
+        builder,
+        builder.keyed({ kind: 'process', processor }, name, [outlet], processor.order === 'time'),
+      )
+    },
+    join: lookup('inner'),
+    leftJoin: lookup('left'),
+    within(distanceMs: unknown) {
+      const withinMs = duration(0)(distanceMs, 'the argument of within')
+      return joins((join, given, joined, name) => {
+        const other = builder.partOf(given, 'grouped stream', 'a join with within()')
+        const node = builder.keyed(
+          { kind: 'stream-join', join, withinMs },
+          name,
+          [outlet, other.outlet],
+          true,
+        )
+        return timedOf(builder, node, builder.step(node.next, 'map', joined))
+      })
+    },
+  }
+  return builder.register(api, 'grouped stream', outlet)
+}
+
+function storedTableOf(builder: Builder, node: KeyedNode, before: readonly KeyedNode[]): object {
+  return Object.assign(tableOf(builder, node.next, [...before, node]), { name: node.name })
+}
+
+function tableOf(builder: Builder, outlet: Outlet, tables: readonly KeyedNode[]): object {
+  /** Tombstones pass by. */
+  const mapped = (from: Outlet, all: readonly KeyedNode[], change: Handler): object =>
+    tableOf(
+      builder,
+      builder.step(from, 'map', (value, record) => (value === undefined ? value : change(value, record))),
+      all,
+    )
+  const api = {
+    map(given: unknown) {
+      const change = callable(given, 'the argument of map')
+      return mapped(outlet, tables, (value, { key }) => change(value, key))
+    },
+    filter(given: unknown) {
+      const handler = callable(given, 'the argument of filter')
+      const test: Handler = (value, { key }) => value !== undefined && handler(value, key)
+      const next: Outlet = []
+      const rest: Outlet = [{ kind: 'map', handler: () => undefined, next }]
+      builder.add(outlet, { kind: 'branch', test, next, rest })
+      return tableOf(builder, next, tables)
+    },
+    ...joins((join, given, joined, name) => {
+      const other = builder.partOf(given, 'table', 'the join of a table')
+      const node = builder.keyed({ kind: 'table-join', join }, name, [outlet, other.outlet])
+      return mapped(node.next, [...tables, ...other.tables, node], joined)
+    }),
+    store: (options?: unknown) =>
+      storedTableOf(builder, builder.keyed({ kind: 'table' }, readName('store', options), [outlet]), tables),
+    changes: () => streamOf(builder, outlet),
+    to(topic: unknown, options?: unknown) {
+      const { format: codec } = readFields('to', options, { format: readFormat })
+      builder.add(outlet, { kind: 'sink', topic: topicName(topic, 'to: topic'), codec })
+    },
+  }
+  return builder.register(api, 'table', outlet, tables)
+}
+
+function joins(
+  build: (kind: JoinKind, other: unknown, joined: Handler, name: string | undefined) => object,
+): object {
+  const joinOf = (kind: JoinKind) => (other: unknown, handler: unknown, options?: unknown) =>
+    build(kind, other, joinedBy(handler), readName('join', options))
+  return { join: joinOf('inner'), leftJoin: joinOf('left'), outerJoin: joinOf('outer') }
+}
+
+function joinedBy(given: unknown): Handler {
+  const join = callable(given, 'the second argument of a join')
+  return (pair, { key }) => join((pair as unknown[])[0], (pair as unknown[])[1], key)
+}

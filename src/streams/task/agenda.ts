@@ -1,0 +1,113 @@
+import { type State, sortable, sortableLength } from './state.ts'
+
+const pageEntries = 256
+
+export interface Item {
+  readonly timeMs: number
+  /** Orders the items of one time. */
+  readonly id: string
+  readonly value: string
+}
+
+/**
+ * The part of the state that waits for a time: open windows, timers and held records. Its keys are `prefix time id`, so the store
+ * keeps it in order and it may exceed memory. A heap merges the writes since the last drain with one page of the store at a time.
+ */
+export class Agenda {
+  readonly #state: State
+  readonly #prefix: string
+  /** May also have deleted keys, and a key twice. */
+  #heap: string[] = []
+  /** The heap has all keys of the store before this one. Undefined: all. */
+  #unread: string | undefined
+  /** Undefined: not known. */
+  #firstMs: number | undefined
+
+  constructor(state: State, prefix: string) {
+    this.#state = state
+    this.#prefix = prefix
+    this.#unread = prefix
+  }
+
+  get(timeMs: number, id: string): string | undefined {
+    return this.#state.get(this.#prefix + sortable(timeMs) + id)
+  }
+
+  set(timeMs: number, id: string, value: string, isNew = false): void {
+    const key = this.#prefix + sortable(timeMs) + id
+    if (!this.#state.isWritten(key)) push(this.#heap, key)
+    this.#state.set(key, value, isNew)
+    if (this.#firstMs !== undefined && timeMs < this.#firstMs) this.#firstMs = timeMs
+  }
+
+  delete(timeMs: number, id: string): void {
+    this.#state.delete(this.#prefix + sortable(timeMs) + id)
+    this.#firstMs = undefined
+  }
+
+  /** Infinity if it is empty. */
+  firstMs(): number {
+    return this.#firstMs ?? this.#first()?.timeMs ?? Number.POSITIVE_INFINITY
+  }
+
+  /** Removes the first item, if its time is before `endMs`. */
+  takeBefore(endMs: number): Item | undefined {
+    if (this.#firstMs !== undefined && this.#firstMs >= endMs) return undefined
+    const item = this.#first()
+    if (item === undefined || item.timeMs >= endMs) return undefined
+    this.#state.delete(pop(this.#heap))
+    this.#firstMs = undefined
+    return item
+  }
+
+  /** Call it with each drain of the state. */
+  reset(): void {
+    this.#heap = []
+    this.#unread = this.#prefix
+  }
+
+  #first(): Item | undefined {
+    for (;;) {
+      const key = this.#heap[0]
+      if (this.#unread !== undefined && (key === undefined || key >= this.#unread)) {
+        const page = this.#state.keysInStore(this.#unread, `${this.#prefix}~`, pageEntries)
+        for (const stored of page) push(this.#heap, stored)
+        this.#unread = page.length < pageEntries ? undefined : `${page.at(-1)}\0`
+        continue
+      }
+      if (key === undefined) {
+        this.#firstMs = Number.POSITIVE_INFINITY
+        return undefined
+      }
+      const value = this.#state.get(key)
+      if (value !== undefined) {
+        this.#firstMs = Number.parseInt(key.slice(1, 1 + sortableLength), 16)
+        return { timeMs: this.#firstMs, id: key.slice(1 + sortableLength), value }
+      }
+      pop(this.#heap)
+    }
+  }
+}
+
+function push(heap: string[], key: string): void {
+  let at = heap.length
+  for (let parent = (at - 1) >> 1; at > 0 && (heap[parent] as string) > key; parent = (at - 1) >> 1) {
+    heap[at] = heap[parent] as string
+    at = parent
+  }
+  heap[at] = key
+}
+
+function pop(heap: string[]): string {
+  const first = heap[0] as string
+  const last = heap.pop() as string
+  let at = 0
+  for (let child = 1; child < heap.length; child = 2 * at + 1) {
+    if (child + 1 < heap.length && (heap[child + 1] as string) < (heap[child] as string)) child++
+    if ((heap[child] as string) >= last) break
+    heap[at] = heap[child] as string
+    at = child
+  }
+  if (at < heap.length) heap[at] = last
+  return first
+}

@@ -1,0 +1,103 @@
+import { messageOf, QuorateError, utf8Encode } from '../../base/util/index.ts'
+import type { RecordHeader, RecordParts } from '../../kafka/codec/index.ts'
+import type { ShuffleStage, Stage } from '../plan/index.ts'
+import type { TaskCounts, TaskOptions, TaskOutput } from './contract.ts'
+import { isOutage } from './failures.ts'
+import { Outbox } from './outbox.ts'
+import { State } from './state.ts'
+import { freeze, thaw } from './values.ts'
+import type { Mark } from './watermarks.ts'
+
+const progressKey = 'p'
+const progressVersion = 1
+const errorLengthMax = 1_000
+
+/** What both kinds of task have: state, output, the way to fail, and the record of their progress in time. */
+export class Core<Progress> {
+  readonly state: State
+  readonly outbox: Outbox
+  readonly counts: TaskCounts = { late: 0, deadLetters: 0 }
+  /** As of the last drain before this task was created. */
+  readonly restored: Progress | undefined
+  readonly #options: TaskOptions
+  #saved: string | undefined
+
+  constructor(options: TaskOptions) {
+    const { stage, partition, partitionCountOf } = options
+    this.#options = options
+    this.state = new State(options.store)
+    this.#saved = this.state.get(progressKey)
+    const [version = progressVersion, promised, progress] = (thaw(this.#saved ?? '') ?? []) as [
+      number?,
+      number[]?,
+      Progress?,
+    ]
+    if (version !== progressVersion)
+      throw new QuorateError(
+        'format-unsupported',
+        `${stage.changelog} was written by a newer version of quorate/streams`,
+      )
+    this.restored = progress
+    this.outbox = new Outbox(
+      stage.receivers.map((receiver, i) => ({
+        stage: receiver,
+        sender: sendersBefore(receiver, stage, partitionCountOf) + partition,
+        partitionCount: partitionCountOf(receiver.topic),
+        cells: new Map(),
+        promisedMs: promised?.[i] ?? Number.NEGATIVE_INFINITY,
+        lastMark: undefined,
+      })),
+    )
+  }
+
+  get pendingBytes(): number {
+    return this.state.pendingBytes + this.outbox.pendingBytes
+  }
+
+  /** Takes back the output of the record in hand, and makes it a dead letter or throws. `place` says where it comes from. */
+  fail(error: unknown, place: string, record: RecordParts): undefined {
+    if (isOutage(error)) throw error
+    const { plan, stage } = this.#options
+    const topic = plan.deadLetterTopic
+    if (topic === undefined)
+      throw new QuorateError('invalid-argument', `the program stops at ${place}: ${messageOf(error)}`, {
+        cause: error,
+      })
+    this.outbox.takeBack()
+    const reason = messageOf(error).slice(0, errorLengthMax)
+    const own = headersOf({ 'stream.stage': stage.name, 'stream.place': place, 'stream.error': reason })
+    this.outbox.publish({
+      topic,
+      key: record.key,
+      value: record.value,
+      headers: [...(record.headers ?? []), ...own],
+    })
+    this.counts.deadLetters++
+  }
+
+  /** Without `progress`, the task has nothing to remember. */
+  drain(mark: Mark, progress: Progress | undefined): TaskOutput {
+    const records = this.outbox.drain(mark)
+    const text =
+      progress && freeze([progressVersion, this.outbox.routes.map(({ promisedMs }) => promisedMs), progress])
+    if (text && text !== this.#saved) {
+      this.state.set(progressKey, text)
+      this.#saved = text
+    }
+    return { records, changes: this.state.drain() }
+  }
+}
+
+export function headersOf(texts: Readonly<Record<string, string>>): RecordHeader[] {
+  return Object.entries(texts).map(([key, text]) => ({ key, value: utf8Encode(text) }))
+}
+
+/** The number of tasks that send to `receiver` from stages before `stage`. Without it, from all. */
+export function sendersBefore(
+  { senders }: ShuffleStage,
+  stage: Stage | undefined,
+  partitionCountOf: (topic: string) => number,
+): number {
+  const before = stage === undefined ? senders : senders.slice(0, senders.indexOf(stage))
+  return before.reduce((sum, { topic }) => sum + partitionCountOf(topic), 0)
+}

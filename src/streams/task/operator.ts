@@ -1,0 +1,45 @@
+import type { Fold } from '../plan/index.ts'
+import type { Agenda, Item } from './agenda.ts'
+import { Element } from './element.ts'
+import type { Entry } from './packs.ts'
+import type { Pending } from './pending.ts'
+import type { State } from './state.ts'
+import { checkedTotal } from './steps.ts'
+import { freeze, thaw } from './values.ts'
+
+/** The first character of an item's id. Held records come before the timers of their millisecond. */
+export const itemKinds = { record: '0', timer: '1' } as const
+
+/** What a keyed operator works with. */
+export interface Scope {
+  readonly state: State
+  /** An item is due when the watermark is beyond its time. */
+  readonly agenda: Agenda
+  readonly clockAgenda: Agenda
+  readonly isOrdered: boolean
+  readonly isBatch: boolean
+  /** The input of a batch job has ended, and has no record after this time. */
+  isInputOver(timeMs: number): boolean
+  /** The value goes through the next steps when the operator has returned. */
+  emit(key: string, timeMs: number, value: unknown): void
+}
+
+/** It calls the handlers of the program before it changes or emits anything, so one that throws leaves no trace. */
+export interface KeyedOperator {
+  onEntry(entry: Entry): Pending
+  /** For one of its items, which has left the agenda. */
+  onDue(item: Item, isOfClock: boolean): Pending
+  /** Emits what it has kept for the end of a commit. */
+  onDrain?(): void
+}
+
+/** The total with the entry, or a promise of it. Each call has its own copy of the old total, which it may change. */
+export function folded(fold: Fold, old: string | undefined, entry: Entry): unknown {
+  const value = thaw(entry.text)
+  if (entry.kind === 'p') return old === undefined ? value : fold.merge?.(thaw(old), value)
+  return fold.add(old === undefined ? fold.initial() : thaw(old), value, new Element(entry.key, entry.timeMs))
+}
+
+export function frozenTotal(total: unknown): string {
+  return freeze(checkedTotal(total))
+}

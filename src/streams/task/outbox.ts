@@ -1,0 +1,150 @@
+import { partitionOfKey } from '../../kafka/codec/index.ts'
+import { floorTo, type ShuffleStage } from '../plan/index.ts'
+import type { OutputRecord } from './contract.ts'
+import { type EntryKind, entryLine, markText, writePacks } from './packs.ts'
+import { bytesOf, overheadBytes } from './state.ts'
+import { checkedKey, freeze } from './values.ts'
+import type { Mark } from './watermarks.ts'
+
+/** The records of one key and pane since the last drain, combined. */
+export interface Cell {
+  /** A number, or any other value frozen, so that a handler cannot change it in place. Undefined: no record yet. */
+  total: number | string | undefined
+  timeMs: number
+}
+
+/** The way from a task to one receiving stage. */
+export interface Route {
+  readonly stage: ShuffleStage
+  readonly sender: number
+  readonly partitionCount: number
+  /** By the start of their pane, and by key. */
+  readonly cells: Map<number, Map<string, Cell>>
+  /** No receiver's watermark is beyond it, because each waits for this task. */
+  promisedMs: number
+  lastMark: string | undefined
+}
+
+interface Shuffled {
+  readonly route: Route
+  readonly key: string
+  readonly line: string
+}
+
+/** The output of a task since its last drain. All that one record has caused can be taken back. */
+export class Outbox {
+  pendingBytes = 0
+  readonly routes: readonly Route[]
+  #records: OutputRecord[] = []
+  #shuffled: Shuffled[] = []
+  #keptRecords = 0
+  #keptShuffled = 0
+  /** Cells and what they held before, for the first `#changedCount`. They are reused, so that a record allocates nothing here. */
+  readonly #changed: { cell: Cell; total: Cell['total']; timeMs: number }[] = []
+  #changedCount = 0
+
+  constructor(routes: readonly Route[]) {
+    this.routes = routes
+  }
+
+  publish(record: OutputRecord): void {
+    this.#records.push(record)
+    this.pendingBytes += (record.key?.length ?? 0) + (record.value?.length ?? 0) + overheadBytes
+    for (const { key, value } of record.headers ?? []) this.pendingBytes += key.length + (value?.length ?? 0)
+  }
+
+  shuffle(route: Route, kind: EntryKind, timeMs: number, key: string | undefined, value: unknown): void {
+    const checked = checkedKey(key)
+    const line = entryLine(kind, timeMs, checked, freeze(value))
+    this.#shuffled.push({ route, key: checked, line })
+    this.pendingBytes += line.length
+  }
+
+  cellOf(route: Route, paneMs: number, key: string | undefined): Cell {
+    let cells = route.cells.get(paneMs)
+    if (cells === undefined) {
+      cells = new Map()
+      route.cells.set(paneMs, cells)
+    }
+    let cell = cells.get(key as string)
+    if (cell === undefined) {
+      const checked = checkedKey(key)
+      cell = { total: undefined, timeMs: 0 }
+      cells.set(checked, cell)
+      this.pendingBytes += checked.length + overheadBytes
+    }
+    return cell
+  }
+
+  combine(cell: Cell, value: unknown, timeMs: number): void {
+    const total = typeof value === 'number' ? value : freeze(value)
+    if (typeof total === 'string')
+      this.pendingBytes += total.length - (typeof cell.total === 'string' ? cell.total.length : 0)
+    const before = this.#changed[this.#changedCount++]
+    if (before === undefined) this.#changed.push({ cell, total: cell.total, timeMs: cell.timeMs })
+    else {
+      before.cell = cell
+      before.total = cell.total
+      before.timeMs = cell.timeMs
+    }
+    cell.total = total
+    if (timeMs > cell.timeMs) cell.timeMs = timeMs
+  }
+
+  /** `takeBack` will return to this point. */
+  keep(): void {
+    this.#keptRecords = this.#records.length
+    this.#keptShuffled = this.#shuffled.length
+    this.#changedCount = 0
+  }
+
+  takeBack(): void {
+    this.#records.length = this.#keptRecords
+    this.#shuffled.length = this.#keptShuffled
+    for (const { cell, total, timeMs } of this.#changed.slice(0, this.#changedCount).reverse())
+      Object.assign(cell, { total, timeMs })
+    this.#changedCount = 0
+  }
+
+  /** A mark that has changed goes to every partition of a receiver, behind the entries. */
+  drain({ watermarkMs, idleUntilMs }: Mark): OutputRecord[] {
+    const records = this.#records
+    for (const route of this.routes) {
+      const { topic, grid } = route.stage
+      const mark = {
+        watermarkMs: floorTo(grid, watermarkMs),
+        idleUntilMs: idleUntilMs === undefined ? undefined : floorTo(grid, idleUntilMs),
+      }
+      const isNew = markText(mark) !== route.lastMark
+      route.lastMark = markText(mark)
+      route.promisedMs = Math.max(route.promisedMs, mark.idleUntilMs ?? mark.watermarkMs)
+      for (const [partition, lines] of this.#linesOf(route).entries()) {
+        if (lines.length === 0 && !isNew) continue
+        for (const value of writePacks(route.sender, lines, isNew ? mark : undefined))
+          records.push({ topic, partition, value })
+      }
+      route.cells.clear()
+    }
+    this.#records = []
+    this.#shuffled = []
+    this.pendingBytes = 0
+    this.keep()
+    return records
+  }
+
+  #linesOf(route: Route): string[][] {
+    const lines = Array.from({ length: route.partitionCount }, (): string[] => [])
+    const add = (key: string, line: string): unknown => lines[partitionOfRow(key, lines.length)]?.push(line)
+    for (const each of this.#shuffled) if (each.route === route) add(each.key, each.line)
+    for (const cells of route.cells.values())
+      for (const [key, { total, timeMs }] of cells)
+        if (total !== undefined)
+          add(key, entryLine('p', timeMs, key, typeof total === 'number' ? freeze(total) : total))
+    return lines
+  }
+}
+
+/** The task of a keyed stage that has a key. */
+export function partitionOfRow(key: string, partitionCount: number): number {
+  return partitionOfKey(bytesOf(key), partitionCount)
+}

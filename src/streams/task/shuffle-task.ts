@@ -1,0 +1,232 @@
+import { present } from '../../base/util/index.ts'
+import type { KafkaRecord } from '../../kafka/codec/index.ts'
+import type { KeyedNode, Operator, ShuffleStage } from '../plan/index.ts'
+import { Agenda, type Item } from './agenda.ts'
+import type { Task, TaskCounts, TaskOptions, TaskOutput } from './contract.ts'
+import { Core, headersOf, sendersBefore } from './core.ts'
+import { Element } from './element.ts'
+import { lookupOperator, streamJoinOperator } from './joins.ts'
+import { itemKinds, type KeyedOperator, type Scope } from './operator.ts'
+import { type Entry, entryLine, markText, readEntry, readMark, readPack } from './packs.ts'
+import { after, each, type Pending } from './pending.ts'
+import { processOperator } from './process.ts'
+import { bytesOf, fromStored, sortable, sortableLength } from './state.ts'
+import { deadlineOf, type Origin, type Run, runOf } from './steps.ts'
+import { aggregateOperator, latestOperator, tableJoinOperator } from './tables.ts'
+import { freeze, thaw } from './values.ts'
+import { type Mark, noMark, ShuffleTime } from './watermarks.ts'
+import { sessionOperator, windowOperator } from './windows.ts'
+
+/** The work of one `advance`. */
+const itemsMax = 500
+const itemBytesMax = 1024 * 1024
+const noOrigin: Origin = { latestMs: Number.NEGATIVE_INFINITY, watermarkMs: Number.NEGATIVE_INFINITY }
+
+type Progress = [watermarkMs: number, latestMs: number, heldCount: number, marks: string[]]
+
+interface Emitted {
+  readonly run: Run
+  readonly key: string
+  readonly timeMs: number
+  readonly value: unknown
+}
+
+/** Gives the entries of a shuffle partition to a keyed operator, and takes what it emits through the steps. */
+export class ShuffleTask implements Task {
+  isFinished = false
+  readonly #options: TaskOptions
+  readonly #node: KeyedNode
+  readonly #core: Core<Progress>
+  readonly #time: ShuffleTime
+  readonly #agenda: Agenda
+  readonly #clockAgenda: Agenda
+  readonly #operator: KeyedOperator
+  readonly #late: Run | undefined
+  #emitted: Emitted[] = []
+  /** The greatest time of an entry. */
+  #latestMs = 0
+  /** Of all records that were ever held. It keeps those of one sender and millisecond in their order. */
+  #heldCount = 0
+
+  constructor(options: TaskOptions, stage: ShuffleStage) {
+    const { node } = stage
+    this.#options = options
+    this.#node = node
+    this.#core = new Core(options)
+    this.#time = new ShuffleTime(sendersBefore(stage, undefined, options.partitionCountOf))
+    const { state, outbox, restored } = this.#core
+    if (restored !== undefined) {
+      ;[this.#time.watermarkMs, this.#latestMs, this.#heldCount] = restored
+      for (const [sender, text] of restored[3].entries()) this.#time.marks[sender] = readMark(text)
+    }
+    this.#agenda = new Agenda(state, 'e')
+    this.#clockAgenda = new Agenda(state, 'c')
+    const run = runOf(node.next, outbox, noOrigin)
+    this.#late = node.late.length === 0 ? undefined : runOf(node.late, outbox, noOrigin)
+    this.#operator = operatorOf(node.operator, {
+      state,
+      agenda: this.#agenda,
+      clockAgenda: this.#clockAgenda,
+      isOrdered: node.isOrdered,
+      isBatch: options.isBatch,
+      isInputOver: (timeMs) => this.watermarkMs === Number.POSITIVE_INFINITY && timeMs >= this.#latestMs,
+      emit: (key, timeMs, value) => void this.#emitted.push({ run, key, timeMs, value }),
+    })
+    this.isFinished = this.#mark().watermarkMs === Number.POSITIVE_INFINITY
+  }
+
+  get pendingBytes(): number {
+    return this.#core.pendingBytes
+  }
+
+  get watermarkMs(): number {
+    return this.#time.watermarkMs
+  }
+
+  get counts(): TaskCounts {
+    return this.#core.counts
+  }
+
+  feed({ value, offset }: KafkaRecord, nowMs: number): Pending {
+    const { stage, partition } = this.#options
+    const place = (): string => `offset ${offset} of partition ${partition} of ${stage.topic}`
+    const { sender, mark, entries } = readPack(value, this.#time.marks.length, place)
+    return after(each(entries, this.#onEntry), (): undefined => {
+      if (mark !== undefined) this.#time.onMark(sender, mark, nowMs)
+    })
+  }
+
+  async advance(nowMs: number): Promise<boolean> {
+    this.#time.onClock(nowMs)
+    const bytesEnd = this.pendingBytes + itemBytesMax
+    for (let count = 0; count < itemsMax && this.pendingBytes < bytesEnd; count++) {
+      const due = this.#agenda.takeBefore(this.watermarkMs)
+      const item = due ?? (this.#options.isBatch ? undefined : this.#clockAgenda.takeBefore(nowMs + 1))
+      if (item === undefined) return false
+      const pending = this.#onDue(item, due === undefined)
+      if (pending !== undefined) await pending
+    }
+    return true
+  }
+
+  end(): void {}
+
+  async drain(): Promise<TaskOutput> {
+    if (this.isFinished) return { records: [], changes: [] }
+    this.#operator.onDrain?.()
+    await this.#passOn()
+    const mark = this.#mark()
+    const marks = this.#time.marks.map(markText)
+    const output = this.#core.drain(mark, [this.watermarkMs, this.#latestMs, this.#heldCount, marks])
+    this.#agenda.reset()
+    this.#clockAgenda.reset()
+    this.isFinished = mark.watermarkMs === Number.POSITIVE_INFINITY
+    return output
+  }
+
+  /** Time has passed for the receivers only as far as this task has done what was due. */
+  #mark(): Mark {
+    const firstMs = this.#agenda.firstMs()
+    const watermarkMs = Math.min(this.watermarkMs, firstMs)
+    const { operator, isOrdered } = this.#node
+    // The final values of a table have times from all of the job.
+    const emitsAtEnd =
+      this.#options.isBatch && !isOrdered && operator.kind !== 'window' && operator.kind !== 'process'
+    if (emitsAtEnd && watermarkMs < Number.POSITIVE_INFINITY) return noMark
+    const { idleUntilMs } = this.#time
+    if (idleUntilMs === undefined) return { watermarkMs, idleUntilMs }
+    return { watermarkMs, idleUntilMs: Math.max(watermarkMs, Math.min(idleUntilMs, firstMs)) }
+  }
+
+  readonly #onEntry = (entry: Entry): Pending => {
+    const { kind, timeMs, key, text, sender } = entry
+    // A record that was on time in its partition is late here only if that partition was left out as idle.
+    if (kind === 'l' || deadlineOf(this.#node, Number(kind), timeMs) < this.watermarkMs)
+      return this.#onLate(entry)
+    this.#latestMs = Math.max(this.#latestMs, timeMs)
+    if (!this.#node.isOrdered) return this.#operate(key, text, () => this.#operator.onEntry(entry))
+    const id = itemKinds.record + kind + sortable(sender) + sortable(this.#heldCount++)
+    return void this.#agenda.set(timeMs, id, entryLine(kind, timeMs, key, text), true)
+  }
+
+  #onLate({ key, timeMs, text }: Entry): Pending {
+    this.#core.counts.late++
+    if (this.#late !== undefined) return this.#runEmitted({ run: this.#late, key, timeMs, value: thaw(text) })
+    const { plan, stage } = this.#options
+    const topic = present(plan.lateTopic, 'a plan with late records has a topic for them')
+    const headers = headersOf({ 'stream.stage': stage.name, 'stream.time': String(timeMs) })
+    return void this.#core.outbox.publish({ topic, key: bytesOf(key), value: text, headers })
+  }
+
+  #onDue(item: Item, isOfClock: boolean): Pending {
+    const { id, value } = item
+    if (id[0] === itemKinds.timer)
+      return this.#operate(fromStored(id.slice(1)), undefined, () => this.#operator.onDue(item, isOfClock))
+    const entry = readEntry(value, Number.parseInt(id.slice(2, 2 + sortableLength), 16))
+    return this.#operate(entry.key, entry.text, () => this.#operator.onEntry(entry))
+  }
+
+  #operate(key: string, text: string | undefined, work: () => Pending): Pending {
+    return after(
+      this.#attempt(key, () => text, work),
+      this.#passOn,
+    )
+  }
+
+  readonly #passOn = (): Pending => {
+    const emitted = this.#emitted
+    if (emitted.length === 0) return undefined
+    this.#emitted = []
+    return each(emitted, this.#runEmitted)
+  }
+
+  /** A step that throws fails this value alone. The operator's state stays, because nothing is wrong with it. */
+  readonly #runEmitted = ({ run, key, timeMs, value }: Emitted): Pending =>
+    this.#attempt(
+      key,
+      () => frozenIfPossible(value),
+      () => run(value, new Element(key, timeMs)),
+    )
+
+  #attempt(key: string, textOf: () => string | undefined, work: () => Pending): Pending {
+    const fail = (error: unknown): undefined => {
+      const place = `the key ${JSON.stringify(key)} of ${this.#node.name}`
+      return this.#core.fail(error, place, { key: bytesOf(key), value: textOf() })
+    }
+    this.#core.outbox.keep()
+    try {
+      return work()?.catch(fail)
+    } catch (error) {
+      return fail(error)
+    }
+  }
+}
+
+function operatorOf(operator: Operator, scope: Scope): KeyedOperator {
+  switch (operator.kind) {
+    case 'table':
+      return latestOperator(scope)
+    case 'aggregate':
+      return aggregateOperator(scope, operator.fold)
+    case 'window':
+      return windowOperator(scope, operator.fold, operator.windows)
+    case 'session':
+      return sessionOperator(scope, operator.fold, operator.gapMs)
+    case 'process':
+      return processOperator(scope, operator.processor)
+    case 'lookup':
+      return lookupOperator(scope, operator.join)
+    case 'table-join':
+      return tableJoinOperator(scope, operator.join)
+    case 'stream-join':
+      return streamJoinOperator(scope, operator.join, operator.withinMs)
+  }
+}
+
+function frozenIfPossible(value: unknown): string | undefined {
+  try {
+    return freeze(value)
+  } catch {
+    return undefined
+  }
+}

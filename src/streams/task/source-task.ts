@@ -1,0 +1,106 @@
+import type { KafkaRecord } from '../../kafka/codec/index.ts'
+import type { SourceNode, SourceStage } from '../plan/index.ts'
+import type { Task, TaskCounts, TaskOptions, TaskOutput } from './contract.ts'
+import { Core } from './core.ts'
+import { Element } from './element.ts'
+import { ofCodec } from './failures.ts'
+import { after, type Pending } from './pending.ts'
+import { type Run, runOf } from './steps.ts'
+import { invalid, timeOf } from './values.ts'
+import { SourceTime } from './watermarks.ts'
+
+/** Decodes the records of a source partition, gives them their event time, and takes them through the steps. */
+export class SourceTask implements Task {
+  isFinished: boolean
+  readonly #options: TaskOptions
+  readonly #node: SourceNode
+  readonly #core: Core<[latestMs: number]>
+  readonly #time: SourceTime
+  readonly #run: Run
+  #nowMs = 0
+
+  constructor(options: TaskOptions, { node }: SourceStage) {
+    this.#options = options
+    this.#node = node
+    this.#core = new Core(options)
+    this.#time = new SourceTime(node)
+    this.#time.latestMs = this.#core.restored?.[0] ?? this.#time.latestMs
+    this.#run = runOf(node.next, this.#core.outbox, this.#time)
+    this.isFinished = this.#time.latestMs === Number.POSITIVE_INFINITY
+  }
+
+  get pendingBytes(): number {
+    return this.#core.pendingBytes
+  }
+
+  get watermarkMs(): number {
+    return this.#time.mark.watermarkMs
+  }
+
+  get counts(): TaskCounts {
+    return this.#core.counts
+  }
+
+  feed(record: KafkaRecord, nowMs: number): Pending {
+    const { codec, isTable } = this.#node
+    if (record.value === undefined && !isTable) return undefined
+    this.#nowMs = nowMs
+    this.#core.outbox.keep()
+    try {
+      const pending = after(record.value && ofCodec(codec.decode(record.value)), this.#onValue, record)
+      return pending && this.#guard(pending, record)
+    } catch (error) {
+      return this.#fail(error, record)
+    }
+  }
+
+  async advance(nowMs: number, isAtEnd: boolean): Promise<boolean> {
+    if (!this.#options.isBatch) this.#time.onClock(nowMs, isAtEnd)
+    return false
+  }
+
+  end(): void {
+    this.#time.onRecord(Number.POSITIVE_INFINITY)
+  }
+
+  async drain(): Promise<TaskOutput> {
+    const { latestMs, mark } = this.#time
+    if (this.isFinished) return { records: [], changes: [] }
+    this.isFinished = latestMs === Number.POSITIVE_INFINITY
+    return this.#core.drain(
+      mark,
+      this.isFinished || this.#options.stage.receivers.length > 0 ? [latestMs] : undefined,
+    )
+  }
+
+  readonly #onValue = (value: unknown, record: KafkaRecord): Pending => {
+    const { time } = this.#node
+    if (time === undefined) return this.#onTime(record.timestamp, value, record)
+    // A tombstone has no value to take a time from.
+    if (value === undefined) return this.#onTime(Math.max(0, this.#time.latestMs), value, record)
+    return after(time(value, new Element(undefined, record.timestamp, record)), this.#onTime, value, record)
+  }
+
+  readonly #onTime = (given: unknown, value: unknown, record: KafkaRecord): Pending => {
+    const timeMs = timeOf(given)
+    const { aheadMsMax } = this.#node
+    if (timeMs - this.#nowMs > aheadMsMax)
+      throw invalid(
+        `its time ${timeMs} is ${timeMs - this.#nowMs} ms in the future, and aheadMsMax is ${aheadMsMax}`,
+      )
+    const element = new Element(undefined, timeMs, record)
+    return after(this.#run(value, element), this.#onDone, element)
+  }
+
+  /** Only a record that has passed all steps moves the watermark. */
+  readonly #onDone = (_: unknown, { timeMs }: Element): undefined => void this.#time.onRecord(timeMs)
+
+  #guard(pending: Promise<void>, record: KafkaRecord): Promise<void> {
+    return pending.catch((error: unknown) => this.#fail(error, record))
+  }
+
+  #fail(error: unknown, record: KafkaRecord): undefined {
+    const place = `offset ${record.offset} of partition ${this.#options.partition} of ${this.#node.topic}`
+    return this.#core.fail(error, place, record)
+  }
+}

@@ -1,0 +1,132 @@
+import { present } from '../../base/util/index.ts'
+import { type Fold, firstEndOf, floorTo, type KeyedNode, type Outlet, type Step } from '../plan/index.ts'
+import { Element } from './element.ts'
+import { ofCodec } from './failures.ts'
+import type { Cell, Outbox } from './outbox.ts'
+import { after, each, type Pending } from './pending.ts'
+import { invalid, keyOf, kindOf, thaw } from './values.ts'
+
+/** Takes a value through steps, up to the outbox. */
+export type Run = (value: unknown, element: Element) => Pending
+
+/** The time of a source partition before the record in hand. Behind a shuffle, only receivers decide what is late. */
+export interface Origin {
+  readonly latestMs: number
+  readonly watermarkMs: number
+}
+
+export function runOf(outlet: Outlet, outbox: Outbox, origin: Origin): Run {
+  const runs = outlet.map((step) => runOfStep(step, outbox, origin))
+  if (runs.length === 1) return runs[0] as Run
+  const call = (run: Run, value: unknown, element: Element): Pending => run(value, element)
+  return (value, element) => each(runs, call, value, element)
+}
+
+/** A record is late when the watermark is beyond this time. So it is either in all of its windows, or late. */
+export function deadlineOf({ operator, isOrdered }: KeyedNode, port: number, timeMs: number): number {
+  switch (operator.kind) {
+    case 'window':
+      return firstEndOf(operator.windows, timeMs) - 1
+    case 'table':
+    case 'aggregate':
+    case 'table-join':
+      return Number.POSITIVE_INFINITY
+    default:
+      return isOrdered && (operator.kind !== 'lookup' || port === 1) ? timeMs : Number.POSITIVE_INFINITY
+  }
+}
+
+/** Returns the result of `add` or `merge`. */
+export function checkedTotal(total: unknown): unknown {
+  if (total === undefined) throw invalid('the function of an aggregate must return the new value')
+  return total
+}
+
+function runOfStep(step: Step, outbox: Outbox, origin: Origin): Run {
+  if (step.kind === 'send') return sendOf(step.to, step.port, outbox, origin)
+  if (step.kind === 'sink') {
+    const { topic, codec } = step
+    const publish = (encoded: unknown, { keyBytes: key, timeMs: timestamp, source }: Element): undefined => {
+      if (encoded === undefined && key === undefined)
+        throw invalid(`a record for ${topic} has neither key nor value`)
+      outbox.publish({
+        topic,
+        key,
+        value: encoded as Uint8Array | string,
+        headers: source?.headers,
+        timestamp,
+      })
+    }
+    return (value, element) =>
+      after(value === undefined ? value : ofCodec(codec.encode(value)), publish, element)
+  }
+  const next = runOf(step.next, outbox, origin)
+  if (step.kind === 'merge') return next
+  if (step.kind === 'branch') {
+    const rest = runOf(step.rest, outbox, origin)
+    const choose = (isChosen: unknown, value: unknown, element: Element): Pending =>
+      (isChosen ? next : rest)(value, element)
+    return (value, element) => after(step.test(value, element), choose, value, element)
+  }
+  const { handler } = step
+  switch (step.kind) {
+    case 'map':
+      return (value, element) => after(handler(value, element), next, element)
+    case 'filter': {
+      const pass = (isKept: unknown, value: unknown, element: Element): Pending =>
+        isKept ? next(value, element) : undefined
+      return (value, element) => after(handler(value, element), pass, value, element)
+    }
+    case 'flatMap': {
+      const spread = (values: unknown, element: Element): Pending => each(listOf(values), next, element)
+      return (value, element) => after(handler(value, element), spread, element)
+    }
+    case 'key': {
+      const rekey = (key: unknown, value: unknown, { timeMs, source }: Element): Pending =>
+        next(value, new Element(keyOf(key), timeMs, source))
+      return (value, element) => after(handler(value, element), rekey, value, element)
+    }
+  }
+}
+
+function sendOf(node: KeyedNode, port: 0 | 1, outbox: Outbox, origin: Origin): Run {
+  const route = present(
+    outbox.routes.find(({ stage }) => stage.node === node),
+    'a stage has a route to each receiver',
+  )
+  const { operator, isOrdered } = node
+  const kind = port === 0 ? '0' : '1'
+  // The order of a partition decides between the records of a key, as in a compacted topic.
+  if (operator.kind === 'table')
+    return (value, { key, timeMs }) =>
+      void outbox.shuffle(route, kind, Math.max(timeMs, origin.latestMs), key, value)
+
+  const send: Run = (value, { key, timeMs }): undefined => {
+    if (deadlineOf(node, port, timeMs) < origin.watermarkMs) outbox.shuffle(route, 'l', timeMs, key, value)
+    else outbox.shuffle(route, kind, isOrdered ? Math.max(timeMs, origin.watermarkMs) : timeMs, key, value)
+  }
+  if (!('fold' in operator) || operator.fold.merge === undefined || isOrdered) return send
+
+  const fold: Fold = operator.fold
+  const keep = (total: unknown, cell: Cell, element: Element): undefined =>
+    void outbox.combine(cell, checkedTotal(total), element.timeMs)
+  return (value, element) => {
+    let paneMs = 0
+    if (operator.kind === 'window') {
+      // A record that a receiver may find late travels alone, because a combined one could not be told from the others.
+      const endMs = firstEndOf(operator.windows, element.timeMs)
+      if (endMs <= origin.watermarkMs || endMs <= route.promisedMs) return send(value, element)
+      paneMs = floorTo(route.stage.grid, element.timeMs)
+    }
+    const cell = outbox.cellOf(route, paneMs, element.key)
+    const total = typeof cell.total === 'string' ? thaw(cell.total) : (cell.total ?? fold.initial())
+    return after(fold.add(total, value, element), keep, cell, element)
+  }
+}
+
+function listOf(values: unknown): readonly unknown[] {
+  if (Array.isArray(values)) return values
+  if (typeof values === 'object' && values !== null && Symbol.iterator in values)
+    return [...(values as Iterable<unknown>)]
+  throw invalid(`the function of flatMap must return an array or another iterable, not ${kindOf(values)}`)
+}

@@ -1,0 +1,128 @@
+import type { Fold, JoinKind } from '../plan/index.ts'
+import type { Item } from './agenda.ts'
+import type { Store } from './contract.ts'
+import { folded, frozenTotal, itemKinds, type KeyedOperator, type Scope } from './operator.ts'
+import { after } from './pending.ts'
+import { fromStored, State, toStored } from './state.ts'
+import { thaw, timeMsMax } from './values.ts'
+
+/** In a batch job, each row has an item at this time, which only the end of the input makes due. */
+const finalMs = timeMsMax + 1
+
+interface Row {
+  readonly timeMs: number
+  /** Frozen, so empty for a tombstone. */
+  readonly value: string
+  /** The sender of the value, or the right side of a join. */
+  readonly other: string
+}
+
+/** The frozen value of a key in a stage with `isTable`. */
+export function readRow(store: Store, key: string): string | undefined {
+  return rowOf(new State(store), key)?.value || undefined
+}
+
+/** The last value of each key. Between partitions the later time wins, so a tombstone stays until the watermark has passed it. */
+export function latestOperator(scope: Scope): KeyedOperator {
+  const rows = new Rows(scope, ({ value }) => thaw(value))
+  return {
+    onEntry({ key, timeMs, text, sender }): undefined {
+      const old = rowOf(scope.state, key)
+      const oldSender = Number(old?.other)
+      if (old !== undefined && oldSender !== sender && (old.timeMs - timeMs || oldSender - sender) > 0) return
+      rows.change(key, old, { timeMs, value: text, other: String(sender) })
+      if (text === '') scope.agenda.set(timeMs, itemKinds.timer + toStored(key), '0')
+    },
+    onDue(item): undefined {
+      if (item.timeMs === finalMs) return rows.onFinal(item)
+      const key = fromStored(item.id.slice(1))
+      const row = rowOf(scope.state, key)
+      if (row?.value === '' && row.timeMs <= item.timeMs) scope.state.delete(keyOfRow(key))
+    },
+    onDrain: () => rows.onDrain(),
+  }
+}
+
+export function aggregateOperator(scope: Scope, fold: Fold): KeyedOperator {
+  const rows = new Rows(scope, ({ value }) => thaw(value))
+  return {
+    onEntry(entry) {
+      const old = rowOf(scope.state, entry.key)
+      return after(folded(fold, old?.value, entry), (total): undefined => {
+        const timeMs = Math.max(entry.timeMs, old?.timeMs ?? 0)
+        rows.change(entry.key, old, { timeMs, value: frozenTotal(total), other: '' })
+      })
+    },
+    onDue: (item) => rows.onFinal(item),
+    onDrain: () => rows.onDrain(),
+  }
+}
+
+/** The pair of a key depends only on the last value of each side, and so not on the order in which they arrive. */
+export function tableJoinOperator(scope: Scope, join: JoinKind): KeyedOperator {
+  const rows = new Rows(scope, ({ value: left, other: right }) => {
+    const isPair = { inner: left && right, left, outer: left || right }[join]
+    return isPair ? [thaw(left), thaw(right)] : undefined
+  })
+  return {
+    onEntry({ kind, key, timeMs, text }): undefined {
+      const old = rowOf(scope.state, key)
+      const [value, other] = kind === '0' ? [text, old?.other ?? ''] : [old?.value ?? '', text]
+      rows.change(key, old, { timeMs: Math.max(timeMs, old?.timeMs ?? 0), value, other })
+    },
+    onDue: (item) => rows.onFinal(item),
+    onDrain: () => rows.onDrain(),
+  }
+}
+
+/** Writes rows, and emits their changes: each if the table is ordered, else the last of a commit or of a batch job. */
+class Rows {
+  readonly #scope: Scope
+  readonly #valueOf: (row: Row) => unknown
+  readonly #changed = new Map<string, { readonly old: Row | undefined; row: Row }>()
+
+  constructor(scope: Scope, read: (row: Row) => unknown) {
+    this.#scope = scope
+    this.#valueOf = read
+  }
+
+  change(key: string, old: Row | undefined, row: Row): void {
+    const { state, agenda, isOrdered, isBatch } = this.#scope
+    if (row.value === '' && row.other === '') state.delete(keyOfRow(key))
+    else state.set(keyOfRow(key), `${row.timeMs}\t${row.value}\t${row.other}`, old === undefined)
+    if (isOrdered) this.#emit(key, old, row)
+    else if (!isBatch) {
+      const changed = this.#changed.get(key)
+      if (changed === undefined) this.#changed.set(key, { old, row })
+      else changed.row = row
+    } else if (old === undefined) agenda.set(finalMs, itemKinds.timer + toStored(key), '0')
+  }
+
+  onFinal({ id }: Item): undefined {
+    const key = fromStored(id.slice(1))
+    const row = rowOf(this.#scope.state, key)
+    if (row !== undefined) this.#emit(key, undefined, row)
+  }
+
+  onDrain(): void {
+    for (const [key, { old, row }] of this.#changed) this.#emit(key, old, row)
+    this.#changed.clear()
+  }
+
+  #emit(key: string, old: Row | undefined, row: Row): void {
+    const value = this.#valueOf(row)
+    if (value !== undefined || (old !== undefined && this.#valueOf(old) !== undefined))
+      this.#scope.emit(key, row.timeMs, value)
+  }
+}
+
+function keyOfRow(key: string): string {
+  return `r${toStored(key)}`
+}
+
+function rowOf(state: State, key: string): Row | undefined {
+  const text = state.get(keyOfRow(key))
+  if (text === undefined) return undefined
+  const [timeMs, value = '', other = ''] = text.split('\t')
+  return { timeMs: Number(timeMs), value, other }
+}

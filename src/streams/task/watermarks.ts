@@ -1,0 +1,99 @@
+import type { SourceNode } from '../plan/index.ts'
+
+/** The mark of an idle partition moves in these steps. */
+const idleStepMs = 1_000
+/** When all senders were idle and one gets records, the others have this long to say that they have got some too. */
+const wakeMs = 2_000
+
+/** What a task tells its receivers about time. */
+export interface Mark {
+  readonly watermarkMs: number
+  /** The task is idle, so receivers need not wait for it, up to this time. */
+  readonly idleUntilMs: number | undefined
+}
+
+export const noMark: Mark = { watermarkMs: Number.NEGATIVE_INFINITY, idleUntilMs: undefined }
+
+/** The time of a source partition. It is a function of the records alone, until the partition is idle. */
+export class SourceTime {
+  /** The greatest event time. Infinity at the end of a batch job's input. */
+  latestMs: number = Number.NEGATIVE_INFINITY
+  readonly #node: Pick<SourceNode, 'delayMs' | 'idleMs'>
+  /** Only time at the end of the partition counts. While a broker is away, producers hold records that are about to arrive. */
+  #silenceMs = 0
+  #atEndMs: number | undefined
+  #idle: (Mark & { readonly nowMs: number }) | undefined
+
+  constructor(node: Pick<SourceNode, 'delayMs' | 'idleMs'>) {
+    this.#node = node
+  }
+
+  get watermarkMs(): number {
+    return this.latestMs - this.#node.delayMs
+  }
+
+  get mark(): Mark {
+    return this.#idle ?? { watermarkMs: this.watermarkMs, idleUntilMs: undefined }
+  }
+
+  onRecord(timeMs: number): void {
+    if (timeMs > this.latestMs) this.latestMs = timeMs
+    this.#silenceMs = 0
+    this.#atEndMs = undefined
+    this.#idle = undefined
+  }
+
+  /** An idle watermark moves at the speed of the clock, and does not jump to it, so a pause in old data closes few windows. */
+  onClock(nowMs: number, isAtEnd: boolean): void {
+    if (isAtEnd) this.#silenceMs += Math.max(0, nowMs - (this.#atEndMs ?? nowMs))
+    this.#atEndMs = isAtEnd ? nowMs : undefined
+    if (!isAtEnd || this.#silenceMs < this.#node.idleMs) return
+    if (this.#idle !== undefined && Math.abs(nowMs - this.#idle.nowMs) < idleStepMs) return
+    const idleUntilMs = Math.max(this.watermarkMs, nowMs - this.#node.delayMs)
+    this.#idle = {
+      watermarkMs: Math.min(this.watermarkMs + this.#silenceMs, idleUntilMs),
+      idleUntilMs,
+      nowMs,
+    }
+  }
+}
+
+/** The time of a task behind a shuffle: the least watermark of its active senders, or the greatest if all are idle. */
+export class ShuffleTime {
+  /** It never decreases. */
+  watermarkMs: number = Number.NEGATIVE_INFINITY
+  /** The last of each sender. */
+  readonly marks: Mark[]
+  #heldUntilMs = Number.NEGATIVE_INFINITY
+
+  constructor(senderCount: number) {
+    this.marks = new Array<Mark>(senderCount).fill(noMark)
+  }
+
+  /** Undefined unless all senders are idle. */
+  get idleUntilMs(): number | undefined {
+    let leastMs = Number.POSITIVE_INFINITY
+    for (const { idleUntilMs } of this.marks) {
+      if (idleUntilMs === undefined) return undefined
+      leastMs = Math.min(leastMs, idleUntilMs)
+    }
+    return leastMs
+  }
+
+  onMark(sender: number, mark: Mark, nowMs: number): void {
+    if (mark.idleUntilMs === undefined && this.idleUntilMs !== undefined) this.#heldUntilMs = nowMs + wakeMs
+    this.marks[sender] = mark
+    this.onClock(nowMs)
+  }
+
+  onClock(nowMs: number): void {
+    let leastMs = Number.POSITIVE_INFINITY
+    let greatestMs = Number.NEGATIVE_INFINITY
+    for (const { watermarkMs, idleUntilMs } of this.marks) {
+      const isLeftOut = idleUntilMs !== undefined && nowMs >= this.#heldUntilMs
+      leastMs = Math.min(leastMs, isLeftOut ? idleUntilMs : watermarkMs)
+      greatestMs = Math.max(greatestMs, watermarkMs)
+    }
+    this.watermarkMs = Math.max(this.watermarkMs, Math.min(leastMs, greatestMs))
+  }
+}

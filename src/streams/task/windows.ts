@@ -1,0 +1,54 @@
+import { type Fold, firstEndOf, type Windows } from '../plan/index.ts'
+import { folded, frozenTotal, itemKinds, type KeyedOperator, type Scope } from './operator.ts'
+import { after, each } from './pending.ts'
+import { fromStored, toStored } from './state.ts'
+import { thaw } from './values.ts'
+
+/** The total of an open window is an item of the agenda at its last millisecond, so it needs no timer besides. */
+export function windowOperator({ agenda, emit }: Scope, fold: Fold, windows: Windows): KeyedOperator {
+  const { sizeMs, stepMs } = windows
+  return {
+    onEntry(entry) {
+      const id = itemKinds.timer + toStored(entry.key)
+      const open: { lastMs: number; old: string | undefined; total: string }[] = []
+      for (let endMs = firstEndOf(windows, entry.timeMs); endMs - sizeMs <= entry.timeMs; endMs += stepMs)
+        open.push({ lastMs: endMs - 1, old: agenda.get(endMs - 1, id), total: '' })
+      const adding = each(open, (window) =>
+        after(folded(fold, window.old, entry), (total): undefined => {
+          window.total = frozenTotal(total)
+        }),
+      )
+      return after(adding, (): undefined => {
+        for (const { lastMs, old, total } of open) agenda.set(lastMs, id, total, old === undefined)
+      })
+    },
+    onDue({ timeMs, id, value }): undefined {
+      const key = fromStored(id.slice(1))
+      emit(key, timeMs, { key, startMs: timeMs + 1 - sizeMs, endMs: timeMs + 1, value: thaw(value) })
+    },
+  }
+}
+
+/** Records come in the order of their times, so a key has one open session, and sessions never have to be merged. */
+export function sessionOperator({ state, agenda, emit }: Scope, fold: Fold, gapMs: number): KeyedOperator {
+  return {
+    onEntry(entry) {
+      const stored = toStored(entry.key)
+      const [startMs = entry.timeMs, , old] = state.get(`s${stored}`)?.split('\t') ?? []
+      return after(folded(fold, old, entry), (total): undefined => {
+        const endMs = entry.timeMs + gapMs
+        state.set(`s${stored}`, `${startMs}\t${endMs}\t${frozenTotal(total)}`, old === undefined)
+        if (old === undefined) agenda.set(endMs - 1, itemKinds.timer + stored, '0', true)
+      })
+    },
+    onDue({ timeMs, id }): undefined {
+      const stored = id.slice(1)
+      const [start, end, total = ''] = state.get(`s${stored}`)?.split('\t') ?? []
+      const endMs = Number(end)
+      if (endMs - 1 > timeMs) return void agenda.set(endMs - 1, id, '0', true)
+      state.delete(`s${stored}`)
+      const key = fromStored(stored)
+      emit(key, timeMs, { key, startMs: Number(start), endMs, value: thaw(total) })
+    },
+  }
+}
