@@ -113,15 +113,41 @@ export class TransactionalProducer {
         return await this.#attempt(records, transaction)
       } catch (error) {
         if (!isQuorateError(error)) throw error
-        this.#needsEpoch = true
-        await this.#renew(abortMsMax).catch((cause: unknown) => {
-          if (!isQuorateError(cause)) throw cause
-        })
+        await this.#abort()
         if (error.code === 'outcome-unknown') throw error
         if (this.#fenced !== undefined) throw this.#fenced
         if (!isFirst || !(error instanceof StaleProducer)) throw error
       }
     }
+  }
+
+  /**
+   * Commits records that need not fit into memory, in one attempt. It takes the first part after it has fenced all other producers
+   * with this id, and after their transactions have ended. Errors are as for `commit`, and those of `parts`.
+   */
+  async commitParts(parts: AsyncIterable<Transaction['records']>): Promise<void> {
+    await this.#renew(this.#client.timeoutMs)
+    let untilMs: number | undefined
+    try {
+      for await (const records of parts) {
+        const nowMs = this.#client.time.monotonicMs()
+        untilMs ??= nowMs + openShare * this.#transactionMs
+        if (nowMs >= untilMs) throw new QuorateError('timeout', 'the transaction has taken too long')
+        await this.#addRecords(await this.#place(records), untilMs, undefined)
+      }
+      if (untilMs !== undefined) await this.#end()
+    } catch (error) {
+      await this.#abort()
+      throw error
+    }
+  }
+
+  /** If this fails, the next epoch or the timeout aborts the transaction. */
+  async #abort(): Promise<void> {
+    this.#needsEpoch = true
+    await this.#renew(abortMsMax).catch((cause: unknown) => {
+      if (!isQuorateError(cause)) throw cause
+    })
   }
 
   /** Partitions join a transaction before their first record, so they are chosen here. */
