@@ -1,0 +1,126 @@
+import { mkdir, readdir, rm, rmdir, stat, writeFile } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import type { Time } from '../../base/io/index.ts'
+import { type DirectoryLock, lockDirectory } from '../../base/platform/index.ts'
+import { isQuorateError, messageOf, QuorateError } from '../../base/util/index.ts'
+import { openLmdbStore } from '../../replication/lmdb/index.ts'
+import type { StoreBackend } from '../../replication/tables/index.ts'
+import { memoryStores, type StateStores, type Storage, Stores } from '../state/index.ts'
+
+const directoryDefault = 'quorate.state'
+const workersMax = 1_000
+/** A worker would not trust such old state anyway. */
+const abandonedMs = 12 * 3_600_000
+const storeSuffix = '.store'
+/** Exists from an orderly close until the next open. Without it, all pages are checked before LMDB reads them. */
+const closedFile = 'closed'
+/** A folder in use is skipped at once. */
+const timing = { waitMs: 0, renewMs: 2_000, watchMs: 10_000 }
+
+export interface StoresOptions {
+  /** False: the state is in memory. Default: `quorate.state` in the working directory. */
+  readonly directory: string | false | undefined
+  /** Of the program or job. */
+  readonly name: string
+  readonly time: Time
+}
+
+/** Errors: `disk-failed`, `data-locked` if too many workers use the directory. */
+export async function openStores({ directory, name, time }: StoresOptions): Promise<StateStores> {
+  if (directory === false) return memoryStores(time)
+  const parent = folderOf(directory, name)
+  try {
+    const storage = await takeFolder(parent)
+    await emptyAbandoned(parent, time).catch(() => undefined)
+    return new Stores(storage, time)
+  } catch (cause) {
+    if (isQuorateError(cause)) throw cause
+    const text = `the state cannot be kept in ${parent}: ${messageOf(cause)}; set another stateDirectory`
+    throw new QuorateError('disk-failed', text, { cause })
+  }
+}
+
+/** Removes the state of all workers of a job that has ended. */
+export async function removeStores({ directory, name }: Omit<StoresOptions, 'time'>): Promise<void> {
+  if (directory === false) return
+  await rm(folderOf(directory, name), { recursive: true, force: true, maxRetries: 3 })
+  // This fails while other programs have state there.
+  if (directory === undefined) await rmdir(directoryDefault).catch(() => undefined)
+}
+
+function folderOf(directory: string | undefined, name: string): string {
+  return resolve(directory ?? directoryDefault, fileNameOf(name))
+}
+
+/** No name leads to another folder. */
+function fileNameOf(name: string): string {
+  return encodeURIComponent(name).replace(/^\./, '%2E')
+}
+
+async function takeFolder(parent: string): Promise<Storage> {
+  for (let number = 1; number <= workersMax; number++) {
+    const folder = join(parent, `worker-${number}`)
+    await mkdir(folder, { recursive: true, mode: 0o700 })
+    const lock = await tryLock(folder)
+    if (lock === undefined) continue
+    const pathOf = (name: string): string => join(folder, fileNameOf(name) + storeSuffix)
+    return {
+      names: (await storesIn(folder)).map((file) => decodeURIComponent(file.slice(0, -storeSuffix.length))),
+      open: (name) => openBackend(pathOf(name)),
+      closedCleanly: (name) => writeFile(join(pathOf(name), closedFile), ''),
+      remove: (name) => removeFolder(pathOf(name)),
+      close: () => lock.release(),
+    }
+  }
+  throw new QuorateError('data-locked', `${workersMax} workers already keep their state in ${parent}`)
+}
+
+async function openBackend(path: string): Promise<StoreBackend> {
+  const wasClosedCleanly = await rm(join(path, closedFile)).then(
+    () => true,
+    () => false,
+  )
+  try {
+    return await openLmdbStore(path, { wasClosedCleanly })
+  } catch (cause) {
+    if (messageOf(cause).includes('has no build that runs here')) {
+      const advice = 'install the optional dependencies, or keep the state in memory: stateDirectory: false'
+      throw new QuorateError('unimplemented', `${messageOf(cause)}; ${advice}`, { cause })
+    }
+    if (!isQuorateError(cause, 'data-damaged', 'format-unsupported')) throw cause
+    await removeFolder(path)
+    return await openLmdbStore(path)
+  }
+}
+
+/** Removes the stores of workers that have not come back. A living worker renews its lock file. */
+async function emptyAbandoned(parent: string, time: Time): Promise<void> {
+  for (const name of (await readdir(parent)).filter((each) => /^worker-\d+$/.test(each))) {
+    const folder = join(parent, name)
+    const stores = await storesIn(folder)
+    if (stores.length === 0) continue
+    const files = await Promise.all((await readdir(folder)).map((file) => stat(join(folder, file))))
+    if (files.some(({ mtimeMs }) => time.wallMs() - mtimeMs < abandonedMs)) continue
+    const lock = await tryLock(folder)
+    if (lock === undefined) continue
+    await Promise.allSettled(stores.map((store) => removeFolder(join(folder, store))))
+    await lock.release()
+  }
+}
+
+async function storesIn(folder: string): Promise<string[]> {
+  return (await readdir(folder)).filter((file) => file.endsWith(storeSuffix))
+}
+
+async function tryLock(folder: string): Promise<DirectoryLock | undefined> {
+  try {
+    return await lockDirectory(folder, { timing })
+  } catch (error) {
+    if (isQuorateError(error, 'data-locked')) return undefined
+    throw error
+  }
+}
+
+function removeFolder(path: string): Promise<void> {
+  return rm(path, { recursive: true, force: true })
+}

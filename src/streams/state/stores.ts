@@ -1,0 +1,154 @@
+import type { Time, Timer } from '../../base/io/index.ts'
+import { assert, SeededRandom } from '../../base/util/index.ts'
+import { createMemoryBackend, type MemoryBackend, type StoreBackend } from '../../replication/tables/index.ts'
+import { BufferedStore } from './buffered-store.ts'
+import type { StateStore, StateStores } from './contract.ts'
+
+/** For all stores of a worker. They begin to save at half of it. */
+const pendingBytesMax = 8 * 1024 * 1024
+/** After a crash, the changelog of about this time is read again. */
+const saveIntervalMs = 10_000
+/** A task that has moved away may come back, for example in a rolling restart. */
+const unusedMsMax = 10 * 60_000
+
+/** Where the backends of a worker are. */
+export interface Storage {
+  /** The stores that exist at the start. */
+  readonly names: readonly string[]
+  /** Creates the backend if it is missing or damaged. */
+  open(name: string): Promise<StoreBackend>
+  /** Called after its backend was closed without any error. */
+  closedCleanly(name: string): Promise<void>
+  remove(name: string): Promise<void>
+  close(): Promise<void>
+}
+
+/** Stores for tests, and for state that fits into memory. */
+export function memoryStores(time: Time): StateStores {
+  const backends = new Map<string, MemoryBackend>()
+  const schedule = (finish: () => void): Promise<void> => Promise.resolve().then(finish)
+  const storage: Storage = {
+    names: [],
+    open: async (name) => {
+      const backend =
+        backends.get(name)?.crash() ?? createMemoryBackend({ schedule, random: new SeededRandom(0) })
+      backends.set(name, backend)
+      return backend
+    },
+    closedCleanly: async () => undefined,
+    remove: async (name) => void backends.delete(name),
+    close: async () => backends.clear(),
+  }
+  return new Stores(storage, time)
+}
+
+export class Stores implements StateStores {
+  readonly #storage: Storage
+  readonly #time: Time
+  readonly #open = new Map<string, BufferedStore>()
+  /** The stores that are not open, with the time since when. */
+  readonly #unused = new Map<string, number>()
+  /** Opens, closes and removals run one after the other. */
+  #queue: Promise<unknown> = Promise.resolve()
+  #saving: Promise<void> | undefined
+  #timer: Timer
+
+  constructor(storage: Storage, time: Time) {
+    this.#storage = storage
+    this.#time = time
+    for (const name of storage.names) this.#unused.set(name, time.monotonicMs())
+    this.#timer = time.startTimer(saveIntervalMs, () => this.#tick())
+  }
+
+  tasks(): readonly string[] {
+    return [...this.#open.keys(), ...this.#unused.keys()]
+  }
+
+  open(name: string, identity: string): Promise<StateStore> {
+    return this.#inTurn(async () => {
+      assert(!this.#open.has(name), 'a store is open once')
+      const store = new BufferedStore(await this.#storage.open(name), identity)
+      await store.load()
+      this.#unused.delete(name)
+      this.#open.set(name, store)
+      return {
+        get offset() {
+          return store.offset
+        },
+        get: (key) => store.get(key),
+        range: (first, end, limit) => store.range(first, end, limit),
+        apply: (changes, offset) => store.apply(changes, offset),
+        hasRoom: () => this.#hasRoom(),
+        close: () => this.#inTurn(() => this.#close(name, store)),
+      }
+    })
+  }
+
+  remove(name: string): Promise<void> {
+    return this.#inTurn(async () => {
+      const store = this.#open.get(name)
+      if (store !== undefined) await this.#close(name, store)
+      await this.#remove(name)
+    })
+  }
+
+  close(): Promise<void> {
+    this.#timer.cancel()
+    return this.#inTurn(async () => {
+      await Promise.all([...this.#open].map(([name, store]) => this.#close(name, store)))
+      await this.#storage.close().catch(() => undefined)
+    })
+  }
+
+  /** The largest batch comes first: the more keys it has, the more of them share a page. */
+  async #hasRoom(): Promise<void> {
+    for (;;) {
+      let [bytes, largest]: [number, BufferedStore?] = [0]
+      for (const store of this.#open.values()) {
+        if (store.failure !== undefined) throw store.failure
+        bytes += store.pendingBytes
+        if (store.pendingBytes > (largest?.pendingBytes ?? 0)) largest = store
+      }
+      if (bytes < pendingBytesMax / 2) return
+      this.#saving ??= largest?.save().then(() => {
+        this.#saving = undefined
+      })
+      if (bytes < pendingBytesMax) return
+      await this.#saving
+    }
+  }
+
+  #tick(): void {
+    this.#timer = this.#time.startTimer(saveIntervalMs, () => this.#tick())
+    for (const store of this.#open.values()) if (store.isDirty) void store.save()
+    const isExpired = (name: string): boolean =>
+      this.#time.monotonicMs() - (this.#unused.get(name) ?? Number.POSITIVE_INFINITY) > unusedMsMax
+    // A store that cannot be removed only takes space.
+    for (const name of [...this.#unused.keys()].filter(isExpired))
+      this.#inTurn(async () => isExpired(name) && this.#remove(name)).catch(() => undefined)
+  }
+
+  async #close(name: string, store: BufferedStore): Promise<void> {
+    if (this.#open.get(name) !== store) return
+    this.#open.delete(name)
+    this.#unused.set(name, this.#time.monotonicMs())
+    await store.save()
+    try {
+      await store.backend.close()
+      if (store.failure === undefined) await this.#storage.closedCleanly(name)
+    } catch {
+      // The next open checks the store.
+    }
+  }
+
+  async #remove(name: string): Promise<void> {
+    this.#unused.delete(name)
+    await this.#storage.remove(name)
+  }
+
+  #inTurn<Result>(step: () => Promise<Result>): Promise<Result> {
+    const result = this.#queue.then(step)
+    this.#queue = result.catch(() => undefined)
+    return result
+  }
+}
