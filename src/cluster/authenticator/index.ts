@@ -1,7 +1,7 @@
 /**
  * authenticator: the cryptography behind `auth`. It hashes and verifies passwords, runs SCRAM, and issues and checks tokens.
  *
- * Files in reading order: `scram`, `passwords`, `bcrypt`, `work-queue`, `authenticator`, `web-tokens`.
+ * Files in reading order: `scram`, `passwords`, `bcrypt`, `authenticator`, `web-tokens`.
  */
 export { type AuthenticatorOptions, createAuthenticator } from './authenticator.ts'
 export { isEqual, proveScram, saltPassword, scramVerifier } from './scram.ts'

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
+import { WorkQueue } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import type { Credentials, ScramMechanism, ScramVerifier } from '../auth/index.ts'
 import { createHash, verifyHash } from './bcrypt.ts'
 import { isEqual, saltPassword, scramVerifier } from './scram.ts'
-import { WorkQueue } from './work-queue.ts'
 
 /** SCRAM's functions run in Node's thread pool, which also writes the log, and has four threads by default. */
 const waitingMax = 200
@@ -13,14 +13,15 @@ const waitingIterationsMax = 2 ** 17
 const newHashCost = 10
 /** About a second of work. A client that adds many users at once must not wait for longer. */
 const newHashesMax = 8
+const refusal = 'too many passwords are waiting to be checked'
 const saltBytes = 16
 
 /** Hashes and checks passwords, one at a time for each function. */
 export class Passwords {
   readonly #iterations: number
-  readonly #scram = new WorkQueue(waitingMax)
-  readonly #bcrypt = new WorkQueue(waitingIterationsMax)
-  readonly #newHashes = new WorkQueue(newHashesMax)
+  readonly #scram = new WorkQueue(waitingMax, refusal)
+  readonly #bcrypt = new WorkQueue(waitingIterationsMax, refusal)
+  readonly #newHashes = new WorkQueue(newHashesMax, refusal)
   /** Running bcrypt checks, to be shared. After a migration from etcd, many clients of one user log in at once. */
   readonly #checks = new Map<string, Promise<boolean>>()
 

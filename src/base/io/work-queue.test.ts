@@ -3,7 +3,7 @@ import test from 'node:test'
 import { WorkQueue } from './work-queue.ts'
 
 test('tasks run one after the other, also after an error, and work that is too much is refused', async () => {
-  const line = new WorkQueue(10)
+  const line = new WorkQueue(10, 'full')
   const story: string[] = []
   const task = (name: string) => async (): Promise<void> => {
     story.push(`${name} begins`)
