@@ -2,16 +2,14 @@ import { crc32c, utf8Encode } from '../../base/util/index.ts'
 import type { CatalogEntry } from '../catalog/index.ts'
 import { type FedChange, membersEntryName } from './messages.ts'
 
-/** Results of `entries` that are kept until one of their entries changes. */
-const prefixesMax = 64
-
 /** Catalog entries with a digest that does not depend on the order of the changes. Both ends of the feed have one. */
 export class EntrySet {
   digest = 0n
   /** Of all names and values. */
   bytes = 0
   readonly #entries = new Map<string, CatalogEntry>()
-  readonly #byPrefix = new Map<string, readonly CatalogEntry[]>()
+  /** Undefined until somebody needs the order. */
+  #sorted: CatalogEntry[] | undefined
 
   get(name: string): CatalogEntry | undefined {
     return this.#entries.get(name)
@@ -19,29 +17,25 @@ export class EntrySet {
 
   /** In the order of their names. */
   entries(prefix: string): readonly CatalogEntry[] {
-    let found = this.#byPrefix.get(prefix)
-    if (found === undefined) {
-      found = [...this.#entries.values()]
-        .filter(({ name }) => name.startsWith(prefix))
-        .sort((left, right) => (left.name < right.name ? -1 : 1))
-      if (this.#byPrefix.size >= prefixesMax) this.#byPrefix.clear()
-      this.#byPrefix.set(prefix, found)
-    }
-    return found
+    this.#sorted ??= [...this.#entries.values()].sort((left, right) => (left.name < right.name ? -1 : 1))
+    const first = countWhile(this.#sorted, (name) => name < prefix)
+    const end = countWhile(this.#sorted, (name) => name < prefix || name.startsWith(prefix))
+    return this.#sorted.slice(first, end)
   }
 
   apply(changes: readonly FedChange[]): void {
-    for (const prefix of this.#byPrefix.keys())
-      if (changes.some(({ name }) => name.startsWith(prefix))) this.#byPrefix.delete(prefix)
     for (const { name, version, value } of changes) {
       const old = this.#entries.get(name)
       if (old !== undefined) this.#count(old, -1)
-      if (value === undefined) this.#entries.delete(name)
+      const entry = value && { name, version, value }
+      if (entry === undefined) this.#entries.delete(name)
       else {
-        const entry = { name, version, value }
         this.#entries.set(name, entry)
         this.#count(entry, 1)
       }
+      if (this.#sorted === undefined) continue
+      const at = countWhile(this.#sorted, (other) => other < name)
+      this.#sorted.splice(at, old === undefined ? 0 : 1, ...(entry === undefined ? [] : [entry]))
     }
   }
 
@@ -51,6 +45,17 @@ export class EntrySet {
     const hash = (BigInt(crc32c(utf8Encode(`${version} ${name}`))) << 32n) | BigInt(crc32c(value))
     this.digest = BigInt.asUintN(64, this.digest + BigInt(sign) * mixed(hash))
   }
+}
+
+/** A binary search: `holds` is true for the first names, and false for all later ones. */
+function countWhile(sorted: readonly CatalogEntry[], holds: (name: string) => boolean): number {
+  let [low, high] = [0, sorted.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (holds((sorted[middle] as CatalogEntry).name)) low = middle + 1
+    else high = middle
+  }
+  return low
 }
 
 /** A sum of plain checksums would not change if two entries exchanged their values. */
