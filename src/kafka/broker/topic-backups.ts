@@ -7,7 +7,7 @@ import {
   QuorateError,
   utf8Decode,
 } from '../../base/util/index.ts'
-import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { Catalog, CatalogChange } from '../../cluster/catalog/index.ts'
 import type { GroupDirectory } from '../../cluster/placement/index.ts'
 import { decodeMemberList, type QuorateNode } from '../../replication/groups/index.ts'
 import type { BackupRow, HeadRow } from '../backup/index.ts'
@@ -45,8 +45,11 @@ interface Source {
   readonly files: readonly number[]
 }
 
+type SavedEntry = Pick<CatalogChange, 'name' | 'value'>
+
 /** Entries of the catalog that a new cluster needs as they are, besides those of the topics. */
 const savedPrefixes = ['group-configuration/', 'client-quota/', 'deleted-topics']
+const registryPrefix = 'schemas/'
 const groupPrefix = 'event-group/'
 const confirmTimeoutMs = 5_000
 const retryMs = 200
@@ -64,6 +67,7 @@ const changeCodes = ['leader-changed', 'not-leader', 'no-leader', 'timeout', 'st
  *    markers before the ends of the partitions are read. The restore aborts the undecided ones everywhere.
  * 3. The replicas do not compact meanwhile. Otherwise a value could be missing because a newer one has replaced it that is not
  *    in the backup. If one is lost, the leader takes over, unless it has other compacted files. Then the backup fails.
+ * 4. The schema registry is read last, so it has the schemas of all saved records.
  */
 export class TopicBackups {
   readonly #options: TopicBackupsOptions
@@ -147,7 +151,7 @@ export class TopicBackups {
   }
 
   /** Adds the nodes on which it pauses compaction to `paused`. */
-  async #rows(paused: Set<NodeId>, leftMs: () => number): Promise<readonly BackupRow[]> {
+  async #rows(paused: Set<NodeId>, leftMs: () => number): Promise<Iterable<BackupRow>> {
     const { catalog, moments, drainOutbox, awaitLeader, producerId } = this.#options
     const from = formatId(this.#self)
     await catalog.confirm(leftMs())
@@ -170,7 +174,8 @@ export class TopicBackups {
         ...(await this.#source.position(number, null, leftMs())),
       }),
     )
-    return [head, ...(await Promise.all(positions)), ...rows, ...moment.rows]
+    const first = [head, ...(await Promise.all(positions)), ...rows, ...moment.rows]
+    return withEntries(first, catalog.entries(registryPrefix))
   }
 
   /** The rows of the partitions and of the catalog, and the groups that they name. */
@@ -198,7 +203,7 @@ export class TopicBackups {
     // The partitions of a deleted topic look empty.
     await catalog.confirm(leftMs())
     const rows: BackupRow[] = []
-    const entries: { readonly name: string; readonly value: Uint8Array | undefined }[] = []
+    const entries: SavedEntry[] = []
     const sources = new Map<PartitionName, Source>()
     const used = new Set<number>()
     const wasPaused = new Set(pauses.map(({ node, sinceMs }) => `${node} ${sinceMs}`))
@@ -222,10 +227,8 @@ export class TopicBackups {
       // A split may be ahead of the catalog. The brokers that a client has chosen are not those of the new cluster.
       entries.push(topicChange({ ...topic, partitions, assignments: undefined, reassigned: undefined }, 0))
     }
-    for (const { name, value } of [...entries, ...settings])
-      rows.push({ kind: 'catalog', name, value: (value && utf8Decode(value)) ?? '' })
     this.#sources = sources
-    return { used, rows }
+    return { used, rows: [...withEntries(rows, [...entries, ...settings])] }
   }
 
   #groupNumbers(): readonly number[] {
@@ -245,6 +248,12 @@ export class TopicBackups {
     const format = undecided.afterInSlots === undefined ? 1 : 2
     return { kind: 'head', format, cluster: formatId(group.clusterId), directories, producerId, undecided }
   }
+}
+
+function* withEntries(rows: readonly BackupRow[], entries: readonly SavedEntry[]): Iterable<BackupRow> {
+  yield* rows
+  for (const { name, value } of entries)
+    yield { kind: 'catalog', name, value: (value && utf8Decode(value)) ?? '' }
 }
 
 function namesOf(topic: Topic): PartitionName[] {
