@@ -1,4 +1,4 @@
-// The examples in docs/use/testing, as a user would run them: with the packed package, node:test, Vitest and Jest from npm.
+// The examples of docs/use/testing, as a user would run them: with the packed package, node:test, Vitest and Jest from npm.
 //   node --test test/clients/test-runners.ts
 // TEST_RUNNERS names a directory with these packages in node_modules. Without it, they are installed into a temporary one.
 import assert from 'node:assert/strict'
@@ -10,7 +10,8 @@ import test, { after, before, describe } from 'node:test'
 
 const packages = ['vitest@5.1.2', 'jest@30.5.2', 'kafkajs@2.2.4']
 const project = process.env.TEST_RUNNERS ?? mkdtempSync(join(tmpdir(), 'quorate-test-runners-'))
-const testsPerExample = 4
+const page = readFileSync('docs/use/testing/README.md', 'utf8')
+const [first = '', testFile = ''] = [...page.matchAll(/^```js\n(.*?)^```/gms)].map(([, code]) => code)
 
 before(async () => {
   if (process.env.TEST_RUNNERS !== undefined) return
@@ -26,39 +27,36 @@ after(() => {
   if (process.env.TEST_RUNNERS === undefined) rmSync(project, { recursive: true, force: true })
 })
 
+/** The test file as the page says to change it for the other runners. */
+function withHooksOfJest(imported: string): string {
+  return testFile.replace(/^import .* 'node:test'\n/m, imported).replace(/^(before|after)\(/gm, '$1All(')
+}
+
 describe('the examples', { concurrency: true }, () => {
-  for (const [page, type, passed] of [
-    ['node-test', 'module', /^(?:ℹ|#) pass 4$/m],
-    ['vitest', 'module', /Tests +4 passed/],
-    ['jest', 'commonjs', /^Tests: +4 passed/m],
+  const forVitest = withHooksOfJest("import { afterAll, beforeAll, beforeEach, test } from 'vitest'\n")
+  const forJest = withHooksOfJest('').replace(/^import (.*) from (.*)$/gm, 'const $1 = require($2)')
+  for (const [command, name, example, passed] of [
+    ['node --test', 'orders.test.mjs', testFile, /^(?:ℹ|#) pass 3$/m],
+    ['vitest run', 'orders.test.mjs', forVitest, /Tests +3 passed/],
+    ['jest', 'orders.test.js', forJest, /^Tests: +3 passed/m],
   ] as const) {
-    test(`of ${page}.md pass, and their run ends by itself`, async () => {
-      const text = readFileSync(`docs/use/testing/${page}.md`, 'utf8')
-      const [, name = ''] = /^Save this as `(\S+)`:$/m.exec(text) ?? []
-      const [, command = ''] = /^Run it:\n\n```sh\n(.*?)\n```/ms.exec(text) ?? []
-      const example = exampleIn(text)
-      assert.equal(example.match(/^test\(/gm)?.length, testsPerExample)
-      const directory = join(project, page)
+    test(`pass with ${command}, and their run ends by itself`, async () => {
+      const directory = join(project, `with-${command.split(' ')[0]}`)
       mkdirSync(directory, { recursive: true })
-      writeFileSync(join(directory, 'package.json'), JSON.stringify({ private: true, type }))
+      writeFileSync(join(directory, 'package.json'), '{ "private": true }')
       writeFileSync(join(directory, name), example)
-      assert.match(await run(directory, command.replace('npx ', '')), passed)
+      assert.match(await run(directory, command), passed)
     })
   }
 
-  test('of README.md prints what the page shows, and needs no close', async () => {
-    const text = readFileSync('docs/use/testing/README.md', 'utf8')
-    const [, output] = /^```text\n(.*?)^```/ms.exec(text) ?? []
-    for (const example of [exampleIn(text), exampleIn(text).replace(/^await cluster\.close.*$/m, '')]) {
+  test('print what the page shows, and need no close', async () => {
+    const [, output] = /^```text\n(.*?)^```/ms.exec(page) ?? []
+    for (const example of [first, first.replace(/^await cluster\.close.*$/m, '')]) {
       writeFileSync(join(project, 'example.mjs'), example)
       assert.equal(await run(project, 'node example.mjs'), output)
     }
   })
 })
-
-function exampleIn(page: string): string {
-  return /^```js\n(.*?)^```/ms.exec(page)?.[1] ?? ''
-}
 
 /** Runs a command that must succeed within two minutes, and returns its output. Words in `command` are separated by blanks. */
 async function run(directory: string, command: string, ...more: string[]): Promise<string> {

@@ -1,10 +1,10 @@
 // Reads the tables of docs/reference/compatibility/redis.md.
 import { readFileSync } from 'node:fs'
 
-export const redisPage: string = readFileSync('docs/reference/compatibility/redis.md', 'utf8')
+const redisPage: string = readFileSync('docs/reference/compatibility/redis.md', 'utf8')
 
 /** The cells of the rows of the table below a heading. */
-export function rowsBelow(heading: string): readonly (readonly string[])[] {
+function rowsBelow(heading: string): readonly (readonly string[])[] {
   const section = redisPage.split(`\n## ${heading}\n`)[1]?.split('\n## ')[0] ?? ''
   const rows = section.split('\n').filter((line) => line.startsWith('|'))
   return rows.slice(2).map((row) =>

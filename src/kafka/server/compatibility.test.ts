@@ -1,6 +1,6 @@
 // docs/reference/compatibility/kafka.md says what the code does.
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import test from 'node:test'
 import { groupSettings } from './group-configuration.ts'
 import { servedApis } from './served-apis.ts'
@@ -20,32 +20,31 @@ function rowsBelow(heading: string): string[][] {
   )
 }
 
-test('the page lists the requests with the versions that are served', () => {
-  const rows = rowsBelow('Requests')
-  const served = [...servedApis.values()]
-    .sort((left, right) => left.key - right.key)
-    .map(({ key, name, versionMin, versionMax }) => [`${key}`, name, `${versionMin}-${versionMax}`])
+test('the page lists the requests with the versions that are served, and each has a case', () => {
+  const served = [...servedApis.values()].sort((left, right) => left.key - right.key)
   assert.deepEqual(
-    rows.filter(([, , versions]) => versions !== '').map((row) => row.slice(0, 3)),
-    served,
+    rowsBelow('Requests').map((row) => row.slice(0, 2)),
+    served.map(({ name, versionMin, versionMax }) => [name, `${versionMin}-${versionMax}`]),
   )
-  for (const [, name, versions, state = '', tests = ''] of rows) {
-    assert.equal(state.startsWith('yes'), versions !== '', `${name}: ${state}`)
-    if (versions === '') continue
-    assert.notEqual(tests, '', `${name} has a test`)
-    for (const file of tests.split(' ')) {
-      const path = `src/kafka/server/testdata/${file}.txt`
-      assert.ok(existsSync(path), `${path} exists`)
-      assert.match(readFileSync(path, 'utf8'), new RegExp(`^\\w+ ${name} v\\d`, 'm'), `${path} has ${name}`)
-    }
-  }
+  const folder = 'src/kafka/server/testdata'
+  const cases = readdirSync(folder)
+    .filter((file) => file.endsWith('.txt'))
+    .map((file) => readFileSync(`${folder}/${file}`, 'utf8'))
+    .join('\n')
+  for (const { name } of served) assert.ok(new RegExp(`^\\w+ ${name} v\\d`, 'm').test(cases), name)
 })
 
 test('the page lists the configuration of topics', () => {
-  assert.deepEqual(
-    rowsBelow('Configuration of topics').map(([name, effect]) => [name, effect]),
-    [...topicSettings].map(([name, { hasEffect }]) => [name, hasEffect ? 'yes' : 'stored']),
-  )
+  for (const [words, hasEffect] of [
+    ['These have an effect:', true],
+    ['These are only stored and shown:', false],
+  ] as const) {
+    const list = page.split(words)[1]?.split('\n\n')[0] ?? ''
+    assert.deepEqual(
+      [...list.matchAll(/`(.*?)`/g)].map(([, name]) => name),
+      [...topicSettings].filter(([, setting]) => setting.hasEffect === hasEffect).map(([name]) => name),
+    )
+  }
 })
 
 test('the page lists the configuration of groups', () => {

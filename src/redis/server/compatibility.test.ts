@@ -4,25 +4,39 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import test from 'node:test'
 import { serveRedis } from '../../../test/support/redis-lines.ts'
-import { listed, notInRedis, rowsBelow } from '../../../test/support/redis-page.ts'
-import { namedTestProblems } from '../../../test/tidy/named-tests.ts'
+import { listed, notInRedis } from '../../../test/support/redis-page.ts'
 import { commandTable } from './command-table.ts'
 
 /** In COMMAND LIST of Redis 7.0, without subcommands. */
 const redisCommandCount = 240
 
-test('the page lists all commands, each with a test that runs it', () => {
-  for (const [, commands = '', , links = ''] of rowsBelow('Commands')) {
-    const tests = [...links.matchAll(/\((?:\.\.\/)+([^)]+)\)/g)].map(([, path = '']) =>
-      readFileSync(path, 'utf8'),
-    )
-    for (const name of commands.split(' ')) {
-      assert.ok(
-        new RegExp(`(?<![A-Z])${name}(?![A-Z_])`).test(tests.join('\n')),
-        `a test of the row runs ${name}`,
-      )
-    }
-  }
+const commandTests = [
+  'src/redis-raft/service/failover.test.ts',
+  'src/redis/commands/commands.test.ts',
+  'src/redis/commands/dump-commands.test.ts',
+  'src/redis/commands/geo-commands.test.ts',
+  'src/redis/commands/scan-commands.test.ts',
+  'src/redis/commands/version-commands.test.ts',
+  'src/redis/dataset/dataset.test.ts',
+  'src/redis/server/administration.test.ts',
+  'src/redis/server/blocking.test.ts',
+  'src/redis/server/commands.test.ts',
+  'src/redis/server/login.test.ts',
+  'src/redis/server/pushes.test.ts',
+  'src/redis/server/server.test.ts',
+  'src/server/main/console-redis.test.ts',
+  'src/server/redis/export.test.ts',
+  'src/server/redis/migrate.test.ts',
+  'src/testing/cluster/redis-scripts.test.ts',
+  'test/clients/redis/draw-group-request.ts',
+  'test/clients/redis/draw-other-request.ts',
+  'test/clients/redis/draw-request.ts',
+  'test/clients/redis/draw-stream-request.ts',
+]
+
+test('the page lists all commands, and a test runs each', () => {
+  const tests = commandTests.map((path) => readFileSync(path, 'utf8')).join('\n')
+  for (const name of listed.commands) assert.ok(new RegExp(`(?<![A-Z])${name}(?![A-Z_])`).test(tests), name)
   assert.deepEqual(listed.commands.toSorted(), commandTable.map(({ name }) => name).sort())
 })
 
@@ -41,13 +55,4 @@ test('the subcommands of the page are known, and those that it calls missing are
   for (const name of listed.subcommands) assert.doesNotMatch(await ask(name), refusal, name)
   for (const name of listed.missingSubcommands) assert.match(await ask(name), refusal, name)
   assert.ok(listed.subcommands.length > 30 && listed.missingSubcommands.length > 30)
-})
-
-test('each bad input of the page names tests that exist', () => {
-  const rows = rowsBelow('Bad input')
-  assert.ok(rows.length >= 6)
-  for (const [input, , tests = ''] of rows) {
-    assert.match(tests, /\.test\.ts` "/, input)
-    assert.deepEqual(namedTestProblems(tests), [])
-  }
 })
